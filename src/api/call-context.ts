@@ -1,6 +1,6 @@
 // The context of a call as the methods have it, and how long its caller waits.
 import { type CallContext, Metadata } from 'nice-grpc-common';
-import { LONGEST_TIMER } from '../node/udp/system-clock.js';
+import { MAX_TIMER_DELAY_MS } from '../node/udp/system-clock.js';
 
 /** Metadata with the deadline of a call, ms since 1970. */
 export const DEADLINE_KEY = 'peerster-deadline';
@@ -15,7 +15,7 @@ export function deadlineOf({ metadata }: CallContext): number {
 
 /** Calls `act` when the handler must answer so that the caller still hears it. Real time, whatever the node's. Returns the way to call it off. */
 export function beforeDeadline(call: CallContext, act: () => void): () => void {
-  const timer = setTimeout(act, Math.min(timeToAnswer(call), LONGEST_TIMER));
+  const timer = setTimeout(act, Math.min(timeToAnswer(call), MAX_TIMER_DELAY_MS));
   return () => clearTimeout(timer);
 }
 

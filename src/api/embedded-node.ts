@@ -183,7 +183,7 @@ export class EmbeddedNode implements AsyncDisposable {
   }
 
   private async savePeers(): Promise<void> {
-    this.udp.storage?.notePeers();
+    this.udp.storage?.recordPeers();
     await this.udp.storage?.saved();
   }
 

@@ -7,7 +7,7 @@ import type {
   SendMessageResponse,
   ShutdownResponse,
 } from '../gen/peerster/v1/node.js';
-import { awaitChange, type Wait } from '../node/control/change-notifier.js';
+import { awaitChange, type WaitOptions } from '../node/control/change-notifier.js';
 import { cancelDownload } from '../node/control/follow-files.js';
 import type { MessageRequest, NodeControl } from '../node/control/node-control.js';
 import { type ApiSentence, apiError } from './api-error.js';
@@ -76,7 +76,7 @@ class MessageSender {
     private readonly onPublish: OnPublish,
   ) {
     const origin = context.control.info.name;
-    for (const { requestId, fingerprint: request, id, position } of context.control.storage?.answers() ?? []) {
+    for (const { requestId, fingerprint: request, id, position } of context.control.storage?.responses() ?? []) {
       // Read where it is asked for: there may be thousands, on a disk.
       this.answers.restore(requestId, request, () =>
         Promise.resolve({ origin, id, resumeToken: resumeTokenAfter(context, id, position) }),
@@ -113,7 +113,7 @@ class MessageSender {
     id: number,
     minReplicas: number,
     holds: (node: Node) => boolean,
-    wait: Wait,
+    wait: WaitOptions,
   ): Promise<void> {
     const { control, notifier } = this.context;
     const callOff = control.command((node) =>

@@ -3,7 +3,7 @@ import type { Credentials } from '../../clients/typescript/src/credentials.js';
 import { formatAddress } from '../core/protocol/address.js';
 import { PeersterError } from '../core/protocol/errors.js';
 import { DURATION_UNITS, parseQuantity } from '../core/units.js';
-import { printable } from '../node/logging/line-formatter.js';
+import { escapeUnprintable } from '../node/logging/line-formatter.js';
 import { parseAddress } from '../node/udp/addresses/address.js';
 import type { DelayRange } from '../testbed/scenario/faults/fault.js';
 import type { ProgramInterface } from '../testbed/scenario/programs/external-program.js';
@@ -157,7 +157,7 @@ function formatError(parser: Parser, text: string): string {
     .replace(/^option '(?:-\w, )?(--[\w-]+)[^']*' argument '(.*?)' is invalid\. /s, 'invalid $1 value "$2": ')
     .replace(/^command-argument value '(.*?)' is invalid for argument '([^']*)'\. /s, 'invalid <$2> value "$1": ')
     .replace(/: Allowed choices are (.*)\.$/, ': must be one of $1');
-  return `${fullName(parser)}: ${printable(line.replaceAll('\n', ' '))}\n`;
+  return `${fullName(parser)}: ${escapeUnprintable(line.replaceAll('\n', ' '))}\n`;
 }
 
 /** `peerster network up`. */

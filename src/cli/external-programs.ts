@@ -5,7 +5,7 @@ import { relative, resolve } from 'node:path';
 import { applyRecipe } from '../testbed/external/build/build-program.js';
 import { quoteShellWord, splitShellWords } from '../testbed/scenario/programs/commands.js';
 import type { ExternalProgram, ProgramAssignment } from '../testbed/scenario/programs/external-program.js';
-import { runIsolated, whySandboxUnavailable } from '../testbed/supervisor/isolated-run.js';
+import { runIsolated, sandboxUnavailableReason } from '../testbed/supervisor/isolated-run.js';
 import { ExitError, type Io, UsageError } from './io.js';
 
 /** The variable by which a command knows that it is isolated already. Its value is what `isolate` was given. */
@@ -19,7 +19,7 @@ export function readIsolated({ env }: Pick<Io, 'env'>): unknown {
 
 /** Throws UsageError where this system has no sandbox. */
 export function checkSandboxAvailable(): void {
-  const missing = whySandboxUnavailable();
+  const missing = sandboxUnavailableReason();
   if (missing !== undefined)
     throw new UsageError(`${missing}. Omit --sandbox to run the program with your own privileges`);
 }

@@ -51,7 +51,7 @@ import { parseClientTemplate } from '../testbed/scenario/programs/commands.js';
 import type { ExternalProgram } from '../testbed/scenario/programs/external-program.js';
 import { YamlFileError } from '../testbed/scenario/yaml/yaml-file.js';
 import { findBuiltProgram } from '../testbed/supervisor/built-program.js';
-import { whySandboxUnavailable } from '../testbed/supervisor/isolated-run.js';
+import { sandboxUnavailableReason } from '../testbed/supervisor/isolated-run.js';
 import { SupervisorClient } from '../testbed/supervisor/process-handle.js';
 import { addText, commanderCommand, integerParser, interfaceOption } from './commander-command.js';
 import { type Command, ExitError, type Io, UsageError } from './io.js';
@@ -206,7 +206,7 @@ function programIn(directory: string, commands: CommandOverrides, isSandboxed: b
 
 /** Whether submissions run in a sandbox. Throws UsageError where there is none and nobody has said that this does not matter. */
 function shouldSandbox({ sandbox }: GradeFlags, io: Io): boolean {
-  const reason = whySandboxUnavailable();
+  const reason = sandboxUnavailableReason();
   if (reason === undefined) return true;
   if (sandbox)
     throw new UsageError(

@@ -23,7 +23,7 @@ export class Ed25519 implements SignatureHost {
 const publicKeys = new Map<string, KeyObject>();
 
 /** Maximum size of the key cache. The limit is needed because an attacker can send any number of keys. */
-const MOST_KEYS = 4_096;
+const MAX_CACHED_KEYS = 4_096;
 
 /** Returns whether `signature` is a valid signature of `bytes` under the public key `key`. */
 export function verifyEd25519(bytes: Uint8Array, signature: Uint8Array, key: Uint8Array): boolean {
@@ -32,12 +32,12 @@ export function verifyEd25519(bytes: Uint8Array, signature: Uint8Array, key: Uin
 
 function importKey(key: Uint8Array): KeyObject {
   const x = Buffer.from(key).toString('base64url');
-  let known = publicKeys.get(x);
-  if (known !== undefined) return known;
-  if (publicKeys.size >= MOST_KEYS) publicKeys.clear();
-  known = createPublicKey({ key: { kty: 'OKP', crv: 'Ed25519', x }, format: 'jwk' });
-  publicKeys.set(x, known);
-  return known;
+  let cached = publicKeys.get(x);
+  if (cached !== undefined) return cached;
+  if (publicKeys.size >= MAX_CACHED_KEYS) publicKeys.clear();
+  cached = createPublicKey({ key: { kty: 'OKP', crv: 'Ed25519', x }, format: 'jwk' });
+  publicKeys.set(x, cached);
+  return cached;
 }
 
 /** Generates a new Ed25519 private key. */

@@ -46,10 +46,10 @@ export function openSigning(name: string, files: SigningFiles, history: SigningH
     );
   const keys = files.trustedKeys === undefined ? undefined : new KeyListFile(files.trustedKeys);
   if (keys !== undefined) checkOwnKey(name, host.key, keys, files.trustedKeys as string);
-  const isHistoryWhole = isNewKey || (history?.signingKey !== undefined && !history.isNewIncarnation);
+  const isHistoryComplete = isNewKey || (history?.signingKey !== undefined && !history.isNewIncarnation);
   // By default, the key is stored next to the log or neither is persisted, so the log cannot be lost without the key.
   const isLostWithKey = files.key === undefined;
-  return { signatures: new ProtobufSignatureScheme(host), keys, isHistoryKnown: isHistoryWhole && isLostWithKey };
+  return { signatures: new ProtobufSignatureScheme(host), keys, isHistoryKnown: isHistoryComplete && isLostWithKey };
 }
 
 /**
@@ -57,10 +57,10 @@ export function openSigning(name: string, files: SigningFiles, history: SigningH
  * are signed with a different key, so a missing key is not regenerated.
  */
 function checkSameKey(name: string, path: string, signingKey: string): void {
-  const isThere = existsSync(path);
-  if (isThere && toHex(publicKeyOf(openKeyFile(path))) === signingKey) return;
+  const exists = existsSync(path);
+  if (exists && toHex(publicKeyOf(openKeyFile(path))) === signingKey) return;
   throw invalidRequest(
-    `${path} ${isThere ? 'contains a different key' : 'is missing'}: other nodes accept messages from "${name}" only with its original signing key; restore that key, or use a new name and a new data directory`,
+    `${path} ${exists ? 'contains a different key' : 'is missing'}: other nodes accept messages from "${name}" only with its original signing key; restore that key, or use a new name and a new data directory`,
   );
 }
 
@@ -71,11 +71,11 @@ function checkSameKey(name: string, path: string, signingKey: string): void {
 function checkOwnKey(name: string, key: Uint8Array, keys: KeyList, path: string): void {
   const listed = keys.get(name);
   if (listed !== undefined && bytesEqual(listed, key)) return;
-  const what =
+  const problem =
     listed === undefined
       ? `has no key for "${name}"`
       : `has a key for "${name}" that does not match this node's signing key`;
-  throw invalidRequest(`${path} ${what}; put the line "${formatKey(name, key)}" in that file on every node`);
+  throw invalidRequest(`${path} ${problem}; put the line "${formatKey(name, key)}" in that file on every node`);
 }
 
 /**
@@ -87,7 +87,7 @@ function checkOwnKey(name: string, key: Uint8Array, keys: KeyList, path: string)
 export function openKeyFile(path: string): KeyObject {
   try {
     createFile(path, generateKey().export({ type: 'pkcs8', format: 'pem' }).toString());
-    return checkKind(createPrivateKey(readFileSync(path, 'utf8')));
+    return checkKeyType(createPrivateKey(readFileSync(path, 'utf8')));
   } catch (error) {
     const reason = (error as Error).message;
     throw new PeersterError(
@@ -97,7 +97,7 @@ export function openKeyFile(path: string): KeyObject {
   }
 }
 
-function checkKind(key: KeyObject): KeyObject {
+function checkKeyType(key: KeyObject): KeyObject {
   if (key.asymmetricKeyType === 'ed25519') return key;
   throw new Error(`key type must be ed25519, got ${key.asymmetricKeyType}`);
 }
@@ -106,7 +106,7 @@ function checkKind(key: KeyObject): KeyObject {
 type KeyList = ReadonlyMap<string, Uint8Array>;
 
 /** Minimum interval between checks for changes to the trusted keys file. */
-const CHECK_INTERVAL = 1_000;
+const RELOAD_INTERVAL_MS = 1_000;
 
 /**
  * A list of trusted keys that is backed by a file. Looking up an unknown name reloads the file if it has changed, so
@@ -122,7 +122,7 @@ export class KeyListFile extends Map<string, Uint8Array> {
   }
 
   override get(name: string): Uint8Array | undefined {
-    if (!this.has(name) && performance.now() - this.checkedAt > CHECK_INTERVAL) this.refresh();
+    if (!this.has(name) && performance.now() - this.checkedAt > RELOAD_INTERVAL_MS) this.refresh();
     return super.get(name);
   }
 
@@ -163,11 +163,11 @@ export function parseKeyList(text: string, path: string): KeyList {
     if (line === '' || line.startsWith('#')) continue;
     const [, digits = '', name = ''] = /^(\S+)\s+(.*)$/.exec(line) ?? [];
     const key = fromHex(digits);
-    const where = `${path}, line ${index + 1}`;
+    const location = `${path}, line ${index + 1}`;
     if (key === undefined || name === '')
-      throw invalidRequest(`${where}: expected a public key (64 hex digits), a space and a node name`);
+      throw invalidRequest(`${location}: expected a public key (64 hex digits), a space and a node name`);
     if (keys.has(name))
-      throw invalidRequest(`${where}: duplicate key for "${name}"; each node must have exactly one key`);
+      throw invalidRequest(`${location}: duplicate key for "${name}"; each node must have exactly one key`);
     keys.set(validateName(name), key);
   }
   return keys;

@@ -45,7 +45,7 @@ test.each<[string, (client: NodeClient) => Promise<unknown>]>([
   const storage = {
     directory: 'data',
     sync: 'always',
-    answers: () => [],
+    responses: () => [],
     saved: () => saved,
   } as Partial<StorageControl>;
   const { client, control } = await startTestServer(

@@ -26,7 +26,7 @@ let data: string;
 beforeEach(async () => {
   data = mkdtempSync(join(directory, 'data-'));
   const { store } = openLog(openLogDirectory(data));
-  store.setFact('name', 'Ann');
+  store.setMetadata('name', 'Ann');
   for (const id of range(1, 3)) {
     store.append(message(id));
     await new Promise((resolve) => {
@@ -107,7 +107,7 @@ describe('peerster log', () => {
 
   test('a node goes on with a log that was compacted without what was damaged, and with the answers that it gave', async () => {
     const { store } = openLog(openLogDirectory(data));
-    store.setFact('request/r3', JSON.stringify([fingerprint('text 3'), 3, 2]));
+    store.setMetadata('request/r3', JSON.stringify([fingerprint('text 3'), 3, 2]));
     await new Promise((resolve) => store.close(resolve));
     damage();
     await run('compact', data, '--skip-damaged');

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import '../../src/cli/network/run/run-file.js'; // the command loads it only when it runs: that is no part of a test's time
 import '../../src/cli/network/sweep/sweep.js';
-import type { MeasureReport } from '../../src/testbed/recording/measures.js';
+import type { CustomMetricReport } from '../../src/testbed/recording/measures.js';
 import type { NetworkReport } from '../../src/testbed/recording/network-report.js';
 import { mean } from '../../src/testbed/recording/statistics.js';
 import { ROOT } from '../architecture/sources.js';
@@ -31,9 +31,9 @@ test('push-sum brings every estimate to the mean, and their variance to half of 
   const { runs } = JSON.parse(readFileSync(json, 'utf8')) as {
     readonly runs: readonly { readonly report: NetworkReport }[];
   };
-  const estimates = runs.map(({ report }) => report.customMetrics['estimate'] as MeasureReport);
+  const estimates = runs.map(({ report }) => report.customMetrics['estimate'] as CustomMetricReport);
   for (const value of estimates.flatMap(({ values }) => values)) expect(Math.abs(value - 50.5)).toBeLessThan(0.01);
-  const varianceAt = ({ curve }: MeasureReport, ms: number): number =>
+  const varianceAt = ({ curve }: CustomMetricReport, ms: number): number =>
     curve.find((point) => point.ms === ms)?.variance ?? Number.NaN;
   const factors = estimates.map((estimate) => (varianceAt(estimate, 30_000) / varianceAt(estimate, 2_000)) ** (1 / 28));
   expect(mean(factors)).toBeCloseTo(0.5, 1);

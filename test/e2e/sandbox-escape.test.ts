@@ -70,11 +70,11 @@ describe('a hostile program in a sandbox', requires('sandbox'), () => {
     ['floods', `exceeded the output limit of ${MIB} bytes`],
     ['fills-the-disk', `exceeded the disk usage limit of ${100 * MIB} bytes`],
   ])('that %s is ended, and the limit is named', async (deed, reason) => {
-    expect((await commit(deed)).why).toBe(reason);
+    expect((await commit(deed)).reason).toBe(reason);
   });
 
   test.concurrent.each(['writes-outside', 'reads', 'calls-out', 'kills'])('that %s finds nothing', async (deed) => {
-    const { lines, why } = await commit(deed);
+    const { lines, reason: why } = await commit(deed);
     expect([lines.map(({ text }) => text), why]).toEqual([['found nothing'], 'exit status 7']);
   });
 
@@ -94,7 +94,7 @@ describe('a hostile program in a sandbox', requires('sandbox'), () => {
 
   test('that stays in a detached process is gone with its node', async () => {
     let detached: readonly number[] = [];
-    const { why } = await run('stays', ['./Peerster', 'stays'], async (node) => {
+    const { reason: why } = await run('stays', ['./Peerster', 'stays'], async (node) => {
       await expect.poll(() => (detached = descendantsOf(process.pid).filter(isSleeping)).length).toBe(1);
       node.signal('SIGKILL');
     });
@@ -103,7 +103,7 @@ describe('a hostile program in a sandbox', requires('sandbox'), () => {
   });
 
   test('that is asked to end may clean up first', async () => {
-    const { lines, why } = await run(
+    const { lines, reason: why } = await run(
       'asked',
       ['sh', '-c', 'trap "echo over; exit 3" TERM; echo ready; while :; do sleep 0.01; done'],
       async (node) => {

@@ -9,7 +9,7 @@ export const NODE = [
   [
     'last-texts-do-not-leave-a-closing-node',
     'udp/udp-node.ts',
-    'if (this.backlog === undefined) this.endpoint.flush(); // what',
+    'if (this.backlog === undefined) this.endpoint.flush();',
     '// what',
   ],
   [
@@ -30,8 +30,13 @@ export const NODE = [
     "options.sync ?? 'always'",
     "options.sync ?? 'interval'",
   ],
-  ['silent-peer-is-not-looked-up-again', 'udp/addresses/hosts.ts', ' && performance.now() - heardAt < SILENCE_MS', ''],
-  ['awaited-rumors-are-not-saved-yet', 'control/change-notifier.ts', 'await savedForReaders(control);', ''],
+  [
+    'silent-peer-is-not-looked-up-again',
+    'udp/addresses/hosts.ts',
+    '&& performance.now() - heardAt < SILENCE_TIMEOUT_MS',
+    '',
+  ],
+  ['awaited-rumors-are-not-saved-yet', 'control/change-notifier.ts', 'await awaitSavedForReaders(control);', ''],
   ['forger-fills-the-log', 'logging/event-logger.ts', 'isPowerOfTwo(++counts[event.kind])', '++counts[event.kind] > 0'],
   [
     'restored-backup-goes-unnoticed',
@@ -49,7 +54,7 @@ export const NODE = [
   [
     'removed-peer-is-back-after-a-restart',
     'storage/neighborhood.ts',
-    'if (!peers.has(address)) this.store.setFact(PEER + address, undefined);',
+    'if (!peers.has(address)) this.store.setMetadata(PEER_PREFIX + address, undefined);',
     'void address;',
   ],
   ['last-lines-are-lost', 'logging/line-writer.ts', 'this.flush();\n    const end', 'const end'],

@@ -17,7 +17,7 @@ export const TESTBED = [
   [
     'node-that-joins-late-is-slow-from-its-first-ms',
     'recording/recorder.ts',
-    'Math.max(0, rumor.acceptedAt(node) - began)',
+    'Math.max(0, rumor.acceptedAt(node) - start)',
     'Math.max(0, rumor.acceptedAt(node) - rumor.publishedAt)',
   ],
   [

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test, vi } from 'vitest';
 import { Digest } from '../../src/testbed/engines/digest.js';
-import { ClockLog, isDescribed } from '../../src/testbed/recording/capture/clock-log.js';
+import { isDescribed, ShiVizLog } from '../../src/testbed/recording/capture/clock-log.js';
 import { parseNetworkFile } from '../../src/testbed/scenario/yaml/network-file.js';
 import { playOnce } from '../support/scenarios.js';
 import { makeTestDirectory } from '../support/test-directory.js';
@@ -98,7 +98,7 @@ class Causality {
 describe('the log with vector clocks', () => {
   test('says exactly which event of a rough run happened before which', async () => {
     const [path, causality] = [join(directory, 'rough.log'), new Causality()];
-    const log = new ClockLog(path);
+    const log = new ShiVizLog(path);
     const digest = new Digest();
     vi.spyOn(digest, 'packet').mockImplementation((at, from, to, delay) => causality.transit(at, from, to, delay));
     const observers = [log.observerOf('rough'), () => causality];
@@ -120,7 +120,7 @@ describe('the log with vector clocks', () => {
 
   test('has several runs, of which each begins to count at 1, as ShiViz asks for', async () => {
     const path = join(directory, 'two.log');
-    const log = new ClockLog(path);
+    const log = new ShiVizLog(path);
     for (const seed of [1, 2])
       await playOnce(parseNetworkFile(ROUGH, 'rough'), { seed, observers: [log.observerOf(`seed ${seed}`)] });
     log.close();

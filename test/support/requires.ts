@@ -1,7 +1,7 @@
 // Skips tests whose prerequisites are missing and records why, so that `make test` can print one line per reason.
 import { spawnSync } from 'node:child_process';
 import { checkTool, describeMissingTool, type Tool } from '../../scripts/lib/tools.mjs';
-import { whySandboxUnavailable } from '../../src/testbed/supervisor/isolated-run.js';
+import { sandboxUnavailableReason } from '../../src/testbed/supervisor/isolated-run.js';
 
 declare module 'vitest' {
   interface TaskMeta {
@@ -40,5 +40,5 @@ function probe(prerequisite: Prerequisite): string | undefined {
   if (prerequisite !== 'sandbox') return checkTool(prerequisite);
   if (!isAvailable('linux')) return findSkipReason('linux');
   const isInstalled = spawnSync('bwrap', ['--version']).status === 0;
-  return isInstalled ? whySandboxUnavailable() : describeMissingTool('bubblewrap', 'bubblewrap');
+  return isInstalled ? sandboxUnavailableReason() : describeMissingTool('bubblewrap', 'bubblewrap');
 }

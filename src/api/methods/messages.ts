@@ -14,13 +14,13 @@ import type {
 } from '../../gen/peerster/v1/node.js';
 import {
   awaitChange,
+  awaitSavedForReaders,
   awaitVector,
-  savedForReaders,
-  type Wait,
   type Waiter,
+  type WaitOptions,
 } from '../../node/control/change-notifier.js';
 import type { NodeClock } from '../../node/control/node-control.js';
-import { LONGEST_TIMER } from '../../node/udp/system-clock.js';
+import { MAX_TIMER_DELAY_MS } from '../../node/udp/system-clock.js';
 import { textSize } from '../../wire/protobuf.js';
 import { beforeDeadline } from '../call-context.js';
 import { toMilliseconds } from '../messages/durations.js';
@@ -39,7 +39,7 @@ const PAGE_SCAN = 65_536;
 export const listMessages: NodeMethod<'listMessages', ReadonlyServiceContext> = async (context, request, call) => {
   const { control, notifier } = context;
   // Whoever has heard that a message was accepted finds it in the list, also while it is on its way to the disk.
-  await savedForReaders(control);
+  await awaitSavedForReaders(control);
   let page = pageOf(context, request);
   if (request.waitTimeout === undefined) return page;
   if (request.newestFirst) throw invalidRequest('wait_timeout cannot be combined with newest_first');
@@ -174,7 +174,7 @@ function progressInterval(request: WatchRumorsRequest): number {
   const interval = toMilliseconds(request.progressInterval, 'progress_interval');
   if (interval < PROGRESS_INTERVAL.least)
     throw invalidRequest(`invalid progress_interval of ${interval} ms: must be at least ${PROGRESS_INTERVAL.least} ms`);
-  return Math.min(interval, LONGEST_TIMER);
+  return Math.min(interval, MAX_TIMER_DELAY_MS);
 }
 
 function startOf(
@@ -226,7 +226,7 @@ export const awaitRumors: NodeMethod<'awaitRumors', ReadonlyServiceContext> = as
 };
 
 /** As long as the request says, and until just before the deadline of its call. Throws INVALID_REQUEST. */
-export function waitOf({ timeout }: { readonly timeout?: Duration | undefined }, call: CallContext): Wait {
+export function waitOf({ timeout }: { readonly timeout?: Duration | undefined }, call: CallContext): WaitOptions {
   return {
     timeout: timeout === undefined ? Number.POSITIVE_INFINITY : toMilliseconds(timeout, 'timeout'),
     signal: call.signal,

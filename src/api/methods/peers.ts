@@ -26,7 +26,7 @@ export const removePeer: NodeMethod<'removePeer'> = async (context, { address })
 
 /** A peer that a user has added or removed is so after a crash, too. */
 async function savePeers({ control: { storage } }: ServiceContext): Promise<void> {
-  storage?.notePeers();
+  storage?.recordPeers();
   await storage?.saved();
 }
 

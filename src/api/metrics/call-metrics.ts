@@ -20,10 +20,10 @@ export class CallMetrics implements CallObserver {
       help,
       labelNames,
     });
-    this.countStarted = metrics.events(
+    this.countStarted = metrics.manualCounter(
       describe('started_total', 'Total number of RPCs started on the server.', METHOD_LABELS),
     );
-    this.countHandled = metrics.events(
+    this.countHandled = metrics.manualCounter(
       describe('handled_total', 'Total number of RPCs completed on the server, by status code.', CODE_LABELS),
     );
     const duration = describe(
@@ -31,7 +31,7 @@ export class CallMetrics implements CallObserver {
       'Duration of RPCs, in seconds. For a streaming RPC, this is the lifetime of the stream.',
       METHOD_LABELS,
     );
-    this.noteDuration = metrics.durations({ ...duration, buckets: BUCKETS });
+    this.noteDuration = metrics.durationHistogram({ ...duration, buckets: BUCKETS });
   }
 
   /** All methods are there from the start: a rate over a counter that appears with its first event misses that one. */

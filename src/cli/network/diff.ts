@@ -1,6 +1,6 @@
 // `peerster network diff`: plans two runs, of one file or of two, plays both in virtual time, and prints where they begin to differ.
 
-import { printable } from '../../node/logging/line-formatter.js';
+import { escapeUnprintable } from '../../node/logging/line-formatter.js';
 import { formatSeconds } from '../../testbed/checker/format.js';
 import { formatValue } from '../../testbed/report/format.js';
 import { provenanceOf } from '../../testbed/report/provenance.js';
@@ -186,7 +186,7 @@ function formatDiff(asked: BothRuns<AskedRun>, diff: RunsDiff): string {
     first === undefined ? formatSame(diff) : [...formatFirst(first, others), ...formatOthers(others, diff.nodes)];
   const remarks = asked[0].seed !== asked[1].seed && !diff.haveSameNeighbors ? OTHER_LINKS : [];
   const ends = runs[0].digest === runs[1].digest ? '' : `\nFinal results\n${formatEnds(runs)}`;
-  return `${[...heads, '', ...body, ...remarks, ...runs.flatMap(formatViolations)].map(printable).join('\n')}\n${ends}`;
+  return `${[...heads, '', ...body, ...remarks, ...runs.flatMap(formatViolations)].map(escapeUnprintable).join('\n')}\n${ends}`;
 }
 
 const OTHER_LINKS = [

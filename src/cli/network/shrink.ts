@@ -1,7 +1,7 @@
 import { closeSync, existsSync, openSync, realpathSync, rmSync } from 'node:fs';
 import { dirname, relative, resolve } from 'node:path';
 import { formatCount } from '../../core/format.js';
-import { printable } from '../../node/logging/line-formatter.js';
+import { escapeUnprintable } from '../../node/logging/line-formatter.js';
 import { formatSeconds } from '../../testbed/checker/format.js';
 import type { ShrinkSearch } from '../../testbed/runner/shrink/search.js';
 import type { LostMoment } from '../../testbed/runner/shrink/shrink.js';
@@ -185,7 +185,7 @@ function formatStory(story: Story | undefined): readonly string[] {
     const who = to === undefined ? from : `${from} -> ${to} `;
     return `${kind.padEnd(9)}${formatSeconds(at)}  ${who} ${text}`;
   });
-  return [...steps, `violates ${story.requirement}`].map(printable);
+  return [...steps, `violates ${story.requirement}`].map(escapeUnprintable);
 }
 
 /** Says so where there is no story to draw. */

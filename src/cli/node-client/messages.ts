@@ -15,7 +15,7 @@ import {
   Route,
   SendMessageResponse,
 } from '../../gen/peerster/v1/node.js';
-import { printable } from '../../node/logging/line-formatter.js';
+import { escapeUnprintable } from '../../node/logging/line-formatter.js';
 import { commanderCommand, integerParser } from '../commander-command.js';
 import { ExplainedError, type Io, readArgument, UsageError } from '../io.js';
 import { formatJsonMessage, printList } from '../output/format-values.js';
@@ -101,7 +101,7 @@ function formatMessage(message: NodeMessage): string {
   const { origin, id, text, destination, node } = message;
   const where = node === '' ? '' : `${escapeName(node)}  `; // one of all nodes of a network
   const to = destination === '' ? '' : ` to ${escapeName(destination)}`;
-  return `${printable(`${formatTimeOfDay(message)}  ${where}${escapeName(origin)}${id === 0 ? '' : ` ${id}`}${to}: ${text}`)}\n`;
+  return `${escapeUnprintable(`${formatTimeOfDay(message)}  ${where}${escapeName(origin)}${id === 0 ? '' : ` ${id}`}${to}: ${text}`)}\n`;
 }
 
 /** The time of day, UTC, to the millisecond. */

@@ -132,7 +132,7 @@ async function checkLog(directory: string, _flags: object, io: Io): Promise<void
   const disk = findLog(directory);
   const contents = readOrExplain(disk, io);
   io.out(formatSegments(contents));
-  const { segments, state, cutBytes, doubt } = contents;
+  const { segments, state, trailingBytes: cutBytes, dataLossReason: doubt } = contents;
   if (doubt !== undefined && !isBackup(directory))
     throw new Error(`${doubt}; clients may receive some messages twice after the node starts`);
   const messages = formatCount(state.position - (segments[0]?.position ?? 0), 'message');
@@ -280,7 +280,7 @@ async function exportLog(
   );
   let step = steps.next();
   for (; step.done !== true; step = steps.next()) io.out(lines.splice(0).join(''));
-  if (metadata) for (const [key, value] of step.value.state.facts) io.out(`${JSON.stringify({ key, value })}\n`);
+  if (metadata) for (const [key, value] of step.value.state.metadata) io.out(`${JSON.stringify({ key, value })}\n`);
 }
 
 function formatStored(stored: StoredMessage, position: number): string {

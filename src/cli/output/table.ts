@@ -2,13 +2,13 @@
 // must not pay for loading string-width.
 
 import { escapeName } from '../../core/protocol/names.js';
-import { printable } from '../../node/logging/line-formatter.js';
+import { escapeUnprintable } from '../../node/logging/line-formatter.js';
 import { alignLeft, alignRight, displayWidth } from '../../testbed/report/terminal/width.js';
 
 /** A text table: columns under their headings. What a cell hides is shown: names come from strangers. Only texts stay as they were written, but for control characters. */
 export function formatTable(headings: readonly string[], rows: readonly (readonly string[])[]): string {
   const cells = [headings, ...rows].map((row) =>
-    row.map((cell, column) => (headings[column] === 'TEXT' ? printable : escapeName)(cell)),
+    row.map((cell, column) => (headings[column] === 'TEXT' ? escapeUnprintable : escapeName)(cell)),
   );
   const widths = headings.map((_, column) => columnWidth(cells, column));
   const lines = cells.map((row) => row.map((cell, column) => alignLeft(cell, widths[column] ?? 0)).join('  '));

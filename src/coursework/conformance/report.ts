@@ -2,7 +2,7 @@
 // failures with their evidence first, then a summary table, and finally a suggested next step.
 
 import { formatCount } from '../../core/format.js';
-import { printable, visible } from '../../node/logging/line-formatter.js';
+import { escapeInvisible, escapeUnprintable } from '../../node/logging/line-formatter.js';
 import { formatHex, formatSeconds } from '../../testbed/checker/format.js';
 import { formatJunit, type JunitCase } from '../../testbed/report/exports.js';
 import { type Line, type Style, span } from '../../testbed/report/terminal/board.js';
@@ -65,7 +65,7 @@ function violationLines(
     evidence === undefined
       ? []
       : evidenceLines(requirement, evidence, isVerbose ? Number.POSITIVE_INFINITY : DEFAULT_MAX_EVIDENCE_ENTRIES);
-  return [head, ...lines.map((line): Line => [span(`  ${printable(line)}`)]), [span('')]];
+  return [head, ...lines.map((line): Line => [span(`  ${escapeUnprintable(line)}`)]), [span('')]];
 }
 
 function countLine(results: readonly RequirementResult[]): Line {
@@ -109,7 +109,9 @@ function untestedLine(results: readonly RequirementResult[]): readonly Line[] {
   const parts = [
     ...(first === undefined
       ? []
-      : [`${untested.length} required by the course, starting with ${first.requirement}: ${printable(first.note)}`]),
+      : [
+          `${untested.length} required by the course, starting with ${first.requirement}: ${escapeUnprintable(first.note)}`,
+        ]),
     ...(others === 0 ? [] : [`${others} not required by the course`]),
   ];
   return parts.length === 0
@@ -154,7 +156,7 @@ function row({ state, description, note }: RequirementResult, name: string): Lin
   return [
     span(name.padEnd(9), 'bold'),
     span(word.padEnd(12), style),
-    span(printable(text), style === 'lack' ? 'lack' : 'plain'),
+    span(escapeUnprintable(text), style === 'lack' ? 'lack' : 'plain'),
   ];
 }
 
@@ -296,7 +298,7 @@ export function evidenceLines(
   if (!entries.some(({ kind }) => kind === 'received')) lines.push('received  no datagrams');
   const left = entries.length - limit;
   if (left > 0) lines.push(`          … ${left} more (use --verbose to show all)`);
-  return [...lines, ...selectRelevantEntries(requirement, evidence, limit).flatMap(entryLines)].map(visible);
+  return [...lines, ...selectRelevantEntries(requirement, evidence, limit).flatMap(entryLines)].map(escapeInvisible);
 }
 
 function entryLines({ kind, peer, text, summary, hex = '', ...entry }: EvidenceEntry): readonly string[] {

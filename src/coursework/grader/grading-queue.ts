@@ -541,7 +541,7 @@ async function runWorkerProcess(job: GradingJob, options: WorkerOptions): Promis
   const stop = (): void => void worker.kill();
   signal.addEventListener('abort', stop, { once: true });
   try {
-    const { status, why, lines, isLate } = await worker.exitWithin(getWorkerTimeout(job));
+    const { status, reason: why, lines, timedOut: isLate } = await worker.exitWithin(getWorkerTimeout(job));
     signal.throwIfAborted();
     if (isLate === true) return markTimedOut(readWorkerFile(directory, 'observed'), job, why);
     if (status !== 0) throw new Error([why, ...lines.map(({ text }) => text)].join('\n'));

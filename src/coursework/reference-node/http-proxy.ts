@@ -7,7 +7,7 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import { buffer } from 'node:stream/consumers';
 import { invalidRequest, PeersterError } from '../../core/protocol/errors.js';
 import { DURATION_UNITS } from '../../core/units.js';
-import { LONGEST_TIMER } from '../../node/udp/system-clock.js';
+import { MAX_TIMER_DELAY_MS } from '../../node/udp/system-clock.js';
 import type { JsonMessage } from '../../wire/json-packets.js';
 import type { Course2021Node } from './json-node.js';
 import { formatJson, parseJson } from './json-socket.js';
@@ -141,7 +141,7 @@ function streamPackets({ watchers }: Course2021Node, request: IncomingMessage, r
  * @throws PeersterError with code INVALID_REQUEST if the string is not a valid duration.
  */
 export function parseGoDuration(text: string | number): number {
-  if (typeof text === 'number') return Math.min(text / 1e6, LONGEST_TIMER);
+  if (typeof text === 'number') return Math.min(text / 1e6, MAX_TIMER_DELAY_MS);
   const parts = [...text.matchAll(/(\d+\.?\d*|\.\d+)(h|ms|m|s|[u\u00b5]s|ns)/g)];
   const isValid = text === '0' || (parts.length > 0 && parts.map(([part]) => part).join('') === text);
   if (!isValid)
@@ -153,7 +153,7 @@ export function parseGoDuration(text: string | number): number {
     (sum, [, count, unit]) => sum + Number(count) * (DURATION_UNITS.factors.get(unit as string) as number),
     0,
   );
-  return Math.min(ms, LONGEST_TIMER);
+  return Math.min(ms, MAX_TIMER_DELAY_MS);
 }
 
 function toDot(routes: ReadonlyMap<string, string>, own: string): string {

@@ -16,7 +16,7 @@ import { LosslessNumber, parse, stringify } from 'lossless-json';
 import { formatAddress } from '../../core/protocol/address.js';
 import { type Packet, privateMessage, rumor, status, want } from '../../core/protocol/packet.js';
 import { parseAddress } from '../../node/udp/addresses/address.js';
-import { peerAt, type UdpPeer } from '../../node/udp/addresses/address-book.js';
+import { createPeer, type UdpPeer } from '../../node/udp/addresses/address-book.js';
 import type { DatagramPath, OnDatagram, UdpSocket } from '../../node/udp/udp-socket.js';
 import { decode, encode } from '../../wire/codec.js';
 import {
@@ -125,7 +125,7 @@ export class JsonSocketAdapter implements DatagramPath {
   sendPacket(packet: JsonPacket, nextHop: string): void {
     const { host, port } = parseAddress(nextHop, 'peer');
     const bytes = Buffer.from(formatJson(packet));
-    this.socket.send(bytes, peerAt(host, port, this.socket.address.family === 6 ? 6 : 4));
+    this.socket.send(bytes, createPeer(host, port, this.socket.address.family === 6 ? 6 : 4));
     this.sent.add(packet, bytes.length);
   }
 

@@ -48,14 +48,14 @@ export class ChangeNotifier {
 
   constructor(
     private readonly control: Pick<NodeControl, 'onChange'>,
-    private readonly ending: AbortSignal,
+    private readonly shutdownSignal: AbortSignal,
   ) {
-    ending.addEventListener('abort', () => this.wakeAll(), { once: true });
+    shutdownSignal.addEventListener('abort', () => this.wakeAll(), { once: true });
   }
 
   /** Throws CLOSED if the node or its server is closing. */
   checkOpen(): void {
-    this.ending.throwIfAborted();
+    this.shutdownSignal.throwIfAborted();
   }
 
   /**
@@ -68,7 +68,7 @@ export class ChangeNotifier {
     signal?.addEventListener('abort', wake, { once: true });
     this.waiters.set(waiter, () => signal?.removeEventListener('abort', wake));
     this.stopListening ??= this.control.onChange(() => this.wakeAll());
-    if (signal?.aborted || this.ending.aborted) waiter.wake();
+    if (signal?.aborted || this.shutdownSignal.aborted) waiter.wake();
     return waiter;
   }
 
@@ -96,10 +96,10 @@ interface MissingRange {
  * Size limits for the message and the metadata of a timeout error, in UTF-8 bytes. Both are sent twice in the gRPC
  * trailers, which clients limit to about 8 KiB.
  */
-const LIMITS = { words: 400, list: 1_000 };
+const MAX_ERROR_BYTES = { message: 400, metadata: 1_000 };
 
 /** The conditions that end a wait early. */
-export interface Wait {
+export interface WaitOptions {
   /** Maximum time to wait, in milliseconds on the node's clock. Infinity disables the timeout. */
   readonly timeout: number;
   readonly signal: AbortSignal | undefined;
@@ -120,20 +120,20 @@ export async function awaitVector(
   control: ReadonlyNodeControl,
   notifier: ChangeNotifier,
   vector: readonly (readonly [origin: string, nextId: number])[],
-  wait: Wait,
+  wait: WaitOptions,
 ): Promise<void> {
   let missing = vector;
-  const isHeld = (): boolean => {
+  const hasAllRumors = (): boolean => {
     missing = control.query((node) => missing.filter(([origin, nextId]) => node.nextId(origin) < nextId));
     return missing.length === 0;
   };
-  if (!(await awaitChange(control, notifier, isHeld, wait)))
-    throw missingError(
+  if (!(await awaitChange(control, notifier, hasAllRumors, wait)))
+    throw missingRumorsError(
       control.query((node) =>
         missing.map(([origin, nextId]) => ({ origin, firstId: node.nextId(origin), lastId: nextId - 1 })),
       ),
     );
-  await savedForReaders(control);
+  await awaitSavedForReaders(control);
 }
 
 /**
@@ -142,7 +142,7 @@ export async function awaitVector(
  *
  * @throws WRITE_FAILED if the disk has failed.
  */
-export async function savedForReaders({ storage }: Pick<ReadonlyNodeControl, 'storage'>): Promise<void> {
+export async function awaitSavedForReaders({ storage }: Pick<ReadonlyNodeControl, 'storage'>): Promise<void> {
   await storage?.saved().catch((error: unknown) => {
     if (storage.full === undefined) throw error;
   });
@@ -158,8 +158,8 @@ export async function savedForReaders({ storage }: Pick<ReadonlyNodeControl, 'st
 export async function awaitChange(
   control: ReadonlyNodeControl,
   notifier: ChangeNotifier,
-  holds: () => boolean,
-  { timeout, signal, armDeadline }: Wait,
+  condition: () => boolean,
+  { timeout, signal, armDeadline }: WaitOptions,
 ): Promise<boolean> {
   const waiter = notifier.register(signal);
   let hasExpired = timeout <= 0;
@@ -169,7 +169,7 @@ export async function awaitChange(
   };
   const cleanups = [control.clock.after(timeout, expire), armDeadline?.(expire), control.clock.beginWait()];
   try {
-    for (; !holds(); await waiter.wait()) {
+    for (; !condition(); await waiter.wait()) {
       notifier.checkOpen();
       signal?.throwIfAborted();
       if (hasExpired) return false;
@@ -185,14 +185,14 @@ export async function awaitChange(
  * Builds a TIMED_OUT error that lists the missing rumors. The error metadata contains `missing` (a JSON array of
  * objects with `origin`, `firstId` and `lastId`) and `missingOriginCount`.
  */
-function missingError(missing: readonly MissingRange[]): PeersterError {
-  const words = joinWithin(missing.map(formatRange), ', ', LIMITS.words);
+function missingRumorsError(missing: readonly MissingRange[]): PeersterError {
+  const summary = joinWithin(missing.map(formatRange), ', ', MAX_ERROR_BYTES.message);
   const ranges = missing.map((range) => JSON.stringify(range));
-  const list = joinWithin(ranges, ',', LIMITS.list);
-  const rest = missing.length - words.count;
+  const list = joinWithin(ranges, ',', MAX_ERROR_BYTES.metadata);
+  const rest = missing.length - summary.count;
   return new PeersterError(
     'TIMED_OUT',
-    `timed out waiting for rumors: ${words.text}${rest > 0 ? `, and rumors from ${rest} more origins` : ''}`,
+    `timed out waiting for rumors: ${summary.text}${rest > 0 ? `, and rumors from ${rest} more origins` : ''}`,
     {
       missing: `[${list.text}]`,
       missingOriginCount: String(missing.length),

@@ -49,7 +49,7 @@ export interface TransferProgress {
 }
 
 /** Interval between progress reports for a download. */
-const PROGRESS_INTERVAL = 250;
+const PROGRESS_INTERVAL_MS = 250;
 const END_EVENTS: ReadonlySet<EventKind> = new Set<EventKind>(['reconstructed', 'download-failed']);
 
 /**
@@ -66,7 +66,7 @@ export async function* followDownload(
   const waiter = notifier.register(signal);
   const unsubscribe = control.onEvent(END_EVENTS, () => waiter.wake());
   const meter = new ProgressMeter(download, clock);
-  let cancelTimer = clock.after(PROGRESS_INTERVAL, () => waiter.wake());
+  let cancelTimer = clock.after(PROGRESS_INTERVAL_MS, () => waiter.wake());
   const endWait = clock.beginWait();
   try {
     while (signal?.aborted !== true) {
@@ -77,7 +77,7 @@ export async function* followDownload(
       if (progress === undefined) continue;
       yield progress;
       cancelTimer();
-      cancelTimer = clock.after(PROGRESS_INTERVAL, () => waiter.wake());
+      cancelTimer = clock.after(PROGRESS_INTERVAL_MS, () => waiter.wake());
     }
   } finally {
     endWait();
@@ -98,15 +98,15 @@ export function cancelDownload(control: Pick<NodeControl, 'command'>, metahash: 
 
 /** Measures a download's progress, and the transfer rate between consecutive readings. */
 class ProgressMeter {
-  private at: number;
-  private bytes: number;
+  private lastReadAt: number;
+  private lastBytes: number;
 
   constructor(
     private readonly download: Download,
     private readonly clock: NodeClock,
   ) {
-    this.at = clock.now();
-    this.bytes = download.receivedBytes;
+    this.lastReadAt = clock.now();
+    this.lastBytes = download.receivedBytes;
   }
 
   /**
@@ -114,11 +114,11 @@ class ProgressMeter {
    */
   read(): TransferProgress | undefined {
     const { download } = this;
-    const elapsed = this.clock.now() - this.at;
-    if (elapsed < PROGRESS_INTERVAL / 2 && !download.hasEnded) return undefined;
-    const rate = ((download.receivedBytes - this.bytes) * 1_000) / Math.max(elapsed, 1);
-    this.at += elapsed;
-    this.bytes = download.receivedBytes;
+    const elapsed = this.clock.now() - this.lastReadAt;
+    if (elapsed < PROGRESS_INTERVAL_MS / 2 && !download.hasEnded) return undefined;
+    const rate = ((download.receivedBytes - this.lastBytes) * 1_000) / Math.max(elapsed, 1);
+    this.lastReadAt += elapsed;
+    this.lastBytes = download.receivedBytes;
     return {
       storedChunkCount: download.file?.storedChunkCount ?? 0,
       chunkCount: download.chunkCount ?? 0,

@@ -146,7 +146,7 @@ export interface MessageRequest {
 }
 
 /** The stored result of a publish request, which is returned again if the client retries the request. */
-export interface StoredAnswer extends MessageRequest {
+export interface StoredResponse extends MessageRequest {
   /** ID of the published message, or 0 if the message has no ID. */
   readonly id: number;
   readonly position: number;
@@ -167,9 +167,9 @@ export interface StorageControl {
    */
   saved(): Promise<void>;
   /** Returns the results of publish requests from this run and earlier runs, oldest first. */
-  answers(): Iterable<StoredAnswer>;
+  responses(): Iterable<StoredResponse>;
   /** Runs `publish` and saves the result of the request atomically with the published message. */
   withRequest<T>(request: MessageRequest, publish: () => T): T;
   /** Records the current peers in the log. */
-  notePeers(): void;
+  recordPeers(): void;
 }

@@ -11,12 +11,12 @@ import type { EventKind, NodeEvent } from '../../core/protocol/events.js';
  * Events are delivered synchronously and are constructed only if they have a listener. Changes to the log or the
  * version vector are coalesced and reported when the host calls `notifyListeners`.
  */
-export abstract class ListenedNode {
+export abstract class NodeControlBase {
   /** Event listeners by event kind. Kinds without listeners have no entry. */
-  private readonly byKind = new Map<EventKind, Set<(event: NodeEvent) => void>>();
+  private readonly eventListeners = new Map<EventKind, Set<(event: NodeEvent) => void>>();
   private readonly changeListeners = new Set<() => void>();
   /** Callbacks that settle the pending `ready` calls. Passing an error rejects the call. */
-  private readonly waiting = new Set<(reason?: Error) => void>();
+  private readonly readyWaiters = new Set<(reason?: Error) => void>();
   private readonly closeController = new AbortController();
   private lastVersion = -1;
 
@@ -37,10 +37,10 @@ export abstract class ListenedNode {
       (resolve, reject) => (end = (reason) => (reason === undefined ? resolve() : reject(reason))),
     );
     const onAbort = (): void => end(signal?.reason as Error);
-    this.waiting.add(end);
+    this.readyWaiters.add(end);
     signal?.addEventListener('abort', onAbort);
     await settled.finally(() => {
-      this.waiting.delete(end);
+      this.readyWaiters.delete(end);
       signal?.removeEventListener('abort', onAbort);
     });
   }
@@ -58,19 +58,20 @@ export abstract class ListenedNode {
   /** Registers a listener for events of the given kinds. Returns a function that unregisters the listener. */
   onEvent(kinds: ReadonlySet<EventKind>, listener: (event: NodeEvent) => void): () => void {
     const registered = (event: NodeEvent): void => listener(event);
-    for (const kind of kinds) this.byKind.set(kind, (this.byKind.get(kind) ?? new Set()).add(registered));
+    for (const kind of kinds)
+      this.eventListeners.set(kind, (this.eventListeners.get(kind) ?? new Set()).add(registered));
     return () => {
-      for (const [kind, listeners] of this.byKind)
-        if (listeners.delete(registered) && listeners.size === 0) this.byKind.delete(kind);
+      for (const [kind, listeners] of this.eventListeners)
+        if (listeners.delete(registered) && listeners.size === 0) this.eventListeners.delete(kind);
     };
   }
 
   wants(kind: EventKind): boolean {
-    return this.byKind.has(kind);
+    return this.eventListeners.has(kind);
   }
 
   emit(event: NodeEvent): void {
-    for (const listener of this.byKind.get(event.kind) ?? []) listener(event);
+    for (const listener of this.eventListeners.get(event.kind) ?? []) listener(event);
   }
 
   /**
@@ -79,7 +80,7 @@ export abstract class ListenedNode {
    *
    * @returns Whether any `ready` call was resolved.
    */
-  onTurnEnd(): boolean {
+  notifyListeners(): boolean {
     const { log, vectorVersion, replicationVersion } = this.node;
     // All three counters only increase, so the sum changes whenever one of them does.
     const version = log.end + vectorVersion + replicationVersion;
@@ -87,15 +88,15 @@ export abstract class ListenedNode {
       this.lastVersion = version;
       for (const listener of this.changeListeners) listener();
     }
-    if (this.waiting.size === 0 || !this.node.isSettled) return false;
-    for (const end of this.waiting) end();
-    this.waiting.clear();
+    if (this.readyWaiters.size === 0 || !this.node.isSettled) return false;
+    for (const end of this.readyWaiters) end();
+    this.readyWaiters.clear();
     return true;
   }
 
   /** Aborts the `closing` signal and rejects pending `ready` calls. Called when the node closes or crashes. */
-  end(): void {
+  markClosed(): void {
     this.closeController.abort(new PeersterError('CLOSED', 'the node is closing'));
-    for (const end of this.waiting) end(this.closing.reason as Error);
+    for (const end of this.readyWaiters) end(this.closing.reason as Error);
   }
 }

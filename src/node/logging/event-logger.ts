@@ -4,7 +4,7 @@
 import { formatAddress } from '../../core/protocol/address.js';
 import type { EventKind, NodeEvent } from '../../core/protocol/events.js';
 import { escapeName } from '../../core/protocol/names.js';
-import type { LogFacts } from './log-options.js';
+import type { LogFields } from './log-options.js';
 import type { Logger } from './logger.js';
 
 /**
@@ -20,18 +20,18 @@ export function loggedKinds(logger: Logger): ReadonlySet<EventKind> {
 /** Returns an event listener that logs the event kinds from `loggedKinds`. */
 export function createEventLogger(logger: Logger, now = (): number => performance.now()): (event: NodeEvent) => void {
   const counts = { collision: 0, 'name-conflict': 0 };
-  const refusals = new RefusalWarnings(logger, now);
+  const signatureWarnings = new SignatureWarnings(logger, now);
   return (event) => {
     if (event.kind === 'peer-discovered') logger.log('info', 'discovered a peer', { peer: formatAddress(event.peer) });
     else if (event.kind === 'peer-removed') logger.log('info', 'removed a peer', { peer: formatAddress(event.peer) });
     else if (event.kind === 'dropped') {
-      refusals.add(event);
-      if (logger.isEnabled('debug')) logger.log('debug', 'dropped a datagram', dropFacts(event));
+      signatureWarnings.add(event);
+      if (logger.isEnabled('debug')) logger.log('debug', 'dropped a datagram', dropFields(event));
     } else if (event.kind === 'forked') logger.log('warn', forkWarning(event), { peer: formatAddress(event.from) });
     else if (event.kind === 'download-failed') logger.log('warn', event.message, { metahash: event.metahash });
     // Log only the 1st, 2nd, 4th, 8th, … occurrence so that the sender cannot flood the log.
     else if ((event.kind === 'collision' || event.kind === 'name-conflict') && isPowerOfTwo(++counts[event.kind]))
-      logger.log('warn', WARNINGS[event.kind], rumorFacts(event, counts[event.kind]));
+      logger.log('warn', WARNINGS[event.kind], rumorFields(event, counts[event.kind]));
   };
 }
 
@@ -39,7 +39,7 @@ export function createEventLogger(logger: Logger, now = (): number => performanc
  * Warns about rumors that lack a valid signature. Logs at most one warning per origin per minute, so that a forger
  * cannot flood the log.
  */
-class RefusalWarnings {
+class SignatureWarnings {
   private readonly warnedAt = new Map<string, number>();
 
   constructor(
@@ -52,18 +52,18 @@ class RefusalWarnings {
     // Honest nodes send unsigned route rumors (K10 in docs/protocol.md).
     if (reason === 'unsigned' && rumor.text === '') return;
     const now = this.now();
-    if (now - (this.warnedAt.get(rumor.origin) ?? Number.NEGATIVE_INFINITY) < MINUTE) return;
-    if (this.warnedAt.size >= MOST_WARNED) this.warnedAt.clear();
+    if (now - (this.warnedAt.get(rumor.origin) ?? Number.NEGATIVE_INFINITY) < WARNING_INTERVAL_MS) return;
+    if (this.warnedAt.size >= MAX_TRACKED_ORIGINS) this.warnedAt.clear();
     this.warnedAt.set(rumor.origin, now);
-    this.logger.log('warn', refusalWarning(rumor.origin), { reason, id: rumor.id, peer: formatAddress(from) });
+    this.logger.log('warn', signatureWarning(rumor.origin), { reason, id: rumor.id, peer: formatAddress(from) });
   }
 }
 
-const MINUTE = 60_000;
+const WARNING_INTERVAL_MS = 60_000;
 /** Maximum number of origins to track for rate limiting. An attacker can make up any number of origin names. */
-const MOST_WARNED = 1_024;
+const MAX_TRACKED_ORIGINS = 1_024;
 
-function refusalWarning(origin: string): string {
+function signatureWarning(origin: string): string {
   return `dropping messages from "${escapeName(origin)}" that have no valid signature: the messages are forged, the origin signs with a different key or does not sign, or the origin is missing from -trusted-keys`;
 }
 
@@ -77,11 +77,11 @@ function forkWarning({ rumor: { origin, id } }: NodeEvent & { kind: 'forked' }):
   return `"${escapeName(origin)}" signed two different messages with ID ${id}: the origin is equivocating or its key is compromised; keeping the first message`;
 }
 
-function rumorFacts({ rumor, from }: NodeEvent & { kind: 'collision' | 'name-conflict' }, count: number): LogFacts {
+function rumorFields({ rumor, from }: NodeEvent & { kind: 'collision' | 'name-conflict' }, count: number): LogFields {
   return { origin: rumor.origin, id: rumor.id, peer: formatAddress(from), count };
 }
 
-function dropFacts({ reason, from, bytes }: NodeEvent & { kind: 'dropped' }): LogFacts {
+function dropFields({ reason, from, bytes }: NodeEvent & { kind: 'dropped' }): LogFields {
   return { reason, peer: formatAddress(from), bytes };
 }
 

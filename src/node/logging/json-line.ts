@@ -1,6 +1,6 @@
 import type { LogLevel } from './log-options.js';
 
-interface LineSubject {
+interface LogEntry {
   /** Name of the node that logs the entry. Undefined if the entry comes from the testbed server. */
   readonly node: string | undefined;
   readonly level: LogLevel;
@@ -10,12 +10,12 @@ interface LineSubject {
 /**
  * Returns the fields that every JSON line contains, so that all output of a container can be parsed in the same way.
  */
-export function lineFields({ node, level, message }: LineSubject): object {
+export function lineFields({ node, level, message }: LogEntry): object {
   return { timestamp: new Date().toISOString(), level, node, message };
 }
 
 /** Formats a log entry and its additional fields as JSON, without a line terminator. */
-export function formatJsonLine(subject: LineSubject, facts: object = {}): string {
-  const fields = { ...lineFields(subject), ...facts };
+export function formatJsonLine(entry: LogEntry, extraFields: object = {}): string {
+  const fields = { ...lineFields(entry), ...extraFields };
   return JSON.stringify(fields, (_key, value: unknown) => (typeof value === 'bigint' ? Number(value) : value));
 }

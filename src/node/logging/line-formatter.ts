@@ -53,7 +53,7 @@ export class LineFormatter {
 // prevents remote input from injecting lines or terminal escape sequences. Lone surrogates cannot occur because all
 // strings are decoded from UTF-8.
 const UNPRINTABLE = /[^\P{Cc}\t]|[\u2028\u2029]/u;
-const EVERY_UNPRINTABLE = new RegExp(UNPRINTABLE, 'gu');
+const UNPRINTABLE_GLOBAL = new RegExp(UNPRINTABLE, 'gu');
 
 const FORMATS: {
   readonly [K in EventKind]?: (event: Extract<NodeEvent, { kind: K }>, lines: LineFormatter) => string;
@@ -101,12 +101,12 @@ function isSameList(a: readonly Peer[], b: PeerList): boolean {
 
 /** Builds exactly one output line by escaping any line breaks. Omits the separating space if `last` is empty. */
 function formatLine(start: string, last = ''): string {
-  return `${printable(last === '' ? start : `${start} ${last}`)}\n`;
+  return `${escapeUnprintable(last === '' ? start : `${start} ${last}`)}\n`;
 }
 
 /** Escapes control characters and line breaks so that the text is safe to print on one line. */
-export function printable(text: string): string {
-  return UNPRINTABLE.test(text) ? text.replace(EVERY_UNPRINTABLE, escapeCharacter) : text;
+export function escapeUnprintable(text: string): string {
+  return UNPRINTABLE.test(text) ? text.replace(UNPRINTABLE_GLOBAL, escapeCharacter) : text;
 }
 
 /**
@@ -115,7 +115,7 @@ export function printable(text: string): string {
 const INVISIBLE = /[^\P{Cc}\t]|\p{Cf}|[^\P{Zs} ]|[\u2028\u2029]| (?= *$)/gu;
 
 /** Escapes invisible characters so that a user can spot them in an error message. */
-export function visible(text: string): string {
+export function escapeInvisible(text: string): string {
   return text.replace(INVISIBLE, escapeCharacter);
 }
 

@@ -15,7 +15,7 @@ const ADDRESS = String.raw`(\[[^\s\]]+\]:\d+|[^\s,:]*:\d+)`;
 const PATTERNS: readonly LinePattern[] = [
   linePattern('PEERS', String.raw`:?((?:[ ,]+${ADDRESS})*)[ ,]*$`, ([list = '']) => ({
     kind: 'peers',
-    peers: list.match(EACH_ADDRESS) ?? [],
+    peers: list.match(ADDRESS_GLOBAL) ?? [],
   })),
   linePattern('FLIPPED COIN sending rumor to', ` +${ADDRESS}`, ([to = '']) => ({ kind: 'coin', to })),
   linePattern('IN SYNC WITH', ` +${ADDRESS}`, ([peer = '']) => ({ kind: 'in-sync', with: peer })),
@@ -24,15 +24,17 @@ const PATTERNS: readonly LinePattern[] = [
     origin: origin.trim(),
     nextHop,
   })),
-  linePattern('DOWNLOADING metafile of', ' (.*) from +(.*)$', ([file = '', from = '']) => downloading(file, 0, from)),
+  linePattern('DOWNLOADING metafile of', ' (.*) from +(.*)$', ([file = '', from = '']) =>
+    parseDownloading(file, 0, from),
+  ),
   linePattern('DOWNLOADING', String.raw` (.*) chunk +(\d+) +from +(.*)$`, ([file = '', chunk, from = '']) =>
-    downloading(file, Number(chunk), from),
+    parseDownloading(file, Number(chunk), from),
   ),
   linePattern('RECONSTRUCTED file', ' (.*)$', ([file = '']) => ({ kind: 'reconstructed', file: file.trim() })),
   linePattern(
     'FOUND match',
     String.raw` (.*) metafile=([0-9a-fA-F]{64}) +chunks=([\d,]*)`,
-    ([where = '', metahash = '', chunks = '']) => foundOf(where, metahash, chunks),
+    ([fileAndNode = '', metahash = '', chunks = '']) => parseFound(fileAndNode, metahash, chunks),
   ),
   linePattern('SEARCH FINISHED', ' *$', () => ({ kind: 'search-finished' })),
 ];
@@ -40,7 +42,7 @@ const PATTERNS: readonly LinePattern[] = [
 /**
  * Prefixes of the lines that are recognized but not parsed. The message text in these lines may resemble another line.
  */
-const OTHERS = [
+const UNPARSED_PREFIXES = [
   'CLIENT MESSAGE',
   'SIMPLE MESSAGE origin',
   'RUMOR origin',
@@ -49,27 +51,27 @@ const OTHERS = [
   'MONGERING with',
 ];
 
-const EACH_ADDRESS = new RegExp(ADDRESS, 'g');
+const ADDRESS_GLOBAL = new RegExp(ADDRESS, 'g');
 
 /** Matches a known line prefix at a word boundary. The prefix may follow text that a logging library added. */
-const STARTS = new RegExp(
-  `(?<![A-Za-z0-9_])(?:${[...OTHERS, ...PATTERNS.map(({ start }) => start)].join('|')})(?![A-Za-z0-9_])`,
+const LINE_PREFIX = new RegExp(
+  `(?<![A-Za-z0-9_])(?:${[...UNPARSED_PREFIXES, ...PATTERNS.map(({ start }) => start)].join('|')})(?![A-Za-z0-9_])`,
   'g',
 );
 
 /**
  * Maximum number of prefix matches to try in one line. A logging library does not add more look-alike words than this.
  */
-const MOST_TRIED = 4;
+const MAX_PREFIX_MATCHES = 4;
 
 /** Matches ANSI escape sequences, such as color codes. */
-const COLORS = /\u001B\[[0-9;]*[A-Za-z]/g;
+const ANSI_ESCAPES = /\u001B\[[0-9;]*[A-Za-z]/g;
 
 /**
  * Strips the prefix, colors and quotes that a logging library added to a line. If the line has no known format, only
  * the colors and a trailing carriage return are removed.
  */
-export function bareLine(line: string): string {
+export function stripLoggerFormat(line: string): string {
   return readLine(line).bare;
 }
 
@@ -85,13 +87,13 @@ export function parseLine(line: string): ParsedLine | undefined {
  * example if a logging library prints a module named `DSDV`.
  */
 function readLine(line: string): { readonly bare: string; readonly parsed?: ParsedLine } {
-  const plain = (line.includes('\u001B') ? line.replace(COLORS, '') : line).replace(/\r$/, '');
+  const plain = (line.includes('\u001B') ? line.replace(ANSI_ESCAPES, '') : line).replace(/\r$/, '');
   let first: string | undefined;
   let tried = 0;
-  for (const { 0: start, index } of plain.matchAll(STARTS)) {
-    if (tried++ === MOST_TRIED) break;
+  for (const { 0: start, index } of plain.matchAll(LINE_PREFIX)) {
+    if (tried++ === MAX_PREFIX_MATCHES) break;
     const bare = unquote(plain, index);
-    if (OTHERS.includes(start)) return { bare };
+    if (UNPARSED_PREFIXES.includes(start)) return { bare };
     const parsed = parseAs(start, bare.slice(start.length));
     if (parsed !== undefined) return { bare, parsed };
     first ??= bare;
@@ -113,7 +115,7 @@ function unquote(line: string, from: number): string {
   return inner.replace(/\\(["\\])/g, '$1');
 }
 
-function downloading(file: string, chunk: number, from: string): ParsedLine {
+function parseDownloading(file: string, chunk: number, from: string): ParsedLine {
   return { kind: 'downloading', file: file.trim(), chunk, from: from.trim() };
 }
 
@@ -121,13 +123,13 @@ function downloading(file: string, chunk: number, from: string): ParsedLine {
  * Parses the fields of a `FOUND match` line. In some years of the course, nodes print the search budget after the node
  * name.
  */
-function foundOf(where: string, metahash: string, chunks: string): ParsedLine | undefined {
-  const at = where.lastIndexOf(' at ');
+function parseFound(fileAndNode: string, metahash: string, chunks: string): ParsedLine | undefined {
+  const at = fileAndNode.lastIndexOf(' at ');
   if (at < 0) return undefined;
-  const node = where.slice(at + 4).replace(/ budget=\d+$/, '');
+  const node = fileAndNode.slice(at + 4).replace(/ budget=\d+$/, '');
   return {
     kind: 'found',
-    fileName: where.slice(0, at).trim(),
+    fileName: fileAndNode.slice(0, at).trim(),
     node: node.trim(),
     metahash: metahash.toLowerCase(),
     chunks: (chunks.match(/\d+/g) ?? []).map(Number),

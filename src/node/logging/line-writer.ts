@@ -12,13 +12,13 @@ export class LineWriter {
   private buffer = '';
   /** Encoded output that the file descriptor has not accepted yet. */
   private queue: Buffer[] = [];
-  private unread = 0;
+  private queuedBytes = 0;
   private scheduled = false;
   private retrying = false;
   private isBroken = false;
   private hasReportedLoss = false;
   /** Number of bytes dropped because the reader was too slow, the pipe was closed or the disk was full. */
-  dropped = 0;
+  droppedBytes = 0;
 
   /**
    * @param onLoss Called with the reason the first time that output is dropped. Not called if the reader closed the
@@ -26,7 +26,7 @@ export class LineWriter {
    */
   constructor(
     private readonly fd: number,
-    private readonly onLoss: (why: string) => void = () => {},
+    private readonly onLoss: (reason: string) => void = () => {},
   ) {
     // Node.js makes a pipe non-blocking only when it opens the pipe as a stream. A blocking write would stall the whole
     // node, including its signal handlers.
@@ -38,7 +38,7 @@ export class LineWriter {
   write(lines: string): void {
     if (this.isBroken || lines === '') return;
     this.buffer += lines;
-    if (this.buffer.length >= FLUSH_AT) this.flush();
+    if (this.buffer.length >= FLUSH_THRESHOLD_CHARS) this.flush();
     else if (!this.scheduled) this.schedule();
   }
 
@@ -59,12 +59,15 @@ export class LineWriter {
   close(timeout = 100, stallTimeout = timeout): void {
     this.flush();
     const end = performance.now() + timeout;
-    let left = this.unread;
-    for (let giveUp = performance.now() + stallTimeout; left > 0 && performance.now() < Math.min(end, giveUp); ) {
-      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, RETRY);
+    let remaining = this.queuedBytes;
+    for (
+      let stallDeadline = performance.now() + stallTimeout;
+      remaining > 0 && performance.now() < Math.min(end, stallDeadline);
+    ) {
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, RETRY_DELAY_MS);
       this.flush();
-      if (this.unread < left) giveUp = performance.now() + stallTimeout;
-      left = this.unread;
+      if (this.queuedBytes < remaining) stallDeadline = performance.now() + stallTimeout;
+      remaining = this.queuedBytes;
     }
   }
 
@@ -79,17 +82,17 @@ export class LineWriter {
     setTimeout(() => {
       this.retrying = false;
       this.flush();
-    }, RETRY);
+    }, RETRY_DELAY_MS);
   }
 
   private enqueue(bytes: Buffer): void {
-    if (this.unread + bytes.length > UNREAD_LIMIT) {
-      this.dropped += bytes.length;
+    if (this.queuedBytes + bytes.length > MAX_QUEUED_BYTES) {
+      this.droppedBytes += bytes.length;
       this.reportLoss('the reader is not keeping up');
       return;
     }
     this.queue.push(bytes);
-    this.unread += bytes.length;
+    this.queuedBytes += bytes.length;
   }
 
   /** Attempts to write the first queued buffer. Returns false if the file descriptor accepts no more data for now. */
@@ -97,7 +100,7 @@ export class LineWriter {
     const bytes = this.queue[0] as Buffer;
     try {
       const written = writeSync(this.fd, bytes);
-      this.unread -= written;
+      this.queuedBytes -= written;
       if (written === bytes.length) this.queue.shift();
       else this.queue[0] = bytes.subarray(written);
       return true;
@@ -115,16 +118,16 @@ export class LineWriter {
     // queued output is dropped.
     this.isBroken = code === 'EPIPE';
     if (!this.isBroken) this.reportLoss(code === 'ENOSPC' ? 'the disk is full' : String(code));
-    this.dropped += this.unread;
+    this.droppedBytes += this.queuedBytes;
     this.queue = [];
-    this.unread = 0;
+    this.queuedBytes = 0;
     return false;
   }
 
-  private reportLoss(why: string): void {
+  private reportLoss(reason: string): void {
     if (this.hasReportedLoss) return;
     this.hasReportedLoss = true;
-    this.onLoss(why);
+    this.onLoss(reason);
   }
 }
 
@@ -132,14 +135,14 @@ export class LineWriter {
  * Buffer length that triggers an immediate flush, in UTF-16 code units. Beyond this length, concatenating strings costs
  * more than writing.
  */
-const FLUSH_AT = 65_536;
+const FLUSH_THRESHOLD_CHARS = 65_536;
 /**
  * Maximum amount of output to queue for a stalled reader. Further output is dropped and counted, so that the node
  * neither blocks nor runs out of memory.
  */
-const UNREAD_LIMIT = 64 * 1_048_576;
+const MAX_QUEUED_BYTES = 64 * 1_048_576;
 /** Delay between attempts to write to a full pipe. */
-const RETRY = 5;
+const RETRY_DELAY_MS = 5;
 
 function isPipe(fd: number): boolean {
   try {

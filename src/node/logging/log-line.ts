@@ -1,6 +1,6 @@
 import { escapeName } from '../../core/protocol/names.js';
 import { formatJsonLine } from './json-line.js';
-import type { LogFacts, LoggerOptions, LogLevel } from './log-options.js';
+import type { LogFields, LoggerOptions, LogLevel } from './log-options.js';
 
 /**
  * Formats a log entry as one line, without the line terminator. The pretty format is
@@ -10,7 +10,7 @@ export function formatLogLine(
   { name, format }: Pick<LoggerOptions, 'name' | 'format'>,
   level: LogLevel,
   message: string,
-  fields: LogFacts,
+  fields: LogFields,
 ): string {
   if (format === 'json') return formatJsonLine({ node: name, level, message }, fields);
   const pairs = Object.entries(fields).map(([key, value]) => `${key}=${escapeName(String(value))}`);

@@ -4,7 +4,7 @@ export const LOG_LEVELS = ['error', 'warn', 'info', 'debug'] as const;
 export type LogLevel = (typeof LOG_LEVELS)[number];
 export const LOG_FORMATS = ['pretty', 'json'] as const;
 export type LogFormat = (typeof LOG_FORMATS)[number];
-export type LogFacts = Readonly<Record<string, string | number | boolean | undefined>>;
+export type LogFields = Readonly<Record<string, string | number | boolean | undefined>>;
 
 export interface LoggerOptions {
   /** Name of the node, which appears in every log line. */
@@ -15,4 +15,4 @@ export interface LoggerOptions {
 }
 
 /** A function that writes one log entry. */
-export type LogSink = (level: LogLevel, message: string, facts: LogFacts) => void;
+export type LogSink = (level: LogLevel, message: string, fields: LogFields) => void;

@@ -1,10 +1,10 @@
-import { LOG_LEVELS, type LogFacts, type LoggerOptions, type LogLevel, type LogSink } from './log-options.js';
+import { LOG_LEVELS, type LogFields, type LoggerOptions, type LogLevel, type LogSink } from './log-options.js';
 
 /** A callback that receives a human-readable diagnostic message and its structured fields. */
 export type DiagnosticReporter = (
   level: 'info' | 'warn',
   message: string,
-  facts?: Readonly<Record<string, string | number>>,
+  fields?: Readonly<Record<string, string | number>>,
 ) => void;
 
 /**
@@ -27,10 +27,10 @@ export class Logger {
     return LOG_LEVELS.indexOf(level) <= this.threshold;
   }
 
-  log(level: LogLevel, message: string, facts: LogFacts = {}): void {
+  log(level: LogLevel, message: string, fields: LogFields = {}): void {
     if (!this.isEnabled(level)) return;
     this.sink ??= import('./winston-sink.js').then(({ winstonSink }) => winstonSink(this.options));
-    void this.sink.then((write) => write(level, message, facts));
+    void this.sink.then((write) => write(level, message, fields));
   }
 
   /** Resolves when all entries logged so far have been passed to the `LineWriter`. */

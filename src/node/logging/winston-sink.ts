@@ -1,7 +1,7 @@
 import { Writable } from 'node:stream';
 import winston from 'winston';
 import { formatLogLine } from './log-line.js';
-import type { LogFacts, LoggerOptions, LogLevel, LogSink } from './log-options.js';
+import type { LogFields, LoggerOptions, LogLevel, LogSink } from './log-options.js';
 
 /** Creates a sink that writes a node's log entries through winston. */
 export function winstonSink({ name, level, format, to }: LoggerOptions): LogSink {
@@ -15,9 +15,9 @@ export function winstonSink({ name, level, format, to }: LoggerOptions): LogSink
   const logger = winston.createLogger({
     level,
     format: winston.format.printf(({ level: severity, message, ...fields }) =>
-      formatLogLine({ name, format }, severity as LogLevel, String(message), fields as LogFacts),
+      formatLogLine({ name, format }, severity as LogLevel, String(message), fields as LogFields),
     ),
     transports: [new winston.transports.Stream({ stream, eol: '\n' })],
   });
-  return (severity, message, facts) => void logger.log(severity, message, facts);
+  return (severity, message, fields) => void logger.log(severity, message, fields);
 }

@@ -8,7 +8,7 @@ export interface Sample {
   readonly value: number;
 }
 
-type Read = () => number | readonly Sample[];
+type SampleReader = () => number | readonly Sample[];
 
 interface MetricDescription {
   readonly name: string;
@@ -38,17 +38,17 @@ export class MetricRegistry {
   }
 
   /** Registers a counter whose value is obtained from `read` at scrape time. */
-  counter(description: MetricDescription, read: Read): void {
+  counter(description: MetricDescription, read: SampleReader): void {
     void new Counter({ ...this.configure(description), collect: collectorOf(read) });
   }
 
   /** Registers a gauge whose value is obtained from `read` at scrape time. */
-  gauge(description: MetricDescription, read: Read): void {
+  gauge(description: MetricDescription, read: SampleReader): void {
     void new Gauge({ ...this.configure(description), collect: collectorOf(read) });
   }
 
   /** Registers a counter and returns a function that increments the counter. */
-  events(description: MetricDescription): (labels?: Sample['labels'], by?: number) => void {
+  manualCounter(description: MetricDescription): (labels?: Sample['labels'], by?: number) => void {
     const counter = new Counter(this.configure(description));
     return (labels = {}, by = 1) => counter.inc(labels, by);
   }
@@ -57,7 +57,7 @@ export class MetricRegistry {
    * Registers a histogram of durations and returns a function that records one duration. The durations and the upper
    * bounds in `buckets` are in seconds.
    */
-  durations(
+  durationHistogram(
     description: MetricDescription & { readonly buckets: readonly number[] },
   ): (seconds: number, labels?: Sample['labels']) => void {
     const histogram = new Histogram({ ...this.configure(description), buckets: [...description.buckets] });
@@ -74,7 +74,7 @@ export class MetricRegistry {
 }
 
 /** Returns a prom-client `collect` callback that replaces all samples of a metric with the result of `read`. */
-function collectorOf(read: Read): (this: Counter | Gauge) => void {
+function collectorOf(read: SampleReader): (this: Counter | Gauge) => void {
   return function () {
     const samples = read();
     this.reset();

@@ -15,7 +15,7 @@ export function addNodeMetrics(metrics: MetricRegistry, control: NodeControl): v
   addIdentity(metrics, control);
   addTraffic(metrics, control);
   addMessages(metrics, control);
-  addNeighborhood(metrics, control);
+  addPeerMetrics(metrics, control);
   addLog(metrics, control);
 }
 
@@ -85,7 +85,7 @@ function byKind({ byKind: counters }: PacketCounters, column: (typeof TRAFFIC)[n
 const ENTRY_KINDS: readonly LogEntryKind[] = ['rumor', 'simple', 'private'];
 
 function addMessages(metrics: MetricRegistry, control: NodeControl): void {
-  const countAccepted = metrics.events({
+  const countAccepted = metrics.manualCounter({
     name: 'peerster_messages_accepted_total',
     help: 'Total number of messages appended to the log, by kind and source ("client" if published on this node, otherwise "peer").',
     labelNames: ['kind', 'source'],
@@ -99,14 +99,14 @@ function addMessages(metrics: MetricRegistry, control: NodeControl): void {
       countAccepted({ kind, source: receivedFrom === undefined ? 'client' : 'peer' });
     }
   });
-  const countReceived = metrics.events({
+  const countReceived = metrics.manualCounter({
     name: 'peerster_rumors_received_total',
     help: 'Total number of rumors received, including duplicates and excluding route rumors.',
   });
   control.onEvent(new Set(['rumor']), (event) => event.kind === 'rumor' && event.rumor.text !== '' && countReceived());
 }
 
-function addNeighborhood(metrics: MetricRegistry, control: NodeControl): void {
+function addPeerMetrics(metrics: MetricRegistry, control: NodeControl): void {
   metrics.gauge(
     {
       name: 'peerster_peers',
@@ -190,24 +190,30 @@ function addLog(metrics: MetricRegistry, control: NodeControl): void {
   const { storage, logDisk } = control;
   if (storage === undefined || logDisk === undefined) return;
   metrics.gauge({ name: 'peerster_log_disk_bytes', help: 'Size of the log on disk, in bytes.' }, () => storage.bytes);
-  const noteSync = metrics.durations({
+  const observeSync = metrics.durationHistogram({
     name: 'peerster_log_sync_duration_seconds',
     help: 'Latency of syncing the log to disk, in seconds. By default, publishing a message waits for a sync.',
-    buckets: SYNC_BUCKETS,
+    buckets: SYNC_BUCKETS_SECONDS,
   });
-  logDisk.onSync = (ms) => noteSync(ms / 1_000);
+  logDisk.onSync = (ms) => observeSync(ms / 1_000);
 }
 
 /**
  * Histogram buckets for sync latency, in seconds. A fast SSD takes about 0.1 ms, and a busy hard disk can take a
  * second.
  */
-const SYNC_BUCKETS = [0.0001, 0.00025, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5];
+const SYNC_BUCKETS_SECONDS = [
+  0.0001, 0.00025, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5,
+];
 
 /**
  * Default prom-client gauges that are removed because they misuse the `_total` suffix and are of no use to operators.
  */
-const MISNAMED = ['nodejs_active_handles_total', 'nodejs_active_requests_total', 'nodejs_active_resources_total'];
+const MISNAMED_METRICS = [
+  'nodejs_active_handles_total',
+  'nodejs_active_requests_total',
+  'nodejs_active_resources_total',
+];
 
 /**
  * Registers the build version and the standard process metrics: CPU, memory, open files, event-loop delay and garbage
@@ -215,7 +221,7 @@ const MISNAMED = ['nodejs_active_handles_total', 'nodejs_active_requests_total',
  */
 export function addProcessMetrics(metrics: MetricRegistry): void {
   collectDefaultMetrics({ register: metrics.registry });
-  for (const name of MISNAMED) metrics.registry.removeSingleMetric(name);
+  for (const name of MISNAMED_METRICS) metrics.registry.removeSingleMetric(name);
   const description = {
     name: 'peerster_build_info',
     help: 'A constant 1, labeled with the Peerster version.',

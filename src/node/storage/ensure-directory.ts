@@ -13,8 +13,8 @@ export function ensureDirectory(path: string, mode = 0o777): void {
   if (error.code !== 'ENOENT') throw error;
   if (!existsSync(dirname(path))) ensureDirectory(dirname(path), mode);
   // Retry even if the parent exists, because another process may have just created it.
-  const still = makeDirectory(path, mode);
-  if (still !== undefined) throw still;
+  const retryError = makeDirectory(path, mode);
+  if (retryError !== undefined) throw retryError;
 }
 
 /** Creates one directory. Returns the error if the directory still does not exist afterward. */

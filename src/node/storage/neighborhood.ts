@@ -8,21 +8,21 @@ import type { Peer } from '../../core/protocol/context.js';
 import type { RestoredOrigin } from '../../core/rumors/log.js';
 import type { LogStore } from './log/log-store.js';
 
-const PEER = 'peer/';
-const ORIGIN = 'origin/';
+const PEER_PREFIX = 'peer/';
+const ORIGIN_PREFIX = 'origin/';
 /** Metadata key that stores `RestoredState.losses`. */
-export const LOSSES = 'losses';
+export const LOSSES_KEY = 'losses';
 
 /**
  * Minimum advance of an origin's next ID that is worth a new record. After a restart, the node fetches a smaller number
  * of route rumors from its peers again.
  */
-const MANY_ROUTE_RUMORS = 256;
+const MIN_RECORDED_ID_ADVANCE = 256;
 
 /** These values are part of the on-disk log format, which is why `learnt` keeps its British spelling. */
 type PeerKind = 'configured' | 'learnt';
 
-interface NotedOrigin {
+interface StoredOrigin {
   readonly nextId: number;
   /** Address of the next hop toward the origin, or an empty string if there is no route. */
   readonly nextHop: string;
@@ -36,9 +36,9 @@ interface NotedOrigin {
  * Stores a node's peers and routes in the log's metadata. Routes that can be derived from the stored messages are
  * omitted.
  */
-export class Neighborhood {
+export class PeerStore {
   private peers: ReadonlyMap<string, PeerKind>;
-  private readonly origins = new Map<string, NotedOrigin>();
+  private readonly origins = new Map<string, StoredOrigin>();
 
   /**
    * @param given The peers that the user passed at startup, exactly as written. They are not stored as configured
@@ -47,17 +47,18 @@ export class Neighborhood {
    *   belong to other nodes.
    */
   constructor(
-    private readonly store: Pick<LogStore, 'facts' | 'setFact'>,
+    private readonly store: Pick<LogStore, 'metadata' | 'setMetadata'>,
     private readonly given: ReadonlySet<string>,
     forgetPeers = false,
   ) {
     const peers = new Map<string, PeerKind>();
-    for (const [key, value] of store.facts) {
-      if (key.startsWith(PEER)) peers.set(key.slice(PEER.length), value as PeerKind);
-      if (key.startsWith(ORIGIN)) this.origins.set(key.slice(ORIGIN.length), parseOrigin(value, forgetPeers));
+    for (const [key, value] of store.metadata) {
+      if (key.startsWith(PEER_PREFIX)) peers.set(key.slice(PEER_PREFIX.length), value as PeerKind);
+      if (key.startsWith(ORIGIN_PREFIX))
+        this.origins.set(key.slice(ORIGIN_PREFIX.length), parseOrigin(value, forgetPeers));
     }
     this.peers = peers;
-    if (forgetPeers) this.notePeers(new Map());
+    if (forgetPeers) this.recordPeers(new Map());
   }
 
   /**
@@ -85,11 +86,12 @@ export class Neighborhood {
    * @param isLast Whether the node is shutting down, in which case even small advances of an origin's next ID are
    *   recorded.
    */
-  note(node: Node, nameOf: (peer: Peer) => string, isLast: boolean): void {
-    this.notePeers(this.listKnownPeers(node, nameOf));
-    this.store.setFact(LOSSES, node.losses);
-    const isKeyNoted = (name: string): boolean => (this.origins.get(name)?.key ?? '') !== '';
-    for (const origin of node.listOriginsBeyondLog(isKeyNoted)) this.noteOrigin(origin, isLast ? 1 : MANY_ROUTE_RUMORS);
+  record(node: Node, nameOf: (peer: Peer) => string, isLast: boolean): void {
+    this.recordPeers(this.listKnownPeers(node, nameOf));
+    this.store.setMetadata(LOSSES_KEY, node.losses);
+    const isKeyStored = (name: string): boolean => (this.origins.get(name)?.key ?? '') !== '';
+    for (const origin of node.listOriginsBeyondLog(isKeyStored))
+      this.recordOrigin(origin, isLast ? 1 : MIN_RECORDED_ID_ADVANCE);
   }
 
   /**
@@ -108,9 +110,11 @@ export class Neighborhood {
     return known;
   }
 
-  private notePeers(peers: ReadonlyMap<string, PeerKind>): void {
-    for (const address of this.peers.keys()) if (!peers.has(address)) this.store.setFact(PEER + address, undefined);
-    for (const [address, kind] of peers) if (this.peers.get(address) !== kind) this.store.setFact(PEER + address, kind);
+  private recordPeers(peers: ReadonlyMap<string, PeerKind>): void {
+    for (const address of this.peers.keys())
+      if (!peers.has(address)) this.store.setMetadata(PEER_PREFIX + address, undefined);
+    for (const [address, kind] of peers)
+      if (this.peers.get(address) !== kind) this.store.setMetadata(PEER_PREFIX + address, kind);
     this.peers = peers;
   }
 
@@ -118,23 +122,23 @@ export class Neighborhood {
    * Records the state of an origin if it has changed. A stored public key is retained even while the node runs without
    * signatures.
    */
-  private noteOrigin({ name, nextId, nextHop, key, nextHash }: RestoredOrigin, enough: number): void {
-    const noted = this.origins.get(name);
+  private recordOrigin({ name, nextId, nextHop, key, nextHash }: RestoredOrigin, minAdvance: number): void {
+    const stored = this.origins.get(name);
     const known = {
       nextId,
       nextHop: nextHop === undefined ? '' : formatAddress(nextHop),
-      key: key ? toHex(key) : (noted?.key ?? ''),
+      key: key ? toHex(key) : (stored?.key ?? ''),
       nextHash: nextHash ? toHex(nextHash) : '',
     };
-    const isSame = noted?.nextHop === known.nextHop && noted.key === known.key && noted.nextHash === known.nextHash;
-    if (isSame && nextId - noted.nextId < enough) return;
+    const isSame = stored?.nextHop === known.nextHop && stored.key === known.key && stored.nextHash === known.nextHash;
+    if (isSame && nextId - stored.nextId < minAdvance) return;
     this.origins.set(name, known);
     const signing = [known.key, known.nextHash].filter((hex) => hex !== '');
-    this.store.setFact(ORIGIN + name, JSON.stringify([nextId, known.nextHop, ...signing]));
+    this.store.setMetadata(ORIGIN_PREFIX + name, JSON.stringify([nextId, known.nextHop, ...signing]));
   }
 }
 
-function parseOrigin(value: string, forgetPeers: boolean): NotedOrigin {
+function parseOrigin(value: string, forgetPeers: boolean): StoredOrigin {
   const [nextId, nextHop, key = '', nextHash = ''] = JSON.parse(value) as [number, string, string?, string?];
   return { nextId, nextHop: forgetPeers ? '' : nextHop, key, nextHash };
 }

@@ -13,34 +13,34 @@ import { PeersterError } from '../../core/protocol/errors.js';
 import { LIMITS } from '../../core/protocol/limits.js';
 import type { DurableLog, IdRange, LogEntry, OpenedLog, RestoredState } from '../../core/rumors/log.js';
 import { readRumorSignature } from '../../wire/rumor-signatures.js';
-import type { MessageRequest, StorageControl, StoredAnswer } from '../control/node-control.js';
-import type { LogDisk, Progress, SyncMode } from './log/log-disk.js';
+import type { MessageRequest, StorageControl, StoredResponse } from '../control/node-control.js';
+import type { LogDisk, LogProgress, SyncMode } from './log/log-disk.js';
 import type { LogStore } from './log/log-store.js';
-import type { Fact } from './log/records.js';
-import type { Neighborhood } from './neighborhood.js';
-import type { NodeStorageOptions, StorageClock, StoredNode } from './storage-host.js';
+import type { MetadataRecord } from './log/records.js';
+import type { PeerStore } from './neighborhood.js';
+import type { NodeStorageOptions, StorageClock, StorageHost } from './storage-host.js';
 
 /** Interval between syncs in the sync mode `interval`. A power failure can lose the writes of this period. */
-const SYNC_INTERVAL = 100;
+const SYNC_INTERVAL_MS = 100;
 /** Delay before retrying a write to a full disk. */
-const RETRY_AFTER = 1_000;
+const RETRY_DELAY_MS = 1_000;
 /** Interval between recordings of the peers and routes. */
-const PEERS_INTERVAL = 10_000;
+const PEERS_INTERVAL_MS = 10_000;
 /**
  * Minimum interval between updates of the progress marker. A backup that is outdated by less than this may go
  * undetected.
  */
-const PROGRESS_INTERVAL = 100;
+const PROGRESS_INTERVAL_MS = 100;
 
 /** Maximum amount of data to buffer while the disk is full. Beyond this limit, the node stops accepting messages. */
-const MOST_WAITING_BYTES = 1_048_576;
+const MAX_BUFFERED_BYTES = 1_048_576;
 
 /** Prefix of the metadata keys that store each origin's `vouched` ID range. The origin's name follows the prefix. */
-export const VOUCHED = 'vouched/';
+export const VOUCHED_PREFIX = 'vouched/';
 /** Metadata key that stores this node's hex-encoded public signing key. */
 const SIGNING_KEY = 'signing-key';
 /** Metadata key that stores the incarnation of the log. */
-const INCARNATION = 'incarnation';
+const INCARNATION_KEY = 'incarnation';
 
 /**
  * A node's persistent state: the log, the incarnation, the peers and routes, and the results of publish requests.
@@ -51,27 +51,27 @@ export class NodeStorage implements DurableLog, StorageControl {
   readonly isNewIncarnation: boolean;
   /** A DISK_FAILED error while the disk is full. */
   full: PeersterError | undefined;
-  private node: StoredNode | undefined;
-  private readonly storedAnswers: StoredAnswers;
+  private host: StorageHost | undefined;
+  private readonly storedResponses: StoredResponses;
   /** The publish request whose result is saved with the node's next own message. */
   private request: MessageRequest | undefined;
   /**
    * Store operations that are deferred until `flush`, in order. The node's own signed messages are not complete until
    * the end of the event-loop iteration.
    */
-  private turn: (() => void)[] = [];
+  private deferred: (() => void)[] = [];
   /** Number of log positions that the deferred operations will use. */
-  private turnPositions = 0;
+  private deferredPositions = 0;
   /** Callbacks from the core that run when the data of the current event-loop iteration is saved. */
-  private readonly acts: (() => void)[] = [];
+  private readonly saveCallbacks: (() => void)[] = [];
   /** The log position up to which an `onSaved` notification has been sent or scheduled. */
   private announcedEnd: number;
   /** The first rumor ID that this node has never used. */
   private nextOwnId: number;
   /** The high-water mark of the saved part of the log. */
-  private savedProgress: Progress;
+  private savedProgress: LogProgress;
   /** The high-water mark that was last written to the progress marker. */
-  private notedProgress: Progress | undefined;
+  private recordedProgress: LogProgress | undefined;
   private hasRenewed: boolean;
   private hasFailed = false;
   private readonly syncTimer: Timer;
@@ -81,25 +81,25 @@ export class NodeStorage implements DurableLog, StorageControl {
 
   constructor(
     readonly name: string,
-    private readonly disk: Pick<LogDisk, 'noteProgress'>,
+    private readonly disk: Pick<LogDisk, 'recordProgress'>,
     private readonly store: LogStore,
-    private readonly neighborhood: Neighborhood,
+    private readonly peerStore: PeerStore,
     private readonly options: NodeStorageOptions,
     private restored: RestoredState | undefined,
   ) {
     const { clock, newIncarnation } = options;
-    this.isNewIncarnation = store.doubt !== undefined || !store.facts.has(INCARNATION);
-    if (this.isNewIncarnation) store.setFact(INCARNATION, newIncarnation());
+    this.isNewIncarnation = store.dataLossReason !== undefined || !store.metadata.has(INCARNATION_KEY);
+    if (this.isNewIncarnation) store.setMetadata(INCARNATION_KEY, newIncarnation());
     this.hasRenewed = this.isNewIncarnation;
-    store.onFull = () => this.awaitRoom();
-    this.storedAnswers = new StoredAnswers(store.facts);
+    store.onFull = () => this.onDiskFull();
+    this.storedResponses = new StoredResponses(store.metadata);
     this.announcedEnd = store.end;
     this.nextOwnId = Math.max(store.nextIds.get(name) ?? 1, restored?.nextOwnId ?? 1);
     this.savedProgress = this.progress;
-    this.syncTimer = new Timer(clock, SYNC_INTERVAL, () => store.sync());
-    this.retryTimer = new Timer(clock, RETRY_AFTER, () => store.flush(true));
-    this.peersTimer = new Timer(clock, PEERS_INTERVAL, () => this.notePeersRepeatedly());
-    this.progressTimer = new Timer(clock, PROGRESS_INTERVAL, () => this.noteNewProgress());
+    this.syncTimer = new Timer(clock, SYNC_INTERVAL_MS, () => store.sync());
+    this.retryTimer = new Timer(clock, RETRY_DELAY_MS, () => store.flush(true));
+    this.peersTimer = new Timer(clock, PEERS_INTERVAL_MS, () => this.recordPeersPeriodically());
+    this.progressTimer = new Timer(clock, PROGRESS_INTERVAL_MS, () => this.recordNewProgress());
   }
 
   get directory(): string {
@@ -112,7 +112,7 @@ export class NodeStorage implements DurableLog, StorageControl {
 
   /** The identifier of the log that positions refer to. */
   get incarnation(): string {
-    return this.store.facts.get(INCARNATION) as string;
+    return this.store.metadata.get(INCARNATION_KEY) as string;
   }
 
   /** Size of the log on disk, in bytes. */
@@ -125,11 +125,11 @@ export class NodeStorage implements DurableLog, StorageControl {
    * the node has never signed a message.
    */
   get signingKey(): string | undefined {
-    return this.store.facts.get(SIGNING_KEY);
+    return this.store.metadata.get(SIGNING_KEY);
   }
 
   get isBacklogFull(): boolean {
-    return this.store.waitingBytes > MOST_WAITING_BYTES;
+    return this.store.bufferedBytes > MAX_BUFFERED_BYTES;
   }
 
   get persistedEnd(): number {
@@ -138,7 +138,7 @@ export class NodeStorage implements DurableLog, StorageControl {
 
   /** The peers that the user added in earlier runs, with their addresses as the user wrote them. */
   get configuredPeers(): readonly string[] {
-    return this.neighborhood.peersOf('configured');
+    return this.peerStore.peersOf('configured');
   }
 
   /**
@@ -153,8 +153,8 @@ export class NodeStorage implements DurableLog, StorageControl {
   }
 
   /** Connects the storage to its host. Call this method after creating the node and before the node's first step. */
-  attach(node: StoredNode): void {
-    this.node = node;
+  attach(host: StorageHost): void {
+    this.host = host;
     this.peersTimer.start();
   }
 
@@ -162,28 +162,28 @@ export class NodeStorage implements DurableLog, StorageControl {
     const { kind, origin, id, text, destination } = entry;
     const at = this.options.clock.toWall(entry.at);
     const isOwn = entry.receivedFrom === undefined;
-    if (isOwn && raw !== undefined) this.noteSigningKey(id, raw);
-    const facts = isOwn ? this.takeRequest(id) : this.renewFor(origin);
+    if (isOwn && raw !== undefined) this.recordSigningKey(id, raw);
+    const metadata = isOwn ? this.takeRequest(id) : this.renewIncarnationFor(origin);
     const receivedFrom = entry.receivedFrom && formatAddress(entry.receivedFrom);
     const message = { kind, origin, id, text, destination, receivedFrom, at, raw };
     if (kind === 'rumor' && origin === this.name) this.nextOwnId = Math.max(this.nextOwnId, id + 1);
-    if (this.turn.length === 0 && (!isOwn || raw === undefined)) return void this.store.append(message, facts);
-    this.turn.push(() => this.store.append(message, facts));
-    if (text !== '') this.turnPositions++;
+    if (this.deferred.length === 0 && (!isOwn || raw === undefined)) return void this.store.append(message, metadata);
+    this.deferred.push(() => this.store.append(message, metadata));
+    if (text !== '') this.deferredPositions++;
   }
 
   whenPersisted(act: () => void): void {
-    this.acts.push(act);
+    this.saveCallbacks.push(act);
   }
 
   onConflict(): void {
-    const facts = this.renewFor(this.name) ?? [];
-    for (const { key, value } of facts) this.store.setFact(key, value);
-    if (facts.length > 0) this.announceSaved();
+    const metadata = this.renewIncarnationFor(this.name) ?? [];
+    for (const { key, value } of metadata) this.store.setMetadata(key, value);
+    if (metadata.length > 0) this.announceSaved();
   }
 
   persistImpliedRange(origin: string, range: IdRange): void {
-    this.store.setFact(VOUCHED + origin, JSON.stringify(range));
+    this.store.setMetadata(VOUCHED_PREFIX + origin, JSON.stringify(range));
   }
 
   /**
@@ -192,13 +192,13 @@ export class NodeStorage implements DurableLog, StorageControl {
    */
   flush(): void {
     const { store } = this;
-    const turn = this.turn.splice(0);
-    this.turnPositions = 0;
-    for (const act of turn) act();
+    const deferred = this.deferred.splice(0);
+    this.deferredPositions = 0;
+    for (const act of deferred) act();
     store.flush();
     // Check here too, because the failed write may have had no waiter to report the error.
     if (store.failure !== undefined) return this.fail(store.failure);
-    if (this.acts.length > 0) this.actOnceSaved(this.acts.splice(0));
+    if (this.saveCallbacks.length > 0) this.runWhenSaved(this.saveCallbacks.splice(0));
     if (this.announcedEnd === store.end) return;
     this.announcedEnd = store.end;
     this.announceSaved();
@@ -216,21 +216,21 @@ export class NodeStorage implements DurableLog, StorageControl {
         else reject(error);
       }, false),
     );
-    await this.noteProgress();
+    await this.recordProgress();
   }
 
   saved(): Promise<void> {
-    this.node?.requestFlush();
+    this.host?.requestFlush();
     return new Promise((resolve, reject) => {
       const wait = (): void =>
         this.store.whenSaved((error) => (error === undefined ? resolve() : reject(this.unknownOutcome(error))), false);
-      if (this.turn.length === 0) wait();
-      else this.turn.push(wait);
+      if (this.deferred.length === 0) wait();
+      else this.deferred.push(wait);
     });
   }
 
-  answers(): Iterable<StoredAnswer> {
-    return this.storedAnswers.list();
+  responses(): Iterable<StoredResponse> {
+    return this.storedResponses.list();
   }
 
   withRequest<T>(request: MessageRequest, publish: () => T): T {
@@ -243,9 +243,9 @@ export class NodeStorage implements DurableLog, StorageControl {
   }
 
   /** Records the node's current peers and routes. Set `isLast` when the node is shutting down. */
-  notePeers(isLast = false): void {
-    const { node } = this;
-    node?.step((core) => this.neighborhood.note(core, (peer) => node.nameOf(peer), isLast));
+  recordPeers(isLast = false): void {
+    const { host: node } = this;
+    node?.step((core) => this.peerStore.record(core, (peer) => node.nameOf(peer), isLast));
   }
 
   /**
@@ -253,50 +253,50 @@ export class NodeStorage implements DurableLog, StorageControl {
    * run a step.
    */
   async close(): Promise<void> {
-    this.progressTimer.end();
-    this.notePeers(true);
-    this.peersTimer.end();
+    this.progressTimer.dispose();
+    this.recordPeers(true);
+    this.peersTimer.dispose();
     this.flush();
-    this.syncTimer.end();
-    this.retryTimer.end();
+    this.syncTimer.dispose();
+    this.retryTimer.dispose();
     const error = await new Promise((resolve) => this.store.close(resolve));
     if (error === undefined) this.savedProgress = this.progress;
-    await this.noteProgress();
+    await this.recordProgress();
   }
 
-  private get progress(): Progress {
+  private get progress(): LogProgress {
     return { end: this.store.end, nextOwnId: this.nextOwnId };
   }
 
-  private notePeersRepeatedly(): void {
-    this.notePeers();
+  private recordPeersPeriodically(): void {
+    this.recordPeers();
     this.peersTimer.start();
   }
 
   /** Updates the progress marker if it is out of date, and schedules another check. */
-  private noteNewProgress(): void {
-    if (this.notedProgress === this.savedProgress || this.disk.noteProgress === undefined) return;
-    void this.noteProgress();
+  private recordNewProgress(): void {
+    if (this.recordedProgress === this.savedProgress || this.disk.recordProgress === undefined) return;
+    void this.recordProgress();
     this.progressTimer.start();
   }
 
-  private noteProgress(): Promise<void> {
-    this.notedProgress = this.savedProgress;
+  private recordProgress(): Promise<void> {
+    this.recordedProgress = this.savedProgress;
     return new Promise((resolve) => {
-      if (this.disk.noteProgress === undefined) resolve();
-      else this.disk.noteProgress(this.savedProgress, resolve);
+      if (this.disk.recordProgress === undefined) resolve();
+      else this.disk.recordProgress(this.savedProgress, resolve);
     });
   }
 
-  private noteSigningKey(id: number, raw: Uint8Array): void {
+  private recordSigningKey(id: number, raw: Uint8Array): void {
     const signature = this.signingKey === undefined ? readRumorSignature({ id, raw }) : undefined;
-    if (signature !== undefined) this.store.setFact(SIGNING_KEY, toHex(signature.key));
+    if (signature !== undefined) this.store.setMetadata(SIGNING_KEY, toHex(signature.key));
   }
 
-  private takeRequest(id: number): readonly Fact[] | undefined {
+  private takeRequest(id: number): readonly MetadataRecord[] | undefined {
     const { request } = this;
     this.request = undefined;
-    return request && this.storedAnswers.add({ ...request, id, position: this.store.end + this.turnPositions });
+    return request && this.storedResponses.add({ ...request, id, position: this.store.end + this.deferredPositions });
   }
 
   /**
@@ -306,15 +306,15 @@ export class NodeStorage implements DurableLog, StorageControl {
    *
    * @returns The metadata records to save, or undefined if the incarnation does not change.
    */
-  private renewFor(origin: string): readonly Fact[] | undefined {
+  private renewIncarnationFor(origin: string): readonly MetadataRecord[] | undefined {
     if (origin !== this.name || this.hasRenewed) return undefined;
     this.hasRenewed = true;
-    return [{ key: INCARNATION, value: this.options.newIncarnation() }];
+    return [{ key: INCARNATION_KEY, value: this.options.newIncarnation() }];
   }
 
-  private actOnceSaved(acts: readonly (() => void)[]): void {
-    const runAll = (): void => acts.forEach((act) => act());
-    this.store.whenSaved((error) => (error === undefined ? this.node?.step(runAll) : this.fail(error)));
+  private runWhenSaved(callbacks: readonly (() => void)[]): void {
+    const runAll = (): void => callbacks.forEach((act) => act());
+    this.store.whenSaved((error) => (error === undefined ? this.host?.step(runAll) : this.fail(error)));
   }
 
   private announceSaved(): void {
@@ -322,13 +322,13 @@ export class NodeStorage implements DurableLog, StorageControl {
     this.store.whenSaved((error) => {
       if (error !== undefined) return this.fail(error);
       this.savedProgress = progress;
-      if (!this.progressTimer.isRunning) this.noteNewProgress();
-      this.node?.onSaved();
+      if (!this.progressTimer.isRunning) this.recordNewProgress();
+      this.host?.onSaved();
     });
   }
 
   /** Reports a full disk once, and schedules a retry of the write. */
-  private awaitRoom(): void {
+  private onDiskFull(): void {
     if (this.full === undefined) {
       this.full = new PeersterError(
         'DISK_FAILED',
@@ -354,7 +354,7 @@ export class NodeStorage implements DurableLog, StorageControl {
   private fail(error: PeersterError): void {
     if (this.hasFailed) return;
     this.hasFailed = true;
-    this.node?.onFailure(error);
+    this.host?.onFailure(error);
   }
 }
 
@@ -365,7 +365,7 @@ class Timer {
   constructor(
     private readonly clock: StorageClock,
     private readonly ms: number,
-    private readonly act: () => void,
+    private readonly callback: () => void,
   ) {}
 
   get isRunning(): boolean {
@@ -375,53 +375,59 @@ class Timer {
   start(): void {
     this.stop ??= this.clock.after(this.ms, () => {
       this.stop = undefined;
-      this.act();
+      this.callback();
     });
   }
 
-  end(): void {
+  dispose(): void {
     this.stop?.();
     this.stop = () => {};
   }
 }
 
-const PREFIX = 'request/';
+const REQUEST_PREFIX = 'request/';
 
 /**
  * Stores the results of publish requests as log metadata, so that retries are deduplicated across restarts. The oldest
  * results are evicted at the same limit as in memory.
  */
-export class StoredAnswers {
-  private readonly answers: Map<string, StoredAnswer>;
+export class StoredResponses {
+  private readonly responses: Map<string, StoredResponse>;
 
-  constructor(facts: ReadonlyMap<string, string>) {
-    const found = [...facts].flatMap(([key, value]) => (key.startsWith(PREFIX) ? [parse(key, value)] : []));
-    this.answers = new Map(found.sort((a, b) => a.position - b.position).map((answer) => [answer.requestId, answer]));
+  constructor(metadata: ReadonlyMap<string, string>) {
+    const found = [...metadata].flatMap(([key, value]) =>
+      key.startsWith(REQUEST_PREFIX) ? [parseResponse(key, value)] : [],
+    );
+    this.responses = new Map(
+      found.sort((a, b) => a.position - b.position).map((response) => [response.requestId, response]),
+    );
   }
 
   /** Returns the stored results, oldest first. */
-  list(): Iterable<StoredAnswer> {
-    return this.answers.values();
+  list(): Iterable<StoredResponse> {
+    return this.responses.values();
   }
 
   /**
    * Adds the result of a request. Returns the metadata records that must be saved atomically with the published
    * message.
    */
-  add(answer: StoredAnswer): readonly Fact[] {
-    const { requestId, fingerprint, id, position } = answer;
-    const facts: Fact[] = [{ key: PREFIX + requestId, value: JSON.stringify([fingerprint, id, position]) }];
-    for (const oldest of this.answers.keys()) {
-      if (this.answers.size < LIMITS.requestIds) break;
-      this.answers.delete(oldest);
-      facts.push({ key: PREFIX + oldest, value: undefined });
+  add(response: StoredResponse): readonly MetadataRecord[] {
+    const { requestId, fingerprint, id, position } = response;
+    const metadata: MetadataRecord[] = [
+      { key: REQUEST_PREFIX + requestId, value: JSON.stringify([fingerprint, id, position]) },
+    ];
+    for (const oldest of this.responses.keys()) {
+      if (this.responses.size < LIMITS.requestIds) break;
+      this.responses.delete(oldest);
+      metadata.push({ key: REQUEST_PREFIX + oldest, value: undefined });
     }
-    this.answers.set(requestId, answer);
-    return facts;
+    this.responses.set(requestId, response);
+    return metadata;
   }
 }
 
-function parse(key: string, value: string): StoredAnswer {
+function parseResponse(key: string, value: string): StoredResponse {
   const [fingerprint, id, position] = JSON.parse(value) as [number, number, number];
-  return { requestId: key.slice(PREFIX.length), fingerprint, id, position };
+  return { requestId: key.slice(REQUEST_PREFIX.length), fingerprint, id, position };
 }

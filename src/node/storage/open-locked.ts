@@ -38,7 +38,7 @@ export async function openLocked(path: string): Promise<number | undefined> {
  */
 async function lock(fd: number): Promise<boolean> {
   const program = spawn('flock', ['-n', '3'], { stdio: ['ignore', 'ignore', 'pipe', fd] });
-  const [[status], complaint] = await Promise.all([
+  const [[status], stderr] = await Promise.all([
     once(program, 'close'),
     text(program.stderr as NodeJS.ReadableStream),
   ]).catch(({ code, message }: NodeJS.ErrnoException) => {
@@ -47,7 +47,6 @@ async function lock(fd: number): Promise<boolean> {
       'locking requires the flock program, which was not found (on Linux, install the util-linux package)',
     );
   });
-  if (status !== 0 && (status !== 1 || complaint !== ''))
-    throw new Error(`cannot acquire the lock: ${complaint.trim()}`);
+  if (status !== 0 && (status !== 1 || stderr !== '')) throw new Error(`cannot acquire the lock: ${stderr.trim()}`);
   return status === 0;
 }

@@ -12,13 +12,13 @@ import {
 } from '../../core/rumors/log.js';
 import type { LogDisk } from './log/log-disk.js';
 import { type LogStore, openLogStore } from './log/log-store.js';
-import { LEFT_OUT, type LogReader } from './log/read-log.js';
+import { DAMAGE_SKIPPED_REASON, type LogReader } from './log/read-log.js';
 import { MessageRecord } from './log/records.js';
-import { LOSSES, Neighborhood } from './neighborhood.js';
-import { NodeStorage, VOUCHED } from './node-storage.js';
+import { LOSSES_KEY, PeerStore } from './neighborhood.js';
+import { NodeStorage, VOUCHED_PREFIX } from './node-storage.js';
 import type { NodeStorageOptions, StorageClock } from './storage-host.js';
 
-const NAME = 'name';
+const NAME_KEY = 'name';
 
 /**
  * Opens a node's storage and restores the state of the previous run. Await `opened` on the result before exposing the
@@ -30,34 +30,37 @@ export function openNodeStorage(disk: LogDisk, options: NodeStorageOptions): Nod
   const { clock, peerOf } = options;
   const restorer = new LogRestorer(peerOf, clock);
   const store = openStore(disk, options, restorer);
-  const name = takeName(store, options);
-  const { doubt } = store;
-  if (doubt !== undefined) options.onDoubt(doubt);
+  const name = loadOrStoreName(store, options);
+  const { dataLossReason } = store;
+  if (dataLossReason !== undefined) options.onPossibleDataLoss(dataLossReason);
   const { progress } = disk;
-  const lacksOwn = progress !== undefined && progress.nextOwnId > (store.nextIds.get(name) ?? 1);
-  const losses = doubt === LEFT_OUT ? 'all' : (store.facts.get(LOSSES) ?? (lacksOwn ? 'own' : undefined));
+  const isMissingOwnRumors = progress !== undefined && progress.nextOwnId > (store.nextIds.get(name) ?? 1);
+  const losses =
+    dataLossReason === DAMAGE_SKIPPED_REASON
+      ? 'all'
+      : (store.metadata.get(LOSSES_KEY) ?? (isMissingOwnRumors ? 'own' : undefined));
   // Persist the loss, so that the node keeps requesting the lost messages across restarts.
-  store.setFact(LOSSES, losses);
-  const neighborhood = new Neighborhood(store, options.givenPeers, options.forgetPeers);
+  store.setMetadata(LOSSES_KEY, losses);
+  const peerStore = new PeerStore(store, options.startupPeers, options.forgetPeers);
   const { nextIds, entries } = restorer;
-  const origins: RestoredOrigin[] = neighborhood.listOrigins(peerOf);
+  const origins: RestoredOrigin[] = peerStore.listOrigins(peerOf);
   for (const [origin, nextId] of restorer.routeIds) origins.push({ name: origin, nextId, nextHop: undefined });
-  for (const [key, value] of store.facts)
-    if (key.startsWith(VOUCHED))
+  for (const [key, value] of store.metadata)
+    if (key.startsWith(VOUCHED_PREFIX))
       origins.push({
-        name: key.slice(VOUCHED.length),
+        name: key.slice(VOUCHED_PREFIX.length),
         nextId: 1,
         nextHop: undefined,
         impliedRange: JSON.parse(value) as IdRange,
       });
-  const storage = new NodeStorage(name, disk, store, neighborhood, options, {
+  const storage = new NodeStorage(name, disk, store, peerStore, options, {
     nextIds,
     entries,
     origins,
-    peers: neighborhood.peersOf('learnt').map(peerOf),
+    peers: peerStore.peersOf('learnt').map(peerOf),
     nextOwnId: progress?.nextOwnId,
     losses: losses as DataLossScope | undefined,
-    mayHaveLostData: doubt !== undefined,
+    mayHaveLostData: dataLossReason !== undefined,
   });
   store.flush();
   return storage;
@@ -82,8 +85,8 @@ function openStore(disk: LogDisk, options: NodeStorageOptions, reader: LogReader
  * Returns the node name that is stored in the log, and stores the name first if the log is new. Closes the log and
  * throws INVALID_NAME if the log belongs to another node.
  */
-function takeName(store: LogStore, { name, defaultName, directory }: NodeStorageOptions): string {
-  const stored = store.facts.get(NAME);
+function loadOrStoreName(store: LogStore, { name, defaultName, directory }: NodeStorageOptions): string {
+  const stored = store.metadata.get(NAME_KEY);
   if (stored !== undefined && name !== undefined && stored !== name) {
     store.close(() => {});
     throw new PeersterError(
@@ -92,7 +95,7 @@ function takeName(store: LogStore, { name, defaultName, directory }: NodeStorage
     );
   }
   if (stored !== undefined) return stored;
-  store.setFact(NAME, name ?? defaultName);
+  store.setMetadata(NAME_KEY, name ?? defaultName);
   return name ?? defaultName;
 }
 

@@ -30,7 +30,7 @@ const PARTIAL_NAME = /^\.peerster-([0-9a-f]{8})-(\d+)-/;
  * Idle time after which a partial file from another host is considered abandoned. A stalled download fails much
  * earlier.
  */
-const ABANDONED_AFTER = 86_400_000;
+const ABANDONED_AFTER_MS = 86_400_000;
 
 /** Returns an identifier for this machine and PID namespace, which together form the scope of a process ID. */
 function identifyHost(): string {
@@ -58,19 +58,19 @@ function isAbandoned(directory: string, name: string): boolean {
   if (pid === undefined) return false;
   if (host === identifyHost()) return Number(pid) === process.pid ? !name.includes(RUN_ID) : !isAlive(Number(pid));
   const changedAt = statSync(join(directory, name), { throwIfNoEntry: false })?.mtimeMs ?? Date.now();
-  return Date.now() - changedAt > ABANDONED_AFTER;
+  return Date.now() - changedAt > ABANDONED_AFTER_MS;
 }
 
 const TEMPORARY_NAME = /^peerster-[a-z]+-([0-9a-f]{8})_(\d+)_/;
-let hasTidied = false;
+let hasRemovedOrphans = false;
 
 /**
  * Creates a directory in the system's temporary directory. The first call also removes such directories that killed
  * processes left behind.
  */
 export function makeTemporaryDirectory(kind: string): string {
-  if (!hasTidied) removeOrphans(tmpdir());
-  hasTidied = true;
+  if (!hasRemovedOrphans) removeOrphans(tmpdir());
+  hasRemovedOrphans = true;
   return mkdtempSync(join(tmpdir(), `peerster-${kind}-${identifyHost()}_${process.pid}_`));
 }
 
@@ -115,9 +115,9 @@ function pidNamespace(): string {
 }
 
 /** File mode that allows only the owner to read the file. */
-const SECRET = 0o600;
+const PRIVATE_MODE = 0o600;
 /** File mode that allows every user to read the file. */
-export const PUBLIC = 0o644;
+export const PUBLIC_MODE = 0o644;
 
 /**
  * Atomically creates a file and its parent directories, unless the file already exists. If several processes create the
@@ -126,7 +126,7 @@ export const PUBLIC = 0o644;
 export function createFile(path: string, contents: Contents): void {
   if (existsSync(path)) return; // Return before writing anything, because the directory may be read-only.
   ensureDirectory(dirname(path));
-  withPartial(path, contents, SECRET, (partial) => {
+  withPartial(path, contents, PRIVATE_MODE, (partial) => {
     try {
       linkSync(partial, path);
     } catch (error) {
@@ -136,7 +136,7 @@ export function createFile(path: string, contents: Contents): void {
 }
 
 /** Atomically replaces the contents of a file. File system errors propagate to the caller. */
-export function replaceFile(path: string, contents: Contents, mode = SECRET): void {
+export function replaceFile(path: string, contents: Contents, mode = PRIVATE_MODE): void {
   withPartial(path, contents, mode, (partial) => renameSync(partial, path));
 }
 

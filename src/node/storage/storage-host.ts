@@ -6,7 +6,7 @@ import type { PeersterError } from '../../core/protocol/errors.js';
 import type { LogStoreOptions } from './log/log-store.js';
 
 /** The operations that `NodeStorage` calls on the host of its node. */
-export interface StoredNode {
+export interface StorageHost {
   /**
    * Runs `act` as a step of the node. The step is deferred while the node is paused, and dropped if the node is
    * closing.
@@ -43,12 +43,12 @@ export interface NodeStorageOptions extends Pick<LogStoreOptions, 'sync' | 'rete
   /** Returns the interned peer for an address. */
   readonly peerOf: (address: string) => Peer;
   /** The peers that the user passed at startup, exactly as written. */
-  readonly givenPeers: ReadonlySet<string>;
+  readonly startupPeers: ReadonlySet<string>;
   /** Whether to discard the peers and next hops that earlier runs stored. */
   readonly forgetPeers?: boolean;
   readonly newIncarnation: () => string;
   /** Called at startup with a human-readable reason if saved messages may have been lost. */
-  readonly onDoubt: (doubt: string) => void;
+  readonly onPossibleDataLoss: (reason: string) => void;
   /** Called with an error when the disk becomes full, and with undefined when space is available again. */
   readonly onFull: (error: PeersterError | undefined) => void;
 }

@@ -176,11 +176,11 @@ export async function openUdpNode(options: UdpNodeOptions): Promise<UdpNode> {
 async function startNode(options: CheckedOptions, socket: UdpSocket): Promise<UdpNode> {
   const { directories, report } = options;
   const advertised = await resolveAdvertised(socket.address, options.advertised);
-  const peersOfLog = new Map<string, UdpPeer>();
-  let pinned: () => Iterable<UdpPeer> = () => peersOfLog.values();
+  const storedPeers = new Map<string, UdpPeer>();
+  let pinned: () => Iterable<UdpPeer> = () => storedPeers.values();
   const book = makeAddressBook(socket.address, advertised, () => pinned());
   const { volume, storage, logDisk } =
-    directories.data === undefined ? {} : await openData(directories.data, options, book, peersOfLog);
+    directories.data === undefined ? {} : await openData(directories.data, options, book, storedPeers);
   try {
     const configured = [...options.configured, ...(storage?.configuredPeers ?? []).flatMap(parsePeerList)];
     const hosts = await Promise.all(configured.map((address) => tryResolveHost(address, socket.address, report)));
@@ -188,7 +188,7 @@ async function startNode(options: CheckedOptions, socket: UdpSocket): Promise<Ud
       hosts[index] === undefined ? undefined : book.intern(hosts[index], port),
     );
     const peers = resolved.filter((peer) => peer !== undefined);
-    pinned = () => [...peers, ...peersOfLog.values()];
+    pinned = () => [...peers, ...storedPeers.values()];
     const info = {
       name: options.isNamedByAddress
         ? formatAddress(advertised)
@@ -258,7 +258,7 @@ async function openData(directory: string, options: CheckedOptions, book: Addres
       clock: SYSTEM_CLOCK,
       random: () => randomInt(2 ** 32),
       newIncarnation: randomUUID,
-      givenPeers: new Set(configured.map(formatAddress)),
+      startupPeers: new Set(configured.map(formatAddress)),
       peerOf: (address) => {
         const known = peers.get(address);
         if (known !== undefined) return known;
@@ -267,10 +267,10 @@ async function openData(directory: string, options: CheckedOptions, book: Addres
         peers.set(address, peer);
         return peer;
       },
-      onDoubt: (doubt) =>
+      onPossibleDataLoss: (reason) =>
         report(
           'warn',
-          `possible data loss in ${directory}: ${doubt}; starting a new log incarnation, which invalidates earlier resume tokens`,
+          `possible data loss in ${directory}: ${reason}; starting a new log incarnation, which invalidates earlier resume tokens`,
           {
             directory,
           },

@@ -3,7 +3,7 @@
 import type { NodeClock } from '../control/node-control.js';
 
 /** Maximum delay that a Node.js timer supports, which is about 24 days. */
-export const LONGEST_TIMER = 2 ** 31 - 1;
+export const MAX_TIMER_DELAY_MS = 2 ** 31 - 1;
 
 /**
  * Returns a signal that is aborted after `ms` milliseconds.
@@ -14,7 +14,7 @@ export const LONGEST_TIMER = 2 ** 31 - 1;
 export function timeoutSignal(ms: number): AbortSignal {
   const controller = new AbortController();
   const abort = (): void => controller.abort(new DOMException('the operation timed out', 'TimeoutError'));
-  setTimeout(abort, Math.min(ms, LONGEST_TIMER)).unref();
+  setTimeout(abort, Math.min(ms, MAX_TIMER_DELAY_MS)).unref();
   return controller.signal;
 }
 
@@ -22,12 +22,12 @@ export function timeoutSignal(ms: number): AbortSignal {
  * Drift between the wall clock and the monotonic clock that is ignored. The value exceeds the time needed to read both
  * clocks.
  */
-const TOLERANCE = 100;
+const DRIFT_TOLERANCE_MS = 100;
 /**
  * Maximum number of clock offsets to remember. A clock is typically adjusted a few times a year, and a laptop sleeps a
  * few times a day.
  */
-const MOST_OFFSETS = 1_024;
+const MAX_OFFSETS = 1_024;
 
 /** The offset between the monotonic clock and the wall clock, starting at a given time. */
 interface ClockOffset {
@@ -57,9 +57,9 @@ export class SystemClock implements NodeClock {
     const now = this.monotonic();
     const ms = this.wall() - now;
     const last = this.offsets.at(-1);
-    if (last !== undefined && Math.abs(ms - last.ms) <= TOLERANCE) return now;
+    if (last !== undefined && Math.abs(ms - last.ms) <= DRIFT_TOLERANCE_MS) return now;
     this.offsets.push({ since: now, ms });
-    if (this.offsets.length > MOST_OFFSETS) this.offsets.shift();
+    if (this.offsets.length > MAX_OFFSETS) this.offsets.shift();
     return now;
   }
 
@@ -83,8 +83,8 @@ export class SystemClock implements NodeClock {
     let timer: NodeJS.Timeout;
     const wait = (left: number): void => {
       timer = setTimeout(
-        () => (left > LONGEST_TIMER ? wait(left - LONGEST_TIMER) : act()),
-        Math.min(left, LONGEST_TIMER),
+        () => (left > MAX_TIMER_DELAY_MS ? wait(left - MAX_TIMER_DELAY_MS) : act()),
+        Math.min(left, MAX_TIMER_DELAY_MS),
       );
     };
     wait(ms);

@@ -23,26 +23,26 @@ import type { SigningOptions } from '../../core/rumors/signatures.js';
 import { Endpoint } from '../../wire/endpoint.js';
 import { PacketCounters } from '../../wire/packet-counters.js';
 import type { FileControl, NodeControl, NodeInfo, ObservedDisk } from '../control/node-control.js';
-import { ListenedNode } from '../control/node-listeners.js';
+import { NodeControlBase } from '../control/node-listeners.js';
 import type { DiagnosticReporter } from '../logging/logger.js';
-import { type Directories, Disk } from '../storage/blobs/disk.js';
+import { type Directories, FileStore } from '../storage/blobs/disk.js';
 import type { Volume } from '../storage/blobs/volume.js';
 import type { NodeStorage } from '../storage/node-storage.js';
-import type { StoredNode } from '../storage/storage-host.js';
+import type { StorageHost } from '../storage/storage-host.js';
 import { type Address, parseAddress } from './addresses/address.js';
 import type { AddressBook, UdpPeer } from './addresses/address-book.js';
 import { HostnameResolver, resolveHost } from './addresses/hosts.js';
-import { LONGEST_TIMER, SYSTEM_CLOCK } from './system-clock.js';
+import { MAX_TIMER_DELAY_MS, SYSTEM_CLOCK } from './system-clock.js';
 import {
   type DatagramPath,
-  RECEIVE_BUFFER,
+  RECEIVE_BUFFER_BYTES,
   type ReceivedDatagram,
   receiveBufferErrorCount,
   type UdpSocket,
 } from './udp-socket.js';
 
 /** A node that gossips over a UDP socket. Create instances with `openUdpNode`. */
-export class UdpNode extends ListenedNode implements NodeControl {
+export class UdpNode extends NodeControlBase implements NodeControl {
   readonly clock = SYSTEM_CLOCK;
   readonly counters = new PacketCounters();
   readonly info: NodeInfo & { incarnation: string; gossipAddress: string; uiAddress: string };
@@ -58,7 +58,7 @@ export class UdpNode extends ListenedNode implements NodeControl {
     () => this.endpoint.wake(this.clock.now()),
   );
   private readonly hostnames: HostnameResolver;
-  private readonly disk: Disk;
+  private readonly fileStore: FileStore;
   private readonly dropsAtStart = receiveBufferErrorCount();
   private socket: UdpSocket;
   private path: DatagramPath;
@@ -76,7 +76,7 @@ export class UdpNode extends ListenedNode implements NodeControl {
     this.storage = parts.storage;
     this.book = parts.book;
     this.socket = parts.socket;
-    this.disk = new Disk(
+    this.fileStore = new FileStore(
       parts.directories,
       parts.volume,
       (act) => this.command(({ files }) => act(files)),
@@ -87,7 +87,7 @@ export class UdpNode extends ListenedNode implements NodeControl {
     if (parts.volume !== undefined) void this.node.files;
     this.oldestAtStart = this.endpoint.node.log.oldest;
     this.hostnames = this.makeHostnameResolver();
-    parts.storage?.attach(this.storedNode());
+    parts.storage?.attach(this.makeStorageHost());
     this.path = this.listen();
     this.flushScheduler.requestFlush(); // The first flush starts the node's timers.
   }
@@ -97,7 +97,7 @@ export class UdpNode extends ListenedNode implements NodeControl {
   }
 
   get files(): FileControl {
-    return this.disk;
+    return this.fileStore;
   }
 
   protected get node(): Node {
@@ -145,9 +145,9 @@ export class UdpNode extends ListenedNode implements NodeControl {
     if (this.backlog === undefined) this.endpoint.flush(); // Send any pending packets once before closing the socket.
     this.flushScheduler.stop();
     this.socket.close();
-    this.closed = Promise.all([this.disk.close(), this.storage?.close()]).then(() => {});
+    this.closed = Promise.all([this.fileStore.close(), this.storage?.close()]).then(() => {});
     this.hostnames.stop(); // Stop the resolver only after the storage has recorded the peers under their host names.
-    this.end();
+    this.markClosed();
   }
 
   /**
@@ -214,7 +214,7 @@ export class UdpNode extends ListenedNode implements NodeControl {
   private flush(): void {
     this.endpoint.flush();
     this.storage?.flush();
-    this.onTurnEnd();
+    this.notifyListeners();
     if (!this.hasReportedFullLog) this.reportFullLog();
     if (!this.hasReportedWithheld) this.reportWithheld();
   }
@@ -261,14 +261,14 @@ export class UdpNode extends ListenedNode implements NodeControl {
     return peer && this.book.intern(peer.host, peer.port);
   }
 
-  private storedNode(): StoredNode {
+  private makeStorageHost(): StorageHost {
     return {
       step: (act) => this.closing.aborted || this.runOrDefer(act),
       nameOf: (peer) => this.hostnames.nameOf(peer as UdpPeer) ?? formatAddress(peer),
       requestFlush: () => this.flushScheduler.requestFlush(),
       onSaved: () => {
         this.info.incarnation = (this.storage as NodeStorage).incarnation;
-        this.onTurnEnd();
+        this.notifyListeners();
       },
       onFailure: (failure) => {
         this.failure = failure;
@@ -289,7 +289,7 @@ export class UdpNode extends ListenedNode implements NodeControl {
       strategy,
       ...(signing === undefined ? {} : { signing: () => signing }),
       peers,
-      fileHost: () => this.disk,
+      fileHost: () => this.fileStore,
       random: new Random(seed),
       address: info.gossipAddress,
       now: this.clock.now(),
@@ -370,7 +370,7 @@ export class FlushScheduler {
 
   /** Schedules a flush for the end of the current event-loop iteration. */
   requestFlush(): void {
-    if (this.scheduledFlush === undefined && !this.stopped) this.scheduledFlush = setImmediate(this.onTurnEnd);
+    if (this.scheduledFlush === undefined && !this.stopped) this.scheduledFlush = setImmediate(this.onImmediate);
   }
 
   /**
@@ -382,7 +382,7 @@ export class FlushScheduler {
     clearTimeout(this.timer);
     this.armedFor = deadline;
     const wait = Math.ceil(deadline - performance.now());
-    this.timer = setTimeout(this.onTimer, Math.min(Math.max(wait, 1), LONGEST_TIMER));
+    this.timer = setTimeout(this.onTimer, Math.min(Math.max(wait, 1), MAX_TIMER_DELAY_MS));
   }
 
   /** Cancels the pending flush and wake-up, and ignores new requests until `start` is called. */
@@ -401,7 +401,7 @@ export class FlushScheduler {
     this.requestFlush();
   }
 
-  private readonly onTurnEnd = (): void => {
+  private readonly onImmediate = (): void => {
     this.scheduledFlush = undefined;
     if (this.isWakeDue) this.wake();
     this.isWakeDue = false;
@@ -423,7 +423,7 @@ export class FlushScheduler {
  * Bookkeeping cost that is charged for each queued datagram, as in the kernel. This cost limits the number of empty
  * datagrams.
  */
-const DATAGRAM_OVERHEAD = 512;
+const DATAGRAM_OVERHEAD_BYTES = 512;
 
 /**
  * Queues the datagrams for a paused node, up to the capacity of a socket's receive buffer. Further datagrams are
@@ -433,10 +433,10 @@ export class Backlog {
   private datagrams: ReceivedDatagram[] = [];
   private size = 0;
 
-  constructor(private readonly capacity: number = RECEIVE_BUFFER) {}
+  constructor(private readonly capacity: number = RECEIVE_BUFFER_BYTES) {}
 
   put(datagram: ReceivedDatagram): void {
-    const size = datagram.bytes.length + DATAGRAM_OVERHEAD;
+    const size = datagram.bytes.length + DATAGRAM_OVERHEAD_BYTES;
     if (this.size + size > this.capacity) return;
     this.size += size;
     this.datagrams.push(datagram);

@@ -83,7 +83,7 @@ export class UdpSocket {
     this.sendErrorCount++;
     if (error.address !== undefined && error.port !== undefined) this.onSendError?.(error.address, error.port);
     const now = performance.now();
-    if (now - this.reportedAt < REPORT_EVERY_MS) return;
+    if (now - this.reportedAt < REPORT_INTERVAL_MS) return;
     this.reportedAt = now;
     const host = error.address === undefined ? undefined : canonicalHost(error.address);
     const to = host === undefined ? '' : ` to ${formatAddress({ host, port: error.port ?? 0 })}`;
@@ -104,16 +104,16 @@ export class UdpSocket {
 
   private raiseReceiveBuffer(): void {
     try {
-      this.socket.setRecvBufferSize(RECEIVE_BUFFER);
+      this.socket.setRecvBufferSize(RECEIVE_BUFFER_BYTES);
     } catch {
       // Some systems reject a large size instead of capping it. The default size is good enough.
     }
     // Linux reports twice the granted size to account for its bookkeeping overhead.
     const granted = this.socket.getRecvBufferSize() / (process.platform === 'linux' ? 2 : 1);
-    if (granted >= RECEIVE_BUFFER) return;
+    if (granted >= RECEIVE_BUFFER_BYTES) return;
     this.report(
       'info',
-      `the operating system limited the UDP receive buffer to ${granted} bytes (requested: ${RECEIVE_BUFFER}); see net.core.rmem_max`,
+      `the operating system limited the UDP receive buffer to ${granted} bytes (requested: ${RECEIVE_BUFFER_BYTES}); see net.core.rmem_max`,
       {
         granted,
       },
@@ -125,12 +125,12 @@ export class UdpSocket {
  * Requested size of the receive buffer, which holds thousands of datagrams while the process is busy. The kernel may
  * grant less.
  */
-export const RECEIVE_BUFFER = 4 * 1024 * 1024;
+export const RECEIVE_BUFFER_BYTES = 4 * 1024 * 1024;
 /** Maximum number of sends that can await completion. Further datagrams are dropped to bound memory use. */
 const MAX_PENDING_SENDS = 16_384;
 const MAX_PENDING_BYTES = 32 * 1024 * 1024;
 /** Minimum interval between warnings about failed sends. */
-const REPORT_EVERY_MS = 10_000;
+const REPORT_INTERVAL_MS = 10_000;
 
 /** A received datagram and its source address. */
 export interface ReceivedDatagram {
@@ -154,11 +154,11 @@ interface SendError extends Error {
  */
 function bind(socket: Socket, { port, host }: Address): void {
   let failure: Error | undefined;
-  const note = (error: Error): void => void (failure = error);
-  socket.once('error', note);
+  const onBindError = (error: Error): void => void (failure = error);
+  socket.once('error', onBindError);
   // Without `exclusive`, a cluster worker would bind asynchronously through the primary process.
   socket.bind({ port, address: host, exclusive: true });
-  socket.off('error', note);
+  socket.off('error', onBindError);
   if (failure === undefined) return;
   socket.close();
   throw bindError(failure, { port, host });
@@ -170,7 +170,7 @@ function bind(socket: Socket, { port, host }: Address): void {
  */
 export type DatagramPath = Pick<UdpSocket, 'send' | 'receive'>;
 
-const REASONS: Readonly<Record<string, string>> = {
+const BIND_ERROR_REASONS: Readonly<Record<string, string>> = {
   EADDRINUSE: 'the port is in use by another program',
   EADDRNOTAVAIL: 'the address is not assigned to this machine',
   EACCES: 'permission denied (ports below 1024 require elevated privileges)',
@@ -185,7 +185,7 @@ function bindError(
   const code = error.code ?? 'UNKNOWN';
   return new PeersterError(
     'INVALID_ADDRESS',
-    `cannot listen on ${formatAddress(at)}: ${REASONS[code] ?? error.message}`,
+    `cannot listen on ${formatAddress(at)}: ${BIND_ERROR_REASONS[code] ?? error.message}`,
     {
       address: formatAddress(at),
       system: code,

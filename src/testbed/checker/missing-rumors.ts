@@ -66,14 +66,14 @@ function findInOrder(engine: Engine, texts: ConvergenceTarget): MissingAt {
 function findInAnyOrder({ engine, recorder }: ObservedNetwork): MissingAt {
   const running = [...engine.names.keys()].filter((node) => isRunning(engine, node));
   const held = recorder.deliveryTable.rumors
-    .filter((rumor) => running.some((node) => rumor.holds(node)))
+    .filter((rumor) => running.some((node) => rumor.isStoredAt(node)))
     .sort((a, b) => (a.origin === b.origin ? a.id - b.id : a.origin < b.origin ? -1 : 1));
   return (node) => {
     const missing: MissingRumor[] = [];
     for (const rumor of held) {
       const { origin, id } = rumor;
       const last = missing.at(-1);
-      if (rumor.holds(node)) continue;
+      if (rumor.isStoredAt(node)) continue;
       if (last?.origin === origin && last.last === id - 1) missing[missing.length - 1] = { ...last, last: id };
       else missing.push({ node, origin, first: id, last: id });
     }
@@ -82,7 +82,7 @@ function findInAnyOrder({ engine, recorder }: ObservedNetwork): MissingAt {
 }
 
 export function holds({ engine, recorder }: ObservedNetwork, node: number, origin: string, id: number): boolean {
-  return engine.nextId(node, origin) > id || (recorder.countsArrivals && recorder.holds(node, origin, id));
+  return engine.nextId(node, origin) > id || (recorder.countsArrivals && recorder.hasRumor(node, origin, id));
 }
 
 /** The last id of an origin up to which a running node holds all; 0: none. */

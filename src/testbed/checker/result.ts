@@ -4,7 +4,7 @@ import { formatPercent } from '../../core/format.js';
 import { describeDatagram } from '../../wire/explain-text.js';
 import type { PrintedLine } from '../engines/engine.js';
 import type { NetworkReport } from '../recording/network-report.js';
-import type { Disorder, Recorder, RumorRecord } from '../recording/recorder.js';
+import type { OrderViolation, Recorder, RumorRecord } from '../recording/recorder.js';
 import {
   type Assertion,
   type AssertionResult,
@@ -215,7 +215,7 @@ function measure(assertion: Assertion, run: RecordedRun): Measurement {
   if (deadline !== undefined) return measureDelivered(deadline, run);
   if (!run.isOrdered) return { passed: true, measured: 'not tested: these nodes store messages as unordered sets' };
   const { count, examples } = run.report().outOfOrder;
-  const skips = (early: Disorder, { origin, id }: Disorder) =>
+  const skips = (early: OrderViolation, { origin, id }: OrderViolation) =>
     early.origin === origin && early.expected <= id && id < early.id;
   const twice = examples.find(
     (each, at) => each.id < each.expected && !examples.slice(0, at).some((early) => skips(early, each)),
@@ -304,7 +304,7 @@ export function* pairsOf({ recorder, living, names, began }: RecordedRun, to: No
         rumor,
         node,
         published,
-        age: rumor.holds(node) ? Math.max(0, rumor.acceptedAt(node) - began - published) : undefined,
+        age: rumor.isStoredAt(node) ? Math.max(0, rumor.acceptedAt(node) - began - published) : undefined,
       };
     }
   }

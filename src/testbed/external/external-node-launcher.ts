@@ -194,7 +194,7 @@ class ExternalInstance extends SupervisedInstance {
     const stray =
       port === undefined ? '' : `; the node sends from port ${port} instead of the port that it listens on (P1)`;
     const why = `the client exited successfully, but ${missing}${stray}`;
-    return programFailed(this.name, { why, lines: await this.printed(), isLate: true });
+    return programFailed(this.name, { reason: why, lines: await this.printed(), timedOut: true });
   }
 
   private argumentsOf(call: ClientCall): readonly string[] {

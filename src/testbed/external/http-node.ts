@@ -119,7 +119,7 @@ export class HttpInstance extends SupervisedInstance {
     const answer = await this.call('/registry/messages');
     const messages = parseMessages(answer);
     const why = `the response to /registry/messages is not a list of messages: ${answer.slice(0, 100)}`;
-    if (messages === undefined) throw programFailed(this.name, { why, lines: await this.printed() });
+    if (messages === undefined) throw programFailed(this.name, { reason: why, lines: await this.printed() });
     this.texts.addProcessed(messages, this.init.time.now);
   }
 
@@ -155,7 +155,7 @@ export class HttpInstance extends SupervisedInstance {
       const unanswered = `no response to ${path}`;
       const reason = cause === undefined ? message : `${unanswered}: ${panics.at(-1) ?? (cause as Error).message}`;
       const why = isLate ? `${unanswered} within ${timeout / 1_000} s` : reason;
-      throw programFailed(this.name, { why, lines, isLate });
+      throw programFailed(this.name, { reason: why, lines, timedOut: isLate });
     }
   }
 }

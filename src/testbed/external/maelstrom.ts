@@ -66,7 +66,7 @@ function receiveLine(line: string, instance: MaelstromInstance, process: Process
     instance.receive(line);
   } catch (error) {
     if (!(error instanceof MessageError)) throw error;
-    void process.killBecause(`the process wrote ${error.message}`, line);
+    void process.killForInvalidLine(`the process wrote ${error.message}`, line);
   }
 }
 
@@ -129,7 +129,7 @@ export class MaelstromInstance extends SupervisedInstance {
     );
     if ((await Promise.race([isTaken.then(() => id), this.ended, isLate])) !== undefined) return id;
     const why = `timed out after ${this.clientTimeout / 1_000} s waiting for the node to acknowledge a "broadcast" request`;
-    throw programFailed(this.name, { why, lines: await this.printed(), isLate: true });
+    throw programFailed(this.name, { reason: why, lines: await this.printed(), timedOut: true });
   }
 
   supports(): boolean {

@@ -5,7 +5,7 @@ import type { NodeEvent } from '../../core/protocol/events.js';
 import type { Want } from '../../core/protocol/packet.js';
 import { ExternalNode, type ExternalNodeInit } from '../engines/external-node.js';
 import type { NodeInit, NodeInstance } from '../engines/sockets/node-instance.js';
-import { nodeEnded, type ProcessHandle, programFailed } from '../supervisor/process-handle.js';
+import { nodeExitedError, type ProcessHandle, programFailed } from '../supervisor/process-handle.js';
 import type { OutputLine } from '../supervisor/protocol.js';
 
 /** One instance of an external node in a process of the supervisor. Subclasses decide how it is driven. */
@@ -53,7 +53,7 @@ export abstract class SupervisedInstance extends ExternalNode implements NodeIns
     try {
       const outcome = await Promise.race([isReady, process.exited, late]);
       if (outcome === 'late') {
-        const exit = { why: describeMissing(), lines: await process.output(), isLate: true };
+        const exit = { reason: describeMissing(), lines: await process.output(), timedOut: true };
         throw programFailed(`${this.name} was not ready after ${timeout / 1_000} s`, exit);
       }
       if (outcome !== undefined) throw programFailed(`${this.name} exited before it was ready`, outcome);
@@ -65,7 +65,7 @@ export abstract class SupervisedInstance extends ExternalNode implements NodeIns
     }
     this.process = process;
     void process.exited.then((exit) => {
-      const error = nodeEnded(this.name, exit);
+      const error = nodeExitedError(this.name, exit);
       if (exit.isExpected !== true) this.failure = error.message;
       this.wasKilled = exit.isKilled === true;
       this.stopController.abort(error);

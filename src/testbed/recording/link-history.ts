@@ -14,10 +14,10 @@ const NO_CHANGES: Changes = [];
  * Maximum number of link changes to record, at 8 bytes each. Beyond this limit, a link that is up is assumed to stay
  * up, which can only loosen the lower bounds.
  */
-const MOST_CHANGES = 1_000_000;
+const MAX_CHANGES = 1_000_000;
 
 /** Given the cost of reaching one end of a link, returns the cost of reaching the other end. */
-type Crossing = (cost: number, changes: Changes, isUpAtFirst: boolean) => number;
+type EdgeCost = (cost: number, changes: Changes, isInitiallyUp: boolean) => number;
 
 /**
  * Records how a network's links changed during a run, and finds the shortest paths in the resulting time-varying graph.
@@ -35,8 +35,8 @@ export class LinkHistory implements NetworkObserver {
 
   onLinkChange(at: number, a: number, b: number, isUp: boolean): void {
     const known = this.changes.get(a)?.get(b) ?? [];
-    const wasUp = this.isUpAtFirst(a, b) === (known.length % 2 === 0);
-    if (isUp === wasUp || (wasUp && this.count >= MOST_CHANGES)) return;
+    const wasUp = this.isInitiallyUp(a, b) === (known.length % 2 === 0);
+    if (isUp === wasUp || (wasUp && this.count >= MAX_CHANGES)) return;
     known.push(at);
     this.count++;
     this.nodes = Math.max(this.nodes, a + 1, b + 1);
@@ -65,17 +65,17 @@ export class LinkHistory implements NetworkObserver {
    * link takes `delay`. Times are in milliseconds, and unreachable nodes get Infinity.
    */
   arrivalsFrom(source: number, at: number, delay: number): Float64Array {
-    return this.search(source, at, (since, changes, isUpAtFirst) => nextUp(since, changes, isUpAtFirst) + delay);
+    return this.search(source, at, (since, changes, isInitiallyUp) => nextUp(since, changes, isInitiallyUp) + delay);
   }
 
-  private search(source: number, start: number, cross: Crossing): Float64Array {
+  private search(source: number, start: number, cross: EdgeCost): Float64Array {
     const { links, isComplete } = this;
     const costs = new Float64Array(this.nodes).fill(Number.POSITIVE_INFINITY);
     costs[source] = start;
     const queue = [source];
     const isQueued = new Uint8Array(this.nodes);
-    const reach = (node: number, other: number, changes: Changes, isUpAtFirst: boolean): void => {
-      const cost = cross(costs[node] as number, changes, isUpAtFirst);
+    const relax = (node: number, other: number, changes: Changes, isInitiallyUp: boolean): void => {
+      const cost = cross(costs[node] as number, changes, isInitiallyUp);
       if (cost >= (costs[other] as number)) return;
       costs[other] = cost;
       if (isQueued[other] === 0 && !isComplete) queue.push(other);
@@ -86,10 +86,11 @@ export class LinkHistory implements NetworkObserver {
       const changed = this.changes.size === 0 ? undefined : this.changes.get(node);
       for (let at = 0, degree = node < links.nodes ? links.degree(node) : 0; at < degree; at++) {
         const other = links.neighbor(node, at);
-        reach(node, other, changed?.get(other) ?? NO_CHANGES, true);
+        relax(node, other, changed?.get(other) ?? NO_CHANGES, true);
       }
       if (changed !== undefined)
-        for (const [other, changes] of changed) if (!this.isUpAtFirst(node, other)) reach(node, other, changes, false);
+        for (const [other, changes] of changed)
+          if (!this.isInitiallyUp(node, other)) relax(node, other, changes, false);
     }
     return costs;
   }
@@ -99,7 +100,7 @@ export class LinkHistory implements NetworkObserver {
     return this.links instanceof CompleteGraph && this.count === 0;
   }
 
-  private isUpAtFirst(a: number, b: number): boolean {
+  private isInitiallyUp(a: number, b: number): boolean {
     return Math.max(a, b) < this.links.nodes && this.links.indexOf(a, b) >= 0;
   }
 
@@ -113,10 +114,10 @@ export class LinkHistory implements NetworkObserver {
 /**
  * Returns the earliest time at or after `since` at which a link is up, or Infinity if the link never comes up again.
  */
-function nextUp(since: number, changes: Changes, isUpAtFirst: boolean): number {
+function nextUp(since: number, changes: Changes, isInitiallyUp: boolean): number {
   let past = 0;
   while (past < changes.length && (changes[past] as number) <= since) past++;
-  return isUpAtFirst === (past % 2 === 0) ? since : (changes[past] ?? Number.POSITIVE_INFINITY);
+  return isInitiallyUp === (past % 2 === 0) ? since : (changes[past] ?? Number.POSITIVE_INFINITY);
 }
 
 /** The number and total size of the datagrams of one kind. The size excludes IP and UDP headers. */
@@ -126,7 +127,7 @@ export interface Traffic {
   readonly bytes: number;
 }
 
-const OF_THE_NODE: ReadonlySet<string> = new Set<CounterLabel>([
+const NON_STRATEGY_KINDS: ReadonlySet<string> = new Set<CounterLabel>([
   'status',
   'private',
   'data_request',
@@ -139,8 +140,8 @@ const OF_THE_NODE: ReadonlySet<string> = new Set<CounterLabel>([
  * Returns whether this kind of traffic is attributed to the dissemination strategy. Status packets, private messages,
  * and file and search packets are not, because the node sends them under every strategy.
  */
-export function isOfStrategy({ kind }: Traffic): boolean {
-  return !OF_THE_NODE.has(kind);
+export function isStrategyTraffic({ kind }: Traffic): boolean {
+  return !NON_STRATEGY_KINDS.has(kind);
 }
 
 /** Counts sent datagrams by packet kind and by sender. */
@@ -190,7 +191,7 @@ export class TrafficLoad {
   }
 
   /** Returns the number of datagrams that a node sent and their total size, including headers. */
-  of(node: number): { readonly packets: number; readonly bytes: number } {
+  sentBy(node: number): { readonly packets: number; readonly bytes: number } {
     return { packets: this.packets[node] ?? 0, bytes: this.bytes[node] ?? 0 };
   }
 }

@@ -8,7 +8,7 @@ import type { Time } from '../engines/time.js';
 import { type Distribution, distribution } from './statistics.js';
 
 /** A snapshot of all custom metrics at time `ms`. The values are indexed by node name and then by metric name. */
-export interface MeasureSample {
+export interface CustomMetricSample {
   readonly ms: number;
   readonly values: ReadonlyMap<string, Readonly<Record<string, number>>>;
 }
@@ -17,33 +17,33 @@ export interface MeasureSample {
  * The results for one custom metric: the final value at each running node, and the distribution of the values over
  * time.
  */
-export interface MeasureReport {
+export interface CustomMetricReport {
   readonly values: readonly number[];
-  readonly curve: readonly (Pick<MeasureSample, 'ms'> & Partial<Distribution>)[];
+  readonly curve: readonly (Pick<CustomMetricSample, 'ms'> & Partial<Distribution>)[];
 }
 
 /** Target number of samples per run. At least a fifth of the samples remain when the interval grows. */
-const MOST_SAMPLES = 200;
+const MAX_SAMPLES = 200;
 /** Maximum number of node entries across all samples of a run. */
-const MOST_ENTRIES = 500_000;
+const MAX_ENTRIES = 500_000;
 /** Maximum number of metric names, in case a strategy generates names dynamically. */
-const MOST_MEASURES = 32;
+const MAX_METRICS = 32;
 
 /** The fixed columns of the sample table, which precede one column per metric. */
 export const SAMPLE_COLUMNS = ['seed', 'engine', 'strategy', 'time_ms', 'node'];
 
-export class RecordedMeasures {
+export class CustomMetricCollector {
   private readonly names = new Set<string>();
   private readonly latest = new Map<string, Readonly<Record<string, number>>>();
   /** The last values of crashed nodes, which are restored if a node restarts with its state. */
-  private readonly resting = new Map<string, Readonly<Record<string, number>>>();
-  private taken: MeasureSample[] = [];
+  private readonly crashed = new Map<string, Readonly<Record<string, number>>>();
+  private taken: CustomMetricSample[] = [];
   private step = 1;
-  private clock: { readonly time: Time; readonly began: number } | undefined;
+  private clock: { readonly time: Time; readonly startedAt: number } | undefined;
 
   /** Discards the samples and starts sampling from the current time. The latest values are kept. */
   restart(time: Time): void {
-    this.clock = { time, began: time.now };
+    this.clock = { time, startedAt: time.now };
     [this.taken, this.step] = [[], 1];
   }
 
@@ -55,9 +55,9 @@ export class RecordedMeasures {
     if (!Number.isFinite(value))
       throw new TypeError(`node.record: invalid value ${value} for metric "${name}": must be a finite number`);
     const isColumn = /^[a-z]\w*$/i.test(name) && !SAMPLE_COLUMNS.includes(name);
-    if (!this.names.has(name) && (!isColumn || this.names.size === MOST_MEASURES))
+    if (!this.names.has(name) && (!isColumn || this.names.size === MAX_METRICS))
       throw new TypeError(
-        `cannot record metric "${name}": at most ${MOST_MEASURES} metrics are allowed, and a name must start with a letter, contain only letters, digits and underscores, and not be one of ${SAMPLE_COLUMNS.join(', ')}`,
+        `cannot record metric "${name}": at most ${MAX_METRICS} metrics are allowed, and a name must start with a letter, contain only letters, digits and underscores, and not be one of ${SAMPLE_COLUMNS.join(', ')}`,
       );
     this.samples(0);
     this.names.add(name);
@@ -66,16 +66,16 @@ export class RecordedMeasures {
 
   /** Removes a node's values when the node goes down, and restores them if the node restarts with its state. */
   onNodeChange(node: string, change: NodeStateChange): void {
-    const values = this.latest.get(node) ?? this.resting.get(node);
+    const values = this.latest.get(node) ?? this.crashed.get(node);
     if (values === undefined || !/^(?:crashed|removed|restarted|restarted-without-state)$/.test(change)) return;
     this.samples(0);
-    for (const each of [this.latest, this.resting]) each.delete(node);
-    if (change === 'crashed') this.resting.set(node, values);
+    for (const each of [this.latest, this.crashed]) each.delete(node);
+    if (change === 'crashed') this.crashed.set(node, values);
     if (change === 'restarted') this.latest.set(node, values);
   }
 
-  report(): Readonly<Record<string, MeasureReport>> {
-    const valuesOf = (name: string, nodes: MeasureSample['values']) =>
+  report(): Readonly<Record<string, CustomMetricReport>> {
+    const valuesOf = (name: string, nodes: CustomMetricSample['values']) =>
       [...nodes.values()].flatMap((of) => of[name] ?? []);
     const curveOf = (name: string) =>
       this.samples().map(({ ms, values }) => ({ ms, ...distribution(valuesOf(name, values)) }));
@@ -90,12 +90,12 @@ export class RecordedMeasures {
    * @param ms Samples are taken for all times before the current time plus this many milliseconds. Pass 0 to exclude
    *   the current time.
    */
-  samples(ms = 1): readonly MeasureSample[] {
-    const passed = this.clock === undefined ? 0 : this.clock.time.now - this.clock.began + ms;
-    const most = Math.min(MOST_SAMPLES, MOST_ENTRIES / this.latest.size);
-    let values: MeasureSample['values'] | undefined;
-    while (this.taken.length * this.step < passed)
-      if (this.taken.length <= most)
+  samples(ms = 1): readonly CustomMetricSample[] {
+    const elapsed = this.clock === undefined ? 0 : this.clock.time.now - this.clock.startedAt + ms;
+    const maxSamples = Math.min(MAX_SAMPLES, MAX_ENTRIES / this.latest.size);
+    let values: CustomMetricSample['values'] | undefined;
+    while (this.taken.length * this.step < elapsed)
+      if (this.taken.length <= maxSamples)
         this.taken.push({ ms: this.taken.length * this.step, values: (values ??= new Map(this.latest)) });
       else {
         this.step *= String(this.step).startsWith('1') ? 2 : 5; // The interval grows as 1, 2, 10, 20, 100 and so on.

@@ -6,8 +6,8 @@ import { IP_UDP_HEADER_BYTES } from '../../core/protocol/limits.js';
 import { roundToMicroseconds } from '../scenario/links/link-rule.js';
 import type { EngineKind } from '../scenario/scenario-node.js';
 import type { GraphMeasures } from '../scenario/topology/measures.js';
-import { isOfStrategy, type LinkHistory, type Traffic, type TrafficLoad } from './link-history.js';
-import type { MeasureReport } from './measures.js';
+import { isStrategyTraffic, type LinkHistory, type Traffic, type TrafficLoad } from './link-history.js';
+import type { CustomMetricReport } from './measures.js';
 import { NO_NODE, type RecordedAction, type Recorder, type RumorRecord } from './recorder.js';
 import { type Distribution, distribution, percentile } from './statistics.js';
 
@@ -76,7 +76,7 @@ export interface NetworkReport {
   readonly outOfOrder: ReturnType<Recorder['order']['report']>;
   readonly actions: readonly RecordedAction[];
   /** The metrics that the dissemination strategy recorded, by name. */
-  readonly customMetrics: Readonly<Record<string, MeasureReport>>;
+  readonly customMetrics: Readonly<Record<string, CustomMetricReport>>;
 }
 
 /** The average traffic per delivery, in datagrams and in bytes with and without UDP and IP headers. */
@@ -108,22 +108,22 @@ export interface ReportContext {
   readonly upNodes: readonly number[];
   readonly linkHistory: LinkHistory;
   /** Minimum delay of a link, in milliseconds. */
-  readonly leastDelay: number;
+  readonly minDelay: number;
   readonly graph: GraphMeasures;
 }
 
-const SHARES = [0.1, 0.5, 0.9, 0.95, 0.99, 1];
+const COVERAGE_FRACTIONS = [0.1, 0.5, 0.9, 0.95, 0.99, 1];
 /** The quantiles of propagation time to report. They match the quantiles that Maelstrom reports. */
-const SPREAD_SHARES = [0, 0.5, 0.95, 0.99, 1];
+const PROPAGATION_FRACTIONS = [0, 0.5, 0.95, 0.99, 1];
 const CURVE_STEPS = 60;
 /**
  * Limits on the number of sources and the total number of search steps for computing the lower bounds. Using fewer
  * sources can only loosen the bounds.
  */
-const MOST_SOURCES = 64;
-const MOST_STEPS = 4_000_000;
+const MAX_SOURCES = 64;
+const MAX_SEARCH_STEPS = 4_000_000;
 
-export function reportOf(recorder: Recorder, context: ReportContext): NetworkReport {
+export function buildReport(recorder: Recorder, context: ReportContext): NetworkReport {
   const { load, deliveries, order } = recorder;
   const { engine, seed, ms, upNodes, clockError } = context;
   const rumors = recorder.deliveryTable.published;
@@ -138,27 +138,27 @@ export function reportOf(recorder: Recorder, context: ReportContext): NetworkRep
     rumors: rumors.length,
     order: recorder.countsArrivals ? 'any' : undefined,
     deliveries,
-    coverage: SHARES.map((fraction) => ({ fraction, ms: timeToShare(ages, fraction, expected) })),
+    coverage: COVERAGE_FRACTIONS.map((fraction) => ({ fraction, ms: timeToFraction(ages, fraction, expected) })),
     ...times,
-    curve: coverageOver(ages, expected),
+    curve: coverageCurve(ages, expected),
     residue: expected === 0 ? 0 : 1 - ages.length / expected,
     traffic: load.traffic(),
     packetsLost: load.lost,
     perDelivery: perDelivery(load, deliveries),
-    redundancy: overDeliveries(Math.max(0, load.payloadsArrived - recorder.usefulDatagrams), deliveries),
-    maxHops: rumors.reduce((most, rumor) => Math.max(most, maxHops(rumor)), 0),
+    redundancy: divideByDeliveries(Math.max(0, load.payloadsArrived - recorder.usefulDatagrams), deliveries),
+    maxHops: rumors.reduce((max, rumor) => Math.max(max, maxHops(rumor)), 0),
     load: {
-      packets: distribution(upNodes.map((node) => load.of(node).packets)),
-      bytes: distribution(upNodes.map((node) => load.of(node).bytes)),
+      packets: distribution(upNodes.map((node) => load.sentBy(node).packets)),
+      bytes: distribution(upNodes.map((node) => load.sentBy(node).bytes)),
     },
     lowerBounds: {
       payloads: Math.max(0, upNodes.length - 1) * rumors.length,
-      ...farthest(recorder, context),
+      ...pathLowerBounds(recorder, context),
     },
     graph: context.graph,
     outOfOrder: order.report(),
     actions: recorder.actions,
-    customMetrics: recorder.measures.report(),
+    customMetrics: recorder.customMetrics.report(),
   };
 }
 
@@ -173,8 +173,8 @@ export function deliveryTimes(
   upNodes: readonly number[],
 ): DeliveryTimes & { readonly ages: Float64Array } {
   const { published } = recorder.deliveryTable;
-  const [ages, spread]: [number[], number[]] = [[], []];
-  const first = published.reduce((least, { publishedAt }) => Math.min(least, publishedAt), Number.POSITIVE_INFINITY);
+  const [ages, propagationTimes]: [number[], number[]] = [[], []];
+  const first = published.reduce((min, { publishedAt }) => Math.min(min, publishedAt), Number.POSITIVE_INFINITY);
   let [last, own] = [first, 0];
   for (const rumor of published) {
     let longest = 0;
@@ -187,11 +187,11 @@ export function deliveryTimes(
         own++; // The publisher has its own rumor immediately, which does not count as a delivery.
       else last = Math.max(last, rumor.acceptedAt(node));
     }
-    spread.push(longest);
+    propagationTimes.push(longest);
   }
   const duration = published.length === 0 ? undefined : roundToMicroseconds(last - first);
   return {
-    propagation: spreadOf(spread),
+    propagation: propagationQuantiles(propagationTimes),
     completion: ages.length < published.length * upNodes.length ? undefined : duration,
     lastDelivery: recorder.deliveries === 0 ? undefined : duration,
     meanDelay: ages.length === own ? undefined : ages.reduce((sum, age) => sum + age, 0) / (ages.length - own),
@@ -204,11 +204,11 @@ export function deliveryTimes(
  *
  * @param times Time for each rumor to reach all nodes, or Infinity if a node is missing the rumor.
  */
-function spreadOf(times: readonly number[]): NetworkReport['propagation'] {
+function propagationQuantiles(times: readonly number[]): NetworkReport['propagation'] {
   const ascending = Float64Array.from(times).sort();
-  return SPREAD_SHARES.map((share) => {
-    const ms = percentile(ascending, share);
-    return { fraction: share, ms: Number.isFinite(ms) ? ms : undefined };
+  return PROPAGATION_FRACTIONS.map((fraction) => {
+    const ms = percentile(ascending, fraction);
+    return { fraction, ms: Number.isFinite(ms) ? ms : undefined };
   });
 }
 
@@ -218,8 +218,8 @@ function spreadOf(times: readonly number[]): NetworkReport['propagation'] {
  *
  * @param ages Latencies of the actual deliveries in ascending order, in milliseconds.
  */
-export function timeToShare(ages: ArrayLike<number>, share: number, expected: number): number | undefined {
-  return expected === 0 ? undefined : ages[Math.max(1, Math.ceil(share * expected)) - 1];
+export function timeToFraction(ages: ArrayLike<number>, fraction: number, expected: number): number | undefined {
+  return expected === 0 ? undefined : ages[Math.max(1, Math.ceil(fraction * expected)) - 1];
 }
 
 /**
@@ -227,11 +227,11 @@ export function timeToShare(ages: ArrayLike<number>, share: number, expected: nu
  *
  * @param ages Latencies of the actual deliveries in ascending order, in milliseconds.
  */
-export function coverageOver(ages: ArrayLike<number>, expected: number): NetworkReport['curve'] {
+export function coverageCurve(ages: ArrayLike<number>, expected: number): NetworkReport['curve'] {
   const step = percentile(ages, 1) / CURVE_STEPS;
   // There were no deliveries, or all of them happened at the time of publication.
   if (!(step > 0)) return { step: 0, fractions: ages.length === 0 ? [] : [ages.length / expected] };
-  const shares: number[] = [];
+  const fractions: number[] = [];
   let reached = 0;
   for (let at = 1; at <= CURVE_STEPS; at++) {
     while (
@@ -239,24 +239,27 @@ export function coverageOver(ages: ArrayLike<number>, expected: number): Network
       (ages[reached] as number) <= (at === CURVE_STEPS ? Number.POSITIVE_INFINITY : at * step)
     )
       reached++;
-    shares.push(reached / expected);
+    fractions.push(reached / expected);
   }
-  return { step, fractions: shares };
+  return { step, fractions };
 }
 
 function perDelivery(load: TrafficLoad, deliveries: number): NetworkReport['perDelivery'] {
   const traffic = load.traffic();
   return {
-    rumors: overDeliveries(load.rumors, deliveries),
-    ...costOf(traffic, deliveries),
-    strategy: costOf(traffic.filter(isOfStrategy), deliveries),
+    rumors: divideByDeliveries(load.rumors, deliveries),
+    ...costPerDelivery(traffic, deliveries),
+    strategy: costPerDelivery(traffic.filter(isStrategyTraffic), deliveries),
   };
 }
 
 /** Returns the total of the given traffic, divided by the number of deliveries. */
-export function costOf(traffic: readonly Traffic[], deliveries: number): Cost {
+export function costPerDelivery(traffic: readonly Traffic[], deliveries: number): Cost {
   const sum = (quantity: 'packets' | 'bytes') => traffic.reduce((all, kind) => all + kind[quantity], 0);
-  const [packets, bytes] = [overDeliveries(sum('packets'), deliveries), overDeliveries(sum('bytes'), deliveries)];
+  const [packets, bytes] = [
+    divideByDeliveries(sum('packets'), deliveries),
+    divideByDeliveries(sum('bytes'), deliveries),
+  ];
   return { packets, bytes, bytesWithHeaders: bytes + packets * IP_UDP_HEADER_BYTES };
 }
 
@@ -264,33 +267,33 @@ export function costOf(traffic: readonly Traffic[], deliveries: number): Cost {
  * Divides a cost by the number of deliveries. Returns Infinity if there were none, so that a run that delivers nothing
  * never looks cheap.
  */
-function overDeliveries(amount: number, deliveries: number): number {
+function divideByDeliveries(amount: number, deliveries: number): number {
   return deliveries === 0 ? Number.POSITIVE_INFINITY : amount / deliveries;
 }
 
 function maxHops(rumor: RumorRecord): number {
-  return rumor.hops().reduce((most, hops) => Math.max(most, hops), 0);
+  return rumor.hops().reduce((max, hops) => Math.max(max, hops), 0);
 }
 
 /** Computes the lower bounds on hops and time, using one rumor from each source. */
-function farthest(
+function pathLowerBounds(
   recorder: Recorder,
-  { upNodes, linkHistory, leastDelay }: ReportContext,
+  { upNodes, linkHistory, minDelay }: ReportContext,
 ): Pick<LowerBounds, 'hops' | 'ms'> {
   const bySource = new Map(recorder.deliveryTable.published.map((rumor) => [rumor.source, rumor]));
-  const sources = Math.max(1, Math.min(MOST_SOURCES, Math.floor(MOST_STEPS / linkHistory.size)));
-  const most = { hops: 0, ms: 0 };
+  const sources = Math.max(1, Math.min(MAX_SOURCES, Math.floor(MAX_SEARCH_STEPS / linkHistory.size)));
+  const max = { hops: 0, ms: 0 };
   for (const { source, publishedAt } of [...bySource.values()].slice(0, sources)) {
-    const [hops, arrivals] = [linkHistory.hopsFrom(source), linkHistory.arrivalsFrom(source, publishedAt, leastDelay)];
+    const [hops, arrivals] = [linkHistory.hopsFrom(source), linkHistory.arrivalsFrom(source, publishedAt, minDelay)];
     for (const node of upNodes) {
       const arrival = arrivals[node] ?? Number.POSITIVE_INFINITY;
       if (arrival === Number.POSITIVE_INFINITY) continue;
-      most.hops = Math.max(most.hops, hops[node] as number);
-      most.ms = Math.max(
-        most.ms,
+      max.hops = Math.max(max.hops, hops[node] as number);
+      max.ms = Math.max(
+        max.ms,
         roundToMicroseconds(Math.max(0, arrival - Math.max(publishedAt, recorder.startedAt(node)))),
       );
     }
   }
-  return most;
+  return max;
 }

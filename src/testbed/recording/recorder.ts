@@ -7,7 +7,7 @@ import type { EventKind, NodeEvent } from '../../core/protocol/events.js';
 import type { NetworkObserver, NodeStateChange } from '../engines/network-observer.js';
 import { roundToMicroseconds } from '../scenario/links/link-rule.js';
 import { TrafficLoad } from './link-history.js';
-import { RecordedMeasures } from './measures.js';
+import { CustomMetricCollector } from './measures.js';
 
 /** A timestamped, human-readable description of an action on the network. */
 export interface RecordedAction {
@@ -16,7 +16,7 @@ export interface RecordedAction {
 }
 
 /** Maximum number of actions to record. Churn in a large network produces more actions than anyone would read. */
-const MOST_ACTIONS = 10_000;
+const MAX_ACTIONS = 10_000;
 
 /**
  * A network observer that collects the data for reports, assertions and charts in bounded memory. Times are in
@@ -25,7 +25,7 @@ const MOST_ACTIONS = 10_000;
 export class Recorder implements NetworkObserver {
   readonly deliveryTable: DeliveryTable;
   readonly load: TrafficLoad;
-  readonly measures: RecordedMeasures;
+  readonly customMetrics: CustomMetricCollector;
   readonly order = new OrderChecker();
   /** Number of times that a node accepted a rumor from another node. */
   deliveries = 0;
@@ -45,11 +45,11 @@ export class Recorder implements NetworkObserver {
    */
   constructor(
     nodes: number,
-    measures = new RecordedMeasures(),
+    customMetrics = new CustomMetricCollector(),
     private readonly arrivals?: { nodeOf(peer: Peer): number | undefined },
-    private readonly keepsFormerHolders = false,
+    private readonly tracksFormerReplicas = false,
   ) {
-    this.measures = measures;
+    this.customMetrics = customMetrics;
     this.deliveryTable = new DeliveryTable(nodes);
     this.load = new TrafficLoad(nodes);
   }
@@ -60,7 +60,7 @@ export class Recorder implements NetworkObserver {
 
   onAccepted(at: number, node: number, origin: string, id: number, from: number): void {
     this.order.accept(at, node, origin, id);
-    if (this.countsArrivals && this.holds(node, origin, id)) return;
+    if (this.countsArrivals && this.hasRumor(node, origin, id)) return;
     this.deliveryTable.accept(at, node, origin, id, from);
     if (from !== NO_NODE) this.countDelivery(at, node, from);
   }
@@ -77,13 +77,13 @@ export class Recorder implements NetworkObserver {
     if (event.kind !== 'rumor' || !event.isNew || event.rumor.text === '') return;
     const { origin, id } = event.rumor;
     const from = this.arrivals?.nodeOf(event.from);
-    if (from === undefined || this.holds(node, origin, id)) return;
+    if (from === undefined || this.hasRumor(node, origin, id)) return;
     if (this.deliveryTable.accept(at, node, origin, id, from)) this.countDelivery(at, node, from);
   }
 
   /** Returns whether the node is recorded as having the rumor. */
-  holds(node: number, origin: string, id: number): boolean {
-    return this.deliveryTable.find(origin, id)?.holds(node) === true;
+  hasRumor(node: number, origin: string, id: number): boolean {
+    return this.deliveryTable.find(origin, id)?.isStoredAt(node) === true;
   }
 
   private countDelivery(at: number, node: number, from: number): void {
@@ -98,8 +98,8 @@ export class Recorder implements NetworkObserver {
     if (change === 'added' || change === 'restarted-without-state' || change === 'restarted')
       this.startTimes[node] = at;
     if (change !== 'restarted-without-state') return;
-    this.deliveryTable.forget(node, this.keepsFormerHolders ? at : undefined);
-    this.order.forget(node);
+    this.deliveryTable.resetNode(node, this.tracksFormerReplicas ? at : undefined);
+    this.order.resetNode(node);
   }
 
   /** Returns the time at which the node was added or last restarted, or 0 if the node has run since the start. */
@@ -112,19 +112,19 @@ export class Recorder implements NetworkObserver {
    * measured from the publication or from the node's start, whichever is later.
    */
   ageOf(rumor: RumorRecord, node: number): number {
-    const began = Math.max(rumor.publishedAt, this.startedAt(node));
-    return rumor.holds(node)
-      ? roundToMicroseconds(Math.max(0, rumor.acceptedAt(node) - began))
+    const start = Math.max(rumor.publishedAt, this.startedAt(node));
+    return rumor.isStoredAt(node)
+      ? roundToMicroseconds(Math.max(0, rumor.acceptedAt(node) - start))
       : Number.POSITIVE_INFINITY;
   }
 
-  note(at: number, what: string): void {
-    if (this.actions.length < MOST_ACTIONS) this.actions.push({ at, description: what });
+  recordAction(at: number, description: string): void {
+    if (this.actions.length < MAX_ACTIONS) this.actions.push({ at, description });
   }
 }
 
 /** Maximum number of (rumor, node) pairs to record. Each pair uses 24 bytes. */
-const MOST_PAIRS = 16_000_000;
+const MAX_PAIRS = 16_000_000;
 
 /**
  * Records when each node accepted each rumor, and from which neighbor. Coverage, hop counts and dissemination trees are
@@ -158,7 +158,9 @@ class DeliveryTable {
 
   /** Returns whether all of the given nodes have the same set of rumors. */
   isEqualAt(nodes: readonly number[]): boolean {
-    return this.rumors.every((rumor) => nodes.every((node) => rumor.holds(node) === rumor.holds(nodes[0] as number)));
+    return this.rumors.every((rumor) =>
+      nodes.every((node) => rumor.isStoredAt(node) === rumor.isStoredAt(nodes[0] as number)),
+    );
   }
 
   /** The rumors whose publication was recorded. */
@@ -170,12 +172,12 @@ class DeliveryTable {
    * Clears the rumors of a node that lost its state. If `at` is set, the node is remembered as a former replica until
    * that time.
    */
-  forget(node: number, at: number | undefined): void {
-    for (const rumor of this.rumors) rumor.forget(node, at);
+  resetNode(node: number, at: number | undefined): void {
+    for (const rumor of this.rumors) rumor.resetNode(node, at);
   }
 
   private add(origin: string, id: number): RumorRecord | undefined {
-    if ((this.rumors.length + 1) * this.nodes > MOST_PAIRS) return undefined;
+    if ((this.rumors.length + 1) * this.nodes > MAX_PAIRS) return undefined;
     const rumor = new RumorRecord(origin, id, this.nodes);
     this.rumors.push(rumor);
     const ofOrigin = this.byOrigin.get(origin);
@@ -186,7 +188,7 @@ class DeliveryTable {
 }
 
 /** Describes a rumor that a node accepted twice, or before an earlier rumor from the same origin. */
-export interface Disorder {
+export interface OrderViolation {
   readonly at: number;
   readonly node: number;
   readonly origin: string;
@@ -194,7 +196,7 @@ export interface Disorder {
   readonly expected: number;
 }
 
-const MOST_KEPT = 20;
+const MAX_EXAMPLES = 20;
 
 /**
  * Checks that each node accepts each origin's rumors exactly once and in order.
@@ -208,42 +210,46 @@ class OrderChecker {
    * Acceptances of an unexpected ID, keyed by expected ID, actual ID and origin. Each entry has the first occurrence
    * and a count.
    */
-  private readonly surprises = new Map<string, { readonly first: Disorder; count: number }>();
+  private readonly mismatches = new Map<string, { readonly first: OrderViolation; count: number }>();
   /**
    * For each origin, the IDs of all accepted rumors and the next ID that each node expects. Origins are the outer key
    * because a separate map for each node would cost 200 bytes per node.
    */
-  private readonly origins = new Map<string, { readonly texts: Set<number>; readonly nextIds: Map<number, number> }>();
+  private readonly origins = new Map<
+    string,
+    { readonly messageIds: Set<number>; readonly nextIds: Map<number, number> }
+  >();
 
   accept(at: number, node: number, origin: string, id: number): void {
     let known = this.origins.get(origin);
-    if (known === undefined) this.origins.set(origin, (known = { texts: new Set(), nextIds: new Map() }));
+    if (known === undefined) this.origins.set(origin, (known = { messageIds: new Set(), nextIds: new Map() }));
     const expected = known.nextIds.get(node) ?? 1;
     known.nextIds.set(node, id + 1);
-    known.texts.add(id);
+    known.messageIds.add(id);
     if (id === expected) return;
     const key = `${expected} ${id} ${origin}`;
-    const surprise = this.surprises.get(key);
-    if (surprise === undefined) this.surprises.set(key, { first: { at, node, origin, id, expected }, count: 1 });
-    else surprise.count++;
+    const mismatch = this.mismatches.get(key);
+    if (mismatch === undefined) this.mismatches.set(key, { first: { at, node, origin, id, expected }, count: 1 });
+    else mismatch.count++;
   }
 
   /** Resets the expected IDs of a node that lost its state. */
-  forget(node: number): void {
+  resetNode(node: number): void {
     for (const { nextIds } of this.origins.values()) nextIds.delete(node);
   }
 
   /** Returns the number of order violations and the earliest examples. */
-  report(): { readonly count: number; readonly examples: readonly Disorder[] } {
-    const broken = [...this.surprises.values()].filter(
-      ({ first }) => first.id < first.expected || this.skipsText(first),
+  report(): { readonly count: number; readonly examples: readonly OrderViolation[] } {
+    const violations = [...this.mismatches.values()].filter(
+      ({ first }) => first.id < first.expected || this.skipsMessage(first),
     );
-    const examples = broken.map(({ first }) => first).sort((a, b) => a.at - b.at);
-    return { count: broken.reduce((sum, { count }) => sum + count, 0), examples: examples.slice(0, MOST_KEPT) };
+    const examples = violations.map(({ first }) => first).sort((a, b) => a.at - b.at);
+    return { count: violations.reduce((sum, { count }) => sum + count, 0), examples: examples.slice(0, MAX_EXAMPLES) };
   }
 
-  private skipsText({ origin, expected, id }: Disorder): boolean {
-    for (const text of this.origins.get(origin)?.texts ?? []) if (text >= expected && text < id) return true;
+  private skipsMessage({ origin, expected, id }: OrderViolation): boolean {
+    for (const messageId of this.origins.get(origin)?.messageIds ?? [])
+      if (messageId >= expected && messageId < id) return true;
     return false;
   }
 }
@@ -269,7 +275,7 @@ export class RumorRecord {
    * Nodes that had the rumor until they lost their state. Recorded only on request, because the list grows with every
    * restart.
    */
-  private readonly formerHolders: { readonly node: number; readonly since: number; readonly until: number }[] = [];
+  private readonly formerReplicas: { readonly node: number; readonly since: number; readonly until: number }[] = [];
 
   constructor(
     readonly origin: string,
@@ -283,7 +289,7 @@ export class RumorRecord {
 
   /** Records that a node accepted the rumor. Does nothing if the node already has the rumor. */
   accept(node: number, at: number, from: number): void {
-    if (this.holds(node)) return;
+    if (this.isStoredAt(node)) return;
     this.acceptedTimes[node] = at;
     this.deliverers[node] = from;
     // Use the deliverer's hop count even if the deliverer has lost its state. It may have sent the rumor earlier and
@@ -295,13 +301,13 @@ export class RumorRecord {
     this.publishedAt = at;
   }
 
-  forget(node: number, at: number | undefined): void {
-    if (at !== undefined && this.holds(node))
-      this.formerHolders.push({ node, since: this.acceptedAt(node), until: at });
+  resetNode(node: number, at: number | undefined): void {
+    if (at !== undefined && this.isStoredAt(node))
+      this.formerReplicas.push({ node, since: this.acceptedAt(node), until: at });
     this.acceptedTimes[node] = NEVER;
   }
 
-  holds(node: number): boolean {
+  isStoredAt(node: number): boolean {
     return (this.acceptedTimes[node] ?? NEVER) !== NEVER;
   }
 
@@ -309,10 +315,10 @@ export class RumorRecord {
    * Returns the time since which a node had the rumor just before the time `before`, or Infinity if the node did not
    * have it. Periods before a loss of state are considered only if former replicas are tracked.
    */
-  heldSince(node: number, before: number): number {
-    if (this.holds(node) && this.acceptedAt(node) < before) return this.acceptedAt(node);
+  storedSince(node: number, before: number): number {
+    if (this.isStoredAt(node) && this.acceptedAt(node) < before) return this.acceptedAt(node);
     return (
-      this.formerHolders.find((each) => each.node === node && each.since < before && before <= each.until)?.since ??
+      this.formerReplicas.find((each) => each.node === node && each.since < before && before <= each.until)?.since ??
       Number.POSITIVE_INFINITY
     );
   }
@@ -332,7 +338,7 @@ export class RumorRecord {
    * the path is unknown.
    */
   hops(): readonly number[] {
-    return this.hopCounts.map((_, node) => (this.holds(node) ? this.countHops(node) : 0));
+    return this.hopCounts.map((_, node) => (this.isStoredAt(node) ? this.countHops(node) : 0));
   }
 
   /**

@@ -9,8 +9,8 @@ export function mean(values: readonly number[]): number {
  * @param ascending The values, sorted in ascending order.
  * @param fraction The percentile as a fraction from 0 to 1.
  */
-export function percentile(ascending: ArrayLike<number>, share: number): number {
-  const at = Math.ceil(share * ascending.length) - 1;
+export function percentile(ascending: ArrayLike<number>, fraction: number): number {
+  const at = Math.ceil(fraction * ascending.length) - 1;
   return ascending[Math.min(ascending.length - 1, Math.max(0, at))] ?? Number.NaN;
 }
 

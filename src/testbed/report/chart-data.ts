@@ -24,12 +24,12 @@ export function collectChartData(network: RecordedNetwork): ChartData {
     infection: first === undefined ? undefined : infectionOf(first, engine.names),
     map: living.length > MOST_MAPPED ? undefined : mapOf(network, living),
     hops: rumors.flatMap((rumor) => [...rumor.hops()].filter((hops) => hops > 0)),
-    load: living.map((node) => recorder.load.of(node).packets),
+    load: living.map((node) => recorder.load.sentBy(node).packets),
   };
 }
 
 function infectionOf(rumor: RumorRecord, names: readonly string[]): ChartData['infection'] {
-  const holders = names.flatMap((_, node) => (rumor.holds(node) ? [node] : []));
+  const holders = names.flatMap((_, node) => (rumor.isStoredAt(node) ? [node] : []));
   if (holders.length > MOST_INFECTIONS || !isTree(rumor, holders)) return undefined;
   const tree = holders.map((node) => {
     const from = rumor.deliveredBy(node);
@@ -48,7 +48,9 @@ function isTree(rumor: RumorRecord, holders: readonly number[]): boolean {
   const hops = rumor.hops();
   const isRooted = (node: number): boolean => {
     const from = rumor.deliveredBy(node);
-    return from === NO_NODE ? node === rumor.source : rumor.holds(from) && hops[from] === (hops[node] as number) - 1;
+    return from === NO_NODE
+      ? node === rumor.source
+      : rumor.isStoredAt(from) && hops[from] === (hops[node] as number) - 1;
   };
   return rumor.source !== NO_NODE && holders.every(isRooted);
 }
@@ -64,7 +66,7 @@ function mapOf({ engine, recorder }: RecordedNetwork, living: readonly number[])
   const { published } = recorder.deliveryTable;
   const nodes = living.map((node) => {
     const ages = published.map((rumor) =>
-      rumor.holds(node) ? rumor.acceptedAt(node) - rumor.publishedAt : Number.POSITIVE_INFINITY,
+      rumor.isStoredAt(node) ? rumor.acceptedAt(node) - rumor.publishedAt : Number.POSITIVE_INFINITY,
     );
     const slowest = ages.reduce((most, age) => Math.max(most, age), 0);
     const isReached = ages.length > 0 && slowest < Number.POSITIVE_INFINITY;

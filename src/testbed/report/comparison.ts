@@ -1,4 +1,4 @@
-import type { MeasureSample } from '../recording/measures.js';
+import type { CustomMetricSample } from '../recording/measures.js';
 import { type Distribution, distribution } from '../recording/statistics.js';
 import type { Scenario } from '../scenario/scenario.js';
 import type { ChartData } from './chart-data.js';
@@ -14,7 +14,7 @@ export interface StrategyRuns extends ScenarioRuns {
   /** Of the first run; undefined: it was not collected. */
   readonly chartData: ChartData | undefined;
   /** What the strategy has recorded in each run; empty unless it was asked for. */
-  readonly samples: readonly (readonly MeasureSample[])[];
+  readonly samples: readonly (readonly CustomMetricSample[])[];
 }
 
 /** A measure by which dissemination strategies are compared. The less the better. */

@@ -59,7 +59,7 @@ export function* csvRowsOf(network: RecordedNetwork, { seed }: ScenarioRun, isFi
   for (const rumor of recorder.deliveryTable.published) {
     const hops = rumor.hops();
     for (const node of names.keys()) {
-      if (!rumor.holds(node)) continue;
+      if (!rumor.isStoredAt(node)) continue;
       const accepted = rumor.acceptedAt(node);
       const cells = [
         seed,

@@ -3,8 +3,8 @@
 import { formatNumber } from '../../core/format.js';
 import type { Outcome, Result } from '../checker/result.js';
 import type { Engine } from '../engines/engine.js';
-import { isOfStrategy, type Traffic } from '../recording/link-history.js';
-import { type Cost, costOf, type NetworkReport } from '../recording/network-report.js';
+import { isStrategyTraffic, type Traffic } from '../recording/link-history.js';
+import { type Cost, costPerDelivery, type NetworkReport } from '../recording/network-report.js';
 import type { Recorder } from '../recording/recorder.js';
 import { type Distribution, distribution, mean } from '../recording/statistics.js';
 import type { AssertionResult } from '../scenario/assertion.js';
@@ -206,12 +206,12 @@ export function trafficPerDelivery(runs: Reports): readonly (Cost & { readonly k
   const kinds = [...new Set(traffic.map(({ kind }) => kind))];
   const costs = (kind: string, isMeant: (traffic: Traffic) => boolean) => ({
     kind,
-    ...costOf(traffic.filter(isMeant), deliveries || 1),
+    ...costPerDelivery(traffic.filter(isMeant), deliveries || 1),
   });
   return [
     ...kinds.map((kind) => costs(kind, (each) => each.kind === kind)),
-    costs('strategy total', isOfStrategy),
-    costs('node total', (each) => !isOfStrategy(each)),
+    costs('strategy total', isStrategyTraffic),
+    costs('node total', (each) => !isStrategyTraffic(each)),
     costs('all', () => true),
   ];
 }

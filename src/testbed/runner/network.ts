@@ -10,8 +10,8 @@ import { type ConvergenceTarget, makeConvergenceCheck } from '../engines/converg
 import { InvariantViolationError } from '../engines/emulated/invariants.js';
 import type { Engine } from '../engines/engine.js';
 import { LinkHistory } from '../recording/link-history.js';
-import type { RecordedMeasures } from '../recording/measures.js';
-import { type NetworkReport, reportOf } from '../recording/network-report.js';
+import type { CustomMetricCollector } from '../recording/measures.js';
+import { buildReport, type NetworkReport } from '../recording/network-report.js';
 import { NO_NODE, Recorder, type RumorRecord } from '../recording/recorder.js';
 import type { CheckedReport } from '../report/results.js';
 import type { ActiveFaults } from '../scenario/faults/active-faults.js';
@@ -49,7 +49,7 @@ interface NetworkParts {
   readonly texts: ConvergenceTarget;
   readonly firstFailure: FirstFailure;
   readonly strategies: ReadonlyMap<string, NamedStrategy>;
-  readonly measures: RecordedMeasures;
+  readonly measures: CustomMetricCollector;
   readonly observers?: RunMonitor | undefined;
 }
 
@@ -86,7 +86,12 @@ export class Network {
     const fail = (failure: Error) => {
       if (!isOfEmulatedDisk(failure, engine, scenario)) firstFailure.error ??= failure;
     };
-    this.player = new TimelinePlayer(engine, faults, (at, text) => this.recorder.note(at - this.startedAt, text), fail);
+    this.player = new TimelinePlayer(
+      engine,
+      faults,
+      (at, text) => this.recorder.recordAction(at - this.startedAt, text),
+      fail,
+    );
     this.generator = new WorkloadGenerator(engine, parts.random.fork('workload'), fail);
     this.linkHistory = new LinkHistory(parts.links);
     engine.observe(this.linkHistory);
@@ -175,14 +180,14 @@ export class Network {
   /** The numbers since the end of the warm-up. */
   report(): NetworkReport {
     const { engine, recorder, linkHistory } = this;
-    return reportOf(recorder, {
+    return buildReport(recorder, {
       engine: engine.kind,
       clockError: engine.clockError,
       seed: engine.seed,
       ms: Math.round(engine.time.now - this.startedAt),
       upNodes: this.living(),
       linkHistory,
-      leastDelay: this.leastDelay,
+      minDelay: this.leastDelay,
       graph: this.measures,
     });
   }
@@ -223,7 +228,7 @@ export class Network {
   get deliveredFraction(): number {
     const { published } = this.recorder.deliveryTable;
     const nodes = [...this.living(), ...this.player.endedByThemselves()];
-    const held = published.reduce((sum, rumor) => sum + nodes.filter((node) => rumor.holds(node)).length, 0);
+    const held = published.reduce((sum, rumor) => sum + nodes.filter((node) => rumor.isStoredAt(node)).length, 0);
     return held / Math.max(1, nodes.length * Math.max(published.length, this.player.given + this.generator.given));
   }
 

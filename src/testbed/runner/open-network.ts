@@ -10,7 +10,7 @@ import type { RunObserverFactory } from '../engines/network-observer.js';
 import type { EngineOptions } from '../engines/options.js';
 import { runInSlices } from '../engines/time-slicing.js';
 import type { ProgramPool } from '../external/stdio/program-pool.js';
-import { RecordedMeasures } from '../recording/measures.js';
+import { CustomMetricCollector } from '../recording/measures.js';
 import { checkAttached, checkProtocols } from '../scenario/checks/scenario.js';
 import { ActiveFaults } from '../scenario/faults/active-faults.js';
 import type { LinkFault } from '../scenario/faults/fault.js';
@@ -243,7 +243,7 @@ interface NetworkStrategies {
   /** Whether all of them are those of the course: its requirements say what each node is to send. */
   readonly areOfCourse: boolean;
   /** What they record. */
-  readonly measures: RecordedMeasures;
+  readonly measures: CustomMetricCollector;
 }
 
 /**
@@ -258,7 +258,7 @@ async function loadStrategies(
   const chosen = given === undefined ? scenario : { ...scenario, strategy: given.name };
   checkSettingsWithoutStrategy(chosen);
   const names = strategiesOf(chosen);
-  const measures = new RecordedMeasures();
+  const measures = new CustomMetricCollector();
   const modules: StrategyModules = new Map();
   const find = async (name: string): Promise<NamedStrategy> => {
     const strategy = name === given?.name ? given : await findStrategy(name, onFailure, modules);

@@ -7,7 +7,7 @@ import { toWord } from '../../api/messages/enums.js';
 import { invalidRequest, invalidSetting, PeersterError } from '../../core/protocol/errors.js';
 import type { Duration } from '../../gen/google/protobuf/duration.js';
 import * as api from '../../gen/peerster/v1alpha/network.js';
-import { LONGEST_TIMER } from '../../node/udp/system-clock.js';
+import { MAX_TIMER_DELAY_MS } from '../../node/udp/system-clock.js';
 import type { AttachedNode } from '../scenario/attached-node.js';
 import { withCourseCommands } from '../scenario/programs/commands.js';
 import {
@@ -99,8 +99,8 @@ export function checkDirectory({ directory }: ExternalProgram): void {
 /** Throws UNSUPPORTED where this system has no sandbox for the programs that ask for one. */
 export async function checkSandboxAvailable(programs: readonly (ExternalProgram | undefined)[]): Promise<void> {
   if (!programs.some((program) => program?.isSandboxed)) return;
-  const { whySandboxUnavailable } = await import('../supervisor/isolated-run.js');
-  const reason = whySandboxUnavailable();
+  const { sandboxUnavailableReason } = await import('../supervisor/isolated-run.js');
+  const reason = sandboxUnavailableReason();
   if (reason !== undefined)
     throw new PeersterError(
       'UNSUPPORTED',
@@ -135,7 +135,7 @@ function readInterface(requested: api.ProgramInterface): ProgramInterface {
 function readLimits(message: api.ProgramLimits | undefined): ProgramLimits {
   if (message === undefined) return DEFAULT_PROGRAM_LIMITS;
   const readMs = (limit: Duration | undefined, name: string, fallback: number): number =>
-    limit === undefined ? fallback : Math.min(toMilliseconds(limit, `limits.${name}`), LONGEST_TIMER / 2); // two may be waited for at once
+    limit === undefined ? fallback : Math.min(toMilliseconds(limit, `limits.${name}`), MAX_TIMER_DELAY_MS / 2); // two may be waited for at once
   const { build, start, client, memory, output, openFiles, processes, disk } = DEFAULT_PROGRAM_LIMITS;
   return {
     build: readMs(message.build, 'build', build),

@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import { readProcFile } from '../../node/proc-file.js';
 import { findBuiltProgram } from './built-program.js';
 import { SupervisorClient } from './process-handle.js';
-import { commandInSandbox, environmentInSandbox, findBubblewrap, handOverCommand, isSystemRoot } from './sandbox.js';
+import { chownCommand, commandInSandbox, environmentInSandbox, findBubblewrap, isSystemRoot } from './sandbox.js';
 import { removeDirectory } from './supervisor.js';
 
 /**
@@ -19,7 +19,7 @@ import { removeDirectory } from './supervisor.js';
  * addresses to the local machine, so that outgoing connections fail immediately. If the `ip` tool is missing, only
  * loopback is available.
  */
-const WITH_ADDRESS = `(
+const NETWORK_SETUP_SCRIPT = `(
   PATH="$PATH:/usr/sbin:/sbin"
   ip link add eth0 type veth peer name eth1 && ip link set eth1 up && ip link set eth0 up && ip addr add 10.0.0.1/24 dev eth0 || ip addr add 10.0.0.1 dev lo
   ip route add local default dev lo src 10.0.0.1
@@ -49,7 +49,7 @@ export function isolatedCommand(argv: readonly string[]): readonly string[] {
     '--',
     '/bin/sh',
     '-c',
-    WITH_ADDRESS,
+    NETWORK_SETUP_SCRIPT,
     'sh',
     ...argv,
   ];
@@ -81,24 +81,24 @@ export async function runIsolated(
   child.stdin?.on('error', () => {}).end(input); // The command may exit before it has read all of its input.
   const stop = (): void => void (child.connected && child.disconnect());
   signal.addEventListener('abort', stop, { once: true });
-  const [status, killer] = (await once(child, 'exit')) as [number | null, NodeJS.Signals | null];
+  const [status, exitSignal] = (await once(child, 'exit')) as [number | null, NodeJS.Signals | null];
   signal.removeEventListener('abort', stop);
   await supervisor.close();
   await removeDirectory(directory);
-  return status ?? 128 + constants.signals[killer ?? 'SIGKILL'];
+  return status ?? 128 + constants.signals[exitSignal ?? 'SIGKILL'];
 }
 
-const INSTALL = 'install bubblewrap, for example with "apt-get install bubblewrap"';
+const INSTALL_ADVICE = 'install bubblewrap, for example with "apt-get install bubblewrap"';
 
 /**
  * Tests the sandbox by running a trivial command. Returns undefined if the sandbox works. Otherwise, returns the reason
  * and a suggested fix.
  */
-export function whySandboxUnavailable(): string | undefined {
+export function sandboxUnavailableReason(): string | undefined {
   if (process.platform !== 'linux') return `the sandbox requires Linux, but this system is ${process.platform}`;
   const directory = mkdtempSync(join(tmpdir(), 'peerster-sandbox-'));
   try {
-    if (isSystemRoot()) run(handOverCommand(directory));
+    if (isSystemRoot()) run(chownCommand(directory));
     const sandbox = { network: 'shared', home: directory, readable: [] } as const;
     return explain(
       run(isolatedCommand(commandInSandbox(['true'], directory, sandbox, {})), environmentInSandbox(sandbox)),
@@ -115,7 +115,7 @@ function run([command = '', ...args]: readonly string[], env = process.env): Spa
 function explain({ status, error, stderr }: SpawnSyncReturns<string>): string | undefined {
   if (status === 0) return undefined;
   if (error !== undefined && 'code' in error && error.code === 'ENOENT')
-    return `the sandbox requires bwrap; ${INSTALL}`;
+    return `the sandbox requires bwrap; ${INSTALL_ADVICE}`;
   const reason = error?.message ?? stderr.trim().split('\n', 1)[0];
   return `cannot create the namespaces that the sandbox requires (${reason}); ${advise()}`;
 }

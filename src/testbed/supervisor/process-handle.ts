@@ -5,7 +5,7 @@ import { type ChildProcess, execFile, execFileSync, fork, type StdioOptions } fr
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { PeersterError } from '../../core/protocol/errors.js';
-import { visible } from '../../node/logging/line-formatter.js';
+import { escapeInvisible } from '../../node/logging/line-formatter.js';
 import type { LaunchOptions, OutputLine, ProcessExit, SupervisorCommand, SupervisorMessage } from './protocol.js';
 import { killGroup } from './supervised-process.js';
 
@@ -23,7 +23,7 @@ export class ProcessHandle {
   private pid: number | undefined;
   private exit: ProcessExit | undefined;
   private isEndExpected = false;
-  private wrongLine: { readonly why: string; readonly line: OutputLine } | undefined;
+  private invalidLine: { readonly reason: string; readonly line: OutputLine } | undefined;
   private readonly pendingReplies: Reply[] = [];
   private resolveReady: (line: string) => void = () => {};
   private rejectReady: (error: Error) => void = () => {};
@@ -49,14 +49,14 @@ export class ProcessHandle {
 
   /** Waits for the process to exit, and kills the process if it is still running after `timeout` milliseconds. */
   async exitWithin(timeout: number): Promise<ProcessExit> {
-    let isLate = false;
+    let timedOut = false;
     const timer = setTimeout(() => {
-      isLate = true;
+      timedOut = true;
       void this.kill();
     }, timeout);
     const exit = await this.exited;
     clearTimeout(timer);
-    return isLate ? { ...exit, isLate, why: `timed out after ${timeout / 1_000} s` } : exit;
+    return timedOut ? { ...exit, timedOut, reason: `timed out after ${timeout / 1_000} s` } : exit;
   }
 
   /** Sends a signal to the process group. Resolves when the supervisor has sent the signal. */
@@ -75,8 +75,8 @@ export class ProcessHandle {
    * Kills the process group because the process wrote an invalid line. The exit information includes the reason and the
    * line.
    */
-  async killBecause(why: string, line: string): Promise<void> {
-    this.wrongLine ??= { why, line: { wall: Date.now(), text: line } };
+  async killForInvalidLine(reason: string, line: string): Promise<void> {
+    this.invalidLine ??= { reason, line: { wall: Date.now(), text: line } };
     await this.kill();
   }
 
@@ -97,7 +97,7 @@ export class ProcessHandle {
       case 'lines':
         this.onLines(message.lines);
         break;
-      case 'answer':
+      case 'reply':
         this.pendingReplies.shift()?.(message.lines);
         break;
       case 'ended':
@@ -110,7 +110,7 @@ export class ProcessHandle {
     if (this.exit !== undefined) return;
     killGroup(this.pid, 'SIGKILL');
     this.finish({
-      why: 'the supervisor was terminated, which stopped all programs; restart the network',
+      reason: 'the supervisor was terminated, which stopped all programs; restart the network',
       status: undefined,
       lines: [],
     });
@@ -126,11 +126,11 @@ export class ProcessHandle {
 
   private finish(exit: ProcessExit): void {
     if (this.exit !== undefined) return;
-    const { why, line } = this.wrongLine ?? { why: exit.why, line: [] };
+    const { reason, line } = this.invalidLine ?? { reason: exit.reason, line: [] };
     const lines = [exit.lines, line].flat();
-    this.exit = { ...exit, why, lines, isExpected: this.isEndExpected && this.wrongLine === undefined };
+    this.exit = { ...exit, reason, lines, isExpected: this.isEndExpected && this.invalidLine === undefined };
     for (const reply of this.pendingReplies.splice(0)) reply(lines);
-    this.rejectReady(new PeersterError('PROGRAM_FAILED', [why, ...lines.map(({ text }) => text)].join(': ')));
+    this.rejectReady(new PeersterError('PROGRAM_FAILED', [reason, ...lines.map(({ text }) => text)].join(': ')));
     this.resolveExited(this.exit);
   }
 }
@@ -141,11 +141,11 @@ export class Semaphore {
 
   constructor(private permits: number) {}
 
-  async run<T>(act: () => Promise<T>): Promise<T> {
+  async run<T>(task: () => Promise<T>): Promise<T> {
     if (this.permits > 0) this.permits--;
     else await new Promise<void>((resolve) => this.waiting.push(resolve));
     try {
-      return await act();
+      return await task();
     } finally {
       const next = this.waiting.shift();
       if (next === undefined) this.permits++;
@@ -155,8 +155,8 @@ export class Semaphore {
 }
 
 /** Maximum number of attempts to run a client program whose port is in use. */
-const MOST_TRIES = 5;
-const PORT_WAIT = 500;
+const MAX_CLIENT_ATTEMPTS = 5;
+const PORT_RETRY_DELAY_MS = 500;
 
 /**
  * Starts child processes that cannot outlive this process. A separate supervisor process spawns the children, and kills
@@ -164,8 +164,8 @@ const PORT_WAIT = 500;
  */
 export class SupervisorClient {
   private readonly processes = new Map<number, ProcessHandle>();
-  private readonly clientTurns = new Semaphore(1);
-  private started = 0;
+  private readonly clientLock = new Semaphore(1);
+  private nextId = 0;
 
   private constructor(private readonly child: ChildProcess) {
     child.on('message', (message: SupervisorMessage) => this.processes.get(message.id)?.receive(message));
@@ -186,7 +186,7 @@ export class SupervisorClient {
 
   /** Launches a program. Use the returned handle to find out whether the program started. */
   launch(options: LaunchOptions, onLines?: LineListener): ProcessHandle {
-    const id = this.started++;
+    const id = this.nextId++;
     const handle = new ProcessHandle(id, (command) => this.send(command), onLines);
     this.processes.set(id, handle);
     void handle.exited.then(() => this.processes.delete(id));
@@ -209,36 +209,36 @@ export class SupervisorClient {
    * @param timeout Timeout for each attempt, in milliseconds.
    */
   runClient(options: LaunchOptions, timeout: number): Promise<ProcessExit> {
-    return this.clientTurns.run(async () => {
-      for (let tries = 1; ; tries++) {
+    return this.clientLock.run(async () => {
+      for (let attempt = 1; ; attempt++) {
         const exit = await this.launch(options).exitWithin(timeout);
         const isPortTaken =
           exit.status !== 0 && exit.lines.some(({ text }) => /address already in use|EADDRINUSE/i.test(text));
-        if (!isPortTaken || tries === MOST_TRIES) return exit;
-        await sleep(PORT_WAIT);
+        if (!isPortTaken || attempt === MAX_CLIENT_ATTEMPTS) return exit;
+        await sleep(PORT_RETRY_DELAY_MS);
       }
     });
   }
 
   /** Asks the supervisor to remove a directory after all processes have exited, even if this process crashes. */
   removeAtExit(directory: string): void {
-    this.send({ kind: 'sweep', directory });
+    this.send({ kind: 'remove-at-exit', directory });
   }
 
   /** Kills all remaining processes. Resolves when those processes and the supervisor have exited. */
   async close(): Promise<void> {
     if (this.child.exitCode !== null || this.child.signalCode !== null) return;
     // Wait only for `exit`, because an error on the IPC channel does not mean that the supervisor has exited.
-    const gone = new Promise<void>((resolve) => this.child.once('exit', () => resolve()));
+    const exited = new Promise<void>((resolve) => this.child.once('exit', () => resolve()));
     if (this.child.connected) this.child.disconnect();
     // Also send SIGTERM, because Node.js never closes an IPC channel that has received a partial message.
     this.child.kill('SIGTERM');
-    await gone;
+    await exited;
   }
 
   private send(command: SupervisorCommand): void {
     if (this.child.connected) this.child.send(command);
-    else if (command.kind !== 'sweep') this.processes.get(command.id)?.abandon();
+    else if (command.kind !== 'remove-at-exit') this.processes.get(command.id)?.abandon();
   }
 
   private onExit(): void {
@@ -251,57 +251,66 @@ export class SupervisorClient {
  * pipes.
  */
 export async function makePipes(paths: readonly string[]): Promise<void> {
-  await promisify(execFile)('mkfifo', ['-m', '600', ...paths]).catch(refusePipes);
+  await promisify(execFile)('mkfifo', ['-m', '600', ...paths]).catch(throwPipesUnsupported);
 }
 
 /** Synchronous version of `makePipes`, for emulated runs in which nothing else may happen in the meantime. */
-export function makePipesAtOnce(paths: readonly string[]): void {
+export function makePipesSync(paths: readonly string[]): void {
   try {
     execFileSync('mkfifo', ['-m', '600', ...paths]);
   } catch (error) {
-    refusePipes(error as Error);
+    throwPipesUnsupported(error as Error);
   }
 }
 
-function refusePipes({ message }: Error): never {
+function throwPipesUnsupported({ message }: Error): never {
   throw new PeersterError('UNSUPPORTED', `cannot create the named pipes that stdio nodes require: ${message}`);
 }
 
 /** Limits on the program output in an error message: the number of lines, and the number of characters per line. */
-const SHOWN = { lines: 10, characters: 300 };
+const OUTPUT_EXCERPT_LIMITS = { lines: 10, characters: 300 };
 
-type ExitSummary = Pick<ProcessExit, 'why' | 'lines' | 'isLate' | 'isKilled'>;
+type ExitSummary = Pick<ProcessExit, 'reason' | 'lines' | 'timedOut' | 'isKilled'>;
 
 /**
  * Builds the PROGRAM_FAILED error for an external program, including the reason and the last output lines. The metadata
  * key `timedOut` is set if an overloaded machine may have caused the failure.
  */
-export function programFailed(who: string, exit: ExitSummary, metadata: PeersterError['metadata'] = {}): PeersterError {
-  const isLate = exit.isLate === true || exit.isKilled === true;
-  return new PeersterError('PROGRAM_FAILED', inWords(who, exit), isLate ? { ...metadata, timedOut: 'yes' } : metadata);
+export function programFailed(
+  name: string,
+  exit: ExitSummary,
+  metadata: PeersterError['metadata'] = {},
+): PeersterError {
+  const timedOut = exit.timedOut === true || exit.isKilled === true;
+  return new PeersterError(
+    'PROGRAM_FAILED',
+    formatFailure(name, exit),
+    timedOut ? { ...metadata, timedOut: 'yes' } : metadata,
+  );
 }
 
 /** Builds the CLOSED error for a node whose process has exited. */
-export function nodeEnded(name: string, exit: ExitSummary): PeersterError {
-  return new PeersterError('CLOSED', inWords(`${name} exited`, exit));
+export function nodeExitedError(name: string, exit: ExitSummary): PeersterError {
+  return new PeersterError('CLOSED', formatFailure(`${name} exited`, exit));
 }
 
 /**
  * Matches the first line of a crash report from Go, Python, Rust, Java or C++. A long stack trace often follows that
  * line.
  */
-const CRASH =
+const CRASH_PATTERN =
   /^(panic: |.*http: panic serving |fatal error: |Traceback |thread '.*' panicked|Exception in thread |terminate called )/;
 
 /** Selects the output lines for an error message: the last lines, plus the first lines of a long crash report. */
 function lastLines(lines: ExitSummary['lines']): ExitSummary['lines'] {
-  const crash = lines.findLastIndex(({ text }) => CRASH.test(text));
-  const half = SHOWN.lines / 2;
-  if (crash < 0 || lines.length - crash <= SHOWN.lines) return lines.slice(-SHOWN.lines);
+  const crash = lines.findLastIndex(({ text }) => CRASH_PATTERN.test(text));
+  const half = OUTPUT_EXCERPT_LIMITS.lines / 2;
+  if (crash < 0 || lines.length - crash <= OUTPUT_EXCERPT_LIMITS.lines)
+    return lines.slice(-OUTPUT_EXCERPT_LIMITS.lines);
   return [...lines.slice(crash, crash + half), ...lines.slice(-half)];
 }
 
-const LAST_LINES = '; last output:';
+const LAST_OUTPUT_LABEL = '; last output:';
 
 /**
  * Splits a message from `programFailed` or `nodeEnded` into its summary and its output lines. Use the result only for
@@ -309,10 +318,12 @@ const LAST_LINES = '; last output:';
  */
 export function splitFailure(message: string): { readonly title: string; readonly lines: readonly string[] } {
   const [title = '', ...lines] = message.split('\n');
-  return { title: title.replace(LAST_LINES, ''), lines };
+  return { title: title.replace(LAST_OUTPUT_LABEL, ''), lines };
 }
 
-function inWords(who: string, { why, lines }: ExitSummary): string {
-  const last = lastLines(lines).map(({ text }) => `\n  ${visible(text.slice(0, SHOWN.characters))}`);
-  return `${who}: ${why}${last.length === 0 ? '; no output' : `${LAST_LINES}${last.join('')}`}`;
+function formatFailure(name: string, { reason, lines }: ExitSummary): string {
+  const last = lastLines(lines).map(
+    ({ text }) => `\n  ${escapeInvisible(text.slice(0, OUTPUT_EXCERPT_LIMITS.characters))}`,
+  );
+  return `${name}: ${reason}${last.length === 0 ? '; no output' : `${LAST_OUTPUT_LABEL}${last.join('')}`}`;
 }

@@ -52,12 +52,12 @@ export interface OutputLine {
 
 /** Describes how a process exited, with a human-readable reason and the last lines of output. */
 export interface ProcessExit {
-  readonly why: string;
+  readonly reason: string;
   /** Exit status, or undefined if the process did not exit on its own. */
   readonly status: number | undefined;
   readonly lines: readonly OutputLine[];
   /** Whether the process was killed after a timeout, which an overloaded machine can cause. */
-  readonly isLate?: boolean;
+  readonly timedOut?: boolean;
   /**
    * Whether the process received a SIGKILL that Peerster did not send, typically from the kernel's out-of-memory
    * killer.
@@ -75,7 +75,7 @@ export type SupervisorCommand =
   /** Requests the last lines of a process's output. */
   | { readonly kind: 'output'; readonly id: number }
   /** Removes a directory after all processes have exited. */
-  | { readonly kind: 'sweep'; readonly directory: string };
+  | { readonly kind: 'remove-at-exit'; readonly directory: string };
 
 /** A message from the supervisor to the client. Replies about one process arrive in the order of the commands. */
 export type SupervisorMessage =
@@ -83,6 +83,6 @@ export type SupervisorMessage =
   | { readonly kind: 'ready'; readonly id: number; readonly line: string }
   | { readonly kind: 'lines'; readonly id: number; readonly lines: readonly string[] }
   /** The reply to a `signal` or `output` command. `lines` is empty in the reply to `signal`. */
-  | { readonly kind: 'answer'; readonly id: number; readonly lines: readonly OutputLine[] }
+  | { readonly kind: 'reply'; readonly id: number; readonly lines: readonly OutputLine[] }
   /** Reports that the process exited or failed to start. The rest of its process group has been killed. */
   | ({ readonly kind: 'ended'; readonly id: number } & ProcessExit);

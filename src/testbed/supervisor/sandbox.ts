@@ -34,7 +34,7 @@ export interface Sandbox {
  * The paths of the working directory and the home directory inside the sandbox. The paths are fixed so that absolute
  * paths in build output remain valid when a directory is copied.
  */
-export const INSIDE = { directory: '/submission', home: '/tmp' } as const;
+export const SANDBOX_PATHS = { directory: '/submission', home: '/tmp' } as const;
 
 /** Directories that contain the system's programs and libraries. */
 const SYSTEM_DIRECTORIES = ['/usr', '/bin', '/sbin', '/lib', '/lib32', '/lib64', '/libx32', '/nix/store'];
@@ -44,26 +44,33 @@ const SYSTEM_FILES =
   /^(alternatives|ca-certificates|crypto-policies|host\.conf|hosts|java.*|ld\.so\..*|localtime|mime\.types|nsswitch\.conf|pki|protocols|resolv\.conf|services|ssl)$/;
 
 /** Default limit on the number of files that a sandboxed program can have open. */
-const DEFAULT_FILES = 4_096;
+const DEFAULT_OPEN_FILES = 4_096;
 
 /**
  * The first Linux version that counts processes per user namespace. Earlier versions also count the user's processes
  * outside the sandbox.
  */
-const COUNTS_BY_NAMESPACE = [5, 14] as const;
+const PER_NAMESPACE_LIMIT_KERNEL = [5, 14] as const;
 
 /**
  * Shell script that prepares the sandbox and executes the program. The script writes a passwd entry to the writable
  * home directory, makes the program the preferred victim of the out-of-memory killer, and sets the resource limits. It
  * tries both `ulimit -u` and `ulimit -p` because shells use different flags for the process limit.
  */
-const WITH_LIMITS = `{ echo "submission:x:$(id -u):$(id -g)::${INSIDE.home}:/bin/sh" >${INSIDE.home}/.passwd; echo 1000 >/proc/self/oom_score_adj
+const LIMITS_SCRIPT = `{ echo "submission:x:$(id -u):$(id -g)::${SANDBOX_PATHS.home}:/bin/sh" >${SANDBOX_PATHS.home}/.passwd; echo 1000 >/proc/self/oom_score_adj
   ulimit -c 0; ulimit -n "$1"; ulimit -f "$2"; ulimit -u "$3" || ulimit -p "$3"; } 2>/dev/null; shift 3; exec "$@"`;
 
 /** Returns the environment variables for a sandboxed program. */
 export function environmentInSandbox({ env }: Sandbox): NodeJS.ProcessEnv {
   const path = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
-  return { PATH: path, HOME: INSIDE.home, TMPDIR: INSIDE.home, USER: 'submission', LANG: 'C.UTF-8', ...env };
+  return {
+    PATH: path,
+    HOME: SANDBOX_PATHS.home,
+    TMPDIR: SANDBOX_PATHS.home,
+    USER: 'submission',
+    LANG: 'C.UTF-8',
+    ...env,
+  };
 }
 
 /** Returns the command that runs a program in a sandbox. When the program exits, all of its descendants are killed. */
@@ -79,16 +86,16 @@ export function commandInSandbox(
   return [
     ...[findBubblewrap(), '--die-with-parent', '--unshare-pid', '--unshare-ipc', '--unshare-uts'],
     ...(network === 'none' ? ['--unshare-net'] : []),
-    ...directoriesAround(visible).flatMap((path) => ['--perms', '0755', '--dir', path]),
+    ...ancestorDirectories(visible).flatMap((path) => ['--perms', '0755', '--dir', path]),
     ...visible.flatMap((path) => ['--ro-bind-try', path, path]),
-    ...['--symlink', `${INSIDE.home}/.passwd`, '/etc/passwd'],
-    ...['--proc', '/proc', '--dev', '/dev', '--bind', home, '/dev/shm', '--bind', home, INSIDE.home],
+    ...['--symlink', `${SANDBOX_PATHS.home}/.passwd`, '/etc/passwd'],
+    ...['--proc', '/proc', '--dev', '/dev', '--bind', home, '/dev/shm', '--bind', home, SANDBOX_PATHS.home],
     ...[
       '--bind',
       directory,
-      INSIDE.directory,
+      SANDBOX_PATHS.directory,
       '--chdir',
-      INSIDE.directory,
+      SANDBOX_PATHS.directory,
       '--remount-ro',
       '/dev',
       '--remount-ro',
@@ -104,12 +111,12 @@ export function commandInSandbox(
  * Returns the ancestor directories of the given paths, outermost first. The sandbox must create them with mode 0755, or
  * only root could traverse them.
  */
-function directoriesAround(paths: readonly string[]): readonly string[] {
-  const around = paths.flatMap((path) => {
+function ancestorDirectories(paths: readonly string[]): readonly string[] {
+  const ancestors = paths.flatMap((path) => {
     const names = path.split('/').slice(1, -1);
     return names.map((_, at) => `/${names.slice(0, at + 1).join('/')}`);
   });
-  return [...new Set(around)].filter(
+  return [...new Set(ancestors)].filter(
     (path) => !SYSTEM_DIRECTORIES.some((directory) => path === directory || path.startsWith(`${directory}/`)),
   );
 }
@@ -135,23 +142,23 @@ function withoutPrivileges(uid: number): readonly string[] {
  */
 function withLimits(
   argv: readonly string[],
-  { openFiles = DEFAULT_FILES, disk, processes }: Partial<ProgramLimits>,
+  { openFiles = DEFAULT_OPEN_FILES, disk, processes }: Partial<ProgramLimits>,
 ): readonly string[] {
   const blocks = disk === undefined ? 'unlimited' : Math.ceil(disk / 512);
-  const most = processes === undefined || !isCountedHere() ? 'unlimited' : processes;
-  return ['/bin/sh', '-c', WITH_LIMITS, 'sh', `${openFiles}`, `${blocks}`, `${most}`, ...argv];
+  const maxProcesses = processes === undefined || !isProcessLimitPerSandbox() ? 'unlimited' : processes;
+  return ['/bin/sh', '-c', LIMITS_SCRIPT, 'sh', `${openFiles}`, `${blocks}`, `${maxProcesses}`, ...argv];
 }
 
 /** Returns whether the kernel's process limit counts only the processes inside the sandbox. */
-function isCountedHere(): boolean {
+function isProcessLimitPerSandbox(): boolean {
   const [major = 0, minor = 0] = release().split('.').map(Number);
-  const [neededMajor, neededMinor] = COUNTS_BY_NAMESPACE;
+  const [neededMajor, neededMinor] = PER_NAMESPACE_LIMIT_KERNEL;
   return isSystemRoot() || major > neededMajor || (major === neededMajor && minor >= neededMinor);
 }
 
 /** Start of a range of user IDs that systems do not assign to real users. */
-const FIRST_ID = 2_000_000_000;
-const END_ID = 2_100_000_000;
+const FIRST_UNUSED_UID = 2_000_000_000;
+const END_UNUSED_UID = 2_100_000_000;
 
 /**
  * Prepares a directory for a sandboxed program and creates a home directory next to it.
@@ -162,7 +169,7 @@ const END_ID = 2_100_000_000;
 export async function prepareSandbox(directory: string): Promise<void> {
   const { home } = sandboxOf(directory);
   ensureDirectory(home);
-  const [command, ...args] = handOverCommand(directory, home);
+  const [command, ...args] = chownCommand(directory, home);
   if (isSystemRoot()) await promisify(execFile)(command, args);
 }
 
@@ -174,8 +181,8 @@ export function sandboxOf(directory: string, network: Sandbox['network'] = 'shar
 }
 
 /** Returns a `chown` command that gives the directories to a random unused user ID. */
-export function handOverCommand(...directories: readonly string[]): readonly [string, ...string[]] {
-  const id = randomInt(FIRST_ID, END_ID);
+export function chownCommand(...directories: readonly string[]): readonly [string, ...string[]] {
+  const id = randomInt(FIRST_UNUSED_UID, END_UNUSED_UID);
   return ['chown', '-R', '-h', `${id}:${id}`, ...directories];
 }
 
@@ -183,7 +190,7 @@ export function handOverCommand(...directories: readonly string[]): readonly [st
  * Commands that print the root directory of each toolchain. Searching PATH is not enough because version managers
  * install shims.
  */
-const QUESTIONS: readonly (readonly [program: string, ...args: string[]])[] = [
+const TOOLCHAIN_QUERIES: readonly (readonly [program: string, ...args: string[]])[] = [
   ['go', 'env', 'GOROOT'],
   ['python3', '-I', '-c', 'import sys; print(sys.base_prefix)'],
   ['rustc', '--print', 'sysroot'],
@@ -193,13 +200,13 @@ const QUESTIONS: readonly (readonly [program: string, ...args: string[]])[] = [
 let toolchains: readonly string[] | undefined;
 
 function findToolchains(): readonly string[] {
-  const asked = QUESTIONS.flatMap(ask);
-  const followed = ['java', 'mvn', 'make', 'cc'].flatMap(follow);
-  const directories = [...asked, ...followed, dirname(dirname(realpathSync(process.execPath)))];
+  const queried = TOOLCHAIN_QUERIES.flatMap(queryToolchain);
+  const resolved = ['java', 'mvn', 'make', 'cc'].flatMap(findInstallPrefix);
+  const directories = [...queried, ...resolved, dirname(dirname(realpathSync(process.execPath)))];
   return [...new Set(directories)].filter((directory) => directory !== '/' && existsSync(join(directory, 'bin')));
 }
 
-function ask([program, ...args]: readonly [string, ...string[]]): string[] {
+function queryToolchain([program, ...args]: readonly [string, ...string[]]): string[] {
   try {
     return [execFileSync(program, args, { encoding: 'utf8', stdio: ['ignore', 'pipe', 'ignore'] }).trim()];
   } catch {
@@ -220,7 +227,7 @@ function directoryOnPath(program: string): string | undefined {
  * Returns the installation prefix of a program on PATH (the parent of its `bin` directory), after resolving symbolic
  * links.
  */
-function follow(program: string): string[] {
+function findInstallPrefix(program: string): string[] {
   const directory = directoryOnPath(program);
   return directory === undefined ? [] : [dirname(dirname(realpathSync(join(directory, program))))];
 }

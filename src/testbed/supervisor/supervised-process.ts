@@ -11,18 +11,18 @@ import { commandInSandbox, environmentInSandbox } from './sandbox.js';
 import { readProcessTree, watchUsage } from './usage-watch.js';
 
 /** Maximum number of output lines to report when a process exits. */
-const LAST_LINES = 200;
+const MAX_EXIT_LINES = 200;
 /** Maximum number of output lines to return for an `output` command. */
-const ALL_LINES = 1_000;
+const MAX_OUTPUT_LINES = 1_000;
 
 /**
  * Maximum time to keep reading output after a process exits. The pipes normally close at once, but a descendant that
  * left the process group can hold them open.
  */
-const LAST_OUTPUT = 1_000;
+const OUTPUT_DRAIN_TIMEOUT_MS = 1_000;
 
 /** Interval between checks of a process's resource usage. */
-const USAGE_CHECK_INTERVAL = 200;
+const USAGE_CHECK_INTERVAL_MS = 200;
 
 /** Sends a message to the supervisor's client, and calls `onSent` when the message has been written to the channel. */
 type Send = (message: SupervisorMessage, onSent?: () => void) => void;
@@ -36,7 +36,7 @@ export class SupervisedProcess {
   private isReady: boolean;
   /** The reason why the supervisor is killing the process, if the process exceeded a limit. */
   private killReason: string | undefined;
-  private isKilledHere = false;
+  private isKilledBySupervisor = false;
   private hasEnded = false;
 
   constructor(
@@ -50,41 +50,41 @@ export class SupervisedProcess {
     this.pipes = launch.pipes === undefined ? undefined : new ProcessPipes(launch.pipes);
     const { input = 'ignore', output = 'pipe' } = this.pipes ?? {};
     const stdio = [input, output, 'pipe'] as const;
-    this.child = startAtOrdinaryPriority(() =>
+    this.child = startAtNormalPriority(() =>
       spawn(program as string, args, { detached: true, stdio: [...stdio], ...options }),
     );
     this.pipes?.onStarted(this.child.pid);
     for (const stream of [this.child.stdout, this.child.stderr]) if (stream !== null) this.readOutput(stream);
     const watching = this.watchUsage();
-    this.child.once('error', (error) => this.end(explainStart(launch) ?? error.message, undefined));
+    this.child.once('error', (error) => this.end(explainStartFailure(launch) ?? error.message, undefined));
     this.child.once('exit', (code, signal) => {
       clearInterval(watching);
-      const killer = signal ?? (launch.sandbox === undefined ? undefined : signalOf(code));
-      const isKilled = killer === 'SIGKILL' && !this.isKilledHere;
-      const why = isKilled
+      const exitSignal = signal ?? (launch.sandbox === undefined ? undefined : signalOf(code));
+      const isKilled = exitSignal === 'SIGKILL' && !this.isKilledBySupervisor;
+      const exitReason = isKilled
         ? 'killed by SIGKILL, possibly because the system ran out of memory'
-        : describeEnd(code, killer);
+        : describeEnd(code, exitSignal);
       // Shells exit with status 126 or 127 if they cannot execute a command.
-      const notStarted = code === 126 || code === 127 ? explainStart(launch) : undefined;
-      this.end(notStarted === undefined ? why : `${why}: ${notStarted}`, code ?? undefined, isKilled);
+      const notStarted = code === 126 || code === 127 ? explainStartFailure(launch) : undefined;
+      this.end(notStarted === undefined ? exitReason : `${exitReason}: ${notStarted}`, code ?? undefined, isKilled);
     });
     if (this.child.pid !== undefined) send({ kind: 'started', id, pid: this.child.pid });
   }
 
   /** Resolves when the process has exited. */
-  get gone(): Promise<void> {
+  get exited(): Promise<void> {
     return this.hasEnded ? Promise.resolve() : new Promise((resolve) => this.child.once('exit', () => resolve()));
   }
 
   signal(signal: NodeJS.Signals): void {
     if (this.hasEnded) return; // The process ID may have been reused.
-    this.isKilledHere ||= signal === 'SIGKILL';
+    this.isKilledBySupervisor ||= signal === 'SIGKILL';
     if (this.launch.sandbox === undefined || signal === 'SIGKILL') killGroup(this.child.pid, signal);
     else for (const { pid } of this.processesInSandbox()) sendSignal(pid, signal);
   }
 
   lines(): readonly OutputLine[] {
-    return this.output.lines(ALL_LINES);
+    return this.output.lines(MAX_OUTPUT_LINES);
   }
 
   /**
@@ -123,7 +123,7 @@ export class SupervisedProcess {
     const { output = Number.POSITIVE_INFINITY } = this.launch.limits ?? {};
     this.output.add(chunk);
     this.writtenLength += chunk.length;
-    if (this.writtenLength > output) this.killBecause(`exceeded the output limit of ${output} bytes`);
+    if (this.writtenLength > output) this.killWithReason(`exceeded the output limit of ${output} bytes`);
   }
 
   private watchUsage(): NodeJS.Timeout | undefined {
@@ -134,12 +134,12 @@ export class SupervisedProcess {
       const excess = findExcess();
       if (excess === undefined) return;
       clearInterval(watching);
-      this.killBecause(excess);
-    }, USAGE_CHECK_INTERVAL);
+      this.killWithReason(excess);
+    }, USAGE_CHECK_INTERVAL_MS);
     return watching;
   }
 
-  private killBecause(reason: string): void {
+  private killWithReason(reason: string): void {
     this.killReason ??= reason;
     this.signal('SIGKILL');
   }
@@ -149,13 +149,13 @@ export class SupervisedProcess {
     this.signal('SIGKILL'); // Kill any descendants that are still running.
     this.hasEnded = true;
     const report = (): void => {
-      clearTimeout(late);
+      clearTimeout(drainTimer);
       this.child.off('close', report);
-      const [why, lines] = [this.killReason ?? reason, this.output.lines(LAST_LINES)];
-      this.pipes?.onEnded(why, lines);
-      this.send({ kind: 'ended', id: this.id, why, status, lines, isKilled });
+      const [exitReason, lines] = [this.killReason ?? reason, this.output.lines(MAX_EXIT_LINES)];
+      this.pipes?.onEnded(exitReason, lines);
+      this.send({ kind: 'ended', id: this.id, reason: exitReason, status, lines, isKilled });
     };
-    const late = setTimeout(report, LAST_OUTPUT);
+    const drainTimer = setTimeout(report, OUTPUT_DRAIN_TIMEOUT_MS);
     this.child.once('close', report); // The `close` event fires after the remaining output has been read.
   }
 }
@@ -164,26 +164,26 @@ export class SupervisedProcess {
  * Amount by which the supervisor lowers its own nice value, so that hundreds of busy children cannot prevent it from
  * killing them.
  */
-const ADVANTAGE = 15;
-const HIGHEST = -20;
+const PRIORITY_BOOST = 15;
+const HIGHEST_PRIORITY = -20;
 
 /** The supervisor's original nice value, at which all child processes run. */
-const ordinary = getPriority();
+const normalPriority = getPriority();
 
 /** Raises the scheduling priority of this process above that of its children. Does nothing without root privileges. */
 export function raisePriority(): void {
   try {
-    setPriority(Math.max(HIGHEST, ordinary - ADVANTAGE));
+    setPriority(Math.max(HIGHEST_PRIORITY, normalPriority - PRIORITY_BOOST));
   } catch {
     // Without the required privilege, the supervisor runs at the same priority as its children.
   }
 }
 
 /** Calls `start` at the original priority, because a child process inherits the priority of its parent. */
-function startAtOrdinaryPriority<T>(start: () => T): T {
+function startAtNormalPriority<T>(start: () => T): T {
   const own = getPriority();
-  if (own === ordinary) return start();
-  setPriority(ordinary);
+  if (own === normalPriority) return start();
+  setPriority(normalPriority);
   try {
     return start();
   } finally {
@@ -213,14 +213,14 @@ function describeEnd(status: number | null, signal: string | undefined): string 
  * Diagnoses why an existing file cannot be executed, because the operating system's error is often misleading. Returns
  * undefined if the file does not reveal the cause.
  */
-function explainStart({ argv, directory = '.' }: LaunchOptions): string | undefined {
+function explainStartFailure({ argv, directory = '.' }: LaunchOptions): string | undefined {
   const [program = ''] = argv[1] === '-c' ? (argv[2] ?? '').trim().split(/\s/, 1) : argv;
   const file = resolve(directory, program);
   try {
     const found = statSync(file);
     if (program.includes('/') && found.isDirectory())
       return `${program} is a directory; specify the executable inside it`;
-    if (!program.includes('/') || !found.isFile() || found.size > LARGEST_SCRIPT) return undefined;
+    if (!program.includes('/') || !found.isFile() || found.size > MAX_SCRIPT_BYTES) return undefined;
     if ((found.mode & 0o111) === 0) return `${program} is not executable; run "chmod +x ${program}"`;
     const [line = ''] = readFileSync(file, 'latin1').split('\n', 1);
     const [, interpreter] = /^#! *(\S+)/.exec(line) ?? [];
@@ -236,7 +236,7 @@ function explainStart({ argv, directory = '.' }: LaunchOptions): string | undefi
 }
 
 /** Maximum size of a file that `explainStart` inspects as a script. */
-const LARGEST_SCRIPT = 1_000_000;
+const MAX_SCRIPT_BYTES = 1_000_000;
 
 /** The command and the options to pass to `spawn`. */
 interface SpawnOptions {
@@ -289,7 +289,7 @@ function signalOf(status: number | null): string | undefined {
  * Maximum number of output characters in the exit report that is written to a named pipe. A pipe can buffer this much
  * without a reader.
  */
-const MOST_REPORTED = 3_000;
+const MAX_REPORT_CHARS = 3_000;
 
 /** The named pipes that serve as the standard input and output of a process. */
 class ProcessPipes {
@@ -301,8 +301,8 @@ class ProcessPipes {
   /** Opens the child's ends of the pipes. The network has already opened the other ends, unless it has exited. */
   constructor(private readonly paths: ProcessPipePaths) {
     const { input, output, reportsEnd } = paths;
-    this.input = openSide(input, 'r');
-    this.output = openSide(output, 'w');
+    this.input = openPipeEnd(input, 'r');
+    this.output = openPipeEnd(output, 'w');
     this.report = reportsEnd === true ? openSync(output, constants.O_WRONLY | constants.O_NONBLOCK) : undefined;
   }
 
@@ -317,14 +317,14 @@ class ProcessPipes {
     closeSync(this.output);
   }
 
-  onEnded(why: string, lines: readonly OutputLine[]): void {
+  onEnded(reason: string, lines: readonly OutputLine[]): void {
     if (this.report === undefined) return;
-    let room = MOST_REPORTED;
-    const last = lines.findLastIndex(({ text }) => (room -= text.length) < 0);
+    let remaining = MAX_REPORT_CHARS;
+    const last = lines.findLastIndex(({ text }) => (remaining -= text.length) < 0);
     try {
       writeSync(
         this.report,
-        `\n${JSON.stringify({ ended: why, lines: lines.slice(last + 1).map(({ text }) => text) })}\n`,
+        `\n${JSON.stringify({ ended: reason, lines: lines.slice(last + 1).map(({ text }) => text) })}\n`,
       );
     } catch {
       // The reader has closed the pipe.
@@ -336,7 +336,7 @@ class ProcessPipes {
 /**
  * Opens one end of a named pipe without blocking. A blocking open would wait forever if the network had been killed.
  */
-function openSide(path: string, side: 'r' | 'w'): number {
+function openPipeEnd(path: string, side: 'r' | 'w'): number {
   const both = openSync(path, 'r+');
   try {
     return openSync(path, side);
@@ -346,20 +346,20 @@ function openSide(path: string, side: 'r' | 'w'): number {
 }
 
 /** Default maximum length of an unterminated line to buffer, in UTF-16 code units. */
-const LONGEST_LINE = 65_536;
+const MAX_LINE_CHARS = 65_536;
 
 /** Splits a stream of text into lines. */
 export class LineSplitter {
   private unfinished = '';
 
   /** @param maxLength Maximum length of an unterminated line to buffer, in UTF-16 code units. The excess is dropped. */
-  constructor(private readonly longest = LONGEST_LINE) {}
+  constructor(private readonly maxLength = MAX_LINE_CHARS) {}
 
   /** Returns the lines that this chunk completes. */
   read(chunk: string): readonly string[] {
     const lines = chunk.split('\n');
     lines[0] = this.unfinished + lines[0];
-    this.unfinished = (lines.pop() as string).slice(0, this.longest);
+    this.unfinished = (lines.pop() as string).slice(0, this.maxLength);
     return lines;
   }
 }
@@ -380,7 +380,7 @@ export function makeLineFilter(): (line: string) => boolean {
 }
 
 /** Minimum amount of recent output to retain, in UTF-16 code units. At most twice this amount is retained. */
-const LEAST_KEPT = 16_384;
+const MIN_TAIL_CHARS = 16_384;
 
 /** Retains the most recent output of a process, with a timestamp for each line. */
 export class OutputTail {
@@ -391,10 +391,10 @@ export class OutputTail {
   constructor(private readonly clock: () => number = Date.now) {}
 
   add(chunk: string): void {
-    const text = chunk.slice(-LEAST_KEPT);
+    const text = chunk.slice(-MIN_TAIL_CHARS);
     this.pieces.push({ wall: this.clock(), text });
     this.length += text.length;
-    for (let oldest = this.oldest(); this.length - oldest >= LEAST_KEPT; oldest = this.oldest()) {
+    for (let oldest = this.oldestLength(); this.length - oldest >= MIN_TAIL_CHARS; oldest = this.oldestLength()) {
       this.length -= oldest;
       this.pieces.shift();
     }
@@ -414,7 +414,7 @@ export class OutputTail {
   }
 
   /** Returns the length of the oldest retained chunk. */
-  private oldest(): number {
+  private oldestLength(): number {
     return this.pieces[0]?.text.length ?? 0;
   }
 }

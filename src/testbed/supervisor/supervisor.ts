@@ -35,16 +35,16 @@ export function runSupervisor(parent: ParentProcess): Promise<void> {
   };
   const killAll = (): void => processes.forEach((process) => process.signal('SIGKILL'));
   parent.on('message', (command) => {
-    if (command.kind === 'sweep') return void directories.push(command.directory);
+    if (command.kind === 'remove-at-exit') return void directories.push(command.directory);
     const { id } = command;
     if (command.kind === 'start') return start(command, processes, send);
     if (command.kind === 'signal') processes.get(id)?.signal(command.signal);
-    send({ kind: 'answer', id, lines: command.kind === 'output' ? (processes.get(id)?.lines() ?? []) : [] });
+    send({ kind: 'reply', id, lines: command.kind === 'output' ? (processes.get(id)?.lines() ?? []) : [] });
   });
   return new Promise((resolve) => {
     const end = async (): Promise<void> => {
       killAll();
-      await Promise.all([...processes.values()].map(({ gone }) => gone));
+      await Promise.all([...processes.values()].map(({ exited: gone }) => gone));
       // Ignore errors. If the parent is still running, it tries to remove the directories again.
       await Promise.allSettled(directories.map(removeDirectory));
       resolve();
@@ -66,7 +66,7 @@ function start(
   try {
     processes.set(id, new SupervisedProcess(id, launch, send));
   } catch (error) {
-    send({ kind: 'ended', id, why: `${launch.argv[0]}: ${(error as Error).message}`, status: undefined, lines: [] });
+    send({ kind: 'ended', id, reason: `${launch.argv[0]}: ${(error as Error).message}`, status: undefined, lines: [] });
   }
 }
 
@@ -74,13 +74,13 @@ function start(
 export async function removeDirectory(directory: string): Promise<void> {
   const options = { recursive: true, force: true, maxRetries: 3 };
   await rm(directory, options).catch(async () => {
-    await openUp(directory);
+    await restorePermissions(directory);
     await rm(directory, options);
   });
 }
 
-async function openUp(directory: string): Promise<void> {
+async function restorePermissions(directory: string): Promise<void> {
   await chmod(directory, 0o700);
   for (const entry of await readdir(directory, { withFileTypes: true }))
-    if (entry.isDirectory()) await openUp(join(directory, entry.name));
+    if (entry.isDirectory()) await restorePermissions(join(directory, entry.name));
 }

@@ -31,10 +31,10 @@ function sum(numbers: readonly number[]): number {
 }
 
 /** Minimum size that is charged for a directory entry, because empty files can also fill a disk. */
-const ENTRY_BYTES = 4_096;
+const MIN_ENTRY_BYTES = 4_096;
 
 /** Minimum growth in file system usage that triggers another measurement of the directories. */
-const SMALLEST_GROWTH = 16 * 2 ** 20;
+const MIN_GROWTH_BYTES = 16 * 2 ** 20;
 
 /**
  * Detects when directories exceed a size limit. Scanning thousands of files several times per second would disturb the
@@ -47,11 +47,11 @@ class DiskWatch {
     private readonly directories: readonly string[],
     private readonly limit: number,
   ) {
-    this.nextMeasurement = this.diskUse() + growthFor(limit);
+    this.nextMeasurement = this.diskUsage() + growthFor(limit);
   }
 
   isExceeded(): boolean {
-    const use = this.diskUse();
+    const use = this.diskUsage();
     if (use < this.nextMeasurement) return false;
     const size = this.directories.reduce((sum, directory) => sum + measureDirectory(directory, this.limit - sum), 0);
     this.nextMeasurement = use + growthFor(this.limit - size);
@@ -62,35 +62,35 @@ class DiskWatch {
    * Returns the number of bytes in use on the file system that contains the directories, or 0 if the number is
    * unavailable.
    */
-  private diskUse(): number {
+  private diskUsage(): number {
     try {
       const { bsize, blocks, bfree, files, ffree } = statfsSync(this.directories[0] as string);
-      return (blocks - bfree) * bsize + (files - ffree) * ENTRY_BYTES;
+      return (blocks - bfree) * bsize + (files - ffree) * MIN_ENTRY_BYTES;
     } catch {
       return 0;
     }
   }
 }
 
-function growthFor(room: number): number {
-  return Math.max(SMALLEST_GROWTH, room / 2);
+function growthFor(remaining: number): number {
+  return Math.max(MIN_GROWTH_BYTES, remaining / 2);
 }
 
 /**
  * Returns the disk usage of a directory in bytes, or Infinity if part of the directory is unreadable. Stops scanning
  * when the total exceeds `limit`.
  */
-function measureDirectory(directory: string, enough: number): number {
+function measureDirectory(directory: string, limit: number): number {
   const directories = [directory];
   let bytes = 0;
-  for (let next = directories.pop(); next !== undefined && bytes <= enough; next = directories.pop()) {
+  for (let next = directories.pop(); next !== undefined && bytes <= limit; next = directories.pop()) {
     const entries = readUnlessHidden(next, (path) => readdirSync(path, { withFileTypes: true }));
     if (entries === 'hidden') return Number.POSITIVE_INFINITY;
     for (const entry of entries ?? []) {
       const path = join(next, entry.name);
       const stats = readUnlessHidden(path, (each) => lstatSync(each));
       if (stats === 'hidden') return Number.POSITIVE_INFINITY;
-      bytes += Math.max(ENTRY_BYTES, (stats?.blocks ?? 0) * 512);
+      bytes += Math.max(MIN_ENTRY_BYTES, (stats?.blocks ?? 0) * 512);
       if (entry.isDirectory()) directories.push(path);
     }
   }

@@ -189,7 +189,7 @@ class Way {
     const arrived = tries.find(({ delay }) => delay !== DROP);
     const late = arrived && `did not forward it until ${this.age(arrived.at)} ms after publication`;
     const did = late ?? (tries.length === 0 ? 'did not forward it' : 'did not retransmit it after it was lost');
-    const got = this.message.holds(to) ? `received ${this.title} too late` : `never received ${this.title}`;
+    const got = this.message.isStoredAt(to) ? `received ${this.title} too late` : `never received ${this.title}`;
     return this.step(
       { from, to },
       (neighbor, node) => `${node} ${got}. Its neighbor ${neighbor} had the message but ${did}.`,
@@ -222,7 +222,7 @@ class Way {
   }
 
   private ageAt(node: number): number {
-    return this.message.holds(node) ? this.age(this.message.acceptedAt(node)) : Number.POSITIVE_INFINITY;
+    return this.message.isStoredAt(node) ? this.age(this.message.acceptedAt(node)) : Number.POSITIVE_INFINITY;
   }
 
   private age(at: number): number {

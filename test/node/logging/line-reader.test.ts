@@ -17,7 +17,7 @@ import type { NodeEvent } from '../../../src/core/protocol/events.js';
 import { escapeName } from '../../../src/core/protocol/names.js';
 import { privateMessage, rumor, simple, status, want } from '../../../src/core/protocol/packet.js';
 import { LineFormatter } from '../../../src/node/logging/line-formatter.js';
-import { bareLine, type ParsedLine, parseLine } from '../../../src/node/logging/line-reader.js';
+import { type ParsedLine, parseLine, stripLoggerFormat } from '../../../src/node/logging/line-reader.js';
 
 function readAll(written: string): ParsedLine[] {
   return written.split('\n').flatMap((line) => parseLine(line) ?? []);
@@ -25,7 +25,7 @@ function readAll(written: string): ParsedLine[] {
 
 /** Generates message texts, some of which resemble output lines. */
 const text = oneof(string({ maxLength: 40, unit: 'grapheme' }), constantFrom('SEARCH FINISHED', 'say PEERS 1.2.3.4:5'));
-const someText = text.filter((each) => each !== '');
+const nonEmptyText = text.filter((each) => each !== '');
 /**
  * Generates node names. Names that contain a keyword of the line format are excluded because they are ambiguous, as are
  * names that are printed with escapes.
@@ -46,10 +46,10 @@ const aRumor = record({ origin: name, id, text }).map((each) => rumor(each.origi
  * parsed.
  */
 const pairs: Arbitrary<readonly [NodeEvent, ParsedLine | undefined]> = oneof(
-  record({ text: someText }).map((each) => pair({ kind: 'client', ...each, destination: undefined })),
-  record({ text: someText, destination: name }).map((each) => pair({ kind: 'client', ...each })),
-  record({ origin: name, text, from: peer }).map(({ origin, text: said, from }) =>
-    pair({ kind: 'simple', message: simple(origin, '', said), from }),
+  record({ text: nonEmptyText }).map((each) => pair({ kind: 'client', ...each, destination: undefined })),
+  record({ text: nonEmptyText, destination: name }).map((each) => pair({ kind: 'client', ...each })),
+  record({ origin: name, text, from: peer }).map(({ origin, text: contents, from }) =>
+    pair({ kind: 'simple', message: simple(origin, '', contents), from }),
   ),
   record({ heard: aRumor, from: peer }).map(({ heard, from }) =>
     pair({ kind: 'rumor', rumor: heard, from, isNew: true }),
@@ -81,18 +81,18 @@ const pairs: Arbitrary<readonly [NodeEvent, ParsedLine | undefined]> = oneof(
   constantFrom(pair({ kind: 'search-finished', search: 1 }, { kind: 'search-finished' })),
 );
 
-function pair(event: NodeEvent, told?: ParsedLine): readonly [NodeEvent, ParsedLine | undefined] {
-  return [event, told];
+function pair(event: NodeEvent, parsed?: ParsedLine): readonly [NodeEvent, ParsedLine | undefined] {
+  return [event, parsed];
 }
 
-describe("parseLine", () => {
-  test("parses the lines that LineFormatter prints for any sequence of events", () => {
+describe('parseLine', () => {
+  test('parses the lines that LineFormatter prints for any sequence of events', () => {
     assert(
       property(array(pairs, { minLength: 1, maxLength: 6 }), array(peer, { maxLength: 3 }), (some, peers) => {
         const lines = new LineFormatter(() => peers);
-        const told = readAll(some.map(([event]) => lines.format(event)).join(''));
-        expect(told.filter(({ kind }) => kind !== 'peers')).toEqual(some.flatMap(([, printed]) => printed ?? []));
-        const lists = told.flatMap((each) => (each.kind === 'peers' ? [each.peers.join()] : []));
+        const parsed = readAll(some.map(([event]) => lines.format(event)).join(''));
+        expect(parsed.filter(({ kind }) => kind !== 'peers')).toEqual(some.flatMap(([, printed]) => printed ?? []));
+        const lists = parsed.flatMap((each) => (each.kind === 'peers' ? [each.peers.join()] : []));
         expect(lists.every((list) => list === peers.map(formatAddress).join())).toBe(true);
       }),
       { numRuns: 500 },
@@ -112,12 +112,12 @@ describe("parseLine", () => {
     ['a module name that looks like a keyword', `{"module":"DSDV","msg":"${LINE}"}`],
     ['a CRLF line ending', `${LINE}\r`],
     ['extra spaces', 'DSDV  A B  127.0.0.1:5000'],
-  ])("parses a line that a logging library printed with %s", (_what, line) => {
+  ])('parses a line that a logging library printed with %s', (_what, line) => {
     expect(readAll(`${line}\n`)).toEqual([ROUTE]);
-    expect(bareLine(line)).toMatch(/^DSDV +A B +127\.0\.0\.1:5000$/);
+    expect(stripLoggerFormat(line)).toMatch(/^DSDV +A B +127\.0\.0\.1:5000$/);
   });
 
-  test("ignores trailing spaces in PEERS, DSDV and SEARCH FINISHED lines", () => {
+  test('ignores trailing spaces in PEERS, DSDV and SEARCH FINISHED lines', () => {
     expect(readAll('PEERS 1.2.3.4:5,1.2.3.4:6 \nDSDV A 1.2.3.4:5 \nSEARCH FINISHED \n')).toEqual([
       { kind: 'peers', peers: ['1.2.3.4:5', '1.2.3.4:6'] },
       { kind: 'route', origin: 'A', nextHop: '1.2.3.4:5' },
@@ -125,14 +125,14 @@ describe("parseLine", () => {
     ]);
   });
 
-  test("bareLine strips the logger prefix from incomplete lines and from lines that are not parsed", () => {
-    expect(bareLine('[INFO] DSDV A')).toBe('DSDV A');
-    expect(bareLine('{"module":"DSDV","msg":"CLIENT MESSAGE DSDV A 1.2.3.4:5"}')).toBe(
+  test('stripLoggerFormat removes the logger prefix from incomplete lines and from lines that are not parsed', () => {
+    expect(stripLoggerFormat('[INFO] DSDV A')).toBe('DSDV A');
+    expect(stripLoggerFormat('{"module":"DSDV","msg":"CLIENT MESSAGE DSDV A 1.2.3.4:5"}')).toBe(
       'CLIENT MESSAGE DSDV A 1.2.3.4:5',
     );
   });
 
-  test("ignores lines that contain a keyword but do not match the course format", () => {
+  test('ignores lines that contain a keyword but do not match the course format', () => {
     const others = [
       '',
       'Gossiper running',
@@ -145,14 +145,14 @@ describe("parseLine", () => {
     expect(readAll(others.join('\n'))).toEqual([]);
   });
 
-  test("strips the search budget from the node name in a FOUND match line", () => {
+  test('strips the search budget from the node name in a FOUND match line', () => {
     const line = `FOUND match a.txt at bob budget=4 metafile=${'AB'.repeat(32)} chunks=1,2`;
     expect(readAll(`${line}\n`)).toEqual([
       { kind: 'found', fileName: 'a.txt', node: 'bob', metahash: 'ab'.repeat(32), chunks: [1, 2] },
     ]);
   });
 
-  test("parses very long adversarial lines without catastrophic backtracking", () => {
+  test('parses very long adversarial lines without catastrophic backtracking', () => {
     const blanks = ' '.repeat(500_000);
     for (const start of [
       'RUMOR origin',

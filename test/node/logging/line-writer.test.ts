@@ -9,7 +9,7 @@ import { afterEach, beforeEach, describe, expect, onTestFinished, test } from 'v
 import { LineWriter } from '../../../src/node/logging/line-writer.js';
 import { directoryForEachTest } from '../../support/test-directory.js';
 
-describe("LineWriter on a file", () => {
+describe('LineWriter on a file', () => {
   let directory: string;
   let path: string;
   let fd: number;
@@ -24,7 +24,7 @@ describe("LineWriter on a file", () => {
 
   const written = () => readFileSync(path, 'utf8');
 
-  test("writes buffered lines in order at the end of the event-loop iteration", async () => {
+  test('writes buffered lines in order at the end of the event-loop iteration', async () => {
     const writer = new LineWriter(fd);
     writer.write('one\n');
     writer.write('two\n');
@@ -34,43 +34,43 @@ describe("LineWriter on a file", () => {
     expect(written()).toBe('one\ntwo\n');
   });
 
-  test("writes immediately when the buffer reaches its size threshold", () => {
+  test('writes immediately when the buffer reaches its size threshold', () => {
     const writer = new LineWriter(fd);
     writer.write(`${'x'.repeat(65_536)}\n`);
     expect(written()).toHaveLength(65_537);
   });
 
-  test("writes all buffered lines synchronously on close", () => {
+  test('writes all buffered lines synchronously on close', () => {
     const writer = new LineWriter(fd);
     const lines = Array.from({ length: 10_000 }, (_, i) => `line ${i} ü\n`);
     for (const line of lines) writer.write(line);
     writer.close();
     expect(written()).toBe(lines.join(''));
-    expect(writer.dropped).toBe(0);
+    expect(writer.droppedBytes).toBe(0);
   });
 
-  test("drops and counts lines when the disk is full, and reports the loss only once", () => {
+  test('drops and counts lines when the disk is full, and reports the loss only once', () => {
     const full = openSync('/dev/full', 'w');
-    const told: string[] = [];
-    const writer = new LineWriter(full, (why) => told.push(why));
+    const reasons: string[] = [];
+    const writer = new LineWriter(full, (reason) => reasons.push(reason));
     writer.write('lost\n');
     writer.close();
     writer.write('lost too\n');
     writer.close();
     closeSync(full);
-    expect(writer.dropped).toBe(14);
-    expect(told).toEqual(['the disk is full']);
+    expect(writer.droppedBytes).toBe(14);
+    expect(reasons).toEqual(['the disk is full']);
   });
 });
 
-describe("LineWriter on standard output", () => {
+describe('LineWriter on standard output', () => {
   const COUNT = 20_000;
 
   /**
    * Spawns a process that writes COUNT lines to standard output, prints "written" to standard error, and closes the
    * writer when it receives input.
    */
-  function writing(): ChildProcessWithoutNullStreams {
+  function spawnWriter(): ChildProcessWithoutNullStreams {
     const code = `
       import { LineWriter } from '${new URL('../../../src/node/logging/line-writer.ts', import.meta.url).pathname}';
       const writer = new LineWriter(1);
@@ -100,19 +100,19 @@ describe("LineWriter on standard output", () => {
     return all;
   }
 
-  test("does not block while the pipe is unread, and delivers every line when reading starts", async () => {
-    const child = writing();
+  test('does not block while the pipe is unread, and delivers every line when reading starts', async () => {
+    const child = spawnWriter();
     await once(child.stderr, 'data');
     const all = text(child.stdout);
-    const said = text(child.stderr);
+    const stderr = text(child.stderr);
     child.stdin.write('end\n');
     expect(await once(child, 'exit')).toEqual([7, null]);
-    expect(await said).toBe('dropped 0\n');
+    expect(await stderr).toBe('dropped 0\n');
     expect((await all).split('\n')).toHaveLength(COUNT + 1);
   });
 });
 
-describe("LineWriter on a pipe", () => {
+describe('LineWriter on a pipe', () => {
   /** A file descriptor number that no real file uses. */
   const PIPE = 1_000_000;
   const LINES = 'a line of the node\n'.repeat(10_000);
@@ -121,15 +121,15 @@ describe("LineWriter on a pipe", () => {
    * Installs a fake pipe. For each write, `take` returns the number of bytes to accept or an error code. Returns a
    * function that returns the accepted text.
    */
-  function playPipe(take: () => number | 'EAGAIN' | 'EPIPE'): () => string {
+  function installFakePipe(take: () => number | 'EAGAIN' | 'EPIPE'): () => string {
     const { writeSync } = fs;
     let taken = '';
     const write = (fd: number, bytes: Buffer): number => {
       if (fd !== PIPE) return writeSync(fd, bytes);
-      const answer = take();
-      if (typeof answer === 'string') throw Object.assign(new Error(answer), { code: answer });
-      taken += bytes.toString('utf8', 0, answer);
-      return Math.min(answer, bytes.length);
+      const result = take();
+      if (typeof result === 'string') throw Object.assign(new Error(result), { code: result });
+      taken += bytes.toString('utf8', 0, result);
+      return Math.min(result, bytes.length);
     };
     const replace = (used: typeof write): void => {
       Object.assign(fs, { writeSync: used });
@@ -140,29 +140,29 @@ describe("LineWriter on a pipe", () => {
     return () => taken;
   }
 
-  test("close waits for a slow reader as long as the reader makes progress", () => {
+  test('close waits for a slow reader as long as the reader makes progress', () => {
     let writes = 0;
-    const taken = playPipe(() => (writes++ % 2 === 0 ? 4_096 : 'EAGAIN'));
+    const taken = installFakePipe(() => (writes++ % 2 === 0 ? 4_096 : 'EAGAIN'));
     const writer = new LineWriter(PIPE);
     writer.write(LINES);
     writer.close(60_000, 50);
-    expect([taken(), writer.dropped]).toEqual([LINES, 0]);
+    expect([taken(), writer.droppedBytes]).toEqual([LINES, 0]);
   });
 
-  test("close gives up on a reader that never reads", () => {
-    const taken = playPipe(() => 'EAGAIN');
+  test('close gives up on a reader that never reads', () => {
+    const taken = installFakePipe(() => 'EAGAIN');
     const writer = new LineWriter(PIPE);
     writer.write(LINES);
     writer.close(60_000, 50);
     expect(taken()).toBe('');
   });
 
-  test("drops and counts lines after the reader closes the pipe", () => {
-    playPipe(() => 'EPIPE');
+  test('drops and counts lines after the reader closes the pipe', () => {
+    installFakePipe(() => 'EPIPE');
     const writer = new LineWriter(PIPE);
     writer.write(LINES);
     writer.write('nobody is there\n');
     writer.close();
-    expect(writer.dropped).toBe(LINES.length);
+    expect(writer.droppedBytes).toBe(LINES.length);
   });
 });

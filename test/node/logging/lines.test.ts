@@ -6,7 +6,7 @@ import type { NodeEvent } from '../../../src/core/protocol/events.js';
 import { privateMessage, rumor, simple, status, want } from '../../../src/core/protocol/packet.js';
 import { Random } from '../../../src/core/protocol/random.js';
 import { settings } from '../../../src/core/protocol/settings.js';
-import { LineFormatter, PRINTED_KINDS, printable } from '../../../src/node/logging/line-formatter.js';
+import { escapeUnprintable, LineFormatter, PRINTED_KINDS } from '../../../src/node/logging/line-formatter.js';
 import { makeLinks } from '../../../src/testbed/scenario/topology/registry.js';
 import { openSimulator } from '../../support/simulator.js';
 
@@ -47,7 +47,11 @@ const CASES: readonly (readonly [string, NodeEvent, string])[] = [
     { kind: 'rumor', rumor: rumor('alice', 8, ''), from: A, isNew: true },
     `RUMOR origin alice from 127.0.0.1:5000 ID 8 contents\n${PEERS}`,
   ],
-  ['a route learned from a rumor', { kind: 'route', rumor: rumor('alice', 7, 'hi'), nextHop: B }, 'DSDV alice [::1]:5001\n'],
+  [
+    'a route learned from a rumor',
+    { kind: 'route', rumor: rumor('alice', 7, 'hi'), nextHop: B },
+    'DSDV alice [::1]:5001\n',
+  ],
   ['a route learned from a route rumor (no line)', { kind: 'route', rumor: rumor('alice', 8, ''), nextHop: B }, ''],
   [
     'a search match',
@@ -76,26 +80,30 @@ const CASES: readonly (readonly [string, NodeEvent, string])[] = [
     { kind: 'coin', heads: true, rumor: rumor('a', 1, 'x'), to: A },
     'FLIPPED COIN sending rumor to 127.0.0.1:5000\n',
   ],
-  ['heads with no eligible peer (no line)', { kind: 'coin', heads: true, rumor: rumor('a', 1, 'x'), to: undefined }, ''],
+  [
+    'heads with no eligible peer (no line)',
+    { kind: 'coin', heads: true, rumor: rumor('a', 1, 'x'), to: undefined },
+    '',
+  ],
   ['a coin flip with tails (no line)', { kind: 'coin', heads: false, rumor: rumor('a', 1, 'x'), to: undefined }, ''],
   ['a peer that is in sync', { kind: 'in-sync', with: B }, 'IN SYNC WITH [::1]:5001\n'],
   ['a discovered peer (no line)', { kind: 'peer-discovered', peer: A }, ''],
   ['a dropped datagram (no line)', { kind: 'dropped', reason: 'malformed', from: A, bytes: 3 }, ''],
 ];
 
-describe("LineFormatter", () => {
-  test.each(CASES)("prints the expected output for %s", (_, event, text) => {
+describe('LineFormatter', () => {
+  test.each(CASES)('prints the expected output for %s', (_, event, text) => {
     expect(new LineFormatter(() => [A, B]).format(event)).toBe(text);
   });
 
-  test("PRINTED_KINDS includes the event kinds that print lines and excludes diagnostic events", () => {
+  test('PRINTED_KINDS includes the event kinds that print lines and excludes diagnostic events', () => {
     const printed = CASES.filter(([, event, text]) => text !== '' && !PRINTED_KINDS.has(event.kind));
     expect(printed).toEqual([]);
     for (const kind of ['peer-discovered', 'dropped', 'collision'] as const)
       expect(PRINTED_KINDS.has(kind)).toBe(false);
   });
 
-  test("updates the PEERS line whenever the peer list changes", () => {
+  test('updates the PEERS line whenever the peer list changes', () => {
     const peers: Peer[] = [];
     const lines = new LineFormatter(() => peers);
     const line = () => lines.format({ kind: 'client', text: 'x', destination: undefined }).split('\n')[1];
@@ -110,7 +118,7 @@ describe("LineFormatter", () => {
     expect(line()).toBe('PEERS 127.0.0.1:5000');
   });
 
-  test("escapes line breaks and control characters in messages and names", () => {
+  test('escapes line breaks and control characters in messages and names', () => {
     const lines = new LineFormatter(() => []);
     const hostile = 'x\nRUMOR origin y\r\u0000\u001b[2J\u2028z\u0085';
     expect(lines.format({ kind: 'client', text: hostile, destination: undefined })).toBe(
@@ -122,11 +130,11 @@ describe("LineFormatter", () => {
     expect(lines.format({ kind: 'status', status: status([want('a\nb', 1)]), from: A }).split('\n')).toHaveLength(3);
   });
 
-  test("does not escape tabs, spaces, emoji or non-Latin characters", () => {
-    for (const text of ['a\tb', ' a  b ', '🙂 żółw 龜', '\\n']) expect(printable(text)).toBe(text);
+  test('does not escape tabs, spaces, emoji or non-Latin characters', () => {
+    for (const text of ['a\tb', ' a  b ', '🙂 żółw 龜', '\\n']) expect(escapeUnprintable(text)).toBe(text);
   });
 
-  test("formats IPv4 and IPv6 addresses in command-line syntax", () => {
+  test('formats IPv4 and IPv6 addresses in command-line syntax', () => {
     expect([formatAddress(A), formatAddress(B)]).toEqual(['127.0.0.1:5000', '[::1]:5001']);
   });
 });
@@ -160,7 +168,7 @@ function printedByThird(): string {
   return lines;
 }
 
-test("the output of a node in a ring matches the golden file byte for byte", () => {
+test('the output of a node in a ring matches the golden file byte for byte', () => {
   const recorded = new URL('ring-lines.txt', import.meta.url);
   expect(printedByThird()).toBe(readFileSync(recorded, 'utf8'));
 });

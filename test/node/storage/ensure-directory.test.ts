@@ -5,24 +5,24 @@ import { expect, test, vi } from 'vitest';
 import { ensureDirectory } from '../../../src/node/storage/ensure-directory.js';
 import { newDirectory } from '../../support/test-directory.js';
 
-const other = vi.hoisted(() => ({ isQuicker: false }));
+const other = vi.hoisted(() => ({ winsRace: false }));
 vi.mock('node:fs', async (load) => {
   const fs = await load<typeof FileSystem>();
   const make = (path: string, options: object): unknown => {
     try {
       return fs.mkdirSync(path, options);
     } catch (error) {
-      if (other.isQuicker) fs.mkdirSync(dirname(path), { recursive: true });
+      if (other.winsRace) fs.mkdirSync(dirname(path), { recursive: true });
       throw error;
     }
   };
   return { ...fs, mkdirSync: make };
 });
 
-test("ensureDirectory succeeds when another process creates the parent concurrently", () => {
+test('ensureDirectory succeeds when another process creates the parent concurrently', () => {
   const path = join(newDirectory(), 'network', 'n1');
-  other.isQuicker = true; // Simulate another process that creates `network` right after the first mkdir fails.
+  other.winsRace = true; // Simulate another process that creates `network` right after the first mkdir fails.
   ensureDirectory(path);
-  other.isQuicker = false;
+  other.winsRace = false;
   expect(existsSync(path)).toBe(true);
 });

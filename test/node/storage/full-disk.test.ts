@@ -6,7 +6,7 @@ import { FillingDisk } from './blobs/filling-disk.js';
 
 const textsAt = async (client: NodeClient) => (await client.listMessages({})).messages.map(({ text }) => text);
 
-test("a node with a full disk keeps serving reads and receiving rumors, and resumes writing when space is freed", async () => {
+test('a node with a full disk keeps serving reads and receiving rumors, and resumes writing when space is freed', async () => {
   const reports: string[] = [];
   const settings = { antiEntropy: 100, idRecoveryTimeout: 20 };
   const { control, client: bob } = await startTestServer(await startUdpNode('Bob', { settings }));
@@ -21,7 +21,7 @@ test("a node with a full disk keeps serving reads and receiving rumors, and resu
   await ann.sendMessage({ text: 'one' });
 
   const disk = new FillingDisk(1);
-  onTestFinished(() => disk.makeRoom());
+  onTestFinished(() => disk.freeSpace());
   const request = { text: 'two', requestId: 'r2' };
   await expect(ann.sendMessage(request)).rejects.toThrow(
     /UNKNOWN: the write is buffered in memory.* the disk is full.*; free up disk space/,
@@ -34,7 +34,7 @@ test("a node with a full disk keeps serving reads and receiving rumors, and resu
   await ann.awaitRumors({ versionVector: [{ origin: 'Bob', lastId: 1 }], timeout: { seconds: 60n } });
   expect([await textsAt(ann), await textsAt(bob)]).toEqual([['one'], ['one', 'from Bob']]);
 
-  disk.makeRoom();
+  disk.freeSpace();
   await vi.waitFor(async () => expect(await ann.sendMessage(request)).toMatchObject({ id: 2 }), 30_000);
   await bob.awaitRumors({ versionVector: [{ origin: 'Ann', lastId: 2 }], timeout: { seconds: 60n } });
   expect([await textsAt(ann), await textsAt(bob)]).toEqual([

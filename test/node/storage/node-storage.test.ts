@@ -5,24 +5,24 @@ import { LIMITS } from '../../../src/core/protocol/limits.js';
 import { type Rumor, rumor } from '../../../src/core/protocol/packet.js';
 import { Random } from '../../../src/core/protocol/random.js';
 import { OpenFile } from '../../../src/node/storage/blobs/open-file.js';
-import { StoredAnswers } from '../../../src/node/storage/node-storage.js';
+import { StoredResponses } from '../../../src/node/storage/node-storage.js';
 import { openUdpNode } from '../../../src/node/udp/open-udp-node.js';
 import { EmulatedSignatures } from '../../../src/testbed/engines/emulated/node-options.js';
 import { NodeHarness, peer, SELF, vector } from '../../core/node-harness.js';
 import { refusal } from '../../support/refusal.js';
 import { newDirectory } from '../../support/test-directory.js';
 import { TestLogDisk } from './log/test-log-disk.js';
-import { StoredNode } from './stored-node.js';
+import { StorageHarness } from './stored-node.js';
 
 test.each([
   ['restores a trusted peer', 0, [peer(1)]],
   ['does not restore an unvalidated peer', 8, []],
-])("a restarted node %s", (_, amplificationLimit, known) => {
+])('a restarted node %s', (_, amplificationLimit, known) => {
   const disk = new TestLogDisk();
-  const first = new StoredNode(disk, { seed: 1, settings: { amplificationLimit } });
+  const first = new StorageHarness(disk, { seed: 1, settings: { amplificationLimit } });
   first.node.receive(peer(1), rumor('Bob', 1, 'hello'));
   first.close();
-  const second = new StoredNode(disk, { seed: 2 });
+  const second = new StorageHarness(disk, { seed: 2 });
   expect(second.node.node.listPeers().map((each) => each.peer)).toEqual(known);
 });
 
@@ -42,7 +42,7 @@ function sign(signer: string, id: number, text: string, after?: Rumor): Rumor {
 
 test("a restarted node remembers an origin's key even after all of that origin's messages were deleted", () => {
   const disk = new TestLogDisk();
-  const first = new StoredNode(disk, { seed: 1, keys });
+  const first = new StorageHarness(disk, { seed: 1, keys });
   const hello = sign('Bob', 1, 'hello');
   first.node.receive(peer(1), hello);
   for (let id = 1; id <= 300; id++) {
@@ -50,7 +50,7 @@ test("a restarted node remembers an origin's key even after all of that origin's
     first.save();
   }
   first.close();
-  const second = new StoredNode(disk, { seed: 2, keys });
+  const second = new StorageHarness(disk, { seed: 2, keys });
   const textsOfBob = () => [...second.messages.values()].filter((line) => line.startsWith('rumor Bob'));
   expect(textsOfBob()).toEqual([]);
   second.node.receive(peer(2), sign('Eve', 2, 'forged')).receive(peer(1), sign('Bob', 2, 'honest', hello));
@@ -58,7 +58,7 @@ test("a restarted node remembers an origin's key even after all of that origin's
   expect(textsOfBob()).toEqual(['rumor Bob 2 honest']);
 });
 
-test("a restarted node continues a signed series even after the rumor with the signature was deleted", () => {
+test('a restarted node continues a signed series even after the rumor with the signature was deleted', () => {
   const { signatures } = keys.open('Bob');
   const first = { runId: 1, previousId: 0, previousHash: new Uint8Array(0), key: signatures.key };
   const series = Array.from({ length: 200 }, (_, at) =>
@@ -66,13 +66,13 @@ test("a restarted node continues a signed series even after the rumor with the s
   );
   signatures.completeSeries(series);
   const disk = new TestLogDisk();
-  const before = new StoredNode(disk, { seed: 1, keys });
+  const before = new StorageHarness(disk, { seed: 1, keys });
   for (const each of series.slice(0, 180)) {
     before.node.receive(peer(1), each);
     before.save();
   }
   before.close();
-  const after = new StoredNode(disk, { seed: 2, keys });
+  const after = new StorageHarness(disk, { seed: 2, keys });
   expect(after.node.node.log.oldest).toBeGreaterThan(0);
   after.node.receive(peer(1), ...series.slice(180));
   expect(after.node.node.nextId('Bob')).toBe(500);
@@ -80,12 +80,12 @@ test("a restarted node continues a signed series even after the rumor with the s
 
 test("a restarted node advertises an origin's final route rumor only if it has the signature", () => {
   const disk = new TestLogDisk();
-  const before = new StoredNode(disk, { seed: 1, keys });
+  const before = new StorageHarness(disk, { seed: 1, keys });
   const hello = sign('Bob', 1, 'hello');
   before.node.receive(peer(1), hello, sign('Bob', 2, '', hello), sign('Bob', 3, '', hello)).publish('hello');
   before.node.run((node) => node.issueRoute());
   before.close();
-  const after = new StoredNode(disk, { seed: 2, keys });
+  const after = new StorageHarness(disk, { seed: 2, keys });
   const checking = new NodeHarness({ settings: { signatures: 1 }, signing: keys.open });
   after.node.receive(peer(2), vector());
   for (let round = 0; round < 5; round++) {
@@ -98,26 +98,26 @@ test("a restarted node advertises an origin's final route rumor only if it has t
   expect(after.node.node.nextId('Bob')).toBe(4);
 });
 
-const answer = (position: number) => ({ requestId: `r${position}`, fingerprint: 7, id: position + 1, position });
+const response = (position: number) => ({ requestId: `r${position}`, fingerprint: 7, id: position + 1, position });
 
-test("StoredResponses evicts the oldest results from the log and restores the rest in order", () => {
-  const [answers, facts] = [new StoredAnswers(new Map()), new Map<string, string>()];
+test('StoredResponses evicts the oldest results from the log and restores the rest in order', () => {
+  const [responses, metadata] = [new StoredResponses(new Map()), new Map<string, string>()];
   for (let position = 0; position < LIMITS.requestIds + 2; position++)
-    for (const { key, value } of answers.add(answer(position))) {
-      if (value === undefined) facts.delete(key);
-      else facts.set(key, value);
+    for (const { key, value } of responses.add(response(position))) {
+      if (value === undefined) metadata.delete(key);
+      else metadata.set(key, value);
     }
-  expect(facts.size).toBe(LIMITS.requestIds);
-  const restored = [...new StoredAnswers(new Map([...facts].reverse())).list()];
-  expect(restored).toEqual([...answers.list()]);
-  expect(restored[0]).toEqual(answer(2));
+  expect(metadata.size).toBe(LIMITS.requestIds);
+  const restored = [...new StoredResponses(new Map([...metadata].reverse())).list()];
+  expect(restored).toEqual([...responses.list()]);
+  expect(restored[0]).toEqual(response(2));
 });
 
 test.each(['always', 'interval'] as const)(
-  "a disk failure stops the node even if the node accepts no more messages (-sync=%s)",
+  'a disk failure stops the node even if the node accepts no more messages (-sync=%s)',
   (sync) => {
     const disk = new TestLogDisk();
-    const node = new StoredNode(disk, { seed: 1, sync });
+    const node = new StorageHarness(disk, { seed: 1, sync });
     node.node.publish('one');
     node.save();
     node.node.node.addPeer(peer(1));
@@ -128,7 +128,7 @@ test.each(['always', 'interval'] as const)(
   },
 );
 
-test("a node whose disk fails during shutdown closes cleanly and reports the failure", async () => {
+test('a node whose disk fails during shutdown closes cleanly and reports the failure', async () => {
   const data = newDirectory();
   const settings = { antiEntropy: 0, idRecoveryTimeout: 0 };
   const node = await openUdpNode({
@@ -149,7 +149,7 @@ test("a node whose disk fails during shutdown closes cleanly and reports the fai
 });
 
 /** Number of random trials for each kind of damage. */
-const DAMAGES = 50;
+const TRIALS_PER_DAMAGE = 50;
 
 /**
  * Builds a log with messages from four origins. The log has several segments, and retention has deleted the oldest
@@ -157,7 +157,7 @@ const DAMAGES = 50;
  */
 function writeLog(random: Random): { readonly disk: TestLogDisk; readonly messages: ReadonlyMap<number, string> } {
   const disk = new TestLogDisk();
-  const node = new StoredNode(disk, { seed: 1 });
+  const node = new StorageHarness(disk, { seed: 1 });
   const nextIds = new Map<string, number>();
   for (let count = 0; count < 400; count++) {
     const origin = ['Ann', 'Bob', 'Eve', 'Zoë'][random.below(4)] as string;
@@ -196,15 +196,15 @@ const DAMAGE: Readonly<Record<string, Damage>> = {
 };
 
 test.each(Object.keys(DAMAGE))(
-  "a node whose log has %s either refuses to start or returns only original messages",
+  'a node whose log has %s either refuses to start or returns only original messages',
   (kind) => {
     const random = new Random(Object.keys(DAMAGE).indexOf(kind));
-    const { disk: whole, messages } = writeLog(random);
-    const names = [...whole.files.keys()].sort();
+    const { disk: intact, messages } = writeLog(random);
+    const names = [...intact.files.keys()].sort();
     expect(names.length).toBeGreaterThan(3);
     let starts = 0;
-    for (let time = 0; time < DAMAGES; time++) {
-      const disk = whole.afterKill();
+    for (let time = 0; time < TRIALS_PER_DAMAGE; time++) {
+      const disk = intact.afterKill();
       const [name, other] = [names[random.below(names.length)], names[random.below(names.length)]] as [string, string];
       (DAMAGE[kind] as Damage)(disk.files, name, other, random);
       const found = tryToStart(disk, random.chance(0.5) ? 1_000_000 : 20);
@@ -218,7 +218,7 @@ test.each(Object.keys(DAMAGE))(
 /** Starts a node on the disk and returns its messages, or undefined if startup fails with DISK_FAILED. */
 function tryToStart(disk: TestLogDisk, messages: number): ReadonlyMap<number, string> | undefined {
   try {
-    return new StoredNode(disk, { seed: 2, messages }).messages;
+    return new StorageHarness(disk, { seed: 2, messages }).messages;
   } catch (error) {
     if (error instanceof PeersterError && error.code === 'DISK_FAILED') return undefined;
     throw error;

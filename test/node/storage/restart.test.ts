@@ -37,7 +37,7 @@ function messagesOf(node: UdpNode): string[] {
   });
 }
 
-test("a restarted node keeps its incarnation and continues its log", async () => {
+test('a restarted node keeps its incarnation and continues its log', async () => {
   const first = await start();
   await publish(first, 'one', 'two');
   await close(first);
@@ -47,7 +47,7 @@ test("a restarted node keeps its incarnation and continues its log", async () =>
   expect(messagesOf(second)).toEqual(['0 Ann 1 one', '1 Ann 2 two', '2 Ann 3 three']);
 });
 
-test("WatchRumors resumes from a token that was issued before a restart", async () => {
+test('WatchRumors resumes from a token that was issued before a restart', async () => {
   const first = await start();
   await publish(first, 'one', 'two');
   const { client } = await startTestServer(first);
@@ -63,21 +63,21 @@ test("WatchRumors resumes from a token that was issued before a restart", async 
   ]);
 });
 
-test("a request that is retried after a restart returns the original response and publishes nothing", async () => {
+test('a request that is retried after a restart returns the original response and publishes nothing', async () => {
   const request = { text: 'once', requestId: 'r1' };
   const first = await start();
-  const answer = await (await startTestServer(first)).client.sendMessage(request);
+  const response = await (await startTestServer(first)).client.sendMessage(request);
   await close(first);
   const second = await start();
   const { client } = await startTestServer(second);
-  expect(await client.sendMessage(request)).toEqual(answer);
+  expect(await client.sendMessage(request)).toEqual(response);
   await expect(client.sendMessage({ ...request, text: 'other' })).rejects.toThrow(
     'request_id "r1" was already used for a different message',
   );
   expect(messagesOf(second)).toHaveLength(1);
 });
 
-test("GetNode reports the data directory and the sync mode", async () => {
+test('GetNode reports the data directory and the sync mode', async () => {
   const { client } = await startTestServer(await start({ sync: 'interval' }));
   expect((await client.getNode({})).node?.storage).toEqual({
     dataDirectory: join(directory, 'data'),
@@ -86,7 +86,7 @@ test("GetNode reports the data directory and the sync mode", async () => {
   expect((await (await startTestServer(await startBob())).client.getNode({})).node?.storage).toBeUndefined();
 });
 
-test("a restarted node restores its peers and routes unless forgetPeers is set", async () => {
+test('a restarted node restores its peers and routes unless forgetPeers is set', async () => {
   const bob = await startBob();
   const first = await start({ peers: [bob.info.gossipAddress] });
   await publish(bob, 'I am here');
@@ -102,7 +102,7 @@ test("a restarted node restores its peers and routes unless forgetPeers is set",
   expect(third.query((core) => [core.listPeers(), core.routes.list()])).toEqual([[], []]);
 });
 
-test("peers added with AddPeer stay configured after a restart, but peers passed at startup do not", async () => {
+test('peers added with AddPeer stay configured after a restart, but peers passed at startup do not', async () => {
   const first = await start({ peers: ['127.0.0.1:4001'] });
   const { client } = await startTestServer(first);
   await client.addPeer({ address: '127.0.0.1:4002' });
@@ -116,7 +116,7 @@ test("peers added with AddPeer stay configured after a restart, but peers passed
   expect(configured(await start())).toEqual([]);
 });
 
-test("a node rejects a data directory that belongs to another name, and adopts the stored name by default", async () => {
+test('a node rejects a data directory that belongs to another name, and adopts the stored name by default', async () => {
   await close(await start());
   const { code, message } = await refusal(start({ name: 'Eve' }));
   expect(code).toBe('INVALID_NAME');
@@ -126,7 +126,7 @@ test("a node rejects a data directory that belongs to another name, and adopts t
   expect((await start({ name: undefined, defaultName: 'node-5000' })).info.name).toBe('Ann');
 });
 
-test("a node that starts from a copied data directory begins a new incarnation and skips the IDs that its peers have", async () => {
+test('a node that starts from a copied data directory begins a new incarnation and skips the IDs that its peers have', async () => {
   const bob = await startBob();
   const options = { peers: [bob.info.gossipAddress] };
   const first = await start(options);
@@ -143,7 +143,7 @@ test("a node that starts from a copied data directory begins a new incarnation a
   expect(messagesOf(restored)).toEqual(['0 Ann 1 one', '1 Ann 2 two', '2 Ann 3 three']);
 });
 
-test("a node detects a backup that was copied over its data directory, reuses no rumor ID, and resets watches", async () => {
+test('a node detects a backup that was copied over its data directory, reuses no rumor ID, and resets watches', async () => {
   const first = await start();
   await publish(first, 'one');
   const backup = snapshot(join(directory, 'data')); // Take the backup while the node is running.
@@ -175,7 +175,7 @@ test("a node detects a backup that was copied over its data directory, reuses no
   expect(messagesOf(third).at(-1)).toBe('3 Ann 6 six');
 });
 
-test("a node detects a disk rollback when a peer has newer messages from it", async () => {
+test('a node detects a disk rollback when a peer has newer messages from it', async () => {
   const bob = await startBob();
   const options = { peers: [bob.info.gossipAddress] };
   const first = await start(options);
@@ -186,7 +186,7 @@ test("a node detects a disk rollback when a peer has newer messages from it", as
   await publish(second, 'two');
   await untilMessages(bob, 2);
   await close(second);
-  earlier.setBack();
+  earlier.rollBack();
   const third = await start(options);
   await publish(third, 'three');
   expect(third.info.incarnation).not.toBe(first.info.incarnation);
@@ -199,21 +199,21 @@ test("a node detects a disk rollback when a peer has newer messages from it", as
  * Captures the files in a directory. Both restore functions overwrite the files in place, which preserves their
  * identity.
  */
-function snapshot(path: string): { copyBack(): void; setBack(): void } {
+function snapshot(path: string): { copyBack(): void; rollBack(): void } {
   const list = (): string[] =>
     readdirSync(path, { encoding: 'utf8', recursive: true }).filter((name) => statSync(join(path, name)).isFile());
   const files = new Map(list().map((name) => [name, readFileSync(join(path, name))]));
   /** Copies the captured files over the directory and keeps newer files, as `cp` does. */
   const copyBack = (): void => files.forEach((bytes, name) => writeFileSync(join(path, name), bytes));
   /** Restores the captured files and deletes newer files, as a disk rollback does. */
-  const setBack = (): void => {
+  const rollBack = (): void => {
     for (const name of list()) if (!files.has(name)) rmSync(join(path, name));
     copyBack();
   };
-  return { copyBack, setBack };
+  return { copyBack, rollBack };
 }
 
-test("a signing node that is closed while paused stores messages that peers accept after a restart", async () => {
+test('a signing node that is closed while paused stores messages that peers accept after a restart', async () => {
   const settings = { antiEntropy: 100, idRecoveryTimeout: 100, signatures: 1 };
   const first = await start({ settings });
   for (const text of ['one', 'two']) first.command((core) => core.publish(text));
@@ -225,7 +225,7 @@ test("a signing node that is closed while paused stores messages that peers acce
   expect(messagesOf(bob)).toEqual(['0 Ann 1 one', '1 Ann 2 two']);
 });
 
-test("a paused node still serves ListMessages and AwaitRumors", async () => {
+test('a paused node still serves ListMessages and AwaitRumors', async () => {
   const node = await start();
   await publish(node, 'one');
   const { client } = await startTestServer(node);
@@ -235,7 +235,7 @@ test("a paused node still serves ListMessages and AwaitRumors", async () => {
 });
 
 test.each([0, 1])(
-  "a node recovers messages lost to log damage from its neighbors, including its own messages (signatures: %i)",
+  'a node recovers messages lost to log damage from its neighbors, including its own messages (signatures: %i)',
   async (signatures) => {
     const settings = { antiEntropy: 100, idRecoveryTimeout: 100, signatures };
     const bob = await startBob({ settings });

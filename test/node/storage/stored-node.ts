@@ -8,7 +8,7 @@ import type { EmulatedSignatures } from '../../../src/testbed/engines/emulated/n
 import { NodeHarness, peer } from '../../core/node-harness.js';
 import type { TestLogDisk } from './log/test-log-disk.js';
 
-interface StoredNodeOptions {
+interface StorageHarnessOptions {
   readonly seed: number;
   readonly keys?: EmulatedSignatures;
   readonly settings?: Partial<Settings>;
@@ -18,7 +18,7 @@ interface StoredNodeOptions {
 }
 
 /** A test node named "Ann" whose log is stored on an in-memory disk, with a retention limit of 60 kB. */
-export class StoredNode {
+export class StorageHarness {
   /** Codes of the errors that the storage has reported through `onFailure`. */
   readonly failures: string[] = [];
   readonly node: NodeHarness;
@@ -27,7 +27,7 @@ export class StoredNode {
 
   constructor(
     private readonly disk: TestLogDisk,
-    { seed, keys, settings, messages = 1_000_000, sync = 'always' }: StoredNodeOptions,
+    { seed, keys, settings, messages = 1_000_000, sync = 'always' }: StorageHarnessOptions,
   ) {
     const random = new Random(seed);
     this.storage = openNodeStorage(disk, {
@@ -45,9 +45,9 @@ export class StoredNode {
       },
       random: () => random.next(),
       peerOf,
-      givenPeers: new Set(),
+      startupPeers: new Set(),
       newIncarnation: () => `incarnation ${random.next()}`,
-      onDoubt() {},
+      onPossibleDataLoss() {},
       onFull() {},
     });
     this.node = new NodeHarness({

@@ -8,7 +8,7 @@ import { AddressBook, type UdpPeer } from '../../../src/node/udp/addresses/addre
 import { OwnAddresses, routableHost } from '../../../src/node/udp/addresses/hosts.js';
 import { refusalOf } from '../../support/refusal.js';
 
-describe("parseAddress", () => {
+describe('parseAddress', () => {
   test.each([
     ['127.0.0.1:5000', '127.0.0.1', 5000, 4],
     ['[::1]:5000', '::1', 5000, 6],
@@ -18,7 +18,7 @@ describe("parseAddress", () => {
     ['localhost:5000', 'localhost', 5000, 0],
     ['peer_1:5000', 'peer_1', 5000, 0],
     ['example.org.:5000', 'example.org.', 5000, 0],
-  ])("parses the address %s", (text, host, port, family) => {
+  ])('parses the address %s', (text, host, port, family) => {
     expect(parseAddress(text, 'peer')).toEqual({ host, port, family });
   });
 
@@ -49,19 +49,19 @@ describe("parseAddress", () => {
     ['224.0.0.1:5000', 'multicast or broadcast'],
     ['255.255.255.255:5000', 'multicast or broadcast'],
     ['[ff02::1]:5000', 'multicast or broadcast'],
-  ])("rejects the address %j with a helpful message", (text, words) => {
+  ])('rejects the address %j with a helpful message', (text, words) => {
     const { code, message } = refusalOf(() => parseAddress(text, 'peer'));
     expect(code).toBe('INVALID_ADDRESS');
     expect(message).toContain(words);
     expect(message).not.toMatch(/\p{Cc}/u);
   });
 
-  test("accepts port 0 and wildcard hosts in a bind address", () => {
+  test('accepts port 0 and wildcard hosts in a bind address', () => {
     expect(parseAddress('0.0.0.0:0', 'bind')).toEqual({ host: '0.0.0.0', port: 0, family: 4 });
     expect(parseAddress('[::]:0', 'bind')).toEqual({ host: '::', port: 0, family: 6 });
   });
 
-  test("round-trips any IP address through formatAddress", () => {
+  test('round-trips any IP address through formatAddress', () => {
     assert(
       property(oneof(ipV4(), ipV6()), integer({ min: 0, max: 65_535 }), (host, port) => {
         const once = parseAddress(formatAddress({ host, port }), 'bind');
@@ -70,7 +70,7 @@ describe("parseAddress", () => {
     );
   });
 
-  test("either parses an arbitrary string or throws INVALID_ADDRESS", () => {
+  test('either parses an arbitrary string or throws INVALID_ADDRESS', () => {
     const outcome = (text: string): string => {
       try {
         return typeof parseAddress(text, 'peer').port;
@@ -82,27 +82,31 @@ describe("parseAddress", () => {
   });
 });
 
-describe("parsePeerList", () => {
-  test("splits the list at commas and ignores empty items", () => {
+describe('parsePeerList', () => {
+  test('splits the list at commas and ignores empty items', () => {
     expect(parsePeerList('127.0.0.1:1, [::1]:2,,').map(formatAddress)).toEqual(['127.0.0.1:1', '[::1]:2']);
     expect(parsePeerList('')).toEqual([]);
   });
 });
 
-describe("canonicalHost", () => {
+describe('canonicalHost', () => {
   test.each([
     ['::ffff:10.0.0.1', '10.0.0.1'],
     ['::ffff:a00:1', '10.0.0.1'],
     ['0:0:0:0:0:0:0:1', '::1'],
     ['10.0.0.1', '10.0.0.1'],
     ['fe80::1%eth0', 'fe80::1%eth0'],
-  ])("normalizes the host %s to %s", (host, canonical) => {
+  ])('normalizes the host %s to %s', (host, canonical) => {
     expect(canonicalHost(host)).toBe(canonical);
   });
 });
 
-function bookOf(family: 4 | 6, held: readonly UdpPeer[] = []): AddressBook {
-  return new AddressBook({ family, isSelf: (host, port) => host === '127.0.0.1' && port === 5000, pinned: () => held });
+function bookOf(family: 4 | 6, pinned: readonly UdpPeer[] = []): AddressBook {
+  return new AddressBook({
+    family,
+    isSelf: (host, port) => host === '127.0.0.1' && port === 5000,
+    pinned: () => pinned,
+  });
 }
 
 /** Interns `count` distinct addresses, as a flood of spoofed datagrams would. */
@@ -111,8 +115,8 @@ function flood(book: AddressBook, count: number): void {
     book.intern(`10.${(i >> 16) & 255}.${(i >> 8) & 255}.${i & 255}`, 1024 + (i % 50_000));
 }
 
-describe("AddressBook", () => {
-  test("returns the same peer object for the same address", () => {
+describe('AddressBook', () => {
+  test('returns the same peer object for the same address', () => {
     const book = bookOf(4);
     const peer = book.intern('127.0.0.1', 5001);
     expect(book.intern(['127', '0', '0', '1'].join('.'), 5001)).toBe(peer);
@@ -120,7 +124,7 @@ describe("AddressBook", () => {
     expect(book.intern('127.0.0.2', 5001)).not.toBe(peer);
   });
 
-  test("returns the same peer for different spellings of an IPv6 address", () => {
+  test('returns the same peer for different spellings of an IPv6 address', () => {
     const book = bookOf(6);
     expect(book.intern('0:0:0:0:0:0:0:1', 5001)).toBe(book.intern('::1', 5001));
   });
@@ -139,22 +143,22 @@ describe("AddressBook", () => {
     expect(bookOf(4).intern('127.0.0.1', 5001).isSelf).toBe(false);
   });
 
-  test("stays within its size limit under a flood of spoofed addresses", () => {
+  test('stays within its size limit under a flood of spoofed addresses', () => {
     const book = bookOf(4);
     flood(book, 100_000);
     expect(book.size).toBeLessThanOrEqual(2 * 4_096);
   });
 
-  test("keeps pinned peers under a flood of spoofed addresses", () => {
-    const held: UdpPeer[] = [];
-    const book = bookOf(4, held);
+  test('keeps pinned peers under a flood of spoofed addresses', () => {
+    const pinned: UdpPeer[] = [];
+    const book = bookOf(4, pinned);
     const peer = book.intern('127.0.0.1', 5001);
-    held.push(peer);
+    pinned.push(peer);
     flood(book, 100_000);
     expect(book.intern('127.0.0.1', 5001)).toBe(peer);
   });
 
-  test("keeps a recently used peer while many new addresses arrive", () => {
+  test('keeps a recently used peer while many new addresses arrive', () => {
     const book = bookOf(4);
     const peer = book.intern('127.0.0.1', 5001);
     const others: UdpPeer[] = [];
@@ -168,8 +172,8 @@ describe("AddressBook", () => {
 
 const at = (text: string) => parseAddress(text, 'bind');
 
-describe("OwnAddresses", () => {
-  test("contains only the bound and advertised addresses when bound to a single address", () => {
+describe('OwnAddresses', () => {
+  test('contains only the bound and advertised addresses when bound to a single address', () => {
     const own = new OwnAddresses(at('127.0.0.1:5000'), at('203.0.113.9:6000'));
     expect(own.has('127.0.0.1', 5000)).toBe(true);
     expect(own.has('203.0.113.9', 6000)).toBe(true);
@@ -178,7 +182,7 @@ describe("OwnAddresses", () => {
     expect(own.has('127.0.0.2', 5000)).toBe(false);
   });
 
-  test("contains the address of every interface when bound to a wildcard address", () => {
+  test('contains the address of every interface when bound to a wildcard address', () => {
     const own = new OwnAddresses(at('0.0.0.0:5000'), at('203.0.113.9:5000'));
     const local = Object.values(networkInterfaces()).flatMap((list) =>
       (list ?? []).filter((entry) => entry.family === 'IPv4'),
@@ -189,7 +193,7 @@ describe("OwnAddresses", () => {
     expect(own.has('198.51.100.1', 5000)).toBe(false);
   });
 
-  test("routableHost returns the address of a local interface", () => {
+  test('routableHost returns the address of a local interface', () => {
     const all = Object.values(networkInterfaces()).flatMap((list) => (list ?? []).map((entry) => entry.address));
     expect(all).toContain(routableHost(4));
   });

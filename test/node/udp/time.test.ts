@@ -5,43 +5,43 @@ import { EmbeddedNode } from '../../../src/api/embedded-node.js';
 import { SystemClock } from '../../../src/node/udp/system-clock.js';
 import { FlushScheduler } from '../../../src/node/udp/udp-node.js';
 
-describe("FlushScheduler", () => {
+describe('FlushScheduler', () => {
   const flush = vi.fn<() => void>();
   const wake = vi.fn<() => void>();
-  let turns: FlushScheduler;
+  let scheduler: FlushScheduler;
   beforeEach(() => {
     flush.mockReset();
     wake.mockReset();
-    turns = new FlushScheduler(flush, wake);
+    scheduler = new FlushScheduler(flush, wake);
   });
   afterEach(() => {
-    turns.stop();
+    scheduler.stop();
     vi.useRealTimers();
   });
 
-  test("coalesces flush requests within one event-loop iteration", async () => {
-    for (let i = 0; i < 10; i++) turns.requestFlush();
+  test('coalesces flush requests within one event-loop iteration', async () => {
+    for (let i = 0; i < 10; i++) scheduler.requestFlush();
     expect(flush).not.toHaveBeenCalled();
     await nextTurn();
     expect(flush).toHaveBeenCalledTimes(1);
-    turns.requestFlush();
+    scheduler.requestFlush();
     await nextTurn();
     expect(flush).toHaveBeenCalledTimes(2);
   });
 
-  test("does not flush after stop is called", async () => {
-    turns.requestFlush();
-    turns.stop();
-    turns.requestFlush();
+  test('does not flush after stop is called', async () => {
+    scheduler.requestFlush();
+    scheduler.stop();
+    scheduler.requestFlush();
     await nextTurn();
     expect(flush).not.toHaveBeenCalled();
   });
 
-  describe("with fake timers", () => {
+  describe('with fake timers', () => {
     beforeEach(() => void vi.useFakeTimers());
 
-    test("wakes the node and flushes at the deadline", () => {
-      turns.wakeAt(performance.now() + 50);
+    test('wakes the node and flushes at the deadline', () => {
+      scheduler.wakeAt(performance.now() + 50);
       vi.advanceTimersByTime(49);
       expect(wake).not.toHaveBeenCalled();
       vi.advanceTimersByTime(2);
@@ -49,38 +49,38 @@ describe("FlushScheduler", () => {
       expect(flush).toHaveBeenCalledTimes(1);
     });
 
-    test("wakes the node only after pending datagrams have been read", () => {
+    test('wakes the node only after pending datagrams have been read', () => {
       const order: string[] = [];
       wake.mockImplementation(() => void order.push('woken'));
-      turns.wakeAt(performance.now() + 50);
+      scheduler.wakeAt(performance.now() + 50);
       // Simulate a datagram that is read later in the same event-loop iteration.
       setTimeout(() => order.push('a datagram'), 50);
       vi.advanceTimersByTime(51);
       expect(order).toEqual(['a datagram', 'woken']);
     });
 
-    test("keeps a single timer for the earliest requested deadline", () => {
-      turns.wakeAt(performance.now() + 50);
-      turns.wakeAt(performance.now() + 10);
-      turns.wakeAt(performance.now() + 100);
+    test('keeps a single timer for the earliest requested deadline', () => {
+      scheduler.wakeAt(performance.now() + 50);
+      scheduler.wakeAt(performance.now() + 10);
+      scheduler.wakeAt(performance.now() + 100);
       expect(vi.getTimerCount()).toBe(1);
       vi.advanceTimersByTime(11);
       expect(wake).toHaveBeenCalledTimes(1);
     });
 
-    test("sets no timer for an infinite deadline", () => {
-      turns.wakeAt(Number.POSITIVE_INFINITY);
+    test('sets no timer for an infinite deadline', () => {
+      scheduler.wakeAt(Number.POSITIVE_INFINITY);
       expect(vi.getTimerCount()).toBe(0);
     });
 
-    test("wakes the node promptly if the deadline has already passed", () => {
-      turns.wakeAt(performance.now() - 1_000);
+    test('wakes the node promptly if the deadline has already passed', () => {
+      scheduler.wakeAt(performance.now() - 1_000);
       vi.advanceTimersByTime(2);
       expect(wake).toHaveBeenCalledTimes(1);
     });
 
-    test("does not wake the node early for a deadline beyond the maximum timer delay", () => {
-      turns.wakeAt(performance.now() + 2 ** 40);
+    test('does not wake the node early for a deadline beyond the maximum timer delay', () => {
+      scheduler.wakeAt(performance.now() + 2 ** 40);
       vi.advanceTimersByTime(1_000);
       expect(wake).not.toHaveBeenCalled();
     });
@@ -91,7 +91,7 @@ const HOUR = 3_600_000;
 
 afterEach(() => void vi.restoreAllMocks());
 
-test("SystemClock keeps the timestamps of past events when the wall clock is set forward or back", () => {
+test('SystemClock keeps the timestamps of past events when the wall clock is set forward or back', () => {
   let [monotonic, shift] = [0, 1_000_000_000];
   const clock = new SystemClock(
     () => monotonic,
@@ -106,7 +106,7 @@ test("SystemClock keeps the timestamps of past events when the wall clock is set
   expect(clock.fromWall(clock.toWall(3_500))).toBe(3_500);
 });
 
-test("a message that is sent after the machine wakes from sleep has the current wall-clock time", async () => {
+test('a message that is sent after the machine wakes from sleep has the current wall-clock time', async () => {
   await using node = await EmbeddedNode.open({ name: 'alice' });
   const before = await node.send('before');
   const wallClock = Date.now.bind(Date);
@@ -116,7 +116,7 @@ test("a message that is sent after the machine wakes from sleep has the current 
   expect(node.messages().map(({ time }) => time)).toEqual([before.time, after.time]);
 });
 
-test("SystemClock.after supports delays beyond the maximum of a Node.js timer", () => {
+test('SystemClock.after supports delays beyond the maximum of a Node.js timer', () => {
   vi.useFakeTimers();
   onTestFinished(() => void vi.useRealTimers());
   const act = vi.fn<() => void>();

@@ -27,8 +27,8 @@ const textsOf = (node: UdpNode): string[] =>
 const peersOf = (node: UdpNode): string[] =>
   node.query((core) => core.listPeers().map(({ peer }) => `${peer.host}:${peer.port}`));
 
-describe("UdpNode", () => {
-  test.each(['[::1]:0', '[::]:0'])("gossips over IPv6 when bound to %s", async (gossipAddress) => {
+describe('UdpNode', () => {
+  test.each(['[::1]:0', '[::]:0'])('gossips over IPv6 when bound to %s', async (gossipAddress) => {
     const a = await startUdpNode('A', { gossipAddress, advertise: '[::1]:0' });
     const b = await startUdpNode('B', { gossipAddress, advertise: '[::1]:0', peers: [a.info.gossipAddress] });
     await publish(b, 'hello');
@@ -36,7 +36,7 @@ describe("UdpNode", () => {
     expect(textsOf(a)).toEqual(['hello']);
   });
 
-  test("gossips with IPv4 peers from a dual-stack socket and lists their addresses as IPv4", async () => {
+  test('gossips with IPv4 peers from a dual-stack socket and lists their addresses as IPv4', async () => {
     const a = await startUdpNode('A');
     const b = await startUdpNode('B', { gossipAddress: '[::]:0', peers: [a.info.gossipAddress] });
     await publish(a, 'hello');
@@ -44,8 +44,8 @@ describe("UdpNode", () => {
     expect(peersOf(b)).toEqual([a.info.gossipAddress]);
   });
 
-  test("lets a strategy connect to numeric addresses from other nodes, but not to host names or wildcards", async () => {
-    const met = new Map<string, string[]>();
+  test('lets a strategy connect to numeric addresses from other nodes, but not to host names or wildcards', async () => {
+    const peersByNode = new Map<string, string[]>();
     const strategy: StrategyFactory = (node) => {
       node.every(20, () => {
         const addresses = [
@@ -59,7 +59,7 @@ describe("UdpNode", () => {
       return {
         onMessage(content) {
           for (const address of new TextDecoder().decode(content).split(',')) node.connect(address);
-          met.set(node.name, Array.from(node.peers, (peer) => node.addressOf(peer)).toSorted());
+          peersByNode.set(node.name, Array.from(node.peers, (peer) => node.addressOf(peer)).toSorted());
         },
       };
     };
@@ -76,7 +76,7 @@ describe("UdpNode", () => {
         .map(({ gossipAddress }) => gossipAddress)
         .toSorted(),
     ]);
-    await expect.poll(() => all.map(({ name }) => [name, met.get(name)])).toEqual(others);
+    await expect.poll(() => all.map(({ name }) => [name, peersByNode.get(name)])).toEqual(others);
   });
 
   test('resolves the host names of its peers', async () => {
@@ -87,7 +87,7 @@ describe("UdpNode", () => {
     expect(await b.resolve(`localhost:${port}`)).toBe(await b.resolve(a.info.gossipAddress));
   });
 
-  test("does not persist a startup peer that was specified by host name", async () => {
+  test('does not persist a startup peer that was specified by host name', async () => {
     const data = newDirectory();
     const first = await startUdpNode('A', { directories: { data }, peers: ['localhost:9'] });
     expect(peersOf(first)).toEqual(['127.0.0.1:9']);
@@ -96,20 +96,20 @@ describe("UdpNode", () => {
     expect(peersOf(second)).toEqual([]);
   });
 
-  test("uses the sync mode \"always\" by default", async () => {
+  test('uses the sync mode "always" by default', async () => {
     const data = newDirectory();
     const node = await startUdpNode('A', { directories: { data } });
     expect(node.storage?.sync).toBe('always');
   });
 
   test("starts with a warning if a peer's host name cannot be resolved", async () => {
-    const told: string[] = [];
+    const reported: string[] = [];
     const node = await startUdpNode('A', {
       peers: ['no-such-host.invalid:5000', '127.0.0.1:9'],
-      onDiagnostic: (_level, message) => told.push(message),
+      onDiagnostic: (_level, message) => reported.push(message),
     });
     expect(peersOf(node)).toEqual(['127.0.0.1:9']);
-    expect(told.join()).toContain('no-such-host.invalid');
+    expect(reported.join()).toContain('no-such-host.invalid');
   });
 
   test("ignores configured peers that are the node's own address", async () => {
@@ -125,14 +125,14 @@ describe("UdpNode", () => {
     expect(node.command((core) => core.listPeers())).toEqual([]);
   });
 
-  test("advertises the configured address instead of the bound address", async () => {
+  test('advertises the configured address instead of the bound address', async () => {
     const node = await startUdpNode('A', { gossipAddress: '0.0.0.0:0', advertise: '203.0.113.9:7000' });
     expect(node.info.gossipAddress).toBe('203.0.113.9:7000');
     const other = await startUdpNode('B', { gossipAddress: '0.0.0.0:0', advertise: '203.0.113.9:0' });
     expect(other.info.gossipAddress).toMatch(/^203\.0\.113\.9:[1-9]\d*$/);
   });
 
-  test("drops and counts malformed datagrams", async () => {
+  test('drops and counts malformed datagrams', async () => {
     const node = await startUdpNode('A');
     const dropped = new Promise<NodeEvent>((resolve) => node.onEvent(new Set(['dropped']), resolve));
     const socket = createSocket('udp4');
@@ -142,23 +142,23 @@ describe("UdpNode", () => {
     socket.close();
   });
 
-  test("does not call change listeners after a step that changes nothing", async () => {
+  test('does not call change listeners after a step that changes nothing', async () => {
     const node = await startUdpNode('A');
     let calls = 0;
-    const told = new Promise<void>((resolve) =>
+    const reported = new Promise<void>((resolve) =>
       node.onChange(() => {
         calls++;
         resolve();
       }),
     );
     for (let i = 0; i < 10; i++) node.command((core) => core.publish(`${i}`));
-    await told;
+    await reported;
     const before = calls;
-    await nothingPublished(node);
+    await runEmptyStep(node);
     expect(calls).toBe(before);
   });
 
-  test("rejects an invalid name, address or setting with the matching error code", async () => {
+  test('rejects an invalid name, address or setting with the matching error code', async () => {
     expect((await refusal(startUdpNode(''))).code).toBe('INVALID_NAME');
     expect((await refusal(startUdpNode('A', { gossipAddress: '5000' }))).code).toBe('INVALID_ADDRESS');
     expect((await refusal(startUdpNode('A', { peers: ['127.0.0.1:0'] }))).code).toBe('INVALID_ADDRESS');
@@ -169,7 +169,7 @@ describe("UdpNode", () => {
     expect((await refusal(startUdpNode('A', { settings: { coin: 2 } }))).code).toBe('INVALID_SETTING');
   });
 
-  test("releases the socket and the data directory when startup fails", async () => {
+  test('releases the socket and the data directory when startup fails', async () => {
     const probe = await startUdpNode('probe');
     const { gossipAddress } = probe.info;
     probe.close();
@@ -179,7 +179,7 @@ describe("UdpNode", () => {
     expect(node.info.gossipAddress).toBe(gossipAddress);
   });
 
-  test("sends a newly published message before closing", async () => {
+  test('sends a newly published message before closing', async () => {
     const a = await startUdpNode('A');
     const b = await startUdpNode('B', { settings: { idRecoveryTimeout: 0 }, peers: [a.info.gossipAddress] });
     b.command((core) => core.publish('my last word'));
@@ -188,7 +188,7 @@ describe("UdpNode", () => {
     expect(textsOf(a)).toEqual(['my last word']);
   });
 
-  test("close releases the port, rejects commands and ends pending waits", async () => {
+  test('close releases the port, rejects commands and ends pending waits', async () => {
     const node = await startUdpNode('A', { settings: { idRecoveryTimeout: 60_000 }, peers: ['127.0.0.1:9'] });
     const waiting = refusal(node.ready(new AbortController().signal));
     const aborted = once(node.closing, 'abort');
@@ -210,7 +210,7 @@ describe("UdpNode", () => {
 });
 
 /** Runs a step that publishes nothing, and waits for the following flush. */
-async function nothingPublished(node: UdpNode): Promise<void> {
+async function runEmptyStep(node: UdpNode): Promise<void> {
   node.command(() => undefined);
   await setImmediate();
   await setImmediate();
@@ -220,8 +220,8 @@ const SIZE = 3_000_000;
 
 const nextId = (node: UdpNode, origin: string): number => node.query((core) => core.nextId(origin));
 
-describe("a paused UdpNode", () => {
-  test("rejects commands while paused and processes queued datagrams on resume", async () => {
+describe('a paused UdpNode', () => {
+  test('rejects commands while paused and processes queued datagrams on resume', async () => {
     let deliver: OnDatagram = () => {};
     const ann = await startUdpNode('ann', {
       wrapSocket: () => ({ send: () => {}, receive: (onDatagram) => (deliver = onDatagram) }),
@@ -234,7 +234,7 @@ describe("a paused UdpNode", () => {
     expect(textsOf(ann)).toEqual(['hello']);
   });
 
-  test("keeps its messages when it resumes on a new socket after a simulated crash", async () => {
+  test('keeps its messages when it resumes on a new socket after a simulated crash', async () => {
     const ann = await startUdpNode('ann');
     ann.command((core) => core.publish('before'));
     const before = ann.info.gossipAddress;
@@ -246,7 +246,7 @@ describe("a paused UdpNode", () => {
     await expect.poll(() => nextId(bob, 'ann')).toBe(2);
   });
 
-  test("completes a download whose file was written while the node was paused", async () => {
+  test('completes a download whose file was written while the node was paused', async () => {
     const directory = newDirectory();
     const directories = { shared: directory, downloads: directory };
     const settings = { routeRumorInterval: 60_000, idRecoveryTimeout: 20 };
@@ -265,7 +265,7 @@ describe("a paused UdpNode", () => {
   });
 });
 
-test("Backlog queues datagrams in arrival order up to its byte capacity", () => {
+test('Backlog queues datagrams in arrival order up to its byte capacity', () => {
   const backlog = new Backlog(250 + 3 * 512);
   for (const port of [1, 2, 3]) backlog.put({ bytes: new Uint8Array(100), host: 'h', port });
   backlog.put({ bytes: new Uint8Array(50), host: 'h', port: 4 });
@@ -279,7 +279,7 @@ async function* pieces(bytes: Uint8Array): AsyncGenerator<Uint8Array> {
   for (let at = 0; at < bytes.length; at += 65_536) yield bytes.subarray(at, at + 65_536);
 }
 
-test("a 5-byte datagram from an unvalidated peer triggers only one small reply in 100 anti-entropy periods", async () => {
+test('a 5-byte datagram from an unvalidated peer triggers only one small reply in 100 anti-entropy periods', async () => {
   const node = await startUdpNode('target', { settings: { antiEntropy: 10, ackTimeout: 50 } });
   for (let at = 0; at < 250; at++) node.command((core) => core.publish('x'.repeat(1_000)));
   const socket = createSocket('udp4');

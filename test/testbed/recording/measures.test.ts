@@ -1,16 +1,16 @@
 import { expect, test } from 'vitest';
 import type { Time } from '../../../src/testbed/engines/time.js';
-import { RecordedMeasures } from '../../../src/testbed/recording/measures.js';
+import { CustomMetricCollector } from '../../../src/testbed/recording/measures.js';
 
 /** Creates a custom metrics collector with a clock that the test controls. */
-function begin(): { readonly measures: RecordedMeasures; readonly clock: { now: number } } {
-  const [measures, clock] = [new RecordedMeasures(), { now: 0 }];
+function createCollector(): { readonly measures: CustomMetricCollector; readonly clock: { now: number } } {
+  const [measures, clock] = [new CustomMetricCollector(), { now: 0 }];
   measures.restart(clock as Time);
   return { measures, clock };
 }
 
-test("a recorded metric value applies from its recording time until the next value", () => {
-  const { measures, clock } = begin();
+test('a recorded metric value applies from its recording time until the next value', () => {
+  const { measures, clock } = createCollector();
   measures.record('n1', 'size', 4);
   clock.now = 10;
   measures.record('n1', 'size', 6);
@@ -22,8 +22,8 @@ test("a recorded metric value applies from its recording time until the next val
   expect(curve.at(-1)).toMatchObject({ ms: 12, variance: 2 });
 });
 
-test("the number of metric samples stays between 41 and 201, at round intervals", () => {
-  const { measures, clock } = begin();
+test('the number of metric samples stays between 41 and 201, at round intervals', () => {
+  const { measures, clock } = createCollector();
   const counts = new Set<number>();
   for (; clock.now < 5_000; clock.now++) {
     measures.record('n1', 'size', clock.now);
@@ -34,8 +34,8 @@ test("the number of metric samples stays between 41 and 201, at round intervals"
   expect(measures.samples()[3]?.values.get('n1')).toEqual({ size: 300 });
 });
 
-test("restarting after the warm-up discards the samples and keeps the latest metric values", () => {
-  const { measures, clock } = begin();
+test('restarting after the warm-up discards the samples and keeps the latest metric values', () => {
+  const { measures, clock } = createCollector();
   measures.record('n1', 'size', 4);
   clock.now = 1_000;
   measures.restart(clock as Time);
@@ -43,8 +43,8 @@ test("restarting after the warm-up discards the samples and keeps the latest met
   expect(measures.report()['size']?.curve).toEqual([0, 1].map((ms) => expect.objectContaining({ ms, mean: 4 })));
 });
 
-test("a crashed node has no metric values until it restarts with its state", () => {
-  const { measures, clock } = begin();
+test('a crashed node has no metric values until it restarts with its state', () => {
+  const { measures, clock } = createCollector();
   measures.record('n1', 'size', 4);
   measures.record('n2', 'size', 6);
   clock.now = 5;
@@ -60,8 +60,8 @@ test("a crashed node has no metric values until it restarts with its state", () 
   expect(measures.report()['size']?.values).toEqual([6]);
 });
 
-test("recording more than 32 distinct metric names throws an error", () => {
-  const { measures } = begin();
+test('recording more than 32 distinct metric names throws an error', () => {
+  const { measures } = createCollector();
   for (let at = 0; at < 32; at++) measures.record('n1', `x${at}`, 0);
   measures.record('n2', 'x31', 1);
   expect(() => measures.record('n1', 'x32', 0)).toThrow('cannot record metric "x32": at most 32 metrics');

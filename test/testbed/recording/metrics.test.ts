@@ -1,11 +1,11 @@
 import { describe, expect, test } from 'vitest';
 import { LinkHistory } from '../../../src/testbed/recording/link-history.js';
 import {
-  coverageOver,
+  buildReport,
+  coverageCurve,
   deliveryTimes,
   type ReportContext,
-  reportOf,
-  timeToShare,
+  timeToFraction,
 } from '../../../src/testbed/recording/network-report.js';
 import { NO_NODE, Recorder } from '../../../src/testbed/recording/recorder.js';
 import { distribution, mean, percentile } from '../../../src/testbed/recording/statistics.js';
@@ -17,14 +17,14 @@ import { linksBetween } from '../../support/graphs.js';
 const LINKS = linksBetween(4, [0, 1, 1, 2, 2, 3]);
 const GRAPH = measureGraph(LINKS);
 
-function setting(living: readonly number[], more: Partial<ReportContext> = {}): ReportContext {
+function contextWith(upNodes: readonly number[], more: Partial<ReportContext> = {}): ReportContext {
   return {
     engine: 'emulated',
     seed: 1,
     ms: 1_000,
-    upNodes: living,
+    upNodes,
     linkHistory: new LinkHistory(LINKS),
-    leastDelay: 20,
+    minDelay: 20,
     graph: GRAPH,
     ...more,
   };
@@ -34,7 +34,7 @@ function setting(living: readonly number[], more: Partial<ReportContext> = {}): 
  * Records one rumor on a line of four nodes. Node 0 publishes at 100 ms, node 1 accepts at 120 ms, node 2 accepts at
  * 150 ms, and node 3 never does.
  */
-function line(): Recorder {
+function recordLine(): Recorder {
   const recorder = new Recorder(4);
   recorder.onAccepted(100, 0, 'a', 1, NO_NODE);
   recorder.onAccepted(120, 1, 'a', 1, 0);
@@ -42,50 +42,50 @@ function line(): Recorder {
   return recorder;
 }
 
-describe("buildReport", () => {
-  test("measures coverage from publication and gives no time for a fraction that was never reached", () => {
-    const { coverage, residue, deliveries, rumors } = reportOf(line(), setting([0, 1, 2, 3]));
+describe('buildReport', () => {
+  test('measures coverage from publication and gives no time for a fraction that was never reached', () => {
+    const { coverage, residue, deliveries, rumors } = buildReport(recordLine(), contextWith([0, 1, 2, 3]));
     expect(coverage).toContainEqual({ fraction: 0.5, ms: 20 });
     expect(coverage).toContainEqual({ fraction: 1, ms: undefined });
     expect({ residue, deliveries, rumors }).toEqual({ residue: 0.25, deliveries: 2, rumors: 1 });
   });
 
-  test("excludes nodes that are down at the end from coverage and residue", () => {
-    const { coverage, residue } = reportOf(line(), setting([0, 1, 2]));
+  test('excludes nodes that are down at the end from coverage and residue', () => {
+    const { coverage, residue } = buildReport(recordLine(), contextWith([0, 1, 2]));
     expect(coverage.at(-1)).toEqual({ fraction: 1, ms: 50 });
     expect(residue).toBe(0);
   });
 
-  test("reports completion only if every rumor was delivered, but always reports the last delivery and the mean delay", () => {
-    const recorder = line();
+  test('reports completion only if every rumor was delivered, but always reports the last delivery and the mean delay', () => {
+    const recorder = recordLine();
     recorder.onAccepted(400, 0, 'a', 2, NO_NODE);
     for (const node of [1, 2]) recorder.onAccepted(480, node, 'a', 2, 0);
-    expect(reportOf(recorder, setting([0, 1, 2])).completion).toBe(380);
-    const { completion, lastDelivery, meanDelay } = reportOf(recorder, setting([0, 1, 2, 3]));
+    expect(buildReport(recorder, contextWith([0, 1, 2])).completion).toBe(380);
+    const { completion, lastDelivery, meanDelay } = buildReport(recorder, contextWith([0, 1, 2, 3]));
     expect([completion, lastDelivery, meanDelay]).toEqual([undefined, 380, (20 + 50 + 80 + 80) / 4]);
   });
 
-  test("reports the length of the longest delivery path as maxHops", () => {
-    expect(reportOf(line(), setting([0, 1, 2, 3])).maxHops).toBe(2);
+  test('reports the length of the longest delivery path as maxHops', () => {
+    expect(buildReport(recordLine(), contextWith([0, 1, 2, 3])).maxHops).toBe(2);
   });
 
-  test("ends the coverage curve at the final coverage and the slowest delivery", () => {
-    const { curve } = reportOf(line(), setting([0, 1, 2, 3]));
+  test('ends the coverage curve at the final coverage and the slowest delivery', () => {
+    const { curve } = buildReport(recordLine(), contextWith([0, 1, 2, 3]));
     expect(curve.fractions.at(-1)).toBe(0.75);
     expect(curve.step * curve.fractions.length).toBeCloseTo(50);
   });
 
-  test("reports lower bounds on payloads, hops and time for the running nodes", () => {
-    const recorder = line();
-    expect(reportOf(recorder, setting([0, 1, 2, 3])).lowerBounds).toEqual({ payloads: 3, hops: 3, ms: 60 });
-    expect(reportOf(recorder, setting([0, 1, 2])).lowerBounds).toMatchObject({ payloads: 2, hops: 2, ms: 40 });
+  test('reports lower bounds on payloads, hops and time for the running nodes', () => {
+    const recorder = recordLine();
+    expect(buildReport(recorder, contextWith([0, 1, 2, 3])).lowerBounds).toEqual({ payloads: 3, hops: 3, ms: 60 });
+    expect(buildReport(recorder, contextWith([0, 1, 2])).lowerBounds).toMatchObject({ payloads: 2, hops: 2, ms: 40 });
   });
 
-  test("reports traffic by packet kind and per delivery, with and without 28-byte headers", () => {
-    const recorder = line();
+  test('reports traffic by packet kind and per delivery, with and without 28-byte headers', () => {
+    const recorder = recordLine();
     for (const bytes of [60, 80]) recorder.onPacket(100, 0, 1, 'rumor', bytes, 20, 1);
     recorder.onPacket(110, 1, 0, 'status', 20, 20, 0);
-    const { traffic, perDelivery } = reportOf(recorder, setting([0, 1, 2, 3]));
+    const { traffic, perDelivery } = buildReport(recorder, contextWith([0, 1, 2, 3]));
     expect(traffic).toEqual([
       { kind: 'rumor', packets: 2, bytes: 140 },
       { kind: 'status', packets: 1, bytes: 20 },
@@ -94,105 +94,105 @@ describe("buildReport", () => {
     expect(perDelivery).toEqual({ rumors: 1, packets: 1.5, bytes: 80, bytesWithHeaders: 80 + 1.5 * 28, strategy });
   });
 
-  test("counts datagrams with only duplicate rumors as redundant, but not lost datagrams", () => {
-    const recorder = line();
+  test('counts datagrams with only duplicate rumors as redundant, but not lost datagrams', () => {
+    const recorder = recordLine();
     for (const delay of [20, 20, 20, DROP]) recorder.onPacket(100, 0, 1, 'rumor', 60, delay, 1);
-    const { redundancy, packetsLost } = reportOf(recorder, setting([0, 1, 2, 3]));
+    const { redundancy, packetsLost } = buildReport(recorder, contextWith([0, 1, 2, 3]));
     expect({ redundancy, lost: packetsLost }).toEqual({ redundancy: 0.5, lost: 1 });
   });
 
-  test("counts a bundle of new rumors as one useful datagram and its repetition as redundant", () => {
+  test('counts a bundle of new rumors as one useful datagram and its repetition as redundant', () => {
     const recorder = new Recorder(2);
     for (const id of [1, 2]) recorder.onAccepted(0, 0, 'a', id, NO_NODE);
     recorder.onPacket(0, 0, 1, 'bundle', 100, 20, 2);
     for (const id of [1, 2]) recorder.onAccepted(20, 1, 'a', id, 0);
     recorder.onPacket(30, 0, 1, 'bundle', 100, 20, 2);
-    expect(reportOf(recorder, setting([0, 1]))).toMatchObject({
+    expect(buildReport(recorder, contextWith([0, 1]))).toMatchObject({
       redundancy: 0.5,
       perDelivery: { rumors: 2, packets: 1 },
     });
   });
 
-  test("reports the distribution of traffic per node, including headers", () => {
-    const recorder = line();
+  test('reports the distribution of traffic per node, including headers', () => {
+    const recorder = recordLine();
     for (let at = 0; at < 3; at++) recorder.onPacket(at, 0, 1, 'rumor', 72, 20, 1);
-    const { load } = reportOf(recorder, setting([0, 1, 2, 3]));
+    const { load } = buildReport(recorder, contextWith([0, 1, 2, 3]));
     expect(load.packets).toMatchObject({ mean: 0.75, min: 0, max: 3 });
     expect(load.bytes).toMatchObject({ max: 300 });
   });
 
-  test("measures latency from publication even if a delivery is reported first", () => {
+  test('measures latency from publication even if a delivery is reported first', () => {
     const recorder = new Recorder(2);
     recorder.onAccepted(130, 1, 'a', 1, 0);
     recorder.onAccepted(100, 0, 'a', 1, NO_NODE);
     expect([...deliveryTimes(recorder, [0, 1]).ages]).toEqual([0, 30]);
   });
 
-  test("measures latency from the restart for a node that lost its state", () => {
-    const recorder = line();
+  test('measures latency from the restart for a node that lost its state', () => {
+    const recorder = recordLine();
     recorder.onNodeChange(500, 2, 'crashed');
     recorder.onNodeChange(700, 2, 'restarted-without-state');
-    expect(reportOf(recorder, setting([0, 1, 2])).residue).toBeCloseTo(1 / 3);
+    expect(buildReport(recorder, contextWith([0, 1, 2])).residue).toBeCloseTo(1 / 3);
     recorder.onAccepted(760, 2, 'a', 1, 1);
     expect([...deliveryTimes(recorder, [2]).ages]).toEqual([60]);
-    expect(reportOf(recorder, setting([2])).propagation.at(-1)).toEqual({ fraction: 1, ms: 60 });
+    expect(buildReport(recorder, contextWith([2])).propagation.at(-1)).toEqual({ fraction: 1, ms: 60 });
   });
 
-  test("counts a rumor that its publisher recovers after losing its state as a delivery", () => {
-    const recorder = line();
+  test('counts a rumor that its publisher recovers after losing its state as a delivery', () => {
+    const recorder = recordLine();
     recorder.onNodeChange(700, 0, 'restarted-without-state');
     recorder.onAccepted(760, 0, 'a', 1, 1);
     expect(deliveryTimes(recorder, [0, 1, 2]).meanDelay).toBeCloseTo((60 + 20 + 50) / 3);
   });
 
-  test("keeps the deliveries of a node that restarts with its state", () => {
-    const recorder = line();
+  test('keeps the deliveries of a node that restarts with its state', () => {
+    const recorder = recordLine();
     recorder.onNodeChange(700, 2, 'restarted');
-    expect(reportOf(recorder, setting([0, 1, 2])).residue).toBe(0);
+    expect(buildReport(recorder, contextWith([0, 1, 2])).residue).toBe(0);
   });
 
-  test("measures latency from the join time for a node that joins after the publication", () => {
-    const recorder = line();
+  test('measures latency from the join time for a node that joins after the publication', () => {
+    const recorder = recordLine();
     recorder.onNodeChange(1_000, 9, 'added');
     recorder.onAccepted(1_040, 9, 'a', 1, 1);
     expect([...deliveryTimes(recorder, [9]).ages]).toEqual([40]);
   });
 
-  test("reports out-of-order and duplicate deliveries with an example", () => {
+  test('reports out-of-order and duplicate deliveries with an example', () => {
     const recorder = new Recorder(2);
     recorder.onAccepted(0, 0, 'a', 1, NO_NODE);
     recorder.onAccepted(5, 0, 'a', 2, NO_NODE);
     recorder.onAccepted(10, 1, 'a', 2, 0);
     recorder.onAccepted(11, 1, 'a', 2, 0);
-    const { outOfOrder } = reportOf(recorder, setting([0, 1]));
+    const { outOfOrder } = buildReport(recorder, contextWith([0, 1]));
     expect(outOfOrder.count).toBe(2);
     expect(outOfOrder.examples[0]).toEqual({ at: 10, node: 1, origin: 'a', id: 2, expected: 1 });
   });
 
-  test("counts a skipped ID as an order violation only if the ID belongs to a rumor with a payload", () => {
+  test('counts a skipped ID as an order violation only if the ID belongs to a rumor with a payload', () => {
     const recorder = new Recorder(2);
     recorder.onAccepted(0, 0, 'a', 2, NO_NODE);
     recorder.onAccepted(9, 1, 'a', 2, 0);
-    expect(reportOf(recorder, setting([0, 1])).outOfOrder.count).toBe(0);
+    expect(buildReport(recorder, contextWith([0, 1])).outOfOrder.count).toBe(0);
     recorder.onAccepted(20, 1, 'a', 5, 0);
-    expect(reportOf(recorder, setting([0, 1])).outOfOrder.count).toBe(0);
+    expect(buildReport(recorder, contextWith([0, 1])).outOfOrder.count).toBe(0);
     recorder.onAccepted(21, 0, 'a', 4, NO_NODE);
-    expect(reportOf(recorder, setting([0, 1])).outOfOrder).toEqual({
+    expect(buildReport(recorder, contextWith([0, 1])).outOfOrder).toEqual({
       count: 1,
       examples: [{ at: 20, node: 1, origin: 'a', id: 5, expected: 3 }],
     });
   });
 
-  test("reports zero residue for a run without rumors", () => {
-    expect(reportOf(new Recorder(3), setting([0, 1, 2]))).toMatchObject({ rumors: 0, residue: 0 });
+  test('reports zero residue for a run without rumors', () => {
+    expect(buildReport(new Recorder(3), contextWith([0, 1, 2]))).toMatchObject({ rumors: 0, residue: 0 });
   });
 
-  test("reports infinite per-delivery costs for a run without deliveries", () => {
+  test('reports infinite per-delivery costs for a run without deliveries', () => {
     const recorder = new Recorder(2);
     recorder.onAccepted(0, 0, 'a', 1, NO_NODE);
     for (const delay of [20, DROP]) recorder.onPacket(0, 0, 1, 'rumor', 60, delay, 1);
     const costs = { packets: Infinity, bytes: Infinity, bytesWithHeaders: Infinity };
-    const { redundancy, perDelivery } = reportOf(recorder, setting([0, 1]));
+    const { redundancy, perDelivery } = buildReport(recorder, contextWith([0, 1]));
     expect({ redundancy, perDelivery }).toEqual({
       redundancy: Infinity,
       perDelivery: { rumors: Infinity, ...costs, strategy: costs },
@@ -200,15 +200,15 @@ describe("buildReport", () => {
   });
 });
 
-describe("DeliveryTable", () => {
-  test("keeps the hop counts of descendants when a restarted source gets its rumor back from a descendant", () => {
-    const recorder = line();
+describe('DeliveryTable', () => {
+  test('keeps the hop counts of descendants when a restarted source gets its rumor back from a descendant', () => {
+    const recorder = recordLine();
     recorder.onNodeChange(500, 0, 'restarted-without-state');
     recorder.onAccepted(600, 0, 'a', 1, 2);
     expect([...recorder.deliveryTable.get('a', 1).hops()]).toEqual([3, 1, 2, 0]);
   });
 
-  test("computes hop counts when acceptances are reported in reverse order", () => {
+  test('computes hop counts when acceptances are reported in reverse order', () => {
     const recorder = new Recorder(3);
     recorder.onAccepted(150, 2, 'a', 1, 1);
     recorder.onAccepted(120, 1, 'a', 1, 0);
@@ -216,40 +216,40 @@ describe("DeliveryTable", () => {
     expect([...recorder.deliveryTable.get('a', 1).hops()]).toEqual([0, 1, 2]);
   });
 
-  test("reports NaN hops for an unreported deliverer, and keeps counting from a deliverer that lost its state", () => {
-    const recorder = line();
+  test('reports NaN hops for an unreported deliverer, and keeps counting from a deliverer that lost its state', () => {
+    const recorder = recordLine();
     recorder.onAccepted(150, 3, 'a', 1, 4);
     expect(recorder.deliveryTable.get('a', 1).hops()[3]).toBeNaN();
-    expect(reportOf(recorder, setting([0, 1, 2, 3])).maxHops).toBeNaN();
-    const restarted = line();
+    expect(buildReport(recorder, contextWith([0, 1, 2, 3])).maxHops).toBeNaN();
+    const restarted = recordLine();
     restarted.onNodeChange(500, 2, 'restarted-without-state');
     restarted.onAccepted(600, 3, 'a', 1, 2);
     restarted.onAccepted(700, 2, 'a', 1, 3);
     expect([...restarted.deliveryTable.get('a', 1).hops()]).toEqual([0, 1, 4, 3]);
   });
 
-  test("isEqualAt returns true only if the given nodes have the same rumors", () => {
-    const { deliveryTable } = line();
+  test('isEqualAt returns true only if the given nodes have the same rumors', () => {
+    const { deliveryTable } = recordLine();
     expect([deliveryTable.isEqualAt([0, 1, 2]), deliveryTable.isEqualAt([3]), deliveryTable.isEqualAt([2, 3])]).toEqual(
       [true, true, false],
     );
   });
 
-  test("records deliveries to nodes that join later", () => {
+  test('records deliveries to nodes that join later', () => {
     const recorder = new Recorder(1);
     recorder.onAccepted(0, 0, 'a', 1, NO_NODE);
     recorder.onAccepted(10, 4_000, 'a', 1, 0);
     expect(recorder.deliveryTable.get('a', 1).acceptedAt(4_000)).toBe(10);
   });
 
-  test("remembers which rumors a node had before losing its state only if requested", () => {
-    const heldSince = (keepsFormerHolders?: boolean): number | undefined => {
-      const recorder = new Recorder(1, undefined, undefined, keepsFormerHolders);
+  test('remembers which rumors a node had before losing its state only if requested', () => {
+    const storedSince = (tracksFormerReplicas?: boolean): number | undefined => {
+      const recorder = new Recorder(1, undefined, undefined, tracksFormerReplicas);
       recorder.onAccepted(10, 0, 'a', 1, NO_NODE);
       recorder.onNodeChange(30, 0, 'restarted-without-state');
-      return recorder.deliveryTable.get('a', 1).heldSince(0, 20);
+      return recorder.deliveryTable.get('a', 1).storedSince(0, 20);
     };
-    expect([heldSince(true), heldSince()]).toEqual([10, Number.POSITIVE_INFINITY]);
+    expect([storedSince(true), storedSince()]).toEqual([10, Number.POSITIVE_INFINITY]);
   });
 
   test("does not record rumors beyond the table's capacity", () => {
@@ -259,7 +259,7 @@ describe("DeliveryTable", () => {
     expect(recorder.deliveryTable.published).toHaveLength(1);
   });
 
-  test("includes nodes that joined later in the capacity check", () => {
+  test('includes nodes that joined later in the capacity check', () => {
     const recorder = new Recorder(1);
     recorder.onAccepted(0, 0, 'a', 1, NO_NODE);
     recorder.onAccepted(0, 9_999_999, 'a', 1, 0);
@@ -268,13 +268,13 @@ describe("DeliveryTable", () => {
   });
 });
 
-test("LinkHistory returns shortest-path hops and arrival times for a static topology", () => {
+test('LinkHistory returns shortest-path hops and arrival times for a static topology', () => {
   const history = new LinkHistory(linksBetween(5, [0, 1, 1, 2, 2, 3]));
   expect([...history.hopsFrom(0)]).toEqual([0, 1, 2, 3, Number.POSITIVE_INFINITY]);
   expect([...history.arrivalsFrom(0, 100, 20)]).toEqual([100, 120, 140, 160, Number.POSITIVE_INFINITY]);
 });
 
-test("LinkHistory waits for links that come up later and avoids links that are down", () => {
+test('LinkHistory waits for links that come up later and avoids links that are down', () => {
   const history = new LinkHistory(linksBetween(3, [0, 1]));
   history.onLinkChange(500, 1, 2, true);
   history.onLinkChange(600, 1, 2, false);
@@ -286,7 +286,7 @@ test("LinkHistory waits for links that come up later and avoids links that are d
   expect([...history.hopsFrom(0)]).toEqual([0, 1, 2]);
 });
 
-test("LinkHistory prefers a longer path that arrives earlier, and includes nodes that join later", () => {
+test('LinkHistory prefers a longer path that arrives earlier, and includes nodes that join later', () => {
   const history = new LinkHistory(linksBetween(3, [0, 1, 1, 2]));
   history.onLinkChange(300, 0, 2, true);
   history.onLinkChange(400, 2, 3, true);
@@ -294,30 +294,30 @@ test("LinkHistory prefers a longer path that arrives earlier, and includes nodes
   expect([...history.hopsFrom(0)]).toEqual([0, 1, 1, 2]);
 });
 
-test("LinkHistory finds one-hop paths in a complete graph of 100,000 nodes without visiting every link", () => {
+test('LinkHistory finds one-hop paths in a complete graph of 100,000 nodes without visiting every link', () => {
   const history = new LinkHistory(new CompleteGraph(100_000));
   expect(history.size).toBe(100_000);
   expect(Math.max(...history.hopsFrom(7).slice(0, 1_000))).toBe(1);
 });
 
-test("percentile returns one of the input values without interpolating", () => {
-  expect([0, 0.5, 0.9, 1].map((share) => percentile([1, 2, 3, 4], share))).toEqual([1, 2, 4, 4]);
+test('percentile returns one of the input values without interpolating', () => {
+  expect([0, 0.5, 0.9, 1].map((fraction) => percentile([1, 2, 3, 4], fraction))).toEqual([1, 2, 4, 4]);
 });
 
-test("mean and percentile return NaN and distribution returns undefined for an empty list", () => {
+test('mean and percentile return NaN and distribution returns undefined for an empty list', () => {
   expect([mean([]), percentile([], 0.5)]).toEqual([Number.NaN, Number.NaN]);
   expect(distribution([])).toBeUndefined();
 });
 
-test("distribution does not depend on the order of the values", () => {
+test('distribution does not depend on the order of the values', () => {
   expect(distribution([3, 1, 2])).toEqual(distribution([1, 2, 3]));
   expect(distribution([3, 1, 2])).toMatchObject({ mean: 2, min: 1, median: 2, max: 3 });
 });
 
-test("timeToFraction and coverageCurve compute coverage over time from delivery latencies", () => {
+test('timeToFraction and coverageCurve compute coverage over time from delivery latencies', () => {
   const ages = [0, 30, 30, 30, 30];
-  expect([0.1, 0.5, 0.51].map((share) => timeToShare(ages, share, 10))).toEqual([0, 30, undefined]);
-  expect(coverageOver([...ages, 60, 60, 60, 60, 60], 10).fractions).toEqual([
+  expect([0.1, 0.5, 0.51].map((fraction) => timeToFraction(ages, fraction, 10))).toEqual([0, 30, undefined]);
+  expect(coverageCurve([...ages, 60, 60, 60, 60, 60], 10).fractions).toEqual([
     ...new Array<number>(29).fill(0.1),
     ...new Array<number>(30).fill(0.5),
     1,

@@ -10,7 +10,7 @@ import { PeersterError } from '../../../core/protocol/errors.js';
 import { Random } from '../../../core/protocol/random.js';
 import { type CreateNetworkRequest, NetworkEngine, Replay } from '../../../gen/peerster/v1alpha/network.js';
 import type { RunObserverFactory } from '../../../testbed/engines/network-observer.js';
-import type { ClockLog } from '../../../testbed/recording/capture/clock-log.js';
+import type { ShiVizLog } from '../../../testbed/recording/capture/clock-log.js';
 import { type ChartData, collectChartData } from '../../../testbed/report/chart-data.js';
 import type { StrategyRuns } from '../../../testbed/report/comparison.js';
 import { csvRowsOf, measuresCsv } from '../../../testbed/report/exports.js';
@@ -139,7 +139,7 @@ async function playRuns(
         if (flags.html !== undefined && gathered.length === 0) gathered.push(collectChartData(network));
         if (flags.deliveries !== undefined)
           for (const row of csvRowsOf(network, run, rows.length === 0)) rows.push(row);
-        if (flags.customMetrics !== undefined) samples.push(network.recorder.measures.samples());
+        if (flags.customMetrics !== undefined) samples.push(network.recorder.customMetrics.samples());
       },
     });
     return { title, scenario, ...runs, chartData: gathered[0], samples };
@@ -383,12 +383,12 @@ async function openTrafficFiles(
   };
 }
 
-async function openClockLog(path: string, nodes: number): Promise<ClockLog> {
+async function openClockLog(path: string, nodes: number): Promise<ShiVizLog> {
   if (path === '-') throw new UsageError('--shiviz cannot write to standard output; specify a file path');
   if (nodes > MOST_LOGGED_NODES)
     throw new UsageError(
       `--shiviz supports at most ${formatNumber(MOST_LOGGED_NODES)} nodes because ShiViz draws one column per node; use fewer nodes or --pcap`,
     );
-  const { ClockLog: Log } = await import('../../../testbed/recording/capture/clock-log.js');
+  const { ShiVizLog: Log } = await import('../../../testbed/recording/capture/clock-log.js');
   return withUsageErrors(() => new Log(path));
 }

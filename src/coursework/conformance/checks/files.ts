@@ -12,7 +12,7 @@ import {
   searchRequest,
   searchResult,
 } from '../../../core/protocol/packet.js';
-import { bareLine } from '../../../node/logging/line-reader.js';
+import { stripLoggerFormat } from '../../../node/logging/line-reader.js';
 import { explain } from '../../../wire/explain.js';
 import { ALIGNED_FILE, bytesEqual, ChunkedFile, UNALIGNED_FILE } from '../fixtures.js';
 import { type Check, expectLine, type Harness, type ScriptedPeer, SETTLE_TIME_MS } from '../harness/harness.js';
@@ -362,7 +362,7 @@ async function checkFoundLines(harness: Harness): Promise<void> {
 /** Counts the output lines that match `pattern`. A line that the node both prints and logs counts only once. */
 function countLines({ transcript }: Harness, pattern: RegExp): number {
   const lines = transcript.flatMap((entry) =>
-    entry.kind === 'line' && pattern.test(bareLine(entry.text)) ? entry.text : [],
+    entry.kind === 'line' && pattern.test(stripLoggerFormat(entry.text)) ? entry.text : [],
   );
   const plain = lines.filter((line) => pattern.test(line)).length;
   return Math.max(plain, lines.length - plain);

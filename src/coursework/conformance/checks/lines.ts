@@ -156,14 +156,14 @@ const clientFlagsCheck: Check = {
   needsSockets: true,
   async run(harness) {
     const good = await harness.tryClient({ text: 'hello' });
-    if (good.status !== 0) throw new InconclusiveError(`the client failed: ${good.lines.at(-1)?.text ?? good.why}`);
+    if (good.status !== 0) throw new InconclusiveError(`the client failed: ${good.lines.at(-1)?.text ?? good.reason}`);
     harness.markPassed('C4');
     const cases = [
       [{ text: 'x', file: 'y' }, 'ERROR (Bad argument combination)'],
       [{ file: 'y', request: 'no hash' }, 'ERROR (Unable to decode hex hash)'],
     ] as const;
     for (const [clientArguments, line] of cases) {
-      const { status, lines, why } = await harness.tryClient(clientArguments);
+      const { status, lines, reason: why } = await harness.tryClient(clientArguments);
       const texts = lines.map(({ text }) => text.trim());
       const isCorrect = status === 1 && texts.includes(line);
       if (!isCorrect)

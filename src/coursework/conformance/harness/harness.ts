@@ -7,7 +7,7 @@
 // Checks must use only the harness's clock, because the same check runs in real time on UDP sockets (socket-harness.ts)
 // and in virtual time over stdio (stdio-harness.ts).
 import { type Packet, type Rumor, type Status, status, want } from '../../../core/protocol/packet.js';
-import { bareLine } from '../../../node/logging/line-reader.js';
+import { stripLoggerFormat } from '../../../node/logging/line-reader.js';
 import type { Course } from '../../../testbed/scenario/courses/course.js';
 import { COURSES_BY_YEAR, type CourseYear } from '../../../testbed/scenario/courses/years.js';
 import {
@@ -310,7 +310,7 @@ export abstract class Harness {
     const { clientUnderTest } = this;
     if (clientUnderTest !== undefined && Object.keys(call).join() === 'text')
       this.failures.push(programFailed(clientUnderTest, exit).message);
-    const reason = exit.lines.at(-1)?.text ?? exit.why;
+    const reason = exit.lines.at(-1)?.text ?? exit.reason;
     throw new InconclusiveError(
       clientUnderTest === 'the node'
         ? `the node rejected the message: ${reason}`
@@ -329,7 +329,7 @@ export abstract class Harness {
   }
 
   protected onLine(text: string): void {
-    this.printed.push(bareLine(text));
+    this.printed.push(stripLoggerFormat(text));
     this.record({ kind: 'line', text });
   }
 

@@ -12,7 +12,7 @@ import {
 } from '../../../testbed/external/build/external-programs.js';
 import type { ClientCall } from '../../../testbed/scenario/programs/commands.js';
 import type { ExternalProgram } from '../../../testbed/scenario/programs/external-program.js';
-import { nodeEnded, type ProcessHandle } from '../../../testbed/supervisor/process-handle.js';
+import { nodeExitedError, type ProcessHandle } from '../../../testbed/supervisor/process-handle.js';
 import type { ProcessExit } from '../../../testbed/supervisor/protocol.js';
 import { SHARED_FILES } from '../fixtures.js';
 import { InconclusiveError } from '../requirement.js';
@@ -164,8 +164,8 @@ class SocketHarness extends Harness {
     this.process = process;
     void process.exited.then((exit) => {
       this.onExit(
-        process.hasStarted ? exit.why : `cannot start the node: ${exit.why}`,
-        nodeEnded('the node', exit).message,
+        process.hasStarted ? exit.reason : `cannot start the node: ${exit.reason}`,
+        nodeExitedError('the node', exit).message,
       );
       this.wake();
     });

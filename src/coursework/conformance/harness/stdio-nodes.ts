@@ -93,8 +93,8 @@ class StdioHarness extends Harness {
   async tryClient({ text = '', dest }: ClientCall): Promise<ProcessExit> {
     this.record({ kind: 'client', text: dest === undefined ? text : `${text} (to ${dest})` });
     const rejection = this.node.advanceTo(this.now).send(text, dest);
-    if (rejection === undefined) return { status: 0, why: '', lines: [] };
-    return { status: 1, why: 'the message was rejected', lines: [{ wall: 0, text: rejection }] };
+    if (rejection === undefined) return { status: 0, reason: '', lines: [] };
+    return { status: 1, reason: 'the message was rejected', lines: [{ wall: 0, text: rejection }] };
   }
 
   async close(): Promise<void> {

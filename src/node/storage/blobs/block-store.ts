@@ -11,11 +11,11 @@ import { OpenFile, writeFullySync } from './open-file.js';
 import { type Extent, PAGE_BYTES, PAGE_SLOTS, type Volume } from './volume.js';
 
 /** Maximum delay before a new block is written to the data directory. */
-const SAVE_AFTER = 250;
+const SAVE_DELAY_MS = 250;
 /** Delay before a failed write is retried, in case disk space has been freed. */
-const RETRY_AFTER = 1_000;
+const RETRY_DELAY_MS = 1_000;
 /** Number of clean pages that are cached for readers. */
-const CACHED_PAGES = 4;
+const MAX_CACHED_PAGES = 4;
 /** Number of dirty pages at which the store applies backpressure. */
 const MAX_UNSAVED_PAGES = 12;
 
@@ -25,12 +25,12 @@ const MAX_UNSAVED_PAGES = 12;
  */
 interface StoreCallbacks {
   /** Called when the store can accept blocks again after applying backpressure. */
-  onRoom(): void;
+  onDrain(): void;
   /** Called when reading or writing the store's file fails. */
   onFailure(error: Error): void;
 }
 
-const CLOSED = new Error('the node is closing');
+const CLOSED_ERROR = new Error('the node is closing');
 
 interface Page {
   readonly bytes: Buffer;
@@ -73,13 +73,13 @@ export class BlockStore {
   }
 
   /** Whether the store can accept more blocks. False while too many pages are waiting to be written. */
-  get hasRoom(): boolean {
+  get hasCapacity(): boolean {
     return this.unsavedPages < MAX_UNSAVED_PAGES;
   }
 
   /** Resolves when the store can accept more blocks. Rejects with DISK_FAILED. */
-  async waitForRoom(): Promise<void> {
-    while (!this.hasRoom) await this.saveSlots((this.firstUnsavedPage + 1) * PAGE_SLOTS);
+  async waitForCapacity(): Promise<void> {
+    while (!this.hasCapacity) await this.saveSlots((this.firstUnsavedPage + 1) * PAGE_SLOTS);
   }
 
   /**
@@ -131,7 +131,7 @@ export class BlockStore {
   }
 
   /** Adds a block to the store, unless a block with the same hash is already stored. */
-  keep(hash: string, bytes: Uint8Array): void {
+  put(hash: string, bytes: Uint8Array): void {
     const { blocks, journal } = this.volume;
     if (blocks.get(hash) !== undefined) return;
     const slot = this.slots++;
@@ -142,7 +142,7 @@ export class BlockStore {
     if (this.slots % PAGE_SLOTS === 0) this.saveSlots(this.slots).catch(() => {});
     if (journal === undefined) return;
     journal.append(slot, bytes.length, hash);
-    this.saveAfter(SAVE_AFTER);
+    this.saveAfter(SAVE_DELAY_MS);
   }
 
   /**
@@ -169,7 +169,7 @@ export class BlockStore {
       const at = slot * CHUNK_BYTES + from + done;
       const part = target.subarray(done, done + PAGE_BYTES - (at % PAGE_BYTES));
       const page = this.pages.get(Math.floor(at / PAGE_BYTES));
-      if (this.isClosed) throwUnreadable(CLOSED);
+      if (this.isClosed) throwUnreadable(CLOSED_ERROR);
       if (page !== undefined && page.loading === undefined) page.bytes.copy(part, 0, at % PAGE_BYTES);
       else await this.file.read(part, at).catch(throwUnreadable);
       done += part.length;
@@ -210,7 +210,7 @@ export class BlockStore {
 
   private fail(error: Error): void {
     if (this.isClosed) return;
-    this.saveAfter(RETRY_AFTER);
+    this.saveAfter(RETRY_DELAY_MS);
     queueMicrotask(() => this.callbacks.onFailure(error));
   }
 
@@ -218,7 +218,7 @@ export class BlockStore {
   private async saveSlots(end: number): Promise<void> {
     while (this.savedSlots < end && !this.isClosed)
       await (this.writing ??= this.writePage().finally(() => (this.writing = undefined)));
-    if (this.isClosed) throwUnwritable(CLOSED);
+    if (this.isClosed) throwUnwritable(CLOSED_ERROR);
   }
 
   /** Writes the unsaved slots of the first dirty page. Rejects with DISK_FAILED. */
@@ -229,10 +229,10 @@ export class BlockStore {
       this.fail(error);
       throwUnwritable(error);
     });
-    const { hasRoom } = this;
+    const { hasCapacity: hadCapacity } = this;
     this.savedSlots = end;
     this.evictPages();
-    if (!hasRoom && this.hasRoom) queueMicrotask(() => this.callbacks.onRoom());
+    if (!hadCapacity && this.hasCapacity) queueMicrotask(() => this.callbacks.onDrain());
   }
 
   /** Returns the exclusive end of a write that starts at `slot`. A write never crosses a page boundary. */
@@ -269,8 +269,8 @@ export class BlockStore {
 
   /** Loads a page into memory. The promise also resolves if the read fails, in which case the page is not cached. */
   private async load(number: number): Promise<void> {
-    const known = this.pages.get(number);
-    if (known !== undefined) return known.loading;
+    const cached = this.pages.get(number);
+    if (cached !== undefined) return cached.loading;
     const page = this.addPage(number);
     page.loading = this.file.read(page.bytes, number * PAGE_BYTES).catch((error: Error) => {
       this.pages.delete(number);
@@ -292,7 +292,7 @@ export class BlockStore {
    */
   private evictPages(): void {
     for (const [number, { bytes, loading }] of this.pages) {
-      if (this.pages.size <= CACHED_PAGES + this.unsavedPages) return;
+      if (this.pages.size <= MAX_CACHED_PAGES + this.unsavedPages) return;
       if (loading !== undefined || number >= this.firstUnsavedPage || number === this.lastReadPage) continue;
       this.pages.delete(number);
       setImmediate(() => this.freeBuffers.push(bytes));

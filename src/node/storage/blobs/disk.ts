@@ -25,7 +25,7 @@ type FilesCommand = <T>(act: (files: FileSharing) => T) => T;
  * Gives a node access to its block store and to the user's shared and downloads directories. If the node has no data
  * directory, a temporary block store is opened on first use.
  */
-export class Disk implements FileHost, FileControl {
+export class FileStore implements FileHost, FileControl {
   readonly sha256 = sha256;
   private openedStore: BlockStore | undefined;
   /** Output files of the running downloads, by download ID. */
@@ -48,7 +48,7 @@ export class Disk implements FileHost, FileControl {
   }
 
   get hasCapacity(): boolean {
-    return this.store.hasRoom;
+    return this.store.hasCapacity;
   }
 
   lengthOf(hash: string): number {
@@ -56,7 +56,7 @@ export class Disk implements FileHost, FileControl {
   }
 
   put(hash: string, bytes: Uint8Array): void {
-    this.store.keep(hash, bytes);
+    this.store.put(hash, bytes);
   }
 
   read(id: number, hash: string): Uint8Array | undefined {
@@ -84,11 +84,11 @@ export class Disk implements FileHost, FileControl {
 
   async share(path: string): Promise<LocalFile> {
     const file = await resolveUnder(this.directories.shared, path);
-    return this.offer(await indexFile(this.store, file, path));
+    return this.addSharedFile(await indexFile(this.store, file, path));
   }
 
   async shareBytes(name: string, pieces: AsyncIterable<Uint8Array>): Promise<LocalFile> {
-    return this.offer(await indexBytes(this.store, name, pieces));
+    return this.addSharedFile(await indexBytes(this.store, name, pieces));
   }
 
   content(metahash: string): AsyncIterable<Uint8Array> {
@@ -115,7 +115,7 @@ export class Disk implements FileHost, FileControl {
     this.notifyFiles((files) => files.onAssembled(id, outcome));
   }
 
-  private offer(file: SharedFile): LocalFile {
+  private addSharedFile(file: SharedFile): LocalFile {
     return this.command((files) => files.share(file));
   }
 
@@ -125,10 +125,10 @@ export class Disk implements FileHost, FileControl {
   }
 
   private openStore(volume: Volume): BlockStore {
-    const onRoom = (): void => this.notifyFiles((files) => files.onDrain());
+    const onDrain = (): void => this.notifyFiles((files) => files.onDrain());
     const onFailure = ({ message }: Error): void =>
       this.notifyFiles((files) => files.onFailure(`the chunk store failed: ${message}`));
-    return new BlockStore({ onRoom, onFailure }, volume);
+    return new BlockStore({ onDrain, onFailure }, volume);
   }
 
   private notifyFiles(act: (files: FileSharing) => void): void {
@@ -137,7 +137,7 @@ export class Disk implements FileHost, FileControl {
 }
 
 /** Size of each write to a download's output file. */
-const WRITE_BYTES = 524_288;
+const WRITE_SIZE_BYTES = 524_288;
 
 /**
  * Writes the output file of a download. Chunks are written to a temporary file next to the downloads directory as they
@@ -205,8 +205,8 @@ export class DownloadWriter {
   }
 
   private async copyExtent({ slot, bytes }: Extent, at: number): Promise<void> {
-    this.buffer ??= Buffer.allocUnsafe(WRITE_BYTES);
-    for (let done = 0; done < bytes; done += WRITE_BYTES) {
+    this.buffer ??= Buffer.allocUnsafe(WRITE_SIZE_BYTES);
+    for (let done = 0; done < bytes; done += WRITE_SIZE_BYTES) {
       const piece = this.buffer.subarray(0, bytes - done);
       await this.store.copy(slot, done, piece);
       if (this.isDiscarded) throw new Error('the download was aborted');

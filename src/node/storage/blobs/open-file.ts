@@ -43,11 +43,11 @@ export class OpenFile {
     await call((done) => close(this.fd, () => done(null)));
   }
 
-  private track(act: () => Promise<void>): Promise<void> {
-    const work = act();
-    const forget = (): void => void this.pending.delete(work);
+  private track(operation: () => Promise<void>): Promise<void> {
+    const work = operation();
+    const untrack = (): void => void this.pending.delete(work);
     this.pending.add(work);
-    work.then(forget, forget);
+    work.then(untrack, untrack);
     return work;
   }
 }

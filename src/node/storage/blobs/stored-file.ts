@@ -114,15 +114,15 @@ export async function indexBytes(
   pieces: AsyncIterable<Uint8Array>,
 ): Promise<SharedFile> {
   const base = sanitizeFileName(name);
-  const indexer = new HashTreeBuilder(sha256, (hash, block) => store.keep(toHex(hash), block));
+  const indexer = new HashTreeBuilder(sha256, (hash, block) => store.put(toHex(hash), block));
   let size = 0;
   for await (const piece of resizePieces(pieces, READ_BYTES)) {
     checkSize(name, (size += piece.length));
     for (let at = 0; at < piece.length; at += CHUNK_BYTES) {
       const chunk = piece.subarray(at, at + CHUNK_BYTES);
-      store.keep(toHex(indexer.add(chunk)), chunk);
+      store.put(toHex(indexer.add(chunk)), chunk);
     }
-    await store.waitForRoom();
+    await store.waitForCapacity();
   }
   checkSize(name, size);
   const { metahash, chunkCount } = indexer.finish();
@@ -147,19 +147,19 @@ function checkSize(name: string, size: number): void {
  * @throws UNKNOWN_FILE, UNREADABLE_FILE, or INVALID_FILE if the file is not a regular file.
  */
 export async function openFile(file: string, path: string): Promise<FileHandle> {
-  const handle = await openAtOnce(file, path);
+  const handle = await openNonBlocking(file, path);
   if ((await handle.stat()).isFile()) return handle;
   await handle.close();
   throw new PeersterError('INVALID_FILE', `${path} is not a regular file`);
 }
 
-async function openAtOnce(file: string, path: string): Promise<FileHandle> {
+async function openNonBlocking(file: string, path: string): Promise<FileHandle> {
   try {
     return await open(file, constants.O_RDONLY | constants.O_NONBLOCK);
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException;
     if (code === 'ENOENT' || code === 'ENOTDIR') throw new PeersterError('UNKNOWN_FILE', `no such file: ${file}`);
-    throw unreadable(path, code === 'EACCES' ? 'permission denied' : message);
+    throw unreadableError(path, code === 'EACCES' ? 'permission denied' : message);
   }
 }
 
@@ -167,12 +167,12 @@ async function* readContent(handle: FileHandle, path: string): AsyncGenerator<Ui
   for (;;) {
     const { bytesRead, buffer } = await handle
       .read(Buffer.allocUnsafe(READ_BYTES), 0, READ_BYTES)
-      .catch((error: Error) => Promise.reject(unreadable(path, error.message)));
+      .catch((error: Error) => Promise.reject(unreadableError(path, error.message)));
     if (bytesRead === 0) return;
     yield buffer.subarray(0, bytesRead);
   }
 }
 
-function unreadable(path: string, why: string): PeersterError {
-  return new PeersterError('UNREADABLE_FILE', `cannot read ${path}: ${why}`);
+function unreadableError(path: string, reason: string): PeersterError {
+  return new PeersterError('UNREADABLE_FILE', `cannot read ${path}: ${reason}`);
 }

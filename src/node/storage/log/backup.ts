@@ -15,9 +15,9 @@ import { DirectoryDisk, logDirectory, openLogDirectory, replaceLog } from './dir
 import { listSegments, segmentName } from './segment.js';
 
 /** Name of the checksum file. The file is written last, so a backup without this file is incomplete. */
-const SUMS = 'SHA256SUMS';
+const CHECKSUM_FILE = 'SHA256SUMS';
 /** Matches the files to back up: the log segments, the signing key and any TLS files in the data directory. */
-const PARTS = /^(log\/\d{8,}\.segment|sign-key\.pem|tls\/\w[\w.-]*)$/;
+const BACKUP_FILE_PATTERN = /^(log\/\d{8,}\.segment|sign-key\.pem|tls\/\w[\w.-]*)$/;
 
 /**
  * Copies a data directory to the new directory `backup`. If the copy fails, removes the partial backup and throws the
@@ -28,13 +28,13 @@ export function writeBackup(dataDirectory: string, backup: string): void {
   mkdirSync(backup, { mode: 0o700 });
   try {
     const sums: string[] = [];
-    for (const name of listParts(dataDirectory)) {
+    for (const name of listBackupFiles(dataDirectory)) {
       if (!existsSync(join(dataDirectory, name))) break; // A running node may have just deleted its oldest segments.
       const bytes = readFileSync(join(dataDirectory, name));
       writeNew(join(backup, name), bytes);
       sums.push(`${toHex(sha256(bytes))}  ${name}\n`);
     }
-    writeNew(join(backup, SUMS), sums.reverse().join(''));
+    writeNew(join(backup, CHECKSUM_FILE), sums.reverse().join(''));
   } catch (error) {
     rmSync(backup, { recursive: true });
     throw error;
@@ -42,14 +42,14 @@ export function writeBackup(dataDirectory: string, backup: string): void {
 }
 
 /** Lists the files to back up. The log segments come last, ordered from newest to oldest. */
-function listParts(dataDirectory: string): string[] {
+function listBackupFiles(dataDirectory: string): string[] {
   const certificates = existsSync(join(dataDirectory, 'tls'))
     ? readdirSync(join(dataDirectory, 'tls'), { withFileTypes: true })
     : [];
   const keys = [...certificates.filter((entry) => entry.isFile()).map(({ name }) => `tls/${name}`), 'sign-key.pem'];
   const segments = listSegments(new DirectoryDisk(logDirectory(dataDirectory), { isReadOnly: true })).reverse();
   return [
-    ...keys.filter((name) => PARTS.test(name) && existsSync(join(dataDirectory, name))),
+    ...keys.filter((name) => BACKUP_FILE_PATTERN.test(name) && existsSync(join(dataDirectory, name))),
     ...segments.map((number) => `log/${segmentName(number)}`),
   ];
 }
@@ -66,7 +66,7 @@ function writeNew(path: string, contents: Uint8Array | string): void {
 
 /** Returns whether a directory is a backup that no node has used as its data directory yet. */
 export function isBackup(directory: string): boolean {
-  return existsSync(join(directory, SUMS)) && !existsSync(join(directory, 'chunks'));
+  return existsSync(join(directory, CHECKSUM_FILE)) && !existsSync(join(directory, 'chunks'));
 }
 
 /**
@@ -74,17 +74,18 @@ export function isBackup(directory: string): boolean {
  * unlisted.
  */
 export function verifyBackup(backup: string): string[] {
-  const lines = readFileSync(join(backup, SUMS), 'utf8').trimEnd().split('\n');
+  const lines = readFileSync(join(backup, CHECKSUM_FILE), 'utf8').trimEnd().split('\n');
   const names = lines.map((line) => {
     const [sum, name = ''] = line.split('  ');
-    if (!PARTS.test(name)) throw new Error(`${join(backup, SUMS)} contains an invalid line: ${JSON.stringify(line)}`);
+    if (!BACKUP_FILE_PATTERN.test(name))
+      throw new Error(`${join(backup, CHECKSUM_FILE)} contains an invalid line: ${JSON.stringify(line)}`);
     if (!existsSync(join(backup, name)) || toHex(sha256(readFileSync(join(backup, name)))) !== sum)
       throw new Error(`${join(backup, name)} is missing or does not match its checksum; use a different backup`);
     return name;
   });
-  const unknown = listParts(backup).find((name) => !names.includes(name));
+  const unknown = listBackupFiles(backup).find((name) => !names.includes(name));
   if (unknown !== undefined)
-    throw new Error(`${join(backup, SUMS)} has no checksum for ${unknown}; use a different backup`);
+    throw new Error(`${join(backup, CHECKSUM_FILE)} has no checksum for ${unknown}; use a different backup`);
   return names;
 }
 

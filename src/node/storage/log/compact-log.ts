@@ -28,7 +28,7 @@ export async function compactLog(dataDirectory: string, options: CompactionOptio
     const steps = readOrSalvage(old, copy, options.onDamage);
     let step = steps.next();
     for (; step.done !== true; step = steps.next()) await copy.save();
-    await copy.finish(step.value.state, step.value.doubt);
+    await copy.finish(step.value.state, step.value.dataLossReason);
   });
 }
 
@@ -36,7 +36,7 @@ export async function compactLog(dataDirectory: string, options: CompactionOptio
 class LogCopy implements LogReader {
   private store: LogStore | undefined;
   /** The position and the next rumor IDs after the expired messages that have been skipped so far. */
-  private before = new LogState();
+  private skippedState = new LogState();
   private readonly oldestTime: number;
   /**
    * Timestamp of the last message read. The new store uses this as its clock, so that segments keep the age of their
@@ -52,7 +52,7 @@ class LogCopy implements LogReader {
   }
 
   onStart(position: number, nextIds: ReadonlyMap<string, number>): void {
-    this.before = new LogState(position, nextIds);
+    this.skippedState = new LogState(position, nextIds);
   }
 
   /**
@@ -61,7 +61,7 @@ class LogCopy implements LogReader {
   onMessage(record: MessageRecord): void {
     const message = record.read();
     this.time = message.at;
-    if (this.store === undefined && message.at < this.oldestTime) this.before.add(message, message.text !== '');
+    if (this.store === undefined && message.at < this.oldestTime) this.skippedState.add(message, message.text !== '');
     else if (message.text !== '') this.openStore().append(message);
   }
 
@@ -80,24 +80,31 @@ class LogCopy implements LogReader {
    *
    * @param dataLossReason The reason why the old log may be missing messages, if any.
    */
-  async finish({ nextIds, facts }: LogState, doubt: string | undefined): Promise<void> {
+  async finish({ nextIds, metadata }: LogState, dataLossReason: string | undefined): Promise<void> {
     const store = this.openStore();
     const written = store.nextIds;
     this.time = this.options.now();
     for (const [origin, nextId] of nextIds)
       if (nextId > (written.get(origin) ?? 0)) store.append({ ...ROUTE_RUMOR, origin, id: nextId - 1, at: this.time });
-    for (const [key, value] of facts) if (key !== RUN_KEY) store.setFact(key, value);
+    for (const [key, value] of metadata) if (key !== RUN_KEY) store.setMetadata(key, value);
     store.flush();
     await new Promise<void>((resolve, reject) =>
-      store.close((error) => (error === undefined ? resolve() : reject(error)), doubt),
+      store.close((error) => (error === undefined ? resolve() : reject(error)), dataLossReason),
     );
   }
 
   private openStore(): LogStore {
     if (this.store !== undefined) return this.store;
     const { retention } = this.options;
-    const state = this.before;
-    const contents = { state, segments: [], last: undefined, syncedPosition: 0, cutBytes: 0, doubt: undefined };
+    const state = this.skippedState;
+    const contents = {
+      state,
+      segments: [],
+      last: undefined,
+      syncedPosition: 0,
+      trailingBytes: 0,
+      dataLossReason: undefined,
+    };
     const options = {
       sync: 'always',
       retention: { bytes: retention.bytes },

@@ -21,7 +21,7 @@ import { join } from 'node:path';
 import { readProcFile } from '../../proc-file.js';
 import { OpenFile } from '../blobs/open-file.js';
 import { ensureDirectory } from '../ensure-directory.js';
-import type { LogDisk, LogFile, OnDone, Progress } from './log-disk.js';
+import type { DiskCallback, LogDisk, LogFile, LogProgress } from './log-disk.js';
 
 /**
  * Subdirectories of the data directory for the current log, for a replacement that is being written, and for the
@@ -34,7 +34,7 @@ export function logDirectory(dataDirectory: string, which: keyof typeof DIRECTOR
 }
 
 /** Suffix of a segment file that is not committed yet. No data in such a file has been reported as saved. */
-const NEW = '.new';
+const UNCOMMITTED_SUFFIX = '.new';
 
 /**
  * Opens the log directory for writing. Completes or rolls back an interrupted replacement, and deletes uncommitted
@@ -46,7 +46,8 @@ export function openLogDirectory(dataDirectory: string): DirectoryDisk {
   for (const which of ['written', 'old'] as const)
     rmSync(logDirectory(dataDirectory, which), { recursive: true, force: true });
   const disk = new DirectoryDisk(logDirectory(dataDirectory));
-  for (const name of disk.list()) if (name.endsWith(NEW)) rmSync(join(logDirectory(dataDirectory), name));
+  for (const name of disk.list())
+    if (name.endsWith(UNCOMMITTED_SUFFIX)) rmSync(join(logDirectory(dataDirectory), name));
   return disk;
 }
 
@@ -67,10 +68,10 @@ export async function replaceLog(
     rmSync(logDirectory(dataDirectory, 'written'), { recursive: true, force: true });
     throw error;
   }
-  syncDirectoryNow(logDirectory(dataDirectory, 'written'));
+  syncDirectorySync(logDirectory(dataDirectory, 'written'));
   renameSync(logDirectory(dataDirectory), logDirectory(dataDirectory, 'old'));
   finishReplacing(dataDirectory);
-  syncDirectoryNow(dataDirectory);
+  syncDirectorySync(dataDirectory);
   rmSync(logDirectory(dataDirectory, 'old'), { recursive: true });
 }
 
@@ -85,15 +86,15 @@ export class DirectoryDisk implements LogDisk {
   /** Called after each file sync with the duration of the sync, in milliseconds. */
   onSync: (ms: number) => void = () => {};
   /** The progress marker. It is read before the log because a running node may extend both in the meantime. */
-  readonly progress: Progress | undefined;
-  private noting = Promise.resolve();
+  readonly progress: LogProgress | undefined;
+  private progressWrite = Promise.resolve();
 
   /** Opens a log directory. Set `isReadOnly` to inspect the log of a running node. */
   constructor(
     private readonly directory: string,
     private readonly options: { readonly isReadOnly: boolean } = { isReadOnly: false },
   ) {
-    this.progress = readProgress(listDirectory(join(directory, '..', PROGRESS)));
+    this.progress = readProgress(listDirectory(join(directory, '..', PROGRESS_DIRECTORY)));
   }
 
   list(): readonly string[] {
@@ -106,23 +107,24 @@ export class DirectoryDisk implements LogDisk {
 
   create(name: string): LogFile {
     ensureDirectory(this.directory);
-    return this.openFile(`${name}${NEW}`, constants.O_RDWR | constants.O_CREAT | constants.O_EXCL);
+    return this.openFile(`${name}${UNCOMMITTED_SUFFIX}`, constants.O_RDWR | constants.O_CREAT | constants.O_EXCL);
   }
 
-  keep(name: string, onDone: OnDone): void {
-    report(this.giveName(join(this.directory, name)), onDone);
+  commit(name: string, onDone: DiskCallback): void {
+    settle(this.renameAndSync(join(this.directory, name)), onDone);
   }
 
-  remove(name: string, onDone: OnDone): void {
-    report(
+  remove(name: string, onDone: DiskCallback): void {
+    settle(
       rm(join(this.directory, name), { force: true }).then(() => syncDirectory(this.directory)),
       onDone,
     );
   }
 
-  noteProgress({ end, nextOwnId }: Progress, onDone: () => void): void {
-    const write = (): Promise<void> => writeProgress(join(this.directory, '..', PROGRESS), `${end}.${nextOwnId}`);
-    this.noting = this.noting
+  recordProgress({ end, nextOwnId }: LogProgress, onDone: () => void): void {
+    const write = (): Promise<void> =>
+      writeProgress(join(this.directory, '..', PROGRESS_DIRECTORY), `${end}.${nextOwnId}`);
+    this.progressWrite = this.progressWrite
       .then(write)
       .catch(() => {})
       .then(onDone);
@@ -132,9 +134,9 @@ export class DirectoryDisk implements LogDisk {
    * Renames a new file to its final name. Then syncs the log directory and its parent, because the log directory may
    * also be new.
    */
-  private async giveName(path: string): Promise<void> {
+  private async renameAndSync(path: string): Promise<void> {
     // A node that was killed may have renamed the file without syncing the directory.
-    if (existsSync(`${path}${NEW}`)) await rename(`${path}${NEW}`, path);
+    if (existsSync(`${path}${UNCOMMITTED_SUFFIX}`)) await rename(`${path}${UNCOMMITTED_SUFFIX}`, path);
     await syncDirectory(this.directory);
     await syncDirectory(join(this.directory, '..'));
   }
@@ -158,9 +160,9 @@ function listDirectory(path: string): readonly string[] {
  * backup over the data directory overwrites file contents but keeps existing names. The directory then has two markers,
  * and the higher values apply.
  */
-const PROGRESS = 'log.progress';
+const PROGRESS_DIRECTORY = 'log.progress';
 
-function readProgress(names: readonly string[]): Progress | undefined {
+function readProgress(names: readonly string[]): LogProgress | undefined {
   const found = names.flatMap((name) =>
     /^\d{1,15}\.\d{1,10}$/.test(name) ? [name.split('.').map(Number) as [number, number]] : [],
   );
@@ -204,13 +206,13 @@ class DirectoryFile implements LogFile {
     }
   }
 
-  write(at: number, bytes: Uint8Array, onDone: OnDone): void {
-    report(this.file.write(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length), at), onDone);
+  write(at: number, bytes: Uint8Array, onDone: DiskCallback): void {
+    settle(this.file.write(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length), at), onDone);
   }
 
-  sync(onDone: OnDone): void {
+  sync(onDone: DiskCallback): void {
     const start = performance.now();
-    report(
+    settle(
       this.file.sync().finally(() => this.onSync(performance.now() - start)),
       onDone,
     );
@@ -221,11 +223,11 @@ class DirectoryFile implements LogFile {
   }
 }
 
-function report(work: Promise<void>, onDone: OnDone): void {
+function settle(work: Promise<void>, onDone: DiskCallback): void {
   void work.then(() => onDone(null), onDone);
 }
 
-function syncDirectoryNow(directory: string): void {
+function syncDirectorySync(directory: string): void {
   if (process.platform === 'win32') return;
   const fd = openSync(directory, constants.O_RDONLY);
   try {

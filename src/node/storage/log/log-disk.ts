@@ -3,7 +3,7 @@
 import { invalidRequest } from '../../../core/protocol/errors.js';
 
 /** Completion callback for a disk operation. Receives the error, or null on success. */
-export type OnDone = (error: Error | null) => void;
+export type DiskCallback = (error: Error | null) => void;
 
 /**
  * The directory that contains a log's segment files, on a real or an emulated disk. Reads are synchronous and happen at
@@ -21,26 +21,26 @@ export interface LogDisk {
    * Durably gives a new file its final name. Committing a file twice is harmless. The caller must sync the file first,
    * so that an unreadable header in a committed file always indicates corruption.
    */
-  keep(name: string, onDone: OnDone): void;
+  commit(name: string, onDone: DiskCallback): void;
   /**
    * Durably deletes a file, so that no crash after `onDone` can bring the file back. Deleting a missing file is not an
    * error.
    */
-  remove(name: string, onDone: OnDone): void;
+  remove(name: string, onDone: DiskCallback): void;
   /**
    * A lower bound on how far the log has advanced. The value is stored outside the segments, so it survives copying a
    * backup over them.
    */
-  readonly progress?: Progress | undefined;
+  readonly progress?: LogProgress | undefined;
   /**
    * Records how far the saved log has advanced. Errors are ignored because they only make an outdated backup harder to
    * detect.
    */
-  noteProgress?(progress: Progress, onDone: () => void): void;
+  recordProgress?(progress: LogProgress, onDone: () => void): void;
 }
 
 /** A high-water mark of a log. */
-export interface Progress {
+export interface LogProgress {
   /** Position after the last message in the log. */
   readonly end: number;
   /** The first rumor ID that the node has not used yet. */
@@ -59,9 +59,9 @@ export interface LogFile {
    * Writes `bytes` at offset `at`. The caller must not modify `bytes` before `onDone` is called. After an error, any
    * part of the data may be in the file.
    */
-  write(at: number, bytes: Uint8Array, onDone: OnDone): void;
+  write(at: number, bytes: Uint8Array, onDone: DiskCallback): void;
   /** Makes all completed writes durable, so that they survive a power failure. */
-  sync(onDone: OnDone): void;
+  sync(onDone: DiskCallback): void;
   /** Closes the file after all pending operations have finished. */
   close(): void;
 }

@@ -16,27 +16,27 @@
 import { isDiskFullError, PeersterError } from '../../../core/protocol/errors.js';
 import type { LogDisk, LogFile, SyncMode } from './log-disk.js';
 import {
-  CLOSED,
-  DOUBT,
   type LogContents,
   type LogReader,
   type LogState,
+  RUN_CLOSED,
+  RUN_DATA_LOSS_PREFIX,
   RUN_KEY,
   readLog,
-  type SegmentFacts,
+  type SegmentInfo,
 } from './read-log.js';
 import {
-  type Fact,
+  encodeMessage,
+  encodeMetadata,
+  encodeNextId,
+  encodeStart,
   FRAME_BYTES,
-  factBody,
-  GROUP_BYTES,
+  GROUP_HEADER_BYTES,
   MAX_BODY_BYTES,
-  messageBody,
-  nextIdBody,
+  type MetadataRecord,
   RecordKind,
   type SegmentStart,
   type StoredMessage,
-  startBody,
   writeFrame,
   writeUint32,
 } from './records.js';
@@ -54,7 +54,7 @@ export interface LogStoreOptions {
   random(): number;
 }
 
-const NO_FACTS: readonly Fact[] = [];
+const NO_METADATA: readonly MetadataRecord[] = [];
 
 /**
  * Appends messages and metadata to a node's log on disk. `append` and `setMetadata` only buffer records, and `flush`
@@ -72,7 +72,7 @@ export class LogStore {
    * that the node sets before the first `append` or `flush` is saved atomically with the first write. Until that write
    * is saved, every start reports the same reason.
    */
-  readonly doubt: string | undefined;
+  readonly dataLossReason: string | undefined;
   /** A DISK_FAILED error if the disk has failed permanently. */
   failure: PeersterError | undefined;
   /** A DISK_FAILED error while the disk is full. */
@@ -87,12 +87,12 @@ export class LogStore {
   private readonly state: LogState;
   private readonly segments: SegmentList;
   /** Groups that are waiting to be written, in order. The first group may be in flight. */
-  private readonly groups: Group[] = [];
+  private readonly groups: RecordGroup[] = [];
   /**
    * The last group, which receives new records. If the log must continue in a new segment, this is undefined until the
    * first `append` or `flush`.
    */
-  private openGroup: Group | undefined;
+  private openGroup: RecordGroup | undefined;
   /** Waiters that were registered before the first group of a new segment existed. */
   private readonly earlyWaiters: Waiter[] = [];
   /** Size of the snapshot at the start of the newest segment. */
@@ -100,7 +100,7 @@ export class LogStore {
   private isWriting = false;
   /** Whether all written data has been synced. */
   private isSynced = true;
-  private isSyncWanted = true;
+  private isSyncRequested = true;
   private isClosing = false;
 
   constructor(
@@ -110,14 +110,14 @@ export class LogStore {
   ) {
     this.state = contents.state;
     this.segments = new SegmentList(disk, options.retention, contents);
-    this.doubt = contents.doubt;
+    this.dataLossReason = contents.dataLossReason;
     this.resume(contents);
-    this.setFact(RUN_KEY, `${options.sync} ${disk.bootId}`);
+    this.setMetadata(RUN_KEY, `${options.sync} ${disk.bootId}`);
   }
 
   /** The current metadata by key, including the values that were read from disk at startup. */
-  get facts(): ReadonlyMap<string, string> {
-    return this.state.facts;
+  get metadata(): ReadonlyMap<string, string> {
+    return this.state.metadata;
   }
 
   /** The ID that follows each origin's last rumor in the log. */
@@ -140,23 +140,23 @@ export class LogStore {
    *
    * @returns The position of the message, or undefined for a route rumor.
    */
-  append(message: StoredMessage, facts: readonly Fact[] = NO_FACTS): number | undefined {
-    this.nextGroup()?.add(RecordKind.message, messageBody(message, facts));
-    for (const fact of facts) this.state.setFact(fact);
+  append(message: StoredMessage, metadata: readonly MetadataRecord[] = NO_METADATA): number | undefined {
+    this.nextGroup()?.add(RecordKind.message, encodeMessage(message, metadata));
+    for (const record of metadata) this.state.setMetadata(record);
     return this.state.add(message, message.text !== '');
   }
 
   /** Sets the value of a metadata key, or deletes the key if `value` is undefined. */
-  setFact(key: string, value: string | undefined): void {
-    if (this.state.facts.get(key) === value) return;
-    const fact = { key, value };
+  setMetadata(key: string, value: string | undefined): void {
+    if (this.state.metadata.get(key) === value) return;
+    const record = { key, value };
     // If no group is open yet, the value is written as part of the next segment's snapshot.
-    if (this.openGroup !== undefined) this.nextGroup()?.add(RecordKind.fact, factBody(fact));
-    this.state.setFact(fact);
+    if (this.openGroup !== undefined) this.nextGroup()?.add(RecordKind.metadata, encodeMetadata(record));
+    this.state.setMetadata(record);
   }
 
   /** Number of bytes that are buffered because the disk is full. */
-  get waitingBytes(): number {
+  get bufferedBytes(): number {
     return this.full === undefined ? 0 : this.groups.reduce((sum, { size }) => sum + size, 0);
   }
 
@@ -173,9 +173,9 @@ export class LogStore {
     const group = this.groups[0];
     if (group === undefined || (group.size === 0 && (this.isSynced || !this.needsSync(group)))) return;
     this.isWriting = true;
-    if (group === this.openGroup) this.open(new Group(group.segment, group.end));
+    if (group === this.openGroup) this.open(new RecordGroup(group.segment, group.end));
     group.segment.file.write(group.at, group.complete(this.isSynced), (error) => {
-      if (error !== null) this.onRefused(error, true);
+      if (error !== null) this.onDiskError(error, true);
       else if (this.needsSync(group)) this.syncGroup(group);
       else this.onSaved(group, false);
     });
@@ -188,18 +188,18 @@ export class LogStore {
    * @param waitsIfFull Whether to keep waiting while the disk is full. If false, a full disk is reported as
    *   DISK_FAILED.
    */
-  whenSaved(onSaved: OnSaved, isPatient = true): void {
-    const error = this.failure ?? (isPatient ? undefined : this.full);
+  whenSaved(onSaved: SaveCallback, waitsIfFull = true): void {
+    const error = this.failure ?? (waitsIfFull ? undefined : this.full);
     const waiters =
       this.openGroup === undefined ? this.earlyWaiters : this.groups.findLast(({ size }) => size > 0)?.waiters;
     if (waiters === undefined && this.failure === undefined) onSaved(undefined);
     else if (error !== undefined) onSaved(error);
-    else waiters?.push({ onSaved, isPatient });
+    else waiters?.push({ onSaved, waitsIfFull });
   }
 
   /** Syncs all written data. Needed only in the sync mode `interval`. */
   sync(): void {
-    this.isSyncWanted = true;
+    this.isSyncRequested = true;
     this.flush();
   }
 
@@ -209,34 +209,34 @@ export class LogStore {
    *
    * @param dataLossReason If set, the next start reports possible data loss with this reason.
    */
-  close(onClosed: OnSaved, doubt?: string): void {
-    const finish: OnSaved = (error) => {
+  close(onClosed: SaveCallback, dataLossReason?: string): void {
+    const finish: SaveCallback = (error) => {
       while (this.groups.length > 0) this.dropFirst();
       this.segments.close(() => onClosed(error));
     };
     if (this.openGroup === undefined) return finish(this.failure);
     this.isClosing = true;
-    this.setFact(RUN_KEY, doubt === undefined ? CLOSED : `${DOUBT}${doubt}`);
+    this.setMetadata(RUN_KEY, dataLossReason === undefined ? RUN_CLOSED : `${RUN_DATA_LOSS_PREFIX}${dataLossReason}`);
     this.whenSaved(finish);
     this.flush(true);
   }
 
   /** Prepares to append at the end of an existing log. */
-  private resume({ state, last, syncedPosition, cutBytes, doubt }: LogContents): void {
+  private resume({ state, last, syncedPosition, trailingBytes, dataLossReason }: LogContents): void {
     if (last === undefined) return;
     const { number, salt, bytes, at, syncedEnd } = last;
-    const wasClosed = cutBytes === 0 && state.facts.get(RUN_KEY) === CLOSED;
+    const wasClosed = trailingBytes === 0 && state.metadata.get(RUN_KEY) === RUN_CLOSED;
     // Rewrite the unsynced tail. After a failed sync, the page cache can contain data that is not on the disk and that
     // the kernel will never write back.
     const unsynced = wasClosed ? at : syncedEnd;
-    const group = new Group(
+    const group = new RecordGroup(
       { number, file: this.disk.open(segmentName(number)), salt },
       unsynced,
       bytes.slice(unsynced, at),
     );
     this.open(group);
     group.endPosition = state.position;
-    if (cutBytes > 0 || doubt !== undefined || !last.isGroupWhole) this.openGroup = undefined;
+    if (trailingBytes > 0 || dataLossReason !== undefined || !last.isGroupComplete) this.openGroup = undefined;
     this.savedEnd = wasClosed ? state.position : syncedPosition;
   }
 
@@ -244,14 +244,14 @@ export class LogStore {
    * Returns the group for the next record, starting a new segment if necessary. Returns undefined if the disk has
    * failed.
    */
-  private nextGroup(): Group | undefined {
+  private nextGroup(): RecordGroup | undefined {
     const { openGroup, segments } = this;
     if (openGroup === undefined || segments.isFull(openGroup.end, this.snapshotBytes, this.options.now))
       this.beginSegment();
     return this.failure === undefined ? this.openGroup : undefined;
   }
 
-  private open(group: Group): void {
+  private open(group: RecordGroup): void {
     if (this.openGroup !== undefined) this.openGroup.endPosition = this.state.position;
     this.groups.push(group);
     this.openGroup = group;
@@ -266,7 +266,7 @@ export class LogStore {
     writeFileHeader(header, salt);
     try {
       const file = this.disk.create(segmentName(number));
-      const group = new Group({ number, file, salt }, 0, header);
+      const group = new RecordGroup({ number, file, salt }, 0, header);
       const { identity } = file;
       writeSnapshot(group, this.state, {
         previous: last?.segment.number ?? 0,
@@ -288,22 +288,22 @@ export class LogStore {
    * Returns whether to sync after writing a group. The first and last groups of a segment are synced in every mode,
    * because recovery treats missing data in those places as corruption.
    */
-  private needsSync(group: Group): boolean {
+  private needsSync(group: RecordGroup): boolean {
     const isLast = (this.groups[1] ?? group).segment !== group.segment;
-    return this.options.sync === 'always' || this.isSyncWanted || this.isClosing || group.at === 0 || isLast;
+    return this.options.sync === 'always' || this.isSyncRequested || this.isClosing || group.at === 0 || isLast;
   }
 
-  private syncGroup(group: Group): void {
-    this.isSyncWanted = false;
+  private syncGroup(group: RecordGroup): void {
+    this.isSyncRequested = false;
     const onSynced = (error: Error | null): void =>
-      error === null ? this.onSaved(group, true) : this.onRefused(error, this.isSynced);
+      error === null ? this.onSaved(group, true) : this.onDiskError(error, this.isSynced);
     group.segment.file.sync((error) => {
-      if (error === null && group.at === 0) this.disk.keep(segmentName(group.segment.number), onSynced);
+      if (error === null && group.at === 0) this.disk.commit(segmentName(group.segment.number), onSynced);
       else onSynced(error);
     });
   }
 
-  private onSaved(group: Group, isSynced: boolean): void {
+  private onSaved(group: RecordGroup, isSynced: boolean): void {
     if (this.failure !== undefined) return;
     this.isWriting = false;
     this.full = undefined;
@@ -326,7 +326,7 @@ export class LogStore {
    * @param canRepeat Whether rewriting the current group would restore all missing data. A failed sync can also lose
    *   earlier groups.
    */
-  private onRefused(error: Error, canRepeat: boolean): void {
+  private onDiskError(error: Error, canRepeat: boolean): void {
     if (!isDiskFullError(error) || !canRepeat || this.isClosing) return this.fail(error);
     this.isWriting = false;
     this.full = new PeersterError(
@@ -336,8 +336,8 @@ export class LogStore {
     this.full.cause = error;
     for (const { waiters } of this.groups) {
       const all = waiters.splice(0);
-      waiters.push(...all.filter(({ isPatient }) => isPatient));
-      for (const { onSaved, isPatient } of all) if (!isPatient) onSaved(this.full);
+      waiters.push(...all.filter(({ waitsIfFull }) => waitsIfFull));
+      for (const { onSaved, waitsIfFull } of all) if (!waitsIfFull) onSaved(this.full);
     }
     this.onFull();
   }
@@ -364,11 +364,11 @@ export function openLogStore(disk: LogDisk, options: LogStoreOptions, reader: Lo
   return new LogStore(disk, options, readLog(disk, reader, messages));
 }
 
-type OnSaved = (error: PeersterError | undefined) => void;
+type SaveCallback = (error: PeersterError | undefined) => void;
 
 interface Waiter {
-  readonly onSaved: OnSaved;
-  readonly isPatient: boolean;
+  readonly onSaved: SaveCallback;
+  readonly waitsIfFull: boolean;
 }
 
 /** A segment file that is open for writing. */
@@ -378,10 +378,10 @@ interface OpenSegment {
   readonly salt: number;
 }
 
-const INITIAL_BYTES = 65_536;
+const INITIAL_GROUP_BYTES = 65_536;
 
 /** A batch of records that are written together and share one sync (group commit). */
-class Group {
+class RecordGroup {
   /** Callbacks to run when the group is saved. */
   readonly waiters: Waiter[] = [];
   /** Position after the last message in the group. Set when the group stops accepting records. */
@@ -396,16 +396,16 @@ class Group {
   constructor(
     readonly segment: OpenSegment,
     readonly at: number,
-    private readonly before: Uint8Array = NOTHING,
+    private readonly prefix: Uint8Array = EMPTY,
   ) {
-    this.bytes = new Uint8Array(Math.max(INITIAL_BYTES, 2 * before.length));
-    this.bytes.set(before);
-    this.used = before.length + GROUP_BYTES;
+    this.bytes = new Uint8Array(Math.max(INITIAL_GROUP_BYTES, 2 * prefix.length));
+    this.bytes.set(prefix);
+    this.used = prefix.length + GROUP_HEADER_BYTES;
   }
 
   /** Number of bytes to write. A group without records writes only its prefix. */
   get size(): number {
-    return this.used > this.before.length + GROUP_BYTES ? this.used : this.before.length;
+    return this.used > this.prefix.length + GROUP_HEADER_BYTES ? this.used : this.prefix.length;
   }
 
   /** File offset at which the next group starts. */
@@ -416,13 +416,13 @@ class Group {
   add(kind: number, body: Uint8Array): void {
     if (body.length > MAX_BODY_BYTES) throw new RangeError(`log record exceeds the limit of ${MAX_BODY_BYTES} bytes`);
     const [at, end] = [this.used, this.used + FRAME_BYTES + body.length];
-    if (end > this.bytes.length) this.enlarge(2 * end);
+    if (end > this.bytes.length) this.grow(2 * end);
     this.bytes.set(body, at + FRAME_BYTES);
     this.frame(at, end, kind);
     this.used = end;
   }
 
-  private enlarge(size: number): void {
+  private grow(size: number): void {
     const old = this.bytes;
     this.bytes = new Uint8Array(size);
     this.bytes.set(old);
@@ -434,9 +434,9 @@ class Group {
    * @param isSynced Whether all earlier data in the log is synced.
    */
   complete(isSynced: boolean): Uint8Array {
-    const at = this.before.length;
+    const at = this.prefix.length;
     writeUint32(this.bytes, at + FRAME_BYTES, this.used - at);
-    this.frame(at, at + GROUP_BYTES, isSynced && at === 0 ? RecordKind.groupAfterSync : RecordKind.group);
+    this.frame(at, at + GROUP_HEADER_BYTES, isSynced && at === 0 ? RecordKind.groupAfterSync : RecordKind.group);
     return this.bytes.subarray(0, this.size);
   }
 
@@ -445,17 +445,17 @@ class Group {
   }
 }
 
-const NOTHING = new Uint8Array(0);
+const EMPTY = new Uint8Array(0);
 
 /** Adds the records that start a segment: the segment's place in the log, each origin's next ID and all metadata. */
 function writeSnapshot(
-  group: Group,
-  { position, nextIds, facts }: LogState,
+  group: RecordGroup,
+  { position, nextIds, metadata }: LogState,
   start: Omit<SegmentStart, 'position' | 'snapshotRecords'>,
 ): void {
-  group.add(RecordKind.start, startBody({ ...start, position, snapshotRecords: nextIds.size + facts.size }));
-  for (const [origin, nextId] of nextIds) group.add(RecordKind.nextId, nextIdBody(origin, nextId));
-  for (const [key, value] of facts) group.add(RecordKind.fact, factBody({ key, value }));
+  group.add(RecordKind.start, encodeStart({ ...start, position, snapshotRecords: nextIds.size + metadata.size }));
+  for (const [origin, nextId] of nextIds) group.add(RecordKind.nextId, encodeNextId(origin, nextId));
+  for (const [key, value] of metadata) group.add(RecordKind.metadata, encodeMetadata({ key, value }));
 }
 
 /**
@@ -470,15 +470,15 @@ export interface Retention {
 }
 
 /** Default size at which a new segment is started. */
-const SEGMENT_BYTES = 33_554_432;
+const DEFAULT_SEGMENT_BYTES = 33_554_432;
 /** Minimum size of a full segment as a multiple of its snapshot size, which bounds the overhead of snapshots. */
-const SNAPSHOTS = 8;
+const MIN_SEGMENT_TO_SNAPSHOT_RATIO = 8;
 /** Number of segments into which a retention limit is divided, so that data is deleted in small increments. */
-const RETAINED_SEGMENTS = 8;
+const MIN_RETAINED_SEGMENTS = 8;
 
 /** Tracks the segments of a log, oldest first, and deletes the segments that exceed the retention limits. */
 class SegmentList {
-  private readonly segments: SegmentFacts[];
+  private readonly segments: SegmentInfo[];
   /**
    * Segment files to delete, oldest first. The order matters because recovery treats a gap between segments as
    * corruption.
@@ -486,7 +486,7 @@ class SegmentList {
   private readonly removable: string[] = [];
   private isRemoving = false;
   /** Whether the directory has been synced in this run, which makes the deletions of earlier runs durable. */
-  private areGoneForGood = false;
+  private isDirectorySynced = false;
   private onClosed: (() => void) | undefined;
   private lastNumber: number;
 
@@ -509,7 +509,7 @@ class SegmentList {
   }
 
   /** Registers a new segment, and records `previousBytes` as the final size of the preceding segment. */
-  add(segment: Omit<SegmentFacts, 'bytes'>, previousBytes: number): void {
+  add(segment: Omit<SegmentInfo, 'bytes'>, previousBytes: number): void {
     const previous = this.segments.pop();
     if (previous !== undefined) this.segments.push({ ...previous, bytes: previousBytes });
     this.segments.push({ ...segment, bytes: 0 });
@@ -518,9 +518,12 @@ class SegmentList {
   /** Returns whether the newest segment has reached its size or age limit. */
   isFull(bytes: number, snapshotBytes: number, now: () => number): boolean {
     const { bytes: maxBytes = Number.POSITIVE_INFINITY, age } = this.retention;
-    const limit = Math.max(SNAPSHOTS * snapshotBytes, Math.min(SEGMENT_BYTES, maxBytes / RETAINED_SEGMENTS));
-    const begunAt = this.segments.at(-1)?.at ?? Number.POSITIVE_INFINITY;
-    return bytes >= limit || (age !== undefined && now() - begunAt >= age / RETAINED_SEGMENTS);
+    const limit = Math.max(
+      MIN_SEGMENT_TO_SNAPSHOT_RATIO * snapshotBytes,
+      Math.min(DEFAULT_SEGMENT_BYTES, maxBytes / MIN_RETAINED_SEGMENTS),
+    );
+    const createdAt = this.segments.at(-1)?.at ?? Number.POSITIVE_INFINITY;
+    return bytes >= limit || (age !== undefined && now() - createdAt >= age / MIN_RETAINED_SEGMENTS);
   }
 
   /**
@@ -533,7 +536,7 @@ class SegmentList {
     const { bytes = Number.POSITIVE_INFINITY, age = Number.POSITIVE_INFINITY } = this.retention;
     for (let next = this.segments[1]; next !== undefined && next.number <= saved; next = this.segments[1]) {
       if (this.finishedBytes + newestBytes <= bytes && now - next.at <= age) break;
-      this.removable.push(segmentName((this.segments.shift() as SegmentFacts).number));
+      this.removable.push(segmentName((this.segments.shift() as SegmentInfo).number));
     }
     if (saved === this.lastNumber) this.removeNext();
   }
@@ -554,12 +557,15 @@ class SegmentList {
     const [name] = this.removable;
     if (name === undefined || this.isRemoving) return;
     this.isRemoving = true;
-    if (this.areGoneForGood) this.disk.remove(name, (error) => this.onAnswer(error, () => this.removable.shift()));
+    if (this.isDirectorySynced)
+      this.disk.remove(name, (error) => this.onOperationDone(error, () => this.removable.shift()));
     else
-      this.disk.keep(segmentName(this.lastNumber), (error) => this.onAnswer(error, () => (this.areGoneForGood = true)));
+      this.disk.commit(segmentName(this.lastNumber), (error) =>
+        this.onOperationDone(error, () => (this.isDirectorySynced = true)),
+      );
   }
 
-  private onAnswer(error: Error | null, act: () => void): void {
+  private onOperationDone(error: Error | null, act: () => void): void {
     this.isRemoving = false;
     if (error === null) {
       act();

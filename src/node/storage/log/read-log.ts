@@ -7,15 +7,15 @@
 import { PeersterError } from '../../../core/protocol/errors.js';
 import type { LogDisk } from './log-disk.js';
 import {
-  type Fact,
   MessageRecord,
+  type MetadataRecord,
   RecordKind,
-  readFact,
+  readMetadata,
   readNextId,
   type SegmentStart,
   type StoredMessage,
 } from './records.js';
-import { listSegments, Segment, segmentName, WAYS_OUT } from './segment.js';
+import { listSegments, RECOVERY_ADVICE, Segment, segmentName } from './segment.js';
 
 /** Receives the contents of a log while the log is being read. */
 export interface LogReader extends MessageReader {
@@ -29,7 +29,7 @@ export interface LogReader extends MessageReader {
 }
 
 /** Summary of one segment file of the log. */
-export interface SegmentFacts {
+export interface SegmentInfo {
   readonly number: number;
   /** Position of the first message in the segment. */
   readonly position: number;
@@ -42,15 +42,15 @@ export interface SegmentFacts {
 export interface LogContents {
   readonly state: LogState;
   /** The segments of the log, oldest first. */
-  readonly segments: readonly SegmentFacts[];
+  readonly segments: readonly SegmentInfo[];
   /** The newest segment, positioned after its last valid record. Undefined if no log exists yet. */
   readonly last: Segment | undefined;
   /** Position below which messages are known to be on disk, and not only in the page cache. */
   readonly syncedPosition: number;
   /** Number of bytes at the end of the log that do not form valid records. */
-  readonly cutBytes: number;
+  readonly trailingBytes: number;
   /** Reason why saved messages may be missing. Undefined if the log is known to be complete. */
-  readonly doubt: string | undefined;
+  readonly dataLossReason: string | undefined;
 }
 
 /**
@@ -61,8 +61,8 @@ export interface LogContents {
  * - `doubt` and a reason, if messages are known to be missing.
  */
 export const RUN_KEY = 'log/run';
-export const CLOSED = 'closed';
-export const DOUBT = 'doubt ';
+export const RUN_CLOSED = 'closed';
+export const RUN_DATA_LOSS_PREFIX = 'doubt ';
 
 /**
  * Reads a log without modifying it.
@@ -77,20 +77,20 @@ export function readLog(disk: LogDisk, reader: LogReader, messages = Number.POSI
 
 /** Reads a log like `readLog`, but yields after each segment. */
 function readLogInSteps(disk: LogDisk, reader: LogReader, messages: number): Generator<void, LogContents> {
-  return new LogReading(disk, reader).read(messages);
+  return new LogRecovery(disk, reader).read(messages);
 }
 
 /** A segment in the chain that leads from the newest segment back to the oldest. */
-interface Link extends SegmentStart, SegmentFacts {
+interface ChainedSegment extends SegmentStart, SegmentInfo {
   /** File offset at which the valid data of the segment ends. */
   readonly end: number;
 }
 
-class LogReading {
+class LogRecovery {
   private readonly state = new LogState();
   private syncedPosition = 0;
-  private cutBytes = 0;
-  private doubt: string | undefined;
+  private trailingBytes = 0;
+  private dataLossReason: string | undefined;
 
   constructor(
     private readonly disk: LogDisk,
@@ -108,10 +108,10 @@ class LogReading {
       yield;
     }
     if (last === undefined) this.reader.onStart(0, this.state.nextIds);
-    else this.checkRun(last, wanted.at(-1) as Link);
+    else this.checkRun(last, wanted.at(-1) as ChainedSegment);
     this.checkProgress();
-    const { state, syncedPosition, cutBytes, doubt } = this;
-    return { state, segments: chain, last, syncedPosition, cutBytes, doubt };
+    const { state, syncedPosition, trailingBytes, dataLossReason } = this;
+    return { state, segments: chain, last, syncedPosition, trailingBytes, dataLossReason };
   }
 
   private loadLast(numbers: readonly number[]): Segment | undefined {
@@ -122,14 +122,14 @@ class LogReading {
   }
 
   /** Follows the `previous` links from the newest segment and returns the resulting chain, oldest first. */
-  private findChain(last: Segment, numbers: readonly number[]): Link[] {
+  private findChain(last: Segment, numbers: readonly number[]): ChainedSegment[] {
     let { number } = last;
     let start = last.readStart() as SegmentStart;
-    const chain: Link[] = [{ ...start, number, bytes: last.bytes.length, end: last.bytes.length }];
+    const chain: ChainedSegment[] = [{ ...start, number, bytes: last.bytes.length, end: last.bytes.length }];
     while (start.previous !== 0 && (numbers[0] as number) <= start.previous) {
       const end = start.previousEnd;
       // A renamed segment file could otherwise make the chain loop forever.
-      if (start.previous >= number) throw wrongOrder(number);
+      if (start.previous >= number) throw wrongOrderError(number);
       number = start.previous;
       if (!numbers.includes(number)) throw diskFailed(`${segmentName(number)} is missing`);
       const head = Segment.loadHead(this.disk, number);
@@ -139,10 +139,10 @@ class LogReading {
     return chain;
   }
 
-  private readSegment(link: Link, segment: Segment, isLast: boolean, isFirst: boolean): void {
+  private readSegment(link: ChainedSegment, segment: Segment, isLast: boolean, isFirst: boolean): void {
     this.readSnapshot(segment, link, isFirst);
     while (segment.at < link.end && segment.next()) this.apply(segment);
-    if (isLast) this.cutEnd(segment);
+    if (isLast) this.checkTail(segment);
     else if (segment.at !== link.end) throw segment.damageError();
   }
 
@@ -150,12 +150,12 @@ class LogReading {
    * Reads the snapshot at the start of a segment. The snapshot replaces the metadata read so far, because values that
    * were set just before the segment was created are stored nowhere else.
    */
-  private readSnapshot(segment: Segment, { position, snapshotRecords }: Link, isFirst: boolean): void {
+  private readSnapshot(segment: Segment, { position, snapshotRecords }: ChainedSegment, isFirst: boolean): void {
     const { state } = this;
-    if (!isFirst && position !== state.position) throw wrongOrder(segment.number);
+    if (!isFirst && position !== state.position) throw wrongOrderError(segment.number);
     segment.readStart();
     state.position = position;
-    state.facts.clear();
+    state.metadata.clear();
     for (let i = 0; i < snapshotRecords; i++) {
       if (!segment.next()) throw segment.damageError();
       this.apply(segment);
@@ -176,25 +176,26 @@ class LogReading {
    * The bytes are corrupt if a later group was written after a sync. Zeroed sectors are also corrupt unless the machine
    * has rebooted, in which case it is unknown whether the sectors were ever written.
    */
-  private cutEnd(segment: Segment): void {
+  private checkTail(segment: Segment): void {
     if (segment.at >= segment.bytes.length) return;
-    const bootId = this.state.facts.get(RUN_KEY)?.split(' ')[1] ?? '';
-    const isLost = segment.hasEmptySector && bootId !== '' && bootId === this.disk.bootId;
-    if (segment.findBehind(RecordKind.groupAfterSync) >= 0 || (isLost && !segment.isCutShort))
+    const bootId = this.state.metadata.get(RUN_KEY)?.split(' ')[1] ?? '';
+    const isLost = segment.hasZeroedSector && bootId !== '' && bootId === this.disk.bootId;
+    if (segment.findNextRecord(RecordKind.groupAfterSync) >= 0 || (isLost && !segment.isTruncated))
       throw segment.damageError();
-    this.cutBytes = segment.bytes.length - segment.at;
-    if (!segment.isCutShort) this.doubt = `the end of the log was damaged and ${this.cutBytes} bytes were lost`;
+    this.trailingBytes = segment.bytes.length - segment.at;
+    if (!segment.isTruncated)
+      this.dataLossReason = `the end of the log was damaged and ${this.trailingBytes} bytes were lost`;
   }
 
-  private checkRun(last: Segment, { identity }: Link): void {
-    const run = this.state.facts.get(RUN_KEY) ?? '';
+  private checkRun(last: Segment, { identity }: ChainedSegment): void {
+    const run = this.state.metadata.get(RUN_KEY) ?? '';
     const [state, bootId] = run.split(' ');
-    if (run.startsWith(DOUBT)) this.doubt ??= run.slice(DOUBT.length);
+    if (run.startsWith(RUN_DATA_LOSS_PREFIX)) this.dataLossReason ??= run.slice(RUN_DATA_LOSS_PREFIX.length);
     // Check the progress marker first because it gives a more specific reason than the identity check.
     this.checkProgress();
-    if (identity !== last.identity) this.doubt ??= 'the log is a copy and may be out of date';
+    if (identity !== last.identity) this.dataLossReason ??= 'the log is a copy and may be out of date';
     if (state === 'interval' && (bootId === '' || bootId !== this.disk.bootId))
-      this.doubt ??= 'the machine shut down unexpectedly, so unsynced writes may have been lost';
+      this.dataLossReason ??= 'the machine shut down unexpectedly, so unsynced writes may have been lost';
   }
 
   /**
@@ -204,14 +205,14 @@ class LogReading {
   private checkProgress(): void {
     const [end, known] = [this.state.position, this.disk.progress?.end ?? 0];
     if (end < known)
-      this.doubt ??= `the log ends at offset ${end} but previously reached offset ${known}, possibly because an old backup was copied over it`;
+      this.dataLossReason ??= `the log ends at offset ${end} but previously reached offset ${known}, possibly because an old backup was copied over it`;
   }
 }
 
 /**
  * Returns the index of the newest segment from which at least `messages` messages can be read, or -1 if there is none.
  */
-function findFirst(chain: readonly Link[], messages: number): number {
+function findFirst(chain: readonly ChainedSegment[], messages: number): number {
   const newest = chain.at(-1)?.position ?? 0;
   return chain.findLastIndex(({ position }) => newest - position >= messages);
 }
@@ -220,14 +221,14 @@ function throwDamaged(segment: Segment): never {
   throw segment.damageError();
 }
 
-function wrongOrder(number: number): PeersterError {
+function wrongOrderError(number: number): PeersterError {
   return diskFailed(
     `${segmentName(number)} does not follow the previous segment, possibly because files from two backups were mixed`,
   );
 }
 
 function diskFailed(message: string): PeersterError {
-  return new PeersterError('DISK_FAILED', `${message}; ${WAYS_OUT}`);
+  return new PeersterError('DISK_FAILED', `${message}; ${RECOVERY_ADVICE}`);
 }
 
 /** Receives the messages of a log while the log is being read. */
@@ -244,7 +245,7 @@ interface MessageReader {
  * starts with a snapshot of this state, so that older segments can be deleted.
  */
 export class LogState {
-  readonly facts = new Map<string, string>();
+  readonly metadata = new Map<string, string>();
   /**
    * The ID after each origin's last rumor. The values are mutable objects because calling `Map.set` for every message
    * would account for 10% of the startup time.
@@ -271,18 +272,18 @@ export class LogState {
     return hasText ? this.position++ : undefined;
   }
 
-  readonly setFact = ({ key, value }: Fact): void => {
-    if (value === undefined) this.facts.delete(key);
-    else this.facts.set(key, value);
+  readonly setMetadata = ({ key, value }: MetadataRecord): void => {
+    if (value === undefined) this.metadata.delete(key);
+    else this.metadata.set(key, value);
   };
 
   /** Applies the current record of a segment to the state, and passes message records to `reader`. */
   read({ kind, body }: Segment, reader: MessageReader): void {
     if (kind === RecordKind.message) {
       const { record } = this;
-      record.open(body, this.setFact);
+      record.open(body, this.setMetadata);
       reader.onMessage(record, this.add(record, record.textBytes > 0));
-    } else if (kind === RecordKind.fact) this.setFact(readFact(body));
+    } else if (kind === RecordKind.metadata) this.setMetadata(readMetadata(body));
     else if (kind === RecordKind.nextId) this.setNextId(...readNextId(body));
   }
 
@@ -311,7 +312,7 @@ export function* salvageLog(
   for (const number of numbers) {
     const segment = Segment.load(disk, number);
     const end = ends.get(number) ?? segment.bytes.length;
-    for (const record of readWhole(segment, end, onDamage))
+    for (const record of readIntactRecords(segment, end, onDamage))
       if (record.kind !== RecordKind.start) state.read(record, reader);
     yield;
   }
@@ -322,7 +323,7 @@ export function* salvageLog(
  * The data loss reason for a log from which damaged ranges were removed. Existing logs contain this exact string, so it
  * must not change.
  */
-export const LEFT_OUT = 'parts of the log were damaged and left out';
+export const DAMAGE_SKIPPED_REASON = 'parts of the log were damaged and left out';
 
 /**
  * Reads a whole log, yielding after each segment. If `onDamage` is set, damaged ranges are skipped. Otherwise, damage
@@ -332,9 +333,9 @@ export function* readOrSalvage(
   disk: LogDisk,
   reader: LogReader,
   onDamage: ((description: string) => void) | undefined,
-): Generator<void, Pick<LogContents, 'state' | 'doubt'>> {
+): Generator<void, Pick<LogContents, 'state' | 'dataLossReason'>> {
   if (onDamage === undefined) return yield* readLogInSteps(disk, reader, Number.POSITIVE_INFINITY);
-  return { state: yield* salvageLog(disk, reader, onDamage), doubt: LEFT_OUT };
+  return { state: yield* salvageLog(disk, reader, onDamage), dataLossReason: DAMAGE_SKIPPED_REASON };
 }
 
 /**
@@ -349,12 +350,16 @@ function findEnds(disk: LogDisk, numbers: readonly number[]): ReadonlyMap<number
 }
 
 /** Yields the segment once for each intact record, and reports the damaged ranges between records. */
-function* readWhole(segment: Segment, end: number, onDamage: (description: string) => void): Generator<Segment> {
+function* readIntactRecords(
+  segment: Segment,
+  end: number,
+  onDamage: (description: string) => void,
+): Generator<Segment> {
   while (segment.at < end) {
     if (segment.next()) yield segment;
     else {
       const from = segment.at;
-      const next = segment.findBehind();
+      const next = segment.findNextRecord();
       segment.at = next < 0 ? end : next;
       onDamage(`${segmentName(segment.number)}: skipped damaged bytes ${from} to ${segment.at}`);
     }

@@ -29,7 +29,7 @@ export interface StoredMessage extends Omit<LogEntry, 'receivedFrom' | 'at'> {
  * Keys can have a type prefix, as in `peer/127.0.0.1:5000`. The latest value wins, and an undefined value deletes the
  * key.
  */
-export interface Fact {
+export interface MetadataRecord {
   readonly key: string;
   readonly value: string | undefined;
 }
@@ -61,16 +61,16 @@ const KINDS: readonly LogEntryKind[] = ['rumor', 'simple', 'private'];
  */
 let scratch: Uint8Array | undefined;
 
-function bodyOf(write: (target: Uint8Array) => number): Uint8Array {
+function encodeBody(write: (target: Uint8Array) => number): Uint8Array {
   scratch ??= new Uint8Array(MAX_BODY_BYTES + FRAME_BYTES);
   return scratch.subarray(0, write(scratch));
 }
 
-export function messageBody(message: StoredMessage, facts: readonly Fact[]): Uint8Array {
-  return bodyOf((target) => writeMessage(target, message, facts));
+export function encodeMessage(message: StoredMessage, metadata: readonly MetadataRecord[]): Uint8Array {
+  return encodeBody((target) => writeMessage(target, message, metadata));
 }
 
-function writeMessage(target: Uint8Array, message: StoredMessage, facts: readonly Fact[]): number {
+function writeMessage(target: Uint8Array, message: StoredMessage, metadata: readonly MetadataRecord[]): number {
   const { kind, origin, id, text, raw, destination, receivedFrom } = message;
   let end = writeTextField(target, 0, 0x0a, origin);
   end = writeUintField(target, end, 0x10, id);
@@ -80,7 +80,7 @@ function writeMessage(target: Uint8Array, message: StoredMessage, facts: readonl
   if (receivedFrom !== undefined) end = writeTextField(target, end, 0x32, receivedFrom);
   end = writeUintField(target, end, 0x38, message.at);
   if (raw !== undefined) end = writeBytesField(target, end, 0x42, raw);
-  for (const { key, value } of facts) {
+  for (const { key, value } of metadata) {
     const start = openField(target, end, 0x4a);
     end = closeField(target, start, writeFields(target, start, [key, value]));
   }
@@ -137,17 +137,17 @@ function readFields(reader: ProtobufReader): FieldValue[] {
   return values;
 }
 
-export function factBody({ key, value }: Fact): Uint8Array {
-  return bodyOf((target) => writeFields(target, 0, [key, value]));
+export function encodeMetadata({ key, value }: MetadataRecord): Uint8Array {
+  return encodeBody((target) => writeFields(target, 0, [key, value]));
 }
 
-export function readFact(reader: ProtobufReader): Fact {
+export function readMetadata(reader: ProtobufReader): MetadataRecord {
   const [key = '', value] = readFields(reader) as [string?, string?];
   return { key, value };
 }
 
-export function nextIdBody(origin: string, nextId: number): Uint8Array {
-  return bodyOf((target) => writeFields(target, 0, [origin, nextId]));
+export function encodeNextId(origin: string, nextId: number): Uint8Array {
+  return encodeBody((target) => writeFields(target, 0, [origin, nextId]));
 }
 
 export function readNextId(reader: ProtobufReader): readonly [origin: string, nextId: number] {
@@ -155,7 +155,7 @@ export function readNextId(reader: ProtobufReader): readonly [origin: string, ne
   return [origin, nextId];
 }
 
-export function startBody({
+export function encodeStart({
   position,
   previous,
   previousEnd,
@@ -163,7 +163,9 @@ export function startBody({
   identity,
   snapshotRecords,
 }: SegmentStart): Uint8Array {
-  return bodyOf((target) => writeFields(target, 0, [position, previous, previousEnd, at, identity, snapshotRecords]));
+  return encodeBody((target) =>
+    writeFields(target, 0, [position, previous, previousEnd, at, identity, snapshotRecords]),
+  );
 }
 
 export function readStart(reader: ProtobufReader): SegmentStart {
@@ -208,7 +210,7 @@ export class MessageRecord {
    * Points this object to the record body at the reader's position. Calls `onMetadata` for each metadata record that is
    * embedded in the message.
    */
-  open(reader: ProtobufReader, onFact: (fact: Fact) => void): void {
+  open(reader: ProtobufReader, onMetadata: (record: MetadataRecord) => void): void {
     this.bytes = reader.bytes;
     this.at = reader.offset;
     this.origin = '';
@@ -221,7 +223,7 @@ export class MessageRecord {
       else if (tag === 0x1a) this.textBytes = skipValue(reader);
       else if (tag === 0x20) kind = reader.uint32();
       else if (tag === 0x42) this.rawBytes = skipValue(reader);
-      else if (tag === 0x4a) onFact(readNested(reader, readFact));
+      else if (tag === 0x4a) onMetadata(readNested(reader, readMetadata));
       else reader.skip(tag, 0);
     }
     this.kind = entryKindOf(kind);
@@ -230,7 +232,7 @@ export class MessageRecord {
   /** Points this object to the record body at offset `at`. The record's checksum must already have been verified. */
   seek(bytes: Uint8Array, at: number): this {
     reader.open(bytes, at, bodyEnd(bytes, at));
-    this.open(reader, ignoreFact);
+    this.open(reader, ignoreMetadata);
     return this;
   }
 
@@ -242,7 +244,7 @@ export class MessageRecord {
 }
 
 const reader = new ProtobufReader();
-const ignoreFact = (): void => {};
+const ignoreMetadata = (): void => {};
 
 /**
  * Size of a record's frame: the checksum (4 bytes), the body length (3 bytes) and the kind (1 byte), all little-endian.
@@ -262,7 +264,7 @@ export const RecordKind = {
   start: 1,
   /** Stores an origin's next rumor ID in a snapshot. */
   nextId: 2,
-  fact: 3,
+  metadata: 3,
   message: 4,
   /**
    * Starts a group of records that was written after all earlier data had been synced. The body is the length of the
@@ -279,7 +281,7 @@ export const RecordKind = {
 const LAST_KIND = RecordKind.group;
 
 /** Size of the header record that starts a group. */
-export const GROUP_BYTES = FRAME_BYTES + 4;
+export const GROUP_HEADER_BYTES = FRAME_BYTES + 4;
 
 /**
  * Writes the frame at offset `at` for the body that follows the frame and ends at `end`.
@@ -300,7 +302,7 @@ export function findRecordEnd(bytes: Uint8Array, at: number, seed: number): numb
   if (kind === 0 || kind > LAST_KIND || length > MAX_BODY_BYTES || end > bytes.length) return -1;
   // Reject bogus group headers without computing a checksum, so that crafted messages cannot slow down the search for a
   // header.
-  if (kind >= RecordKind.groupAfterSync && end !== at + GROUP_BYTES) return -1;
+  if (kind >= RecordKind.groupAfterSync && end !== at + GROUP_HEADER_BYTES) return -1;
   return readUint32(bytes, at) === crc32(bytes, at + 4, end, seed) ? end : -1;
 }
 
@@ -327,7 +329,7 @@ export function readUint32(bytes: Uint8Array, at: number): number {
 }
 
 /** CRC-32 lookup tables for the slicing-by-8 algorithm: eight tables of 256 entries each. */
-const TABLES = makeTables();
+const CRC_TABLES = makeTables();
 
 /**
  * Computes the zlib-compatible CRC-32 of the bytes from `at` to `end`. CRC-32 detects every burst error of up to 32
@@ -348,26 +350,26 @@ export function crc32(bytes: Uint8Array, at: number, end: number, seed = 0): num
       ((bytes[i + 2] as number) << 16) |
       ((bytes[i + 3] as number) << 24);
     crc =
-      (TABLES[1792 | (crc & 0xff)] as number) ^
-      (TABLES[1536 | ((crc >>> 8) & 0xff)] as number) ^
-      (TABLES[1280 | ((crc >>> 16) & 0xff)] as number) ^
-      (TABLES[1024 | (crc >>> 24)] as number) ^
-      (TABLES[768 | (bytes[i + 4] as number)] as number) ^
-      (TABLES[512 | (bytes[i + 5] as number)] as number) ^
-      (TABLES[256 | (bytes[i + 6] as number)] as number) ^
-      (TABLES[bytes[i + 7] as number] as number);
+      (CRC_TABLES[1792 | (crc & 0xff)] as number) ^
+      (CRC_TABLES[1536 | ((crc >>> 8) & 0xff)] as number) ^
+      (CRC_TABLES[1280 | ((crc >>> 16) & 0xff)] as number) ^
+      (CRC_TABLES[1024 | (crc >>> 24)] as number) ^
+      (CRC_TABLES[768 | (bytes[i + 4] as number)] as number) ^
+      (CRC_TABLES[512 | (bytes[i + 5] as number)] as number) ^
+      (CRC_TABLES[256 | (bytes[i + 6] as number)] as number) ^
+      (CRC_TABLES[bytes[i + 7] as number] as number);
   }
-  for (; i < end; i++) crc = (crc >>> 8) ^ (TABLES[(crc ^ (bytes[i] as number)) & 0xff] as number);
+  for (; i < end; i++) crc = (crc >>> 8) ^ (CRC_TABLES[(crc ^ (bytes[i] as number)) & 0xff] as number);
   return ~crc >>> 0;
 }
 
 /** Recovers the checksum seed of the group header at `at` by running the CRC computation backward. */
-export function seedOf(bytes: Uint8Array, at: number): number {
+export function recoverSeed(bytes: Uint8Array, at: number): number {
   let crc = ~readUint32(bytes, at);
-  for (let i = at + GROUP_BYTES - 1; i >= at + 4; i--) {
+  for (let i = at + GROUP_HEADER_BYTES - 1; i >= at + 4; i--) {
     // The 256 entries of the first table all have different high bytes.
-    const index = TABLES.findIndex((entry) => entry >>> 24 === crc >>> 24);
-    crc = ((crc ^ (TABLES[index] as number)) << 8) | (index ^ (bytes[i] as number));
+    const index = CRC_TABLES.findIndex((entry) => entry >>> 24 === crc >>> 24);
+    crc = ((crc ^ (CRC_TABLES[index] as number)) << 8) | (index ^ (bytes[i] as number));
   }
   return ~crc >>> 0;
 }

@@ -9,12 +9,12 @@ import type { LogDisk } from './log-disk.js';
 import {
   FRAME_BYTES,
   findRecordEnd,
-  GROUP_BYTES,
+  GROUP_HEADER_BYTES,
   RecordKind,
   readStart,
   readUint32,
+  recoverSeed,
   type SegmentStart,
-  seedOf,
   writeUint32,
 } from './records.js';
 
@@ -28,7 +28,7 @@ export const FILE_HEADER_BYTES = MAGIC.length + 3 * 4;
 /** Number of bytes at the start of a segment file that are guaranteed to contain the start record. */
 const HEAD_BYTES = 4_096;
 /** Recovery instructions that are appended to errors about a damaged log. */
-export const WAYS_OUT =
+export const RECOVERY_ADVICE =
   'restore a backup with "peerster log restore --replace", or salvage the readable records with "peerster log compact --skip-damaged"';
 /** Size of a disk sector, the unit that a disk writes or loses atomically. */
 const SECTOR_BYTES = 512;
@@ -63,7 +63,7 @@ export class Segment {
   readonly salt: number;
 
   private constructor(
-    readonly number: number,
+    readonly number,
     /** The current `LogFile.identity` of the segment file. */
     readonly identity: string,
     /** Size of the file, in bytes. `bytes` may contain only a prefix of the file. */
@@ -74,7 +74,7 @@ export class Segment {
   }
 
   /** Loads up to `maxBytes` of a segment file into memory. Disk errors propagate to the caller. */
-  static load(disk: LogDisk, number: number, maxBytes = Number.POSITIVE_INFINITY): Segment {
+  static load(disk: LogDisk, number, maxBytes = Number.POSITIVE_INFINITY): Segment {
     const file = disk.open(segmentName(number));
     try {
       const bytes = new Uint8Array(Math.min(file.size, maxBytes));
@@ -96,8 +96,8 @@ export class Segment {
    */
   readStart(): SegmentStart | undefined {
     this.at = FILE_HEADER_BYTES;
-    const isThere = hasMagic(this.bytes) && this.next() && this.next() && this.kind === RecordKind.start;
-    return isThere ? readStart(this.body) : undefined;
+    const isValid = hasMagic(this.bytes) && this.next() && this.next() && this.kind === RecordKind.start;
+    return isValid ? readStart(this.body) : undefined;
   }
 
   /**
@@ -119,7 +119,7 @@ export class Segment {
    * Returns the offset of the first valid record after `at`, optionally restricted to one kind. Returns -1 if there is
    * none.
    */
-  findBehind(kind?: number): number {
+  findNextRecord(kind?: number): number {
     const { bytes, salt } = this;
     for (let at = this.at + 1; at < bytes.length; at++)
       if ((kind === undefined || kind === bytes[at + 7]) && findRecordEnd(bytes, at, salt + at) >= 0) return at;
@@ -127,17 +127,17 @@ export class Segment {
   }
 
   /** Whether all records of the current group have been read. */
-  get isGroupWhole(): boolean {
+  get isGroupComplete(): boolean {
     return this.at >= this.groupEnd;
   }
 
   /** Whether the file ends in the middle of a group, which indicates an interrupted write. */
-  get isCutShort(): boolean {
-    return this.bytes.length < Math.max(this.groupEnd, this.at + GROUP_BYTES);
+  get isTruncated(): boolean {
+    return this.bytes.length < Math.max(this.groupEnd, this.at + GROUP_HEADER_BYTES);
   }
 
   /** Whether a sector after `at` contains only zeros, which means that the sector was lost or never written. */
-  get hasEmptySector(): boolean {
+  get hasZeroedSector(): boolean {
     const { at, bytes } = this;
     for (let sector = Math.ceil(at / SECTOR_BYTES) * SECTOR_BYTES; sector < bytes.length; sector += SECTOR_BYTES)
       if (bytes.subarray(sector, sector + SECTOR_BYTES).every((byte) => byte === 0)) return true;
@@ -147,7 +147,7 @@ export class Segment {
   damageError(): PeersterError {
     return new PeersterError(
       'DISK_FAILED',
-      `${segmentName(this.number)} is damaged at byte ${this.at}, within data that was already synced; ${WAYS_OUT}`,
+      `${segmentName(this.number)} is damaged at byte ${this.at}, within data that was already synced; ${RECOVERY_ADVICE}`,
     );
   }
 }
@@ -162,21 +162,21 @@ function hasMagic(bytes: Uint8Array): boolean {
  */
 function findSalt(bytes: Uint8Array): number {
   const bytesOf = new Map<number, number>();
-  for (let at = 0; at + GROUP_BYTES <= bytes.length; at++) {
+  for (let at = 0; at + GROUP_HEADER_BYTES <= bytes.length; at++) {
     const salt = saltOfGroup(bytes, at);
     if (salt === undefined) continue;
-    const length = Math.max(GROUP_BYTES, readUint32(bytes, at + FRAME_BYTES));
+    const length = Math.max(GROUP_HEADER_BYTES, readUint32(bytes, at + FRAME_BYTES));
     bytesOf.set(salt, (bytesOf.get(salt) ?? 0) + length);
     at += length - 1;
   }
-  return [...bytesOf].reduce((most, each) => (each[1] > most[1] ? each : most), [0, 0])[0];
+  return [...bytesOf].reduce((best, each) => (each[1] > best[1] ? each : best), [0, 0])[0];
 }
 
 /** Returns the salt under which a valid group starts at `at`, or undefined if no group starts there. */
 function saltOfGroup(bytes: Uint8Array, at: number): number | undefined {
   const kind = bytes[at + 7];
   if (kind !== RecordKind.group && kind !== RecordKind.groupAfterSync) return undefined;
-  const salt = (seedOf(bytes, at) - at) >>> 0;
+  const salt = (recoverSeed(bytes, at) - at) >>> 0;
   const first = findRecordEnd(bytes, at, salt + at);
   return first >= 0 && findRecordEnd(bytes, first, salt + first) >= 0 ? salt : undefined;
 }

@@ -33,15 +33,15 @@ export class AddressBook {
     const canonical = canonicalHost(host);
     const { family, isSelf } = this.options;
     const known = this.young.get(port)?.get(canonical) ?? this.old.get(port)?.get(canonical);
-    const peer = known ?? peerAt(canonical, port, family, isSelf(canonical, port));
+    const peer = known ?? createPeer(canonical, port, family, isSelf(canonical, port));
     if (this.count >= GENERATION_SIZE) this.startGeneration();
-    this.keep(canonical, peer);
+    this.insert(canonical, peer);
     // Also cache the non-canonical spelling so that the next lookup takes the fast path.
-    if (canonical !== host) this.keep(host, peer);
+    if (canonical !== host) this.insert(host, peer);
     return peer;
   }
 
-  private keep(host: string, peer: UdpPeer): void {
+  private insert(host: string, peer: UdpPeer): void {
     let hosts = this.young.get(peer.port);
     if (hosts === undefined) this.young.set(peer.port, (hosts = new Map()));
     if (!hosts.has(host)) this.count++;
@@ -52,7 +52,7 @@ export class AddressBook {
     this.old = this.young;
     this.young = new Map();
     this.count = 0;
-    for (const peer of this.options.pinned()) this.keep(peer.host, peer);
+    for (const peer of this.options.pinned()) this.insert(peer.host, peer);
   }
 }
 
@@ -88,6 +88,6 @@ export class UdpPeer implements Peer {
 }
 
 /** Creates a peer for a canonical numeric host, to be reached through a socket of the given address family. */
-export function peerAt(host: string, port: number, family: 4 | 6, isSelf = false): UdpPeer {
+export function createPeer(host: string, port: number, family: 4 | 6, isSelf = false): UdpPeer {
   return new UdpPeer(host, port, family === 6 && !host.includes(':') ? `::ffff:${host}` : host, isSelf);
 }

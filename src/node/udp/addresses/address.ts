@@ -23,7 +23,7 @@ export function parseAddress(text: string, use: AddressUse): Address {
   const [host, portText] = split(text);
   const port = parsePort(portText, text, use);
   const family = familyOf(host, text);
-  if (use === 'peer' && family !== 0) refuseUnreachable(host, text);
+  if (use === 'peer' && family !== 0) checkUnicast(host, text);
   return { host: family === 6 ? compressIpv6(host) : host, port, family };
 }
 
@@ -53,8 +53,8 @@ export function isLoopback(host: string): boolean {
   return (isIPv4(host) && host.startsWith('127.')) || host === '::1';
 }
 
-export function invalidAddress(text: string, why: string): PeersterError {
-  return new PeersterError('INVALID_ADDRESS', `invalid address "${excerpt(text)}": ${why}`, { address: text });
+export function invalidAddress(text: string, reason: string): PeersterError {
+  return new PeersterError('INVALID_ADDRESS', `invalid address "${excerpt(text)}": ${reason}`, { address: text });
 }
 
 function split(text: string): [host: string, port: string] {
@@ -110,7 +110,7 @@ function isLabel(label: string, index: number, all: readonly string[]): boolean 
   return label.length <= 63 && /^[\p{L}\p{N}_-]+$/u.test(label) && !label.startsWith('-') && !label.endsWith('-');
 }
 
-function refuseUnreachable(host: string, text: string): void {
+function checkUnicast(host: string, text: string): void {
   const plain = canonicalHost(host);
   if (isUnspecified(plain)) throw invalidAddress(text, `${host} is a wildcard address and cannot identify a peer`);
   const group = isIPv4(plain) ? Number(plain.split('.')[0]) >= 224 : /^ff[0-9a-f]{2}:/i.test(plain);

@@ -15,7 +15,7 @@ import type { UdpPeer } from './address-book.js';
  * Timeout for a DNS lookup at startup. Slow lookups are retried later, so that a node can start while its DNS server is
  * down.
  */
-const RESOLVE_MS = 1_000;
+const RESOLVE_TIMEOUT_MS = 1_000;
 
 /**
  * Resolves an address to a numeric host that a socket bound to `bound` can reach.
@@ -29,8 +29,8 @@ export async function resolveHost(address: Address, bound: Address): Promise<str
   try {
     return (await lookup(address.host, { family })).address;
   } catch (error) {
-    const why = (error as { code?: string }).code ?? String(error);
-    throw invalidAddress(formatAddress(address), `cannot resolve host ${address.host} (${why})`);
+    const reason = (error as { code?: string }).code ?? String(error);
+    throw invalidAddress(formatAddress(address), `cannot resolve host ${address.host} (${reason})`);
   }
 }
 
@@ -57,11 +57,11 @@ export async function tryResolveHost(
   report: DiagnosticReporter,
 ): Promise<string | undefined> {
   if (address.family !== 0) return resolveHost(address, bound);
-  const late = setTimeout(RESOLVE_MS, undefined, { ref: false }).then(() =>
+  const timeout = setTimeout(RESOLVE_TIMEOUT_MS, undefined, { ref: false }).then(() =>
     Promise.reject(new Error('timed out waiting for the DNS lookup')),
   );
   try {
-    return await Promise.race([resolveHost(address, bound), late]);
+    return await Promise.race([resolveHost(address, bound), timeout]);
   } catch (error) {
     report('warn', `${(error as Error).message}; retrying`, { address: formatAddress(address) });
     return undefined;
@@ -80,9 +80,9 @@ function checkFamily(address: Address, bound: Address): string {
 }
 
 /** Interval between checks for silent peers. */
-const CHECK_MS = 5_000;
+const CHECK_INTERVAL_MS = 5_000;
 /** Time without a datagram from a peer after which the peer's host name is resolved again. */
-const SILENCE_MS = 10_000;
+const SILENCE_TIMEOUT_MS = 10_000;
 
 interface HostnameResolverOptions {
   readonly resolve: (address: Address) => Promise<UdpPeer>;
@@ -114,7 +114,7 @@ export class HostnameResolver {
    */
   add(address: Address, peer: UdpPeer | undefined): void {
     this.entries.set(formatAddress(address), { address, peer, suspect: false });
-    this.timer ??= setInterval(() => void this.check(), CHECK_MS).unref();
+    this.timer ??= setInterval(() => void this.check(), CHECK_INTERVAL_MS).unref();
   }
 
   *peers(): Iterable<UdpPeer> {
@@ -148,7 +148,7 @@ export class HostnameResolver {
     if (entry.peer !== undefined) {
       const heardAt = this.options.heardAt(entry.peer);
       if (heardAt === 'gone') return void this.entries.delete(name);
-      if (!entry.suspect && heardAt !== undefined && performance.now() - heardAt < SILENCE_MS) return;
+      if (!entry.suspect && heardAt !== undefined && performance.now() - heardAt < SILENCE_TIMEOUT_MS) return;
     }
     entry.suspect = false;
     const resolved = await this.options.resolve(entry.address).catch(() => undefined);
@@ -164,7 +164,7 @@ export class HostnameResolver {
  * How long to cache the addresses of the network interfaces. Interfaces can change, and listing them takes about 0.1
  * ms.
  */
-const REFRESH_MS = 10_000;
+const REFRESH_INTERVAL_MS = 10_000;
 
 /**
  * The set of addresses that belong to this node: the bound address, the advertised address and, if the socket is bound
@@ -189,7 +189,7 @@ export class OwnAddresses {
     // All of 127.0.0.0/8 is loopback, although the interface lists only one address.
     if (host.startsWith('127.')) return true;
     const now = performance.now();
-    if (now - this.readAt > REFRESH_MS) {
+    if (now - this.readAt > REFRESH_INTERVAL_MS) {
       this.interfaces = localHosts();
       this.readAt = now;
     }

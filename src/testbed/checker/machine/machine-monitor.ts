@@ -2,7 +2,7 @@
 // cannot tell, and a run ends as INVALID instead of FAIL.
 import { availableParallelism } from 'node:os';
 import type { Packet } from '../../../core/protocol/packet.js';
-import { visible } from '../../../node/logging/line-formatter.js';
+import { escapeInvisible } from '../../../node/logging/line-formatter.js';
 import { readProcFile } from '../../../node/proc-file.js';
 import { parseAddress } from '../../../node/udp/addresses/address.js';
 import type { Engine } from '../../engines/engine.js';
@@ -93,7 +93,7 @@ function note(values: number[], value: number): void {
 
 /** Its command, which for a node has its name or address. */
 function describeProcess(pid: number): string {
-  return visible(readProcFile(`/proc/${pid}/cmdline`).replaceAll('\0', ' ').trim().slice(0, SHOWN_COMMAND));
+  return escapeInvisible(readProcFile(`/proc/${pid}/cmdline`).replaceAll('\0', ' ').trim().slice(0, SHOWN_COMMAND));
 }
 
 function portOf(address: string | undefined): number | undefined {

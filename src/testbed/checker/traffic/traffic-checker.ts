@@ -3,7 +3,7 @@
 import type { DropReason, NodeEvent } from '../../../core/protocol/events.js';
 import { hasVersionVector, type Packet } from '../../../core/protocol/packet.js';
 import { validatePacket } from '../../../core/protocol/validation.js';
-import { LineFormatter, PRINTED_KINDS, visible } from '../../../node/logging/line-formatter.js';
+import { escapeInvisible, LineFormatter, PRINTED_KINDS } from '../../../node/logging/line-formatter.js';
 import type { Engine, PrintedLine } from '../../engines/engine.js';
 import type {
   NetworkObserver,
@@ -167,5 +167,5 @@ export class LastLines {
 
 /** A line cut to its maximum, with what cannot be seen escaped. */
 function shorten(text: string): string {
-  return visible(text.length > SHOWN.characters ? `${text.slice(0, SHOWN.characters)}…` : text);
+  return escapeInvisible(text.length > SHOWN.characters ? `${text.slice(0, SHOWN.characters)}…` : text);
 }

@@ -17,9 +17,9 @@ import type {
   NodeControl,
   NodeInfo,
   StorageControl,
-  StoredAnswer,
+  StoredResponse,
 } from '../../../node/control/node-control.js';
-import { ListenedNode } from '../../../node/control/node-listeners.js';
+import { NodeControlBase } from '../../../node/control/node-listeners.js';
 import type { PacketCounters } from '../../../wire/packet-counters.js';
 import type { LogDisks } from './log-disks.js';
 import { concatenate, type MemoryDisk } from './memory-disk.js';
@@ -44,7 +44,7 @@ export interface EmulatedControlHost {
  * The interface through which the API operates on an emulated node. A control is valid from the node's start to its
  * next crash or shutdown.
  */
-export class EmulatedNodeControl extends ListenedNode implements NodeControl {
+export class EmulatedNodeControl extends NodeControlBase implements NodeControl {
   readonly clock: NodeClock;
   readonly sendErrorCount = 0;
   readonly files: FileControl;
@@ -130,8 +130,8 @@ export class EmulatedNodeControl extends ListenedNode implements NodeControl {
     if (!this.closing.aborted) this.host.shutDown(this.index);
   }
 
-  override onTurnEnd(): boolean {
-    const isReady = super.onTurnEnd();
+  override notifyListeners(): boolean {
+    const isReady = super.notifyListeners();
     if (isReady || this.storage?.isAwaited === true) this.host.time.requestPause();
     return isReady;
   }
@@ -235,15 +235,15 @@ class EmulatedStorageControl implements StorageControl {
     }
   }
 
-  answers(): Iterable<StoredAnswer> {
-    return this.storage.answers();
+  responses(): Iterable<StoredResponse> {
+    return this.storage.responses();
   }
 
   withRequest<T>(request: MessageRequest, publish: () => T): T {
     return this.storage.withRequest(request, publish);
   }
 
-  notePeers(): void {
-    this.act(() => this.storage.notePeers());
+  recordPeers(): void {
+    this.act(() => this.storage.recordPeers());
   }
 }

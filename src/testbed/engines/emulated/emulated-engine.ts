@@ -169,7 +169,7 @@ export class EmulatedEngine extends Simulator implements Engine, EmulatedControl
     const node = this.nodes.change(index, from, to);
     node.datagrams = EMPTY;
     this.note(`down ${index}`);
-    node.control?.end();
+    node.control?.markClosed();
     this.stdioNodes?.onDown(index);
   }
 
@@ -394,7 +394,7 @@ export class EmulatedEngine extends Simulator implements Engine, EmulatedControl
     if (node.control !== undefined) return node.control;
     node.counters ??= new PacketCounters();
     node.control = new EmulatedNodeControl(index, this.infoOf(index), node.counters, this);
-    if (node.state === 'down' || node.state === 'removed') node.control.end();
+    if (node.state === 'down' || node.state === 'removed') node.control.markClosed();
     return node.control;
   }
 

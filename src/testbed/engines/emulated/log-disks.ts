@@ -9,7 +9,7 @@ import type { Peer } from '../../../core/protocol/context.js';
 import { memoryLimits } from '../../../core/protocol/memory-limits.js';
 import { Random } from '../../../core/protocol/random.js';
 import type { OpenedLog } from '../../../core/rumors/log.js';
-import type { LogDisk, LogFile, OnDone } from '../../../node/storage/log/log-disk.js';
+import type { DiskCallback, LogDisk, LogFile } from '../../../node/storage/log/log-disk.js';
 import type { NodeStorage } from '../../../node/storage/node-storage.js';
 import { openNodeStorage } from '../../../node/storage/open-node-storage.js';
 import type { StorageClock } from '../../../node/storage/storage-host.js';
@@ -81,9 +81,9 @@ export class LogDisks {
       clock: this.clockOf(index),
       random: () => random.next(),
       newIncarnation: () => `${this.seed}-${index}-${start}-${random.next()}`,
-      givenPeers: new Set([NEIGHBOR]),
+      startupPeers: new Set([NEIGHBOR]),
       peerOf: (address) => this.host.peer(Number(address.slice(address.lastIndexOf(':') + 1))),
-      onDoubt: () => {},
+      onPossibleDataLoss: () => {},
       onFull: () => {},
     });
     this.open.set(index, { storage, hasFailed: false, incarnation: storage.incarnation });
@@ -192,12 +192,12 @@ export class VirtualLogDisk implements LogDisk {
     return this.open(name);
   }
 
-  remove(name: string, onDone: OnDone): void {
+  remove(name: string, onDone: DiskCallback): void {
     this.files.delete(name);
     this.after(0, () => onDone(null));
   }
 
-  keep(name: string, onDone: OnDone): void {
+  commit(name: string, onDone: DiskCallback): void {
     const file = this.files.get(name) as VirtualFile;
     file.isCommitted = true;
     this.afterSyncLatency(() => {
@@ -206,7 +206,7 @@ export class VirtualLogDisk implements LogDisk {
     });
   }
 
-  write(file: VirtualFile, at: number, bytes: Uint8Array, onDone: OnDone): void {
+  write(file: VirtualFile, at: number, bytes: Uint8Array, onDone: DiskCallback): void {
     const write = { file, at, bytes };
     this.pending.add(write);
     this.after(0, () => {
@@ -219,7 +219,7 @@ export class VirtualLogDisk implements LogDisk {
     });
   }
 
-  syncFile(file: VirtualFile, onDone: OnDone): void {
+  syncFile(file: VirtualFile, onDone: DiskCallback): void {
     const count = file.unsyncedCount;
     this.afterSyncLatency(() => {
       if (this.behavior.syncErrors > 0 && this.random.chance(this.behavior.syncErrors)) {
@@ -315,11 +315,11 @@ class VirtualFile implements LogFile {
     this.visible.read(at, target);
   }
 
-  write(at: number, bytes: Uint8Array, onDone: OnDone): void {
+  write(at: number, bytes: Uint8Array, onDone: DiskCallback): void {
     this.disk.write(this, at, bytes, onDone);
   }
 
-  sync(onDone: OnDone): void {
+  sync(onDone: DiskCallback): void {
     this.disk.syncFile(this, onDone);
   }
 

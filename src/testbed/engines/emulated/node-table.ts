@@ -139,7 +139,7 @@ export class EmulatedNodeTable {
   }
 
   endControls(): void {
-    for (const { control } of this.nodes) control?.end();
+    for (const { control } of this.nodes) control?.markClosed();
   }
 
   count(state: NodeState): number {

@@ -240,7 +240,7 @@ export abstract class Simulator implements Outbox {
     this.logDisks?.flush(index);
     if (node.core.vectorVersion > versionBefore) this.reportAccepted(index);
     this.invariants?.check(this, index);
-    node.control?.onTurnEnd();
+    node.control?.notifyListeners();
   }
 
   /** Sends the node's queued packets and schedules its next wake-up. */

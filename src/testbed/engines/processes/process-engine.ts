@@ -5,7 +5,7 @@ import { connect } from '../../../../clients/typescript/src/connect.js';
 import type { RouteCredentials } from '../../../api/node-route.js';
 import { type ExternalProgram, programFor } from '../../scenario/programs/external-program.js';
 import { findBuiltProgram, formatChangedSettings } from '../../supervisor/built-program.js';
-import { nodeEnded, type ProcessHandle, Semaphore, SupervisorClient } from '../../supervisor/process-handle.js';
+import { nodeExitedError, type ProcessHandle, Semaphore, SupervisorClient } from '../../supervisor/process-handle.js';
 import type { OutputLine } from '../../supervisor/protocol.js';
 import type { EngineOptions } from '../options.js';
 import { checkCapacity, readSystemLimits } from '../sockets/capacity.js';
@@ -146,7 +146,7 @@ class ProcessInstance extends RemoteInstance {
   ) {
     super(gossipAddress, uiAddress, connect(uiAddress, credentials), init);
     void process.exited.then((exit) => {
-      if (exit.isExpected !== true) this.failure = nodeEnded(init.name, exit).message;
+      if (exit.isExpected !== true) this.failure = nodeExitedError(init.name, exit).message;
       this.disconnect();
       init.onEnd();
     });

@@ -10,7 +10,7 @@ import { ensureDirectory } from '../../../node/storage/ensure-directory.js';
 import { formatShellWord } from '../../scenario/programs/commands.js';
 import { type ExternalProgram, needsRecipe, type ProgramLimits } from '../../scenario/programs/external-program.js';
 import { programFailed, type SupervisorClient } from '../../supervisor/process-handle.js';
-import { INSIDE, prepareSandbox, type Sandbox, sandboxOf } from '../../supervisor/sandbox.js';
+import { prepareSandbox, SANDBOX_PATHS, type Sandbox, sandboxOf } from '../../supervisor/sandbox.js';
 import { findRecipe } from './recipes/find-recipe.js';
 import { SKIPPED } from './recipes/recipe.js';
 import { joinPath, type SourceTree } from './recipes/source-tree.js';
@@ -158,18 +158,18 @@ export async function runBuild(
     const exit = await process.exitWithin(program.limits.build);
     const what =
       kind === 'fetch' ? `cannot fetch the dependencies of ${program.directory}` : `cannot build ${program.directory}`;
-    const isLate = exit.isLate === true || exit.status === 124 || kind === 'fetch'; // `timeout` ended it, or a network may be the reason
+    const isLate = exit.timedOut === true || exit.status === 124 || kind === 'fetch'; // `timeout` ended it, or a network may be the reason
     if (exit.status === 0) return;
     const isMissing = [124, 126, 127].includes(exit.status ?? 0); // a shell was to run what is no program, or not yet
     const words = exit.lines.map(({ text }) => text).filter((text) => !text.startsWith('# ')); // go prints the package so
-    const lacking = kind === 'build' ? findLacking([...words, exit.why].join('\n'), directory) : undefined;
+    const lacking = kind === 'build' ? findLacking([...words, exit.reason].join('\n'), directory) : undefined;
     const first = words.find((text) => /^[^\s:]+:\d+/.test(text)) ?? words[0] ?? 'no output';
     throw programFailed(
       what,
-      { ...exit, isLate, why: `${first} (${command}: ${exit.why})` },
+      { ...exit, timedOut: isLate, reason: `${first} (${command}: ${exit.reason})` },
       {
         step: kind,
-        ...(lacking ? { missingTool: lacking } : exit.isLate === true && { silent: 'yes' }),
+        ...(lacking ? { missingTool: lacking } : exit.timedOut === true && { silent: 'yes' }),
         ...(isMissing && { missing: first }),
       },
     );
@@ -213,7 +213,7 @@ export async function writeFiles(directory: string, files: Readonly<Record<strin
 /** Only what fetches dependencies has a network. `goCache`: what it may read besides the toolchains. */
 function createBuildSandbox(directory: string, kind: CommandKind, goCache: string | undefined): Sandbox {
   const sandbox = sandboxOf(directory, kind === 'fetch' ? 'shared' : 'none');
-  const env = kind === 'fetch' ? fetchEnvironment(INSIDE.home) : buildEnvironment(INSIDE.home);
+  const env = kind === 'fetch' ? fetchEnvironment(SANDBOX_PATHS.home) : buildEnvironment(SANDBOX_PATHS.home);
   return {
     ...sandbox,
     readable: [...sandbox.readable, ...(goCache === undefined ? [] : [goCache])],

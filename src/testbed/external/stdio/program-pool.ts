@@ -8,7 +8,7 @@ import { readProcFile } from '../../../node/proc-file.js';
 import type { ProgramProcess, ProgramStarter } from '../../engines/stdio-protocol.js';
 import { parseStdioCommand } from '../../scenario/programs/commands.js';
 import type { ExternalProgram } from '../../scenario/programs/external-program.js';
-import { makePipesAtOnce } from '../../supervisor/process-handle.js';
+import { makePipesSync } from '../../supervisor/process-handle.js';
 import type { ProcessPipePaths } from '../../supervisor/protocol.js';
 import { ExternalPrograms, surroundingsOf } from '../build/external-programs.js';
 import { StdioPipes, StdioProcess } from './stdio-process.js';
@@ -104,7 +104,7 @@ export class ProgramPool implements ProgramStarter {
       output: join(this.pipesDirectory, `${at}.out`),
     });
     if (number % PIPES_AT_ONCE === 0)
-      makePipesAtOnce(Array.from({ length: PIPES_AT_ONCE }, (_, more) => Object.values(pathsAt(number + more))).flat());
+      makePipesSync(Array.from({ length: PIPES_AT_ONCE }, (_, more) => Object.values(pathsAt(number + more))).flat());
     return pathsAt(number);
   }
 }

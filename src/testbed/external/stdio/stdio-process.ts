@@ -3,7 +3,7 @@
 import { closeSync, constants, openSync, readSync, rmSync, writeSync } from 'node:fs';
 import { StringDecoder } from 'node:string_decoder';
 import { PeersterError } from '../../../core/protocol/errors.js';
-import { visible } from '../../../node/logging/line-formatter.js';
+import { escapeInvisible } from '../../../node/logging/line-formatter.js';
 import type {
   ProgramAction,
   ProgramEvent,
@@ -101,7 +101,7 @@ export class StdioProcess implements ProgramProcess {
         `did not finish its step within ${limit / 1_000} s; it must write {"done":true} after its actions and flush its output`,
       );
     if (line === undefined)
-      throw programFailed(`${this.name} exited`, { why: 'the supervisor was terminated', lines: [] });
+      throw programFailed(`${this.name} exited`, { reason: 'the supervisor was terminated', lines: [] });
     if (line.startsWith(ENDED)) throw this.endedBy(line);
     lines.push(line);
     try {
@@ -113,7 +113,7 @@ export class StdioProcess implements ProgramProcess {
 
   private endedBy(report: string): PeersterError {
     const { ended, lines } = JSON.parse(report) as { ended: string; lines: readonly string[] };
-    return programFailed(`${this.name} exited`, { why: ended, lines: lines.map((text) => ({ wall: 0, text })) });
+    return programFailed(`${this.name} exited`, { reason: ended, lines: lines.map((text) => ({ wall: 0, text })) });
   }
 
   private describe({ message }: Error, now: number, event: string): PeersterError {
@@ -273,5 +273,5 @@ const SHOWN = 300;
 
 /** The beginning of a line for an error. What cannot be seen is escaped. */
 export function shorten(line: string): string {
-  return visible(line.length > SHOWN ? `${line.slice(0, SHOWN)}…` : line);
+  return escapeInvisible(line.length > SHOWN ? `${line.slice(0, SHOWN)}…` : line);
 }

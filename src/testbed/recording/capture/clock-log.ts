@@ -2,7 +2,7 @@
 // clocks capture the happened-before relation between events. This file also provides the human-readable descriptions
 // of events.
 import type { EventKind, NodeEvent } from '../../../core/protocol/events.js';
-import { printable } from '../../../node/logging/line-formatter.js';
+import { escapeUnprintable } from '../../../node/logging/line-formatter.js';
 import { describeDatagram } from '../../../wire/explain-text.js';
 import type {
   NodeStateChange,
@@ -10,7 +10,7 @@ import type {
   RunObserver,
   RunObserverFactory,
 } from '../../engines/network-observer.js';
-import { GrowingFile } from './growing-file.js';
+import { BufferedFileWriter } from './growing-file.js';
 
 /**
  * Regular expressions that match an event and the delimiter between runs. ShiViz reads them from the first two lines of
@@ -24,18 +24,18 @@ const encoder = new TextEncoder();
  * Writes one or more runs to a log file for ShiViz (https://bestchai.bitbucket.io/shiviz/). If the first two lines are
  * removed, the default expression of ShiViz can also parse the log of a single run.
  */
-export class ClockLog {
-  private readonly file: GrowingFile;
+export class ShiVizLog {
+  private readonly file: BufferedFileWriter;
 
   /** Creates the log file. Throws INVALID_REQUEST if the file cannot be created. */
   constructor(path: string) {
-    this.file = new GrowingFile(path, encoder.encode(`${EXPRESSIONS.join('\n')}\n`));
+    this.file = new BufferedFileWriter(path, encoder.encode(`${EXPRESSIONS.join('\n')}\n`));
   }
 
   /** Returns an observer factory that logs the next run. The title must be unique within the log. */
   observerOf(title: string): RunObserverFactory {
     return (nodes) => {
-      this.write(`=== ${printable(title)} ===\n`);
+      this.write(`=== ${escapeUnprintable(title)} ===\n`);
       return new LoggedRun(nodes, (text) => this.write(text));
     };
   }
@@ -45,7 +45,7 @@ export class ClockLog {
   }
 
   private write(text: string): void {
-    this.file.add(encoder.encode(text));
+    this.file.append(encoder.encode(text));
   }
 }
 
@@ -63,7 +63,7 @@ class LoggedRun implements RunObserver {
   ) {}
 
   sent(at: number, from: number, to: number, bytes: Uint8Array): void {
-    this.causes.set(bytes, this.add(at, from, describeSending(bytes, this.nodes.nameOf(to))));
+    this.causes.set(bytes, this.add(at, from, describeSend(bytes, this.nodes.nameOf(to))));
   }
 
   arrived(at: number, from: number, to: number, bytes: Uint8Array, sent: Uint8Array): void {
@@ -82,9 +82,11 @@ class LoggedRun implements RunObserver {
     this.add(at, node, describeChange(change));
   }
 
-  private add(at: number, node: number, what: string, cause?: VectorClock): VectorClock {
-    const clock = this.clocks.count(node, cause);
-    this.write(`${(at / 1_000).toFixed(3)} s ${printable(what)}\n${this.hostOf(node)} ${this.format(clock)}\n`);
+  private add(at: number, node: number, description: string, cause?: VectorClock): VectorClock {
+    const clock = this.clocks.tick(node, cause);
+    this.write(
+      `${(at / 1_000).toFixed(3)} s ${escapeUnprintable(description)}\n${this.hostOf(node)} ${this.format(clock)}\n`,
+    );
     return clock;
   }
 
@@ -116,8 +118,8 @@ class VectorClocks {
    *
    * @param cause For a receive event, the clock of the corresponding send event.
    */
-  count(node: number, cause: VectorClock = NOTHING): VectorClock {
-    const before = this.clocks[node] ?? NOTHING;
+  tick(node: number, cause: VectorClock = EMPTY_CLOCK): VectorClock {
+    const before = this.clocks[node] ?? EMPTY_CLOCK;
     const clock = new Uint32Array(Math.max(before.length, cause.length, node + 1));
     clock.set(before);
     for (let other = 0; other < cause.length; other++) {
@@ -130,10 +132,10 @@ class VectorClocks {
   }
 }
 
-const NOTHING: VectorClock = new Uint32Array();
+const EMPTY_CLOCK: VectorClock = new Uint32Array();
 
 /** Describes sending a datagram, as a phrase that follows the sender's name. */
-export function describeSending(bytes: Uint8Array, to: string): string {
+export function describeSend(bytes: Uint8Array, to: string): string {
   return `sends ${describeDatagram(bytes)} to ${to}`;
 }
 

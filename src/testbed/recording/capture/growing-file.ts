@@ -3,11 +3,11 @@ import { invalidRequest } from '../../../core/protocol/errors.js';
 import { writeFullySync } from '../../../node/storage/blobs/open-file.js';
 
 /** Amount of buffered data that triggers a write. */
-const CHUNK = 65_536;
+const FLUSH_THRESHOLD_BYTES = 65_536;
 
 /** Writes a new file sequentially, buffering only a small amount of data in memory. */
-export class GrowingFile {
-  private readonly file: number;
+export class BufferedFileWriter {
+  private readonly fd: number;
   private parts: Uint8Array[] = [];
   private size = 0;
   /** Number of bytes written to the file so far. */
@@ -22,26 +22,26 @@ export class GrowingFile {
     head: Uint8Array,
   ) {
     try {
-      this.file = openSync(path, 'w');
+      this.fd = openSync(path, 'w');
     } catch (error) {
       throw invalidRequest(`cannot write ${path}: ${(error as Error).message}`);
     }
-    this.add(head);
+    this.append(head);
     this.flush();
   }
 
   /** Appends bytes to the file. If a write fails, throws an error that includes the path. */
-  add(bytes: Uint8Array): void {
+  append(bytes: Uint8Array): void {
     this.parts.push(bytes);
     this.size += bytes.length;
-    if (this.size >= CHUNK) this.flush();
+    if (this.size >= FLUSH_THRESHOLD_BYTES) this.flush();
   }
 
   close(): void {
     try {
       this.flush();
     } finally {
-      closeSync(this.file);
+      closeSync(this.fd);
     }
   }
 
@@ -50,7 +50,7 @@ export class GrowingFile {
     this.parts = [];
     this.size = 0;
     try {
-      writeFullySync(this.file, bytes, this.written);
+      writeFullySync(this.fd, bytes, this.written);
     } catch (error) {
       throw new Error(`cannot write ${this.path}: ${(error as Error).message}`, { cause: error });
     }

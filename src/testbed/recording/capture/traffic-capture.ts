@@ -5,7 +5,7 @@ import { invalidRequest } from '../../../core/protocol/errors.js';
 import { ensureDirectory } from '../../../node/storage/ensure-directory.js';
 import type { ObservedNodeInfo, RunObserver } from '../../engines/network-observer.js';
 import type { SocketAddress } from '../../scenario/courses/course.js';
-import { GrowingFile } from './growing-file.js';
+import { BufferedFileWriter } from './growing-file.js';
 
 /** Placeholder address for a node that has never been started. */
 const NO_ADDRESS: SocketAddress = { host: '0.0.0.0', port: 0 };
@@ -16,8 +16,8 @@ const NO_ADDRESS: SocketAddress = { host: '0.0.0.0', port: 0 };
  * addresses instead of the proxy ports.
  */
 export class TrafficCapture implements RunObserver {
-  private readonly sentFile: GrowingFile;
-  private readonly arrivedFile: GrowingFile;
+  private readonly sentFile: BufferedFileWriter;
+  private readonly arrivedFile: BufferedFileWriter;
   /** The last known address of each node. */
   private readonly addresses: SocketAddress[] = [];
 
@@ -36,16 +36,16 @@ export class TrafficCapture implements RunObserver {
     } catch (error) {
       throw invalidRequest(`cannot write packet captures to ${directory}: ${(error as Error).message}`);
     }
-    this.sentFile = new GrowingFile(join(directory, `${name}.sent.pcap`), encodePcapHeader());
-    this.arrivedFile = new GrowingFile(join(directory, `${name}.received.pcap`), encodePcapHeader());
+    this.sentFile = new BufferedFileWriter(join(directory, `${name}.sent.pcap`), encodePcapHeader());
+    this.arrivedFile = new BufferedFileWriter(join(directory, `${name}.received.pcap`), encodePcapHeader());
   }
 
   sent(at: number, from: number, to: number, bytes: Uint8Array): void {
-    this.sentFile.add(this.frame(at, from, to, bytes));
+    this.sentFile.append(this.frame(at, from, to, bytes));
   }
 
   arrived(at: number, from: number, to: number, bytes: Uint8Array): void {
-    this.arrivedFile.add(this.frame(at, from, to, bytes));
+    this.arrivedFile.append(this.frame(at, from, to, bytes));
   }
 
   close(): void {
@@ -69,21 +69,21 @@ export class TrafficCapture implements RunObserver {
  */
 const MAGIC = 0xa1b2_c3d4;
 /** The pcap link type for frames that start with the IP header. */
-const RAW_IP = 101;
-const FILE_HEADER = 24;
-const FRAME_HEADER = 16;
-const IP_HEADER = 20;
-const UDP_HEADER = 8;
-const UDP = 17;
+const LINKTYPE_RAW = 101;
+const FILE_HEADER_BYTES = 24;
+const FRAME_HEADER_BYTES = 16;
+const IP_HEADER_BYTES = 20;
+const UDP_HEADER_BYTES = 8;
+const IP_PROTOCOL_UDP = 17;
 
 /** Encodes the file header of a little-endian pcap file that contains raw IP packets. */
 export function encodePcapHeader(): Uint8Array {
-  const view = new DataView(new ArrayBuffer(FILE_HEADER));
+  const view = new DataView(new ArrayBuffer(FILE_HEADER_BYTES));
   view.setUint32(0, MAGIC, true);
   view.setUint16(4, 2, true);
   view.setUint16(6, 4, true);
   view.setUint32(16, 65_535, true);
-  view.setUint32(20, RAW_IP, true);
+  view.setUint32(20, LINKTYPE_RAW, true);
   return new Uint8Array(view.buffer);
 }
 
@@ -93,16 +93,16 @@ export function encodePcapHeader(): Uint8Array {
  * @param time Capture time, in milliseconds since the Unix epoch.
  */
 export function encodePcapFrame(time: number, from: SocketAddress, to: SocketAddress, payload: Uint8Array): Uint8Array {
-  const length = IP_HEADER + UDP_HEADER + payload.length;
-  const frame = new Uint8Array(FRAME_HEADER + length);
+  const length = IP_HEADER_BYTES + UDP_HEADER_BYTES + payload.length;
+  const frame = new Uint8Array(FRAME_HEADER_BYTES + length);
   const view = new DataView(frame.buffer);
   const micros = Math.round(time * 1_000);
   view.setUint32(0, Math.floor(micros / 1_000_000), true);
   view.setUint32(4, micros % 1_000_000, true);
   view.setUint32(8, length, true);
   view.setUint32(12, length, true);
-  writeIp(new DataView(frame.buffer, FRAME_HEADER), length, from, to);
-  frame.set(payload, FRAME_HEADER + IP_HEADER + UDP_HEADER);
+  writeIp(new DataView(frame.buffer, FRAME_HEADER_BYTES), length, from, to);
+  frame.set(payload, FRAME_HEADER_BYTES + IP_HEADER_BYTES + UDP_HEADER_BYTES);
   return frame;
 }
 
@@ -110,13 +110,13 @@ function writeIp(view: DataView, length: number, from: SocketAddress, to: Socket
   view.setUint8(0, 0x45);
   view.setUint16(2, length);
   view.setUint8(8, 64);
-  view.setUint8(9, UDP);
-  view.setUint32(12, numberOf(from.host));
-  view.setUint32(16, numberOf(to.host));
+  view.setUint8(9, IP_PROTOCOL_UDP);
+  view.setUint32(12, ipv4ToNumber(from.host));
+  view.setUint32(16, ipv4ToNumber(to.host));
   view.setUint16(10, checksum(view));
-  view.setUint16(IP_HEADER, from.port);
-  view.setUint16(IP_HEADER + 2, to.port);
-  view.setUint16(IP_HEADER + 4, length - IP_HEADER);
+  view.setUint16(IP_HEADER_BYTES, from.port);
+  view.setUint16(IP_HEADER_BYTES + 2, to.port);
+  view.setUint16(IP_HEADER_BYTES + 4, length - IP_HEADER_BYTES);
 }
 
 /**
@@ -124,11 +124,11 @@ function writeIp(view: DataView, length: number, from: SocketAddress, to: Socket
  */
 function checksum(view: DataView): number {
   let sum = 0;
-  for (let at = 0; at < IP_HEADER; at += 2) sum += at === 10 ? 0 : view.getUint16(at);
+  for (let at = 0; at < IP_HEADER_BYTES; at += 2) sum += at === 10 ? 0 : view.getUint16(at);
   while (sum > 0xffff) sum = (sum & 0xffff) + (sum >>> 16);
   return ~sum & 0xffff;
 }
 
-function numberOf(host: string): number {
+function ipv4ToNumber(host: string): number {
   return host.split('.').reduce((sum, part) => sum * 256 + Number(part), 0);
 }

@@ -10,7 +10,7 @@ import {
   describeArrival,
   describeChange,
   describeEvent,
-  describeSending,
+  describeSend,
   isDescribed,
 } from '../../recording/capture/clock-log.js';
 import type { ScenarioRun } from '../../report/results.js';
@@ -209,7 +209,7 @@ export type NodeHistoryEntry = { readonly at: number; readonly order: number } &
 /** An entry as words that follow the name of its node. */
 export function describeEntry(entry: NodeHistoryEntry): string {
   if (entry.kind === 'event') return entry.text;
-  return entry.kind === 'sent' ? describeSending(entry.bytes, entry.peer) : describeArrival(entry.bytes, entry.peer);
+  return entry.kind === 'sent' ? describeSend(entry.bytes, entry.peer) : describeArrival(entry.bytes, entry.peer);
 }
 
 type AddEntry = (node: string, entry: NodeHistoryEntry) => void;

@@ -331,7 +331,7 @@ class OpenPaths implements NetworkObserver {
       if (period.start >= until) break;
       let heldFrom = Number.POSITIVE_INFINITY;
       for (const other of period.nodesThatReach(node))
-        heldFrom = Math.min(heldFrom, rumor.heldSince(other, period.end));
+        heldFrom = Math.min(heldFrom, rumor.storedSince(other, period.end));
       sum += Math.max(0, Math.min(period.end, until) - Math.max(period.start, heldFrom));
     }
     return sum;

@@ -241,7 +241,7 @@ function formatEvents(scenario: Scenario, at: number): [text: string | undefined
 function formatSpread(network: Network, moment: number, happened: string): string {
   const { names } = network.engine;
   const rumor = latestRumor(network);
-  const holders = names.filter((_, node) => rumor !== undefined && Number.isFinite(rumor.heldSince(node, moment)));
+  const holders = names.filter((_, node) => rumor !== undefined && Number.isFinite(rumor.storedSince(node, moment)));
   if (rumor === undefined || holders.length === 0 || holders.length === names.length) return '';
   if (holders.length === 1 && holders[0] === rumor.origin)
     return `before ${isAbout(happened, rumor.origin) ? 'it' : rumor.origin} had sent the message to any peer`;
@@ -257,7 +257,7 @@ function latestRumor({ recorder, engine }: Network): RumorRecord | undefined {
   const living = [...engine.names.keys()].filter((node) => engine.state(node) === 'up');
   const completion = (rumor: RumorRecord): number =>
     living.reduce(
-      (latest, node) => Math.max(latest, rumor.holds(node) ? rumor.acceptedAt(node) : Number.POSITIVE_INFINITY),
+      (latest, node) => Math.max(latest, rumor.isStoredAt(node) ? rumor.acceptedAt(node) : Number.POSITIVE_INFINITY),
       0,
     );
   return recorder.deliveryTable.published.reduce<RumorRecord | undefined>(

@@ -8,7 +8,7 @@ import { invalidRequest, PeersterError } from '../../../core/protocol/errors.js'
 import { Random } from '../../../core/protocol/random.js';
 import { SETTING_DEFINITIONS } from '../../../core/protocol/settings.js';
 import { ensureDirectory } from '../../../node/storage/ensure-directory.js';
-import { PUBLIC, removeAbandoned, replaceFile } from '../../../node/storage/partial-files.js';
+import { PUBLIC_MODE, removeAbandoned, replaceFile } from '../../../node/storage/partial-files.js';
 import { type Provenance, provenanceInWords } from '../../report/provenance.js';
 import { isPreciseEnough, type SweepParameter, type SweepResults, type SweepRun } from '../../report/sweep/measures.js';
 import type { EngineKind } from '../../scenario/scenario-node.js';
@@ -405,7 +405,7 @@ export function resultsOf(sweep: SweepProvenance, finished: FinishedRuns): Sweep
 /** Writes a file as a whole, or leaves the old one as it is. Throws DISK_FAILED with its name. */
 function writeResult(path: string, text: string): void {
   try {
-    replaceFile(path, text, PUBLIC);
+    replaceFile(path, text, PUBLIC_MODE);
   } catch (error) {
     throw new PeersterError('DISK_FAILED', `cannot write ${path}: ${(error as Error).message}`);
   }

@@ -93,7 +93,7 @@ export const getRumor: NetworkMethod<'getRumor'> = ({ engine, name, network }, r
   const { nodes, nextPageToken } = pageOfNodes(engine, request, pageSizeOf(request, NODE_PAGE), what);
   const [hops, earliest] = [rumor.hops(), network.earliestArrivals(rumor)];
   const arrivals = nodes.map((node): api.RumorArrival => {
-    const isHeld = rumor.holds(node);
+    const isHeld = rumor.isStoredAt(node);
     const earliestAt = earliest[node] ?? Number.POSITIVE_INFINITY;
     return {
       node: engine.names[node] as string,
@@ -111,7 +111,7 @@ function toMessage(engine: Engine, rumor: RumorRecord): api.NetworkRumor {
   const publishTime = source === NO_NODE ? undefined : toDuration(publishedAt);
   let holders = 0;
   for (let node = 0; node < engine.names.length; node++)
-    if (rumor.holds(node) && engine.state(node) === 'up') holders++;
+    if (rumor.isStoredAt(node) && engine.state(node) === 'up') holders++;
   return {
     origin,
     id,

@@ -20,7 +20,7 @@ import { seededBytes } from '../../../support/bytes.js';
 import { refusal } from '../../../support/refusal.js';
 import { requires } from '../../../support/requires.js';
 import { directoryForEachTest } from '../../../support/test-directory.js';
-import { OWNER } from './store-owner.js';
+import { STORE_CALLBACKS } from './store-owner.js';
 
 const CHUNK = 8_192;
 
@@ -31,7 +31,8 @@ beforeEach(() => {
   directory = join(root, 'data');
 });
 
-const open = async (at = directory): Promise<BlockStore> => new BlockStore(OWNER, await openDataDirectory(at));
+const open = async (at = directory): Promise<BlockStore> =>
+  new BlockStore(STORE_CALLBACKS, await openDataDirectory(at));
 
 /**
  * Returns `count` distinct blocks, starting at block number `first`. Every fifth block is shorter than a full chunk.
@@ -44,28 +45,28 @@ function blocks(count: number, first = 0): { readonly hash: string; readonly byt
   });
 }
 
-async function fill(store: BlockStore, what: ReturnType<typeof blocks>): Promise<void> {
-  for (const { hash, bytes } of what) {
-    store.keep(hash, bytes);
-    await store.waitForRoom();
+async function fill(store: BlockStore, testBlocks: ReturnType<typeof blocks>): Promise<void> {
+  for (const { hash, bytes } of testBlocks) {
+    store.put(hash, bytes);
+    await store.waitForCapacity();
   }
 }
 
 /** Returns the indexes of the blocks that the store returns intact. */
-async function held(store: BlockStore, what: ReturnType<typeof blocks>): Promise<number[]> {
+async function intactIndexes(store: BlockStore, testBlocks: ReturnType<typeof blocks>): Promise<number[]> {
   const found: number[] = [];
-  for (const [at, { hash, bytes }] of what.entries()) {
+  for (const [at, { hash, bytes }] of testBlocks.entries()) {
     const block = await new Promise<Uint8Array | undefined>((resolve) => {
-      const atHand = store.read(hash, resolve);
-      if (atHand !== undefined) resolve(atHand);
+      const cached = store.read(hash, resolve);
+      if (cached !== undefined) resolve(cached);
     });
     if (block !== undefined && Buffer.compare(block, bytes) === 0) found.push(at);
   }
   return found;
 }
 
-describe("BlockStore in a data directory", () => {
-  test("restores every block after a restart, even if writes were pending at close", async () => {
+describe('BlockStore in a data directory', () => {
+  test('restores every block after a restart, even if writes were pending at close', async () => {
     const [one, two] = [blocks(200), blocks(70, 200)];
     for (const part of [one, two]) {
       const store = await open();
@@ -73,28 +74,28 @@ describe("BlockStore in a data directory", () => {
       await store.close();
     }
     const store = await open();
-    expect((await held(store, [...one, ...two])).length).toBe(270);
+    expect((await intactIndexes(store, [...one, ...two])).length).toBe(270);
     await store.close();
     expect(readdirSync(directory).sort()).toEqual(['chunks', 'chunks.index']);
   });
 
-  test("keeps blocks that were added shortly before the node was killed", async () => {
-    const what = blocks(10);
+  test('keeps blocks that were added shortly before the node was killed', async () => {
+    const testBlocks = blocks(10);
     const store = await open();
-    await fill(store, what);
+    await fill(store, testBlocks);
     await expect.poll(() => statSync(join(directory, 'chunks.index')).size).toBe(10 * 38);
     await expect.poll(() => statSync(join(directory, 'chunks')).size).toBeGreaterThanOrEqual(9 * CHUNK + 1);
     cpSync(directory, `${directory}-then`, { recursive: true });
     const next = await open(`${directory}-then`);
-    expect(await held(next, what)).toHaveLength(10);
+    expect(await intactIndexes(next, testBlocks)).toHaveLength(10);
     await next.close();
     await store.close();
   });
 
-  test("ignores corrupted, truncated and unwritten blocks when it reopens the directory", async () => {
-    const what = blocks(100);
+  test('ignores corrupted, truncated and unwritten blocks when it reopens the directory', async () => {
+    const testBlocks = blocks(100);
     const store = await open();
-    await fill(store, what);
+    await fill(store, testBlocks);
     await store.close();
     const chunks = readFileSync(join(directory, 'chunks'));
     chunks[3 * CHUNK + 7] = (chunks[3 * CHUNK + 7] as number) ^ 1;
@@ -102,13 +103,15 @@ describe("BlockStore in a data directory", () => {
     truncateSync(join(directory, 'chunks'), 90 * CHUNK + 5);
     appendFileSync(join(directory, 'chunks.index'), Buffer.alloc(50, 9));
     const next = await open();
-    expect(await held(next, what)).toEqual(what.map((_, at) => at).filter((at) => at !== 3 && at < 90));
-    await fill(next, what);
-    expect(await held(next, what)).toHaveLength(100);
+    expect(await intactIndexes(next, testBlocks)).toEqual(
+      testBlocks.map((_, at) => at).filter((at) => at !== 3 && at < 90),
+    );
+    await fill(next, testBlocks);
+    expect(await intactIndexes(next, testBlocks)).toHaveLength(100);
     await next.close();
   });
 
-  test("locks the data directory against other nodes until the store is closed", async () => {
+  test('locks the data directory against other nodes until the store is closed', async () => {
     const store = await open();
     await fill(store, blocks(70));
     expect(await refusal(open().then(() => undefined))).toMatchObject({
@@ -119,20 +122,20 @@ describe("BlockStore in a data directory", () => {
     await (await open()).close();
   });
 
-  test("fails with DISK_FAILED if the data directory path is a regular file", async () => {
+  test('fails with DISK_FAILED if the data directory path is a regular file', async () => {
     writeFileSync(directory, 'a file');
     expect(await refusal(open().then(() => undefined))).toMatchObject({ code: 'DISK_FAILED' });
   });
 });
 
-test("ensureDirectory creates missing parents and accepts an existing directory", () => {
+test('ensureDirectory creates missing parents and accepts an existing directory', () => {
   const path = join(root, 'a/b/c');
   ensureDirectory(path, 0o700);
   ensureDirectory(path);
   expect([path, join(root, 'a')].map((each) => statSync(each).mode & 0o777)).toEqual([0o700, 0o700]);
 });
 
-test("ensureDirectory follows a link to a directory, and rejects dangling links and regular files", () => {
+test('ensureDirectory follows a link to a directory, and rejects dangling links and regular files', () => {
   symlinkSync(root, join(root, 'link'));
   ensureDirectory(join(root, 'link/in-link'));
   expect(existsSync(join(root, 'in-link'))).toBe(true);
@@ -147,7 +150,11 @@ test("ensureDirectory follows a link to a directory, and rejects dangling links 
     expect(() => ensureDirectory(join(root, path)), path).toThrow(code);
 });
 
-test("ensureDirectory throws instead of looping when the parent does not allow new directories", requires('linux'), () => {
-  for (const path of ['/proc/grades', '/proc/grades/of/2026'])
-    expect(() => ensureDirectory(path)).toThrow(/ENOENT.*'\/proc\/grades'/);
-});
+test(
+  'ensureDirectory throws instead of looping when the parent does not allow new directories',
+  requires('linux'),
+  () => {
+    for (const path of ['/proc/grades', '/proc/grades/of/2026'])
+      expect(() => ensureDirectory(path)).toThrow(/ENOENT.*'\/proc\/grades'/);
+  },
+);

@@ -45,7 +45,7 @@ export class FillingDisk {
     return this.writes >= this.fullAt;
   }
 
-  makeRoom(): void {
+  freeSpace(): void {
     Object.assign(fs, { write, writeSync });
     syncBuiltinESMExports();
   }

@@ -9,7 +9,7 @@ import { seededBytes } from '../../../support/bytes.js';
 import { directoryForEachTest } from '../../../support/test-directory.js';
 import { FillingDisk } from './filling-disk.js';
 
-const IGNORED = { onRoom: () => {}, onFailure: () => {} };
+const IGNORED = { onDrain: () => {}, onFailure: () => {} };
 
 /** Test data for two uploads of about one and a half pages each, and one small upload. */
 const ALL = seededBytes(200 * 8_192);
@@ -18,7 +18,7 @@ const UPLOADS = [ALL.subarray(0, 96 * 8_192 + 1), ALL.subarray(96 * 8_192 + 1, 1
 let root: string;
 let disk: FillingDisk | undefined;
 directoryForEachTest((path) => void (root = path));
-afterEach(() => disk?.makeRoom());
+afterEach(() => disk?.freeSpace());
 
 /** Stores the bytes as a file and returns the metahash, or undefined if the disk is full. */
 async function upload(store: BlockStore, bytes: Uint8Array): Promise<string | undefined> {
@@ -41,7 +41,7 @@ async function read(store: BlockStore, metahash: string): Promise<Buffer> {
 }
 
 /** Asserts that the accepted files would survive if the node that uses the directory were killed now. */
-async function expectHeld(directory: string, accepted: ReadonlyMap<string, Uint8Array>): Promise<void> {
+async function expectPersisted(directory: string, accepted: ReadonlyMap<string, Uint8Array>): Promise<void> {
   cpSync(directory, `${directory}-after`, { recursive: true });
   const store = new BlockStore(IGNORED, await openDataDirectory(`${directory}-after`));
   for (const [metahash, bytes] of accepted) expect(Buffer.compare(await read(store, metahash), bytes)).toBe(0);
@@ -65,43 +65,43 @@ async function fillAt(fullAt: number): Promise<boolean> {
   disk = new FillingDisk(fullAt);
   await uploadAll();
   const { wasFull } = disk;
-  disk.makeRoom();
+  disk.freeSpace();
   expect(accepted.size === UPLOADS.length).toBe(!wasFull);
-  await expectHeld(directory, accepted);
+  await expectPersisted(directory, accepted);
   await uploadAll();
   expect(accepted.size).toBe(UPLOADS.length);
-  await expectHeld(directory, accepted);
+  await expectPersisted(directory, accepted);
   await store.close();
   return wasFull;
 }
 
-test("a block store keeps every accepted file when the disk fills up at any write, and recovers when space is freed", async () => {
+test('a block store keeps every accepted file when the disk fills up at any write, and recovers when space is freed', async () => {
   let fullAt = 1;
   while (await fillAt(fullAt)) fullAt++;
   expect(fullAt).toBeGreaterThan(8);
 });
 
-test("a partial write from an earlier run does not corrupt files that are stored later", async () => {
+test('a partial write from an earlier run does not corrupt files that are stored later', async () => {
   for (let fullAt = 1; fullAt <= 4; fullAt++) {
     const directory = join(root, String(fullAt));
     const first = new BlockStore(IGNORED, await openDataDirectory(directory));
     disk = new FillingDisk(fullAt);
     await upload(first, UPLOADS[0] as Uint8Array);
     await first.close();
-    disk.makeRoom();
+    disk.freeSpace();
     const second = new BlockStore(IGNORED, await openDataDirectory(directory));
     const metahash = (await upload(second, UPLOADS[1] as Uint8Array)) as string;
     await second.close();
-    await expectHeld(directory, new Map([[metahash, UPLOADS[1] as Uint8Array]]));
+    await expectPersisted(directory, new Map([[metahash, UPLOADS[1] as Uint8Array]]));
   }
 });
 
-test("a temporary block store rejects an upload while the disk is full, and accepts it after space is freed", async () => {
+test('a temporary block store rejects an upload while the disk is full, and accepts it after space is freed', async () => {
   const store = new BlockStore(IGNORED, openTemporaryVolume());
   disk = new FillingDisk(1);
   const large = seededBytes(1_000 * 8_192);
   expect(await upload(store, large)).toBeUndefined();
-  disk.makeRoom();
+  disk.freeSpace();
   const metahash = (await upload(store, large)) as string;
   expect(Buffer.compare(await read(store, metahash), large)).toBe(0);
   await store.close();

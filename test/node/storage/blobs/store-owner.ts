@@ -1,6 +1,6 @@
 /** Block store callbacks for tests. Any store failure is rethrown. */
-export const OWNER = {
-  onRoom: () => {},
+export const STORE_CALLBACKS = {
+  onDrain: () => {},
   onFailure: (error: Error) => {
     throw error;
   },

@@ -17,7 +17,7 @@ import { makePartialPath } from '../../../../src/node/storage/partial-files.js';
 import { seededBytes } from '../../../support/bytes.js';
 import { refusal } from '../../../support/refusal.js';
 import { directoryForEachTest } from '../../../support/test-directory.js';
-import { OWNER } from './store-owner.js';
+import { STORE_CALLBACKS } from './store-owner.js';
 
 const CHUNK = 8_192;
 const MiB = 1_048_576;
@@ -26,25 +26,25 @@ let directory: string;
 let store: BlockStore;
 directoryForEachTest((path) => void (directory = path));
 beforeEach(() => {
-  store = new BlockStore(OWNER, openTemporaryVolume());
+  store = new BlockStore(STORE_CALLBACKS, openTemporaryVolume());
 });
 afterEach(() => void store.close());
 
 const read = (hash: string, from = store): Promise<Uint8Array | undefined> =>
   new Promise((resolve) => {
-    const atHand = from.read(hash, (late) => resolve(late === undefined ? undefined : new Uint8Array(late)));
-    if (atHand !== undefined) resolve(new Uint8Array(atHand));
+    const cached = from.read(hash, (late) => resolve(late === undefined ? undefined : new Uint8Array(late)));
+    if (cached !== undefined) resolve(new Uint8Array(cached));
   });
 
 /**
  * Stores more blocks than fit in the page cache and returns their hashes. Each block contains the low byte of its
  * index.
  */
-async function keepBlocks(into = store): Promise<readonly string[]> {
+async function putBlocks(into = store): Promise<readonly string[]> {
   const hashes = Array.from({ length: (12 * MiB) / CHUNK }, (_, block) => block.toString(16).padStart(64, '0'));
   for (const [block, hash] of hashes.entries()) {
-    into.keep(hash, Buffer.of(block));
-    await into.waitForRoom();
+    into.put(hash, Buffer.of(block));
+    await into.waitForCapacity();
   }
   return hashes;
 }
@@ -52,23 +52,23 @@ async function keepBlocks(into = store): Promise<readonly string[]> {
 /** Writes a stored file to a directory part by part, as a download does. */
 async function saveFile(metahash: string, name: string, into: string): Promise<number> {
   const result = new DownloadWriter(store, into);
-  const outline = new HashTree(fromHex(metahash) as Uint8Array);
-  for (let wanted = outline.nextBlock(); wanted !== undefined; wanted = outline.nextBlock()) {
-    expect(outline.addBlock((await read(wanted.key)) as Uint8Array)).toBeUndefined();
-    for (const part of outline.parts.splice(0)) result.write(part.firstChunk * CHUNK, part.keys);
+  const hashTree = new HashTree(fromHex(metahash) as Uint8Array);
+  for (let wanted = hashTree.nextBlock(); wanted !== undefined; wanted = hashTree.nextBlock()) {
+    expect(hashTree.addBlock((await read(wanted.key)) as Uint8Array)).toBeUndefined();
+    for (const part of hashTree.parts.splice(0)) result.write(part.firstChunk * CHUNK, part.keys);
   }
   return result.finish(name);
 }
 
-describe("BlockStore", () => {
-  test("returns blocks in random order, whether they are cached or on disk", async () => {
+describe('BlockStore', () => {
+  test('returns blocks in random order, whether they are cached or on disk', async () => {
     const bytes = seededBytes(12 * MiB);
     const hashes: string[] = [];
     for (let at = 0; at < bytes.length; at += CHUNK) {
       const chunk = bytes.subarray(at, at + CHUNK - (at % 5));
       hashes.push(toHex(sha256(chunk)));
-      store.keep(hashes.at(-1) as string, chunk);
-      await store.waitForRoom();
+      store.put(hashes.at(-1) as string, chunk);
+      await store.waitForCapacity();
     }
     const random = new Random(1);
     for (let tries = 0; tries < 500; tries++) {
@@ -82,9 +82,9 @@ describe("BlockStore", () => {
     expect(store.lengthOf('ab'.repeat(32))).toBe(-1);
   });
 
-  test("allocates a bounded number of pages when reading across a large file", async () => {
+  test('allocates a bounded number of pages when reading across a large file', async () => {
     const alloc = vi.spyOn(Buffer, 'alloc');
-    const hashes = await keepBlocks();
+    const hashes = await putBlocks();
     for (let block = 0; block < hashes.length; block += 150)
       expect((await read(hashes[block] as string))?.[0]).toBe(block & 255);
     const pieces = alloc.mock.calls.filter(([bytes]) => bytes === MiB / 2).length;
@@ -92,9 +92,9 @@ describe("BlockStore", () => {
     expect(pieces).toBeLessThanOrEqual(20);
   });
 
-  test("fails pending and later reads once the store is closed", async () => {
-    const closing = new BlockStore(OWNER, openTemporaryVolume());
-    const [first = ''] = await keepBlocks(closing);
+  test('fails pending and later reads once the store is closed', async () => {
+    const closing = new BlockStore(STORE_CALLBACKS, openTemporaryVolume());
+    const [first = ''] = await putBlocks(closing);
     const waiting = read(first, closing);
     await closing.close();
     expect([await waiting, await read(first, closing)]).toEqual([undefined, undefined]);
@@ -104,22 +104,22 @@ describe("BlockStore", () => {
     });
   });
 
-  test("surfaces an exception in a callback as an uncaught exception instead of rejecting a waiting upload", async () => {
+  test('surfaces an exception in a callback as an uncaught exception instead of rejecting a waiting upload', async () => {
     const others = process.listeners('uncaughtException');
     process.removeAllListeners('uncaughtException');
     onTestFinished(() => others.forEach((listener) => process.on('uncaughtException', listener)));
     const ended = new Promise((resolve) => process.once('uncaughtException', resolve));
-    const onRoom = (): void => {
+    const onDrain = (): void => {
       throw new Error('callback failed');
     };
-    const faulty = new BlockStore({ ...OWNER, onRoom }, openTemporaryVolume());
-    for (let block = 0; faulty.hasRoom; block++) faulty.keep(block.toString(16).padStart(64, '0'), Buffer.of(block));
-    await faulty.waitForRoom();
+    const faulty = new BlockStore({ ...STORE_CALLBACKS, onDrain }, openTemporaryVolume());
+    for (let block = 0; faulty.hasCapacity; block++) faulty.put(block.toString(16).padStart(64, '0'), Buffer.of(block));
+    await faulty.waitForCapacity();
     expect(await ended).toMatchObject({ message: 'callback failed' });
     await faulty.close();
   });
 
-  test("OpenFile.close waits for a sync that starts after the last write", async () => {
+  test('OpenFile.close waits for a sync that starts after the last write', async () => {
     const file = new OpenFile(openSync(join(directory, 'file'), 'w'));
     const done: string[] = [];
     const synced = file.write(Buffer.alloc(MiB), 0).then(() => file.sync().then(() => done.push('synced')));
@@ -127,9 +127,9 @@ describe("BlockStore", () => {
     expect(done).toEqual(['synced', 'closed']);
   });
 
-  test("leaves no visible file in the temporary directory", async () => {
+  test('leaves no visible file in the temporary directory', async () => {
     const before = readdirSync(tmpdir());
-    const another = new BlockStore(OWNER, openTemporaryVolume());
+    const another = new BlockStore(STORE_CALLBACKS, openTemporaryVolume());
     expect(
       readdirSync(tmpdir()).filter((name) => name.startsWith('peerster-') && !before.includes(name) && isStore(name)),
     ).toEqual([]);
@@ -160,14 +160,14 @@ function isStore(name: string): boolean {
   }
 }
 
-describe("indexFile and DownloadWriter", () => {
+describe('indexFile and DownloadWriter', () => {
   const put = (bytes: Uint8Array): string => {
     const file = join(directory, 'film');
     writeFileSync(file, bytes);
     return file;
   };
 
-  test("reconstructs a shared file after the original is deleted", async () => {
+  test('reconstructs a shared file after the original is deleted', async () => {
     const bytes = seededBytes(3 * MiB + 5);
     const { metahash, size, chunkCount } = await indexFile(store, put(bytes), 'film');
     rmSync(join(directory, 'film'));
@@ -177,7 +177,7 @@ describe("indexFile and DownloadWriter", () => {
     expect(readdirSync(directory)).toEqual(['got']);
   });
 
-  test("reconstructs a file whose chunks are duplicated or stored out of order", async () => {
+  test('reconstructs a file whose chunks are duplicated or stored out of order', async () => {
     const bytes = seededBytes(5 * MiB + 5);
     bytes.fill(7, MiB, 2 * MiB);
     const chunks: Uint8Array[] = [];
@@ -187,14 +187,14 @@ describe("indexFile and DownloadWriter", () => {
       .map((each) => ({ each, order: random.below(1_000) }))
       .sort((a, b) => a.order - b.order)
       .slice(200))
-      store.keep(toHex(sha256(chunk.each)), chunk.each);
-    await store.waitForRoom();
+      store.put(toHex(sha256(chunk.each)), chunk.each);
+    await store.waitForCapacity();
     const { metahash } = await indexFile(store, put(bytes), 'film');
     await saveFile(metahash, 'copy', join(directory, 'got'));
     expect(Buffer.compare(readFileSync(join(directory, 'got', 'copy')), bytes)).toBe(0);
   });
 
-  test("atomically replaces an existing download with the same name", async () => {
+  test('atomically replaces an existing download with the same name', async () => {
     const { metahash } = await indexFile(store, put(seededBytes(5)), 'film');
     await saveFile(metahash, 'copy', join(directory, 'got'));
     const first = statSync(join(directory, 'got', 'copy')).ino;
@@ -202,12 +202,12 @@ describe("indexFile and DownloadWriter", () => {
     expect(statSync(join(directory, 'got', 'copy')).ino).not.toBe(first);
   });
 
-  test("rejects a file that changes while it is being read", async () => {
+  test('rejects a file that changes while it is being read', async () => {
     const file = put(seededBytes(3 * MiB));
-    const room = store.waitForRoom.bind(store);
-    store.waitForRoom = () => {
+    const waitForCapacity = store.waitForCapacity.bind(store);
+    store.waitForCapacity = () => {
       utimesSync(file, 1, 1);
-      return room();
+      return waitForCapacity();
     };
     expect(await refusal(indexFile(store, file, 'film'))).toMatchObject({
       code: 'FILE_CHANGED',
@@ -215,7 +215,7 @@ describe("indexFile and DownloadWriter", () => {
     });
   });
 
-  test("rejects an empty file, a directory, a missing file and an overlong name with specific errors", async () => {
+  test('rejects an empty file, a directory, a missing file and an overlong name with specific errors', async () => {
     expect(await refusal(indexFile(store, put(new Uint8Array(0)), 'film'))).toMatchObject({
       code: 'INVALID_FILE',
       message: 'cannot share film: the file is empty',
@@ -231,22 +231,22 @@ describe("indexFile and DownloadWriter", () => {
     expect(await refusal(indexFile(store, join(directory, long), long))).toMatchObject({ code: 'UNREADABLE_FILE' });
   });
 
-  test("rejects a file without read permission", async () => {
+  test('rejects a file without read permission', async () => {
     const file = put(seededBytes(5));
     chmodSync(file, 0);
-    const asked = asNobody(() => refusal(indexFile(store, file, 'film')));
-    expect(await asked).toMatchObject({
+    const rejection = asNobody(() => refusal(indexFile(store, file, 'film')));
+    expect(await rejection).toMatchObject({
       code: 'UNREADABLE_FILE',
       message: 'cannot read film: permission denied',
     });
   });
 
-  test("keeps a partial download out of the downloads directory and deletes it when discarded", async () => {
+  test('keeps a partial download out of the downloads directory and deletes it when discarded', async () => {
     const { metahash } = await indexFile(store, put(seededBytes(5)), 'film');
-    const outline = new HashTree(fromHex(metahash) as Uint8Array);
-    outline.addBlock((await read(metahash)) as Uint8Array);
+    const hashTree = new HashTree(fromHex(metahash) as Uint8Array);
+    hashTree.addBlock((await read(metahash)) as Uint8Array);
     const result = new DownloadWriter(store, join(directory, 'got'));
-    result.write(0, (outline.parts[0] as FilePart).keys);
+    result.write(0, (hashTree.parts[0] as FilePart).keys);
     // The three entries are the shared file, the downloads directory and the partial file.
     await expect.poll(() => readdirSync(directory)).toHaveLength(3);
     expect(readdirSync(join(directory, 'got'))).toEqual([]);
@@ -256,7 +256,7 @@ describe("indexFile and DownloadWriter", () => {
     expect(readdirSync(join(directory, 'got'))).toEqual([]);
   });
 
-  test("removes the partial files of killed nodes when it saves a download", async () => {
+  test('removes the partial files of killed nodes when it saves a download', async () => {
     const { metahash } = await indexFile(store, put(seededBytes(5)), 'film');
     const { pid } = spawnSync(process.execPath, ['-e', '']); // This process ID belongs to a process that has exited.
     const own = basename(makePartialPath(directory));
@@ -266,8 +266,8 @@ describe("indexFile and DownloadWriter", () => {
       '.peerster-00000000-1-b',
     ];
     // Simulate an earlier process with the same ID, as after a container restart.
-    const sameNumber = `${own.slice(0, own.indexOf(`-${process.pid}-`))}-${process.pid}-${randomUUID()}`;
-    for (const name of [own, dead, sameNumber, elsewhere, longGone, '.peerster-mine'])
+    const samePid = `${own.slice(0, own.indexOf(`-${process.pid}-`))}-${process.pid}-${randomUUID()}`;
+    for (const name of [own, dead, samePid, elsewhere, longGone, '.peerster-mine'])
       writeFileSync(join(directory, name), 'a part');
     const aDayAgo = Date.now() / 1_000 - 90_000;
     for (const name of [own, longGone, '.peerster-mine']) utimesSync(join(directory, name), aDayAgo, aDayAgo);
@@ -275,7 +275,7 @@ describe("indexFile and DownloadWriter", () => {
     expect(readdirSync(directory).sort()).toEqual([elsewhere, own, '.peerster-mine', 'film', 'got'].sort());
   });
 
-  test("fails and leaves no partial file if the downloads directory cannot be created", async () => {
+  test('fails and leaves no partial file if the downloads directory cannot be created', async () => {
     const { metahash } = await indexFile(store, put(seededBytes(5)), 'film');
     writeFileSync(join(directory, 'got'), 'a file');
     expect(await refusal(saveFile(metahash, 'copy', join(directory, 'got')).then(() => undefined))).toMatchObject({

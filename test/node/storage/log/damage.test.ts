@@ -6,7 +6,7 @@ import { Random } from '../../../../src/core/protocol/random.js';
 import { salvageLog } from '../../../../src/node/storage/log/read-log.js';
 import { segmentName } from '../../../../src/node/storage/log/segment.js';
 import { replay, seeds } from '../../../support/seeds.js';
-import { message, NotingReader, openLog, range, saveEach, textsOf } from './test-log.js';
+import { message, openLog, RecordingReader, range, saveEach, textsOf } from './test-log.js';
 import { TestLogDisk } from './test-log-disk.js';
 
 /**
@@ -34,22 +34,24 @@ function logWithNewSegment(): TestLogDisk {
 }
 
 /** Asserts that the log accepts new messages, and that they follow `texts` after a power failure. */
-function expectToGoOn(disk: TestLogDisk, texts: readonly string[]): void {
+function expectAppendable(disk: TestLogDisk, texts: readonly string[]): void {
   const { store } = openLog(disk);
   saveEach(disk, store, [100, 101]);
   expect(openLog(disk.afterPowerLoss()).read.texts).toEqual([...texts, ...textsOf([100, 101])]);
 }
 
-describe("log recovery with a damaged tail", () => {
-  test("recovers every complete message without reporting data loss when the last group is truncated at any byte", () => {
-    const { disk: whole, lastGroup } = killedLog();
+describe('log recovery with a damaged tail', () => {
+  test('recovers every complete message without reporting data loss when the last group is truncated at any byte', () => {
+    const { disk: intact, lastGroup } = killedLog();
     const found = new Set<string>();
-    for (let end = lastGroup; end <= whole.newest.bytes.length; end++) {
-      const disk = whole.afterKill();
+    for (let end = lastGroup; end <= intact.newest.bytes.length; end++) {
+      const disk = intact.afterKill();
       disk.newest.bytes = disk.newest.synced = disk.newest.bytes.slice(0, end);
       const { store, read } = openLog(disk);
       saveEach(disk, store, [100]);
-      found.add(`${idsOf(read)}, then ${idsOf(openLog(disk.afterPowerLoss()).read)}, data loss: ${store.doubt}`);
+      found.add(
+        `${idsOf(read)}, then ${idsOf(openLog(disk.afterPowerLoss()).read)}, data loss: ${store.dataLossReason}`,
+      );
     }
     const before = '1 2 3 4 5 6';
     expect([...found]).toEqual(
@@ -57,7 +59,7 @@ describe("log recovery with a damaged tail", () => {
     );
   });
 
-  test("treats zeroed sectors as corruption before a reboot and as possible data loss after a reboot", () => {
+  test('treats zeroed sectors as corruption before a reboot and as possible data loss after a reboot', () => {
     const disk = new TestLogDisk();
     const { store } = openLog(disk);
     saveEach(disk, store, [1, 2]);
@@ -70,32 +72,36 @@ describe("log recovery with a damaged tail", () => {
     disk.bootId = 'boot-2';
     const { store: again, read } = openLog(disk);
     expect(read.texts).toEqual(textsOf(range(1, read.texts.length)));
-    expect(again.doubt).toMatch(/^the end of the log was damaged/);
-    expectToGoOn(disk, read.texts);
+    expect(again.dataLossReason).toMatch(/^the end of the log was damaged/);
+    expectAppendable(disk, read.texts);
   });
 
-  test("reports possible data loss and returns no corrupt message when any bit of the last group is flipped", () => {
-    const { disk: whole, lastGroup } = killedLog();
+  test('reports possible data loss and returns no corrupt message when any bit of the last group is flipped', () => {
+    const { disk: intact, lastGroup } = killedLog();
     const found = new Set<string>();
-    for (let at = lastGroup; at < whole.newest.bytes.length; at++)
+    for (let at = lastGroup; at < intact.newest.bytes.length; at++)
       for (let bit = 1; bit < 256; bit *= 2) {
-        const { store, read } = openLog(flipBit(whole, at, bit));
-        found.add(`${idsOf(read)}, data loss: ${store.doubt?.replace(/\d+/, 'N')}`);
+        const { store, read } = openLog(flipBit(intact, at, bit));
+        found.add(`${idsOf(read)}, data loss: ${store.dataLossReason?.replace(/\d+/, 'N')}`);
       }
-    const doubt = 'data loss: the end of the log was damaged and N bytes were lost';
-    expect([...found]).toEqual([`1 2 3 4 5 6, ${doubt}`, `1 2 3 4 5 6 7, ${doubt}`, `1 2 3 4 5 6 7 8, ${doubt}`]);
+    const dataLossReason = 'data loss: the end of the log was damaged and N bytes were lost';
+    expect([...found]).toEqual([
+      `1 2 3 4 5 6, ${dataLossReason}`,
+      `1 2 3 4 5 6 7, ${dataLossReason}`,
+      `1 2 3 4 5 6 7 8, ${dataLossReason}`,
+    ]);
   });
 
-  test("ignores an uncommitted segment that follows a damaged tail", () => {
+  test('ignores an uncommitted segment that follows a damaged tail', () => {
     const { disk, lastGroup } = killedLog();
     disk.newest.bytes[lastGroup + 30] = 0;
-    const { doubt } = openLog(disk.afterKill()).store;
-    expect(doubt).toContain(`${disk.newest.bytes.length - lastGroup - 12} bytes were lost`);
+    const { dataLossReason } = openLog(disk.afterKill()).store;
+    expect(dataLossReason).toContain(`${disk.newest.bytes.length - lastGroup - 12} bytes were lost`);
     disk.create(segmentName(2));
-    expect(openLog(disk.afterKill()).store.doubt).toBe(doubt);
+    expect(openLog(disk.afterKill()).store.dataLossReason).toBe(dataLossReason);
   });
 
-  test("scans past a damaged record quickly even if later messages resemble group headers", () => {
+  test('scans past a damaged record quickly even if later messages resemble group headers', () => {
     const disk = new TestLogDisk();
     const { store } = openLog(disk, { sync: 'interval' });
     saveEach(disk, store, [1]);
@@ -107,19 +113,21 @@ describe("log recovery with a damaged tail", () => {
     }
     const { store: again, read } = openLog(flipBit(disk, end + 40, 1));
     expect(read.texts).toEqual(textsOf([1]));
-    expect(again.doubt).toMatch(/^the end of the log was damaged/);
+    expect(again.dataLossReason).toMatch(/^the end of the log was damaged/);
   });
 
-  test("keeps reporting possible data loss across crashes until the new incarnation is saved", () => {
+  test('keeps reporting possible data loss across crashes until the new incarnation is saved', () => {
     const { disk, lastGroup } = killedLog();
     const damaged = flipBit(disk, lastGroup + 20, 1);
     const { store } = openLog(damaged);
-    store.setFact('incarnation', 'new');
+    store.setMetadata('incarnation', 'new');
     store.flush();
     const found: string[] = [];
     do {
       const { store: next } = openLog(damaged.afterPowerLoss());
-      found.push(`${next.facts.get('incarnation') ?? 'old'}, ${next.doubt === undefined ? 'no data loss' : 'data loss'}`);
+      found.push(
+        `${next.metadata.get('incarnation') ?? 'old'}, ${next.dataLossReason === undefined ? 'no data loss' : 'data loss'}`,
+      );
     } while (damaged.step());
     expect(new Set(found)).toEqual(new Set(['old, data loss', 'new, no data loss']));
     expect(found.at(-1)).toBe('new, no data loss');
@@ -131,13 +139,13 @@ describe("log recovery with a damaged tail", () => {
  */
 const ALL_BITS = process.env['PEERSTER_SEEDS'] !== undefined;
 
-describe("log recovery with a flipped bit or a zeroed sector at any offset", () => {
+describe('log recovery with a flipped bit or a zeroed sector at any offset', () => {
   /** Yields copies of a log, each with one flipped bit or one zeroed sector. */
-  function* damaged(whole: TestLogDisk): Generator<TestLogDisk> {
-    for (let at = 0; at < whole.newest.bytes.length; at++)
-      for (const bit of ALL_BITS ? [0, 1, 2, 3, 4, 5, 6, 7] : [at % 8]) yield flipBit(whole, at, 1 << bit);
-    for (let at = 0; at < whole.newest.bytes.length; at += 512) {
-      const disk = whole.afterKill();
+  function* damaged(intact: TestLogDisk): Generator<TestLogDisk> {
+    for (let at = 0; at < intact.newest.bytes.length; at++)
+      for (const bit of ALL_BITS ? [0, 1, 2, 3, 4, 5, 6, 7] : [at % 8]) yield flipBit(intact, at, 1 << bit);
+    for (let at = 0; at < intact.newest.bytes.length; at += 512) {
+      const disk = intact.afterKill();
       disk.newest.bytes = disk.newest.bytes.slice().fill(0, at, at + 512);
       yield disk;
     }
@@ -148,17 +156,17 @@ describe("log recovery with a flipped bit or a zeroed sector at any offset", () 
     ['was closed before a reboot', true, 'boot-2'],
     ['was left by a killed process', false, 'boot-1'],
     ['was left by a machine crash', false, 'boot-2'],
-  ])("never loses messages silently from a damaged log that %s", (_, isClosed, bootId) => {
-    const whole = new TestLogDisk();
-    const { store } = openLog(whole);
-    saveEach(whole, store, range(1, 30));
+  ])('never loses messages silently from a damaged log that %s', (_, isClosed, bootId) => {
+    const intact = new TestLogDisk();
+    const { store } = openLog(intact);
+    saveEach(intact, store, range(1, 30));
     if (isClosed) store.close(() => {});
-    whole.run();
-    whole.bootId = bootId;
+    intact.run();
+    intact.bootId = bootId;
     const all = range(1, 30).join(' ');
-    const silent = [...damaged(whole)].flatMap((disk, at) => {
+    const silent = [...damaged(intact)].flatMap((disk, at) => {
       const found = tryToOpen(disk);
-      return found === all || found.startsWith('DISK_FAILED') || openLog(disk).store.doubt !== undefined
+      return found === all || found.startsWith('DISK_FAILED') || openLog(disk).store.dataLossReason !== undefined
         ? []
         : [`${at}: ${found}`];
     });
@@ -166,46 +174,49 @@ describe("log recovery with a flipped bit or a zeroed sector at any offset", () 
   });
 });
 
-describe("log recovery with a damaged header in the newest segment", () => {
+describe('log recovery with a damaged header in the newest segment', () => {
   test.each([
     [16, 1],
     [512, 8],
     [4_096, 69],
-  ])("rejects a segment whose first %i bytes are zeroed, but salvages the messages from number %i on", (bytes, first) => {
-    const disk = new TestLogDisk();
-    saveEach(disk, openLog(disk).store, range(1, 100));
-    disk.newest.bytes = disk.newest.bytes.slice().fill(0, 0, bytes);
-    expect(tryToOpen(disk)).toMatch(
-      /^DISK_FAILED: 00000001\.segment is damaged at byte 28, .* "peerster log compact --skip-damaged"$/,
-    );
-    expect(disk.list()).toEqual([segmentName(1)]);
-    expect(idsOf(salvage(disk).read)).toBe(range(first, 100).join(' '));
-  });
+  ])(
+    'rejects a segment whose first %i bytes are zeroed, but salvages the messages from number %i on',
+    (bytes, first) => {
+      const disk = new TestLogDisk();
+      saveEach(disk, openLog(disk).store, range(1, 100));
+      disk.newest.bytes = disk.newest.bytes.slice().fill(0, 0, bytes);
+      expect(tryToOpen(disk)).toMatch(
+        /^DISK_FAILED: 00000001\.segment is damaged at byte 28, .* "peerster log compact --skip-damaged"$/,
+      );
+      expect(disk.list()).toEqual([segmentName(1)]);
+      expect(idsOf(salvage(disk).read)).toBe(range(first, 100).join(' '));
+    },
+  );
 
-  test("reports a truncated header in a committed second segment as corruption", () => {
+  test('reports a truncated header in a committed second segment as corruption', () => {
     const disk = logWithNewSegment();
     disk.newest.bytes = disk.newest.bytes.slice(0, 40);
     expect(tryToOpen(disk)).toMatch(/^DISK_FAILED: 00000002\.segment is damaged/);
   });
 });
 
-describe("log recovery with damage before synced messages", () => {
-  test("either rejects the log or recovers every message when a bit is flipped at any offset", () => {
-    const { disk: whole, lastGroup } = killedLog();
+describe('log recovery with damage before synced messages', () => {
+  test('either rejects the log or recovers every message when a bit is flipped at any offset', () => {
+    const { disk: intact, lastGroup } = killedLog();
     const found = new Set<string>();
     for (let at = 0; at < lastGroup; at++)
-      found.add(tryToOpen(flipBit(whole, at, 1 << (at % 8))).replace(/byte \d+/, 'byte N'));
+      found.add(tryToOpen(flipBit(intact, at, 1 << (at % 8))).replace(/byte \d+/, 'byte N'));
     expect([...found].sort()).toEqual([
       '1 2 3 4 5 6 7 8 9',
       expect.stringMatching(/^DISK_FAILED: 00000001\.segment is damaged at byte N, within data that/),
     ]);
   });
 
-  test("salvageLog recovers every message except the one with the flipped bit", () => {
-    const { disk: whole, lastGroup } = killedLog();
+  test('salvageLog recovers every message except the one with the flipped bit', () => {
+    const { disk: intact, lastGroup } = killedLog();
     const found = new Set<string>();
     for (let at = 28; at < lastGroup; at++) {
-      const { read, damages } = salvage(flipBit(whole, at, 4));
+      const { read, damages } = salvage(flipBit(intact, at, 4));
       found.add(`${damages}: ${idsOf(read)}`);
     }
     const all = range(1, 9);
@@ -246,8 +257,8 @@ function flipBit(disk: TestLogDisk, at: number, bit: number): TestLogDisk {
 }
 
 /** Salvages a log and returns the readable messages and the number of damaged ranges. */
-function salvage(disk: TestLogDisk): { read: NotingReader; damages: number } {
-  const read = new NotingReader();
+function salvage(disk: TestLogDisk): { read: RecordingReader; damages: number } {
+  const read = new RecordingReader();
   let damages = 0;
   const steps = salvageLog(disk, read, () => damages++);
   while (steps.next().done !== true);
@@ -265,7 +276,7 @@ function tryToOpen(disk: TestLogDisk): string {
 }
 
 /** Formats the IDs of the messages that were read. A message with the wrong text appears as `not ID`. */
-function idsOf({ messages }: NotingReader): string {
+function idsOf({ messages }: RecordingReader): string {
   return messages.map((each) => (each.text === message(each.id).text ? each.id : `not ${each.id}`)).join(' ');
 }
 
@@ -276,7 +287,7 @@ const CRASHES = 12;
  * Repeatedly writes to a log and crashes at a random point. Returns a description of the first recovery error, or
  * undefined if there is none.
  */
-function findFault(seed: number): string | undefined {
+function findRecoveryError(seed: number): string | undefined {
   const random = new Random(seed);
   const chance = (): number => random.next() / 2 ** 32;
   // With lost sectors, recovery cannot rule out data loss, so it is allowed to report some.
@@ -286,12 +297,12 @@ function findFault(seed: number): string | undefined {
   for (let crash = 0; crash < CRASHES; crash++) {
     const { store, read } = openLog(disk, { retention: { age: 40_000 }, now: () => now });
     const expected = history.slice(read.start, read.start + read.texts.length);
-    const fact = store.facts.get('last');
+    const metadata = store.metadata.get('last');
     if (read.texts.join() !== expected.join()) return `${crash}: ${read.texts.join()} instead of ${expected.join()}`;
     if (store.end < saved) return `${crash}: ${saved} messages were saved, but only ${store.end} were recovered`;
-    if (store.end > 0 && fact !== history[store.end - 1])
-      return `${crash}: the last message is ${history[store.end - 1]}, but its metadata is ${fact}`;
-    if (store.doubt !== undefined && !losesSectors) return `${crash}: ${store.doubt}`;
+    if (store.end > 0 && metadata !== history[store.end - 1])
+      return `${crash}: the last message is ${history[store.end - 1]}, but its metadata is ${metadata}`;
+    if (store.dataLossReason !== undefined && !losesSectors) return `${crash}: ${store.dataLossReason}`;
     history.length = store.end;
     for (let steps = random.below(60); steps > 0; steps--) {
       if (chance() < 0.15) now += 6_000;
@@ -310,10 +321,10 @@ function findFault(seed: number): string | undefined {
 }
 
 test(`the log recovers every saved message and no forged message after ${CRASHES} successive crashes with torn writes, for ${SEEDS.length} seeds`, () => {
-  const faults: string[] = [];
+  const failures: string[] = [];
   for (const seed of SEEDS) {
-    const fault = findFault(seed);
-    if (fault !== undefined) faults.push(`start ${fault}; ${replay(seed)}`);
+    const failure = findRecoveryError(seed);
+    if (failure !== undefined) failures.push(`start ${failure}; ${replay(seed)}`);
   }
-  expect(faults.slice(0, 5)).toEqual([]);
+  expect(failures.slice(0, 5)).toEqual([]);
 });

@@ -19,23 +19,23 @@ const close = (store: LogStore) => new Promise<unknown>((resolve) => store.close
 
 async function writeLog(ids: readonly number[]): Promise<void> {
   const { store } = openLog(openLogDirectory(directory));
-  store.setFact('name', 'Ann');
+  store.setMetadata('name', 'Ann');
   for (const id of ids) store.append(message(id));
   await saved(store);
   await close(store);
 }
 
-describe("LogStore on a real directory", () => {
-  test("restores the messages and continues their positions after the log is reopened", async () => {
+describe('LogStore on a real directory', () => {
+  test('restores the messages and continues their positions after the log is reopened', async () => {
     await writeLog(range(1, 100));
     await writeLog(range(101, 200));
     const { store, read } = openLog(openLogDirectory(directory));
     expect(read.texts).toEqual(textsOf(range(1, 200)));
-    expect([store.end, store.savedEnd, store.doubt]).toEqual([200, 200, undefined]);
+    expect([store.end, store.savedEnd, store.dataLossReason]).toEqual([200, 200, undefined]);
     await close(store);
   });
 
-  test("keeps appending to the first segment after the node is killed repeatedly", async () => {
+  test('keeps appending to the first segment after the node is killed repeatedly', async () => {
     for (const id of [1, 2, 3]) {
       const { store, read } = openLog(openLogDirectory(directory));
       expect(read.texts).toEqual(textsOf(range(1, id - 1)));
@@ -45,7 +45,7 @@ describe("LogStore on a real directory", () => {
     expect(readdirSync(logDirectory(directory))).toEqual(['00000001.segment']);
   });
 
-  test("reports the duration of each sync", async () => {
+  test('reports the duration of each sync', async () => {
     const durations: number[] = [];
     const disk = openLogDirectory(directory);
     disk.onSync = (ms) => durations.push(ms);
@@ -56,23 +56,23 @@ describe("LogStore on a real directory", () => {
     await close(store);
   });
 
-  test("detects that the log is a copy even if the original was deleted", async () => {
+  test('detects that the log is a copy even if the original was deleted', async () => {
     await writeLog([1]);
     const backup = `${logDirectory(directory)}.backup`;
     cpSync(logDirectory(directory), backup, { recursive: true, preserveTimestamps: true });
     rmSync(logDirectory(directory), { recursive: true });
     cpSync(backup, logDirectory(directory), { recursive: true, preserveTimestamps: true });
-    expect(openLog(openLogDirectory(directory)).store.doubt).toMatch(/copy/);
+    expect(openLog(openLogDirectory(directory)).store.dataLossReason).toMatch(/copy/);
   });
 });
 
-describe("compactLog", () => {
+describe('compactLog', () => {
   const options = { retention: {}, now: Date.now, random: () => 5 };
 
-  test("preserves positions, messages and metadata without reporting data loss", async () => {
+  test('preserves positions, messages and metadata without reporting data loss', async () => {
     await writeLog(range(1, 50));
     const { store: writer } = openLog(openLogDirectory(directory));
-    for (let i = 0; i < 1_000; i++) writer.setFact('peer/a', String(i));
+    for (let i = 0; i < 1_000; i++) writer.setMetadata('peer/a', String(i));
     for (const id of range(51, 60)) writer.append(message(id, ''));
     await close(writer);
     const before = sizeOf();
@@ -80,17 +80,17 @@ describe("compactLog", () => {
     expect(sizeOf()).toBeLessThan(before / 3);
     const { store, read } = openLog(openLogDirectory(directory));
     expect(read.texts.filter((text) => text !== '')).toEqual(textsOf(range(1, 50)));
-    expect([store.end, store.nextIds.get('Ann'), store.facts.get('peer/a'), store.facts.get('name')]).toEqual([
+    expect([store.end, store.nextIds.get('Ann'), store.metadata.get('peer/a'), store.metadata.get('name')]).toEqual([
       50,
       61,
       '999',
       'Ann',
     ]);
-    expect(store.doubt).toBeUndefined();
+    expect(store.dataLossReason).toBeUndefined();
     await close(store);
   });
 
-  test("removes messages that exceed the age limit", async () => {
+  test('removes messages that exceed the age limit', async () => {
     await writeLog(range(1, 20));
     await compactLog(directory, { ...options, retention: { age: 60_000 } });
     const { store, read } = openLog(openLogDirectory(directory));
@@ -98,7 +98,7 @@ describe("compactLog", () => {
     await close(store);
   });
 
-  test("removes the oldest messages until the log fits the size limit", async () => {
+  test('removes the oldest messages until the log fits the size limit', async () => {
     const { store } = openLog(openLogDirectory(directory));
     for (const id of range(1, 2_000)) store.append(message(id, 'x'.repeat(1_000)));
     await close(store);
@@ -107,7 +107,7 @@ describe("compactLog", () => {
     expect(sizeOf()).toBeGreaterThan(700_000);
   });
 
-  test("deletes the partial new log when compaction fails", async () => {
+  test('deletes the partial new log when compaction fails', async () => {
     await writeLog(range(1, 20));
     const random = () => {
       throw new Error('no room');
@@ -116,7 +116,7 @@ describe("compactLog", () => {
     expect(readdirSync(directory).filter((name) => name.startsWith('log.n'))).toEqual([]);
   });
 
-  test("deletes the old log only after the rename of the new log is synced", async () => {
+  test('deletes the old log only after the rename of the new log is synced', async () => {
     await writeLog([1]);
     const calls: string[] = [];
     for (const name of ['fsyncSync', 'renameSync', 'rmSync'] as const) {
@@ -135,7 +135,7 @@ describe("compactLog", () => {
     expect(calls.slice(-5)).toEqual(['fsyncSync', 'renameSync', 'renameSync', 'fsyncSync', 'rmSync']);
   });
 
-  test("openLogDirectory completes a compaction that was interrupted between renames and discards an earlier one", async () => {
+  test('openLogDirectory completes a compaction that was interrupted between renames and discards an earlier one', async () => {
     await writeLog(range(1, 5));
     cpSync(logDirectory(directory), logDirectory(directory, 'written'), { recursive: true });
     renameSync(logDirectory(directory), logDirectory(directory, 'old'));

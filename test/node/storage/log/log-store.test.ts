@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { readLog } from '../../../../src/node/storage/log/read-log.js';
 import { crc32, type StoredMessage } from '../../../../src/node/storage/log/records.js';
 import { seededBytes } from '../../../support/bytes.js';
-import { message, NotingReader, openLog, range, saveEach, textsOf } from './test-log.js';
+import { message, openLog, RecordingReader, range, saveEach, textsOf } from './test-log.js';
 import { TestLogDisk } from './test-log-disk.js';
 
 const MESSAGES: readonly StoredMessage[] = [
@@ -16,8 +16,8 @@ const MESSAGES: readonly StoredMessage[] = [
   message(7, 'x'.repeat(8_192), 'Bob'),
 ];
 
-describe("LogStore", () => {
-  test("restores every kind of message unchanged and at its original position", () => {
+describe('LogStore', () => {
+  test('restores every kind of message unchanged and at its original position', () => {
     const disk = new TestLogDisk();
     const { store } = openLog(disk);
     const positions = MESSAGES.map((each) => store.append(each));
@@ -27,31 +27,31 @@ describe("LogStore", () => {
     expect(read.messages).toEqual(MESSAGES);
     expect(read.positions).toEqual(positions);
     expect(positions).toEqual([0, 1, undefined, 2, 3, 4, 5]);
-    expect([again.end, again.savedEnd, again.doubt]).toEqual([6, 6, undefined]);
+    expect([again.end, again.savedEnd, again.dataLossReason]).toEqual([6, 6, undefined]);
     expect([...again.nextIds]).toEqual([
       ['Ann', 5],
       ['Bob', 8],
     ]);
   });
 
-  test("restores the latest value of each metadata key and omits deleted keys", () => {
+  test('restores the latest value of each metadata key and omits deleted keys', () => {
     const disk = new TestLogDisk();
     const { store } = openLog(disk);
-    store.setFact('peer/a', 'learned');
-    store.setFact('peer/b', 'learned');
+    store.setMetadata('peer/a', 'learned');
+    store.setMetadata('peer/b', 'learned');
     store.append(message(1), [{ key: 'request/1', value: '7' }]);
-    store.setFact('peer/a', 'configured');
-    store.setFact('peer/b', undefined);
+    store.setMetadata('peer/a', 'configured');
+    store.setMetadata('peer/b', undefined);
     store.flush();
     disk.run();
-    const facts = [...openLog(disk.afterPowerLoss()).store.facts].filter(([key]) => !key.startsWith('log/'));
-    expect(facts).toEqual([
+    const metadata = [...openLog(disk.afterPowerLoss()).store.metadata].filter(([key]) => !key.startsWith('log/'));
+    expect(metadata).toEqual([
       ['peer/a', 'configured'],
       ['request/1', '7'],
     ]);
   });
 
-  test("reports a message as saved only after its sync, and shares syncs among 64 concurrent writers", () => {
+  test('reports a message as saved only after its sync, and shares syncs among 64 concurrent writers', () => {
     const disk = new TestLogDisk();
     const { store } = openLog(disk);
     let [saved, syncsRead, onDisk] = [0, -1, new Set<string>()];
@@ -61,7 +61,7 @@ describe("LogStore", () => {
       store.whenSaved((error) => {
         expect(error).toBeUndefined();
         if (syncsRead !== disk.syncs) {
-          const read = new NotingReader();
+          const read = new RecordingReader();
           readLog(disk.afterPowerLoss(), read);
           [syncsRead, onDisk] = [disk.syncs, new Set(read.texts)];
         }
@@ -77,14 +77,14 @@ describe("LogStore", () => {
     expect(disk.syncs).toBeLessThanOrEqual(21);
   });
 
-  test("never advances savedEnd past the messages that survive a power failure", () => {
+  test('never advances savedEnd past the messages that survive a power failure', () => {
     const disk = new TestLogDisk();
     const { store } = openLog(disk);
     for (const id of range(1, 30)) {
       store.append(message(id));
       if (id % 3 === 0) store.flush();
       if (id % 2 === 0) disk.step();
-      const read = new NotingReader();
+      const read = new RecordingReader();
       readLog(disk.afterPowerLoss(), read);
       expect(read.messages.length).toBeGreaterThanOrEqual(store.savedEnd);
     }
@@ -92,7 +92,7 @@ describe("LogStore", () => {
     expect(store.savedEnd).toBe(30);
   });
 
-  test("writes immediately in interval mode and syncs only on request", () => {
+  test('writes immediately in interval mode and syncs only on request', () => {
     const disk = new TestLogDisk();
     const { store } = openLog(disk, { sync: 'interval' });
     saveEach(disk, store, [1]);
@@ -107,7 +107,7 @@ describe("LogStore", () => {
     expect(openLog(disk.afterPowerLoss()).read.texts).toEqual(textsOf(range(1, 50)));
   });
 
-  test("rewrites the unsynced tail after a restart that follows a failed sync", () => {
+  test('rewrites the unsynced tail after a restart that follows a failed sync', () => {
     const disk = new TestLogDisk();
     const { store } = openLog(disk);
     saveEach(disk, store, [1]);
@@ -124,14 +124,14 @@ describe("LogStore", () => {
   });
 });
 
-describe("LogStore on a failing disk", () => {
-  test("reports a full disk to waiters, keeps the saved messages, and resumes when space is freed", () => {
+describe('LogStore on a failing disk', () => {
+  test('reports a full disk to waiters, keeps the saved messages, and resumes when space is freed', () => {
     const found = new Set<string>();
     for (const room of range(0, 90)) {
       const disk = new TestLogDisk();
       const { store } = openLog(disk);
       saveEach(disk, store, range(1, 5));
-      disk.room = room;
+      disk.freeBytes = room;
       const errors: unknown[] = [];
       for (const id of [6, 7]) {
         store.append(message(id));
@@ -147,7 +147,7 @@ describe("LogStore on a failing disk", () => {
         `${errors.filter((error) => error !== undefined).length} refused, ${store.savedEnd} saved, ${read.messages.length} read, then ${ids.join(' ')}`,
       );
       expect(store.full?.message).toMatch(/the disk is full.*ENOSPC.*free up disk space$/);
-      disk.room = Number.POSITIVE_INFINITY;
+      disk.freeBytes = Number.POSITIVE_INFINITY;
       store.flush(true);
       disk.run();
       expect([store.full, store.savedEnd, openLog(disk.afterPowerLoss()).read.texts]).toEqual([
@@ -162,11 +162,11 @@ describe("LogStore on a failing disk", () => {
     ]);
   });
 
-  test("does not accumulate segment files when the node restarts repeatedly on a full disk", () => {
+  test('does not accumulate segment files when the node restarts repeatedly on a full disk', () => {
     let disk = new TestLogDisk();
     saveEach(disk, openLog(disk).store, [1]);
     for (let start = 0; start < 10; start++) {
-      disk.room = 70;
+      disk.freeBytes = 70;
       saveEach(disk, openLog(disk).store, [2]);
       disk = disk.afterKill();
     }
@@ -174,7 +174,7 @@ describe("LogStore on a failing disk", () => {
     expect(openLog(disk).read.texts).toEqual(textsOf([1]));
   });
 
-  test("rejects all writes after a failed sync, even if the disk recovers", () => {
+  test('rejects all writes after a failed sync, even if the disk recovers', () => {
     const disk = new TestLogDisk();
     const { store } = openLog(disk);
     saveEach(disk, store, [1, 2]);
@@ -196,7 +196,7 @@ describe("LogStore on a failing disk", () => {
   });
 });
 
-test("crc32 matches zlib for any length, offset and seed", () => {
+test('crc32 matches zlib for any length, offset and seed', () => {
   const bytes = seededBytes(100);
   for (let at = 0; at < 9; at++)
     for (let end = at; end < bytes.length; end++)

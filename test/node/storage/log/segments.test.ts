@@ -12,7 +12,7 @@ import { TestLogDisk } from './test-log-disk.js';
 function segmentedLog(options: Partial<LogStoreOptions> = {}, count = 200): OpenedLog & { disk: TestLogDisk } {
   const disk = new TestLogDisk();
   const opened = openLog(disk, { retention: { bytes: 100_000 }, ...options });
-  opened.store.setFact('name', 'Ann');
+  opened.store.setMetadata('name', 'Ann');
   opened.store.append(message(5, 'of long ago', 'Bob'));
   for (const id of range(1, count)) {
     opened.store.append(message(id, `${id} ${'x'.repeat(500)}`));
@@ -22,8 +22,8 @@ function segmentedLog(options: Partial<LogStoreOptions> = {}, count = 200): Open
   return { disk, ...opened };
 }
 
-describe("log segments", () => {
-  test("deletes the oldest segments beyond the size limit and preserves positions, next IDs and metadata", () => {
+describe('log segments', () => {
+  test('deletes the oldest segments beyond the size limit and preserves positions, next IDs and metadata', () => {
     const { disk, store } = segmentedLog({}, 1_000);
     const total = [...disk.files.values()].reduce((sum, { bytes }) => sum + bytes.length, 0);
     expect(total).toBeLessThanOrEqual(100_000);
@@ -36,10 +36,10 @@ describe("log segments", () => {
       ['Bob', 6],
       ['Ann', read.messages[0]?.id ?? 0],
     ]);
-    expect(again.facts.get('name')).toBe('Ann');
+    expect(again.metadata.get('name')).toBe('Ann');
   });
 
-  test("deletes a segment when all of its messages exceed the age limit", () => {
+  test('deletes a segment when all of its messages exceed the age limit', () => {
     const disk = new TestLogDisk();
     let now = 0;
     const { store } = openLog(disk, { retention: { age: 80_000 }, now: () => now });
@@ -52,7 +52,7 @@ describe("log segments", () => {
     expect(kept).toBeLessThanOrEqual((1.2 * 80_000) / 500);
   });
 
-  test("skips old segments when only the newest messages are requested", () => {
+  test('skips old segments when only the newest messages are requested', () => {
     const { disk } = segmentedLog({ retention: { bytes: 1_000_000 } }, 1_000);
     const { store, read } = openLog(disk, {}, 300);
     expect(read.messages.length).toBeGreaterThanOrEqual(300);
@@ -61,7 +61,7 @@ describe("log segments", () => {
     expect([openLog(disk).read.start, store.end]).toEqual([0, 1_001]);
   });
 
-  test("syncs a segment before committing the next segment, even in interval mode", () => {
+  test('syncs a segment before committing the next segment, even in interval mode', () => {
     const disk = new TestLogDisk();
     const { store } = openLog(disk, { sync: 'interval', retention: { bytes: 100_000 } });
     for (const id of range(1, 60)) {
@@ -74,7 +74,7 @@ describe("log segments", () => {
     expect(disk.files.size).toBe(3);
   });
 
-  test("recovers from a crash at any point while a new segment is being created", () => {
+  test('recovers from a crash at any point while a new segment is being created', () => {
     const { disk } = segmentedLog({ retention: {} }, 3);
     // The age limit forces a new segment.
     const { store: last } = openLog(disk, { retention: { age: 8_000 }, now: () => 3_000 });
@@ -91,7 +91,7 @@ describe("log segments", () => {
         const { store, read } = openLog(crashed);
         saveEach(crashed, store, [5]);
         const texts = openLog(crashed.afterPowerLoss()).read.texts.slice(4).join();
-        found.add(`${read.texts.length} messages, then ${texts}, data loss: ${store.doubt}`);
+        found.add(`${read.texts.length} messages, then ${texts}, data loss: ${store.dataLossReason}`);
       }
     while (disk.step());
     expect([...found]).toEqual([
@@ -100,7 +100,7 @@ describe("log segments", () => {
     ]);
   });
 
-  test("leaves no gap when a power failure undoes segment deletions from a killed run", () => {
+  test('leaves no gap when a power failure undoes segment deletions from a killed run', () => {
     const { disk } = segmentedLog({}, 190);
     const [oldest] = [...disk.files.keys()].sort() as [string];
     const removeMany = (on: TestLogDisk): void => {
@@ -119,7 +119,7 @@ describe("log segments", () => {
     } while (next.step());
   });
 
-  test("names the missing segment in the error when the log has a gap", () => {
+  test('names the missing segment in the error when the log has a gap', () => {
     const { disk } = segmentedLog();
     const names = [...disk.files.keys()].sort();
     disk.files.delete(names[2] as string);
@@ -129,7 +129,7 @@ describe("log segments", () => {
     });
   });
 
-  test("rejects a log that mixes segments from different backups", () => {
+  test('rejects a log that mixes segments from different backups', () => {
     const [old, later] = [segmentedLog({}, 30).disk, segmentedLog({}, 60).disk];
     const first = segmentName(1);
     later.files.set(first, old.files.get(first) as never);
@@ -138,8 +138,8 @@ describe("log segments", () => {
   });
 });
 
-describe("detection of possible data loss", () => {
-  test("reports possible data loss for a copied log until the log is written to", () => {
+describe('detection of possible data loss', () => {
+  test('reports possible data loss for a copied log until the log is written to', () => {
     const disk = new TestLogDisk();
     const { store } = openLog(disk);
     saveEach(disk, store, [1, 2]);
@@ -148,30 +148,30 @@ describe("detection of possible data loss", () => {
     const copy = disk.afterRestoring();
     const { store: restored, read } = openLog(copy);
     expect(read.texts).toEqual(textsOf([1, 2]));
-    expect(restored.doubt).toMatch(/copy/);
+    expect(restored.dataLossReason).toMatch(/copy/);
     restored.close(() => {});
     copy.run();
-    expect(openLog(copy).store.doubt).toMatch(/copy/);
+    expect(openLog(copy).store.dataLossReason).toMatch(/copy/);
     saveEach(copy, openLog(copy).store, [3]);
-    expect(openLog(copy).store.doubt).toBeUndefined();
+    expect(openLog(copy).store.dataLossReason).toBeUndefined();
     expect(openLog(copy).read.texts).toEqual(textsOf([1, 2, 3]));
   });
 
-  test("reports possible data loss in interval mode after a power failure, but not after a process crash", () => {
+  test('reports possible data loss in interval mode after a power failure, but not after a process crash', () => {
     const disk = new TestLogDisk();
     const { store } = openLog(disk, { sync: 'interval' });
     saveEach(disk, store, [1, 2, 3]);
-    expect(openLog(disk.afterKill()).store.doubt).toBeUndefined();
-    expect(openLog(disk.afterPowerLoss()).store.doubt).toMatch(/machine/);
+    expect(openLog(disk.afterKill()).store.dataLossReason).toBeUndefined();
+    expect(openLog(disk.afterPowerLoss()).store.dataLossReason).toMatch(/machine/);
     store.close(() => {});
     disk.run();
-    expect(openLog(disk.afterPowerLoss()).store.doubt).toBeUndefined();
+    expect(openLog(disk.afterPowerLoss()).store.dataLossReason).toBeUndefined();
   });
 
-  test("reports no data loss after a power failure when every write was synced", () => {
+  test('reports no data loss after a power failure when every write was synced', () => {
     const disk = new TestLogDisk();
     saveEach(disk, openLog(disk).store, [1, 2, 3]);
     const { store, read } = openLog(disk.afterPowerLoss());
-    expect([store.doubt, read.texts]).toEqual([undefined, textsOf([1, 2, 3])]);
+    expect([store.dataLossReason, read.texts]).toEqual([undefined, textsOf([1, 2, 3])]);
   });
 });

@@ -1,7 +1,7 @@
 // An in-memory `LogDisk` that models the page cache, so that tests can simulate process crashes, power failures and
 // torn writes.
 
-import type { LogDisk, LogFile, OnDone } from '../../../../src/node/storage/log/log-disk.js';
+import type { DiskCallback, LogDisk, LogFile } from '../../../../src/node/storage/log/log-disk.js';
 
 interface Write {
   readonly at: number;
@@ -17,7 +17,7 @@ interface StoredFile {
   /** Writes that the next sync will make durable. A failed sync discards them, as on Linux. */
   unsynced: Write[];
   /** Whether the file has been committed. Uncommitted files are deleted at the next start. */
-  isKept: boolean;
+  isCommitted: boolean;
   /** Whether the directory has been synced since the file was committed. */
   isListed: boolean;
 }
@@ -30,7 +30,7 @@ export class TestLogDisk implements LogDisk {
   /** Number of file syncs performed so far. */
   syncs = 0;
   /** Free space on the disk, in bytes. */
-  room = Number.POSITIVE_INFINITY;
+  freeBytes = Number.POSITIVE_INFINITY;
   failsToSync = false;
   readonly files = new Map<string, StoredFile>();
   /** Files that were deleted since the last directory sync. Any subset of them can reappear after a power failure. */
@@ -38,7 +38,7 @@ export class TestLogDisk implements LogDisk {
   private readonly pending: (() => void)[] = [];
 
   list(): readonly string[] {
-    return [...this.files].filter(([, { isKept }]) => isKept).map(([name]) => name);
+    return [...this.files].filter(([, { isCommitted: isKept }]) => isKept).map(([name]) => name);
   }
 
   open(name: string): LogFile {
@@ -51,36 +51,36 @@ export class TestLogDisk implements LogDisk {
       bytes: new Uint8Array(0),
       synced: new Uint8Array(0),
       unsynced: [],
-      isKept: false,
+      isCommitted: false,
       isListed: false,
     });
     return this.open(name);
   }
 
-  remove(name: string, onDone: OnDone): void {
-    this.later(() => {
+  remove(name: string, onDone: DiskCallback): void {
+    this.enqueue(() => {
       const file = this.files.get(name);
       this.files.delete(name);
       if (file !== undefined) this.removed.set(name, file);
-      this.later(() => this.syncDirectory(onDone));
+      this.enqueue(() => this.syncDirectory(onDone));
     });
   }
 
-  keep(name: string, onDone: OnDone): void {
+  commit(name: string, onDone: DiskCallback): void {
     const file = this.files.get(name) as StoredFile;
-    this.later(() => {
-      file.isKept = true;
-      this.later(() => this.syncDirectory(onDone));
+    this.enqueue(() => {
+      file.isCommitted = true;
+      this.enqueue(() => this.syncDirectory(onDone));
     });
   }
 
-  private syncDirectory(onDone: OnDone): void {
-    for (const file of this.files.values()) file.isListed = file.isKept;
+  private syncDirectory(onDone: DiskCallback): void {
+    for (const file of this.files.values()) file.isListed = file.isCommitted;
     this.removed.clear();
     onDone(null);
   }
 
-  later(act: () => void): void {
+  enqueue(act: () => void): void {
     this.pending.push(act);
   }
 
@@ -118,11 +118,11 @@ export class TestLogDisk implements LogDisk {
    *   survive.
    * @param losesSectors Whether sectors in the middle of a write can also be lost.
    */
-  afterTornWrites(share: () => number, losesSectors = false): TestLogDisk {
-    const files = [...this.files, ...[...this.removed].filter(() => share() < 0.5)];
+  afterTornWrites(random: () => number, losesSectors = false): TestLogDisk {
+    const files = [...this.files, ...[...this.removed].filter(() => random() < 0.5)];
     const disk = this.clone((file) => {
-      if (!file.isListed && share() < 0.5) return undefined;
-      const bytes = file.unsynced.reduce((before, write) => tear(before, write, share, losesSectors), file.synced);
+      if (!file.isListed && random() < 0.5) return undefined;
+      const bytes = file.unsynced.reduce((before, write) => tear(before, write, random, losesSectors), file.synced);
       return { ...file, bytes, synced: bytes, unsynced: [], isListed: true };
     }, files);
     disk.bootId += ', again';
@@ -147,7 +147,7 @@ export class TestLogDisk implements LogDisk {
     const disk = new TestLogDisk();
     disk.bootId = this.bootId;
     for (const [name, file] of files) {
-      const changed = file.isKept ? change(file) : undefined;
+      const changed = file.isCommitted ? change(file) : undefined;
       if (changed !== undefined) disk.files.set(name, changed);
     }
     return disk;
@@ -158,11 +158,11 @@ export class TestLogDisk implements LogDisk {
  * Applies a torn write, of which only a prefix survives. If `losesSectors` is true, some sectors of that prefix keep
  * their old contents.
  */
-function tear(before: Uint8Array, { at, bytes }: Write, share: () => number, losesSectors: boolean): Uint8Array {
-  const end = at + Math.round(bytes.length * share());
+function tear(before: Uint8Array, { at, bytes }: Write, random: () => number, losesSectors: boolean): Uint8Array {
+  const end = at + Math.round(bytes.length * random());
   const after = overwrite(before, { at, bytes: bytes.slice(0, end - at) });
   for (let sector = at - (at % 512); losesSectors && sector < end; sector += 512)
-    if (share() < 0.3)
+    if (random() < 0.3)
       for (let i = Math.max(at, sector); i < Math.min(end, sector + 512); i++) after[i] = before[i] ?? 0;
   return after;
 }
@@ -193,10 +193,10 @@ class TestLogFile implements LogFile {
     target.set(this.file.bytes.subarray(at, at + target.length));
   }
 
-  write(at: number, bytes: Uint8Array, onDone: OnDone): void {
-    this.disk.later(() => {
-      const taken = bytes.slice(0, this.disk.room);
-      this.disk.room -= taken.length;
+  write(at: number, bytes: Uint8Array, onDone: DiskCallback): void {
+    this.disk.enqueue(() => {
+      const taken = bytes.slice(0, this.disk.freeBytes);
+      this.disk.freeBytes -= taken.length;
       this.file.bytes = overwrite(this.file.bytes, { at, bytes: taken });
       this.file.unsynced.push({ at, bytes: taken });
       onDone(
@@ -207,8 +207,8 @@ class TestLogFile implements LogFile {
     });
   }
 
-  sync(onDone: OnDone): void {
-    this.disk.later(() => {
+  sync(onDone: DiskCallback): void {
+    this.disk.enqueue(() => {
       this.disk.syncs++;
       const writes = this.file.unsynced.splice(0);
       if (this.disk.failsToSync) return onDone(new Error('EIO: i/o error, fdatasync'));

@@ -5,7 +5,7 @@ import type { MessageRecord, StoredMessage } from '../../../../src/node/storage/
 import type { TestLogDisk } from './test-log-disk.js';
 
 /** A `LogReader` that records everything that it receives. */
-export class NotingReader implements LogReader {
+export class RecordingReader implements LogReader {
   start = -1;
   nextIds: ReadonlyMap<string, number> = new Map();
   readonly messages: StoredMessage[] = [];
@@ -28,12 +28,12 @@ export class NotingReader implements LogReader {
 
 export interface OpenedLog {
   readonly store: LogStore;
-  readonly read: NotingReader;
+  readonly read: RecordingReader;
 }
 
 /** Opens a log with test defaults. `messages` is the minimum number of recent messages to read. */
 export function openLog(disk: LogDisk, options: Partial<LogStoreOptions> = {}, messages?: number): OpenedLog {
-  const read = new NotingReader();
+  const read = new RecordingReader();
   const all = { sync: 'always', retention: {}, now: () => 1_000, random: () => 0x1234_5678, ...options } as const;
   return { store: openLogStore(disk, all, read, messages), read };
 }

@@ -8,7 +8,7 @@ import type { Peer } from '../../../../src/core/protocol/context.js';
 import { LIMITS } from '../../../../src/core/protocol/limits.js';
 import { Random } from '../../../../src/core/protocol/random.js';
 import { settings } from '../../../../src/core/protocol/settings.js';
-import { peerAt } from '../../../../src/node/udp/addresses/address-book.js';
+import { createPeer } from '../../../../src/node/udp/addresses/address-book.js';
 import type { UdpNode } from '../../../../src/node/udp/udp-node.js';
 import {
   AttachedEngine,
@@ -34,7 +34,7 @@ import { DROP } from '../../../../src/testbed/scenario/links/link-rule.js';
 import { isEqual } from '../../../support/bytes.js';
 import { openTestEngine } from '../test-engine.js';
 
-const [BOB, EVE] = [peerAt('10.0.0.2', 5_000, 4), peerAt('10.0.0.3', 5_000, 4)];
+const [BOB, EVE] = [createPeer('10.0.0.2', 5_000, 4), createPeer('10.0.0.3', 5_000, 4)];
 const HELLO = Uint8Array.of(1, 2, 3);
 /** HELLO as it appears on the wire, with the run's tag. */
 const TAGGED_HELLO = new RunTag('run').add(HELLO);

@@ -32,7 +32,7 @@ function read(disk: VirtualLogDisk): string {
 
 function createCommitted(disk: VirtualLogDisk): LogFile {
   const file = disk.create('a');
-  disk.keep('a', () => {});
+  disk.commit('a', () => {});
   return file;
 }
 

@@ -12,7 +12,7 @@ import { buildNodeFlags } from '../../../../src/testbed/engines/processes/proces
 import type { NodeInit } from '../../../../src/testbed/engines/sockets/node-instance.js';
 import { FreePorts } from '../../../../src/testbed/external/build/external-programs.js';
 import { findBuiltProgram } from '../../../../src/testbed/supervisor/built-program.js';
-import { makePipes, nodeEnded, SupervisorClient } from '../../../../src/testbed/supervisor/process-handle.js';
+import { makePipes, nodeExitedError, SupervisorClient } from '../../../../src/testbed/supervisor/process-handle.js';
 import type { LaunchOptions, SupervisorMessage } from '../../../../src/testbed/supervisor/protocol.js';
 import {
   LineSplitter,
@@ -55,18 +55,18 @@ test.each([
   write('start.sh', script);
   chmodSync(join(directory, 'start.sh'), 0o755);
   for (const argv of [['./start.sh'], ['sh', '-c', './start.sh']])
-    expect((await run('', { argv, directory })).why).toContain(why);
+    expect((await run('', { argv, directory })).reason).toContain(why);
   chmodSync(join(directory, 'start.sh'), 0o644);
-  expect((await run('', { argv: ['./start.sh'], directory })).why).toBe(
+  expect((await run('', { argv: ['./start.sh'], directory })).reason).toBe(
     './start.sh is not executable; run "chmod +x ./start.sh"',
   );
-  expect((await run('', { argv: [directory] })).why).toBe(
+  expect((await run('', { argv: [directory] })).reason).toBe(
     `${directory} is a directory; specify the executable inside it`,
   );
 });
 
 test('a process that exceeds its output limit is killed with that reason', async () => {
-  const { why } = await run('yes', { limits: { output: 10 } });
+  const { reason: why } = await run('yes', { limits: { output: 10 } });
   expect(why).toBe('exceeded the output limit of 10 bytes');
 });
 
@@ -156,7 +156,7 @@ const trace = Array.from({ length: 40 }, (_, at) => `frame ${at}`);
 
 test('the exit error shows the first line of a panic even if the stack trace is long', () => {
   const lines = linesOf('PEERS', 'panic: nil map', ...trace);
-  const { message } = nodeEnded('n1', { why: 'exit status 2', lines });
+  const { message } = nodeExitedError('n1', { reason: 'exit status 2', lines });
   expect(message.split('\n')).toEqual([
     'n1 exited: exit status 2; last output:',
     ...['panic: nil map', ...trace.slice(0, 4), ...trace.slice(-5)].map((text) => `  ${text}`),
@@ -164,7 +164,7 @@ test('the exit error shows the first line of a panic even if the stack trace is 
 });
 
 test('the exit error shows the last ten output lines if there is no panic', () => {
-  const { message } = nodeEnded('n1', { why: 'exit status 1', lines: linesOf(...trace) });
+  const { message } = nodeExitedError('n1', { reason: 'exit status 1', lines: linesOf(...trace) });
   expect(message.split('\n').slice(1)).toEqual(trace.slice(-10).map((text) => `  ${text}`));
 });
 

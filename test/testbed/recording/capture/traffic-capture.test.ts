@@ -17,7 +17,7 @@ const [ANN, BOB] = [
 ];
 
 /** Verifies an IPv4 header checksum. The one's complement sum of the 16-bit words of a valid header is 0xffff. */
-function isSound(header: DataView): boolean {
+function hasValidChecksum(header: DataView): boolean {
   let sum = 0;
   for (let at = 0; at < 20; at += 2) sum += header.getUint16(at);
   return (sum & 0xffff) + (sum >>> 16) === 0xffff;
@@ -28,7 +28,7 @@ function framesOf(file: Uint8Array) {
   return [...frames].map(({ time, bytes }) => ({ linkType, time, bytes, datagram: extractDatagram(bytes) }));
 }
 
-test("encodePcapFrame produces a raw IP frame that the capture reader decodes to the original datagram", () => {
+test('encodePcapFrame produces a raw IP frame that the capture reader decodes to the original datagram', () => {
   const payload = Uint8Array.from({ length: 300 }, (_, at) => at & 255);
   const [frame] = framesOf(
     Buffer.concat([encodePcapHeader(), encodePcapFrame(1_700_000_000_123.456, ANN, BOB, payload)]),
@@ -36,7 +36,7 @@ test("encodePcapFrame produces a raw IP frame that the capture reader decodes to
   expect(frame?.linkType).toBe(101);
   expect(frame?.time).toBeCloseTo(1_700_000_000.123_456, 5);
   expect(frame?.datagram).toMatchObject({ from: '127.0.0.1:5001', to: '10.1.2.255:65535', isWhole: true, payload });
-  expect(isSound(frame?.bytes as DataView)).toBe(true);
+  expect(hasValidChecksum(frame?.bytes as DataView)).toBe(true);
 });
 
 test("TrafficCapture writes sent and received datagrams to separate files, using each node's last known address", () => {
@@ -59,7 +59,7 @@ test("TrafficCapture writes sent and received datagrams to separate files, using
   expect(arrived?.map(({ datagram }) => (datagram as { to: string }).to)).toEqual(['10.1.2.255:65535']);
 });
 
-test("TrafficCapture reports a clear error if the output directory cannot be created", () => {
+test('TrafficCapture reports a clear error if the output directory cannot be created', () => {
   expect(() => new TrafficCapture('/dev/null/x', 'two', {} as never)).toThrow(
     /cannot write packet captures to \/dev\/null\/x/,
   );

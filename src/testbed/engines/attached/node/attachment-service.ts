@@ -30,7 +30,7 @@ import {
 import { type Fault, NodeState } from '../../../../gen/peerster/v1alpha/network.js';
 import type { NodeControl } from '../../../../node/control/node-control.js';
 import { parseAddress } from '../../../../node/udp/addresses/address.js';
-import { peerAt } from '../../../../node/udp/addresses/address-book.js';
+import { createPeer } from '../../../../node/udp/addresses/address-book.js';
 import { resolveHost } from '../../../../node/udp/addresses/hosts.js';
 import { VERSION } from '../../../../version.js';
 import { DROP } from '../../../scenario/links/link-rule.js';
@@ -108,7 +108,7 @@ async function resolve(
   node: AttachableNode,
 ): Promise<AttachedNeighbor> {
   const [parsed, bound] = [parseAddress(address, 'peer'), node.boundAddress];
-  return { name, peer: peerAt(await resolveHost(parsed, bound), parsed.port, bound.family === 6 ? 6 : 4) };
+  return { name, peer: createPeer(await resolveHost(parsed, bound), parsed.port, bound.family === 6 ? 6 : 4) };
 }
 
 function readFault({ id, selection, kind }: Fault): AttachedNetworkView['faults'][number] {

@@ -1,6 +1,6 @@
 // Link emulation in real time. Datagrams are dropped, delayed, duplicated and corrupted by the same `LinkBehavior` that
 // the simulator uses. Delays use a timer that is more precise than `setTimeout`.
-import { LONGEST_TIMER } from '../../../../node/udp/system-clock.js';
+import { MAX_TIMER_DELAY_MS } from '../../../../node/udp/system-clock.js';
 import { DROP, type LinkBehavior } from '../../../scenario/links/link-rule.js';
 import { TimeQueue } from '../../time-queue.js';
 
@@ -107,7 +107,8 @@ class PreciseTimer {
 
   private arm(remainingMs: number): void {
     clearTimeout(this.timer);
-    if (remainingMs >= 2) this.timer = setTimeout(this.check, Math.min(Math.floor(remainingMs - 1), LONGEST_TIMER));
+    if (remainingMs >= 2)
+      this.timer = setTimeout(this.check, Math.min(Math.floor(remainingMs - 1), MAX_TIMER_DELAY_MS));
     else this.immediate = setImmediate(this.poll);
   }
 
