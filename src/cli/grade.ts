@@ -137,7 +137,7 @@ export const gradeCommand: Command = Object.assign(
     const [first, directory] = argv;
     if (first !== WORKER) return gradeSubmissions(argv, io);
     if (directory === undefined) throw new UsageError('--worker is for internal use by peerster grade');
-    await (await import('../coursework/grader/play-submission.js')).runWorker(directory, io.stopSignal());
+    await (await import('../coursework/grader/grading-worker.js')).runWorker(directory, io.stopSignal());
     return 0;
   },
   { parser: gradeSubmissions.parser },

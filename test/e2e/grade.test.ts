@@ -9,7 +9,7 @@ import {
   shouldRetry,
   writeWorkerFile,
 } from '../../src/coursework/grader/grading-queue.js';
-import { runWorker } from '../../src/coursework/grader/play-submission.js';
+import { runWorker } from '../../src/coursework/grader/grading-worker.js';
 import { DEFAULT_PROGRAM_LIMITS, type ExternalProgram } from '../../src/testbed/scenario/programs/external-program.js';
 import { parseNetworkFile } from '../../src/testbed/scenario/yaml/network-file.js';
 import { SupervisorClient } from '../../src/testbed/supervisor/process-handle.js';

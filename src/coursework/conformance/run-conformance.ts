@@ -19,8 +19,8 @@ import {
   UNCHECKED_REQUIREMENTS,
 } from './checks/all.js';
 import type { Check, Harness, HarnessOptions, TranscriptEntry } from './harness/harness.js';
-import { SocketHarnessFactory } from './harness/socket-nodes.js';
-import { StdioHarnessFactory } from './harness/stdio-nodes.js';
+import { SocketHarnessFactory } from './harness/socket-harness.js';
+import { StdioHarnessFactory } from './harness/stdio-harness.js';
 import {
   findLineFormat,
   findLineViolation,

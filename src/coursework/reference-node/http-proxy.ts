@@ -9,7 +9,7 @@ import { invalidRequest, PeersterError } from '../../core/protocol/errors.js';
 import { DURATION_UNITS } from '../../core/units.js';
 import { MAX_TIMER_DELAY_MS } from '../../node/udp/system-clock.js';
 import type { JsonMessage } from '../../wire/json-packets.js';
-import type { Course2021Node } from './json-node.js';
+import type { Course2021Node } from './course-2021-node.js';
 import { formatJson, parseJson } from './json-socket.js';
 
 /**

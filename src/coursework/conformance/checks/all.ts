@@ -6,8 +6,8 @@ import { EXTENSION_REQUIREMENTS, LINE_REQUIREMENTS, WIRE_REQUIREMENTS } from '..
 import { CHAPTERS, type Requirement, SECTIONS } from '../requirement.js';
 import { FILE_CHECKS } from './files.js';
 import { GOSSIP_CHECKS } from './gossip.js';
-import { OUTPUT_CHECKS } from './lines.js';
 import { DISSEMINATION_CHECKS } from './mongering.js';
+import { OUTPUT_CHECKS } from './output.js';
 import { HOP_LIMIT_CHECK, ROUTING_CHECKS } from './routing.js';
 import { WIRE_CHECKS } from './wire.js';
 

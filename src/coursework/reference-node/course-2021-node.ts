@@ -17,7 +17,7 @@ import {
   type PrivatePayload,
   unwrapPrivateMessage,
 } from '../../wire/json-packets.js';
-import { type DataSharingOptions, DataSharingService } from './json-files.js';
+import { type DataSharingOptions, DataSharingService } from './data-sharing.js';
 import { formatJson, JsonSocketAdapter, messageToText, RecentList, textToMessage } from './json-socket.js';
 
 /**
