@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import '../../src/cli/network/run/run-file.js'; // the command loads it only when it runs: that is no part of a test's time
 import '../../src/cli/network/sweep/sweep.js';
-import type { CustomMetricReport } from '../../src/testbed/recording/measures.js';
+import type { CustomMetricReport } from '../../src/testbed/recording/custom-metrics.js';
 import type { NetworkReport } from '../../src/testbed/recording/network-report.js';
 import { mean } from '../../src/testbed/recording/statistics.js';
 import { ROOT } from '../architecture/sources.js';

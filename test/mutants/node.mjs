@@ -10,7 +10,7 @@ export const NODE = [
     'last-texts-do-not-leave-a-closing-node',
     'udp/udp-node.ts',
     'if (this.backlog === undefined) this.endpoint.flush();',
-    '// what',
+    '',
   ],
   [
     'datagrams-of-a-pause-are-lost',
@@ -53,7 +53,7 @@ export const NODE = [
   ],
   [
     'removed-peer-is-back-after-a-restart',
-    'storage/neighborhood.ts',
+    'storage/peer-store.ts',
     'if (!peers.has(address)) this.store.setMetadata(PEER_PREFIX + address, undefined);',
     'void address;',
   ],

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test, vi } from 'vitest';
 import { Digest } from '../../src/testbed/engines/digest.js';
-import { isDescribed, ShiVizLog } from '../../src/testbed/recording/capture/clock-log.js';
+import { isDescribed, ShiVizLog } from '../../src/testbed/recording/capture/shiviz-log.js';
 import { parseNetworkFile } from '../../src/testbed/scenario/yaml/network-file.js';
 import { playOnce } from '../support/scenarios.js';
 import { makeTestDirectory } from '../support/test-directory.js';

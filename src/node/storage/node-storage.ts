@@ -17,7 +17,7 @@ import type { MessageRequest, StorageControl, StoredResponse } from '../control/
 import type { LogDisk, LogProgress, SyncMode } from './log/log-disk.js';
 import type { LogStore } from './log/log-store.js';
 import type { MetadataRecord } from './log/records.js';
-import type { PeerStore } from './neighborhood.js';
+import type { PeerStore } from './peer-store.js';
 import type { NodeStorageOptions, StorageClock, StorageHost } from './storage-host.js';
 
 /** Interval between syncs in the sync mode `interval`. A power failure can lose the writes of this period. */

@@ -22,7 +22,7 @@ import type { SigningOptions } from '../../core/rumors/signatures.js';
 import type { DiagnosticReporter } from '../logging/logger.js';
 import type { SigningFiles } from '../open-signing.js';
 import { processMemory } from '../process-memory.js';
-import { type Directories, resolveDirectories } from '../storage/blobs/disk.js';
+import { type Directories, resolveDirectories } from '../storage/blobs/file-store.js';
 import { openDataDirectory, type Volume } from '../storage/blobs/volume.js';
 import { checkSyncMode, type SyncMode } from '../storage/log/log-disk.js';
 import type { Retention } from '../storage/log/log-store.js';

@@ -7,7 +7,7 @@ import { roundToMicroseconds } from '../scenario/links/link-rule.js';
 import type { EngineKind } from '../scenario/scenario-node.js';
 import type { GraphMeasures } from '../scenario/topology/measures.js';
 import { isStrategyTraffic, type LinkHistory, type Traffic, type TrafficLoad } from './link-history.js';
-import type { CustomMetricReport } from './measures.js';
+import type { CustomMetricReport } from './custom-metrics.js';
 import { NO_NODE, type RecordedAction, type Recorder, type RumorRecord } from './recorder.js';
 import { type Distribution, distribution, percentile } from './statistics.js';
 

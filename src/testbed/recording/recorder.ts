@@ -7,7 +7,7 @@ import type { EventKind, NodeEvent } from '../../core/protocol/events.js';
 import type { NetworkObserver, NodeStateChange } from '../engines/network-observer.js';
 import { roundToMicroseconds } from '../scenario/links/link-rule.js';
 import { TrafficLoad } from './link-history.js';
-import { CustomMetricCollector } from './measures.js';
+import { CustomMetricCollector } from './custom-metrics.js';
 
 /** A timestamped, human-readable description of an action on the network. */
 export interface RecordedAction {

@@ -1,4 +1,4 @@
-import type { CustomMetricSample } from '../recording/measures.js';
+import type { CustomMetricSample } from '../recording/custom-metrics.js';
 import { type Distribution, distribution } from '../recording/statistics.js';
 import type { Scenario } from '../scenario/scenario.js';
 import type { ChartData } from './chart-data.js';

@@ -4,7 +4,7 @@ import { settings } from '../../core/protocol/settings.js';
 import { VERSION } from '../../version.js';
 import { formatSeconds } from '../checker/format.js';
 import { type EvidenceItem, evidenceItems } from '../checker/result.js';
-import { SAMPLE_COLUMNS } from '../recording/measures.js';
+import { SAMPLE_COLUMNS } from '../recording/custom-metrics.js';
 import type { Scenario } from '../scenario/scenario.js';
 import { notesOf, strategyOf } from '../scenario/strategy.js';
 import { parseStrategyReference } from '../scenario/strategy-reference.js';

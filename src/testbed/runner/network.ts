@@ -10,7 +10,7 @@ import { type ConvergenceTarget, makeConvergenceCheck } from '../engines/converg
 import { InvariantViolationError } from '../engines/emulated/invariants.js';
 import type { Engine } from '../engines/engine.js';
 import { LinkHistory } from '../recording/link-history.js';
-import type { CustomMetricCollector } from '../recording/measures.js';
+import type { CustomMetricCollector } from '../recording/custom-metrics.js';
 import { buildReport, type NetworkReport } from '../recording/network-report.js';
 import { NO_NODE, Recorder, type RumorRecord } from '../recording/recorder.js';
 import type { CheckedReport } from '../report/results.js';

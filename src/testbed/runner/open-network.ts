@@ -10,7 +10,7 @@ import type { RunObserverFactory } from '../engines/network-observer.js';
 import type { EngineOptions } from '../engines/options.js';
 import { runInSlices } from '../engines/time-slicing.js';
 import type { ProgramPool } from '../external/stdio/program-pool.js';
-import { CustomMetricCollector } from '../recording/measures.js';
+import { CustomMetricCollector } from '../recording/custom-metrics.js';
 import { checkAttached, checkProtocols } from '../scenario/checks/scenario.js';
 import { ActiveFaults } from '../scenario/faults/active-faults.js';
 import type { LinkFault } from '../scenario/faults/fault.js';

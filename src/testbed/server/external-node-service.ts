@@ -29,7 +29,7 @@ import * as api from '../../gen/peerster/v1/node.js';
 import { Waiter } from '../../node/control/change-notifier.js';
 import type { NodeView, ReadonlyNodeControl } from '../../node/control/node-control.js';
 import type { ParsedLine } from '../../node/logging/line-reader.js';
-import { resolveUnder } from '../../node/storage/blobs/disk.js';
+import { resolveUnder } from '../../node/storage/blobs/file-store.js';
 import { sha256 } from '../../node/storage/blobs/sha256.js';
 import { openFile, resizePieces } from '../../node/storage/blobs/stored-file.js';
 import { ensureDirectory } from '../../node/storage/ensure-directory.js';

@@ -12,7 +12,7 @@ import { NodeHarness, peer, SELF, vector } from '../../core/node-harness.js';
 import { refusal } from '../../support/refusal.js';
 import { newDirectory } from '../../support/test-directory.js';
 import { TestLogDisk } from './log/test-log-disk.js';
-import { StorageHarness } from './stored-node.js';
+import { StorageHarness } from './storage-harness.js';
 
 test.each([
   ['restores a trusted peer', 0, [peer(1)]],

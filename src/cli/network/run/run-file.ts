@@ -10,7 +10,7 @@ import { PeersterError } from '../../../core/protocol/errors.js';
 import { Random } from '../../../core/protocol/random.js';
 import { type CreateNetworkRequest, NetworkEngine, Replay } from '../../../gen/peerster/v1alpha/network.js';
 import type { RunObserverFactory } from '../../../testbed/engines/network-observer.js';
-import type { ShiVizLog } from '../../../testbed/recording/capture/clock-log.js';
+import type { ShiVizLog } from '../../../testbed/recording/capture/shiviz-log.js';
 import { type ChartData, collectChartData } from '../../../testbed/report/chart-data.js';
 import type { StrategyRuns } from '../../../testbed/report/comparison.js';
 import { csvRowsOf, measuresCsv } from '../../../testbed/report/exports.js';
@@ -389,6 +389,6 @@ async function openClockLog(path: string, nodes: number): Promise<ShiVizLog> {
     throw new UsageError(
       `--shiviz supports at most ${formatNumber(MOST_LOGGED_NODES)} nodes because ShiViz draws one column per node; use fewer nodes or --pcap`,
     );
-  const { ShiVizLog: Log } = await import('../../../testbed/recording/capture/clock-log.js');
+  const { ShiVizLog: Log } = await import('../../../testbed/recording/capture/shiviz-log.js');
   return withUsageErrors(() => new Log(path));
 }

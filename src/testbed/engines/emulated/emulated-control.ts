@@ -19,7 +19,7 @@ import type {
   StorageControl,
   StoredResponse,
 } from '../../../node/control/node-control.js';
-import { NodeControlBase } from '../../../node/control/node-listeners.js';
+import { NodeControlBase } from '../../../node/control/node-control-base.js';
 import type { PacketCounters } from '../../../wire/packet-counters.js';
 import type { LogDisks } from './log-disks.js';
 import { concatenate, type MemoryDisk } from './memory-disk.js';

@@ -5,7 +5,7 @@ import { invalidRequest } from '../../../core/protocol/errors.js';
 import { ensureDirectory } from '../../../node/storage/ensure-directory.js';
 import type { ObservedNodeInfo, RunObserver } from '../../engines/network-observer.js';
 import type { SocketAddress } from '../../scenario/courses/course.js';
-import { BufferedFileWriter } from './growing-file.js';
+import { BufferedFileWriter } from './buffered-file-writer.js';
 
 /** Placeholder address for a node that has never been started. */
 const NO_ADDRESS: SocketAddress = { host: '0.0.0.0', port: 0 };

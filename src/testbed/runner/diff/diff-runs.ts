@@ -12,7 +12,7 @@ import {
   describeEvent,
   describeSend,
   isDescribed,
-} from '../../recording/capture/clock-log.js';
+} from '../../recording/capture/shiviz-log.js';
 import type { ScenarioRun } from '../../report/results.js';
 import type { Scenario } from '../../scenario/scenario.js';
 import { strategyOf } from '../../scenario/strategy.js';

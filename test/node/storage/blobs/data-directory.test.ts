@@ -20,7 +20,7 @@ import { seededBytes } from '../../../support/bytes.js';
 import { refusal } from '../../../support/refusal.js';
 import { requires } from '../../../support/requires.js';
 import { directoryForEachTest } from '../../../support/test-directory.js';
-import { STORE_CALLBACKS } from './store-owner.js';
+import { STORE_CALLBACKS } from './store-callbacks.js';
 
 const CHUNK = 8_192;
 

@@ -8,7 +8,7 @@ import { type FilePart, HashTree } from '../../../../src/core/files/hash-tree.js
 import { fromHex, toHex } from '../../../../src/core/hashing/hash.js';
 import { Random } from '../../../../src/core/protocol/random.js';
 import { BlockStore } from '../../../../src/node/storage/blobs/block-store.js';
-import { DownloadWriter } from '../../../../src/node/storage/blobs/disk.js';
+import { DownloadWriter } from '../../../../src/node/storage/blobs/file-store.js';
 import { OpenFile } from '../../../../src/node/storage/blobs/open-file.js';
 import { sha256 } from '../../../../src/node/storage/blobs/sha256.js';
 import { indexFile } from '../../../../src/node/storage/blobs/stored-file.js';
@@ -17,7 +17,7 @@ import { makePartialPath } from '../../../../src/node/storage/partial-files.js';
 import { seededBytes } from '../../../support/bytes.js';
 import { refusal } from '../../../support/refusal.js';
 import { directoryForEachTest } from '../../../support/test-directory.js';
-import { STORE_CALLBACKS } from './store-owner.js';
+import { STORE_CALLBACKS } from './store-callbacks.js';
 
 const CHUNK = 8_192;
 const MiB = 1_048_576;

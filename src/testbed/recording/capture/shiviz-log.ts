@@ -10,7 +10,7 @@ import type {
   RunObserver,
   RunObserverFactory,
 } from '../../engines/network-observer.js';
-import { BufferedFileWriter } from './growing-file.js';
+import { BufferedFileWriter } from './buffered-file-writer.js';
 
 /**
  * Regular expressions that match an event and the delimiter between runs. ShiViz reads them from the first two lines of

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { Time } from '../../../src/testbed/engines/time.js';
-import { CustomMetricCollector } from '../../../src/testbed/recording/measures.js';
+import { CustomMetricCollector } from '../../../src/testbed/recording/custom-metrics.js';
 
 /** Creates a custom metrics collector with a clock that the test controls. */
 function createCollector(): { readonly measures: CustomMetricCollector; readonly clock: { now: number } } {
