@@ -39,12 +39,12 @@ export function playProtocols(runs) {
       share,
       mean(play('hyparview.yaml', 5, crash(ends), 'assert=[]'), 'residue'),
     ]),
-    pushSum: play('push-sum.yaml', 5).map(({ measures }) =>
-      measures.estimate.curve.filter(({ ms }) => ms > 0 && ms % 1_000 === 0),
+    pushSum: play('push-sum.yaml', 5).map(({ customMetrics }) =>
+      customMetrics.estimate.curve.filter(({ ms }) => ms > 0 && ms % 1_000 === 0),
     ),
     sampling: Object.entries(samplings).map(([name, [healer, swapper]]) => {
       const reports = play('peer-sampling.yaml', 3, `.healer=${healer}`, `.swapper=${swapper}`, 'end=100s');
-      return { name, inDegrees: reports.flatMap(({ measures }) => measures.in_degree.values) };
+      return { name, inDegrees: reports.flatMap(({ customMetrics }) => customMetrics.in_degree.values) };
     }),
     hyparview: playLargeHyparview(),
   };

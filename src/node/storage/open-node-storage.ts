@@ -14,8 +14,8 @@ import type { LogDisk } from './log/log-disk.js';
 import { type LogStore, openLogStore } from './log/log-store.js';
 import { DAMAGE_SKIPPED_REASON, type LogReader } from './log/read-log.js';
 import { MessageRecord } from './log/records.js';
-import { LOSSES_KEY, PeerStore } from './peer-store.js';
 import { NodeStorage, VOUCHED_PREFIX } from './node-storage.js';
+import { LOSSES_KEY, PeerStore } from './peer-store.js';
 import type { NodeStorageOptions, StorageClock } from './storage-host.js';
 
 const NAME_KEY = 'name';

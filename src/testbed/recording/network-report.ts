@@ -6,8 +6,8 @@ import { IP_UDP_HEADER_BYTES } from '../../core/protocol/limits.js';
 import { roundToMicroseconds } from '../scenario/links/link-rule.js';
 import type { EngineKind } from '../scenario/scenario-node.js';
 import type { GraphMeasures } from '../scenario/topology/measures.js';
-import { isStrategyTraffic, type LinkHistory, type Traffic, type TrafficLoad } from './link-history.js';
 import type { CustomMetricReport } from './custom-metrics.js';
+import { isStrategyTraffic, type LinkHistory, type Traffic, type TrafficLoad } from './link-history.js';
 import { NO_NODE, type RecordedAction, type Recorder, type RumorRecord } from './recorder.js';
 import { type Distribution, distribution, percentile } from './statistics.js';
 

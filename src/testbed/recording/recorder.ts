@@ -6,8 +6,8 @@ import { invalidRequest } from '../../core/protocol/errors.js';
 import type { EventKind, NodeEvent } from '../../core/protocol/events.js';
 import type { NetworkObserver, NodeStateChange } from '../engines/network-observer.js';
 import { roundToMicroseconds } from '../scenario/links/link-rule.js';
-import { TrafficLoad } from './link-history.js';
 import { CustomMetricCollector } from './custom-metrics.js';
+import { TrafficLoad } from './link-history.js';
 
 /** A timestamped, human-readable description of an action on the network. */
 export interface RecordedAction {
