@@ -341,7 +341,7 @@ test("findSubmissions still finds the other participants if one participant's fi
   truncateSync(join(directory, client, 'data'), 2 ** 29 + 1);
   const { submissions } = await findSubmissions([directory], { scratch: createFiles() });
   expect(submissions).toMatchObject([
-    { name: 'Ann', problem: expect.stringContaining('too many'), isGraderFailure: true },
+    { name: 'Ann', problem: expect.stringContaining('too large to copy'), isGraderFailure: true },
     { name: 'Bob', problem: undefined },
   ]);
 });
