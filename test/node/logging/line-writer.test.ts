@@ -77,7 +77,7 @@ describe('LineWriter on standard output', () => {
       for (let i = 0; i < ${COUNT}; i++) writer.write('line ' + i + ' ' + 'x'.repeat(40) + '\\n');
       writer.flush();
       process.stderr.write('written\\n');
-      process.stdin.on('data', () => { writer.close(); process.stderr.write('dropped ' + writer.dropped + '\\n', () => process.exit(7)); });
+      process.stdin.on('data', () => { writer.close(); process.stderr.write('dropped ' + writer.droppedBytes + '\\n', () => process.exit(7)); });
     `;
     return spawn(process.execPath, ['--import', loader(), '--input-type=module', '-e', code]);
   }

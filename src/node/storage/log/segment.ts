@@ -63,7 +63,7 @@ export class Segment {
   readonly salt: number;
 
   private constructor(
-    readonly number,
+    readonly number: number,
     /** The current `LogFile.identity` of the segment file. */
     readonly identity: string,
     /** Size of the file, in bytes. `bytes` may contain only a prefix of the file. */
@@ -74,7 +74,7 @@ export class Segment {
   }
 
   /** Loads up to `maxBytes` of a segment file into memory. Disk errors propagate to the caller. */
-  static load(disk: LogDisk, number, maxBytes = Number.POSITIVE_INFINITY): Segment {
+  static load(disk: LogDisk, number: number, maxBytes = Number.POSITIVE_INFINITY): Segment {
     const file = disk.open(segmentName(number));
     try {
       const bytes = new Uint8Array(Math.min(file.size, maxBytes));

@@ -41,7 +41,7 @@ test('encodePcapFrame produces a raw IP frame that the capture reader decodes to
 
 test("TrafficCapture writes sent and received datagrams to separate files, using each node's last known address", () => {
   const addresses: (typeof ANN | undefined)[] = [ANN, BOB];
-  const observedNodes = { wall: (at: number) => 1_000 + at, addressOf: (node: number) => addresses[node] } as never;
+  const observedNodes = { toWall: (at: number) => 1_000 + at, addressOf: (node: number) => addresses[node] } as never;
   const recording = new TrafficCapture(join(directory, 'new'), 'two', observedNodes);
   const bytes = Uint8Array.of(26, 0);
   recording.sent(0, 0, 1, bytes);
