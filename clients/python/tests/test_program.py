@@ -34,7 +34,7 @@ def test_interrupted_start_leaves_no_process(tmp_path: Path) -> None:
 
 @pytest.mark.parametrize("missing", ["/nowhere/dist/peerster.cjs", "no-such-program"])
 def test_missing_program_error_explains_the_fix(missing: str) -> None:
-    with pytest.raises(PeersterError, match=f"there is no {missing}: set PEERSTER_PROGRAM to .*make build") as raised:
+    with pytest.raises(PeersterError, match=f"{missing} does not exist: .*scripts/install.sh python") as raised:
         Node.start(program_path=missing)
     assert raised.value.reason == "NOT_STARTED"
 

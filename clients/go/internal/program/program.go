@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"sync"
 	"syscall"
@@ -171,36 +172,37 @@ func (p *Process) signal(signal syscall.Signal) {
 	}
 }
 
-// find returns the command that starts peerster. It tries $PEERSTER_PROGRAM, then dist/peerster.cjs in the working
-// directory and its parents, then the PATH.
+// find returns the command that starts peerster. It tries $PEERSTER_PROGRAM, then the build in the clone from which this
+// package was compiled, then the PATH.
 func find() ([]string, error) {
 	if configured := os.Getenv(programVariable); configured != "" {
 		path, err := filepath.Abs(configured)
 		if err == nil && !exists(path) {
-			err = notFound(path)
+			err = notFound(path + " does not exist: correct " + programVariable + ", or unset it and " + installHint)
 		}
 		return commandFor(path), err
 	}
-	directory, err := os.Getwd()
-	for ; err == nil && directory != filepath.Dir(directory); directory = filepath.Dir(directory) {
-		if path := filepath.Join(directory, "dist", "peerster.cjs"); exists(path) {
+	// The source path is not absolute if the package was compiled with -trimpath.
+	if _, source, _, ok := runtime.Caller(0); ok && filepath.IsAbs(source) {
+		if path := filepath.Join(filepath.Dir(source), "../../../../dist/peerster.cjs"); exists(path) {
 			return commandFor(path), nil
 		}
 	}
 	if path, err := exec.LookPath("peerster"); err == nil {
 		return []string{path}, nil
 	}
-	return nil, notFound("peerster on the PATH")
+	return nil, notFound("cannot find the peerster program: " + installHint +
+		" (with -trimpath or vendoring, put peerster on the PATH)")
 }
+
+const installHint = "run `/path/to/peerster/scripts/install.sh go` in your module"
 
 // notFound is the error for a missing program. It matches fs.ErrNotExist.
 type notFound string
 
-func (what notFound) Error() string { return "there is no " + string(what) + ": " + hint }
+func (message notFound) Error() string { return string(message) }
 
 func (notFound) Is(target error) bool { return target == fs.ErrNotExist }
-
-const hint = "set " + programVariable + " to the dist/peerster.cjs that `make build` makes in Peerster's repository"
 
 func commandFor(path string) []string {
 	if strings.HasSuffix(path, ".cjs") {

@@ -57,7 +57,8 @@ func TestKillDoesNotWaitForOrphanedChild(t *testing.T) {
 func TestStartReportsMissingProgram(t *testing.T) {
 	t.Setenv("PEERSTER_PROGRAM", "/nowhere/dist/peerster.cjs")
 	_, _, err := program.Start(context.Background(), nil)
-	if err == nil || !strings.HasPrefix(err.Error(), "there is no /nowhere/dist/peerster.cjs: set PEERSTER_PROGRAM to ") {
+	if err == nil || !strings.HasPrefix(err.Error(), "/nowhere/dist/peerster.cjs does not exist: ") ||
+		!strings.Contains(err.Error(), "scripts/install.sh go") {
 		t.Fatalf("got %v", err)
 	}
 }

@@ -8,6 +8,7 @@ import re
 import shutil
 import signal
 import subprocess
+import sysconfig
 import threading
 from collections import deque
 from collections.abc import Mapping, Sequence
@@ -28,19 +29,23 @@ _READY_PREFIX = '{"ready":true'
 def find_program(path_option: str | None = None) -> list[str]:
     """Returns the command that runs Peerster.
 
-    The search order is ``path_option``, $PEERSTER_PROGRAM, dist/peerster.cjs in an enclosing repository, and the PATH.
+    The search order is ``path_option``, $PEERSTER_PROGRAM, dist/peerster.cjs in an enclosing repository, the scripts
+    directory of the Python environment (where scripts/install.sh links the program), and the PATH.
     Raises PeersterError with reason NOT_STARTED if the program is not found.
     """
     named = path_option or os.environ.get("PEERSTER_PROGRAM")
     builds = [parent / "dist/peerster.cjs" for parent in Path(__file__).resolve().parents]
-    for path in [Path(named).absolute()] if named else builds:
+    installed = Path(sysconfig.get_path("scripts"), "peerster")
+    for path in [Path(named).absolute()] if named else [*builds, installed]:
         if path.exists():
             return ["node", str(path)] if path.suffix == ".cjs" else [str(path)]
     found = shutil.which(named or "peerster")
     if found is None:
-        where = f"there is no {named}" if named else "there is no peerster on the PATH"
-        hint = "set PEERSTER_PROGRAM to the dist/peerster.cjs that `make build` makes in Peerster's repository"
-        raise PeersterError(grpc.StatusCode.UNAVAILABLE, f"{where}: {hint}", "NOT_STARTED")
+        problem = f"{named} does not exist" if named else "cannot find the peerster program"
+        hint = "run `/path/to/peerster/scripts/install.sh python` in your project"
+        if named:
+            hint = f"correct the path, or remove it (see PEERSTER_PROGRAM) and {hint}"
+        raise PeersterError(grpc.StatusCode.UNAVAILABLE, f"{problem}: {hint}", "NOT_STARTED")
     return [found]
 
 

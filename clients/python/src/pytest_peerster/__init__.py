@@ -38,7 +38,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     group.addoption(
         "--peerster-program",
         metavar="PATH",
-        help="path of the Peerster program (default: $PEERSTER_PROGRAM, or peerster on the PATH)",
+        help="path of the Peerster program (default: $PEERSTER_PROGRAM, or the installed peerster)",
     )
     group.addoption(
         "--peerster-engine",
