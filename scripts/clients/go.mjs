@@ -3,7 +3,6 @@ import { join } from 'node:path';
 import { countsOf, firstLine, withProgram } from '../check/outcomes.mjs';
 import { runWithRetry } from '../check/retry.mjs';
 import { check, must, run } from '../check/run.mjs';
-import { tryGoClone } from '../release/packages/go.mjs';
 
 const MODULE = 'clients/go';
 const GENERATORS = [
@@ -26,14 +25,11 @@ const NODE = 'examples/node';
 
 /**
  * Runs the tests of the modules. Resolves to outcomes. `isThorough`: vetted, which examines all that they import, too; with the race detector, for
- * which everything is compiled once more; and with real nodes that show the same once more; a module of a new user gets them from the clone.
+ * which everything is compiled once more; and with real nodes that show the same once more.
  */
 export async function testGo({ isThorough }) {
   const flags = isThorough ? ['-vet=all', '-race', '-tags=thorough'] : ['-vet=off'];
-  const more = () => [
-    check(`go: vet ${NODE}`, 'go', ['vet', './...'], { cwd: NODE }),
-    runWithRetry(() => tryGoClone(ENV)),
-  ];
+  const more = () => [check(`go: vet ${NODE}`, 'go', ['vet', './...'], { cwd: NODE })];
   return (
     await Promise.all([
       ...[MODULE, GRADER, NODE_LIBRARY].map((cwd) => testGoModule(cwd, flags)),

@@ -278,7 +278,8 @@ test('tests in Go pass, and programs run', {
     `${module}\nrequire ${library} v0.0.0\nreplace ${library} => ${ROOT}clients/go/gossipnode\n`,
   );
   writeFileSync(join(outside, 'go.sum'), readFileSync(`${ROOT}examples/grader/go.sum`));
-  for (const { name, page, text } of piecesIn('go')) {
+  // test/clients/live/readme.test.ts runs the example in README.md.
+  for (const { name, page, text } of piecesIn('go').filter((piece) => piece.page !== 'README.md')) {
     const directory = join(outside, page); // a package for each page: to link one takes seconds
     mkdirSync(directory, { recursive: true });
     writeFileSync(join(directory, `${name}_test.go`), text);

@@ -65,15 +65,6 @@ export async function tryGoRelease(directory, version, env) {
   }
 }
 
-/** The same for somebody who has a clone, with the commands of the README. */
-export function tryGoClone(env) {
-  return tryGo(
-    'go: the module of a clone in an empty one',
-    exampleOf(README, 'sh').replaceAll('/path/to/peerster', process.cwd()),
-    env,
-  );
-}
-
 function tryGo(name, commands, env) {
   const files = { 'ring_test.go': exampleOf(README, 'go') };
   return tryInEmptyDirectory(`${name}, and the example of its README`, `go mod init ring\n${commands}`, { files, env });

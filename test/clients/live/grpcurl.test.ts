@@ -38,36 +38,13 @@ describe('the transcript of the clients by hand, with grpcurl', requires('go'), 
       const server = new Server(['network', 'serve', '--port', '0', '--ready', '--tls', directory]);
       try {
         const { address } = await server.ready();
-        expect(await play(address as string, directory)).toEqual({ status: 0, said: 'everything holds\n' });
+        expect(await play(address as string, directory)).toEqual({ status: 0, said: 'PASS: all steps succeeded\n' });
       } finally {
         await server.stop();
         rmSync(directory, { recursive: true });
       }
     }),
   );
-
-  test.concurrent('the lines of the README bring a message from one node to another, where it is listed and watched', async ({
-    expect,
-  }) => {
-    const [alice, bob] = await Promise.all([programs.node('-name=alice'), programs.node('-name=bob')]);
-    const there = {
-      '127.0.0.1:10000': alice.is.uiAddress,
-      '127.0.0.1:10001': bob.is.uiAddress,
-      '127.0.0.1:5001': bob.is.gossipAddress,
-    };
-    const expected = [bob.is.gossipAddress, '"origin": "alice"', '"text": "hello"', '"text": "hello"'];
-    const commands = commandsOf('README.md');
-    expect(commands).toHaveLength(expected.length);
-    for (const [i, line] of commands.entries()) {
-      const command = line.replace(/127\.0\.0\.1:\d+/g, (address) => there[address as keyof typeof there]);
-      const answer = async () => {
-        const run = programs.run('sh', ['-c', command.replace('grpcurl', `${GRPCURL} -max-time 1`)]); // a watch has no end of its own
-        await run.exited;
-        return run.stdout;
-      };
-      await expect.poll(answer).toContain(expected[i]);
-    }
-  });
 
   test.concurrent('the lines of its page reach a node with certificates and with tokens, and it shows why it is refused', async () => {
     const directory = mkdtempSync(join(tmpdir(), 'peerster-tls-'));

@@ -1,0 +1,79 @@
+// Runs the grpcurl, Python and Go sections of README.md as a reader pastes them. Only the ports, the install prefix and
+// the path of the clone are substituted.
+import { mkdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, describe, test } from 'vitest';
+import { freePorts } from '../../../scripts/lib/free-ports.mjs';
+import { ROOT } from '../../architecture/sources.js';
+import { TestProcess } from '../../e2e/test-processes.js';
+import { requires } from '../../support/requires.js';
+import { makeTestDirectory } from '../../support/test-directory.js';
+
+/** With empty caches, Go first downloads and compiles gRPC, which takes minutes on a busy machine. */
+const TIMEOUT_MS = 900_000;
+const README = readFileSync(join(ROOT, 'README.md'), 'utf8');
+
+const directory = makeTestDirectory();
+const shells: TestProcess[] = [];
+// Unlike SIGKILL, SIGTERM lets a shell stop its nodes.
+afterAll(() => Promise.all(shells.map((shell) => shell.stop())));
+
+function readSection(heading: string): string {
+  const section = README.split(/^## /m).find((text) => text.startsWith(`${heading}\n`));
+  if (section === undefined) throw new Error(`README.md has no section "${heading}"`);
+  return section.replaceAll('/path/to/peerster/', ROOT).replaceAll('~/.local', join(directory.path, 'prefix'));
+}
+
+function joinBlocks(section: string, language: string): string {
+  return [...section.matchAll(new RegExp(`^\`\`\`${language}\\n(.*?)^\`\`\``, 'gms'))].map(([, text]) => text).join('');
+}
+
+async function runShell(cwd: string, script: string) {
+  const shell = new TestProcess('sh', ['-c', `cd '${cwd}'\n${script}`], { PEERSTER_PROGRAM: '', VIRTUAL_ENV: '' });
+  shells.push(shell);
+  const status = await shell.exited;
+  return { status, stdout: shell.stdout, output: shell.stdout + shell.stderr };
+}
+
+/** Creates the file that a section asks for in an empty project, and runs the section's commands there. */
+function runProject(heading: string, language: string) {
+  const section = readSection(heading);
+  const [, fileName] = /^Create `(.+)`:$/m.exec(section) ?? [];
+  if (fileName === undefined) throw new Error(`section "${heading}" does not name the file to create`);
+  const project = join(directory.path, language);
+  mkdirSync(project);
+  directory.write(join(language, fileName), joinBlocks(section, language));
+  return runShell(project, `set -e\n${joinBlocks(section, 'sh')}`);
+}
+
+function maskVaryingFields(json: string): string {
+  return json.replaceAll(/"(resumeToken|acceptTime)": ".+"/g, '"$1": "…"');
+}
+
+describe.concurrent('README.md', { timeout: TIMEOUT_MS }, () => {
+  test('the grpcurl commands print the documented output', requires('go', 'make'), async ({ expect }) => {
+    const documentedPorts = ['5000', '5001', '10000', '10001'];
+    const ports = await freePorts(documentedPorts.length);
+    const section = readSection('Control nodes with grpcurl').replaceAll(/\b\d{4,5}\b/g, (number) =>
+      String(ports[documentedPorts.indexOf(number)] ?? number),
+    );
+    const cleanup = `trap 'kill $alice $bob 2>/dev/null' EXIT; trap exit TERM`;
+    const { status, stdout, output } = await runShell(ROOT, `${cleanup}\n${joinBlocks(section, 'sh')}`);
+    const responses = stdout.slice(stdout.search(/^\{$/m)); // Skips the output of the installation.
+    expect(maskVaryingFields(responses), output).toBe(maskVaryingFields(joinBlocks(section, 'json')));
+    expect(status, output).toBe(0);
+  });
+
+  test('the Python example passes in an empty project', requires('python', 'make'), async ({ expect }) => {
+    const { status, output } = await runProject('Test from Python', 'python');
+    expect(status, output).toBe(0);
+    expect(output).toContain('1 passed');
+  });
+
+  test('the Go example passes in an empty project', requires('go', 'make'), async ({ expect }) => {
+    const { status, output } = await runProject('Test from Go', 'go');
+    expect(status, output).toBe(0);
+    expect(output).toMatch(/^PASS$/m);
+    expect(output).not.toContain('no tests to run');
+  });
+});
