@@ -212,7 +212,7 @@ const READERS: Partial<Record<KindField['unit'], (value: never) => unknown>> = {
   nodes: readUnresolvedPatterns,
   ends: ({ a, b }: api.NetworkLink) => [a, b],
   ids: ({ ids }: api.HealAction) => ids,
-  memory: readMemory,
+  memory: (value: api.NodeMemory) => readMemory(value),
   strategy: (value: string) => readStrategy(value),
 };
 

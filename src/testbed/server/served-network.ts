@@ -181,13 +181,7 @@ class NodeRoutes {
     if (state === 'paused')
       throw apiError('CLOSED', (say) => `${name} is paused; use ${say('ResumeNodes')} to resume it`);
     const external = engine.externalNode?.(node);
-    const isKilled = external !== undefined || engine.kind === 'processes'; // such a node has no memory to come back with
-    if (state !== 'up')
-      throw apiError(
-        'CLOSED',
-        (say) =>
-          `${name} is down; use ${say('RestartNodes')}${isKilled ? ` ${say('with memory lost')}` : ''} to restart it`,
-      );
+    if (state !== 'up') throw apiError('CLOSED', (say) => `${name} is down; use ${say('RestartNodes')} to restart it`);
     const location = external ?? engine.control(node) ?? engine.uiAddress(node);
     if (location === undefined) throw new PeersterError('CLOSED', `${name} is not reachable yet; try again`);
     const existing = this.byNode.get(node);

@@ -109,7 +109,7 @@ const CALLS: Readonly<Record<NodeCommand['name'], Call>> = {
   crash: (networks, request) => networks.crashNodes(request),
   pause: (networks, request) => networks.pauseNodes(request),
   resume: (networks, request) => networks.resumeNodes(request),
-  restart: (networks, request) => networks.restartNodes(request),
+  restart: (networks, request) => networks.restartNodes({ ...request, memory: NodeMemory.KEPT }),
   forget: (networks, request) => networks.restartNodes({ ...request, memory: NodeMemory.LOST }),
   remove: (networks, request) => networks.removeNodes(request),
 };

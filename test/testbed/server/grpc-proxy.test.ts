@@ -124,7 +124,7 @@ test('health comes from the node, and a node that stops ends its streams with CL
   expect(messagesOf(await watch.next())).toEqual([]);
   await networks.crashNodes({ nodes: { names: ['n2'] } });
   expect(await callError(watch.next())).toMatchObject({ reason: 'CLOSED' });
-  await networks.restartNodes({ nodes: { names: ['n2'] } });
+  await networks.restartNodes({ nodes: { names: ['n2'] }, memory: NodeMemory.NODE_MEMORY_KEPT });
   expect(await node('n2').getNode({})).toMatchObject({ node: { name: 'n2' } });
 });
 

@@ -101,7 +101,7 @@ test('the stream of all nodes follows them across crashes, takes in new ones, an
   await networks.crashNodes({ nodes: { names: ['n3'], all: false } });
   await node('n1').sendMessage({ text: 'b' });
   await readUntil(5);
-  await networks.restartNodes({ nodes: { names: ['n3'], all: false } });
+  await networks.restartNodes({ nodes: { names: ['n3'], all: false }, memory: NodeMemory.NODE_MEMORY_KEPT });
   await readUntil(6);
   await networks.addNodes({ nodes: [{ name: 'new', neighbors: ['n1'] }] });
   await readUntil(8);
@@ -154,13 +154,13 @@ test.each(['up', 'down'])(
     const first = node('*').watchRumors({})[Symbol.asyncIterator]();
     const { resumeToken = '' } = (await first.next()).value ?? {};
     await first.return?.(); // the connection breaks
-    await networks.restartNodes(n3);
+    await networks.restartNodes({ ...n3, memory: NodeMemory.NODE_MEMORY_KEPT });
     await node('n1').sendMessage({ text: 'new' });
     await networks.awaitConverged({});
     if (state === 'down') await networks.crashNodes(n3);
     const stream = stepReader(node('*').watchRumors({ resumeToken }));
     expect((await stream.next()).event?.$case).toBe('subscribed');
-    if (state === 'down') await networks.restartNodes(n3);
+    if (state === 'down') await networks.restartNodes({ ...n3, memory: NodeMemory.NODE_MEMORY_KEPT });
     expect(deliveries(await collect(stream, 3))).toEqual(['new at n1', 'new at n2', 'new at n3']);
   },
 );

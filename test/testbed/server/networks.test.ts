@@ -113,8 +113,9 @@ test('nodes crash, come back with or without what they held, pause, go on, come 
   const others = { names: ['n1', 'n5'] };
   for (const method of ['pauseNodes', 'resumeNodes'] as const)
     expect(await networks[method]({ nodes: { all: true } }), 'all that can').toEqual(others);
-  for (let time = 0; time < 2; time++) await networks.restartNodes({ nodes: { names: ['n4'] } });
-  await networks.restartNodes({ nodes: { names: ['n2'] } });
+  for (let time = 0; time < 2; time++)
+    await networks.restartNodes({ nodes: { names: ['n4'] }, memory: NodeMemory.NODE_MEMORY_KEPT });
+  await networks.restartNodes({ nodes: { names: ['n2'] }, memory: NodeMemory.NODE_MEMORY_KEPT });
   await networks.restartNodes({ nodes: { names: ['n3'] }, memory: NodeMemory.NODE_MEMORY_LOST });
   const held = async (name: string) => (await node(name).listMessages({})).messages.length;
   expect([await held('n2'), await held('n3')]).toEqual([1, 0]);

@@ -2,7 +2,7 @@ import { createClient, Metadata, Status } from 'nice-grpc';
 import { expect, test } from 'vitest';
 import { toDuration } from '../../../clients/typescript/src/durations.js';
 import { HealthDefinition } from '../../../src/gen/grpc/health/v1/health.js';
-import { NetworkEngine } from '../../../src/gen/peerster/v1alpha/network.js';
+import { NetworkEngine, NodeMemory } from '../../../src/gen/peerster/v1alpha/network.js';
 import { openNetwork } from '../../../src/testbed/runner/open-network.js';
 import { EMPTY_SCENARIO } from '../../../src/testbed/scenario/scenario.js';
 import { KeptLines } from '../../../src/testbed/server/kept-lines.js';
@@ -51,7 +51,7 @@ test('a node that is down or paused answers UNAVAILABLE, ends its watches, and s
     reason: 'CLOSED',
     message: 'n1 is down; use RestartNodes to restart it',
   });
-  await networks.restartNodes({ nodes: { names: ['n1'] } });
+  await networks.restartNodes({ nodes: { names: ['n1'] }, memory: NodeMemory.NODE_MEMORY_KEPT });
   const resumed = stepReader(node('n1').watchRumors({ resumeToken }));
   expect((await resumed.next()).event).toMatchObject({ $case: 'subscribed', value: { logReset: false } });
   await node('n1').sendMessage({ text: 'after' });
@@ -138,4 +138,13 @@ test('where the nodes are many, less is kept of each', async () => {
   for (const text of ['one', 'two', 'three', 'four']) await engine.publish(0, text);
   expect(lines.of(0)).toHaveLength(3);
   await engine.close();
+});
+
+test('RestartNodes discards the memory of a node if the request does not set memory', async () => {
+  const { node, networks } = await startTestNetwork('line', 1);
+  const request = { nodes: { names: ['n1'] } };
+  await node('n1').sendMessage({ text: 'hello' });
+  await networks.crashNodes(request);
+  await networks.restartNodes(request);
+  expect((await node('n1').listMessages({})).messages).toEqual([]);
 });

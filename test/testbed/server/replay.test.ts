@@ -222,7 +222,7 @@ test.each<[string, number, Partial<CreateNetworkRequest>]>([
   await networks.awaitConverged({});
   await playAgain(networks);
   await networks.crashNodes({ nodes: { names: ['n1', 'n2'] } });
-  await networks.restartNodes({ nodes: { names: ['n2'] } });
+  await networks.restartNodes({ nodes: { names: ['n2'] }, memory: NodeMemory.NODE_MEMORY_KEPT });
   await node('n2').sendMessage({ text: 'b' });
   await networks.advance({ duration: toDuration(0) });
   await networks.crashNodes({ nodes: { names: ['n2'] } });

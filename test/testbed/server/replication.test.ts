@@ -44,7 +44,7 @@ test('at the end of its time the error says how many hold the text, and a repeat
     message: '2 of 3 nodes have stored the message so far; retry with the same request_id to keep waiting',
     metadata: { replicaCount: '2', id: '2' },
   });
-  await networks.restartNodes({ nodes: { names: ['n3'] } });
+  await networks.restartNodes({ nodes: { names: ['n3'] }, memory: NodeMemory.NODE_MEMORY_KEPT });
   expect(await node('n1').sendMessage(request)).toMatchObject({ id: 2 });
   expect(await holdersOf(server, ['n1', 'n2', 'n3'], 2)).toHaveLength(3);
   expect(await callError(node('n1').sendMessage({ ...request, minReplicas: 9 }))).toMatchObject({

@@ -207,9 +207,9 @@ const COMMANDS: readonly CommandDefinition[] = [
     options: [
       new Option('--memory <mode>', 'whether the nodes keep or lose their state')
         .choices(['kept', 'lost'])
-        .default('kept'),
+        .default('lost'),
     ],
-    examples: ['restart n3 --memory lost'],
+    examples: ['restart n3', 'restart n3 --memory kept'],
     loadHandler: async () => (await loadCommands()).restart,
   },
   {

@@ -143,7 +143,7 @@ export function restartNodes(
   return served.runExclusively(async () => {
     const { engine } = served;
     const { selected, changing } = selectToChange(served, selection, RESTART);
-    const memoryKind = readMemory(memory);
+    const memoryKind = readMemory(memory, 'lost'); // Only this mode works on every engine.
     await Promise.all(changing.map((node) => engine.restart(node, memoryKind)));
     if (changing.length > 0)
       served.commands.add(toCommand({ do: 'restart', nodes: namesOf(engine, changing), memory: memoryKind }));
