@@ -1,18 +1,19 @@
-// Two nodes in one process: one shares a file, the other searches for it and gets it. After `make build`: node examples/files.mjs
+// Runs two nodes in one process. Alice shares a file, and Bob searches for it and downloads it.
+// Usage: make build && node examples/files.mjs
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { Node } from 'peerster';
+import { EmbeddedNode } from 'peerster';
 
 const directory = await mkdtemp(join(tmpdir(), 'peerster-example-'));
-const alice = await Node.open({ name: 'alice' });
-const bob = await Node.open({
+const alice = await EmbeddedNode.open({ name: 'alice' });
+const bob = await EmbeddedNode.open({
   name: 'bob',
-  peers: [alice.gossipAddress],
+  peers: [alice],
   directories: { downloads: join(directory, '_Downloads') },
 });
 
-// Each needs a route to the other, and learns it from the other's messages.
+// Downloads need routes in both directions. A node learns a route from the other node's messages.
 await Promise.all([alice.send('hello from alice'), bob.send('hello from bob')]);
 await Promise.all([alice.awaitRumors({ bob: 1 }), bob.awaitRumors({ alice: 1 })]);
 

@@ -1,17 +1,19 @@
-// Two nodes in one process: one publishes, the other watches. After `make build`: node examples/library.mjs
-import { Node } from 'peerster';
+// Runs two nodes in one process. Bob publishes a message and Alice watches for it.
+// Usage: make build && node examples/library.mjs
+import { EmbeddedNode } from 'peerster';
 
-const alice = await Node.open({ name: 'alice' });
-const bob = await Node.open({ name: 'bob', peers: [alice.gossipAddress] });
+const alice = await EmbeddedNode.open({ name: 'alice' });
+const bob = await EmbeddedNode.open({ name: 'bob', peers: [alice] });
 
-await bob.send('hello from bob');
-await alice.awaitRumors({ bob: 1 }, { timeout: 5_000 });
+const sent = await bob.send('hello from bob');
+await alice.awaitMessage(sent, { timeout: 5_000 });
 
 for await (const { offset, origin, id, text, receivedFrom } of alice.watch({ from: 'beginning' })) {
-  console.log(`${offset}: ${origin} ${id} by way of ${receivedFrom}: ${text}`);
+  console.log(`${offset}: ${origin} ${id} via ${receivedFrom}: ${text}`);
   break;
 }
-console.log('peers of alice:', alice.peers.map(({ address }) => address).join());
+const addresses = alice.peers().map(({ address }) => address);
+console.log('peers of alice:', addresses.join());
 
 await alice.close();
 await bob.close();

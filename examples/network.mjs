@@ -1,16 +1,16 @@
-// Six emulated nodes in this process: a message is stopped by a cut, and arrives once it is healed. After `make build`: node examples/network.mjs
-import { Network } from 'peerster';
+// Emulates six nodes in this process. A partition blocks a message, which arrives after the partition is healed.
+// Usage: make build && node examples/network.mjs
+import { createEmbeddedNetwork } from 'peerster';
 
-const network = await Network.create({ shape: { $case: 'topology', value: { name: 'line', nodes: 6 } }, seed: 7n });
+const network = await createEmbeddedNetwork({ topology: 'line', nodes: 6, seed: 7 });
 
-const cut = await network.partition(['n1..n3']);
+await network.partition(['n1', 'n2', 'n3']);
 await network.node('n1').send('hello');
-await network.advance(2_000); // virtual ms: no time passes for you
+await network.advance(2_000); // Two seconds of virtual time pass almost instantly.
 console.log((await network.explain({ origin: 'n1', id: 1, node: 'n6' })).description);
 
-await network.heal([cut]);
+await network.heal();
 await network.awaitConverged();
-for await (const { origin, id, text } of network.node('n6').messages())
-  console.log(`n6 holds ${origin} ${id}: ${text}`);
+for await (const { origin, id, text } of network.node('n6').messages()) console.log(`n6 has ${origin} ${id}: ${text}`);
 
 await network.close();

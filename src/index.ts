@@ -1,19 +1,37 @@
-// The package as a library: `import { Network, Node } from 'peerster'`.
+/**
+ * `peerster`: runs a node ({@link EmbeddedNode}) or an emulated network ({@link createEmbeddedNetwork}) in this process,
+ * and defines the types for custom dissemination strategies.
+ *
+ * `Node`, `Network` and `PeersterError` are the same classes as in `peerster/client`.
+ *
+ * @packageDocumentation
+ */
 
-export type {
-  AwaitOptions,
-  DownloadOptions,
-  DownloadProgress,
-  EmbeddedNodeOptions as NodeOptions,
-  FileSummary,
-  Message,
-  NodeFiles,
-  SearchOptions,
-  SendOptions,
-  VersionVector,
-  WatchOptions,
+export {
+  faults,
+  MessageKind,
+  Network,
+  NetworkEngine,
+  type NetworkOptions,
+  Node,
+  NodeState,
+  PeersterError,
+  StatusCode,
+  type VersionVector,
+} from '../clients/typescript/src/index.js';
+export type { DownloadOptions, DownloadProgress, FileSummary, NodeFiles } from './api/embedded-files.js';
+export {
+  EmbeddedNode,
+  type EmbeddedNodeOptions,
+  type EmbeddedSendOptions,
+  type EmbeddedWaitOptions,
+  type EmbeddedWatchOptions,
+  type Message,
+  type PeerSummary,
+  type RouteSummary,
+  resolveSettings,
+  type SearchOptions,
 } from './api/embedded-node.js';
-export { EmbeddedNode as Node, type PeerSummary, type RouteSummary } from './api/embedded-node.js';
 export type {
   PerPeer,
   Strategy,
@@ -22,7 +40,7 @@ export type {
   StrategyParameters,
 } from './core/dissemination/strategy.js';
 export type { Peer } from './core/protocol/context.js';
-export { type ErrorCode, PeersterError } from './core/protocol/errors.js';
+export type { ErrorCode as ErrorReason } from './core/protocol/errors.js';
 export {
   type DropReason,
   EVENT_KINDS,
@@ -38,7 +56,6 @@ export {
   SETTING_NAMES,
   type SettingName,
   type Settings,
-  settings,
 } from './core/protocol/settings.js';
-export { EmbeddedNetwork as Network } from './testbed/server/embedded-network.js';
+export { createEmbeddedNetwork } from './testbed/server/embedded-network.js';
 export { VERSION } from './version.js';

@@ -1,35 +1,126 @@
+// The library's gossip node, which runs in the caller's process on a real UDP socket. Its methods mirror those of the
+// gRPC client (clients/typescript/src/node.ts) and throw the same error type, but queries are synchronous.
+
+import { formatObject, INSPECT } from '../../clients/typescript/src/inspect.js';
+import type { NodeOrAddress } from '../../clients/typescript/src/node.js';
+import type { VersionVector } from '../../clients/typescript/src/values.js';
 import type { BUILT_IN_STRATEGIES } from '../core/dissemination/built-in-strategies.js';
 import type { StrategyFactory } from '../core/dissemination/strategy.js';
-import type { LocalFile } from '../core/files/catalog.js';
 import { formatAddress } from '../core/protocol/address.js';
 import type { EventKind, Match, NodeEvent } from '../core/protocol/events.js';
+import { type Settings, settings } from '../core/protocol/settings.js';
 import type { LogEntry, LogEntryKind, MessageLog } from '../core/rumors/log.js';
 import { awaitVector, ChangeNotifier } from '../node/control/change-notifier.js';
-import { cancelDownload, followDownload, followSearch, type TransferProgress } from '../node/control/follow-files.js';
-import type { NodeControl } from '../node/control/node-control.js';
+import { followSearch } from '../node/control/follow-files.js';
 import { LineFormatter, PRINTED_KINDS } from '../node/logging/line-formatter.js';
 import { openUdpNode, type UdpNodeOptions } from '../node/udp/open-udp-node.js';
 import type { UdpNode } from '../node/udp/udp-node.js';
 import { VERSION } from '../version.js';
+import { NodeFiles } from './embedded-files.js';
+import { throwPublic, withPublicErrors } from './public-errors.js';
 import type { GrpcServer } from './serve-node.js';
 
+/** Options of {@link EmbeddedNode.open}. */
+export interface EmbeddedNodeOptions
+  extends Omit<UdpNodeOptions, 'connections' | 'gossipAddress' | 'peers' | 'strategy'> {
+  /** Initial peers, as nodes or as `host:port`. Host names that do not resolve yet are retried. */
+  readonly peers?: readonly NodeOrAddress[] | undefined;
+  /** Dissemination strategy: a built-in name, or a function that creates a custom strategy. Default: `tree`. */
+  readonly strategy?: keyof typeof BUILT_IN_STRATEGIES | StrategyFactory | undefined;
+  /** UDP address to listen on, as `host:port`. Default: a free port on 127.0.0.1. */
+  readonly gossipAddress?: string | undefined;
+  /** Port for the gRPC API, or 0 for a free port. By default, the node serves no API and does not load gRPC. */
+  readonly uiPort?: number | undefined;
+  /** Host for the gRPC API. Default: 127.0.0.1. */
+  readonly uiHost?: string | undefined;
+  /** Certificate directory, which enables mutual TLS for the API. Missing certificates are created. */
+  readonly tls?: string | undefined;
+  /** File of bearer tokens that the API accepts. The file is created if it is missing. */
+  readonly tokenFile?: string | undefined;
+  /** Allows a `uiHost` that other machines can reach without TLS. Default: false. */
+  readonly insecure?: boolean | undefined;
+}
+
+/** Options of {@link EmbeddedNode.send}. */
+export interface EmbeddedSendOptions {
+  /** Name of the destination node of a private message. Default: publish a rumor to all nodes. */
+  readonly to?: string | undefined;
+}
+
+/** Options of {@link EmbeddedNode.watch}. */
+export interface EmbeddedWatchOptions {
+  /** Start of the watch: the next new message, the oldest message, or a message's offset. Default: `now`. */
+  readonly from?: 'now' | 'beginning' | number | undefined;
+  /** Ends the watch without an error. */
+  readonly signal?: AbortSignal | undefined;
+}
+
+/** Options of {@link EmbeddedNode.awaitRumors} and {@link EmbeddedNode.awaitMessage}. */
+export interface EmbeddedWaitOptions {
+  /** Maximum wait, in milliseconds. Default: no limit. */
+  readonly timeout?: number | undefined;
+  /** Cancels the wait, which then rejects with the signal's reason. */
+  readonly signal?: AbortSignal | undefined;
+}
+
+/** Options of {@link EmbeddedNode.search}. */
+export interface SearchOptions {
+  /** Maximum number of nodes to reach, in a single round. By default, the search expands until it has two full matches. */
+  readonly budget?: number | undefined;
+  /** Cancels the search. */
+  readonly signal?: AbortSignal | undefined;
+}
+
+/** A message in the log of an embedded node. */
+export interface Message {
+  /** Position in the log, starting at 1. */
+  readonly offset: number;
+  /** Whether the message is a rumor, a simple message or a private message. */
+  readonly kind: LogEntryKind;
+  /** Name of the node that published the message. */
+  readonly origin: string;
+  /** The origin's sequential ID, starting at 1. Zero for simple and private messages. */
+  readonly id: number;
+  /** The payload. */
+  readonly text: string;
+  /** Name of the destination node of a private message. Undefined for other kinds. */
+  readonly destination: string | undefined;
+  /** `ip:port` of the peer that first delivered the message. Undefined if this node published it. */
+  readonly receivedFrom: string | undefined;
+  /** Time at which this node accepted the message. */
+  readonly time: Date;
+}
+
+/** An entry in the peer list. */
 export interface PeerSummary {
-  /** `ip:port`. */
+  /** The peer's gossip address, as `ip:port`. */
   readonly address: string;
-  /** Given by the user; otherwise learned from a datagram. */
+  /** True if the user added the peer, false if the node discovered it from an incoming packet. */
   readonly configured: boolean;
-  /** Undefined: never. */
+  /** Time of the last packet from the peer. Undefined if there was none. */
   readonly lastHeard: Date | undefined;
 }
 
+/** An entry in the routing table. */
 export interface RouteSummary {
+  /** Name of the destination node. */
   readonly destination: string;
-  /** `ip:port` of the neighbor that packets for it go to. */
+  /** `ip:port` of the peer to which packets for the destination are sent. */
   readonly nextHop: string;
 }
 
-/** A gossip node in this process. Made by `Node.open`, ended by `close` (or `await using`). */
+/**
+ * A gossip node that runs in this process. To control a node in another process, use `Node`.
+ *
+ * @example
+ * ```ts
+ * await using alice = await EmbeddedNode.open({ name: 'alice' });
+ * await using bob = await EmbeddedNode.open({ name: 'bob', peers: [alice] });
+ * await alice.awaitMessage(await bob.send('hello'));
+ * ```
+ */
 export class EmbeddedNode implements AsyncDisposable {
+  /** File sharing and downloads. */
   readonly files: NodeFiles;
   private readonly notifier: ChangeNotifier;
   private server: GrpcServer | undefined;
@@ -39,53 +130,69 @@ export class EmbeddedNode implements AsyncDisposable {
     this.files = new NodeFiles(udp, this.notifier);
   }
 
-  /** Throws INVALID_NAME, INVALID_ADDRESS (also for a port in use), INVALID_SETTING or DISK_FAILED; nothing is left open then. */
+  /**
+   * Starts a node. If the call fails, no socket or file is left open.
+   *
+   * @throws {PeersterError} `INVALID_NAME`, `INVALID_ADDRESS` (also if a port is in use), `INVALID_SETTING`,
+   *   `INVALID_REQUEST` or `DISK_FAILED`.
+   */
   static async open(options: EmbeddedNodeOptions): Promise<EmbeddedNode> {
-    const node = new EmbeddedNode(
-      await openUdpNode({ ...options, gossipAddress: options.gossipAddress ?? '127.0.0.1:0' }),
-    );
+    const { gossipAddress = '127.0.0.1:0', peers } = options;
+    const udp = await openUdpNode({ ...options, gossipAddress, peers: peers?.map(addressOf) }).catch(throwPublic);
+    const node = new EmbeddedNode(udp);
     try {
       if (options.uiPort !== undefined) await node.serve(options.uiPort, options);
     } catch (error) {
       await node.close();
-      throw error;
+      throwPublic(error);
     }
     return node;
   }
 
+  /** The node's name, which is the origin of its messages. */
   get name(): string {
     return this.udp.info.name;
   }
 
-  /** `ip:port` as others should write it. */
+  /** The address at which peers reach the node, as `ip:port`. */
   get gossipAddress(): string {
     return this.udp.info.gossipAddress;
   }
 
-  /** `ip:port` of the gRPC API; empty where there is none. */
+  /** Address of the gRPC API, as `ip:port`. Empty if the node serves no API. */
   get uiAddress(): string {
     return this.udp.info.uiAddress;
   }
 
-  /** Aborted when the node begins to close, also by a Shutdown call. */
+  /** A signal that aborts when the node starts to close, including after a Shutdown RPC. */
   get closing(): AbortSignal {
     return this.udp.closing;
   }
 
   /**
-   * Publishes a text, or sends it to one node; resolves once this node has accepted it, and saved it where there is a data directory. Throws
-   * INVALID_TEXT, TEXT_TOO_LONG, IDS_EXHAUSTED, NO_ROUTE, CLOSED, WRITE_FAILED.
+   * Publishes a rumor to all nodes, or sends a private message if `to` is set. Resolves when this node has accepted the
+   * message and, if the node has a data directory, persisted it.
+   *
+   * @param text - The payload: 1 to 8,192 bytes of UTF-8.
+   * @throws {PeersterError} `INVALID_TEXT`, `TEXT_TOO_LONG`, `IDS_EXHAUSTED`, `NO_ROUTE`, `WRITE_FAILED` or `CLOSED`.
    */
-  async send(text: string, { to }: SendOptions = {}): Promise<Message> {
-    await this.udp.ready();
-    const { entry, position } = this.udp.command((node) =>
-      to === undefined ? node.publish(text) : node.services.sendPrivate(text, to),
-    );
-    await this.udp.storage?.saved();
-    return messageOf(entry, position, (at) => this.udp.wallTime(at));
+  send(text: string, { to }: EmbeddedSendOptions = {}): Promise<Message> {
+    return withPublicErrors(async () => {
+      await this.udp.ready();
+      const { entry, position } = this.udp.command((node) =>
+        to === undefined ? node.publish(text) : node.services.sendPrivate(text, to),
+      );
+      await this.udp.storage?.saved();
+      return this.toMessage(entry, position);
+    });
   }
 
-  /** The messages from an offset on, by default all that are kept, oldest first. Throws RESUME_TOKEN_EXPIRED. */
+  /**
+   * Returns the messages in the log, oldest first.
+   *
+   * @param from - Offset of the first message. Default: the oldest message that the node retains.
+   * @throws {PeersterError} `RESUME_TOKEN_EXPIRED` if the node has discarded the message at `from`.
+   */
   messages(from?: number): Message[] {
     const log = this.udp.query((node) => node.log);
     const start = from === undefined ? log.oldest : from - 1;
@@ -93,46 +200,76 @@ export class EmbeddedNode implements AsyncDisposable {
     return Array.from({ length: count }, (_, index) => this.messageAt(log, start + index));
   }
 
-  /** Every message from now or from an offset on, each once and in log order. Ends when the node closes. */
-  watch({ from = 'now', signal }: WatchOptions = {}): AsyncGenerator<Message, void> {
+  /**
+   * Yields each message exactly once, in log order, until the node closes. The start position is fixed at the time of
+   * this call.
+   *
+   * @throws {PeersterError} `RESUME_TOKEN_EXPIRED` if the node discards messages before the caller reads them.
+   */
+  watch({ from = 'now', signal }: EmbeddedWatchOptions = {}): AsyncGenerator<Message, void> {
     const log = this.udp.query((node) => node.log);
     const start = from === 'now' ? log.end : from === 'beginning' ? log.oldest : from - 1;
     return this.follow(log, start, signal);
   }
 
-  /** The nodes that this one knows the way to. */
-  get routes(): readonly RouteSummary[] {
+  /** Returns the routing table, which has the next hop for each known destination. */
+  routes(): readonly RouteSummary[] {
     const routes = this.udp.query((node) => node.routes.list());
     return routes.map(({ destination, nextHop }) => ({ destination, nextHop: formatAddress(nextHop) }));
   }
 
   /**
-   * Searches for files of other nodes by keywords in their names: each match as it comes, and again where its chunks changed. Whoever stops
-   * reading ends the search. Throws INVALID_REQUEST, TOO_MANY_SEARCHES, INVALID_STATE (simple mode), CLOSED.
+   * Searches other nodes for files whose names contain any of the keywords. A match is repeated when its list of chunks
+   * changes. The search is canceled when the caller stops reading.
+   *
+   * @throws {PeersterError} `INVALID_REQUEST`, `TOO_MANY_SEARCHES`, `INVALID_STATE` in simple mode, or `CLOSED`.
    */
   async *search(keywords: readonly string[], { budget = 0, signal }: SearchOptions = {}): AsyncGenerator<Match, void> {
-    const search = this.udp.command(({ services }) => services.searches.start(keywords, budget));
+    const search = withPublicErrors(() =>
+      this.udp.command(({ services }) => services.searches.start(keywords, budget)),
+    );
     try {
       yield* followSearch(this.udp, this.notifier, search, signal);
+    } catch (error) {
+      throwPublic(error);
     } finally {
       if (!this.closing.aborted) this.udp.command(({ services }) => services.searches.cancel(search.id));
     }
   }
 
-  /** For each origin the last id up to which all is held. */
-  versionVector(): ReadonlyMap<string, number> {
-    return new Map(this.udp.query((node) => node.vector()).map(({ identifier, nextId }) => [identifier, nextId - 1]));
+  /** Returns, for each origin, the highest ID up to which the node has every rumor. */
+  versionVector(): VersionVector {
+    const entries = this.udp.query((node) => node.vector());
+    return Object.fromEntries(entries.map(({ identifier, nextId }) => [identifier, nextId - 1]));
   }
 
-  /** Resolves once the node holds at least the vector. Throws TIMED_OUT (with what is missing), CLOSED, or the signal's reason. */
-  awaitRumors(vector: VersionVector, { timeout = Number.POSITIVE_INFINITY, signal }: AwaitOptions = {}): Promise<void> {
+  /**
+   * Waits until the node has every rumor that a version vector covers.
+   *
+   * @param vector - The last required ID of each origin, for example `{ alice: 3 }`.
+   * @throws {PeersterError} `TIMED_OUT` (`metadata.missing` lists the missing IDs) or `CLOSED`.
+   */
+  awaitRumors(
+    vector: VersionVector | ReadonlyMap<string, number>,
+    { timeout = Number.POSITIVE_INFINITY, signal }: EmbeddedWaitOptions = {},
+  ): Promise<void> {
     const lastIds: [string, number][] = vector instanceof Map ? [...vector] : Object.entries(vector);
-    const wanted = lastIds.map(([origin, lastId]) => [origin, lastId + 1] as const);
-    return awaitVector(this.udp, this.notifier, wanted, { timeout, signal });
+    const nextIds = lastIds.map(([origin, lastId]) => [origin, lastId + 1] as const);
+    return withPublicErrors(() => awaitVector(this.udp, this.notifier, nextIds, { timeout, signal }));
   }
 
-  /** Configured peers first, in the order in which they were given. */
-  get peers(): readonly PeerSummary[] {
+  /**
+   * Waits until the node has a rumor. Returns immediately for private and simple messages, which have no ID.
+   *
+   * @param message - The result of `send` on any node.
+   * @throws {PeersterError} `TIMED_OUT` or `CLOSED`.
+   */
+  awaitMessage(message: Pick<Message, 'origin' | 'id'>, options: EmbeddedWaitOptions = {}): Promise<void> {
+    return this.awaitRumors({ [message.origin]: message.id }, options);
+  }
+
+  /** Returns the node's peers. Configured peers come first, in the order in which they were added. */
+  peers(): readonly PeerSummary[] {
     return this.udp
       .query((node) => node.listPeers())
       .map(({ peer, configured, heardAt }) => ({
@@ -142,44 +279,80 @@ export class EmbeddedNode implements AsyncDisposable {
       }));
   }
 
-  /** Makes `host:port` a configured peer. Throws INVALID_ADDRESS, TOO_MANY_PEERS, CLOSED. */
-  async addPeer(address: string): Promise<void> {
-    const peer = await this.udp.resolve(address);
-    this.udp.command((node) => node.addPeer(peer));
-    await this.savePeers();
+  /**
+   * Adds a configured peer.
+   *
+   * @param peer - A node, or its gossip address as `host:port`.
+   * @throws {PeersterError} `INVALID_ADDRESS`, `TOO_MANY_PEERS` or `CLOSED`.
+   */
+  addPeer(peer: NodeOrAddress): Promise<void> {
+    return withPublicErrors(async () => {
+      const resolved = await this.udp.resolve(addressOf(peer));
+      this.udp.command((node) => node.addPeer(resolved));
+      await this.savePeers();
+    });
   }
 
-  /** Forgets a peer. False if there was none of this address. Throws INVALID_ADDRESS, CLOSED. */
-  async removePeer(address: string): Promise<boolean> {
-    const peer = await this.udp.resolve(address);
-    const wasPeer = this.udp.command((node) => node.removePeer(peer));
-    await this.savePeers();
-    return wasPeer;
+  /**
+   * Removes a peer. The node discovers the peer again if the peer sends another packet.
+   *
+   * @param peer - A node, or its gossip address as `host:port`.
+   * @returns False if the node had no such peer.
+   * @throws {PeersterError} `INVALID_ADDRESS` or `CLOSED`.
+   */
+  removePeer(peer: NodeOrAddress): Promise<boolean> {
+    return withPublicErrors(async () => {
+      const resolved = await this.udp.resolve(addressOf(peer));
+      const wasPeer = this.udp.command((node) => node.removePeer(resolved));
+      await this.savePeers();
+      return wasPeer;
+    });
   }
 
-  /** Calls `listener` with every event of these kinds as it happens. Returns the way to stop it. */
+  /**
+   * Calls `listener` for each event of the given kinds.
+   *
+   * @returns A function that removes the listener.
+   */
   onEvent(kinds: Iterable<EventKind>, listener: (event: NodeEvent) => void): () => void {
     return this.udp.onEvent(new Set(kinds), listener);
   }
 
-  /** Calls `listener` with the lines that `peerster node` prints, as they come, each with its line end. Returns the way to stop it. */
+  /**
+   * Calls `listener` with the text that `peerster node` would print for each event: one or more newline-terminated lines.
+   *
+   * @returns A function that removes the listener.
+   */
   onOutput(listener: (lines: string) => void): () => void {
-    const lines = new LineFormatter(() => this.udp.query((node) => node.neighbors));
+    const formatter = new LineFormatter(() => this.udp.query((node) => node.neighbors));
     return this.udp.onEvent(PRINTED_KINDS, (event) => {
-      const text = lines.format(event);
+      const text = formatter.format(event);
       if (text !== '') listener(text);
     });
   }
 
-  /** Closes the sockets at once; resolves once everything is gone. May be called again. */
-  async close(): Promise<void> {
-    this.udp.close();
-    await this.server?.close();
-    await this.udp.closed;
+  /** Closes the sockets immediately, and resolves when all resources have been released. Safe to call repeatedly. */
+  close(): Promise<void> {
+    return withPublicErrors(async () => {
+      this.udp.close();
+      await this.server?.close();
+      await this.udp.closed;
+    });
   }
 
+  /** Calls {@link EmbeddedNode.close} at the end of an `await using` block. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
+  }
+
+  /** Returns the node's name and addresses. */
+  toString(): string {
+    const { name, gossipAddress, uiAddress } = this;
+    return formatObject('EmbeddedNode', { name, gossipAddress, uiAddress });
+  }
+
+  [INSPECT](): string {
+    return this.toString();
   }
 
   private async savePeers(): Promise<void> {
@@ -187,7 +360,7 @@ export class EmbeddedNode implements AsyncDisposable {
     await this.udp.storage?.saved();
   }
 
-  /** It holds nothing but its position, so a slow reader lags; one that lags behind what the log keeps gets RESUME_TOKEN_EXPIRED. */
+  /** Yields log entries from `start`. The generator stores only its position, so a slow reader uses no extra memory. */
   private async *follow(
     log: MessageLog,
     start: number,
@@ -206,178 +379,41 @@ export class EmbeddedNode implements AsyncDisposable {
   }
 
   private messageAt(log: MessageLog, position: number): Message {
-    return messageOf(log.at(position), position, (at) => this.udp.wallTime(at));
+    return withPublicErrors(() => this.toMessage(log.at(position), position));
+  }
+
+  private toMessage({ kind, origin, id, text, destination, receivedFrom, at }: LogEntry, position: number): Message {
+    return {
+      offset: position + 1,
+      kind,
+      origin,
+      id,
+      text,
+      destination,
+      receivedFrom: receivedFrom && formatAddress(receivedFrom),
+      time: new Date(this.udp.wallTime(at)),
+    };
   }
 
   private async serve(
     port: number,
     { uiHost: host = '127.0.0.1', insecure = false, tls, tokenFile }: EmbeddedNodeOptions,
   ): Promise<void> {
-    const { serveNode } = await import('./serve-node.js'); // gRPC is heavy: loaded only where it is served
+    const { serveNode } = await import('./serve-node.js'); // gRPC is slow to load, so load it only when needed.
     this.server = await serveNode(this.udp, { host, port, insecure, tls, tokenFile, version: VERSION });
     this.udp.info.uiAddress = this.server.address;
   }
 }
 
-export interface EmbeddedNodeOptions extends Omit<UdpNodeOptions, 'connections' | 'gossipAddress' | 'strategy'> {
-  /** How rumors spread: the name of a strategy, or a function that creates one of your own; `tree` unless told otherwise, by which they arrive soonest. */
-  readonly strategy?: keyof typeof BUILT_IN_STRATEGIES | StrategyFactory | undefined;
-  /** Where to gossip, `host:port`; by default any free port of 127.0.0.1. */
-  readonly gossipAddress?: string | undefined;
-  /** Serve the gRPC API at this port (0: any free one). Unset: there is none, and nothing of gRPC is loaded. */
-  readonly uiPort?: number | undefined;
-  /** The host of the API; by default 127.0.0.1. */
-  readonly uiHost?: string | undefined;
-  /** Directory with the certificates of a server, made where they are missing: the API speaks TLS, and lets in only who has one of this directory. */
-  readonly tls?: string | undefined;
-  /** File of tokens, made where it is missing: the API lets in who sends one of them. */
-  readonly tokenFile?: string | undefined;
-  /** Allows a `uiHost` that other machines can reach, although nothing is encrypted. */
-  readonly insecure?: boolean | undefined;
+/**
+ * Returns the default settings with `overrides` applied. docs/settings.md lists the settings.
+ *
+ * @throws {PeersterError} `INVALID_SETTING` if a name is unknown or a value is out of range.
+ */
+export function resolveSettings(overrides: Partial<Record<string, number>>): Settings {
+  return withPublicErrors(() => settings(overrides));
 }
 
-export interface SendOptions {
-  /** Only for the node of this name: a private message. */
-  readonly to?: string | undefined;
-}
-
-export interface DownloadOptions {
-  /** The name of the result; by default the metahash. */
-  readonly as?: string | undefined;
-  /** Names of the nodes to download from. Unset: all that a search found. */
-  readonly from?: string | readonly string[] | undefined;
-  /** Ends the progress reports, with its reason; the download goes on. */
-  readonly signal?: AbortSignal | undefined;
-}
-
-export interface SearchOptions {
-  /** How many nodes the search may reach, in one round. Unset: it widens by itself until there are two full matches. */
-  readonly budget?: number | undefined;
-  /** Ends the search. */
-  readonly signal?: AbortSignal | undefined;
-}
-
-export interface WatchOptions {
-  /** `now` (the default), the `beginning`, or the offset of the first message wanted. */
-  readonly from?: 'now' | 'beginning' | number | undefined;
-  /** Ends the watch. */
-  readonly signal?: AbortSignal | undefined;
-}
-
-/** For each origin the last id up to which all is held. */
-export type VersionVector = Readonly<Record<string, number>> | ReadonlyMap<string, number>;
-
-export interface AwaitOptions {
-  /** Milliseconds; by default there is no limit. */
-  readonly timeout?: number | undefined;
-  /** Gives up, with its reason. */
-  readonly signal?: AbortSignal | undefined;
-}
-
-export type { TransferProgress as DownloadProgress };
-
-/** A file that the node has, or some chunks of it. */
-export interface FileSummary {
-  readonly name: string;
-  /** 64 hex digits. */
-  readonly metahash: string;
-  /** Bytes; of an unfinished download up to 2 MiB undefined. */
-  readonly size: number | undefined;
-  readonly chunkCount: number;
-  readonly storedChunkCount: number;
-}
-
-export class NodeFiles {
-  constructor(
-    private readonly control: NodeControl,
-    private readonly notifier: ChangeNotifier,
-  ) {}
-
-  /** What it has, in order of appearance: what it shares, what is and was downloaded. */
-  list(): readonly FileSummary[] {
-    return this.control.query(({ files }) => [...files.localFiles].map(summaryOf));
-  }
-
-  /**
-   * Offers others a file of the shared directory, by its path there. Throws INVALID_FILE, UNKNOWN_FILE, UNREADABLE_FILE, FILE_CHANGED,
-   * TOO_MANY_FILES, DISK_FAILED, CLOSED.
-   */
-  async share(path: string): Promise<FileSummary> {
-    return summaryOf(await this.control.files.share(path));
-  }
-
-  /** Offers others these bytes under a name. Throws INVALID_FILE, TOO_MANY_FILES, DISK_FAILED, CLOSED. */
-  async shareBytes(name: string, data: Uint8Array | AsyncIterable<Uint8Array>): Promise<FileSummary> {
-    return summaryOf(await this.control.files.shareBytes(name, data instanceof Uint8Array ? singlePiece(data) : data));
-  }
-
-  /**
-   * Gets a file by its metahash and saves it in the directory of downloads. Tells four times a second how far it is, and in the end returns the
-   * file. Whoever stops reading leaves the download running: `cancel` ends it. The same download again is the one that runs, or goes on
-   * from the chunks that are there. Throws why it fails, and INVALID_REQUEST, INVALID_FILE, NO_SOURCE, INVALID_STATE, TOO_MANY_FILES, CLOSED.
-   */
-  async *download(
-    metahash: string,
-    { as = metahash, from = [], signal }: DownloadOptions = {},
-  ): AsyncGenerator<TransferProgress, FileSummary> {
-    const sources = typeof from === 'string' ? [from] : from;
-    const download = this.control.command(({ files, routes }) =>
-      files.download(metahash, as, routes.resolveDestinations(sources)),
-    );
-    yield* followDownload(this.control, this.notifier, download, signal);
-    signal?.throwIfAborted();
-    if (download.error !== undefined) throw download.error;
-    return summaryOf(download.file as LocalFile);
-  }
-
-  /** Ends a download; its chunks are kept. Throws UNKNOWN_FILE where none of this metahash is running. */
-  cancel(metahash: string): void {
-    cancelDownload(this.control, metahash);
-  }
-
-  /** The bytes of a file that is complete, in pieces of up to 64 KiB. Throws UNKNOWN_FILE, INVALID_STATE, DISK_FAILED. */
-  read(metahash: string): AsyncIterable<Uint8Array> {
-    return this.control.files.content(metahash.toLowerCase());
-  }
-}
-
-function summaryOf({ name, metahash, size, chunkCount, storedChunkCount }: LocalFile): FileSummary {
-  return { name, metahash, size, chunkCount, storedChunkCount };
-}
-
-async function* singlePiece(data: Uint8Array): AsyncGenerator<Uint8Array> {
-  yield data;
-}
-
-/** An accepted message. */
-export interface Message {
-  /** Its place in the log, from 1. */
-  readonly offset: number;
-  readonly kind: LogEntryKind;
-  /** Name of the node that published it. */
-  readonly origin: string;
-  /** From 1; 0 in simple mode and for a private message. */
-  readonly id: number;
-  readonly text: string;
-  /** The destination of a private message; undefined for any other. */
-  readonly destination: string | undefined;
-  /** `ip:port` of the peer that delivered it first; undefined when it was published here. */
-  readonly receivedFrom: string | undefined;
-  /** When this node accepted it. */
-  readonly time: Date;
-}
-
-function messageOf(entry: LogEntry, position: number, wallTime: (at: number) => number): Message {
-  const { kind, origin, id, text, destination, receivedFrom } = entry;
-  const time = new Date(wallTime(entry.at));
-  return {
-    offset: position + 1,
-    kind,
-    origin,
-    id,
-    text,
-    destination,
-    receivedFrom: receivedFrom && formatAddress(receivedFrom),
-    time,
-  };
+function addressOf(peer: NodeOrAddress): string {
+  return typeof peer === 'string' ? peer : peer.gossipAddress;
 }

@@ -3,48 +3,8 @@
 import { BinaryWriter } from '@bufbuild/protobuf/wire';
 import { type CallContext, ServerError, Status } from 'nice-grpc-common';
 import { ErrorInfo } from 'nice-grpc-error-details';
-import { type ErrorCode, PeersterError } from '../core/protocol/errors.js';
-
-/** The gRPC status of every error. */
-export const STATUS: Readonly<Record<ErrorCode, Status>> = {
-  INVALID_TEXT: Status.INVALID_ARGUMENT,
-  TEXT_TOO_LONG: Status.INVALID_ARGUMENT,
-  INVALID_NAME: Status.INVALID_ARGUMENT,
-  INVALID_ADDRESS: Status.INVALID_ARGUMENT,
-  INVALID_SETTING: Status.INVALID_ARGUMENT,
-  INVALID_REQUEST: Status.INVALID_ARGUMENT,
-  REQUEST_ID_REUSED: Status.INVALID_ARGUMENT,
-  NO_ROUTE: Status.NOT_FOUND,
-  UNKNOWN_SEARCH: Status.NOT_FOUND,
-  TOO_MANY_SEARCHES: Status.RESOURCE_EXHAUSTED,
-  TOO_MANY_PEERS: Status.RESOURCE_EXHAUSTED,
-  TOO_FEW_PEERS: Status.FAILED_PRECONDITION,
-  IDS_EXHAUSTED: Status.RESOURCE_EXHAUSTED,
-  RESUME_TOKEN_EXPIRED: Status.OUT_OF_RANGE,
-  OFFSET_OUT_OF_RANGE: Status.OUT_OF_RANGE,
-  UNKNOWN_FILE: Status.NOT_FOUND,
-  NO_SOURCE: Status.NOT_FOUND,
-  INVALID_FILE: Status.INVALID_ARGUMENT,
-  UNREADABLE_FILE: Status.FAILED_PRECONDITION,
-  DISK_FAILED: Status.FAILED_PRECONDITION,
-  WRITE_FAILED: Status.UNKNOWN,
-  FILE_CHANGED: Status.ABORTED,
-  DOWNLOAD_CANCELED: Status.ABORTED,
-  CORRUPT_FILE: Status.DATA_LOSS,
-  TOO_MANY_FILES: Status.RESOURCE_EXHAUSTED,
-  SOURCES_UNRESPONSIVE: Status.DEADLINE_EXCEEDED,
-  TIMED_OUT: Status.DEADLINE_EXCEEDED,
-  UNSUPPORTED: Status.UNIMPLEMENTED,
-  UNKNOWN_NETWORK: Status.NOT_FOUND,
-  UNKNOWN_NODE: Status.NOT_FOUND,
-  UNKNOWN_FAULT: Status.NOT_FOUND,
-  NAME_IN_USE: Status.ALREADY_EXISTS,
-  INVALID_STATE: Status.FAILED_PRECONDITION,
-  PROGRAM_FAILED: Status.FAILED_PRECONDITION,
-  UNAUTHENTICATED: Status.UNAUTHENTICATED,
-  MISSING_SCOPE: Status.PERMISSION_DENIED,
-  CLOSED: Status.UNAVAILABLE,
-};
+import { PeersterError } from '../core/protocol/errors.js';
+import { STATUS } from './status-codes.js';
 
 /** Metadata in the trailer of a failed call: its google.rpc.Status. */
 export const DETAILS_KEY = 'grpc-status-details-bin';

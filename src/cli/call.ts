@@ -4,7 +4,7 @@ import { Client, Metadata, type ServiceError, status } from '@grpc/grpc-js';
 import { loadFileDescriptorSetFromBuffer, type MethodDefinition, type ServiceDefinition } from '@grpc/proto-loader';
 import { ClientError, Status, Metadata as Trailer } from 'nice-grpc-common';
 import { toGrpcCredentials } from '../../clients/typescript/src/credentials.js';
-import { toCallError } from '../../clients/typescript/src/errors.js';
+import { fromGrpcError } from '../../clients/typescript/src/errors.js';
 import { REGISTRY, readRequest } from '../api/gateway/json.js';
 import { DETAILS_KEY } from '../api/status.js';
 import { suggestSpelling } from '../core/protocol/spelling.js';
@@ -111,14 +111,17 @@ async function describeFailure(
   { address, timeout }: CallFlags,
 ): Promise<string> {
   const trailer = Trailer({ [DETAILS_KEY]: metadata?.get(DETAILS_KEY) ?? [] });
-  const error = await toCallError(new ClientError('call', Status[status[code] as keyof typeof Status], text), trailer);
-  const { reason, details } = error;
-  if (reason !== '' && reason !== 'UNTRUSTED_SERVER') return `${Status[error.code]} (${reason}): ${details}`;
+  const error = await fromGrpcError(
+    new ClientError('call', Status[status[code] as keyof typeof Status], text),
+    trailer,
+  );
+  const { reason, message } = error;
+  if (reason !== '' && reason !== 'UNTRUSTED_SERVER') return `${Status[error.code]} (${reason}): ${message}`;
   if (error.code === Status.DEADLINE_EXCEEDED)
     return `DEADLINE_EXCEEDED: the call did not finish within --timeout ${timeout}`;
   if (error.code === Status.UNAVAILABLE)
     return `UNAVAILABLE: cannot reach a node at ${address}; use --address to specify a different address`;
-  return `${Status[error.code]}: ${details}`;
+  return `${Status[error.code]}: ${message}`;
 }
 
 /** A message in one line of proto3 JSON: fields that were not on the wire are left out. */

@@ -182,7 +182,7 @@ export function addCredentialOptions(parser: Parser): Parser {
     .addOption(new ConnectionOption('--token-file <file>', 'authenticate with the bearer token in this file'));
 }
 
-/** The credentials that the options name; empty where they name none, so that the client does not read the environment again. Throws CallError for a file that cannot be read. */
+/** The credentials that the options name; empty where they name none, so that the client does not read the environment again. Throws INVALID_CREDENTIALS for a file that cannot be read. */
 export async function readCredentials({ tls = '', tokenFile = '' }: CredentialFlags): Promise<Credentials> {
   if (tokenFile === '') return { tls, token: '' };
   const { readToken } = await import('../../clients/typescript/src/credentials.js');

@@ -8,12 +8,12 @@ import { ClientError, Status } from 'nice-grpc';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { type Connection, connect, type ServerConnection } from '../../clients/typescript/src/connect.js';
 import { readToken } from '../../clients/typescript/src/credentials.js';
-import { type CallError, isUnanswered } from '../../clients/typescript/src/errors.js';
+import { isUnreachable, type PeersterError } from '../../clients/typescript/src/errors.js';
 import { GradeResult } from '../../clients/typescript/src/grade-result.js';
 import { Network } from '../../clients/typescript/src/network.js';
 import { Node } from '../../clients/typescript/src/node.js';
 import { describeFailure } from '../../clients/typescript/src/testing/describe-failure.js';
-import { Seen, watch } from '../../clients/typescript/src/watch.js';
+import { Deduplicator, watch } from '../../clients/typescript/src/watch.js';
 import { freePorts } from '../../scripts/lib/free-ports.mjs';
 import {
   MessageKind,
@@ -26,11 +26,11 @@ import { openNetwork } from '../support/open-network.js';
 import { startTestServer } from '../testbed/server/test-server.js';
 
 const LINE = { shape: { $case: 'topology', value: { name: 'line', nodes: 2 } } } as const;
-const CLOSED = { name: 'CallError', reason: 'CLIENT_CLOSED' };
+const CLOSED = { name: 'PeersterError', reason: 'CLIENT_CLOSED' };
 
-test('whoever waits while a client is closed gets an error, and so does whoever calls it later', async () => {
+test('closing a client fails pending and later calls with CLIENT_CLOSED', async () => {
   const { address, networks } = await startTestServer();
-  await networks.createNetwork({ ...LINE, engine: NetworkEngine.NETWORK_ENGINE_LOCAL }); // in virtual time no wait is long
+  await networks.createNetwork({ ...LINE, engine: NetworkEngine.NETWORK_ENGINE_LOCAL }); // Virtual waits end at once.
   const node = Node.connect(address, { node: 'n1' });
   const watch = await node.subscribe();
   const waits = [watch.next(), node.events().next(), node.awaitRumors({ nobody: 2 }, { timeout: 1e9 })].map((wait) =>
@@ -40,52 +40,52 @@ test('whoever waits while a client is closed gets an error, and so does whoever 
   await Promise.all(waits);
   await expect(node.info()).rejects.toMatchObject(CLOSED);
   await node.close();
-}, 8_000); // after 10 s a ping would end them
+}, 8_000); // Below 10 s, when a keepalive ping would end the calls anyway.
 
-test('a call to a port at which nobody listens is unanswered', async () => {
+test('isUnreachable recognizes a call to a closed port', async () => {
   const [port] = await freePorts(1);
   const connection = connect(`127.0.0.1:${port}`);
-  const error = await connection.node.getVersionVector({}).catch((failure: CallError) => failure);
+  const error = await connection.node.getVersionVector({}).catch((failure: PeersterError) => failure);
   connection.close();
-  expect(isUnanswered(error as CallError)).toBe(true);
+  expect(isUnreachable(error as PeersterError)).toBe(true);
 });
 
-test('a call that runs out of time says whether it may still be carried out, and be repeated', async () => {
+test('the error of a timed-out call states whether a retry is safe', async () => {
   const silent = createServer().listen(0, '127.0.0.1');
   await once(silent, 'listening');
   const network = Network.connect(`127.0.0.1:${(silent.address() as { port: number }).port}`, 'net1');
-  const until = () => ({ signal: AbortSignal.timeout(50) });
-  const open = 'had no answer in time; it may still be carried out';
+  const shortTimeout = () => ({ signal: AbortSignal.timeout(50) });
+  const timedOut = 'timed out; the call may still take effect';
   const calls = [
-    [network.report(until()), 'GetReport had no answer in time'],
-    [network.crash(['n1'], until()), `CrashNodes ${open}: repeating it is safe`],
-    [network.partition(['n1'], until()), `AddFaults ${open}: see first whether it was, for a repeat does it again`],
+    [network.report(shortTimeout()), 'GetReport timed out'],
+    [network.kill(['n1'], shortTimeout()), `CrashNodes ${timedOut}, but it is safe to retry`],
+    [network.partition(['n1'], shortTimeout()), `AddFaults ${timedOut}, so check the result before you retry`],
     [
-      network.node('n1').send('hello', until()),
-      `SendMessage ${open}: a repeat publishes the text again, unless both have the same request id`,
+      network.node('n1').send('hello', shortTimeout()),
+      `SendMessage ${timedOut}, so a retry may publish a duplicate unless both calls use the same request ID`,
     ],
   ] as const;
-  for (const [call, details] of calls)
-    await expect(call).rejects.toMatchObject({ code: Status.DEADLINE_EXCEEDED, details });
+  for (const [call, message] of calls)
+    await expect(call).rejects.toMatchObject({ code: Status.DEADLINE_EXCEEDED, message });
   await network.close();
   silent.close();
 });
 
-describe('a network and its nodes', () => {
-  test('keep a private message between two, and what a node held when it is restarted', async () => {
+describe('Network and Node', () => {
+  test('a restart with keepMemory preserves rumors, and private messages stay out of the version vector', async () => {
     const network = await openNetwork(LINE);
     const [first, second] = [network.node('n1'), network.node('n2')];
     await second.send('for all');
     await network.awaitConverged();
     await first.send('for one', { to: 'n2' });
-    await network.crash(['n1']);
-    await network.restart(['n1'], { memory: 'kept' });
-    expect(await first.status()).toEqual({ n2: 1 });
+    await network.kill(['n1']);
+    await network.restart(['n1'], { keepMemory: true });
+    expect(await first.versionVector()).toEqual({ n2: 1 });
   });
 
-  test('run while somebody waits for a message, and no further: the same run each time', async () => {
-    const play = async (): Promise<unknown> => {
-      const network = await openNetwork({ shape: { $case: 'topology', value: { name: 'ring', nodes: 5 } }, seed: 7n });
+  test('virtual time advances only while a watch waits, so runs are deterministic', async () => {
+    const run = async (): Promise<unknown> => {
+      const network = await openNetwork({ topology: 'ring', nodes: 5, seed: 7n });
       const inbox = await network.node('n3').subscribe();
       const sent = await network.node('n1').send('hello');
       const { value: message } = await inbox.next();
@@ -94,48 +94,51 @@ describe('a network and its nodes', () => {
       await network.node('n5').send('back');
       return [message, arrival, await inbox.next(), await network.advance(0)];
     };
-    const first = await play();
+    const first = await run();
     expect(first).toMatchObject([
       { text: 'hello' },
       expect.any(Number),
       { value: { text: 'back' } },
       expect.any(Number),
     ]);
-    for (let times = 1; times < 10; times++) expect(await play()).toEqual(first);
+    for (let times = 1; times < 10; times++) expect(await run()).toEqual(first);
   });
 
-  test('are waited for as long as is said, in their own time, and go on then', async () => {
+  test('a watch times out in network time, and advanceTime: false leaves the clock alone', async () => {
     const network = await openNetwork(LINE);
     const inbox = await network.node('n2').subscribe({ timeout: 3_000 });
-    await expect(inbox.next()).rejects.toMatchObject({ reason: 'TIMED_OUT', details: 'nothing came within 3000 ms' });
+    await expect(inbox.next()).rejects.toMatchObject({
+      reason: 'TIMED_OUT',
+      message: 'no message arrived within 3000 ms',
+    });
     expect(await network.advance(0)).toBe(3_000);
-    const ofCrashed = await network.node('n2').subscribe({ timeout: 50 });
-    await network.crash(['n2']);
-    await expect(ofCrashed.next()).rejects.toMatchObject({ reason: 'TIMED_OUT' });
-    await network.restart(['n2'], { memory: 'kept' });
-    const onlooker = await network.node('n2').subscribe({ advanceTime: false });
+    const crashedInbox = await network.node('n2').subscribe({ timeout: 50 });
+    await network.kill(['n2']);
+    await expect(crashedInbox.next()).rejects.toMatchObject({ reason: 'TIMED_OUT' });
+    await network.restart(['n2'], { keepMemory: true });
+    const passiveInbox = await network.node('n2').subscribe({ advanceTime: false });
     await network.node('n1').send('hello');
-    const next = onlooker.next();
+    const next = passiveInbox.next();
     await network.advance(1_000);
     expect(await next).toMatchObject({ value: { text: 'hello' } });
   });
 
-  test('show which text came twice', async () => {
+  test('checkDelivery reports missing and duplicate messages', async () => {
     const network = await openNetwork(LINE);
     for (const text of ['hi', 'hi']) await network.node('n1').send(text);
     await network.awaitConverged();
-    expect(await network.undelivered(['hi', 'more'])).toEqual(
-      ['n1', 'n2'].flatMap((name) => [`${name} lacks more`, `${name} has too much: hi`]),
+    expect(await network.checkDelivery(['hi', 'more'])).toEqual(
+      ['n1', 'n2'].flatMap((name) => [`${name} is missing: more`, `${name} has unexpected messages: hi`]),
     );
   });
 
-  test('find, fetch and write to one another over several hops, though they have published nothing', async () => {
-    const network = await openNetwork({ shape: { $case: 'topology', value: { name: 'line', nodes: 4 } } });
+  test('search, download and private messages work over several hops without earlier rumors', async () => {
+    const network = await openNetwork({ topology: 'line', nodes: 4 });
     const [first, last] = [network.node('n1'), network.node('n4')];
     const { metahash } = await last.share('notes.txt', [new TextEncoder().encode('all is well')]);
-    const holders: string[] = [];
-    for await (const { node } of first.search(['notes'])) holders.push(node);
-    expect(holders).toEqual(['n4']);
+    const sources: string[] = [];
+    for await (const { node } of first.search(['notes'])) sources.push(node);
+    expect(sources).toEqual(['n4']);
     expect(await first.download(metahash, 'found.txt').file()).toMatchObject({ sizeBytes: 11n });
     expect(
       await network
@@ -147,7 +150,7 @@ describe('a network and its nodes', () => {
     await last.send('you are welcome', { to: 'n1' });
   });
 
-  test('are listed over all pages', async () => {
+  test('messages reads all pages', async () => {
     const pages = new Map([
       ['', { messages: [{ text: 'one' }], nextPageToken: 'second' }],
       ['second', { messages: [{ text: 'two' }], nextPageToken: '' }],
@@ -159,7 +162,7 @@ describe('a network and its nodes', () => {
     expect(texts).toEqual(['one', 'two']);
   });
 
-  test('leave no connection open when there can be no such network', async () => {
+  test('Network.create closes the connection if the server rejects the request', async () => {
     const close = vi.fn<() => void>();
     const networks = { createNetwork: () => Promise.reject(new Error('no such topology')) };
     await expect(Network.create({ networks, close } as unknown as ServerConnection, {})).rejects.toThrow(
@@ -169,11 +172,11 @@ describe('a network and its nodes', () => {
   });
 });
 
-test('a file that its reader or its signal breaks off is not shared, and the error is theirs', async () => {
+test('an upload that fails or is aborted shares nothing and rejects with the original error', async () => {
   const { address, networks } = await startTestServer();
   await networks.createNetwork(LINE);
   const node = Node.connect(address, { node: 'n1' });
-  // Enough of them that a race is seen: each may end a file at another moment.
+  // Repeat with varying delays to expose races between the failure and the end of the upload.
   for (let attempt = 0; attempt < 60; attempt++) {
     const stop = new AbortController();
     async function* content(): AsyncGenerator<Uint8Array> {
@@ -190,35 +193,36 @@ test('a file that its reader or its signal breaks off is not shared, and the err
   await node.close();
 });
 
-test('a token is read without its scope and the comments around it', () => {
+test('readToken ignores the scope and comments', () => {
   const file = join(mkdtempSync(join(tmpdir(), 'peerster-token-')), 'tokens');
   onTestFinished(() => rmSync(dirname(file), { recursive: true }));
-  writeFileSync(file, '# of the laboratory\n\nwrite secret # for Ann\nread other\n');
+  writeFileSync(file, '# test tokens\n\nwrite secret # for Ann\nread other\n');
   expect(readToken(file)).toBe('secret');
 });
 
-test('INVALID ends a grader with 3', () => {
-  const reasons = ['n1 lacks a text', 'it stood still'];
+test('the outcome INVALID has exit code 3', () => {
+  const reasons = ['n1 is missing a message', 'the machine stalled'];
   const result = new GradeResult(RunResult.fromPartial({ outcome: Outcome.OUTCOME_INVALID, reasons }));
-  expect([result.status, String(result)]).toEqual([3, 'INVALID\nn1 lacks a text\nit stood still']);
+  expect([result.exitCode, String(result)]).toEqual([3, 'INVALID\nn1 is missing a message\nthe machine stalled']);
 });
 
-test('a failed test is told what happened at each node, what is missing, and how to make the same network again', async () => {
+test('describeFailure reports the output of each node, the missing rumors and the seed', async () => {
   const network = await openNetwork({
-    shape: { $case: 'topology', value: { name: 'line', nodes: 3 } },
+    topology: 'line',
+    nodes: 3,
     seed: 7n,
     maxOutputLines: 5,
   });
   await network.partition(['n3']);
   await network.node('n1').send('hello');
-  await network.advance(60_000); // only Statuses come after the rumor
-  expect(await describeFailure(network)).toBe(`n1 printed last:
+  await network.advance(60_000); // Only Status packets follow the rumor.
+  expect(await describeFailure(network)).toBe(`last output of n1:
   CLIENT MESSAGE hello
-n2 printed last:
+last output of n2:
   RUMOR origin n1 from n1 ID 1 contents hello
-what is missing:
+missing rumors:
   n3 is missing rumor 1 from n1: the link from n2 to n3 is down (fault linkFailure-1)
-the same network again: engine: NetworkEngine.NETWORK_ENGINE_EMULATED, seed: 7n`);
+to reproduce, create the network with { engine: 'emulated', seed: 7 }`);
 });
 
 const RELAY = '127.0.0.1:5000';
@@ -248,19 +252,19 @@ const live = (incarnation: string, number: number, ...messages: NodeMessage[]) =
     resumeToken: next(incarnation, number),
   });
 
-const cut = (code = Status.UNAVAILABLE) => new ClientError('/watch', code, 'cut');
+const streamError = (code = Status.UNAVAILABLE) => new ClientError('/watch', code, 'stream failed');
 
-/** In a script: nothing comes until the call is ended. */
+/** Script step that blocks until the call is canceled. */
 const SILENCE = 'silence';
 
-/** A call without an answer. */
+/** Simulates a call that never gets a response. */
 const silence = (signal: AbortSignal) =>
   new Promise<never>((_, reject) => signal.addEventListener('abort', () => reject(signal.reason as Error)));
 
-/** A connection whose WatchRumors plays one script after the other: responses, and an error where it is cut. */
-function scripted(
+/** Returns a fake connection. Each WatchRumors call replays the next script of responses and errors. */
+function scriptedConnection(
   scripts: readonly (readonly (WatchRumorsResponse | Error | typeof SILENCE)[])[],
-  held: readonly [string, number][] = [],
+  vector: readonly [string, number][] = [],
 ) {
   const requests: Pick<WatchRumorsRequest, 'resumeToken' | 'fromBeginning'>[] = [];
   async function* watchRumors(
@@ -268,22 +272,22 @@ function scripted(
     { signal }: { signal: AbortSignal },
   ): AsyncGenerator<WatchRumorsResponse> {
     requests.push({ resumeToken: start.resumeToken, fromBeginning: start.fromBeginning });
-    for (const step of scripts[requests.length - 1] ?? [cut(Status.OUT_OF_RANGE)]) {
+    for (const step of scripts[requests.length - 1] ?? [streamError(Status.OUT_OF_RANGE)]) {
       if (step instanceof Error) throw step;
       if (step === SILENCE) await silence(signal);
       if (step === SILENCE) return;
       yield step;
     }
   }
-  const getVersionVector = async () => ({ versionVector: held.map(([origin, lastId]) => ({ origin, lastId })) });
+  const getVersionVector = async () => ({ versionVector: vector.map(([origin, lastId]) => ({ origin, lastId })) });
   return {
     requests,
     connection: { address: 'x', node: { watchRumors, getVersionVector }, close: () => {} } as unknown as Connection,
   };
 }
 
-/** What a watch yields until it ends with OUT_OF_RANGE, as the scripts here all do. */
-async function texts(connection: Connection, options: Parameters<typeof watch>[1] = {}): Promise<string[]> {
+/** Returns the texts that a watch yields before it fails with OUT_OF_RANGE, which ends every script. */
+async function collectTexts(connection: Connection, options: Parameters<typeof watch>[1] = {}): Promise<string[]> {
   const all: string[] = [];
   await expect(async () => {
     for await (const { text } of watch(connection, options)) all.push(text);
@@ -291,34 +295,38 @@ async function texts(connection: Connection, options: Parameters<typeof watch>[1
   return all;
 }
 
-describe('watching a node', () => {
-  test('goes on after the last message after a cut', async () => {
-    const { connection, requests } = scripted([
-      [subscribed('one', 5), live('one', 6, message('a', 1, 5)), cut()],
-      [cut()],
-      [subscribed('one', 6), live('one', 8, message('a', 2, 6), message('b', 1, 7)), cut(Status.INTERNAL)],
-      [subscribed('one', 8), cut(Status.OUT_OF_RANGE)],
+describe('watch', () => {
+  test('resumes after the last message when the connection is lost', async () => {
+    const { connection, requests } = scriptedConnection([
+      [subscribed('one', 5), live('one', 6, message('a', 1, 5)), streamError()],
+      [streamError()],
+      [subscribed('one', 6), live('one', 8, message('a', 2, 6), message('b', 1, 7)), streamError(Status.INTERNAL)],
+      [subscribed('one', 8), streamError(Status.OUT_OF_RANGE)],
     ]);
-    const told: boolean[] = [];
-    expect(await texts(connection, { onSubscribed: (again) => told.push(again) })).toEqual(['a 1', 'a 2', 'b 1']);
+    const reconnects: boolean[] = [];
+    expect(await collectTexts(connection, { onSubscribed: (isReconnect) => reconnects.push(isReconnect) })).toEqual([
+      'a 1',
+      'a 2',
+      'b 1',
+    ]);
     expect(requests).toEqual([
       { resumeToken: '', fromBeginning: false },
       { resumeToken: next('one', 6), fromBeginning: false },
       { resumeToken: next('one', 6), fromBeginning: false },
       { resumeToken: next('one', 8), fromBeginning: false },
     ]);
-    expect(told).toEqual([false, true, true]);
+    expect(reconnects).toEqual([false, true, true]);
   });
 
-  test('leaves out what a restarted node tells again, and nothing else', async () => {
-    const { connection } = scripted(
+  test('drops only the rumors that a restarted node delivers again', async () => {
+    const { connection } = scriptedConnection(
       [
-        [subscribed('one', 9), live('one', 10, message('a', 4, 9)), cut()],
+        [subscribed('one', 9), live('one', 10, message('a', 4, 9)), streamError()],
         [
           subscribed('two', 0, true),
           live('two', 4, message('b', 1, 0), message('a', 1, 1), message('a', 4, 2), message('b', 7, 3)),
           live('two', 5, message('a', 5, 4)),
-          cut(Status.OUT_OF_RANGE),
+          streamError(Status.OUT_OF_RANGE),
         ],
       ],
       [
@@ -326,35 +334,39 @@ describe('watching a node', () => {
         ['b', 6],
       ],
     );
-    expect(await texts(connection)).toEqual(['a 4', 'b 7', 'a 5']);
+    expect(await collectTexts(connection)).toEqual(['a 4', 'b 7', 'a 5']);
   });
 
-  test('from the beginning misses nothing that was there before', async () => {
-    const { connection, requests } = scripted(
+  test('delivers older rumors after a restart if the watch started from the beginning', async () => {
+    const { connection, requests } = scriptedConnection(
       [
-        [subscribed('one', 0), live('one', 1, message('a', 1, 0)), cut()],
-        [subscribed('two', 0, true), live('two', 2, message('a', 1, 0), message('b', 1, 1)), cut(Status.OUT_OF_RANGE)],
+        [subscribed('one', 0), live('one', 1, message('a', 1, 0)), streamError()],
+        [
+          subscribed('two', 0, true),
+          live('two', 2, message('a', 1, 0), message('b', 1, 1)),
+          streamError(Status.OUT_OF_RANGE),
+        ],
       ],
       [
         ['a', 1],
         ['b', 1],
       ],
     );
-    expect(await texts(connection, { from: 'beginning' })).toEqual(['a 1', 'b 1']);
+    expect(await collectTexts(connection, { from: 'beginning' })).toEqual(['a 1', 'b 1']);
     expect(requests[0]).toEqual({ resumeToken: '', fromBeginning: true });
   });
 
-  test('fails at once when the first subscription does', async () => {
-    const { connection, requests } = scripted([[cut()]]);
+  test('fails immediately if the first subscription fails', async () => {
+    const { connection, requests } = scriptedConnection([[streamError()]]);
     await expect(watch(connection).next()).rejects.toThrow(/UNAVAILABLE/);
     expect(requests).toHaveLength(1);
   });
 
-  test('begins another stream where a new one gets no answer', async () => {
+  test('reconnects if a new stream gets no response', async () => {
     vi.useFakeTimers();
     onTestFinished(() => void vi.useRealTimers());
-    const { connection, requests } = scripted([
-      [subscribed('one', 0), cut()],
+    const { connection, requests } = scriptedConnection([
+      [subscribed('one', 0), streamError()],
       [SILENCE],
       [subscribed('one', 0), live('one', 1, message('a', 1, 0))],
     ]);
@@ -365,68 +377,68 @@ describe('watching a node', () => {
   });
 
   test.each([
-    ['getVersionVector', 'UNAVAILABLE: no answer came within 10000 ms'],
-    ['listMessages', 'DEADLINE_EXCEEDED: nothing came within 50 ms'],
-  ])('ends where the server hangs in %s', async (method, said) => {
+    ['getVersionVector', { code: Status.UNAVAILABLE, message: 'the server did not respond within 10000 ms' }],
+    ['listMessages', { code: Status.DEADLINE_EXCEEDED, message: 'no message arrived within 50 ms' }],
+  ])('fails if the server hangs in %s', async (method, error) => {
     vi.useFakeTimers();
     onTestFinished(() => void vi.useRealTimers());
-    const { connection } = scripted([[subscribed('one', 0), SILENCE]]);
+    const { connection } = scriptedConnection([[subscribed('one', 0), SILENCE]]);
     Object.assign(connection.node, { [method]: (_: unknown, { signal }: { signal: AbortSignal }) => silence(signal) });
     const first = watch(connection, { timeout: 50 }).next();
-    await Promise.all([expect(first).rejects.toThrow(said), vi.advanceTimersByTimeAsync(20_000)]);
+    await Promise.all([expect(first).rejects.toMatchObject(error), vi.advanceTimersByTimeAsync(20_000)]);
   });
 
-  test('ends quietly when it is told to, also between two attempts', async () => {
+  test('ends without an error if the signal aborts between attempts', async () => {
     const stop = new AbortController();
-    const { connection } = scripted([[subscribed('one', 0), cut()]]);
-    const watching = watch(connection, { signal: stop.signal, onCut: () => stop.abort() });
+    const { connection } = scriptedConnection([[subscribed('one', 0), streamError()]]);
+    const watching = watch(connection, { signal: stop.signal, onDisconnected: () => stop.abort() });
     expect(await watching.next()).toEqual({ done: true, value: undefined });
   });
 });
 
-describe('what was seen', () => {
-  test('lets a message pass that the restarted node published itself under an old id', () => {
-    const seen = new Seen();
+describe('Deduplicator', () => {
+  test('accepts a rumor that the restarted node published with a reused ID', () => {
+    const seen = new Deduplicator();
     expect(seen.add(message('a', 1, 0, ''))).toBe(true);
-    seen.restart();
+    seen.startNewLog();
     expect(seen.add(message('a', 1, 0, ''))).toBe(true);
     expect(seen.add(message('a', 1, 1))).toBe(false);
   });
 
-  test('is forgotten of an origin whose first id comes again with another text', () => {
-    const seen = new Seen();
+  test('resets an origin whose first ID reappears with a different text', () => {
+    const seen = new Deduplicator();
     expect([1, 2, 3].map((id) => seen.add(message('a', id, 0)))).toEqual([true, true, true]);
-    seen.restart();
+    seen.startNewLog();
     expect(
       [message('a', 1, 0), { ...message('a', 1, 0), text: 'new' }, message('a', 2, 0)].map((each) => seen.add(each)),
     ).toEqual([false, true, true]);
   });
 
-  test('stays where only the origin itself has begun anew', () => {
-    const seen = new Seen();
+  test('keeps its state if only the origin has restarted its IDs', () => {
+    const seen = new Deduplicator();
     for (const id of [1, 2]) seen.add(message('a', id, 0));
-    seen.restart();
+    seen.startNewLog();
     expect(seen.add({ ...message('a', 1, 0, ''), text: 'new' })).toBe(true);
     expect(seen.add(message('a', 2, 1))).toBe(false);
   });
 
-  test('at one node says nothing of another one in the stream of all nodes', () => {
-    const seen = new Seen();
+  test('tracks each node separately in a network-wide watch', () => {
+    const seen = new Deduplicator();
     seen.add({ ...message('a', 1, 0), node: 'n2' });
-    seen.restart();
+    seen.startNewLog();
     expect(['n2', 'n3'].map((node) => seen.add({ ...message('a', 1, 0), node }))).toEqual([false, true]);
   });
 
-  test('leaves out what is older than the epoch with which the watch began', () => {
-    const seen = new Seen();
-    seen.before([{ origin: 'a', epoch: 2, lastId: 2 }]);
-    seen.restart();
+  test('drops rumors from epochs before the start of the watch', () => {
+    const seen = new Deduplicator();
+    seen.markSeen([{ origin: 'a', epoch: 2, lastId: 2 }]);
+    seen.startNewLog();
     expect([1, 2, 3].map((epoch) => seen.add({ ...message('a', 1, 0), epoch }))).toEqual([false, false, true]);
   });
 
-  test('does not hold back what has no id', () => {
-    const seen = new Seen();
-    seen.restart();
+  test('accepts every message that has no ID', () => {
+    const seen = new Deduplicator();
+    seen.startNewLog();
     const simple = NodeMessage.fromPartial({
       kind: MessageKind.MESSAGE_KIND_SIMPLE,
       origin: 'a',

@@ -15,22 +15,22 @@ vi.mock('node:fs', async (load) => {
   return { ...fs, rmSync: remove };
 });
 
-test('a directory goes with its program; that something still writes there is no failure of whoever ended it', async () => {
+test('stopping a program removes its directory and ignores a failed removal', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'peerster-program-'));
   const script = join(directory, 'script.cjs');
   writeFileSync(script, `console.log('{"ready":true}'); process.stdin.resume();`);
   vi.stubEnv('PEERSTER_PROGRAM', script);
-  const [ended, program] = [new Program([]), new Program([])];
+  const [stopped, program] = [new Program([]), new Program([])];
   onTestFinished(() => {
     removal.fails = false;
     vi.unstubAllEnvs();
     for (const each of [directory, program.directory]) rmSync(each, { recursive: true });
   });
   await program.ready();
-  await ended.stop();
-  expect(existsSync(ended.directory)).toBe(false);
+  await stopped.stop();
+  expect(existsSync(stopped.directory)).toBe(false);
   removal.fails = true;
-  await program.stop(); // an error would be nobody's, and end this process
+  await program.stop(); // Must neither throw nor cause an unhandled rejection.
   await new Promise((resolve) => setImmediate(resolve));
-  expect(program.lines).toEqual([]);
+  expect(program.output).toEqual([]);
 });

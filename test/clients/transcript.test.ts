@@ -1,37 +1,35 @@
 // @module-tag real-time
+// Runs the reference transcript in clients/README.md. Function names refer to its step numbers.
 import { expect, test } from 'vitest';
 import {
-  CallError,
   MessageKind,
   Network,
+  type NetworkOptions,
   type Node,
   type NodeMessage,
   network as networks,
   SearchEndReason,
 } from '../../clients/typescript/src/index.js';
-import type { CreateNetworkRequest } from '../../src/gen/peerster/v1alpha/network.js';
 import { openNetwork } from '../support/open-network.js';
+import { rejectionOf } from '../support/rejection.js';
 import { TcpProxy } from '../support/tcp-proxy.js';
 import { startTestServer } from '../testbed/server/test-server.js';
 
-// The session of clients/README.md. The names of the steps have its numbers.
-
 const { ObstacleKind, NetworkEngine, NodeState } = networks;
 const METAHASH = '1804cd34f9d6cc735b70b634786f9d5a42243d0da1ecd5f1e681d718a370899e';
-const CONTENT = Uint8Array.from({ length: 20_000 }, (_, place) => place % 251);
+const CONTENT = Uint8Array.from({ length: 20_000 }, (_, index) => index % 251);
 
-const createThere = async (request: Partial<CreateNetworkRequest>): Promise<Network> =>
-  Network.create((await startTestServer()).address, request);
+const createOnServer = async (options: NetworkOptions): Promise<Network> =>
+  Network.create((await startTestServer()).address, options);
 
-// The clients in Python and Go play it on processes, too.
+// The Python and Go suites also run the transcript on the processes engine.
 test.each([
-  ['emulated', NetworkEngine.NETWORK_ENGINE_EMULATED, createThere],
+  ['emulated', NetworkEngine.NETWORK_ENGINE_EMULATED, createOnServer],
   ['emulated without a server', NetworkEngine.NETWORK_ENGINE_EMULATED, openNetwork],
-  ['local', NetworkEngine.NETWORK_ENGINE_LOCAL, createThere],
-])('the transcript of the clients, %s', async (_, engine, open) => {
-  const shape = { $case: 'topology', value: { name: 'line', nodes: 5 } } as const;
+  ['local', NetworkEngine.NETWORK_ENGINE_LOCAL, createOnServer],
+])('the client completes the reference transcript: %s', async (_, engine, open) => {
   const settings = { antiEntropy: 1_000, searchTimeout: 3_000 };
-  const network = await open({ engine, seed: 7n, shape, settings, maxOutputLines: 2_000 });
+  const network = await open({ engine, seed: 7, topology: 'line', nodes: 5, settings, maxOutputLines: 2_000 });
   try {
     await step1Create(network);
     await step2AddAPeer(network);
@@ -41,9 +39,9 @@ test.each([
     await step10Share(network.node('n5'));
     await step11Search(network.node('n1'));
     await step12Download(network.node('n1'));
-    const cut = await steps13And14Partition(network);
-    await steps15And16Explain(network, cut);
-    await step17Heal(network, cut);
+    const faultId = await steps13And14Partition(network);
+    await steps15And16Explain(network, faultId);
+    await step17Heal(network, faultId);
     await steps18To20CrashAndRestart(network);
     await step21Lines(network);
     await step22Errors(network);
@@ -71,10 +69,10 @@ async function step2AddAPeer(network: Network): Promise<void> {
 }
 
 async function steps3And4SendWatchResume(network: Network): Promise<void> {
-  const isServed = network.address !== ''; // in this process there is no connection that could be cut
+  const isServed = network.address !== ''; // An embedded network has no connection to break.
   const proxy = new TcpProxy(network.address);
-  const elsewhere = isServed ? Network.connect(await proxy.start(), network.name) : network;
-  const watch = await elsewhere.node('n5').subscribe();
+  const proxied = isServed ? Network.connect(await proxy.start(), network.name) : network;
+  const watch = await proxied.node('n5').subscribe();
   expect(await network.node('n1').send('hello')).toMatchObject({ origin: 'n1', id: 1 });
   expect(await network.node('n5').awaitRumors({ n1: 1 })).toEqual({ n1: 1 });
   expect(await next(watch)).toMatchObject({ origin: 'n1', id: 1, text: 'hello' });
@@ -83,15 +81,15 @@ async function steps3And4SendWatchResume(network: Network): Promise<void> {
   await network.node('n5').awaitRumors({ n1: 2 });
   expect(await next(watch)).toMatchObject({ origin: 'n1', id: 2, text: 'while cut' });
   await watch.return?.();
-  if (isServed) await elsewhere.close();
+  if (isServed) await proxied.close();
   proxy.close();
 }
 
 async function steps5And6Await(network: Network): Promise<void> {
   expect(await network.node('n5').send('hello back')).toMatchObject({ id: 1 });
   expect(await network.awaitConverged()).toEqual({ n1: 2, n5: 1 });
-  expect(await network.node('n1').status()).toEqual({ n1: 2, n5: 1 });
-  const late = await refusal(network.node('n1').awaitRumors({ n9: 1 }, { timeout: 100 }));
+  expect(await network.node('n1').versionVector()).toEqual({ n1: 2, n5: 1 });
+  const late = await rejectionOf(network.node('n1').awaitRumors({ n9: 1 }, { timeout: 100 }));
   expect([late.reason, late.metadata['missingOriginCount']]).toEqual(['TIMED_OUT', '1']);
 }
 
@@ -108,7 +106,7 @@ async function steps7To9PrivateMessage(network: Network): Promise<void> {
   await watch.return?.();
   expect(await texts(network.node('n5'), { conversation: 'n1' })).toEqual(['for you alone']);
   expect(await texts(network.node('n3'), { kind: MessageKind.MESSAGE_KIND_PRIVATE })).toEqual([]);
-  expect(await refusal(network.node('n1').send('for nobody', { to: 'n9' }))).toMatchObject({ reason: 'NO_ROUTE' });
+  expect(await rejectionOf(network.node('n1').send('for nobody', { to: 'n9' }))).toMatchObject({ reason: 'NO_ROUTE' });
 }
 
 async function step10Share(node: Node): Promise<void> {
@@ -140,30 +138,30 @@ async function step12Download(node: Node): Promise<void> {
 }
 
 async function steps13And14Partition(network: Network): Promise<string> {
-  const cut = await network.partition(['n1..n2']);
-  expect((await network.faults()).map(({ id }) => id)).toEqual([cut]);
+  const faultId = await network.partition(['n1..n2']);
+  expect((await network.faults()).map(({ id }) => id)).toEqual([faultId]);
   expect(await network.node('n1').send('left')).toMatchObject({ id: 3 });
   expect(await network.node('n5').send('right')).toMatchObject({ id: 2 });
-  expect(await network.runUntilHeld({ n1: 3 }, ['n1..n2'])).toBe(true);
-  expect(await network.runUntilHeld({ n5: 2 }, ['n3..n5'])).toBe(true);
+  expect(await network.runUntilDelivered({ n1: 3 }, ['n1..n2'])).toBe(true);
+  expect(await network.runUntilDelivered({ n5: 2 }, ['n3..n5'])).toBe(true);
   await network.advance(500);
-  expect(await network.node('n3').status()).toEqual({ n1: 2, n5: 2 });
-  return cut;
+  expect(await network.node('n3').versionVector()).toEqual({ n1: 2, n5: 2 });
+  return faultId;
 }
 
-async function steps15And16Explain(network: Network, cut: string): Promise<void> {
-  const { converged, missing: lacks } = await network.explain({ origin: 'n1', id: 3, node: 'n5' });
-  expect([converged, lacks.length]).toEqual([false, 1]);
-  expect(lacks[0]).toMatchObject({ node: 'n5', origin: 'n1', firstId: 3, lastId: 3 });
-  expect(lacks[0]?.replicas.toSorted()).toEqual(['n1', 'n2']);
-  expect(lacks[0]?.obstacles).toContainEqual(
-    expect.objectContaining({ kind: ObstacleKind.OBSTACLE_KIND_LINK_FAILURE, faultId: cut }),
+async function steps15And16Explain(network: Network, faultId: string): Promise<void> {
+  const { converged, missing } = await network.explain({ origin: 'n1', id: 3, node: 'n5' });
+  expect([converged, missing.length]).toEqual([false, 1]);
+  expect(missing[0]).toMatchObject({ node: 'n5', origin: 'n1', firstId: 3, lastId: 3 });
+  expect(missing[0]?.replicas.toSorted()).toEqual(['n1', 'n2']);
+  expect(missing[0]?.obstacles).toContainEqual(
+    expect.objectContaining({ kind: ObstacleKind.OBSTACLE_KIND_LINK_FAILURE, faultId }),
   );
   expect(await network.explain()).toMatchObject({ converged: false, missingCount: 5n });
 }
 
-async function step17Heal(network: Network, cut: string): Promise<void> {
-  expect(await network.heal([cut])).toEqual([cut]);
+async function step17Heal(network: Network, faultId: string): Promise<void> {
+  expect(await network.heal([faultId])).toEqual([faultId]);
   expect(await network.faults()).toEqual([]);
   expect(await network.awaitConverged()).toEqual({ n1: 3, n5: 2 });
   expect(await network.explain()).toMatchObject({ converged: true });
@@ -171,16 +169,16 @@ async function step17Heal(network: Network, cut: string): Promise<void> {
 
 async function steps18To20CrashAndRestart(network: Network): Promise<void> {
   const watch = await network.node('n4').subscribe({ from: 'beginning' });
-  const told = [];
-  while (told.length < 5) told.push((await next(watch)).text);
-  expect(told.toSorted()).toEqual(['hello', 'hello back', 'left', 'right', 'while cut']);
-  await network.crash(['n4']);
-  expect(await refusal(network.node('n4').info())).toMatchObject({ reason: 'CLOSED' });
-  for await (const { name, state } of network.states())
+  const received = [];
+  while (received.length < 5) received.push((await next(watch)).text);
+  expect(received.toSorted()).toEqual(['hello', 'hello back', 'left', 'right', 'while cut']);
+  await network.kill(['n4']);
+  expect(await rejectionOf(network.node('n4').info())).toMatchObject({ reason: 'CLOSED' });
+  for (const { name, state } of await network.nodeStatuses())
     expect([name, state === NodeState.NODE_STATE_DOWN]).toEqual([name, name === 'n4']);
   expect(await network.node('n1').send('without n4')).toMatchObject({ id: 4 });
   await network.node('n5').awaitRumors({ n1: 4 });
-  await network.restart(['n4'], { memory: 'lost' });
+  await network.restart(['n4']);
   await network.node('n4').awaitRumors({ n1: 4, n5: 2 });
   expect(await next(watch)).toMatchObject({ text: 'without n4' });
   await watch.return?.();
@@ -189,15 +187,15 @@ async function steps18To20CrashAndRestart(network: Network): Promise<void> {
 }
 
 async function step21Lines(network: Network): Promise<void> {
-  const lines = await network.lines('n5');
+  const lines = await network.output('n5');
   expect(lines).toContain('CLIENT MESSAGE hello back');
   expect(lines.filter((line) => /^PRIVATE origin n1 hop-limit .* contents for you alone$/.test(line))).toHaveLength(1);
-  expect(await network.lines('n5', 2)).toHaveLength(2);
+  expect(await network.output('n5', 2)).toHaveLength(2);
 }
 
 async function step22Errors(network: Network): Promise<void> {
-  expect(await refusal(network.node('n9').info())).toMatchObject({ reason: 'UNKNOWN_NODE' });
-  expect(await refusal(network.node('n1').send('x'.repeat(8_193)))).toMatchObject({
+  expect(await rejectionOf(network.node('n9').info())).toMatchObject({ reason: 'UNKNOWN_NODE' });
+  expect(await rejectionOf(network.node('n1').send('x'.repeat(8_193)))).toMatchObject({
     reason: 'TEXT_TOO_LONG',
     metadata: { limit: '8192' },
   });
@@ -220,14 +218,4 @@ async function texts(node: Node, filter: Parameters<Node['messages']>[0]): Promi
   const all = [];
   for await (const { text } of node.messages(filter)) all.push(text);
   return all;
-}
-
-/** What a call fails with. */
-async function refusal(call: Promise<unknown>): Promise<CallError> {
-  const error = await call.then(
-    () => new Error('the call succeeded'),
-    (reason: unknown) => reason,
-  );
-  if (!(error instanceof CallError)) throw error;
-  return error;
 }

@@ -63,7 +63,7 @@ async function typeErrors(...sources: readonly string[]): Promise<readonly strin
 }
 
 const SENDS_AND_WATCHES = `
-  import { CallError, MessageKind, Node } from 'peerster/client';
+  import { PeersterError, MessageKind, Node } from 'peerster/client';
 
   const node = Node.connect(process.argv[1] ?? '');
   const { origin } = await node.send('hello');
@@ -71,7 +71,7 @@ const SENDS_AND_WATCHES = `
     console.log(origin, message.id, message.text, message.kind === MessageKind.MESSAGE_KIND_RUMOR);
     break;
   }
-  await node.send('x'.repeat(9_000)).catch((error) => console.log(error instanceof CallError && error.reason, error.metadata));
+  await node.send('x'.repeat(9_000)).catch((error) => console.log(error instanceof PeersterError && error.reason, error.metadata));
   await node.close();
 `;
 
@@ -83,17 +83,17 @@ const STARTS_A_NETWORK = `
   for await (const { text } of node.messages()) console.log(text);
   await node.close();
 
-  const line = await startNetwork({ shape: { $case: 'topology', value: { name: 'line', nodes: 5 } } });
+  const line = await startNetwork({ topology: 'line', nodes: 5 });
   await line.node('n1').send('hello');
   await line.awaitConverged();
-  console.log(await line.node('n5').status());
+  console.log(await line.node('n5').versionVector());
   await line.close();
 `;
 
 // It starts nine programs. Some are started in the same way in test/clients/live.
 thoroughly(() =>
   test('whoever starts nodes and networks in tests comes to an end, however they were left, and nothing is left of them', async () => {
-    const line = `{ shape: { $case: 'topology', value: { name: 'line', nodes: 2 } } }`;
+    const line = `{ topology: 'line', nodes: 2 }`;
     const output = await runModule(`${STARTS_A_NETWORK}
       const left = {
         async 'closed twice'() { const node = await startNode(); await node.close(); await node.close(); return node; },
@@ -120,15 +120,15 @@ thoroughly(() =>
 test('the library loads no gRPC before a UIPort is asked for, and nobody has to close a network in this process', async () => {
   const output = await runModule(`
     import { createRequire } from 'node:module';
-    import { Network, Node } from 'peerster';
+    import { createEmbeddedNetwork, EmbeddedNode } from 'peerster';
     const { cache } = createRequire(import.meta.url);
     const loaded = () => Object.keys(cache).some((path) => path.includes('grpc-js'));
-    const network = await Network.create({ shape: { $case: 'topology', value: { name: 'ring', nodes: 5 } } });
+    const network = await createEmbeddedNetwork({ topology: 'ring', nodes: 5 });
     await network.node('n1').send('hello');
     console.log(await network.awaitConverged(), await network.node('n9').info().catch(({ reason }) => reason));
-    const quiet = await Node.open({ name: 'quiet' });
+    const quiet = await EmbeddedNode.open({ name: 'quiet' });
     const before = loaded();
-    const served = await Node.open({ name: 'served', uiPort: 0 });
+    const served = await EmbeddedNode.open({ name: 'served', uiPort: 0 });
     console.log(before, loaded());
     await Promise.all([quiet.close(), served.close()]);
   `);
@@ -138,26 +138,26 @@ test('the library loads no gRPC before a UIPort is asked for, and nobody has to 
 test('the examples of the library, files and a network do what they say, and their process ends by itself', async () => {
   const script = `for (const name of ['library', 'files', 'network']) await import('./examples/' + name + '.mjs');`;
   const { stdout } = await run('node', ['--input-type=module', '--eval', script], { cwd: ROOT });
-  const library = /1: bob 1 by way of 127\.0\.0\.1:\d+: hello from bob\npeers of alice: 127\.0\.0\.1:\d+\n/;
+  const library = /1: bob 1 via 127\.0\.0\.1:\d+: hello from bob\npeers of alice: 127\.0\.0\.1:\d+\n/;
   const files = /alice has song\.txt\n(bob has \d+ chunks\n)+song\.txt: 300000 bytes\n/; // a line for each report
   const network =
-    /n6 is missing rumor 1 from n1: the link from n3 to n4 is down \(fault linkFailure-1\)\nn6 holds n1 1: hello\n/;
+    /n6 is missing rumor 1 from n1: the link from n3 to n4 is down \(fault linkFailure-1\)\nn6 has n1 1: hello\n/;
   expect(stdout).toMatch(new RegExp(`^${library.source}${files.source}${network.source}$`));
 });
 
 test('client, helpers and library come with their types, and the examples of strategies have them', async () => {
   const library = `
-    import { type StrategyFactory, Network, Node, PeersterError, type Message } from 'peerster';
-    await using node: Node = await Node.open({ name: 'A', peers: ['127.0.0.1:5000'], strategy: 'mongering', settings: { coin: 0.3 } });
+    import { type StrategyFactory, createEmbeddedNetwork, EmbeddedNode, Network, PeersterError, type Message } from 'peerster';
+    await using node: EmbeddedNode = await EmbeddedNode.open({ name: 'A', peers: ['127.0.0.1:5000'], strategy: 'mongering', settings: { coin: 0.3 } });
     const sent: Message = await node.send('hello');
     for await (const { text } of node.watch({ from: sent.offset })) text.toUpperCase();
     const { metahash, size } = await node.files.shareBytes('film', new Uint8Array(5));
     for await (const { storedChunkCount, sources } of node.files.download(metahash, { from: 'B' })) [storedChunkCount, size, sources[0]?.name];
-    await using network: Network = await Network.create({ shape: { $case: 'topology', value: { name: 'ring', nodes: 5 } } });
+    await using network: Network = await createEmbeddedNetwork({ topology: 'ring', nodes: 5 });
     const vector: Readonly<Record<string, number>> = await network.awaitConverged();
     export const code = (error: unknown) => (error instanceof PeersterError ? error.code : undefined);
     const strategy: StrategyFactory = (node) => ({ onRumor: (rumor) => void node.after(5, () => node.send(rumor, [...node.peers][0]!)) });
-    await using custom: Node = await Node.open({ name: 'A', strategy });
+    await using custom: EmbeddedNode = await EmbeddedNode.open({ name: 'A', strategy });
   `;
   const examples = join(ROOT, 'examples/strategies');
   const pieces = piecesIn('ts').map(({ text }) => text);
@@ -180,7 +180,7 @@ const TYPESCRIPT = piecesIn('ts').filter((piece) => !isStrategy(piece));
 test.concurrent('scripts in TypeScript are modules that Node.js runs, too', async () => {
   await using alice = await startNode({ name: 'alice' });
   await using bob = await startNode({ name: 'bob', peers: [alice] });
-  await using network = await startNetwork({ shape: { $case: 'topology', value: { name: 'line', nodes: 1 } } });
+  await using network = await startNetwork({ topology: 'line', nodes: 1 });
   const { id } = await bob.send('here I am');
   await alice.awaitRumors({ bob: id });
   const judged = { node: 'node node.mjs', directory: `${ROOT}test/fixtures/stdio-node`, programInterface: 2 };
@@ -214,14 +214,14 @@ const FAILS_IN_VITEST = `
 
   const directories: string[] = [];
   test('fails', async ({ startNetwork, startNode }) => {
-    const line = await startNetwork({ shape: { $case: 'topology', value: { name: 'line', nodes: 3 } } });
+    const line = await startNetwork({ topology: 'line', nodes: 3 });
     const [alice, bob] = [await startNode({ name: 'alice' }), await startNode({ name: 'bob' })];
     directories.push(...[line, alice, bob].map(({ program }) => program.directory));
     await alice.send('hello');
-    await bob.program.kill();
+    await bob.kill();
     await line.partition(['n3']);
     await line.node('n1').send('hello');
-    expect(await line.runUntilHeld({ n1: 1 }, ['n3'], { timeout: 1_000 })).toBe(true);
+    expect(await line.runUntilDelivered({ n1: 1 }, ['n3'], { timeout: 1_000 })).toBe(true);
   });
   test('finds nothing left of that', () => expect(directories.map((directory) => existsSync(directory))).toEqual([false, false, false]));
 `;
@@ -249,8 +249,8 @@ test.concurrent('tests for Vitest pass; one that fails shows what its nodes and 
   expect([results.length, others]).toEqual([tests.length + 2, []]);
   expect(failed?.failureMessages).toEqual([expect.stringContaining('expected false to be true')]);
   const [said] = failed?.failureMessages ?? [];
-  expect(said).toContain('alice printed last:\n  CLIENT MESSAGE hello\n');
-  expect(said).toContain('nothing more can be told: ');
+  expect(said).toContain('last output of alice:\n  CLIENT MESSAGE hello\n');
+  expect(said).toContain('cannot collect diagnostics: ');
   expect(said).toContain('n3 is missing rumor 1 from n1: the link from n2 to n3 is down (fault linkFailure-1)');
 });
 

@@ -96,9 +96,9 @@ describe('a refusal says what to do', () => {
     ]);
     for (const [address, tls, complaint] of [
       [secure.is.uiAddress, undefined, /this port requires TLS.*--tls DIR/],
-      [plain.is.uiAddress, join(directory, 'secure'), /the server speaks no TLS: start it with -tls=DIR/],
-      [other.is.uiAddress, join(directory, 'secure'), /the server's certificate is of another authority than ca.pem/],
-      [secure.is.uiAddress, directory, /there is no .*ca.pem: copy ca.pem, client.pem and client-key.pem/],
+      [plain.is.uiAddress, join(directory, 'secure'), /the server does not use TLS; start it with -tls=DIR/],
+      [other.is.uiAddress, join(directory, 'secure'), /the server's certificate is not signed by the CA in ca.pem/],
+      [secure.is.uiAddress, directory, /ca.pem does not exist; copy ca.pem, client.pem and client-key.pem/],
     ] as const)
       for (const verb of [
         ['send', 'x'],

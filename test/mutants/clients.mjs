@@ -12,31 +12,36 @@ export const CLIENTS = [
     'this.start = { resumeToken: response.resumeToken, fromBeginning: false };',
     '',
   ],
-  ['typescript-watch-tells-rumors-again', 'typescript/src/watch.ts', 'if (restarted) state.seen.restart();', ''],
+  [
+    'typescript-watch-tells-rumors-again',
+    'typescript/src/watch.ts',
+    'if (logReset) state.deduplicator.startNewLog();',
+    '',
+  ],
   [
     'typescript-watch-outlives-its-client',
-    'typescript/src/watch.ts',
-    'CUTS.has(error.code) &&\n    !(error instanceof CallError && error.reason === CLIENT_CLOSED)',
-    'CUTS.has(error.code)',
+    'typescript/src/errors.ts',
+    'TRANSIENT_CODES.has(this.code) && this.reason !== CLIENT_CLOSED',
+    'TRANSIENT_CODES.has(this.code)',
   ],
   [
     'typescript-calls-outlive-their-client',
-    'typescript/src/late-connection.ts',
-    'for (const call of this.open) call.abort();',
+    'typescript/src/lazy-connection.ts',
+    'for (const call of this.controllers) call.abort();',
     '',
   ],
   [
     'typescript-list-ends-with-its-first-page',
     'typescript/src/values.ts',
-    "if (answer.nextPageToken === '') return;",
+    "if (response.nextPageToken === '') return;",
     'return;',
   ],
   ['typescript-private-message-goes-to-everybody', 'typescript/src/node.ts', 'destination: to,', "destination: '',"],
   [
     'typescript-restart-loses-what-it-should-keep',
-    'typescript/src/network.ts',
-    "memory === 'kept' ?",
-    "memory === 'lost' ?",
+    'typescript/src/lifecycle.ts',
+    'memory = keepMemory ?',
+    'memory = !keepMemory ?',
   ],
   [
     'typescript-refused-network-leaves-its-server',
@@ -53,8 +58,8 @@ export const CLIENTS = [
   [
     'typescript-error-has-no-reason',
     'typescript/src/errors.ts',
-    'CallError(error, detail.reason,',
-    "CallError(error, '',",
+    'PeersterError(error.code, detail.reason,',
+    "PeersterError(error.code, '',",
   ],
   [
     'typescript-token-is-read-with-its-scope',
@@ -65,8 +70,8 @@ export const CLIENTS = [
   [
     'typescript-unfit-machine-fails-the-program',
     'typescript/src/grade-result.ts',
-    "{ outcome: 'INVALID', status: 3 }",
-    "{ outcome: 'INVALID', status: 1 }",
+    "{ outcome: 'INVALID', exitCode: 3 }",
+    "{ outcome: 'INVALID', exitCode: 1 }",
   ],
   [
     'python-watch-loses-its-position-on-reconnect',
@@ -118,7 +123,7 @@ export const CLIENTS = [
   ['go-list-ends-with-its-first-page', 'go/files.go', 'token = next;', 'token = next[:0];'],
   [
     'typescript-aborted-call-is-carried-out',
-    'typescript/src/late-connection.ts',
+    'typescript/src/lazy-connection.ts',
     'if (signal?.aborted) call.abort(signal.reason);',
     '',
   ],

@@ -1,13 +1,14 @@
 import { onTestFinished } from 'vitest';
 import type { Network } from '../../clients/typescript/src/network.js';
-import { EmbeddedNetwork } from '../../src/testbed/server/embedded-network.js';
-// The library loads these late; a test has no time for their translation.
+import type { NetworkOptions } from '../../clients/typescript/src/network-options.js';
+import { createEmbeddedNetwork } from '../../src/testbed/server/embedded-network.js';
+// The library loads these modules lazily. Preload them so that compiling them does not count toward a test's timeout.
 import '../../src/testbed/server/connect-locally.js';
 import '../../src/testbed/engines/emulated/emulated-engine.js';
 
-/** Opens an emulated network that ends with its test. */
-export async function openNetwork(request: Parameters<typeof EmbeddedNetwork.create>[0]): Promise<Network> {
-  const network = await EmbeddedNetwork.create(request);
+/** Creates an embedded network that is closed after the current test. */
+export async function openNetwork(options: NetworkOptions): Promise<Network> {
+  const network = await createEmbeddedNetwork(options);
   onTestFinished(() => network.close());
   return network;
 }

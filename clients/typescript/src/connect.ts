@@ -1,3 +1,5 @@
+// gRPC channels and generated clients. Importing this module loads gRPC; lazy-connection.ts defers that cost.
+
 import {
   type Channel,
   type ClientMiddleware,
@@ -9,36 +11,43 @@ import {
 import { type NodeServiceClient, NodeServiceDefinition } from '../../../src/gen/peerster/v1/node.js';
 import { type NetworkServiceClient, NetworkServiceDefinition } from '../../../src/gen/peerster/v1alpha/network.js';
 import { type Credentials, type GrpcCredentials, KEEP_ALIVE, toGrpcCredentials } from './credentials.js';
-import { explaining } from './errors.js';
+import { errorMiddleware } from './errors.js';
 
-/** A node's API. `node` has one method per method of NodeService. */
+/** A connection to the API of one node. */
 export interface Connection {
+  /** Address of the API, as `host:port`. */
   readonly address: string;
+  /** Generated NodeService client. */
   readonly node: NodeServiceClient;
+  /** Closes the connection. */
   close(): void;
 }
 
-/** A server of networks with their nodes, or of one node. */
+/** A connection to a network server or to a standalone node. */
 export interface ServerConnection {
+  /** Address of the API, as `host:port`. Empty for a network in this process. */
   readonly address: string;
+  /** Generated NetworkService client. */
   readonly networks: NetworkServiceClient;
-  /** The API of a node: of the one that is named, or of the only one. */
-  node(selection: NodeSelection): NodeServiceClient;
+  /** Returns a generated NodeService client for the target node, or for the standalone node if the target is empty. */
+  node(target: NodeTarget): NodeServiceClient;
+  /** Closes the connection. */
   close(): void | Promise<void>;
 }
 
-/** Which node is meant. */
-export interface NodeSelection {
-  /** Its name, where the address is the port of a network. */
+/** Identifies a node on a network server. */
+export interface NodeTarget {
+  /** Name of the node. Required if the address is that of a network server. */
   readonly node?: string | undefined;
-  /** Its network, where the port leads to several. */
+  /** Name of the node's network. Required if the server has more than one network. */
   readonly network?: string | undefined;
 }
 
-export interface ConnectOptions extends NodeSelection, Credentials {}
+/** Options of `Node.connect`. */
+export interface ConnectOptions extends NodeTarget, Credentials {}
 
-/** A connection that was cut is made again within a second, however long the node was away. */
-const CHANNEL = {
+/** The backoff is capped so that the channel reconnects within a second, even after a long outage. */
+const CHANNEL_OPTIONS = {
   'grpc.initial_reconnect_backoff_ms': 50,
   'grpc.max_reconnect_backoff_ms': 1_000,
   'grpc.enable_http_proxy': 0,
@@ -46,68 +55,71 @@ const CHANNEL = {
 };
 
 /**
- * Connects to the UIPort of a node, `host:port`, or to a node by its name through the port of its network. Returns at once; a call to a
- * node that is not there fails with UNAVAILABLE. Throws CallError for credentials that cannot be used.
+ * Connects to a node's UIPort, or to a named node through its network server. Returns without waiting for the
+ * connection. Calls fail with unconverted gRPC errors, for example UNAVAILABLE if the node is unreachable.
+ *
+ * @throws {PeersterError} `INVALID_CREDENTIALS`.
  */
 export function connect(address: string, options: ConnectOptions = {}): Connection {
-  const { channel, metadata } = open(address, options);
+  const { channel, metadata } = openChannel(address, options);
   return {
     address,
-    node: clientOf(NodeServiceDefinition, channel, { ...metadata, ...toMetadata(options) }),
+    node: createClient(NodeServiceDefinition, channel, { ...metadata, ...toMetadata(options) }),
     close: () => channel.close(),
   };
 }
 
-/** Connects to a server, whose errors are explained. Returns at once, as `connect` does. */
+/** Connects to a server without waiting for the connection. Calls fail with PeersterError. */
 export function connectToServer(address: string, credentials: Credentials = {}): ServerConnection {
-  const { channel, metadata } = open(address, credentials);
+  const { channel, metadata } = openChannel(address, credentials);
   return {
     address,
-    networks: clientOf(NetworkServiceDefinition, channel, metadata, explaining),
-    node: (selection) =>
-      clientOf(NodeServiceDefinition, channel, { ...metadata, ...toMetadata(selection) }, explaining),
+    networks: createClient(NetworkServiceDefinition, channel, metadata, errorMiddleware),
+    node: (target) =>
+      createClient(NodeServiceDefinition, channel, { ...metadata, ...toMetadata(target) }, errorMiddleware),
     close: () => channel.close(),
   };
 }
 
-/** A client of one service, whose errors are explained. Returns at once, as `connect` does. */
+/** Connects to one gRPC service without waiting for the connection. Calls fail with PeersterError. */
 export function connectToService<Service extends CompatServiceDefinition>(
   service: Service,
   address: string,
   credentials: Credentials,
 ) {
-  const { channel, metadata } = open(address, credentials);
-  return { client: clientOf(service, channel, metadata, explaining), close: () => channel.close() };
+  const { channel, metadata } = openChannel(address, credentials);
+  return { client: createClient(service, channel, metadata, errorMiddleware), close: () => channel.close() };
 }
 
-function open(
+function openChannel(
   address: string,
   credentials: Credentials,
 ): { readonly channel: Channel; readonly metadata: GrpcCredentials['metadata'] } {
   const { channel, options, metadata } = toGrpcCredentials(credentials);
-  return { channel: createChannel(address, channel, { ...CHANNEL, ...options }), metadata };
+  return { channel: createChannel(address, channel, { ...CHANNEL_OPTIONS, ...options }), metadata };
 }
 
-function toMetadata({ node, network }: NodeSelection): Readonly<Record<string, string>> {
+/** Returns the routing metadata for a node. Names are percent-encoded because gRPC metadata must be ASCII. */
+function toMetadata({ node, network }: NodeTarget): Readonly<Record<string, string>> {
   if (node === undefined) return {};
   const names = { 'peerster-node': node, ...(network !== undefined && { 'peerster-network': network }) };
-  return Object.fromEntries(Object.entries(names).map(([key, value]) => [key, encodeURIComponent(value)])); // metadata is ASCII
+  return Object.fromEntries(Object.entries(names).map(([key, value]) => [key, encodeURIComponent(value)]));
 }
 
-/** A client over a channel, whose calls all have this metadata. `around`: stands around every call. */
-function clientOf<Service extends CompatServiceDefinition>(
+/** Creates a client that adds `extraMetadata` to every call. */
+function createClient<Service extends CompatServiceDefinition>(
   service: Service,
   channel: Channel,
-  added: Readonly<Record<string, string>>,
-  around?: ClientMiddleware,
+  extraMetadata: Readonly<Record<string, string>>,
+  middleware?: ClientMiddleware,
 ) {
-  const plain = createClientFactory();
-  const factory = around === undefined ? plain : plain.use(around);
-  if (Object.keys(added).length === 0) return factory.create(service, channel);
-  const adding = factory.use((call, options) => {
+  const baseFactory = createClientFactory();
+  const factory = middleware === undefined ? baseFactory : baseFactory.use(middleware);
+  if (Object.keys(extraMetadata).length === 0) return factory.create(service, channel);
+  const factoryWithMetadata = factory.use((call, options) => {
     const metadata = Metadata(options.metadata);
-    for (const [key, value] of Object.entries(added)) metadata.set(key, value);
+    for (const [key, value] of Object.entries(extraMetadata)) metadata.set(key, value);
     return call.next(call.request as never, { ...options, metadata });
   });
-  return adding.create(service, channel);
+  return factoryWithMetadata.create(service, channel);
 }

@@ -1,88 +1,107 @@
+// Loads TLS certificates and bearer tokens. See clients/README.md.
+
 import { X509Certificate } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { ChannelCredentials, type ChannelOptions } from '@grpc/grpc-js';
-import { ClientError, Status } from 'nice-grpc-common';
-import { CallError } from './errors.js';
+import { Status } from 'nice-grpc-common';
+import { PeersterError } from './errors.js';
 
-/** How a client and a server (of a node, or of networks) identify one another. */
+/** Credentials for a node or a network server. */
 export interface Credentials {
-  /** Directory with `ca.pem`, `client.pem` and `client-key.pem`, copied from that of the server's `-tls`. Empty: plain text. */
+  /**
+   * Directory that contains `ca.pem`, `client.pem` and `client-key.pem`, copied from the server's `-tls` directory. An
+   * empty string disables TLS. Default: `$PEERSTER_TLS`.
+   */
   readonly tls?: string | undefined;
-  /** One of the server's `-token-file`. Empty: none. */
+  /**
+   * Bearer token from the server's `-token-file`. An empty string sends no token. Default: the first token in the file
+   * named by `$PEERSTER_TOKEN_FILE`.
+   */
   readonly token?: string | undefined;
 }
 
-/** Credentials as gRPC takes them. */
+/** Credentials in the form that gRPC expects. */
 export interface GrpcCredentials {
   readonly channel: ChannelCredentials;
   readonly options: ChannelOptions;
-  /** That of every call. */
+  /** Metadata to send with every call. */
   readonly metadata: Readonly<Record<string, string>>;
 }
 
-/** The reason of credentials that nobody could use: a file is missing, or is something else. */
-const INVALID_CREDENTIALS = 'INVALID_CREDENTIALS';
-
 /**
- * Every server's certificate has this name. Clients look for it instead of the address: the authority of the directory vouches for the server, also
- * behind a tunnel or the port of a container.
+ * Name in every server certificate. Clients verify this name instead of the address, so that a server can also be
+ * reached through a tunnel or a container port mapping.
  */
 const SERVER_NAME = 'peerster';
 
-/** A server that hangs, or whose machine is lost without a word, ends its calls within half a minute. One that computes for 20 s still answers in time. */
+/** Detects a hung or unreachable server within 30 s, while tolerating a server that is busy for up to 20 s. */
 export const KEEP_ALIVE = { 'grpc.keepalive_time_ms': 10_000, 'grpc.keepalive_timeout_ms': 20_000 };
 
-const COPY = "copy ca.pem, client.pem and client-key.pem from the directory of the server's -tls";
+const COPY_ADVICE = "copy ca.pem, client.pem and client-key.pem from the server's -tls directory";
 
-/** Throws CallError with the reason INVALID_CREDENTIALS. */
+/**
+ * Loads the certificates and prepares the token. Does not read the environment.
+ *
+ * @throws {PeersterError} `INVALID_CREDENTIALS` if a file is missing or invalid.
+ */
 export function toGrpcCredentials({ tls = '', token = '' }: Credentials): GrpcCredentials {
   const metadata: GrpcCredentials['metadata'] = token === '' ? {} : { authorization: `Bearer ${token}` };
   if (tls === '') return { channel: ChannelCredentials.createInsecure(), options: {}, metadata };
   return {
-    channel: readDirectory(tls, token !== ''),
+    channel: loadCertificates(tls, token !== ''),
     options: { 'grpc.ssl_target_name_override': SERVER_NAME, ...KEEP_ALIVE },
     metadata,
   };
 }
 
-/** What is not given is as $PEERSTER_TLS, a directory, and $PEERSTER_TOKEN_FILE say. Throws as `toGrpcCredentials` does. */
+/**
+ * Fills in unset credentials from `$PEERSTER_TLS` and `$PEERSTER_TOKEN_FILE`.
+ *
+ * @throws {PeersterError} `INVALID_CREDENTIALS` if the token file is unreadable or empty.
+ */
 export function withEnvironment({ tls, token }: Credentials, env = process.env): Credentials {
   const file = env['PEERSTER_TOKEN_FILE'] ?? '';
   return { tls: tls ?? env['PEERSTER_TLS'], token: token ?? (file === '' ? undefined : readToken(file)) };
 }
 
-/** The first token of a file as `-token-file` takes it: one a line, its scope before it, a comment after #. Throws as `toGrpcCredentials` does. */
+/**
+ * Returns the first token in a `-token-file`. Each line has an optional scope, a token and an optional `#` comment.
+ *
+ * @throws {PeersterError} `INVALID_CREDENTIALS` if the file is unreadable or empty.
+ */
 export function readToken(file: string): string {
-  const lines = read(file, "copy the file of the server's -token-file").toString().split('\n');
+  const lines = readCredentialFile(file, "copy the server's -token-file").toString().split('\n');
   const [first] = lines.map((line) => line.replace(/#.*/, '').trim()).filter((line) => line !== '');
-  if (first === undefined) throw invalid(`there is no token in ${file}`);
+  if (first === undefined) throw invalidCredentials(`no token found in ${file}`);
   return first.split(/\s+/).at(-1) as string;
 }
 
-/** Whoever has a token needs no certificate. */
-function readDirectory(directory: string, hasToken: boolean): ChannelCredentials {
-  const own = [join(directory, 'client-key.pem'), join(directory, 'client.pem')];
-  const authority = read(join(directory, 'ca.pem'), COPY);
+/** Loads a certificate directory. The client certificate is optional if the client has a token. */
+function loadCertificates(directory: string, hasToken: boolean): ChannelCredentials {
+  const clientPaths = [join(directory, 'client-key.pem'), join(directory, 'client.pem')];
+  const ca = readCredentialFile(join(directory, 'ca.pem'), COPY_ADVICE);
   const [key, certificate] =
-    hasToken && !own.some((path) => existsSync(path)) ? [] : own.map((path) => read(path, COPY));
+    hasToken && !clientPaths.some((path) => existsSync(path))
+      ? []
+      : clientPaths.map((path) => readCredentialFile(path, COPY_ADVICE));
   try {
-    void new X509Certificate(authority); // gRPC takes anything, and then trusts nobody
-    return ChannelCredentials.createSsl(authority, key, certificate);
+    void new X509Certificate(ca); // gRPC accepts an invalid CA certificate and then rejects every server.
+    return ChannelCredentials.createSsl(ca, key, certificate);
   } catch (error) {
-    throw invalid(`the certificates in ${directory} cannot be used: ${(error as Error).message}; ${COPY} again`);
+    throw invalidCredentials(`invalid certificates in ${directory}: ${(error as Error).message}; ${COPY_ADVICE} again`);
   }
 }
 
-function read(path: string, advice: string): Buffer {
+function readCredentialFile(path: string, advice: string): Buffer {
   try {
     return readFileSync(path);
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException;
-    throw invalid(`${code === 'ENOENT' ? `there is no ${path}` : message}: ${advice}`);
+    throw invalidCredentials(`${code === 'ENOENT' ? `${path} does not exist` : message}; ${advice}`);
   }
 }
 
-function invalid(message: string): CallError {
-  return new CallError(new ClientError('connect', Status.INVALID_ARGUMENT, message), INVALID_CREDENTIALS, {});
+function invalidCredentials(message: string): PeersterError {
+  return new PeersterError(Status.INVALID_ARGUMENT, 'INVALID_CREDENTIALS', message);
 }

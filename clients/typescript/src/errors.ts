@@ -1,6 +1,9 @@
+// The package's public error type, and the conversion of gRPC failures to that type.
+
 import { type CallOptions, ClientError, type ClientMiddleware, type Metadata, Status } from 'nice-grpc-common';
 
-const OF_NODES = new Set([
+/** Reasons that indicate a misbehaving node, as opposed to an invalid call or an unreachable server. */
+const NODE_FAILURE_REASONS = new Set([
   'TIMED_OUT',
   'PROGRAM_FAILED',
   'CLOSED',
@@ -10,59 +13,111 @@ const OF_NODES = new Set([
   'CORRUPT_FILE',
 ]);
 
-/** The reason of a call whose client was closed, before or meanwhile. */
+/** Status codes that gRPC reports when a server stops or a connection breaks. */
+const TRANSIENT_CODES: ReadonlySet<Status> = new Set([
+  Status.UNAVAILABLE,
+  Status.UNKNOWN,
+  Status.INTERNAL,
+  Status.CANCELLED,
+]);
+
+/** Reason of a call that failed because the client was closed before or during the call. */
 export const CLIENT_CLOSED = 'CLIENT_CLOSED';
 
-/** What the methods of `Node` and `Network` fail with. */
-export class CallError extends ClientError {
-  /**
-   * `reason`: the node's own, such as TEXT_TOO_LONG or UNKNOWN_NODE (docs/api.md has the list); CLIENT_CLOSED where this client was closed;
-   * INVALID_CREDENTIALS where its certificates or token cannot be used; UNTRUSTED_SERVER where they do not vouch for who answers; '' where no node
-   * answered. `metadata`: what a program may want to know, such as `missing` of TIMED_OUT. `code` is the canonical gRPC code,
-   * `details` the sentence.
-   */
+/**
+ * The error thrown by `Node`, `Network` and `EmbeddedNode`. Branch on `reason`, and show `message` to users.
+ *
+ * @example
+ * ```ts
+ * try {
+ *   await node.send('hello', { to: 'bob' });
+ * } catch (error) {
+ *   if (!(error instanceof PeersterError) || error.reason !== 'NO_ROUTE') throw error;
+ * }
+ * ```
+ */
+export class PeersterError extends Error {
+  override readonly name = 'PeersterError';
+
   constructor(
-    { path, code, details }: ClientError,
+    /** Canonical gRPC status code, for example `StatusCode.NOT_FOUND`. */
+    readonly code: Status,
+    /**
+     * Machine-readable cause, for example `TEXT_TOO_LONG`. docs/api.md lists the server's reasons. The client adds
+     * `CLIENT_CLOSED`, `INVALID_CREDENTIALS`, `UNTRUSTED_SERVER` and `START_FAILED`. Empty if no server responded.
+     */
     readonly reason: string,
-    readonly metadata: Readonly<Record<string, string>>,
+    message: string,
+    /** Details that depend on the reason, for example `missing` for `TIMED_OUT`. */
+    readonly metadata: Readonly<Record<string, string>> = {},
   ) {
-    super(path, code, details);
-    this.name = 'CallError';
+    super(message);
   }
 
-  /** Whether a node did not do what it should, as against a call that was wrong or nobody there to answer it. */
-  get blamesNodes(): boolean {
-    return OF_NODES.has(this.reason);
+  /** Whether the server stopped or the connection broke, so that a later call may succeed. */
+  get isTransient(): boolean {
+    return TRANSIENT_CODES.has(this.code) && this.reason !== CLIENT_CLOSED;
+  }
+
+  /** Whether a node failed to do its job. False if the call was invalid or the server was unreachable. */
+  get isNodeFailure(): boolean {
+    return NODE_FAILURE_REASONS.has(this.reason);
+  }
+
+  /** Returns the status name, the reason and the message on one line. */
+  override toString(): string {
+    return `${this.name}: ${Status[this.code]}${this.reason === '' ? '' : ` (${this.reason})`}: ${this.message}`;
   }
 }
 
-/** How the names of methods begin that change nothing. */
-const READING = /^(Get|List|Watch|Await|Explain)/;
-/** They do more where they are repeated. All others leave as it is what is so already. */
-const ADDING = new Set(['CreateNetwork', 'AddNodes', 'AddFaults', 'RunTimeline', 'Advance', 'RunUntil']);
+/** Returns the error for an operation that this kind of node does not support. */
+export function unsupportedError(message: string): PeersterError {
+  return new PeersterError(Status.UNIMPLEMENTED, 'UNSUPPORTED', message);
+}
 
-/** What a call fails with: where an `AbortSignal.timeout` has ended it, an error that says whether it may still be carried out, and be repeated. */
-export function withLimit(error: unknown, path: string, signal: AbortSignal | undefined): unknown {
-  const isLate = signal?.aborted && (signal.reason as Partial<Error> | undefined)?.name === 'TimeoutError';
-  if (!isLate || error instanceof ClientError) return error;
+/** Returns the error for an operation that is not possible in the client's current state. */
+export function invalidStateError(message: string): PeersterError {
+  return new PeersterError(Status.FAILED_PRECONDITION, 'INVALID_STATE', message);
+}
+
+/** Returns `error` as a PeersterError if it is transient, otherwise undefined. Also accepts unconverted gRPC errors. */
+export function asTransientError(error: unknown): PeersterError | undefined {
+  const converted = error instanceof ClientError ? new PeersterError(error.code, '', error.details) : error;
+  return converted instanceof PeersterError && converted.isTransient ? converted : undefined;
+}
+
+const READ_ONLY_METHOD = /^(Get|List|Watch|Await|Explain)/;
+/** Methods that take effect again when they are retried. SendMessage is handled separately. */
+const NON_IDEMPOTENT_METHODS = new Set([
+  'CreateNetwork',
+  'AddNodes',
+  'AddFaults',
+  'RunTimeline',
+  'Advance',
+  'RunUntil',
+]);
+
+/**
+ * Converts an abort by `AbortSignal.timeout` to a DEADLINE_EXCEEDED error that states whether a retry is safe. Returns
+ * any other error unchanged.
+ */
+export function explainTimeout(error: unknown, path: string, signal: AbortSignal | undefined): unknown {
+  const hasTimedOut = signal?.aborted && (signal.reason as Partial<Error> | undefined)?.name === 'TimeoutError';
+  if (!hasTimedOut || error instanceof PeersterError) return error;
   const method = path.slice(path.lastIndexOf('/') + 1);
-  const open = READING.test(method) ? '' : `; it may still be carried out: ${adviceOn(method)}`;
-  return new CallError(
-    new ClientError(path, Status.DEADLINE_EXCEEDED, `${method} had no answer in time${open}`),
-    '',
-    {},
-  );
+  const advice = READ_ONLY_METHOD.test(method) ? '' : `; the call may still take effect, ${retryAdvice(method)}`;
+  return new PeersterError(Status.DEADLINE_EXCEEDED, '', `${method} timed out${advice}`);
 }
 
-function adviceOn(method: string): string {
-  if (method === 'SendMessage') return 'a repeat publishes the text again, unless both have the same request id';
-  return ADDING.has(method) ? 'see first whether it was, for a repeat does it again' : 'repeating it is safe';
+function retryAdvice(method: string): string {
+  if (method === 'SendMessage') return 'so a retry may publish a duplicate unless both calls use the same request ID';
+  return NON_IDEMPOTENT_METHODS.has(method) ? 'so check the result before you retry' : 'but it is safe to retry';
 }
 
-/** Makes a CallError of whatever a call fails with. Costs a generator for each call, and each response of a stream. */
-export const explaining: ClientMiddleware = async function* explaining(call, options) {
+/** Middleware that converts gRPC errors to PeersterError. It adds a generator step to every call and stream response. */
+export const errorMiddleware: ClientMiddleware = async function* errorMiddleware(call, options) {
   let trailer: Metadata | undefined;
-  const noting: CallOptions = {
+  const optionsWithTrailer: CallOptions = {
     ...options,
     onTrailer: (metadata) => {
       trailer = metadata;
@@ -70,77 +125,68 @@ export const explaining: ClientMiddleware = async function* explaining(call, opt
     },
   };
   try {
-    return yield* call.next(call.request as never, noting);
+    return yield* call.next(call.request as never, optionsWithTrailer);
   } catch (error) {
-    throw error instanceof ClientError ? await toCallError(error, trailer) : error;
+    throw error instanceof ClientError ? await fromGrpcError(error, trailer) : error;
   }
 };
 
 /**
- * The error with what its trailer says of it. The library that reads it is loaded with the first error: that takes a third as long as loading
- * all of gRPC.
+ * Converts a gRPC error, taking the reason and metadata from the call's trailer. The library that decodes the trailer is
+ * loaded on the first error because it takes a third as long to load as all of gRPC.
  */
-export async function toCallError(error: ClientError, trailer: Metadata | undefined): Promise<CallError> {
-  const failure = explainConnectionFailure(error);
-  if (failure !== undefined)
-    return new CallError(new ClientError(error.path, failure.code, failure.message), failure.reason, {});
+export async function fromGrpcError(error: ClientError, trailer: Metadata | undefined): Promise<PeersterError> {
+  const tlsFailure = explainConnectionFailure(error);
+  if (tlsFailure !== undefined) return tlsFailure;
   const { errorDetailsClientMiddleware, RichClientError } = await import('nice-grpc-error-details');
-  const failed = {
+  // The library exposes its decoder only as middleware, so replay the failure through it.
+  const failedCall = {
     next: (_: unknown, options: CallOptions): never => {
       if (trailer !== undefined) options.onTrailer?.(trailer);
       throw error;
     },
   };
   try {
-    await errorDetailsClientMiddleware(failed as never, {}).next();
-  } catch (rich) {
-    const extra = rich instanceof RichClientError ? rich.extra : [];
-    for (const detail of extra)
+    await errorDetailsClientMiddleware(failedCall as never, {}).next();
+  } catch (richError) {
+    const details = richError instanceof RichClientError ? richError.extra : [];
+    for (const detail of details)
       if (detail.$type === 'google.rpc.ErrorInfo' && detail.domain === 'peerster')
-        return new CallError(error, detail.reason, detail.metadata);
+        return new PeersterError(error.code, detail.reason, error.details, detail.metadata);
   }
-  return new CallError(error, '', {});
+  return new PeersterError(error.code, '', error.details);
 }
 
-/** Why there is no connection that can be trusted. */
-interface ConnectionFailure {
-  readonly code: Status;
-  readonly reason: string;
-  readonly message: string;
-}
-
-/** What OpenSSL says of the other side, and what that means. grpc-js passes on the sentence, and not its code. */
-const FAILURES: readonly (readonly [pattern: RegExp, message: string])[] = [
-  [/certificate has expired/, "the server's certificate has expired: renew it there with peerster tls renew DIR"],
-  [/certificate is not yet valid/, "the server's certificate is not valid yet: compare the clocks of the two machines"],
-  [
-    /does not match certificate's altnames/,
-    "the server's certificate lacks the name peerster, which every server's has",
-  ],
+/** OpenSSL error texts and their explanations. grpc-js passes on only the text, not the error code. */
+const TLS_FAILURES: readonly (readonly [pattern: RegExp, message: string])[] = [
+  [/certificate has expired/, `the server's certificate has expired; run "peerster tls renew DIR" on the server`],
+  [/certificate is not yet valid/, "the server's certificate is not valid yet; check the clocks of both machines"],
+  [/does not match certificate's altnames/, `the server's certificate does not include the required name "peerster"`],
   [
     /self.signed certificate|local issuer certificate|verify the first certificate|certificate signature failure/,
-    "the server's certificate is of another authority than ca.pem: copy ca.pem, client.pem and client-key.pem from the directory of its -tls again",
+    "the server's certificate is not signed by the CA in ca.pem; copy ca.pem, client.pem and client-key.pem from the server's -tls directory again",
   ],
   [
     /wrong version number/,
-    'the server speaks no TLS: start it with -tls=DIR, or connect without a directory of certificates',
+    'the server does not use TLS; start it with -tls=DIR, or connect without a certificate directory',
   ],
 ];
 
-/** The status of a call, as gRPC has it. */
-interface CallStatus {
+/** The status of a failed call, as reported by grpc-js or nice-grpc. */
+interface GrpcStatus {
   readonly code: Status;
   readonly details: string;
 }
 
-/** Whether a call came to no server. grpc-js has no code for that, only this sentence. */
-export function isUnanswered({ code, details }: CallStatus): boolean {
-  return code === Status.UNAVAILABLE && details.startsWith('No connection established');
+/** Returns whether a call failed because no connection could be established. grpc-js reports this only as text. */
+export function isUnreachable(error: GrpcStatus | PeersterError): boolean {
+  const text = error instanceof PeersterError ? error.message : error.details;
+  return error.code === Status.UNAVAILABLE && text.startsWith('No connection established');
 }
 
-/** Explains the status of a call that came to no server, because there is none that its directory of certificates vouches for. */
-export function explainConnectionFailure(status: CallStatus): ConnectionFailure | undefined {
-  if (!isUnanswered(status)) return undefined;
-  const known = FAILURES.find(([pattern]) => pattern.test(status.details));
-  return known && { code: Status.UNAUTHENTICATED, reason: 'UNTRUSTED_SERVER', message: known[1] };
+/** Returns an `UNTRUSTED_SERVER` error if the call failed in the TLS handshake, otherwise undefined. */
+export function explainConnectionFailure(status: GrpcStatus): PeersterError | undefined {
+  if (!isUnreachable(status)) return undefined;
+  const failure = TLS_FAILURES.find(([pattern]) => pattern.test(status.details));
+  return failure && new PeersterError(Status.UNAUTHENTICATED, 'UNTRUSTED_SERVER', failure[1]);
 }

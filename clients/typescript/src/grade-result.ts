@@ -1,28 +1,31 @@
 import { Outcome, type RunResult } from '../../../src/gen/peerster/v1alpha/network.js';
 
 const OUTCOMES = {
-  [Outcome.OUTCOME_PASS]: { outcome: 'PASS', status: 0 },
-  [Outcome.OUTCOME_FAIL]: { outcome: 'FAIL', status: 1 },
-  [Outcome.OUTCOME_INVALID]: { outcome: 'INVALID', status: 3 },
+  [Outcome.OUTCOME_PASS]: { outcome: 'PASS', exitCode: 0 },
+  [Outcome.OUTCOME_FAIL]: { outcome: 'FAIL', exitCode: 1 },
+  [Outcome.OUTCOME_INVALID]: { outcome: 'INVALID', exitCode: 3 },
 } as const;
 
-/** The outcome of a graded program with its reasons: print it, and end with its status. docs/outcomes.md has the rules. */
+/** The result of grading a program. docs/outcomes.md defines the outcomes. */
 export class GradeResult {
-  /** INVALID: something was broken, but the machine was not fit to decide by which node. */
+  /** The verdict. `INVALID` means that a check failed while the machine was too overloaded for a reliable result. */
   readonly outcome: 'PASS' | 'FAIL' | 'INVALID';
-  /** For the end of a program: 0 for PASS, 1 for FAIL, 3 for INVALID. */
-  readonly status: 0 | 1 | 3;
-  /** Why it is not PASS, a line each. */
+  /** Exit code for a grader: 0 for `PASS`, 1 for `FAIL`, 3 for `INVALID`. */
+  readonly exitCode: 0 | 1 | 3;
+  /** Reasons why the outcome is not `PASS`, one line each. */
   readonly reasons: readonly string[];
 
-  /** `result` has the evidence. */
-  constructor(readonly result: RunResult) {
-    const { outcome, status } = OUTCOMES[result.outcome as keyof typeof OUTCOMES];
+  constructor(
+    /** The server's full result, including the evidence for each violation. */
+    readonly result: RunResult,
+  ) {
+    const { outcome, exitCode } = OUTCOMES[result.outcome as keyof typeof OUTCOMES];
     this.outcome = outcome;
-    this.status = status;
+    this.exitCode = exitCode;
     this.reasons = result.reasons;
   }
 
+  /** Returns the outcome followed by the reasons, one per line. */
   toString(): string {
     return [this.outcome, ...this.reasons].join('\n');
   }

@@ -1,16 +1,34 @@
 /**
- * What drives nodes and networks: `Node` and `Network`, with their faults under `faults` and the messages of networks under `network`.
+ * `peerster/client`: controls nodes and networks over gRPC. Start with {@link Node} and {@link Network}.
+ *
+ * The generated NodeService messages are exported directly. The generated NetworkService messages are in the `network`
+ * namespace, and fault constructors are in the `faults` namespace.
+ *
+ * @packageDocumentation
  */
 
+export { Status as StatusCode } from 'nice-grpc-common';
+export type { Node as NodeInfo } from '../../../src/gen/peerster/v1/node.js';
 export * from '../../../src/gen/peerster/v1/node.js';
 export * as network from '../../../src/gen/peerster/v1alpha/network.js';
-export type { Connection, ConnectOptions, NodeSelection } from './connect.js';
+export {
+  NetworkEngine,
+  NetworkEventKind,
+  NodeState,
+  ObstacleKind,
+  Outcome,
+  ProgramInterface,
+} from '../../../src/gen/peerster/v1alpha/network.js';
+export type { Connection, ConnectOptions, NodeTarget } from './connect.js';
 export type { Credentials } from './credentials.js';
-export { CallError } from './errors.js';
+export { PeersterError } from './errors.js';
 export * as faults from './faults.js';
+export type { Download, Search } from './files.js';
 export { GradeResult } from './grade-result.js';
-export { Network, type Within } from './network.js';
-export type { Download, Search } from './node.js';
-export { Node, type SendOptions, type Until } from './node.js';
-export type { Vector } from './values.js';
+export { Network } from './network.js';
+export type { EngineName, NetworkOptions } from './network-options.js';
+export { Node, type NodeOrAddress, type SendOptions } from './node.js';
+export type { CallOptions, RestartOptions, WaitOptions } from './options.js';
+export type { NodeOrName, NodeSelector } from './selection.js';
+export type { VersionVector } from './values.js';
 export type { WatchOptions } from './watch.js';

@@ -1,6 +1,8 @@
+// The client of a network. It wraps the generated NetworkService client and caches the list of nodes, so that `nodes`,
+// `size` and the nodes' names and addresses are available without a call.
+
 import { MessageKind, type NodeMessage } from '../../../src/gen/peerster/v1/node.js';
 import {
-  type CreateNetworkRequest,
   type DeepPartial,
   type ExplainResponse,
   type Fault,
@@ -9,7 +11,6 @@ import {
   type NetworkEventFilter,
   type NetworkNode,
   type NetworkServiceClient,
-  NodeMemory,
   NodeState,
   type RunResult,
   type WatchNetworkResponse,
@@ -17,57 +18,95 @@ import {
 import type { ServerConnection } from './connect.js';
 import type { Credentials } from './credentials.js';
 import { fromDuration, toDuration } from './durations.js';
-import { named, partition } from './faults.js';
-import { connectLate } from './late-connection.js';
-import { Node, type Until } from './node.js';
-import { fromVector, pagesOf, readAll, toVector, type Vector } from './values.js';
+import { invalidStateError } from './errors.js';
+import { partition } from './faults.js';
+import { formatObject, INSPECT } from './inspect.js';
+import { connectLazily } from './lazy-connection.js';
+import { type NodeIdentity, restartNodes } from './lifecycle.js';
+import { type NetworkOptions, toCreateRequest } from './network-options.js';
+import { Node } from './node.js';
+import type { CallOptions, RestartOptions, WaitOptions } from './options.js';
+import { type NodeOrName, type NodeSelector, nameOf, selectNodes } from './selection.js';
+import { fromVersionVector, readAll, toVersionVector, type VersionVector } from './values.js';
 import type { WatchOptions } from './watch.js';
 
-/** How long something may take in the network's time, ms. */
-export interface Within extends Until {
-  readonly timeout?: number;
+const DEFAULT_TIMEOUT_MS = 60_000;
+const MAX_PAGE_SIZE = 10_000;
+
+/** Any number of node selectors, optionally followed by an options object. */
+type NodeArguments<Options = CallOptions> = NodeSelector[] | [...nodes: NodeSelector[], options: Options];
+
+/** A cache entry. The `Node` is created on first use, because a network may have a million nodes. */
+interface NodeEntry extends NodeIdentity {
+  node?: Node;
 }
 
-const A_MINUTE = 60_000;
-
 /**
- * A network of nodes: in virtual time, on real sockets, or as processes. Its methods fail with CallError. Times are ms of the network's
- * own time; virtual time passes while a call waits. Nodes are selected by name, as `faults.named` tells.
+ * A client of a network of nodes, which run in virtual time, on real sockets or as separate processes.
+ *
+ * Get a `Network` from {@link Network.create}, from `startNetwork` in `peerster/testing`, or from
+ * `createEmbeddedNetwork` in `peerster`. Methods reject with `PeersterError`; methods that take nodes fail with
+ * `UNKNOWN_NODE` for an unknown name. Times are in milliseconds of network time. In an emulated network, time advances
+ * while a call waits.
+ *
+ * @example
+ * ```ts
+ * await using network = await Network.create('127.0.0.1:10100', { topology: 'ring', nodes: 5 });
+ * await network.partition(['n1', 'n2'], ['n3']);
+ * await network.node('n1').send('hello');
+ * await network.heal();
+ * await network.awaitConverged();
+ * ```
  */
-export class Network implements AsyncDisposable {
-  /** The generated client, for whatever has no method here. */
+export class Network implements AsyncDisposable, Iterable<Node> {
+  /** The generated NetworkService client, for RPCs and fields that this class does not wrap. */
   readonly rpc: NetworkServiceClient;
+  private readonly entries = new Map<string, NodeEntry>();
+  /** Names of the nodes in the order in which they were added. Undefined until the list has been fetched. */
+  private names: Set<string> | undefined;
 
-  /** `name`: its own on its server. */
+  /** @internal Use {@link Network.create} or {@link Network.connect}. */
   constructor(
     private readonly connection: ServerConnection,
+    /** The network's name, which is unique on its server. */
     readonly name: string,
-    /** Whether `open` has found it. An emulated network ends with its server, and is a new one then. */
+    /** Whether {@link Network.open} found an existing network instead of creating one. */
     readonly existed = false,
-    /** What its server left out or took for granted when the network was made here: a line each. */
+    /** The server's notes on input that it ignored or defaults that it assumed when it created the network. */
     readonly notes: readonly string[] = [],
   ) {
     this.rpc = connection.networks;
   }
 
   /**
-   * A network of the server at an address. The name may be left out while there is exactly one. Nothing is sent before the first call. Credentials
-   * that are not given are as $PEERSTER_TLS and $PEERSTER_TOKEN_FILE say.
+   * Returns a client of an existing network. The connection opens on the first call. Call {@link Network.refresh}
+   * before you use `nodes` or `size`, or use {@link Network.open} instead.
+   *
+   * @param address - `host:port` of the network server.
+   * @param name - Name of the network. Optional if the server has exactly one network.
    */
   static connect(address: string, name = '', credentials: Credentials = {}): Network {
-    return new Network(connectLate(address, credentials), name);
+    return new Network(connectLazily(address, credentials), name);
   }
 
-  /** Makes a network on the server at an address, or at the other end of a connection, which is closed if there can be no such network. */
+  /**
+   * Creates a network on a server (`peerster network serve`) and starts its nodes.
+   *
+   * @param server - `host:port` of the server, or a connection, which is closed if the call fails.
+   * @param network - The network to create, for example `{ topology: 'ring', nodes: 5 }`.
+   * @throws {PeersterError} `INVALID_REQUEST`, `INVALID_SETTING`, `NAME_IN_USE`, `UNSUPPORTED` or `PROGRAM_FAILED`.
+   */
   static async create(
     server: string | ServerConnection,
-    request: DeepPartial<CreateNetworkRequest>,
-    { tls, token, ...until }: Until & Credentials = {},
+    network: NetworkOptions,
+    { tls, token, ...options }: CallOptions & Credentials = {},
   ): Promise<Network> {
-    const connection = typeof server === 'string' ? connectLate(server, { tls, token }) : server;
+    const connection = typeof server === 'string' ? connectLazily(server, { tls, token }) : server;
     try {
-      const { network, existed, notes } = await connection.networks.createNetwork(request, until);
-      return new Network(connection, network?.name ?? '', existed, notes);
+      const response = await connection.networks.createNetwork(toCreateRequest(network), options);
+      const created = new Network(connection, response.network?.name ?? '', response.existed, response.notes);
+      await created.refresh(options);
+      return created;
     } catch (error) {
       await connection.close();
       throw error;
@@ -75,233 +114,405 @@ export class Network implements AsyncDisposable {
   }
 
   /**
-   * The network of this name on a server: made, or found again as it stands; `existed` says which. What is given must be as it was when it was made; what is
-   * left out may be anything. Networks of `peerster network serve --data DIR` with real sockets come back with their server.
+   * Opens the network with the given name, creating it if it does not exist. `existed` reports which case applied.
+   * With `peerster network serve --data DIR`, networks on real sockets survive a restart of the server.
+   *
+   * @param network - The network to create. If the network exists, the fields that are set must match it.
+   * @throws {PeersterError} `NAME_IN_USE` if the existing network does not match, or the errors of `create`.
    */
   static open(
     server: string | ServerConnection,
     name: string,
-    request: DeepPartial<CreateNetworkRequest> = {},
-    until: Until & Credentials = {},
+    network: NetworkOptions = {},
+    options: CallOptions & Credentials = {},
   ): Promise<Network> {
-    return Network.create(server, { ...request, name, openExisting: true }, until);
+    return Network.create(server, { ...network, name, openExisting: true }, options);
   }
 
+  /** Address of the network server, as `host:port`. Empty for a network in this process. */
   get address(): string {
     return this.connection.address;
   }
 
-  /** Ends the connection, and a network that was started with it, but no other. */
+  /**
+   * All nodes, including killed and paused nodes, in the order in which they were added. The list reflects this
+   * client's changes. Call {@link Network.refresh} to see changes made by other clients or by a timeline.
+   *
+   * @throws {PeersterError} `INVALID_STATE` after {@link Network.connect}, until `refresh` has been called.
+   */
+  get nodes(): readonly Node[] {
+    return Array.from(this.requireNames(), (name) => this.node(name));
+  }
+
+  /** The number of {@link Network.nodes}. */
+  get size(): number {
+    return this.requireNames().size;
+  }
+
+  /** Iterates over {@link Network.nodes}. */
+  [Symbol.iterator](): Iterator<Node> {
+    return this.nodes[Symbol.iterator]();
+  }
+
+  /**
+   * Closes the connection. Also stops the network if it came from `startNetwork` or `createEmbeddedNetwork`. Any other
+   * network keeps running until {@link Network.delete} is called.
+   */
   async close(): Promise<void> {
     await this.connection.close();
   }
 
+  /** Calls {@link Network.close} at the end of an `await using` block. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }
 
-  /** Ends the network and everything in it. */
-  async delete(until: Until = {}): Promise<void> {
-    await this.rpc.deleteNetwork({ network: this.name }, until);
+  /** Returns the network's name, size and server address. */
+  toString(): string {
+    return formatObject('Network', { name: this.name, size: this.names?.size, address: this.address });
   }
 
-  /** A node by its name. It is not looked for until it is called. */
+  [INSPECT](): string {
+    return this.toString();
+  }
+
+  /** Stops all nodes and deletes the network from its server. */
+  async delete(options: CallOptions = {}): Promise<void> {
+    await this.rpc.deleteNetwork({ network: this.name }, options);
+  }
+
+  /** Returns the node with the given name. If there is no such node, calls on the result fail with `UNKNOWN_NODE`. */
   node(name: string): Node {
-    const { address, connection } = this;
-    const options = { node: name, ...(this.name !== '' && { network: this.name }) };
-    return new Node({ address, node: connection.node(options), close: () => {} });
+    const entry = this.entryOf(name);
+    const target = { node: name, ...(this.name !== '' && { network: this.name }) };
+    return (entry.node ??= Node.fromConnection({ ...this.connection, close: () => {} }, target, entry));
+  }
+
+  /** Fetches the nodes that are currently running, which excludes killed and paused nodes. */
+  async runningNodes(options: CallOptions = {}): Promise<readonly Node[]> {
+    const statuses = await this.nodeStatuses(options);
+    return statuses.filter(({ state }) => state === NodeState.NODE_STATE_UP).map(({ name }) => this.node(name));
+  }
+
+  /** Fetches the state and addresses of every node, and updates {@link Network.nodes}. */
+  async nodeStatuses(options: CallOptions = {}): Promise<readonly NetworkNode[]> {
+    const request = { network: this.name, pageSize: MAX_PAGE_SIZE };
+    const nodes = await readAll((page) => this.rpc.listNodes({ ...request, ...page }, options), 'nodes');
+    this.names = new Set();
+    this.cacheNodes(nodes);
+    return nodes;
+  }
+
+  /** Updates {@link Network.nodes} and the nodes' gossip addresses from the server. */
+  async refresh(options: CallOptions = {}): Promise<void> {
+    await this.nodeStatuses(options);
   }
 
   /**
-   * What every node accepts, in one stream, as `Node.watch`: each message has its `node`, and comes once from each. `resumeToken: message.resumeToken` goes on after a
-   * message, at every node: so a program survives its own restart, and that of the server.
+   * Watches all nodes in one stream. Each message is yielded once for each node that accepts it, with `message.node`
+   * set. A message's `resumeToken` resumes the watch at all nodes. See `Node.watch`.
    */
   watch(options: WatchOptions = {}): AsyncGenerator<NodeMessage, void> {
     return this.node('*').watch(options);
   }
 
-  /** What happens at every node and on every link. */
-  events(filter?: DeepPartial<NetworkEventFilter>, until: Until = {}): AsyncIterable<WatchNetworkResponse> {
-    return this.rpc.watchNetwork({ network: this.name, filter }, until);
+  /**
+   * Streams the events of all nodes, links and faults.
+   *
+   * @param filter - Selects the events. See NetworkEventFilter in docs/api.md.
+   */
+  events(filter?: DeepPartial<NetworkEventFilter>, options: CallOptions = {}): AsyncIterable<WatchNetworkResponse> {
+    return this.rpc.watchNetwork({ network: this.name, filter }, options);
   }
 
-  /** Every node that is not gone, with what it does and where it is reached. */
-  async *states(until: Until = {}): AsyncGenerator<NetworkNode, void> {
-    for await (const { nodes } of pagesOf((page) => this.rpc.listNodes({ network: this.name, ...page }, until)))
-      yield* nodes;
+  /** Fetches the network's summary, settings and active faults, and its first 1,000 nodes and 10,000 links. */
+  describe(options: CallOptions = {}): Promise<GetNetworkResponse> {
+    return this.rpc.getNetwork({ network: this.name }, options);
   }
 
-  /** The network as a whole: of a large one the first 1,000 nodes and 10,000 links. */
-  describe(until: Until = {}): Promise<GetNetworkResponse> {
-    return this.rpc.getNetwork({ network: this.name }, until);
-  }
-
-  /** Adds a node, linked with its neighbors. Without a name the server chooses one. */
-  async addNode(name = '', neighbors: readonly string[] = [], until: Until = {}): Promise<Node> {
-    const { nodes } = await this.rpc.addNodes(
-      { network: this.name, nodes: [{ name, neighbors: [...neighbors] }] },
-      until,
-    );
+  /**
+   * Adds a node and links it to its neighbors.
+   *
+   * @param name - Name of the new node. Default: a name chosen by the server, such as `n6`.
+   * @throws {PeersterError} `NAME_IN_USE` if a current or removed node has the name, or `INVALID_NAME`.
+   */
+  async addNode(name = '', neighbors: readonly NodeOrName[] = [], options: CallOptions = {}): Promise<Node> {
+    const request = { network: this.name, nodes: [{ name, neighbors: neighbors.map(nameOf) }] };
+    const { nodes } = await this.rpc.addNodes(request, options);
+    this.cacheNodes(nodes);
     return this.node(nodes[0]?.name ?? name);
   }
 
-  /** Ends nodes for good. */
-  async remove(names: readonly string[], until: Until = {}): Promise<readonly string[]> {
-    return (await this.rpc.removeNodes({ network: this.name, nodes: named(names) }, until)).names;
+  /**
+   * Removes nodes permanently. Their names cannot be reused.
+   *
+   * @returns The names of the removed nodes.
+   */
+  async remove(...nodes: NodeArguments): Promise<readonly string[]> {
+    const { names } = await this.rpc.removeNodes(...this.toNodesCall(nodes));
+    for (const name of names) this.names?.delete(name);
+    return names;
   }
 
-  /** Nodes stop in the middle of whatever they do. */
-  async crash(names: readonly string[], until: Until = {}): Promise<readonly string[]> {
-    return (await this.rpc.crashNodes({ network: this.name, nodes: named(names) }, until)).names;
+  /**
+   * Stops nodes abruptly, as in a crash. Nodes that are already down are unaffected.
+   *
+   * @param nodes - Nodes, names, ranges or patterns, for example `kill('n1', 'n3..n5')`, then optional call options.
+   * @returns The names of the selected nodes.
+   */
+  async kill(...nodes: NodeArguments): Promise<readonly string[]> {
+    return (await this.rpc.crashNodes(...this.toNodesCall(nodes))).names;
   }
 
-  /** Crashed nodes come back, with all that they held or (`memory: 'lost'`) as new nodes under their old names. */
-  async restart(
-    names: readonly string[],
-    { memory, ...until }: Until & { memory: 'kept' | 'lost' },
-  ): Promise<readonly NetworkNode[]> {
-    const kept = memory === 'kept' ? NodeMemory.NODE_MEMORY_KEPT : NodeMemory.NODE_MEMORY_LOST;
-    return (await this.rpc.restartNodes({ network: this.name, nodes: named(names), memory: kept }, until)).nodes;
+  /**
+   * Restarts killed nodes. Like real processes, the nodes lose their memory, unless `keepMemory` is set, and keep their
+   * persistent storage. Running nodes are unaffected, so `restart('*')` restarts exactly the nodes that are down.
+   * `Node.restart` also restarts a running node.
+   *
+   * @param nodes - Nodes or names, then optional options, for example `restart('n3', { keepMemory: true })`.
+   * @returns The names of the selected nodes.
+   * @throws {PeersterError} `INVALID_STATE` if a named node is paused, or `UNSUPPORTED` if a node does not support
+   *   `keepMemory`.
+   */
+  async restart(...nodes: NodeArguments<RestartOptions>): Promise<readonly string[]> {
+    const restarted = await restartNodes(this.rpc, ...this.toNodesCall(nodes));
+    this.cacheNodes(restarted);
+    return restarted.map(({ name }) => name);
   }
 
-  /** Nodes do nothing until they are resumed. */
-  async pause(names: readonly string[], until: Until = {}): Promise<readonly string[]> {
-    return (await this.rpc.pauseNodes({ network: this.name, nodes: named(names) }, until)).names;
+  /**
+   * Suspends nodes until {@link Network.resume} is called.
+   *
+   * @returns The names of the selected nodes.
+   * @throws {PeersterError} `INVALID_STATE` if a named node is down.
+   */
+  async pause(...nodes: NodeArguments): Promise<readonly string[]> {
+    return (await this.rpc.pauseNodes(...this.toNodesCall(nodes))).names;
   }
 
-  async resume(names: readonly string[], until: Until = {}): Promise<readonly string[]> {
-    return (await this.rpc.resumeNodes({ network: this.name, nodes: named(names) }, until)).names;
+  /**
+   * Resumes paused nodes.
+   *
+   * @returns The names of the selected nodes.
+   * @throws {PeersterError} `INVALID_STATE` if a named node is down.
+   */
+  async resume(...nodes: NodeArguments): Promise<readonly string[]> {
+    return (await this.rpc.resumeNodes(...this.toNodesCall(nodes))).names;
   }
 
-  /** Makes two nodes neighbors of one another. */
-  async link(a: string, b: string, until: Until = {}): Promise<void> {
-    await this.rpc.addLinks({ network: this.name, links: [{ a, b }] }, until);
+  /** Links two nodes, so that each is a peer of the other. */
+  async link(a: NodeOrName, b: NodeOrName, options: CallOptions = {}): Promise<void> {
+    await this.rpc.addLinks({ network: this.name, links: [{ a: nameOf(a), b: nameOf(b) }] }, options);
   }
 
-  /** Cuts a link. */
-  async unlink(a: string, b: string, until: Until = {}): Promise<void> {
-    await this.rpc.removeLinks({ network: this.name, links: [{ a, b }] }, until);
+  /** Removes the link between two nodes, and removes each node from the other's peers. */
+  async unlink(a: NodeOrName, b: NodeOrName, options: CallOptions = {}): Promise<void> {
+    await this.rpc.removeLinks({ network: this.name, links: [{ a: nameOf(a), b: nameOf(b) }] }, options);
   }
 
-  /** Every node that is up publishes a text of its own. Returns these texts. */
-  async sendFromAll(until: Until = {}): Promise<readonly string[]> {
-    const names = await this.up(until);
-    for (const name of names) await this.node(name).send(`from ${name}`, until);
-    return names.map((name) => `from ${name}`);
+  /**
+   * Publishes the rumor `from NAME` at every running node.
+   *
+   * @returns The published texts, for {@link Network.checkDelivery}.
+   */
+  async sendFromAll(options: CallOptions = {}): Promise<readonly string[]> {
+    const nodes = await this.runningNodes(options);
+    for (const node of nodes) await node.send(`from ${node.name}`, options);
+    return nodes.map(({ name }) => `from ${name}`);
   }
 
-  /** What is wrong where every node that is up should have each of these rumors once and no others, a line each. */
-  async undelivered(texts: readonly string[], until: Until = {}): Promise<readonly string[]> {
-    const wrong: string[] = [];
-    for (const name of await this.up(until)) {
-      const had: string[] = [];
-      for await (const { text } of this.node(name).messages({ kind: MessageKind.MESSAGE_KIND_RUMOR }, until))
-        had.push(text);
-      const [lacks, more] = [without(texts, had), without(had, texts)];
-      if (lacks.length > 0) wrong.push(`${name} lacks ${lacks.join(', ')}`);
-      if (more.length > 0) wrong.push(`${name} has too much: ${more.join(', ')}`);
+  /**
+   * Checks that the rumors of every running node are exactly `texts`, in any order.
+   *
+   * @returns One line for each node with missing rumors and one for each node with unexpected or duplicate rumors.
+   */
+  async checkDelivery(texts: readonly string[], options: CallOptions = {}): Promise<readonly string[]> {
+    const failures: string[] = [];
+    for (const node of await this.runningNodes(options)) {
+      const actual: string[] = [];
+      for await (const { text } of node.messages({ kind: MessageKind.MESSAGE_KIND_RUMOR }, options)) actual.push(text);
+      const [missing, unexpected] = [subtract(texts, actual), subtract(actual, texts)];
+      if (missing.length > 0) failures.push(`${node.name} is missing: ${missing.join(', ')}`);
+      if (unexpected.length > 0) failures.push(`${node.name} has unexpected messages: ${unexpected.join(', ')}`);
     }
-    return wrong;
+    return failures;
   }
 
-  /** Puts faults in force; `faults` makes them. Returns their ids. */
-  async addFaults(faults: readonly DeepPartial<Fault>[], until: Until = {}): Promise<readonly string[]> {
-    return (await this.rpc.addFaults({ network: this.name, faults: [...faults] }, until)).ids;
+  /**
+   * Injects faults.
+   *
+   * @param faults - Faults from the `faults` namespace, for example `[faults.loss(0.2)]`.
+   * @returns The fault IDs, for {@link Network.heal}.
+   * @throws {PeersterError} `INVALID_REQUEST`, or `NAME_IN_USE` if an active fault has the same ID.
+   */
+  async addFaults(faults: readonly DeepPartial<Fault>[], options: CallOptions = {}): Promise<readonly string[]> {
+    return (await this.rpc.addFaults({ network: this.name, faults: [...faults] }, options)).ids;
   }
 
-  /** Cuts some nodes off from all others. Returns the fault's id. */
-  async partition(side: readonly string[], until: Until = {}): Promise<string> {
-    return (await this.addFaults([partition(...side)], until))[0] as string;
+  /**
+   * Partitions the network, so that no packets pass between groups. Nodes that are in no group form one additional
+   * group.
+   *
+   * @param groups - One argument per group, then optional call options.
+   * @returns The fault ID, for {@link Network.heal}.
+   * @example
+   * ```ts
+   * await network.partition(['n1', 'n2'], ['n3']); // Three groups: n1 and n2, n3, and all other nodes.
+   * ```
+   */
+  async partition(...groups: NodeArguments): Promise<string> {
+    const [selectors, options] = splitArguments(groups);
+    return (await this.addFaults([partition(...selectors)], options))[0] as string;
   }
 
-  /** Ends these faults, or all. */
-  async heal(ids: readonly string[] = [], until: Until = {}): Promise<readonly string[]> {
-    return (await this.rpc.healFaults({ network: this.name, ids: [...ids] }, until)).ids;
+  /**
+   * Heals faults, including partitions.
+   *
+   * @param ids - One or more fault IDs. Default: all active faults.
+   * @returns The IDs of the healed faults.
+   * @throws {PeersterError} `UNKNOWN_FAULT`.
+   */
+  async heal(ids: string | readonly string[] = [], options: CallOptions = {}): Promise<readonly string[]> {
+    return (await this.rpc.healFaults({ network: this.name, ids: [ids].flat() }, options)).ids;
   }
 
-  /** The faults in force. */
-  faults(until: Until = {}): Promise<readonly Fault[]> {
-    return readAll((page) => this.rpc.listFaults({ network: this.name, ...page }, until), 'faults');
+  /** Returns the active faults. */
+  faults(options: CallOptions = {}): Promise<readonly Fault[]> {
+    return readAll((page) => this.rpc.listFaults({ network: this.name, ...page }, options), 'faults');
   }
 
-  /** Lets so much time pass: at once on an emulated network. Returns the network's time. */
-  async advance(ms: number, until: Until = {}): Promise<number> {
-    return fromDuration((await this.rpc.advance({ network: this.name, duration: toDuration(ms) }, until)).time);
+  /**
+   * Advances network time by `ms` milliseconds. An emulated network simulates the interval; other engines wait.
+   *
+   * @returns The time since the network was created, in milliseconds.
+   */
+  async advance(ms: number, options: CallOptions = {}): Promise<number> {
+    return fromDuration((await this.rpc.advance({ network: this.name, duration: toDuration(ms) }, options)).time);
   }
 
-  /** ms of an emulated network that pass in a real one; 0: as fast as it can, and only while a call waits. */
-  async setSpeed(speed: number, until: Until = {}): Promise<void> {
-    await this.rpc.setSpeed({ network: this.name, speed }, until);
+  /**
+   * Sets the speed of virtual time.
+   *
+   * @param speed - Multiple of real time. At 0, time advances as fast as possible, but only while a call waits.
+   * @throws {PeersterError} `UNSUPPORTED` if the network is not emulated.
+   */
+  async setSpeed(speed: number, options: CallOptions = {}): Promise<void> {
+    await this.rpc.setSpeed({ network: this.name, speed }, options);
   }
 
-  /** Resolves once every node that is up holds every rumor that any of them holds. The reason TIMED_OUT comes with who lacks what, and why. */
-  async awaitConverged({ timeout = A_MINUTE, ...until }: Within = {}): Promise<Vector> {
-    return toVector(
-      (await this.rpc.awaitConverged({ network: this.name, timeout: toDuration(timeout) }, until)).versionVector,
-    );
+  /**
+   * Waits until every running or paused node has every rumor that any of those nodes has.
+   *
+   * @returns The common version vector.
+   * @throws {PeersterError} `TIMED_OUT` after `timeout` (default: 60,000 ms). The message names the missing rumors and
+   *   the cause.
+   */
+  async awaitConverged({ timeout = DEFAULT_TIMEOUT_MS, ...options }: WaitOptions = {}): Promise<VersionVector> {
+    const request = { network: this.name, timeout: toDuration(timeout) };
+    return toVersionVector((await this.rpc.awaitConverged(request, options)).versionVector);
   }
 
-  /** Lets time pass until these nodes hold at least a vector. Whether they did within the time. */
-  async runUntilHeld(
-    vector: Vector,
-    names: readonly string[] = ['*'],
-    { timeout = A_MINUTE, ...until }: Within = {},
+  /**
+   * Advances time until the selected nodes have every rumor that a version vector covers.
+   *
+   * @param vector - The last required ID of each origin, for example `{ n1: 3 }`.
+   * @param nodes - The nodes that must receive the rumors. Default: all nodes.
+   * @returns False if `timeout` (default: 60,000 ms) expired first.
+   */
+  async runUntilDelivered(
+    vector: VersionVector,
+    nodes: NodeSelector = '*',
+    { timeout = DEFAULT_TIMEOUT_MS, ...options }: WaitOptions = {},
   ): Promise<boolean> {
-    const value = { nodes: named(names), versionVector: fromVector(vector) };
+    const value = { nodes: selectNodes(nodes), versionVector: fromVersionVector(vector) };
     const request = {
       network: this.name,
       condition: { $case: 'delivered', value },
       timeout: toDuration(timeout),
     } as const;
-    return (await this.rpc.runUntil(request, until)).conditionMet;
+    return (await this.rpc.runUntil(request, options)).conditionMet;
   }
 
-  /** Why the network has not converged, or why a rumor has not reached a node: in words, and as data. */
+  /**
+   * Explains why the network has not converged, both as text (`description`) and as structured data (`missing`).
+   *
+   * @param rumor - If set, explains only why this rumor has not reached this node.
+   */
   explain(
     rumor?: { readonly origin: string; readonly id: number; readonly node: string },
-    until: Until = {},
+    options: CallOptions = {},
   ): Promise<ExplainResponse> {
-    return this.rpc.explain({ network: this.name, rumor }, until);
+    return this.rpc.explain({ network: this.name, rumor }, options);
   }
 
   /**
-   * The last lines that a node has printed, or would print as a process. `limit`: so many of them. `notable`: only rumors, messages, files and
-   * errors. INVALID_STATE: created without `maxOutputLines`.
+   * Returns the most recent lines that a node printed, or would have printed if it were a process.
+   *
+   * @param limit - Maximum number of lines. Default: all retained lines.
+   * @param options - If `notable` is set, only lines about rumors, messages, files and errors are returned.
+   * @throws {PeersterError} `INVALID_STATE` if the network was created without `maxOutputLines` and its nodes are not
+   *   processes.
    */
-  async lines(
-    node: string,
+  async output(
+    node: NodeOrName,
     limit = 0,
-    { notable = false, ...until }: Until & { notable?: boolean } = {},
+    { notable = false, ...options }: CallOptions & { notable?: boolean } = {},
   ): Promise<readonly string[]> {
-    return (await this.rpc.listOutputLines({ network: this.name, node, limit, notable }, until)).lines;
+    return (await this.rpc.listOutputLines({ network: this.name, node: nameOf(node), limit, notable }, options)).lines;
   }
 
-  /** What the network has done since its creation. */
-  report(until: Until = {}): Promise<GetReportResponse> {
-    return this.rpc.getReport({ network: this.name }, until);
+  /** Returns the network's statistics since its creation. */
+  report(options: CallOptions = {}): Promise<GetReportResponse> {
+    return this.rpc.getReport({ network: this.name }, options);
   }
 
   /**
-   * PASS, FAIL or INVALID, with the requirements of the protocol that the nodes broke; docs/outcomes.md has the rules. `failures`: those that
-   * the caller has found, a line each. `GradeResult` adds an exit status.
+   * Returns the outcome of the run so far (docs/outcomes.md) and the nodes' protocol violations.
+   *
+   * @param options - `failures` lists additional failures that the caller found, one line each.
    */
   async result({
     failures = [],
-    ...until
-  }: Until & { readonly failures?: readonly string[] } = {}): Promise<RunResult> {
-    const { result } = await this.rpc.getReport({ network: this.name, failures: [...failures] }, until);
+    ...options
+  }: CallOptions & { readonly failures?: readonly string[] } = {}): Promise<RunResult> {
+    const { result } = await this.rpc.getReport({ network: this.name, failures: [...failures] }, options);
     return result as RunResult;
   }
 
-  private async up(until: Until): Promise<readonly string[]> {
-    const names: string[] = [];
-    for await (const { name, state } of this.states(until)) if (state === NodeState.NODE_STATE_UP) names.push(name);
-    return names;
+  private requireNames(): ReadonlySet<string> {
+    if (this.names !== undefined) return this.names;
+    throw invalidStateError(`the network's nodes are not known yet; call "await network.refresh()" first`);
+  }
+
+  private entryOf(name: string): NodeEntry {
+    const entry = this.entries.get(name) ?? { name };
+    this.entries.set(name, entry);
+    return entry;
+  }
+
+  private cacheNodes(nodes: readonly NetworkNode[]): void {
+    for (const { name, gossipAddress } of nodes) {
+      this.names?.add(name);
+      if (gossipAddress !== '') this.entryOf(name).gossipAddress = gossipAddress;
+    }
+  }
+
+  /** Returns the request and the options for an RPC that acts on a selection of nodes. */
+  private toNodesCall<Options extends CallOptions>(args: NodeArguments<Options>) {
+    const [selectors, options] = splitArguments(args);
+    return [{ network: this.name, nodes: selectNodes(...selectors) }, options] as const;
   }
 }
 
-/** What is left of texts, in order, once each of the others has taken away one that is the same. */
-function without(texts: readonly string[], others: readonly string[]): readonly string[] {
+/** Separates node selectors from a trailing options object. */
+function splitArguments<Options extends CallOptions>(args: NodeArguments<Options>): [NodeSelector[], Options] {
+  const last = args.at(-1);
+  const hasOptions = typeof last === 'object' && !Array.isArray(last) && !('name' in last);
+  return [(hasOptions ? args.slice(0, -1) : args) as NodeSelector[], (hasOptions ? last : {}) as Options];
+}
+
+/** Returns the multiset difference `texts - others`, sorted. */
+function subtract(texts: readonly string[], others: readonly string[]): readonly string[] {
   const left = texts.toSorted();
   for (const other of others) if (left.includes(other)) left.splice(left.indexOf(other), 1);
   return left;

@@ -1,321 +1,448 @@
-import type { CallOptions } from 'nice-grpc';
-import {
-  type DownloadFileResponse,
-  type DownloadProgress,
-  type EventKind,
-  type MessageFilter,
-  type Node as NodeDescription,
+// The client of one gossip node. It wraps the generated NodeService client with pagination, resumable watches
+// (watch.ts), file transfers (files.ts) and lifecycle control (lifecycle.ts).
+
+import type {
+  EventKind,
+  MessageFilter,
   NodeFile,
-  type NodeMessage,
-  type NodeServiceClient,
-  type Peer,
-  type Route,
-  type SearchEnded,
-  type SearchFilesResponse,
-  type SearchMatch,
-  type SendMessageResponse,
-  type ShareFileRequest,
-  type TraceEvent,
+  Node as NodeInfo,
+  NodeMessage,
+  NodeServiceClient,
+  Peer,
+  Route,
+  SendMessageResponse,
+  TraceEvent,
 } from '../../../src/gen/peerster/v1/node.js';
-import type { Connection, ConnectOptions, NodeSelection, ServerConnection } from './connect.js';
+import type { Connection, ConnectOptions, NodeTarget, ServerConnection } from './connect.js';
 import { toDuration } from './durations.js';
-import { connectLate } from './late-connection.js';
-import { fromVector, pagesOf, readAll, toVector, type Vector } from './values.js';
+import { invalidStateError } from './errors.js';
+import { Download, type FileContent, Search, shareContent, sharePath } from './files.js';
+import { formatObject, INSPECT, withInspect, withMessageInspect } from './inspect.js';
+import { connectLazily } from './lazy-connection.js';
+import { type NodeIdentity, type NodeLifecycle, networkLifecycle, UNMANAGED_LIFECYCLE } from './lifecycle.js';
+import type { CallOptions, RestartOptions, WaitOptions } from './options.js';
+import { fromVersionVector, pagesOf, readAll, toVersionVector, type VersionVector } from './values.js';
 import { Subscription, type WatchOptions, watch } from './watch.js';
 
-/**
- * Ends a call: it fails with an AbortError, but for a watch, which ends quietly. Where that is an `AbortSignal.timeout`, a call with one answer fails with
- * a CallError that says whether it may still be carried out.
- */
-export interface Until {
-  readonly signal?: AbortSignal;
-}
-
-export interface SendOptions extends Until {
-  /** Only for the node of this name: a private message. */
+/** Options of {@link Node.send}. */
+export interface SendOptions extends CallOptions {
+  /** Name of the destination node of a private message. Default: publish a rumor to all nodes. */
   readonly to?: string | undefined;
-  /** With one, the call may be repeated safely. */
+  /** Idempotency key. A retry with the same key and text returns the first response and publishes nothing. */
   readonly requestId?: string | undefined;
-  /** Resolves once so many nodes hold the text: this one, and neighbors. The reason TIMED_OUT comes with `replicaCount`: how many do. */
+  /** Number of nodes, including this node, that must store the rumor before the call returns. Default: 1. */
   readonly minReplicas?: number | undefined;
-  /** Ms to wait for the copies: 10,000 unless told otherwise. */
+  /** Maximum wait for `minReplicas`, in milliseconds. Default: 10,000. */
   readonly timeout?: number | undefined;
 }
 
-/** A connection whose end may take time: that of a node which ends with it. */
+/** A node, or its gossip address as `host:port`. */
+export type NodeOrAddress = string | { readonly gossipAddress: string };
+
+/** A connection that may close asynchronously because it also stops the node's process. */
 interface NodeConnection extends Omit<Connection, 'close'> {
   close(): void | Promise<void>;
 }
 
-/** Most of a page. */
-const PAGE = 1_000;
+const DEFAULT_TIMEOUT_MS = 10_000;
+const MAX_PAGE_SIZE = 1_000;
 
 /**
- * A node, wherever it runs: a process of its own, or one of a network. Its methods fail with CallError. Times are ms; on an emulated
- * network they are virtual and pass while a call waits.
+ * A client of one gossip node, which is either a standalone process or part of a network.
+ *
+ * Get a `Node` from {@link Node.connect}, from `Network.node`, or from `startNode` in `peerster/testing`. Methods
+ * reject with `PeersterError`. Times are in milliseconds. In an emulated network they are virtual, and time advances
+ * while a call waits.
+ *
+ * @example
+ * ```ts
+ * await using node = Node.connect('127.0.0.1:10000');
+ * await node.addPeer('127.0.0.1:5001');
+ * await node.send('hello');
+ * for await (const { origin, text } of node.messages()) console.log(origin, text);
+ * ```
  */
 export class Node implements AsyncDisposable {
-  /** The generated client, for whatever has no method here. */
-  readonly rpc: NodeServiceClient;
-
-  constructor(private readonly connection: NodeConnection) {
-    this.rpc = connection.node;
-  }
+  /** @internal Use {@link Node.connect}. */
+  constructor(
+    private readonly connection: NodeConnection,
+    private readonly identity: NodeIdentity = {},
+    private readonly lifecycle: NodeLifecycle = UNMANAGED_LIFECYCLE,
+  ) {}
 
   /**
-   * The node with its UIPort at an address, or one by its name through the port of its network. Nothing is sent before the first call. Without
-   * `tls` and `token` it is as $PEERSTER_TLS and $PEERSTER_TOKEN_FILE say.
+   * Returns a client of a running node. The connection opens on the first call, which also reports connection errors.
+   *
+   * @param address - `host:port` of the node's UIPort, or of a network server if `options.node` is set.
+   * @param options - Credentials, and the name of the node on a network server.
    */
   static connect(address: string, options: ConnectOptions = {}): Node {
-    return Node.over(connectLate(address, options), options);
+    return Node.fromConnection(connectLazily(address, options), options);
   }
 
-  /** The node of a server. It closes the connection. */
-  static over(server: ServerConnection, selection: NodeSelection = {}): Node {
-    return new Node({ address: server.address, node: server.node(selection), close: () => server.close() });
+  /** @internal Returns a client that uses an existing connection. Closing the client closes the connection. */
+  static fromConnection(
+    server: ServerConnection,
+    target: NodeTarget = {},
+    identity: NodeIdentity = { name: target.node },
+  ): Node {
+    let client: NodeServiceClient | undefined;
+    const connection = {
+      address: server.address,
+      // Created on first use, because a network may have a million nodes.
+      get node() {
+        return (client ??= server.node(target));
+      },
+      close: () => server.close(),
+    };
+    if (target.node === undefined) return new Node(connection, identity);
+    return new Node(connection, identity, networkLifecycle(server.networks, target.network ?? '', target.node));
   }
 
+  /** The generated NodeService client, for RPCs and fields that this class does not wrap. */
+  get rpc(): NodeServiceClient {
+    return this.connection.node;
+  }
+
+  /** Address of the gRPC API, as `host:port`. For a node of a network, this is the address of the network server. */
   get address(): string {
     return this.connection.address;
   }
 
   /**
-   * Ends the connection, and a node that was started with it, but no other. A node of a network shares the network's connection, and closes
-   * nothing.
+   * The node's name, which is the origin of its messages. After {@link Node.connect}, call {@link Node.info} first.
+   *
+   * @throws {PeersterError} `INVALID_STATE` if the client has not learned the name yet.
+   */
+  get name(): string {
+    return this.requireIdentity('name');
+  }
+
+  /**
+   * The address at which peers reach the node: `ip:port`, or `virtual:N` in an emulated network. After
+   * {@link Node.connect}, call {@link Node.info} first.
+   *
+   * @throws {PeersterError} `INVALID_STATE` if the client has not learned the address yet.
+   */
+  get gossipAddress(): string {
+    return this.requireIdentity('gossipAddress');
+  }
+
+  /**
+   * Closes the connection. Pending and later calls fail with `CLIENT_CLOSED`. Also stops the process if `startNode`
+   * started it. Has no effect on a node from `Network.node`, which shares the network's connection.
    */
   async close(): Promise<void> {
     await this.connection.close();
   }
 
+  /** Calls {@link Node.close} at the end of an `await using` block. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }
 
-  /** Who it is, how it is set and what it has counted. */
-  async info(until: Until = {}): Promise<NodeDescription> {
-    return (await this.rpc.getNode({}, until)).node as NodeDescription;
+  /** Returns the node's name and addresses, as far as the client has learned them. */
+  toString(): string {
+    const { name, gossipAddress } = this.identity;
+    return formatObject('Node', { name, gossipAddress, address: this.address });
   }
 
-  /** Publishes a text as a rumor for everybody, or sends it to one node. */
+  [INSPECT](): string {
+    return this.toString();
+  }
+
+  /** Fetches the node's identity, settings and counters, and updates `name` and `gossipAddress`. */
+  async info(options: CallOptions = {}): Promise<NodeInfo> {
+    const info = (await this.rpc.getNode({}, options)).node as NodeInfo;
+    this.identity.name = info.name;
+    this.identity.gossipAddress = info.gossipAddress;
+    return info;
+  }
+
+  /**
+   * Publishes a rumor to all nodes, or sends a private message if `to` is set.
+   *
+   * @param text - The payload: 1 to 8,192 bytes of UTF-8.
+   * @returns The message's origin and ID. Pass the result to {@link Node.awaitMessage} on another node.
+   * @throws {PeersterError} `INVALID_TEXT`, `TEXT_TOO_LONG`, `NO_ROUTE` or `REQUEST_ID_REUSED`. With `minReplicas`,
+   *   also `TOO_FEW_PEERS` or `TIMED_OUT` (see `metadata.replicaCount`).
+   */
   send(
     text: string,
-    { to = '', requestId = '', minReplicas = 0, timeout = 10_000, ...until }: SendOptions = {},
+    { to = '', requestId = '', minReplicas = 0, timeout = DEFAULT_TIMEOUT_MS, ...options }: SendOptions = {},
   ): Promise<SendMessageResponse> {
-    const wait = minReplicas > 1 ? { minReplicas, timeout: toDuration(timeout) } : { minReplicas };
-    return this.rpc.sendMessage({ text, destination: to, requestId, ...wait }, until);
+    const replication = minReplicas > 1 ? { minReplicas, timeout: toDuration(timeout) } : { minReplicas };
+    return this.rpc.sendMessage({ text, destination: to, requestId, ...replication }, options);
   }
 
-  /** Everything that it has accepted, oldest first, over as many pages as it takes. */
-  async *messages(filter?: Partial<MessageFilter>, until: Until = {}): AsyncGenerator<NodeMessage, void> {
-    for await (const { messages } of pagesOf((page) =>
-      this.rpc.listMessages({ pageSize: PAGE, ...page, filter }, until),
-    ))
-      yield* messages;
+  /**
+   * Yields the messages in the node's log, oldest first, fetching pages as needed.
+   *
+   * @param filter - Restricts the messages by origin, kind or conversation. Default: all messages.
+   */
+  async *messages(filter?: Partial<MessageFilter>, options: CallOptions = {}): AsyncGenerator<NodeMessage, void> {
+    const pages = pagesOf((page) => this.rpc.listMessages({ pageSize: MAX_PAGE_SIZE, ...page, filter }, options));
+    for await (const { messages } of pages) for (const message of messages) yield withMessageInspect(message);
   }
 
-  /** Every message that it accepts, exactly once and in the order of its log, across cuts and restarts of the node. */
+  /**
+   * Yields each message that the node accepts exactly once, in log order. The watch resumes automatically after a lost
+   * connection or a restart of the node.
+   *
+   * The watch starts when the iteration starts. To receive a message that you are about to send, use
+   * {@link Node.subscribe} or `from: 'beginning'`.
+   *
+   * @throws {PeersterError} `TIMED_OUT` if no message arrives within the timeout, `RESUME_TOKEN_EXPIRED` if the node
+   *   has discarded unread messages, or the connection error if the first attempt fails.
+   * @example
+   * ```ts
+   * for await (const { origin, text } of node.watch({ from: 'beginning' })) console.log(origin, text);
+   * ```
+   */
   watch(options: WatchOptions = {}): AsyncGenerator<NodeMessage, void> {
-    return watch(this.connection, options);
+    return withInspect(watch(this.connection, options), () => this.formatWatch());
   }
 
-  /** As `watch`, and resolves once the subscription stands: whatever is accepted from then on will come. */
-  subscribe(options: WatchOptions = {}): Promise<AsyncIterableIterator<NodeMessage>> {
-    return Subscription.open(this.connection, options);
+  /**
+   * Starts a watch and waits until it is established, so that no later message is missed. See {@link Node.watch}.
+   *
+   * @example
+   * ```ts
+   * const inbox = await bob.subscribe();
+   * await alice.send('hello');
+   * const { value: message } = await inbox.next();
+   * ```
+   */
+  async subscribe(options: WatchOptions = {}): Promise<AsyncIterableIterator<NodeMessage>> {
+    return withInspect(await Subscription.open(this.connection, options), () => this.formatWatch());
   }
 
-  /** Its trace as it happens, of these kinds or of all. `onSubscribed`: from now on none is left out. It does not resume after a cut. */
+  /**
+   * Yields the node's trace events as they occur. Unlike a watch, the stream does not resume after a lost connection.
+   *
+   * @param kinds - Event kinds to receive. Default: all kinds.
+   * @param options - `onSubscribed` is called once the stream is established.
+   */
   async *events(
     kinds: readonly EventKind[] = [],
-    { onSubscribed, ...until }: Until & { onSubscribed?: () => void } = {},
+    { onSubscribed, ...options }: CallOptions & { onSubscribed?: () => void } = {},
   ): AsyncGenerator<TraceEvent, void> {
-    for await (const { payload } of this.rpc.watchEvents({ kinds: [...kinds] }, until)) {
+    for await (const { payload } of this.rpc.watchEvents({ kinds: [...kinds] }, options)) {
       if (payload?.$case === 'subscribed') onSubscribed?.();
       else if (payload?.$case === 'event') yield payload.value;
     }
   }
 
-  /** Returns it as it stands now. */
-  async addPeer(address: string, until: Until = {}): Promise<Peer> {
-    return (await this.rpc.addPeer({ address }, until)).peer as Peer;
+  /**
+   * Adds a configured peer. If the peer was already discovered, it becomes a configured peer.
+   *
+   * @param peer - A node, or its gossip address as `host:port`.
+   * @returns The peer's entry in the peer list.
+   * @throws {PeersterError} `INVALID_ADDRESS` or `TOO_MANY_PEERS`.
+   */
+  async addPeer(peer: NodeOrAddress, options: CallOptions = {}): Promise<Peer> {
+    return (await this.rpc.addPeer({ address: await Node.gossipAddressOf(peer, options) }, options)).peer as Peer;
   }
 
-  /** Forgets a peer; it is learned again if it is heard from. */
-  async removePeer(address: string, until: Until = {}): Promise<void> {
-    await this.rpc.removePeer({ address }, until);
+  /**
+   * Removes a peer if it is present. The node discovers the peer again if the peer sends another packet.
+   *
+   * @param peer - A node, or its gossip address as `host:port`.
+   * @throws {PeersterError} `INVALID_ADDRESS`.
+   */
+  async removePeer(peer: NodeOrAddress, options: CallOptions = {}): Promise<void> {
+    await this.rpc.removePeer({ address: await Node.gossipAddressOf(peer, options) }, options);
   }
 
-  /** Configured ones first. */
-  peers(until: Until = {}): Promise<readonly Peer[]> {
-    return readAll((page) => this.rpc.listPeers(page, until), 'peers');
+  /** @internal Returns the gossip address of a peer, fetching the address if the client has not learned it yet. */
+  static async gossipAddressOf(peer: NodeOrAddress, options: CallOptions = {}): Promise<string> {
+    if (typeof peer === 'string') return peer;
+    if (peer instanceof Node && !peer.identity.gossipAddress) await peer.info(options);
+    return peer.gossipAddress;
   }
 
-  /** For each node of which something came the neighbor that what is for it goes to. */
-  routes(until: Until = {}): Promise<readonly Route[]> {
-    return readAll((page) => this.rpc.listRoutes(page, until), 'routes');
+  /** Returns the node's peers, configured peers first. */
+  peers(options: CallOptions = {}): Promise<readonly Peer[]> {
+    return readAll((page) => this.rpc.listPeers(page, options), 'peers');
   }
 
-  /** Its vector. */
-  async status(until: Until = {}): Promise<Vector> {
-    return toVector((await this.rpc.getVersionVector({}, until)).versionVector);
+  /** Returns the routing table, which has the next hop for each known destination. */
+  routes(options: CallOptions = {}): Promise<readonly Route[]> {
+    return readAll((page) => this.rpc.listRoutes(page, options), 'routes');
   }
 
-  /** Resolves once it holds at least a vector. The reason TIMED_OUT comes with what is missing. */
+  /** Returns, for each origin, the highest ID up to which the node has every rumor. */
+  async versionVector(options: CallOptions = {}): Promise<VersionVector> {
+    return toVersionVector((await this.rpc.getVersionVector({}, options)).versionVector);
+  }
+
+  /**
+   * Waits until the node has every rumor that a version vector covers.
+   *
+   * @param vector - The last required ID of each origin, for example `{ alice: 3 }`.
+   * @returns The node's version vector.
+   * @throws {PeersterError} `TIMED_OUT` after `timeout` (default: 10,000 ms). `metadata.missing` lists the missing IDs.
+   */
   async awaitRumors(
-    vector: Vector,
-    { timeout = 10_000, ...until }: Until & { timeout?: number } = {},
-  ): Promise<Vector> {
-    return toVector(
-      (await this.rpc.awaitRumors({ versionVector: fromVector(vector), timeout: toDuration(timeout) }, until))
-        .versionVector,
-    );
+    vector: VersionVector,
+    { timeout = DEFAULT_TIMEOUT_MS, ...options }: WaitOptions = {},
+  ): Promise<VersionVector> {
+    const request = { versionVector: fromVersionVector(vector), timeout: toDuration(timeout) };
+    return toVersionVector((await this.rpc.awaitRumors(request, options)).versionVector);
   }
 
-  /** Resolves once it holds the rumor that `send` returned, at this node or another one. As `awaitRumors` otherwise. */
-  async awaitMessage(
-    { origin, id }: Pick<SendMessageResponse, 'origin' | 'id'>,
-    until: Until & { timeout?: number } = {},
-  ): Promise<void> {
-    await this.awaitRumors({ [origin]: id }, until);
+  /**
+   * Waits until the node has a rumor. Returns immediately for private and simple messages, which have no ID.
+   *
+   * @param message - The result of {@link Node.send} on any node.
+   * @throws {PeersterError} `TIMED_OUT` after `timeout` (default: 10,000 ms).
+   */
+  async awaitMessage(message: Pick<SendMessageResponse, 'origin' | 'id'>, options: WaitOptions = {}): Promise<void> {
+    await this.awaitRumors({ [message.origin]: message.id }, options);
   }
 
-  /** Searches for files of other nodes by keywords in their names. `budget`: how many nodes it may reach; unset: it widens by itself. */
-  search(keywords: readonly string[], { budget = 0, ...until }: Until & { budget?: number } = {}): Search {
-    return new Search(this.rpc.searchFiles({ keywords: [...keywords], budget: BigInt(budget) }, until));
+  /**
+   * Searches other nodes for files whose names contain any of the keywords. The search starts when the iteration
+   * starts.
+   *
+   * @param options - `budget` is the maximum number of nodes to reach. By default, the search expands automatically.
+   * @throws {PeersterError} `INVALID_REQUEST`, `TOO_MANY_SEARCHES`, or `INVALID_STATE` in simple mode.
+   */
+  search(keywords: readonly string[], { budget = 0, ...options }: CallOptions & { budget?: number } = {}): Search {
+    return new Search(this.rpc.searchFiles({ keywords: [...keywords], budget: BigInt(budget) }, options));
   }
 
-  /** A search of this node from its first match on. */
-  followSearch(searchId: number, until: Until = {}): Search {
-    return new Search(this.rpc.searchFiles({ searchId }, until));
+  /**
+   * Attaches to an existing search and replays its matches from the first one.
+   *
+   * @throws {PeersterError} `UNKNOWN_SEARCH`.
+   */
+  followSearch(searchId: number, options: CallOptions = {}): Search {
+    return new Search(this.rpc.searchFiles({ searchId }, options));
   }
 
-  async cancelSearch(searchId: number, until: Until = {}): Promise<void> {
-    await this.rpc.cancelSearch({ searchId }, until);
+  /**
+   * Cancels a search if it is still running.
+   *
+   * @throws {PeersterError} `UNKNOWN_SEARCH`.
+   */
+  async cancelSearch(searchId: number, options: CallOptions = {}): Promise<void> {
+    await this.rpc.cancelSearch({ searchId }, options);
   }
 
-  /** Shares bytes under a name: others find them by that and get them by their metahash. If `content` throws, nothing is shared. */
-  share(name: string, content: Content, until: Until = {}): Promise<NodeFile> {
-    return share(this.rpc, name, content, until.signal);
+  /**
+   * Uploads a file to the node and shares it. Other nodes find the file by name and download it by metahash.
+   *
+   * @param content - The file's bytes, in pieces of any size. If the iterator throws, nothing is shared.
+   * @throws {PeersterError} `INVALID_FILE`, `TOO_MANY_FILES` or `DISK_FAILED`.
+   */
+  share(name: string, content: FileContent, options: CallOptions = {}): Promise<NodeFile> {
+    return shareContent(this.rpc, name, content, options.signal);
   }
 
-  /** Shares a file under the node's own shared directory. */
-  sharePath(path: string, until: Until = {}): Promise<NodeFile> {
-    return sharePath(this.rpc, path, until);
+  /**
+   * Shares a file that is already on the node's machine.
+   *
+   * @param path - Path relative to the node's shared directory.
+   * @throws {PeersterError} `UNKNOWN_FILE`, `UNREADABLE_FILE`, `FILE_CHANGED`, `INVALID_FILE` or `TOO_MANY_FILES`.
+   */
+  sharePath(path: string, options: CallOptions = {}): Promise<NodeFile> {
+    return sharePath(this.rpc, path, options);
   }
 
-  /** What it shares, gets and has got. */
-  files(until: Until = {}): Promise<readonly NodeFile[]> {
-    return readAll((page) => this.rpc.listFiles(page, until), 'files');
+  /** Returns the node's shared and downloaded files, including incomplete downloads. */
+  files(options: CallOptions = {}): Promise<readonly NodeFile[]> {
+    return readAll((page) => this.rpc.listFiles(page, options), 'files');
   }
 
-  /** Gets a file into the node's downloads directory under a name, from these nodes or, without any, from whoever a search of it found. */
+  /**
+   * Downloads a file into the node's downloads directory. The download starts when you iterate over the result or call
+   * its `file` method.
+   *
+   * @param metahash - The file's metahash, as 64 hexadecimal digits.
+   * @param name - File name under which to store the download.
+   * @param options - `sources` names the nodes to download from. Default: the nodes that earlier searches found.
+   * @throws {PeersterError} `NO_SOURCE`, `SOURCES_UNRESPONSIVE`, `CORRUPT_FILE` or `DOWNLOAD_CANCELED`.
+   */
   download(
     metahash: string,
     name: string,
-    { sources = [], ...until }: Until & { sources?: readonly string[] } = {},
+    { sources = [], ...options }: CallOptions & { sources?: readonly string[] } = {},
   ): Download {
-    return new Download(this.rpc.downloadFile({ metahash, name, sources: [...sources] }, until));
+    return new Download(this.rpc.downloadFile({ metahash, name, sources: [...sources] }, options));
   }
 
-  /** Ends a download; chunks that came are kept. */
-  async cancelDownload(metahash: string, until: Until = {}): Promise<void> {
-    await this.rpc.cancelDownload({ metahash }, until);
+  /**
+   * Cancels a download. The node keeps the chunks that it has received.
+   *
+   * @throws {PeersterError} `UNKNOWN_FILE` if no download of that file is running.
+   */
+  async cancelDownload(metahash: string, options: CallOptions = {}): Promise<void> {
+    await this.rpc.cancelDownload({ metahash }, options);
   }
 
-  /** The bytes of a file that it has, in order. */
-  async *readFile(metahash: string, until: Until = {}): AsyncGenerator<Uint8Array, void> {
-    for await (const { data } of this.rpc.readFile({ metahash }, until)) yield data;
+  /**
+   * Yields the bytes of a shared or downloaded file, in order.
+   *
+   * @throws {PeersterError} `UNKNOWN_FILE`, or `INVALID_STATE` if the file is incomplete.
+   */
+  async *readFile(metahash: string, options: CallOptions = {}): AsyncGenerator<Uint8Array, void> {
+    for await (const { data } of this.rpc.readFile({ metahash }, options)) yield data;
   }
 
-  /** Closes the node as SIGTERM does. */
-  async shutdown(until: Until = {}): Promise<void> {
-    await this.rpc.shutdown({}, until);
-  }
-}
-
-/** The bytes of a file, in pieces of any size. */
-type Content = Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
-
-/** Bytes of one request: gRPC refuses messages above 4 MiB. */
-const PIECE = 262_144;
-
-/** Shares a file under the node's own shared directory. */
-async function sharePath(rpc: NodeServiceClient, path: string, options: CallOptions): Promise<NodeFile> {
-  return fileOf(await rpc.shareFile(requestOf({ $case: 'path', value: path }), options));
-}
-
-/** Shares bytes under a name. What `content` throws, and the signal, cancel the call: then nothing is shared. */
-async function share(rpc: NodeServiceClient, name: string, content: Content, signal?: AbortSignal): Promise<NodeFile> {
-  const broken = new AbortController();
-  const ended = signal === undefined ? broken.signal : AbortSignal.any([signal, broken.signal]);
-  try {
-    return fileOf(await rpc.shareFile(requestsOf(name, content, broken), { signal: ended }));
-  } catch (error) {
-    throw ended.aborted ? ended.reason : error;
-  }
-}
-
-function fileOf({ file }: { file?: NodeFile | undefined }): NodeFile {
-  return NodeFile.fromPartial(file ?? {});
-}
-
-/** `broken`: aborted with what `content` throws. */
-async function* requestsOf(name: string, content: Content, broken: AbortController): AsyncGenerator<ShareFileRequest> {
-  yield* requestOf({ $case: 'name', value: name });
-  try {
-    for await (const bytes of content)
-      for (let at = 0; at < bytes.length; at += PIECE)
-        yield* requestOf({ $case: 'data', value: bytes.subarray(at, at + PIECE) });
-  } catch (error) {
-    broken.abort(error);
-    throw error;
-  }
-}
-
-async function* requestOf(content: ShareFileRequest['content']): AsyncGenerator<ShareFileRequest> {
-  yield { content };
-}
-
-/**
- * A file on its way: some four times a second how far it is. It is the node's: it goes on when nobody follows it any more, and the same
- * call follows it. Iterate once, or wait for `file`.
- */
-export class Download implements AsyncIterable<DownloadProgress> {
-  private done: NodeFile | undefined;
-
-  constructor(private readonly responses: AsyncIterable<DownloadFileResponse>) {}
-
-  async *[Symbol.asyncIterator](): AsyncGenerator<DownloadProgress, void> {
-    for await (const { event } of this.responses) {
-      if (event?.$case === 'file') this.done = event.value;
-      else if (event?.$case === 'progress') yield event.value;
-    }
+  /** Shuts the node down gracefully, like SIGTERM. */
+  async shutdown(options: CallOptions = {}): Promise<void> {
+    await this.rpc.shutdown({}, options);
   }
 
-  /** Resolves with the file once it is there. After an iteration to the end it is. */
-  async file(): Promise<NodeFile> {
-    if (this.done === undefined) for await (const _ of this) continue;
-    if (this.done === undefined) throw new Error('the node ended the call without a result');
-    return this.done;
+  /**
+   * Stops the node abruptly. A node of a network crashes, and a process from `startNode` receives SIGKILL.
+   *
+   * @throws {PeersterError} `UNSUPPORTED` for a standalone node that this client did not start.
+   */
+  async kill(options: CallOptions = {}): Promise<void> {
+    await this.lifecycle.kill(options);
   }
-}
 
-/**
- * A search for files of other nodes: matches, each as it is found and again where other chunks of it turn up. It is the node's: it goes
- * on when nobody follows it any more. Iterate once.
- */
-export class Search implements AsyncIterable<SearchMatch> {
-  /** What `followSearch` and `cancelSearch` know it by; 0 before the first match. */
-  id = 0;
-  /** How it came out, once all matches have been told. */
-  ended: SearchEnded | undefined;
+  /**
+   * Restarts the node, killing it first if it is running. Like a real process, the node loses its memory, unless
+   * `keepMemory` is set, and keeps its persistent storage.
+   *
+   * A process from `startNode` keeps its addresses. A node of a network on real sockets may get a new port, in which
+   * case `gossipAddress` is updated.
+   *
+   * @throws {PeersterError} `UNSUPPORTED` for a standalone node that this client did not start, or if the node does not
+   *   support `keepMemory`.
+   */
+  async restart(options: RestartOptions = {}): Promise<void> {
+    this.identity.gossipAddress = (await this.lifecycle.restart(options)) || this.identity.gossipAddress;
+  }
 
-  constructor(private readonly responses: AsyncIterable<SearchFilesResponse>) {}
+  /**
+   * Suspends a node of a network until {@link Node.resume} is called.
+   *
+   * @throws {PeersterError} `INVALID_STATE` if the node is down, or `UNSUPPORTED` for a standalone node.
+   */
+  async pause(options: CallOptions = {}): Promise<void> {
+    await this.lifecycle.pause(options);
+  }
 
-  async *[Symbol.asyncIterator](): AsyncGenerator<SearchMatch, void> {
-    for await (const { event } of this.responses) {
-      if (event?.$case === 'started') this.id = event.value.searchId;
-      else if (event?.$case === 'ended') this.ended = event.value;
-      else if (event?.$case === 'found') yield event.value;
-    }
+  /**
+   * Resumes a paused node of a network.
+   *
+   * @throws {PeersterError} `INVALID_STATE` if the node is down, or `UNSUPPORTED` for a standalone node.
+   */
+  async resume(options: CallOptions = {}): Promise<void> {
+    await this.lifecycle.resume(options);
+  }
+
+  private requireIdentity(field: keyof NodeIdentity): string {
+    const value = this.identity[field];
+    if (!value) throw invalidStateError(`the node's ${field} is not known yet; call "await node.info()" first`);
+    return value;
+  }
+
+  private formatWatch(): string {
+    return formatObject('Watch', { node: this.identity.name, address: this.address });
   }
 }

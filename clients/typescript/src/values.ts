@@ -1,42 +1,46 @@
-// What stands otherwise in messages than in programs: vectors, and lists in pages.
+// Converts version vectors and paginated lists between their API form and plain JavaScript values. The web UI also
+// uses this module, so keep it free of run-time imports.
 import type { VersionVectorEntry } from '../../../src/gen/peerster/v1/node.js';
 
-/** For each origin the last id up to which everything is held. */
-export type Vector = Readonly<Record<string, number>>;
+/** Maps each origin to the highest ID up to which a node has every rumor of that origin, for example `{ alice: 3 }`. */
+export type VersionVector = Readonly<Record<string, number>>;
 
-export function toVector(origins: readonly VersionVectorEntry[]): Vector {
-  return Object.fromEntries(origins.map(({ origin, lastId }) => [origin, lastId]));
+/** Converts the API's entries to a version vector. */
+export function toVersionVector(entries: readonly VersionVectorEntry[]): VersionVector {
+  return Object.fromEntries(entries.map(({ origin, lastId }) => [origin, lastId]));
 }
 
-export function fromVector(vector: Vector): VersionVectorEntry[] {
+/** Converts a version vector to the API's entries. */
+export function fromVersionVector(vector: VersionVector): VersionVectorEntry[] {
   return Object.entries(vector).map(([origin, lastId]) => ({ origin, lastId }));
 }
 
-/** The answer to a list method. */
+/** The response of a list RPC. */
 interface Page {
   readonly nextPageToken: string;
 }
-/** Calls a list method. `page`: goes into the request. */
-type ListCall<Answer extends Page> = (page: { readonly pageToken: string }) => Promise<Answer>;
 
-/** The answers with the pages of a list, one after the other. */
-export async function* pagesOf<Answer extends Page>(call: ListCall<Answer>): AsyncGenerator<Answer, void> {
+/** Calls a list RPC. The implementation must copy `page` into the request. */
+type ListCall<Response extends Page> = (page: { readonly pageToken: string }) => Promise<Response>;
+
+/** Yields every page of a list RPC in order. */
+export async function* pagesOf<Response extends Page>(call: ListCall<Response>): AsyncGenerator<Response, void> {
   for (let pageToken = ''; ; ) {
-    const answer = await call({ pageToken });
-    yield answer;
-    if (answer.nextPageToken === '') return;
-    pageToken = answer.nextPageToken;
+    const response = await call({ pageToken });
+    yield response;
+    if (response.nextPageToken === '') return;
+    pageToken = response.nextPageToken;
   }
 }
 
 type ItemOf<List> = List extends readonly (infer Item)[] ? Item : never;
 
-/** A whole list. `field`: that of an answer which has the items. */
+/** Returns the items of all pages of a list RPC. `field` names the response field that contains the items. */
 export async function readAll<
   Field extends string,
-  Answer extends Page & { readonly [Name in Field]: readonly unknown[] },
->(call: ListCall<Answer>, field: Field): Promise<ItemOf<Answer[Field]>[]> {
-  const all: ItemOf<Answer[Field]>[] = [];
-  for await (const answer of pagesOf(call)) for (const item of answer[field]) all.push(item as ItemOf<Answer[Field]>);
-  return all;
+  Response extends Page & { readonly [Name in Field]: readonly unknown[] },
+>(call: ListCall<Response>, field: Field): Promise<ItemOf<Response[Field]>[]> {
+  const items: ItemOf<Response[Field]>[] = [];
+  for await (const page of pagesOf(call)) for (const item of page[field]) items.push(item as ItemOf<Response[Field]>);
+  return items;
 }

@@ -1,261 +1,268 @@
-import { type CallOptions, ClientError, Status } from 'nice-grpc-common';
+// Resumable watches on top of the WatchRumors RPC.
+//
+// A watch delivers each message exactly once, in log order. After a lost connection it reconnects with the last resume
+// token. If the node has restarted with a new log, the node replays that log from the beginning, and `Deduplicator`
+// drops the rumors that the watch has already delivered.
+//
+// In an emulated network, time must advance only while the reader waits for a message, or runs would not be
+// deterministic. The stream itself therefore never advances time; a blocking ListMessages call does.
+
+import { type CallOptions, Status } from 'nice-grpc-common';
 import {
   type MessageFilter,
   MessageKind,
   type NodeMessage,
-  NodeServiceDefinition,
   type VersionVectorEntry,
   type WatchRumorsRequest,
   type WatchRumorsResponse,
 } from '../../../src/gen/peerster/v1/node.js';
 import type { Connection } from './connect.js';
 import { toDuration } from './durations.js';
-import { CallError, CLIENT_CLOSED } from './errors.js';
+import { asTransientError, PeersterError } from './errors.js';
+import { withMessageInspect } from './inspect.js';
 
+/** Options of `Node.watch`, `Node.subscribe` and `Network.watch`. */
 export interface WatchOptions {
-  /** Where to begin; now if unset. */
+  /** Whether to start with the next new message or with the oldest message in the log. Default: `now`. */
   readonly from?: 'now' | 'beginning' | undefined;
-  /** Begins after this message instead: the `resumeToken` of what `send` or `info` returned. */
+  /** Starts after the message with this token, which comes from a message, `send` or `info`. Overrides `from`. */
   readonly resumeToken?: string | undefined;
+  /** Restricts the messages by origin, kind or conversation. Default: all messages. */
   readonly filter?: Partial<MessageFilter> | undefined;
-  /** Ends the watch quietly. */
+  /** Ends the watch without an error. */
   readonly signal?: AbortSignal | undefined;
   /**
-   * How long to wait for each message, in ms of the network's time; then the watch ends with the reason TIMED_OUT. Unset: 60 s in an emulated network,
-   * else as long as it takes. A node that is down is waited for in real time.
+   * Maximum wait for each message, in milliseconds of network time, after which the watch fails with `TIMED_OUT`.
+   * While the node is down, the wait is measured in real time. Default: 60,000 in an emulated network, otherwise none.
    */
   readonly timeout?: number | undefined;
-  /** False: an emulated network does not run while the watch waits, but only during other calls, and `timeout` has no effect there. */
+  /**
+   * Whether an emulated network advances while the watch waits. If false, the network advances only during other calls
+   * and `timeout` does not apply to it. Default: true.
+   */
   readonly advanceTime?: boolean | undefined;
-  /** Told when the subscription stands, the first time and after every cut. */
-  readonly onSubscribed?: ((again: boolean) => void) | undefined;
-  /** Told of every cut, before the next attempt. */
-  readonly onCut?: ((error: ClientError) => void) | undefined;
+  /** Called when the watch is established, and again after each reconnection. */
+  readonly onSubscribed?: ((isReconnect: boolean) => void) | undefined;
+  /** Called after each lost connection or failed reconnection attempt, before the next attempt. */
+  readonly onDisconnected?: ((error: PeersterError) => void) | undefined;
 }
 
-/** Between attempts to subscribe again, ms. */
-const FIRST_PAUSE = 50;
-const LONGEST_PAUSE = 1_000;
-/** Ms in which a stream has to begin: a call may stay without an answer whose server ends just then. */
-const ANSWER_TIMEOUT = 10_000;
-/** Ms that one timer can wait. */
-const LONGEST_TIMER = 2 ** 31 - 1;
-/** Ms of its time that an emulated network runs for a message. */
-const PATIENCE = 60_000;
+interface InternalWatchOptions extends WatchOptions {
+  /** Resolves when the caller first asks for a message. An emulated network does not advance before that. */
+  readonly readStarted?: Promise<void> | undefined;
+}
 
-/** What a cut looks like: the node stopped, or the connection broke. Everything else is an answer. */
-const CUTS: ReadonlySet<Status> = new Set([Status.UNAVAILABLE, Status.UNKNOWN, Status.INTERNAL, Status.CANCELLED]);
+const MIN_BACKOFF_MS = 50;
+const MAX_BACKOFF_MS = 1_000;
+/** Maximum wait for a stream's first response. A call can hang if the server exits at the moment of the call. */
+const RESPONSE_TIMEOUT_MS = 10_000;
+/** Longest delay that `setTimeout` supports. */
+const MAX_TIMER_MS = 2 ** 31 - 1;
+const DEFAULT_VIRTUAL_TIMEOUT_MS = 60_000;
 
-/**
- * Every message that a node accepts, exactly once and in the order of its log, across cuts and restarts of the node, until `signal`.
- * A cut resumes after the last message; a restarted node's new log is read from its beginning, and what was seen before is left out.
- * Throws ClientError when the first subscription fails, and when what is missing is no longer kept (OUT_OF_RANGE).
- *
- * The time of an emulated network passes while somebody waits for the next message, and no further; `isRead`: resolves once somebody does.
- */
+/** Implements `Node.watch`. Retries transient errors once the first subscription has succeeded. */
 export async function* watch(
   connection: Connection,
-  options: WatchOptions & { readonly isRead?: Promise<void> | undefined } = {},
+  options: InternalWatchOptions = {},
 ): AsyncGenerator<NodeMessage, void> {
   const state = new WatchState(options);
-  let lostSince = 0;
-  for (let pause = FIRST_PAUSE; ; pause = Math.min(2 * pause, LONGEST_PAUSE)) {
+  let disconnectedAt = 0;
+  for (let backoff = MIN_BACKOFF_MS; ; backoff = Math.min(2 * backoff, MAX_BACKOFF_MS)) {
     try {
-      for await (const message of once(connection, state, options)) {
-        pause = FIRST_PAUSE;
-        lostSince = 0;
-        yield message;
+      for await (const message of readStream(connection, state, options)) {
+        backoff = MIN_BACKOFF_MS;
+        disconnectedAt = 0;
+        yield withMessageInspect(message);
       }
     } catch (error) {
       if (options.signal?.aborted) return;
-      if (!state.subscribed || !isCut(error)) throw error;
-      lostSince ||= Date.now();
-      if (options.timeout !== undefined && Date.now() - lostSince > options.timeout) throw timedOut(options.timeout);
-      options.onCut?.(error);
+      const transientError = asTransientError(error);
+      if (!state.hasSubscribed || transientError === undefined) throw error;
+      disconnectedAt ||= Date.now();
+      if (options.timeout !== undefined && Date.now() - disconnectedAt > options.timeout)
+        throw timeoutError(options.timeout);
+      options.onDisconnected?.(transientError);
     }
-    if (await aborted(pause, options.signal)) return;
+    await sleep(backoff, options.signal);
+    if (options.signal?.aborted) return;
   }
 }
 
-function isCut(error: unknown): error is ClientError {
-  return (
-    error instanceof ClientError &&
-    CUTS.has(error.code) &&
-    !(error instanceof CallError && error.reason === CLIENT_CLOSED)
-  );
-}
-
-/** How far a watch has come. */
+/** The state of a watch that survives reconnections. */
 class WatchState {
+  /** Position at which the next stream starts. */
   start: Pick<WatchRumorsRequest, 'resumeToken' | 'fromBeginning'>;
-  subscribed = false;
-  /** The node is in an emulated network. */
+  hasSubscribed = false;
+  /** Whether the node is in an emulated network. */
   isVirtual = false;
-  readonly seen = new Seen();
+  readonly deduplicator = new Deduplicator();
 
   constructor({ from, resumeToken = '' }: WatchOptions) {
     this.start = { resumeToken, fromBeginning: resumeToken === '' && from === 'beginning' };
   }
 
-  /** The messages of a response that are new, after having noted where to resume. */
+  /** Records the response's resume token and returns its new messages. */
   read(response: WatchRumorsResponse): readonly NodeMessage[] {
     const messages = response.event?.$case === 'batch' ? response.event.value.messages : [];
-    const fresh = messages.filter((message) => this.seen.add(message));
+    const newMessages = messages.filter((message) => this.deduplicator.add(message));
     this.start = { resumeToken: response.resumeToken, fromBeginning: false };
-    return fresh;
+    return newMessages;
   }
 }
 
-async function* once(
+/** Yields the new messages of one WatchRumors stream. */
+async function* readStream(
   connection: Connection,
   state: WatchState,
-  options: WatchOptions & { readonly isRead?: Promise<void> | undefined },
+  options: InternalWatchOptions,
 ): AsyncGenerator<NodeMessage> {
-  for await (const response of responsesInTime(connection, state, options)) {
+  for await (const response of openStream(connection, state, options)) {
     if (response.event?.$case === 'subscribed') {
-      options.onSubscribed?.(state.subscribed);
-      state.subscribed = true;
+      options.onSubscribed?.(state.hasSubscribed);
+      state.hasSubscribed = true;
       state.isVirtual = response.event.value.virtualTime;
     }
     yield* state.read(response);
-    await options.isRead;
+    await options.readStarted;
   }
 }
 
 /**
- * The responses of a new stream. A server that hangs keeps nobody waiting: throws UNAVAILABLE where the stream does not begin, and TIMED_OUT where `timeout`
- * passes without any answer.
+ * Opens a stream and yields its responses. Guards against a hung server: throws UNAVAILABLE if the stream does not
+ * start, and `TIMED_OUT` if `timeout` expires without any response.
  */
-async function* responsesInTime(
+async function* openStream(
   connection: Connection,
   state: WatchState,
   options: WatchOptions,
 ): AsyncGenerator<WatchRumorsResponse> {
   const { filter, signal, timeout, advanceTime } = options;
-  const ending = new AbortController();
-  const until = { signal: signal === undefined ? ending.signal : AbortSignal.any([signal, ending.signal]) };
-  const endAfter = (ms: number, error: ClientError) =>
-    setTimeout(() => ending.abort(error), Math.min(ms, LONGEST_TIMER));
-  let timer = endAfter(...beginningLimit(state, timeout));
+  const deadline = new AbortController();
+  const callOptions = { signal: signal === undefined ? deadline.signal : AbortSignal.any([signal, deadline.signal]) };
+  const failAfter = (ms: number, error: PeersterError) =>
+    setTimeout(() => deadline.abort(error), Math.min(ms, MAX_TIMER_MS));
+  let timer = failAfter(...subscribeTimeout(state, timeout));
   try {
-    for await (const response of connection.node.watchRumors({ ...state.start, filter }, until)) {
-      if (response.event?.$case === 'subscribed') await begin(connection, state, response.event.value.logReset, until);
+    for await (const response of connection.node.watchRumors({ ...state.start, filter }, callOptions)) {
+      if (response.event?.$case === 'subscribed')
+        await prepareDeduplicator(connection, state, response.event.value.logReset, callOptions);
       clearTimeout(timer);
       yield response;
-      // An emulated network computes for as long as it takes.
-      if (!state.isVirtual && timeout !== undefined) timer = endAfter(timeout + ANSWER_TIMEOUT, timedOut(timeout));
+      // An emulated network has no real-time deadline, because the simulation may take arbitrarily long.
+      if (!state.isVirtual && timeout !== undefined)
+        timer = failAfter(timeout + RESPONSE_TIMEOUT_MS, timeoutError(timeout));
       if (state.isVirtual ? advanceTime !== false : timeout !== undefined)
-        await awaitMessage(connection, state, options, until);
+        await awaitNextMessage(connection, state, options, callOptions);
     }
   } catch (error) {
-    throw ending.signal.aborted && !signal?.aborted ? ending.signal.reason : error;
+    throw deadline.signal.aborted && !signal?.aborted ? deadline.signal.reason : error;
   } finally {
     clearTimeout(timer);
   }
 }
 
-/** Ms in which a stream has to begin, and the error where it does not. */
-function beginningLimit({ subscribed, isVirtual }: WatchState, timeout = ANSWER_TIMEOUT): [ms: number, ClientError] {
-  const ms = subscribed && !isVirtual ? Math.min(timeout, ANSWER_TIMEOUT) : ANSWER_TIMEOUT;
-  return [
-    ms,
-    new ClientError(
-      NodeServiceDefinition.methods.watchRumors.name,
-      Status.UNAVAILABLE,
-      `no answer came within ${ms} ms`,
-    ),
-  ];
+/** Returns the maximum wait for a stream's first response, and the error to throw when that wait expires. */
+function subscribeTimeout(
+  { hasSubscribed, isVirtual }: WatchState,
+  timeout = RESPONSE_TIMEOUT_MS,
+): [ms: number, error: PeersterError] {
+  const ms = hasSubscribed && !isVirtual ? Math.min(timeout, RESPONSE_TIMEOUT_MS) : RESPONSE_TIMEOUT_MS;
+  return [ms, new PeersterError(Status.UNAVAILABLE, '', `the server did not respond within ${ms} ms`)];
 }
 
-/** Resolves once the stream has a message to bring. Throws TIMED_OUT. */
-async function awaitMessage(
+/** Waits until the log has another matching message, advancing virtual time if necessary. Throws `TIMED_OUT`. */
+async function awaitNextMessage(
   connection: Connection,
   state: WatchState,
-  { filter, timeout = PATIENCE }: WatchOptions,
-  until: CallOptions,
+  { filter, timeout = DEFAULT_VIRTUAL_TIMEOUT_MS }: WatchOptions,
+  options: CallOptions,
 ): Promise<void> {
   const request = { pageToken: state.start.resumeToken, pageSize: 1, filter, waitTimeout: toDuration(timeout) };
-  const page = await connection.node.listMessages(request, until).catch((error: unknown) => {
-    if (error instanceof CallError && error.reason === 'RESUME_TOKEN_EXPIRED') return undefined; // a restarted node has another log: the stream shows it
+  const page = await connection.node.listMessages(request, options).catch((error: unknown) => {
+    // The node may have restarted with a new log. The stream reports that case.
+    if (error instanceof PeersterError && error.reason === 'RESUME_TOKEN_EXPIRED') return undefined;
     throw error;
   });
-  if (page === undefined || page.messages.length > 0 || page.nextPageToken !== '' || until.signal?.aborted) return;
-  throw timedOut(timeout);
+  if (page === undefined || page.messages.length > 0 || page.nextPageToken !== '' || options.signal?.aborted) return;
+  throw timeoutError(timeout);
 }
 
-function timedOut(timeout: number): CallError {
-  const { name } = NodeServiceDefinition.methods.watchRumors;
-  return new CallError(
-    new ClientError(name, Status.DEADLINE_EXCEEDED, `nothing came within ${timeout} ms`),
-    'TIMED_OUT',
-    {},
-  );
+function timeoutError(timeout: number): PeersterError {
+  return new PeersterError(Status.DEADLINE_EXCEEDED, 'TIMED_OUT', `no message arrived within ${timeout} ms`);
 }
 
-/** Whoever begins now has "seen" what the node held before: a restarted node will tell it all again. */
-async function begin(connection: Connection, state: WatchState, restarted: boolean, until: CallOptions): Promise<void> {
-  if (restarted) state.seen.restart();
-  if (state.subscribed || state.start.fromBeginning || state.start.resumeToken !== '') return;
-  const { versionVector } = await connection.node.getVersionVector({}, until);
-  state.seen.before(versionVector);
+/**
+ * Updates the deduplicator at the start of a stream. A watch that starts from now marks the node's existing rumors as
+ * seen, because the node would deliver them again after a restart.
+ */
+async function prepareDeduplicator(
+  connection: Connection,
+  state: WatchState,
+  logReset: boolean,
+  options: CallOptions,
+): Promise<void> {
+  if (logReset) state.deduplicator.startNewLog();
+  if (state.hasSubscribed || state.start.fromBeginning || state.start.resumeToken !== '') return;
+  const { versionVector } = await connection.node.getVersionVector({}, options);
+  state.deduplicator.markSeen(versionVector);
 }
 
-/** Waits; resolves at once with true if the signal ends it. */
-function aborted(ms: number, signal: AbortSignal | undefined): Promise<boolean> {
+/** Waits for `ms` milliseconds or until the signal aborts. */
+function sleep(ms: number, signal: AbortSignal | undefined): Promise<void> {
   return new Promise((resolve) => {
-    const end = () => {
+    const finish = () => {
       clearTimeout(timer);
-      signal?.removeEventListener('abort', end);
-      resolve(signal?.aborted ?? false);
+      signal?.removeEventListener('abort', finish);
+      resolve();
     };
-    const timer = setTimeout(end, ms);
-    signal?.addEventListener('abort', end);
-    if (signal?.aborted) end();
+    const timer = setTimeout(finish, ms);
+    signal?.addEventListener('abort', finish);
+    if (signal?.aborted) finish();
   });
 }
 
-/** A watch that stands. Leaving its loop ends it, and so does its signal. */
+/** An established watch. It ends when the caller leaves the `for await` loop, calls `return`, or aborts the signal. */
 export class Subscription implements AsyncIterableIterator<NodeMessage> {
-  private readonly ending = new AbortController();
+  private readonly controller = new AbortController();
   private readonly messages: AsyncGenerator<NodeMessage, void>;
-  /** Asked for before anybody wants it: without that nothing is subscribed. */
+  /** The first result, requested in advance because a generator does not run until it is read. */
   private first: Promise<IteratorResult<NodeMessage, void>> | undefined;
-  private readonly stands: Promise<void>;
-  /** Somebody reads: until then an emulated network does not run for it. */
-  private read: () => void = () => {};
+  private readonly established: Promise<void>;
+  /** Resolves `readStarted`. */
+  private startReading: () => void = () => {};
 
   private constructor(connection: Connection, options: WatchOptions) {
     const { signal } = options;
-    signal?.addEventListener('abort', () => this.ending.abort(), { once: true });
-    if (signal?.aborted) this.ending.abort();
-    let stand = (): void => {};
-    this.stands = new Promise((resolve) => (stand = resolve));
-    const onSubscribed = (again: boolean): void => {
-      options.onSubscribed?.(again);
-      stand();
+    signal?.addEventListener('abort', () => this.controller.abort(), { once: true });
+    if (signal?.aborted) this.controller.abort();
+    let markEstablished = (): void => {};
+    this.established = new Promise((resolve) => (markEstablished = resolve));
+    const onSubscribed = (isReconnect: boolean): void => {
+      options.onSubscribed?.(isReconnect);
+      markEstablished();
     };
-    const isRead = new Promise<void>((resolve) => (this.read = resolve));
-    this.messages = watch(connection, { ...options, signal: this.ending.signal, onSubscribed, isRead });
+    const readStarted = new Promise<void>((resolve) => (this.startReading = resolve));
+    this.messages = watch(connection, { ...options, signal: this.controller.signal, onSubscribed, readStarted });
     this.first = this.messages.next();
   }
 
-  /** Resolves once whatever is accepted from then on will come. Rejects where the subscription fails. */
+  /** Starts a watch and waits until it is established. Rejects if the first attempt fails. */
   static async open(connection: Connection, options: WatchOptions): Promise<Subscription> {
     const subscription = new Subscription(connection, options);
-    await Promise.race([subscription.stands, subscription.first]);
+    await Promise.race([subscription.established, subscription.first]);
     return subscription;
   }
 
   next(): Promise<IteratorResult<NodeMessage, void>> {
-    this.read();
+    this.startReading();
     const next = this.first ?? this.messages.next();
     this.first = undefined;
     return next;
   }
 
   async return(): Promise<IteratorResult<NodeMessage, void>> {
-    this.ending.abort();
-    this.read();
+    this.controller.abort();
+    this.startReading();
     await this.first;
     return this.messages.return();
   }
@@ -266,60 +273,65 @@ export class Subscription implements AsyncIterableIterator<NodeMessage> {
 }
 
 /**
- * Which rumors were seen, as a vector. Within one log nothing comes twice, so it is only asked after a restart of the node, whose
- * new log tells the network's rumors again. Messages without ids (simple mode) cannot be recognized and pass.
+ * Recognizes rumors that a node delivers again after it restarts with a new log. A single log has no duplicates, so
+ * each rumor is compared only with the rumors of earlier logs. Messages without an ID (private and simple messages)
+ * cannot be recognized and always count as new.
  */
-export class Seen {
-  private readonly highest = new Map<string, number>();
-  /** What was seen when the present log began. */
-  private earlier = new Map<string, number>();
-  /** The epoch of each origin when the watch began: those before it are old. */
-  private readonly epochs = new Map<string, number>();
-  /** The first rumor of each origin. */
-  private readonly first = new Map<string, NodeMessage>();
+export class Deduplicator {
+  /** Highest ID seen, by `keyOf`. */
+  private readonly highestIds = new Map<string, number>();
+  /** Snapshot of `highestIds` from the start of the current log. */
+  private earlierIds = new Map<string, number>();
+  /** Epoch of each origin when the watch started. Rumors of earlier epochs are not new. */
+  private readonly initialEpochs = new Map<string, number>();
+  /** First rumor seen, by `keyOf`. */
+  private readonly firstRumors = new Map<string, NodeMessage>();
 
-  /** Another log begins. */
-  restart(): void {
-    this.earlier = new Map(this.highest);
+  /** Records that the node has started a new log. */
+  startNewLog(): void {
+    this.earlierIds = new Map(this.highestIds);
   }
 
-  /** Counts as seen whatever a vector holds. */
-  before(origins: readonly VersionVectorEntry[]): void {
-    for (const { origin, epoch = 0, lastId } of origins) {
-      this.epochs.set(origin, epoch);
-      this.note(keyOf({ node: '', epoch, origin }), lastId);
+  /** Marks every rumor that a version vector covers as seen. */
+  markSeen(vector: readonly VersionVectorEntry[]): void {
+    for (const { origin, epoch = 0, lastId } of vector) {
+      this.initialEpochs.set(origin, epoch);
+      this.recordId(keyOf({ node: '', epoch, origin }), lastId);
     }
   }
 
-  /** Whether a message is new. */
+  /** Records a message and returns whether it is new. */
   add(message: NodeMessage): boolean {
     if (message.kind !== MessageKind.MESSAGE_KIND_RUMOR) return true;
     const key = keyOf(message);
-    // What was published on the node itself after its restart is new, even where it could not know that the id was taken.
+    // A rumor that the node itself published after a restart is new, even if the node reused an ID.
     const isOwn = message.receivedFrom === '';
-    if (!isOwn) this.noteFirst(key, message);
-    const isOld = (message.epoch ?? 0) < (this.epochs.get(message.origin) ?? 0);
-    const isNew = isOwn || (!isOld && message.id > (this.earlier.get(key) ?? 0));
-    this.note(key, message.id);
+    if (!isOwn) this.detectIdReuse(key, message);
+    const isOldEpoch = (message.epoch ?? 0) < (this.initialEpochs.get(message.origin) ?? 0);
+    const isNew = isOwn || (!isOldEpoch && message.id > (this.earlierIds.get(key) ?? 0));
+    this.recordId(key, message.id);
     return isNew;
   }
 
-  /** If the id of the first rumor comes again with another text, all nodes that held it have lost their memory, and the origin counts from 1 again. */
-  private noteFirst(key: string, message: NodeMessage): void {
-    const first = this.first.get(key);
+  /**
+   * Resets an origin if the ID of its first rumor reappears with a different text. That happens when every node that
+   * had the rumor has lost its memory and the origin has restarted its IDs at 1.
+   */
+  private detectIdReuse(key: string, message: NodeMessage): void {
+    const first = this.firstRumors.get(key);
     if (first !== undefined && (first.id !== message.id || first.text === message.text)) return;
-    this.first.set(key, message);
+    this.firstRumors.set(key, message);
     if (first === undefined) return;
-    this.highest.delete(key);
-    this.earlier.delete(key);
+    this.highestIds.delete(key);
+    this.earlierIds.delete(key);
   }
 
-  private note(key: string, id: number): void {
-    if (id > (this.highest.get(key) ?? 0)) this.highest.set(key, id);
+  private recordId(key: string, id: number): void {
+    if (id > (this.highestIds.get(key) ?? 0)) this.highestIds.set(key, id);
   }
 }
 
-/** In the stream of all nodes each of them has a vector of its own, and so has each epoch of an origin. */
+/** Identifies a sequence of IDs. IDs are tracked per origin, per epoch and, in a network-wide watch, per node. */
 function keyOf({ node, epoch, origin }: Pick<NodeMessage, 'node' | 'epoch' | 'origin'>): string {
   return `${node}\n${epoch ?? 0}\n${origin}`;
 }

@@ -3,7 +3,7 @@
 import { writeFileSync } from 'node:fs';
 import { setTimeout } from 'node:timers/promises';
 import { connectToServer, type ServerConnection } from '../../../clients/typescript/src/connect.js';
-import { CallError } from '../../../clients/typescript/src/errors.js';
+import { PeersterError } from '../../../clients/typescript/src/errors.js';
 import { Node } from '../../../clients/typescript/src/node.js';
 import { formatPercent } from '../../core/format.js';
 import { Random } from '../../core/protocol/random.js';
@@ -207,7 +207,7 @@ async function runDemo(options: Omit<Demo, 'connection' | 'display' | 'board' | 
   const pace = flags.once ? FULL_SPEED : WATCHED_PACE;
   try {
     const watching = watchDeliveries(
-      Node.over(connection, { node: '*' }),
+      Node.fromConnection(connection, { node: '*' }),
       board,
       clock,
       (node, row) => display.held(node, row),
@@ -465,7 +465,7 @@ export async function watchDeliveries(
       if (row !== undefined) onDelivery(node, row);
     }
   } catch (error) {
-    if (!(error instanceof CallError) || error.reason !== 'UNKNOWN_NETWORK') throw error;
+    if (!(error instanceof PeersterError) || error.reason !== 'UNKNOWN_NETWORK') throw error;
   }
 }
 

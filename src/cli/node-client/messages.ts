@@ -2,7 +2,7 @@
 import { randomUUID } from 'node:crypto';
 import { Argument, Option } from 'commander';
 import { fromTimestamp } from '../../../clients/typescript/src/durations.js';
-import { CallError } from '../../../clients/typescript/src/errors.js';
+import { PeersterError } from '../../../clients/typescript/src/errors.js';
 import type { Node } from '../../../clients/typescript/src/node.js';
 import { toEnum, toWord } from '../../api/messages/enums.js';
 import { escapeName } from '../../core/protocol/names.js';
@@ -164,10 +164,10 @@ async function sendText(argument: string, flags: SendFlags, io: Io): Promise<voi
 
 /** Names the id by which a repeat goes on waiting for copies: the same command would publish the text once more. */
 function throwWait(error: unknown, requestId: string | undefined): never {
-  if (!(error instanceof CallError) || error.reason !== 'TIMED_OUT' || requestId === undefined) throw error;
+  if (!(error instanceof PeersterError) || error.reason !== 'TIMED_OUT' || requestId === undefined) throw error;
   const without = error.metadata['id'] === '0' ? '' : '; otherwise the message will be published again';
   throw new ExplainedError(
-    error.metadata['commandLine'] ?? error.details,
+    error.metadata['commandLine'] ?? error.message,
     `To keep waiting, retry with --request-id ${requestId}${without}.`,
   );
 }
@@ -219,7 +219,7 @@ async function watchMessages(flags: WatchFlags, io: Io): Promise<void> {
         isCut = false;
         io.err(isReconnect ? 'peerster watch: reconnected\n' : `peerster watch: watching ${flags.address}\n`);
       },
-      onCut: () => {
+      onDisconnected: () => {
         if (!isCut) io.err('peerster watch: connection lost; reconnecting\n');
         isCut = true;
       },

@@ -1,6 +1,6 @@
 import { Command as Parser } from 'commander';
 import { Status } from 'nice-grpc';
-import { CallError, isUnanswered } from '../../../clients/typescript/src/errors.js';
+import { isUnreachable, PeersterError } from '../../../clients/typescript/src/errors.js';
 import { Node } from '../../../clients/typescript/src/node.js';
 import {
   addCredentialOptions,
@@ -44,16 +44,16 @@ export async function withNode<T>(flags: ConnectionFlags, call: (node: Node) => 
     node = Node.connect(flags.address, { ...flags, ...(await readCredentials(flags)) });
     return await call(node);
   } catch (error) {
-    throw error instanceof CallError ? new Error(describeFailure(error, flags)) : error;
+    throw error instanceof PeersterError ? new Error(describeFailure(error, flags)) : error;
   } finally {
     await node?.close();
   }
 }
 
-function describeFailure(error: CallError, { address, node }: ConnectionFlags): string {
-  const { code, details, metadata } = error;
-  if (!isUnanswered(error) && (code !== Status.UNAVAILABLE || node !== undefined))
-    return (metadata['commandLine'] ?? details) || Status[code];
+function describeFailure(error: PeersterError, { address, node }: ConnectionFlags): string {
+  const { code, message, metadata } = error;
+  if (!isUnreachable(error) && (code !== Status.UNAVAILABLE || node !== undefined))
+    return (metadata['commandLine'] ?? message) || Status[code];
   const [who, command] = node === undefined ? ['node', 'peerster node'] : ['network server', 'peerster network serve'];
   return `cannot reach a ${who} at ${address}; start one with "${command}" or specify a different --address`;
 }

@@ -3,14 +3,14 @@
 import { setTimeout } from 'node:timers/promises';
 import type { CallContext } from 'nice-grpc-common';
 import { fromTimestamp } from '../../../clients/typescript/src/durations.js';
-import { Seen } from '../../../clients/typescript/src/watch.js';
+import { Deduplicator } from '../../../clients/typescript/src/watch.js';
 import { toMilliseconds } from '../../api/messages/durations.js';
 import { toVersionVectorEntry } from '../../api/messages/event-messages.js';
 import { matchesFilter, toEntryFilter } from '../../api/messages/log-messages.js';
 import { decodeResumeToken } from '../../api/messages/resume-token.js';
 import { clientOf, type Handlers, type Method, methodsOf } from '../../api/method.js';
 import type { NodeRoute } from '../../api/node-route.js';
-import { STATUS } from '../../api/status.js';
+import { STATUS } from '../../api/status-codes.js';
 import { invalidRequest, PeersterError } from '../../core/protocol/errors.js';
 import * as api from '../../gen/peerster/v1/node.js';
 import { Waiter } from '../../node/control/change-notifier.js';
@@ -149,7 +149,7 @@ interface Arrival {
 
 class AllNodesWatch {
   private readonly tokens: ResumeTokens;
-  private readonly seen = new Map<string, Seen>();
+  private readonly seen = new Map<string, Deduplicator>();
   /** Last ids by origin, of the nodes that were down when the watch began. */
   private readonly absentVectors = new Map<string, ReadonlyMap<string, number>>();
   /** Whether a node has lost the log that `resume_token` is of: its messages come again. */
@@ -267,8 +267,8 @@ class AllNodesWatch {
     const held = this.statusOf(node);
     this.absentVectors.set(name, new Map(held.map(({ origin, lastId }) => [origin, lastId])));
     const seen = this.seenOf(name);
-    seen.before(held);
-    seen.restart(); // it may come back without its memory, and get everything again
+    seen.markSeen(held);
+    seen.startNewLog(); // it may come back without its memory, and get everything again
   }
 
   /** Whether a node is down, and has been since the watch first began. */
@@ -278,8 +278,8 @@ class AllNodesWatch {
     return engine.state(node) === 'down' && this.tokens.ageOf(name, engine.time.toWall(epochs.downSince(name))) <= 0;
   }
 
-  private seenOf(node: string): Seen {
-    const seen = this.seen.get(node) ?? new Seen();
+  private seenOf(node: string): Deduplicator {
+    const seen = this.seen.get(node) ?? new Deduplicator();
     this.seen.set(node, seen);
     return seen;
   }
@@ -318,7 +318,7 @@ class AllNodesWatch {
     const name = engine.names[node] as string;
     const next = this.tokens.get(name) ?? '';
     const start = { resumeToken: next, fromBeginning: next === '' && this.isFromBeginning };
-    if (!start.fromBeginning && next === '') this.seenOf(name).before(this.statusOf(node));
+    if (!start.fromBeginning && next === '') this.seenOf(name).markSeen(this.statusOf(node));
     const callNode: Parameters<typeof clientOf>[1] = (path, bytes) =>
       nodeRoutes.to(node).call(path, bytes, { ...this.call, signal });
     const client = clientOf(SERVICE, callNode) as api.NodeServiceClient;
@@ -332,7 +332,7 @@ class AllNodesWatch {
   /** Resolves once the reader has taken it. */
   private async note(node: number, name: string, response: api.WatchRumorsResponse): Promise<void> {
     if (response.event?.$case === 'subscribed') {
-      if (response.event.value.logReset) this.seenOf(name).restart();
+      if (response.event.value.logReset) this.seenOf(name).startNewLog();
       this.hasRestarted ||= response.event.value.logReset;
       this.tokens.set(name, response.resumeToken);
       // Who waits for messages of its earlier log goes on by the `resume_token` of this one.

@@ -1,8 +1,8 @@
 // The API in this process without a port, for the TypeScript client: the same methods, messages, errors and signals.
 import { type CallContext, ClientError, ServerError } from 'nice-grpc-common';
 import type { ServerConnection } from '../../../clients/typescript/src/connect.js';
-import { toCallError } from '../../../clients/typescript/src/errors.js';
-import { openLate } from '../../../clients/typescript/src/late-connection.js';
+import { fromGrpcError } from '../../../clients/typescript/src/errors.js';
+import { createLazyConnection } from '../../../clients/typescript/src/lazy-connection.js';
 import { createCallContext } from '../../api/call-context.js';
 import { clientOf, type Method } from '../../api/method.js';
 import { type NodeServiceClient, NodeServiceDefinition } from '../../gen/peerster/v1/node.js';
@@ -12,7 +12,7 @@ import { Networks } from './networks.js';
 
 /** A connection to emulated networks of this process, which end with it. */
 export function connectLocally(): ServerConnection {
-  return openLate('', async () => openLocally());
+  return createLazyConnection('', async () => openLocally());
 }
 
 function openLocally(): ServerConnection {
@@ -56,5 +56,7 @@ function callTo(
 }
 
 async function explain(error: unknown, path: string, { trailer }: CallContext): Promise<unknown> {
-  return error instanceof ServerError ? toCallError(new ClientError(path, error.code, error.details), trailer) : error;
+  return error instanceof ServerError
+    ? fromGrpcError(new ClientError(path, error.code, error.details), trailer)
+    : error;
 }

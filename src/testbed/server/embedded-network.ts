@@ -1,17 +1,21 @@
-import type { Network } from '../../../clients/typescript/src/network.js';
-import type { Until } from '../../../clients/typescript/src/node.js';
-import type { CreateNetworkRequest, DeepPartial } from '../../gen/peerster/v1alpha/network.js';
+import { Network } from '../../../clients/typescript/src/network.js';
+import type { NetworkOptions } from '../../../clients/typescript/src/network-options.js';
+import type { CallOptions } from '../../../clients/typescript/src/options.js';
 
-/** An emulated network in this process, with the methods that the client of a server has. `close` ends it, as `await using` does. */
-export type EmbeddedNetwork = Network;
-
-export const EmbeddedNetwork = {
-  /** Makes a network, as `Network.create` of `peerster/client` does on a server. Throws CallError if there can be no such network. */
-  async create(request: DeepPartial<CreateNetworkRequest>, until: Until = {}): Promise<EmbeddedNetwork> {
-    const [{ Network }, { connectLocally }] = await Promise.all([
-      import('../../../clients/typescript/src/network.js'),
-      import('./connect-locally.js'), // whoever opens a node only needs none of this
-    ]);
-    return Network.create(connectLocally(), request, until);
-  },
-};
+/**
+ * Creates an emulated network in this process, without a server and without gRPC. `close` or `await using` stops it.
+ *
+ * @param network - The network to create, for example `{ topology: 'ring', nodes: 5 }`.
+ * @throws {PeersterError} `UNSUPPORTED` for any engine other than `emulated`, or the errors of `Network.create`.
+ * @example
+ * ```ts
+ * await using network = await createEmbeddedNetwork({ topology: 'ring', nodes: 5, seed: 7 });
+ * await network.node('n1').send('hello');
+ * await network.awaitConverged();
+ * ```
+ */
+export async function createEmbeddedNetwork(network: NetworkOptions, options: CallOptions = {}): Promise<Network> {
+  // Loaded on demand, so that programs that only use `EmbeddedNode` do not load the testbed.
+  const { connectLocally } = await import('./connect-locally.js');
+  return Network.create(connectLocally(), network, options);
+}

@@ -1,7 +1,7 @@
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import type { DownloadProgress, FileSummary, Node, NodeOptions } from '../../../src/index.js';
+import type { DownloadProgress, EmbeddedNode, EmbeddedNodeOptions, FileSummary } from '../../../src/index.js';
 import { seededBytes } from '../../support/bytes.js';
 import { directoryForEachTest } from '../../support/test-directory.js';
 import { startNode } from './test-nodes.js';
@@ -9,13 +9,13 @@ import { startNode } from './test-nodes.js';
 let directory: string;
 directoryForEachTest((path) => void (directory = path));
 
-function start(name: string, options: Partial<NodeOptions> = {}): Promise<Node> {
+function start(name: string, options: Partial<EmbeddedNodeOptions> = {}): Promise<EmbeddedNode> {
   const directories = { shared: join(directory, 'shared'), downloads: join(directory, name), ...options.directories };
   return startNode(name, { ...options, directories });
 }
 
 /** Two nodes that know the way to one another. */
-async function pair(settings: NodeOptions['settings'] = {}): Promise<[Node, Node]> {
+async function pair(settings: EmbeddedNodeOptions['settings'] = {}): Promise<[EmbeddedNode, EmbeddedNode]> {
   const a = await start('A', { settings });
   const b = await start('B', { peers: [a.gossipAddress] });
   await Promise.all([a.send('here'), b.send('there')]);
@@ -89,9 +89,9 @@ describe('the files of a node in the library', () => {
     await expect(followed(follower)).rejects.toThrow('enough');
     const again = followed(b.files.download(metahash, { from: ['A'] }));
     b.files.cancel(metahash);
-    await expect(again).rejects.toMatchObject({ code: 'DOWNLOAD_CANCELED' });
-    expect(() => b.files.cancel(metahash)).toThrow(expect.objectContaining({ code: 'UNKNOWN_FILE' }));
-    expect(() => b.files.read(metahash)).toThrow(expect.objectContaining({ code: 'INVALID_STATE' }));
+    await expect(again).rejects.toMatchObject({ reason: 'DOWNLOAD_CANCELED' });
+    expect(() => b.files.cancel(metahash)).toThrow(expect.objectContaining({ reason: 'UNKNOWN_FILE' }));
+    expect(() => b.files.read(metahash)).toThrow(expect.objectContaining({ reason: 'INVALID_STATE' }));
   });
 
   test('are kept from one run to the next in a data directory', async () => {
@@ -136,9 +136,9 @@ describe('the files of a node in the library', () => {
 
   test('refuse what cannot be', async () => {
     const node = await start('A');
-    await expect(node.files.share('nothing')).rejects.toMatchObject({ code: 'UNKNOWN_FILE' });
-    await expect(node.files.shareBytes('empty', new Uint8Array(0))).rejects.toMatchObject({ code: 'INVALID_FILE' });
-    await expect(node.files.download('ab'.repeat(32)).next()).rejects.toMatchObject({ code: 'NO_SOURCE' });
-    await expect(node.files.download('xyz', { from: 'B' }).next()).rejects.toMatchObject({ code: 'INVALID_REQUEST' });
+    await expect(node.files.share('nothing')).rejects.toMatchObject({ reason: 'UNKNOWN_FILE' });
+    await expect(node.files.shareBytes('empty', new Uint8Array(0))).rejects.toMatchObject({ reason: 'INVALID_FILE' });
+    await expect(node.files.download('ab'.repeat(32)).next()).rejects.toMatchObject({ reason: 'NO_SOURCE' });
+    await expect(node.files.download('xyz', { from: 'B' }).next()).rejects.toMatchObject({ reason: 'INVALID_REQUEST' });
   });
 });

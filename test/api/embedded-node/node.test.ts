@@ -4,9 +4,9 @@ import { getEventListeners } from 'node:events';
 import { describe, expect, test } from 'vitest';
 import type { StrategyFactory } from '../../../src/core/dissemination/strategy.js';
 import { searchReply, searchResult } from '../../../src/core/protocol/packet.js';
-import { Node } from '../../../src/index.js';
+import { EmbeddedNode } from '../../../src/index.js';
 import { encode } from '../../../src/wire/codec.js';
-import { refusal } from '../../support/refusal.js';
+import { rejectionOf } from '../../support/rejection.js';
 import { startNode } from './test-nodes.js';
 
 describe('the library', () => {
@@ -15,7 +15,7 @@ describe('the library', () => {
     expect(node.name).toBe('A');
     expect(node.gossipAddress).toMatch(/^127\.0\.0\.1:[1-9]\d*$/);
     expect(node.uiAddress).toBe('');
-    expect(node.peers).toEqual([]);
+    expect(node.peers()).toEqual([]);
   });
 
   test('spreads by trees unless told otherwise, and refuses a setting that would do nothing then', async () => {
@@ -29,15 +29,15 @@ describe('the library', () => {
     expect(coins).toBe(0); // mongering flips one for each
     const message =
       "setting coin applies only to the mongering strategy, but nodes use tree by default; add strategy: 'mongering'";
-    expect(await refusal(Node.open({ name: 'D', settings: { coin: 0.3 } }))).toMatchObject({
-      code: 'INVALID_SETTING',
+    expect(await rejectionOf(EmbeddedNode.open({ name: 'D', settings: { coin: 0.3 } }))).toMatchObject({
+      reason: 'INVALID_SETTING',
       message,
     });
     await startNode('D', { settings: { coin: 0.3 }, strategy: 'mongering' });
   });
 
   test('refuses a strategy that does not exist, and the path of one', async () => {
-    const refused = (strategy: string) => refusal(Node.open({ name: 'A', strategy: strategy as 'tree' }));
+    const refused = (strategy: string) => rejectionOf(EmbeddedNode.open({ name: 'A', strategy: strategy as 'tree' }));
     expect((await refused('treee')).message).toBe('unknown dissemination strategy "treee"; did you mean "tree"?');
     expect((await refused('./my-strategy.ts')).message).toMatch(
       /^cannot load a strategy from the path \.\/my-strategy\.ts; pass a custom strategy as a function, /,
@@ -53,7 +53,10 @@ describe('the library', () => {
     [() => ({ onRumour: () => {} }), 'strategy: unknown strategy callback "onRumour"; did you mean "onRumor"?'],
   ])('refuses a function that creates no strategy: %s', async (create, message) => {
     const strategy = create as unknown as () => object;
-    expect(await refusal(Node.open({ name: 'A', strategy }))).toMatchObject({ code: 'INVALID_REQUEST', message });
+    expect(await rejectionOf(EmbeddedNode.open({ name: 'A', strategy }))).toMatchObject({
+      reason: 'INVALID_REQUEST',
+      message,
+    });
   });
 
   test('sends, lists and tells what it holds', async () => {
@@ -70,7 +73,7 @@ describe('the library', () => {
     expect(node.messages().map(({ text }) => text)).toEqual(['one', 'two']);
     expect(node.messages(2).map(({ offset }) => offset)).toEqual([2]);
     expect(node.messages(3)).toEqual([]);
-    expect([...node.versionVector()]).toEqual([['A', 2]]);
+    expect(node.versionVector()).toEqual({ A: 2 });
   });
 
   test('hands texts between nodes, and waits for them without a sleep', async () => {
@@ -80,16 +83,16 @@ describe('the library', () => {
     await a.awaitRumors({ B: 1 });
     await a.awaitRumors(new Map([['B', 1]]), { timeout: 10_000 });
     expect(a.messages()[0]).toMatchObject({ origin: 'B', receivedFrom: b.gossipAddress });
-    expect(a.peers).toEqual([{ address: b.gossipAddress, configured: false, lastHeard: expect.any(Date) as Date }]);
+    expect(a.peers()).toEqual([{ address: b.gossipAddress, configured: false, lastHeard: expect.any(Date) as Date }]);
   });
 
   test('sends to one node, and knows the way to it', async () => {
     const a = await startNode('A');
     const b = await startNode('B', { peers: [a.gossipAddress] });
-    await expect(a.send('too early', { to: 'B' })).rejects.toMatchObject({ code: 'NO_ROUTE' });
+    await expect(a.send('too early', { to: 'B' })).rejects.toMatchObject({ reason: 'NO_ROUTE' });
     await b.send('this way');
     await a.awaitRumors({ B: 1 });
-    expect(a.routes).toEqual([{ destination: 'B', nextHop: b.gossipAddress }]);
+    expect(a.routes()).toEqual([{ destination: 'B', nextHop: b.gossipAddress }]);
     const sent = await a.send('only for you', { to: 'B' });
     expect(sent).toMatchObject({ kind: 'private', id: 0, origin: 'A', destination: 'B', receivedFrom: undefined });
     const came = b.watch({ from: 2 });
@@ -124,7 +127,7 @@ describe('the library', () => {
     caller.abort();
     expect(await first).toMatchObject({ done: true });
     expect(ends).toEqual(['canceled']);
-    await expect(node.search(['']).next()).rejects.toMatchObject({ code: 'INVALID_REQUEST' });
+    await expect(node.search(['']).next()).rejects.toMatchObject({ reason: 'INVALID_REQUEST' });
   });
 
   test('spreads by the strategy that it is given', async () => {
@@ -147,7 +150,7 @@ describe('the library', () => {
     caller.abort(new Error('enough'));
     await expect(given).rejects.toThrow('enough');
     await node.close();
-    expect((await refusal(kept)).code).toBe('CLOSED');
+    expect((await rejectionOf(kept)).reason).toBe('CLOSED');
   });
 
   test('watches from now on: neither what was before nor anything twice', async () => {
@@ -203,10 +206,10 @@ describe('the library', () => {
     const node = await startNode('A');
     await node.addPeer('127.0.0.1:9');
     await node.addPeer(node.gossipAddress);
-    expect(node.peers).toEqual([{ address: '127.0.0.1:9', configured: true, lastHeard: undefined }]);
+    expect(node.peers()).toEqual([{ address: '127.0.0.1:9', configured: true, lastHeard: undefined }]);
     expect(await node.removePeer('127.0.0.1:9')).toBe(true);
     expect(await node.removePeer('127.0.0.1:9')).toBe(false);
-    expect((await refusal(node.addPeer('nowhere'))).code).toBe('INVALID_ADDRESS');
+    expect((await rejectionOf(node.addPeer('nowhere'))).reason).toBe('INVALID_ADDRESS');
   });
 
   test('tells events and the printed lines to whoever listens', async () => {
@@ -225,7 +228,7 @@ describe('the library', () => {
     const probe = await startNode('probe');
     const { gossipAddress } = probe;
     await probe.close();
-    expect((await refusal(startNode('A', { gossipAddress, uiPort: 0, uiHost: '0.0.0.0' }))).code).toBe(
+    expect((await rejectionOf(startNode('A', { gossipAddress, uiPort: 0, uiHost: '0.0.0.0' }))).reason).toBe(
       'INVALID_ADDRESS',
     );
     const node = await startNode('A', { gossipAddress, uiPort: 0, uiHost: '0.0.0.0', insecure: true });
@@ -238,12 +241,12 @@ describe('the library', () => {
   test('refuses what a text cannot be, and everything once it is closed', async () => {
     const node = await startNode('A');
     for (const text of ['', 'half a character: \ud83d'])
-      expect((await refusal(node.send(text))).code).toBe('INVALID_TEXT');
-    expect((await refusal(node.send('x'.repeat(8_193)))).code).toBe('TEXT_TOO_LONG');
+      expect((await rejectionOf(node.send(text))).reason).toBe('INVALID_TEXT');
+    expect((await rejectionOf(node.send('x'.repeat(8_193)))).reason).toBe('TEXT_TOO_LONG');
     await node.close();
     await node.close();
     expect(node.closing.aborted).toBe(true);
-    expect((await refusal(node.send('late'))).code).toBe('CLOSED');
+    expect((await rejectionOf(node.send('late'))).reason).toBe('CLOSED');
     expect(node.messages()).toEqual([]);
   });
 });

@@ -4,16 +4,16 @@ import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, uti
 import { join } from 'node:path';
 import { describe, expect, test, vi } from 'vitest';
 import { keysCommand } from '../../../src/cli/node/keys.js';
-import type { NodeOptions } from '../../../src/index.js';
+import type { EmbeddedNodeOptions } from '../../../src/index.js';
 import { KeyListFile, openSigning, parseKeyList } from '../../../src/node/open-signing.js';
 import { FakeIo } from '../../cli/fake-io.js';
-import { refusal } from '../../support/refusal.js';
+import { rejectionOf } from '../../support/rejection.js';
 import { makeTestDirectory } from '../../support/test-directory.js';
 import { startNode } from './test-nodes.js';
 
 const { path: directory } = makeTestDirectory();
 
-const start = (name: string, options?: Partial<NodeOptions>) =>
+const start = (name: string, options?: Partial<EmbeddedNodeOptions>) =>
   startNode(name, { settings: { signatures: 1 }, ...options });
 
 describe('nodes that sign with Ed25519', () => {
@@ -74,14 +74,14 @@ describe('nodes that sign with Ed25519', () => {
     const pem = readFileSync(path);
     rmSync(path);
     const advice = 'only with its original signing key; restore that key, or use a new name and a new data directory';
-    const lost = await refusal(start('V', { directories: { data } }));
+    const lost = await rejectionOf(start('V', { directories: { data } }));
     expect([lost.message, existsSync(path)]).toEqual([
       `${path} is missing: other nodes accept messages from "V" ${advice}`,
       false,
     ]);
     const other = { key: join(directory, 'other.pem') };
     writeFileSync(other.key, generateKeyPairSync('ed25519').privateKey.export({ type: 'pkcs8', format: 'pem' }));
-    expect((await refusal(start('V', { directories: { data }, signing: other }))).message).toContain(
+    expect((await rejectionOf(start('V', { directories: { data }, signing: other }))).message).toContain(
       'other.pem contains a different key: other nodes',
     );
     writeFileSync(path, pem);
@@ -136,15 +136,17 @@ describe('nodes that sign with Ed25519', () => {
   test('refuse a key of another kind, and a list that does not know them', async () => {
     const [key, keys] = [join(directory, 'bad.pem'), join(directory, 'keys')];
     writeFileSync(key, 'no key');
-    expect(await refusal(start('A', { signing: { key } }))).toMatchObject({ code: 'UNREADABLE_FILE' });
+    expect(await rejectionOf(start('A', { signing: { key } }))).toMatchObject({ reason: 'UNREADABLE_FILE' });
     writeFileSync(key, generateKeyPairSync('x25519').privateKey.export({ type: 'pkcs8', format: 'pem' }));
-    expect((await refusal(start('A', { signing: { key } }))).message).toMatch(
+    expect((await rejectionOf(start('A', { signing: { key } }))).message).toMatch(
       /bad.pem: key type must be ed25519, got x25519/,
     );
     writeFileSync(keys, '');
-    const { message } = await refusal(start('A', { signing: { key: join(directory, 'good.pem'), trustedKeys: keys } }));
+    const { message } = await rejectionOf(
+      start('A', { signing: { key: join(directory, 'good.pem'), trustedKeys: keys } }),
+    );
     expect(message).toMatch(/keys has no key for "A"; put the line "[0-9a-f]{64} A" in that file on every node$/);
-    expect((await refusal(start('A', { signing: { trustedKeys: keys } }))).message).toMatch(
+    expect((await rejectionOf(start('A', { signing: { trustedKeys: keys } }))).message).toMatch(
       /a new key at each start; add -sign-key=FILE/,
     );
   });

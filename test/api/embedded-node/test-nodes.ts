@@ -1,11 +1,11 @@
 import { onTestFinished } from 'vitest';
-import { Node, type NodeOptions } from '../../../src/index.js';
+import { EmbeddedNode, type EmbeddedNodeOptions } from '../../../src/index.js';
 import { openUdpNode, type UdpNodeOptions } from '../../../src/node/udp/open-udp-node.js';
 import type { UdpNode } from '../../../src/node/udp/udp-node.js';
 
 /** A node of the library with short periods, which ends with its test. */
-export async function startNode(name: string, options: Partial<NodeOptions> = {}): Promise<Node> {
-  const node = await Node.open({
+export async function startNode(name: string, options: Partial<EmbeddedNodeOptions> = {}): Promise<EmbeddedNode> {
+  const node = await EmbeddedNode.open({
     name,
     ...options,
     settings: { antiEntropy: 100, idRecoveryTimeout: 20, ...options.settings },

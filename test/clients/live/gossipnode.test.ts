@@ -8,7 +8,7 @@ import { TestProcesses } from '../../e2e/test-processes.js';
 import { requires } from '../../support/requires.js';
 import { IS_THOROUGH, sampleOf } from '../../support/thorough.js';
 
-/** Losses, and a node that forgets everything when no other one has anything to send any more. */
+/** A lossy network in which n3 loses its memory after the last message, so only anti-entropy can repair it. */
 const NETWORK = `
 nodes: 3
 topology: ring
@@ -24,9 +24,9 @@ interface Example {
   readonly tool: 'python' | 'go';
   readonly source: string;
   readonly library: string;
-  /** What stands there for anti-entropy, and what takes its place in a node without it. */
+  /** The source text that implements anti-entropy, and a replacement that disables it. */
   readonly fault: readonly [string, string];
-  /** Makes the program in a directory with source and library. Returns its command. */
+  /** Builds the program in a directory that contains the source and the library. Returns its command line. */
   readonly build: (directory: string) => string;
 }
 
@@ -49,7 +49,7 @@ const EXAMPLES: readonly Example[] = [
   },
 ];
 
-/** By the commands of docs/writing-nodes.md. */
+/** Builds the Go example with the commands in docs/writing-nodes.md. */
 function buildGo(directory: string): string {
   const page = readFileSync(`${ROOT}docs/writing-nodes.md`, 'utf8');
   const commands = /^go mod init.*?(?=^```)/ms.exec(page)?.[0] ?? 'false';
@@ -69,27 +69,30 @@ afterAll(async () => {
   for (const directory of directories) rmSync(directory, { recursive: true });
 });
 
-/** Builds an example with a fault. Returns its command. */
-function buildExample({ source, library, build }: Example, [was, is]: readonly [string, string] = ['', '']): string {
+/** Builds an example, optionally with one text replacement. Returns its command line. */
+function buildExample(
+  { source, library, build }: Example,
+  [original, replacement]: readonly [string, string] = ['', ''],
+): string {
   const directory = mkdtempSync(join(tmpdir(), 'peerster-gossipnode-'));
   directories.push(directory);
   cpSync(ROOT + library, join(directory, 'gossipnode'), { recursive: true });
   const text = readFileSync(ROOT + source, 'utf8');
-  if (!text.includes(was)) throw new Error(`${source} has no ${was}`);
-  writeFileSync(join(directory, source.split('/').at(-1) as string), text.replace(was, is));
+  if (!text.includes(original)) throw new Error(`${source} does not contain ${original}`);
+  writeFileSync(join(directory, source.split('/').at(-1) as string), text.replace(original, replacement));
   writeFileSync(join(directory, 'network.yaml'), NETWORK);
   return build(directory);
 }
 
-const play = (node: string, ...flags: readonly string[]) =>
+const runNetwork = (node: string, ...flags: readonly string[]) =>
   programs.runToEnd('network', 'run', `${directories[0]}/network.yaml`, '--node', node, ...flags);
 const VIRTUAL = ['--interface', 'stdio'];
 
-/** Both do the same, and each library has tests of its own. */
+/** The examples are equivalent and each library has its own tests, so a quick run checks only Python. */
 const CHOSEN = sampleOf(EXAMPLES, ({ language }) => language === 'Python');
 
 for (const example of CHOSEN)
-  describe(`the example of gossipnode in ${example.language}`, requires(example.tool), () => {
+  describe(`the ${example.language} gossipnode example`, requires(example.tool), () => {
     testExample(example);
   });
 
@@ -99,8 +102,11 @@ function testExample(example: Example): void {
     node = buildExample(example);
   });
 
-  test.concurrent('passes in virtual time, with the same digests each time', async ({ expect }) => {
-    const [first, second] = await Promise.all([play(node, ...VIRTUAL, '--digest'), play(node, ...VIRTUAL, '--digest')]);
+  test.concurrent('passes in virtual time with a reproducible digest', async ({ expect }) => {
+    const [first, second] = await Promise.all([
+      runNetwork(node, ...VIRTUAL, '--digest'),
+      runNetwork(node, ...VIRTUAL, '--digest'),
+    ]);
     expect(first.status, first.lines.join('\n')).toBe(0);
     expect(first.lines.filter((line) => /^ {2}seed \d+ {2}\w{64}$/.test(line))).toHaveLength(1);
     expect(second.lines).toEqual(first.lines);
@@ -108,7 +114,7 @@ function testExample(example: Example): void {
 
   if (!IS_THOROUGH) return;
 
-  test.concurrent('keeps the rules of the protocol', async ({ expect }) => {
+  test.concurrent('passes the conformance checks', async ({ expect }) => {
     const { status, lines } = await programs.runToEnd(
       'conform',
       '--only',
@@ -121,13 +127,13 @@ function testExample(example: Example): void {
     expect([status, lines.filter((line) => line.startsWith('FAILED'))]).toEqual([0, []]);
   });
 
-  test.concurrent('passes on sockets, unless the machine is not fit to say so', async ({ expect }) => {
-    const { status, lines } = await play(node, '--client', node);
+  test.concurrent('passes on sockets unless the machine is overloaded', async ({ expect }) => {
+    const { status, lines } = await runNetwork(node, '--client', node);
     expect(status === 3 ? 0 : status, lines.join('\n')).toBe(0);
   });
 
   test.concurrent('fails in virtual time without anti-entropy', async ({ expect }) => {
-    const { status, lines } = await play(buildExample(example, example.fault), ...VIRTUAL);
+    const { status, lines } = await runNetwork(buildExample(example, example.fault), ...VIRTUAL);
     expect([status, lines.find((line) => line.startsWith('outcome'))]).toEqual([1, 'outcome  FAIL']);
   });
 }

@@ -12,33 +12,36 @@ import { thoroughly } from '../../support/thorough.js';
 const programs = new TestProcesses();
 afterAll(() => programs.killAll());
 
-/** The calls of grpcurl on a page, each as one command. */
+/** Returns the grpcurl commands in a Markdown file, including continuation lines. */
 function commandsOf(page: string): readonly string[] {
   return readFileSync(`${ROOT}${page}`, 'utf8').match(/^grpcurl (.*\\\n)*.*$/gm) ?? [];
 }
 
-/** Minutes, because a compiler is at work. */
-const SET_UP = 600_000;
+/** Compiling grpcurl can take minutes. */
+const BUILD_TIMEOUT_MS = 600_000;
 
-describe('the transcript of the clients by hand, with grpcurl', requires('go'), () => {
+describe('grpcurl', requires('go'), () => {
   let GRPCURL = '';
   beforeAll(() => {
     GRPCURL = buildGrpcurl();
-  }, SET_UP);
+  }, BUILD_TIMEOUT_MS);
 
-  const play = async (ADDRESS: string, PEERSTER_TLS = '') => {
+  const runTranscript = async (ADDRESS: string, PEERSTER_TLS = '') => {
     const script = programs.run('sh', [`${ROOT}clients/grpcurl/transcript.sh`], { GRPCURL, ADDRESS, PEERSTER_TLS });
-    return { status: await script.exited, said: script.stderr + script.stdout };
+    return { status: await script.exited, output: script.stderr + script.stdout };
   };
 
-  // The clients in three languages play the same transcript, and are shown to speak TLS in tests of their own.
+  // Thorough runs only: the three clients already cover the transcript and TLS.
   thoroughly(() =>
-    test.concurrent('holds over TLS', async () => {
+    test.concurrent('the reference transcript passes over TLS', async () => {
       const directory = mkdtempSync(join(tmpdir(), 'peerster-tls-'));
       const server = new Server(['network', 'serve', '--port', '0', '--ready', '--tls', directory]);
       try {
         const { address } = await server.ready();
-        expect(await play(address as string, directory)).toEqual({ status: 0, said: 'PASS: all steps succeeded\n' });
+        expect(await runTranscript(address as string, directory)).toEqual({
+          status: 0,
+          output: 'PASS: all steps succeeded\n',
+        });
       } finally {
         await server.stop();
         rmSync(directory, { recursive: true });
@@ -46,7 +49,7 @@ describe('the transcript of the clients by hand, with grpcurl', requires('go'), 
     }),
   );
 
-  test.concurrent('the lines of its page reach a node with certificates and with tokens, and it shows why it is refused', async () => {
+  test.concurrent('the documented commands authenticate with certificates and tokens, and a plaintext call is rejected', async () => {
     const directory = mkdtempSync(join(tmpdir(), 'peerster-tls-'));
     const tokens = join(directory, 'tokens');
     const secured = await programs.node(
@@ -67,12 +70,12 @@ describe('the transcript of the clients by hand, with grpcurl', requires('go'), 
       );
       answers.push([await run.exited, run.stdout + run.stderr]);
     }
-    const holds = (text: string) => [0, expect.stringContaining(text)];
+    const succeedsWith = (text: string) => [0, expect.stringContaining(text)];
     expect(answers).toEqual([
-      holds('peerster.v1.NodeService'),
-      holds('"origin": "alice"'),
-      holds('"name": "alice"'),
-      holds('"name": "bob"'),
+      succeedsWith('peerster.v1.NodeService'),
+      succeedsWith('"origin": "alice"'),
+      succeedsWith('"name": "alice"'),
+      succeedsWith('"name": "bob"'),
     ]);
     const refused = programs.run(GRPCURL, ['-plaintext', secured.is.uiAddress, 'peerster.v1.NodeService/GetNode']);
     expect([await refused.exited, refused.stderr]).toEqual([

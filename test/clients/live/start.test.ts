@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { startNode } from '../../../clients/typescript/src/testing/index.js';
 
-test('a node spreads along trees unless told otherwise, and paths in its flags begin in the working directory', async () => {
+test('startNode defaults to the tree strategy and resolves paths in flags against the working directory', async () => {
   const flags = ['-set=coin=0.3', '-shared=test/clients/live'];
   await expect(startNode({ flags })).rejects.toThrow(
     'setting coin applies only to the mongering strategy, but nodes use tree by default',

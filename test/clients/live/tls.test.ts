@@ -10,17 +10,17 @@ import { startNetwork, startNode } from '../../../clients/typescript/src/testing
 import { ROOT } from '../../architecture/sources.js';
 import { TcpProxy } from '../../support/tcp-proxy.js';
 
-/** What whoever reaches a server needs of the directory of its `-tls`. */
-const THREE = ['ca.pem', 'client.pem', 'client-key.pem'];
+/** The files that a client needs from the server's `-tls` directory. */
+const CLIENT_FILES = ['ca.pem', 'client.pem', 'client-key.pem'];
 
 const root = mkdtempSync(join(tmpdir(), 'peerster-tls-'));
 const directory = join(root, 'alice');
 const tokens = join(root, 'tokens');
-const ends: (() => unknown)[] = [() => rmSync(root, { recursive: true })];
+const cleanups: (() => unknown)[] = [() => rmSync(root, { recursive: true })];
 let address = '';
-/** Speaks TLS with another authority. */
+/** Uses TLS with a different CA. */
 let other: Node;
-/** Takes tokens only. */
+/** Requires a token and does not use TLS. */
 let plain: Node;
 
 beforeAll(async () => {
@@ -29,23 +29,23 @@ beforeAll(async () => {
   [other, plain] = await Promise.all([start({ tls: join(root, 'other') }), start({ flags })]);
 });
 afterAll(async () => {
-  for (const end of ends.splice(0).reverse()) await end();
+  for (const cleanup of cleanups.splice(0).reverse()) await cleanup();
 });
 
 async function start(options: Parameters<typeof startNode>[0]) {
   const node = await startNode({ name: 'alice', ...options });
-  ends.push(() => node.close());
+  cleanups.push(() => node.close());
   return node;
 }
 
-/** Copies files of a directory, as a person does with `cp`. */
-function copy(from: string, to: string, names = THREE): string {
+/** Copies files into a new directory under `root` and returns its path. */
+function copy(from: string, to: string, names = CLIENT_FILES): string {
   mkdirSync(join(root, to), { recursive: true });
   for (const name of names) copyFileSync(join(from, name), join(root, to, name));
   return join(root, to);
 }
 
-/** The three files of somebody else. */
+/** Issues a client certificate and returns its directory. */
 function certificatesFor(name: string, ...options: readonly string[]): string {
   runTls('client', directory, '--name', name, '--output-dir', join(root, name), ...options);
   return join(root, name);
@@ -63,35 +63,32 @@ async function sendTo(server: string, options: ConnectOptions): Promise<unknown>
   return await node.send('hello');
 }
 
-test('the three copied files reach a node, also at an address that its certificate lacks', async () => {
+test('a client with the copied files connects, even at an address that is not in the certificate', async () => {
   const tls = copy(directory, 'three');
   const tunnel = new TcpProxy(address);
-  ends.push(() => tunnel.close());
+  cleanups.push(() => tunnel.close());
   for (const at of [address, await tunnel.start('127.0.0.2')]) {
     await using node = Node.connect(at, { tls });
     expect((await node.info()).name).toBe('alice');
   }
 });
 
-test('the environment names the directory or a file of tokens unless options do', async () => {
+test('credentials come from the environment unless options override them', async () => {
   try {
     vi.stubEnv('PEERSTER_TLS', copy(directory, 'named'));
     await sendTo(address, {});
     vi.stubEnv('PEERSTER_TLS', copy(directory, 'authority', ['ca.pem']));
     vi.stubEnv('PEERSTER_TOKEN_FILE', tokens);
     await sendTo(address, {});
-    await plain.info(); // which is reached as it says
+    await plain.info(); // A started node ignores the environment.
     await sendTo(plain.address, { tls: '' });
   } finally {
     vi.unstubAllEnvs();
   }
 });
 
-test('a network and its nodes are reached over TLS', async () => {
-  await using started = await startNetwork(
-    { shape: { $case: 'topology', value: { name: 'line', nodes: 2 } } },
-    { tls: join(root, 'server') },
-  );
+test('a client reaches a network and its nodes over TLS', async () => {
+  await using started = await startNetwork({ topology: 'line', nodes: 2 }, { tls: join(root, 'server') });
   await using network = Network.connect(started.address, started.name, {
     tls: copy(join(root, 'server'), 'of-server'),
   });
@@ -99,40 +96,40 @@ test('a network and its nodes are reached over TLS', async () => {
   await network.awaitConverged();
 });
 
-describe('a server that the directory does not vouch for is not trusted:', () => {
-  const expectDistrust = (server: string, details: string) =>
+describe('server verification', () => {
+  const expectUntrusted = (server: string, message: string) =>
     expect(sendTo(server, { tls: directory })).rejects.toMatchObject({
       reason: 'UNTRUSTED_SERVER',
-      details: expect.stringContaining(details),
+      message: expect.stringContaining(message),
     });
 
-  test('one of another authority', async () => {
-    await expectDistrust(other.address, 'another authority than ca.pem: copy ca.pem, client.pem and client-key.pem');
+  test('rejects a certificate from a different CA', async () => {
+    await expectUntrusted(other.address, 'not signed by the CA in ca.pem; copy ca.pem, client.pem and client-key.pem');
   });
 
-  test('one whose certificate has expired', async () => {
+  test('rejects an expired certificate', async () => {
     const expired = join(root, 'expired');
     cpSync(directory, expired, { recursive: true });
     runTls('renew', expired, '--days', '0');
-    rmSync(join(expired, 'ca-key.pem')); // else the node would make a new one
-    await expectDistrust((await start({ tls: expired })).address, 'has expired: renew it');
+    rmSync(join(expired, 'ca-key.pem')); // Prevents the node from renewing the certificate.
+    await expectUntrusted((await start({ tls: expired })).address, 'has expired; run "peerster tls renew DIR"');
   });
 
-  test('one that speaks no TLS', async () => {
-    await expectDistrust(plain.address, 'speaks no TLS');
+  test('rejects a server that does not use TLS', async () => {
+    await expectUntrusted(plain.address, 'does not use TLS');
   });
 });
 
-describe('a client that the server does not know is told why:', () => {
-  test('it shows no token', async () => {
-    await plain.send('hello'); // started here, it is reached as it says
+describe('client authentication', () => {
+  test('a call without a token fails with UNAUTHENTICATED', async () => {
+    await plain.send('hello'); // A started node's client uses the token from the ready line.
     await expect(sendTo(plain.address, {})).rejects.toMatchObject({
       reason: 'UNAUTHENTICATED',
-      details: expect.stringContaining('token'),
+      message: expect.stringContaining('token'),
     });
   });
 
-  test('its certificate lacks a scope', async () => {
+  test('a call outside the certificate scope fails with MISSING_SCOPE', async () => {
     const tls = certificatesFor('reader', '--scope', 'read');
     await using node = Node.connect(address, { tls });
     await node.info();
@@ -143,27 +140,27 @@ describe('a client that the server does not know is told why:', () => {
   });
 });
 
-test('a token stands for a certificate', async () => {
+test('a token replaces the client certificate', async () => {
   const token = readFileSync(tokens, 'utf8').trim().split(/\s/).at(-1);
   await sendTo(address, { tls: copy(directory, 'with-token', ['ca.pem']), token });
 });
 
-test.each(THREE)('a directory without %s, or with something else in its place, is refused', async (name) => {
+test.each(CLIENT_FILES)('a missing or invalid %s fails with INVALID_CREDENTIALS', async (name) => {
   const tls = copy(directory, `without-${name}`);
-  const expectInvalid = (details: RegExp) =>
+  const expectInvalid = (message: RegExp) =>
     expect(sendTo('127.0.0.1:1', { tls })).rejects.toMatchObject({
       reason: 'INVALID_CREDENTIALS',
-      details: expect.stringMatching(details),
+      message: expect.stringMatching(message),
     });
   writeFileSync(join(tls, name), 'hello');
-  await expectInvalid(/cannot be used.*copy ca\.pem, client\.pem and client-key\.pem/);
+  await expectInvalid(/invalid certificates in .*copy ca\.pem, client\.pem and client-key\.pem/);
   rmSync(join(tls, name));
-  await expectInvalid(new RegExp(`there is no .*${name}: copy ca.pem, client.pem and client-key.pem`));
+  await expectInvalid(new RegExp(`${name} does not exist; copy ca.pem, client.pem and client-key.pem`));
 });
 
-test('a watch over TLS goes on after cuts, and ends with a server that it does not trust', async () => {
+test('a watch over TLS resumes after lost connections and fails on an untrusted server', async () => {
   const proxy = new TcpProxy(address);
-  ends.push(() => proxy.close());
+  cleanups.push(() => proxy.close());
   await using watched = Node.connect(await proxy.start(), { tls: directory });
   await using node = Node.connect(address, { tls: directory });
   const watch = await watched.subscribe();

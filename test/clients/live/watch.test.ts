@@ -3,58 +3,58 @@ import { Node } from '../../../clients/typescript/src/node.js';
 import { startNode } from '../../../clients/typescript/src/testing/index.js';
 import { TcpProxy } from '../../support/tcp-proxy.js';
 
-const CUTS = 20;
-const EACH = 3;
-const KILL_EACH = 7;
+const DISCONNECTS = 20;
+const BATCH_SIZE = 3;
+const DISCONNECTS_PER_KILL = 7;
 
-const ends: (() => unknown)[] = [];
+const cleanups: (() => unknown)[] = [];
 afterAll(async () => {
-  for (const end of ends.splice(0).reverse()) await end();
+  for (const cleanup of cleanups.splice(0).reverse()) await cleanup();
 });
 
 type Flags = Omit<NonNullable<Parameters<typeof startNode>[0]>, 'name'>;
 
 async function start(name: string, options: Flags = {}) {
   const node = await startNode({ name, ...options });
-  ends.push(() => node[Symbol.asyncDispose]());
+  cleanups.push(() => node[Symbol.asyncDispose]());
   return node;
 }
 
-/** The node behind a proxy that cuts. */
-async function through(proxy: TcpProxy): Promise<Node> {
+/** Connects to a node through a proxy that can drop connections. */
+async function connectThrough(proxy: TcpProxy): Promise<Node> {
   const node = Node.connect(await proxy.start());
-  ends.push(
+  cleanups.push(
     () => proxy.close(),
     () => node.close(),
   );
   return node;
 }
 
-test('a watch that is cut again and again, of a node that is killed, tells every rumor that another holds once', async () => {
-  const keeper = await start('keeper');
-  const options = { peers: [keeper], flags: ['-set=antiEntropy=100'] };
+test('a watch yields each rumor once despite lost connections and node crashes', async () => {
+  const publisher = await start('publisher');
+  const options = { peers: [publisher], flags: ['-set=antiEntropy=100'] };
   let node = await start('alice', options);
-  // A node that comes back under its old address is one that its neighbors know.
-  options.flags.push(`-gossipAddr=${(await node.info()).gossipAddress}`);
+  // Reuse the gossip address after each crash, so that the publisher still reaches the node.
+  options.flags.push(`-gossipAddr=${node.gossipAddress}`);
   const proxy = new TcpProxy(node.address);
-  const watched = await through(proxy);
-  let [sent, got] = [0, 0];
+  const watched = await connectThrough(proxy);
+  let [sent, received] = [0, 0];
   const send = async (): Promise<void> => {
-    for (let each = 0; each < EACH; each++) await keeper.send(String(++sent));
+    for (let each = 0; each < BATCH_SIZE; each++) await publisher.send(String(++sent));
   };
   await send();
   for await (const { text } of watched.watch({ from: 'beginning' })) {
-    expect(text).toBe(String(++got));
-    if (got === CUTS * EACH) break;
-    if (got % EACH !== 1) continue;
-    if (got % (KILL_EACH * EACH) === 1 && got > 1) {
-      await node.program.kill();
+    expect(text).toBe(String(++received));
+    if (received === DISCONNECTS * BATCH_SIZE) break;
+    if (received % BATCH_SIZE !== 1) continue;
+    if (received % (DISCONNECTS_PER_KILL * BATCH_SIZE) === 1 && received > 1) {
+      await node.kill();
       node = await start('alice', options);
       proxy.target = node.address;
     }
-    // In the middle of what is there to be read.
+    // Disconnect while unread messages are pending.
     await send();
     proxy.disconnectAll();
   }
-  expect(got).toBe(CUTS * EACH);
+  expect(received).toBe(DISCONNECTS * BATCH_SIZE);
 });

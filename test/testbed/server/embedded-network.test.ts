@@ -15,10 +15,10 @@ test('an engine that needs a server is refused, also where a network file names 
   const message = expect.stringContaining('use the "emulated" engine or run "peerster network serve"');
   await expect(openNetwork(file('nodes: 3\ntopology: line\nengine: local\n'))).rejects.toMatchObject({
     reason: 'UNSUPPORTED',
-    details: message,
+    message,
   });
   await expect(openNetwork({ ...line(2), engine: NetworkEngine.NETWORK_ENGINE_PROCESSES })).rejects.toMatchObject({
-    details: message,
+    message,
   });
 });
 

@@ -189,8 +189,8 @@ test.each([NetworkEngine.NETWORK_ENGINE_EMULATED, NetworkEngine.NETWORK_ENGINE_L
       await network.awaitConverged();
     };
     const loseMemory = async (names: readonly string[]): Promise<void> => {
-      await network.crash(names);
-      await network.restart(names, { memory: 'lost' });
+      await network.kill(names);
+      await network.restart(names);
     };
     await say('a');
     await say('b');

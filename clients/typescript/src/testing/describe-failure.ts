@@ -1,39 +1,49 @@
-import { NetworkEngine } from '../../../../src/gen/peerster/v1alpha/network.js';
+import { NetworkEngine, networkEngineToJSON } from '../../../../src/gen/peerster/v1alpha/network.js';
 import { Network } from '../network.js';
 import type { Node } from '../node.js';
 import type { Program } from './program.js';
 
-/** How many nodes are shown, and how many lines of each. */
-export const SHOWN = { nodes: 20, lines: 20 };
-/** A server that hangs must not keep a failed test from ending. */
-const LIMIT_MS = 10_000;
-/** What a node prints of every packet, also while nothing happens. Networks leave these lines out by themselves. */
-const QUIET_LINE = /^(STATUS from|PEERS|MONGERING with|FLIPPED COIN sending|IN SYNC WITH|DSDV)\b/;
+/** Maximum number of output lines shown for each node. */
+export const MAX_LINES_SHOWN = 20;
+const MAX_NODES_SHOWN = 20;
+/** Prevents a hung server from blocking the end of a failed test. */
+const TIMEOUT_MS = 10_000;
+/** Lines that a node prints even when it is idle. For networks, the server filters these lines. */
+const ROUTINE_LINE = /^(STATUS from|PEERS|MONGERING with|FLIPPED COIN sending|IN SYNC WITH|DSDV)\b/;
+/** The log line that every node prints at startup. */
+const STARTUP_LINE = /^\S+ info \[.*\] node started /;
 
 /**
- * What a person wants to know of a network in which a test failed: what happened last at its nodes, what is missing and why, and how to make
- * the same network again. Of a single node: what happened last. It has to run still: the fixtures of `peerster/vitest` see to that.
+ * Returns diagnostics for a failed test. The fixtures of `peerster/vitest` call this function automatically.
+ *
+ * @param subject - A network that is still running, or a node from `startNode`.
+ * @returns The recent output of each node. For a network, also the missing rumors and the engine and seed.
+ * @throws {PeersterError} If the node or the server is down or does not respond within 10 seconds.
  */
-export async function describeFailure(one: Network | (Node & { readonly program: Program })): Promise<string> {
-  if (one instanceof Network) return describeNetwork(one);
-  const { name } = await one.info({ signal: AbortSignal.timeout(LIMIT_MS) });
-  return printed(name, one.program.lines.filter((line) => !QUIET_LINE.test(line)).slice(-SHOWN.lines)).join('\n');
+export async function describeFailure(subject: Network | (Node & { readonly program: Program })): Promise<string> {
+  if (subject instanceof Network) return describeNetwork(subject);
+  const { name } = await subject.info({ signal: AbortSignal.timeout(TIMEOUT_MS) });
+  const lines = subject.program.output.filter((line) => !ROUTINE_LINE.test(line) && !STARTUP_LINE.test(line));
+  return formatOutput(name, lines.slice(-MAX_LINES_SHOWN)).join('\n');
 }
 
 async function describeNetwork(network: Network): Promise<string> {
-  const until = { signal: AbortSignal.timeout(LIMIT_MS) };
-  const { network: summary, nodes } = await network.describe(until);
+  const options = { signal: AbortSignal.timeout(TIMEOUT_MS) };
+  const { network: summary, nodes } = await network.describe(options);
   const parts: string[] = [];
-  for (const { name } of nodes.slice(0, SHOWN.nodes)) {
-    const lines = await network.lines(name, SHOWN.lines, { notable: true, ...until }).catch(() => []); // perhaps none are kept
-    parts.push(...printed(name, lines));
+  for (const { name } of nodes.slice(0, MAX_NODES_SHOWN)) {
+    // The call fails if the network does not retain output.
+    const lines = await network.output(name, MAX_LINES_SHOWN, { notable: true, ...options }).catch(() => []);
+    parts.push(...formatOutput(name, lines));
   }
-  const { converged, description } = await network.explain(undefined, until);
-  if (!converged) parts.push('what is missing:', `  ${description.replaceAll('\n', '\n  ')}`);
-  const engine = NetworkEngine[summary?.engine ?? 0];
-  return [...parts, `the same network again: engine: NetworkEngine.${engine}, seed: ${summary?.seed}n`].join('\n');
+  const { converged, description } = await network.explain(undefined, options);
+  if (!converged) parts.push('missing rumors:', `  ${description.replaceAll('\n', '\n  ')}`);
+  const engine = networkEngineToJSON(summary?.engine ?? NetworkEngine.NETWORK_ENGINE_UNSPECIFIED)
+    .replace('NETWORK_ENGINE_', '')
+    .toLowerCase();
+  return [...parts, `to reproduce, create the network with { engine: '${engine}', seed: ${summary?.seed} }`].join('\n');
 }
 
-function printed(name: string, lines: readonly string[]): readonly string[] {
-  return lines.length === 0 ? [] : [`${name} printed last:`, ...lines.map((line) => `  ${line}`)];
+function formatOutput(name: string, lines: readonly string[]): readonly string[] {
+  return lines.length === 0 ? [] : [`last output of ${name}:`, ...lines.map((line) => `  ${line}`)];
 }

@@ -1,43 +1,58 @@
 import { resolve } from 'node:path';
 import {
-  type CreateNetworkRequest,
   type DeepPartial,
   type ExternalProgram,
   Outcome,
   RunResult,
 } from '../../../../src/gen/peerster/v1alpha/network.js';
-import { CallError } from '../errors.js';
+import { PeersterError } from '../errors.js';
 import { GradeResult } from '../grade-result.js';
 import type { Network } from '../network.js';
+import type { NetworkOptions } from '../network-options.js';
 import { startNetwork } from './start.js';
 
-/** Drives a network and returns the failures that it finds, a line each. */
-export type Play = (network: Network) => Promise<readonly string[]>;
+/** A function that exercises a network and returns the failures that it found, one line each. */
+export type GradeFunction = (network: Network) => Promise<readonly string[]>;
 
-/** An external program by its directory: its files say how it is built and started. */
+/**
+ * Returns the `program` option for the submission in a directory. The server detects the build and start commands from
+ * the directory's files.
+ */
 export function submission(directory: string): DeepPartial<ExternalProgram> {
   return { directory: resolve(directory) };
 }
 
 /**
- * Starts a network, runs the play on it, and returns the outcome by the play's failures and the nodes' traffic. An error that is the nodes'
- * fault (`CallError.blamesNodes`) counts as a failure, and so does a program that does not build or start. Any other error is thrown.
+ * Starts a network, runs `check` on it, and grades the nodes by the returned failures and their protocol violations.
+ *
+ * A program that fails to build or start counts as a failure, as does an error for which
+ * `PeersterError.isNodeFailure` is true. Any other error is rethrown.
+ *
+ * @example
+ * ```ts
+ * const result = await grade({ topology: 'ring', nodes: 10, program: submission('students/ann') }, async (network) => {
+ *   const texts = await network.sendFromAll();
+ *   await network.awaitConverged();
+ *   return network.checkDelivery(texts);
+ * });
+ * process.exitCode = result.exitCode;
+ * ```
  */
-export async function grade(request: DeepPartial<CreateNetworkRequest>, play: Play): Promise<GradeResult> {
+export async function grade(options: NetworkOptions, check: GradeFunction): Promise<GradeResult> {
   try {
-    await using network = await startNetwork(request);
-    return new GradeResult(await network.result({ failures: await found(network, play) }));
+    await using network = await startNetwork(options);
+    return new GradeResult(await network.result({ failures: await runCheck(network, check) }));
   } catch (error) {
-    if (!(error instanceof CallError && error.reason === 'PROGRAM_FAILED')) throw error;
-    return new GradeResult(RunResult.fromPartial({ outcome: Outcome.OUTCOME_FAIL, reasons: [error.details] }));
+    if (!(error instanceof PeersterError && error.reason === 'PROGRAM_FAILED')) throw error;
+    return new GradeResult(RunResult.fromPartial({ outcome: Outcome.OUTCOME_FAIL, reasons: [error.message] }));
   }
 }
 
-async function found(network: Network, play: Play): Promise<readonly string[]> {
+async function runCheck(network: Network, check: GradeFunction): Promise<readonly string[]> {
   try {
-    return await play(network);
+    return await check(network);
   } catch (error) {
-    if (!(error instanceof CallError && error.blamesNodes)) throw error;
-    return [error.details];
+    if (!(error instanceof PeersterError && error.isNodeFailure)) throw error;
+    return [error.message];
   }
 }

@@ -1,5 +1,11 @@
-/** What starts nodes and networks for a test or a grader. All of it ends with its process, however that ends. */
+/**
+ * `peerster/testing`: starts nodes and networks as child processes, for tests and graders. The child processes exit
+ * when this process exits, even if this process is killed.
+ *
+ * @packageDocumentation
+ */
+
 export { describeFailure } from './describe-failure.js';
-export { grade, type Play, submission } from './grade.js';
+export { type GradeFunction, grade, submission } from './grade.js';
 export { Program } from './program.js';
-export { type Started, type StartNodeOptions, startNetwork, startNode } from './start.js';
+export { type Started, type StartNetworkOptions, type StartNodeOptions, startNetwork, startNode } from './start.js';

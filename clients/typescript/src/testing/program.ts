@@ -1,3 +1,8 @@
+// Runs the `peerster` program as a child process.
+//
+// The child exits when its standard input closes, so it cannot outlive this process. Once the child is ready, its
+// handles are unreferenced, so it does not keep this process alive either.
+
 import { type ChildProcess, spawn } from 'node:child_process';
 import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import type { Socket } from 'node:net';
@@ -5,136 +10,186 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
+import { Status } from 'nice-grpc-common';
+import { CLIENT_CLOSED, PeersterError } from '../errors.js';
 
-/** Lines kept for a failing test to show. */
-const KEPT = 200;
-const READY_MS = 20_000;
-const STOP_MS = 5_000;
+const MAX_OUTPUT_LINES = 200;
+const READY_TIMEOUT_MS = 20_000;
+const STOP_TIMEOUT_MS = 5_000;
 
-/** Where the program lies: beside this package's modules, or beside its sources. */
-const PLACES = ['./peerster.cjs', '../peerster.cjs', '../../../../dist/peerster.cjs'];
+/** Locations of the program relative to this module, in the built package and in the source tree. */
+const PROGRAM_PATHS = ['./peerster.cjs', '../peerster.cjs', '../../../../dist/peerster.cjs'];
 
-/** Directories of running programs. What ends without stopping them leaves none behind. */
+/** Temporary directories of programs that have not been stopped. They are removed when this process exits. */
 const directories = new Set<string>();
-process.once('exit', () => directories.forEach(remove));
+process.once('exit', () => directories.forEach(removeDirectory));
 
-/** What a program says once it is up: its addresses, and how it is reached where that is not in plain text. */
+/** The JSON line that the program prints when it is ready. It contains the addresses and any credential paths. */
 export type ReadyLine = Readonly<Partial<Record<string, string>>>;
 
 interface ProgramOptions {
-  /** Its own directory, which goes with it. */
+  /** The program's temporary directory, which `stop` removes. Default: a new directory. */
   readonly directory?: string;
-  /** Where relative paths begin; in its own directory unless this says otherwise. */
+  /** Working directory. Default: `directory`. */
   readonly cwd?: string;
-  /** Variables that the user's environment outranks. */
-  readonly defaults?: Readonly<Record<string, string>>;
+  /** Default environment variables. Variables of this process take precedence. */
+  readonly defaultEnv?: Readonly<Record<string, string>>;
+}
+
+/** One run of the program. */
+interface Run {
+  readonly child: ChildProcess;
+  readonly readyLine: Promise<string>;
+  readonly exited: Promise<undefined>;
 }
 
 /**
- * A running program, in a directory of its own that goes with it. It ends with this process, however that ends, and does not keep it from
- * ending.
+ * A `peerster` child process with its own temporary directory. Most tests use `startNode` or `startNetwork` instead.
+ *
+ * @example
+ * ```ts
+ * await using server = new Program(['network', 'serve', '--port', '0', '--ready']);
+ * const { address } = await server.ready();
+ * ```
  */
 export class Program implements AsyncDisposable {
-  /** Where `_Downloads` and `_SharedFiles` are. */
+  /** The temporary directory, which contains `_Downloads` and `_SharedFiles`. It exists until `stop` is called. */
   readonly directory: string;
-  /** The last lines that it wrote. */
-  readonly lines: string[] = [];
-  private readonly child: ChildProcess;
-  private readonly ended: Promise<'ended'>;
-  private said: ((line: string) => void) | undefined;
+  /** The last 200 lines of standard output and standard error. */
+  readonly output: string[] = [];
+  private readonly cwd: string;
+  private readonly env: NodeJS.ProcessEnv;
+  private run: Run;
+  private isStopped = false;
 
+  /**
+   * Starts the program.
+   *
+   * @param argv - Command-line arguments. Include the command's ready flag if you call {@link Program.ready}.
+   */
   constructor(
     argv: readonly string[],
-    { directory = makeDirectory(), cwd = directory, defaults = {} }: ProgramOptions = {},
+    { directory = makeDirectory(), cwd = directory, defaultEnv = {} }: ProgramOptions = {},
   ) {
     this.directory = directory;
-    const env = { ...defaults, ...process.env, PEERSTER_EXIT_ON_STDIN_CLOSE: '1' };
-    // A group of its own, so that Ctrl-C in a terminal reaches the test runner only, which then ends it in order.
-    this.child = spawn(process.execPath, [programPath(), ...argv], {
-      env,
-      cwd,
-      stdio: ['pipe', 'pipe', 'pipe'],
-      detached: true,
-    });
-    this.child.once('error', ({ message }) => this.note(message)); // it did not even start: `close` follows
-    this.ended = new Promise((resolve) => this.child.once('close', () => resolve('ended')));
-    void this.ended.then(() => remove(directory));
-    for (const stream of [this.child.stdout, this.child.stderr])
-      if (stream) createInterface(stream).on('line', (line) => this.note(line));
+    this.cwd = cwd;
+    this.env = { ...defaultEnv, ...process.env, PEERSTER_EXIT_ON_STDIN_CLOSE: '1' };
+    this.run = this.spawn(argv);
   }
 
-  /** What it says once it is up. Throws if it ends before that or takes too long, with what it said. */
+  /**
+   * Waits until the program is ready, and returns its ready line.
+   *
+   * @throws {PeersterError} `START_FAILED` if the program exits or is not ready within 20 seconds. The message includes
+   *   the program's output.
+   */
   async ready(): Promise<ReadyLine> {
-    const told = new Promise<string>((resolve) => (this.said = resolve));
-    const line = await Promise.race([told, this.ended, after(READY_MS)]);
-    if (line?.startsWith('{') === true) {
-      this.keepAwake(false);
+    const line = await Promise.race([this.run.readyLine, this.run.exited, delay(READY_TIMEOUT_MS)]);
+    if (line !== undefined) {
+      this.setReferenced(false);
       return JSON.parse(line) as ReadyLine;
     }
     await this.kill();
-    throw new Error(`the program did not get ready; it said:\n${this.lines.join('\n')}`);
+    const message = `peerster failed to start; output:\n${this.output.join('\n')}`;
+    throw new PeersterError(Status.FAILED_PRECONDITION, 'START_FAILED', message);
   }
 
-  /** Ends it as Ctrl-C does; by force if that takes too long. */
+  /** Sends SIGTERM, then SIGKILL after 5 seconds. Waits for the process to exit and removes its directory. */
   async stop(): Promise<void> {
-    this.keepAwake(true);
-    this.child.kill('SIGTERM');
-    if ((await Promise.race([this.ended, after(STOP_MS)])) === undefined) await this.kill();
+    this.isStopped = true;
+    this.setReferenced(true);
+    this.run.child.kill('SIGTERM');
+    await Promise.race([this.run.exited, delay(STOP_TIMEOUT_MS)]);
+    await this.kill();
+    removeDirectory(this.directory);
   }
 
-  /** Ends it at once, as a crash does. */
+  /** Sends SIGKILL and waits for the process to exit. Keeps the directory for {@link Program.restart}. */
   async kill(): Promise<void> {
-    this.keepAwake(true);
-    this.child.kill('SIGKILL');
-    await this.ended;
+    this.setReferenced(true);
+    this.run.child.kill('SIGKILL');
+    await this.run.exited;
   }
 
+  /**
+   * Kills the process if it is running, starts the program again in the same directory, and waits until it is ready.
+   *
+   * @param argv - Command-line arguments of the new process.
+   * @throws {PeersterError} `START_FAILED`, or `CLIENT_CLOSED` if the program has been stopped.
+   */
+  async restart(argv: readonly string[]): Promise<ReadyLine> {
+    await this.kill();
+    if (this.isStopped) throw new PeersterError(Status.CANCELLED, CLIENT_CLOSED, 'cannot restart a stopped program');
+    this.run = this.spawn(argv);
+    return this.ready();
+  }
+
+  /** Calls {@link Program.stop} at the end of an `await using` block. */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.stop();
   }
 
-  /** Whether this process waits for the program. */
-  private keepAwake(awake: boolean): void {
-    const handles = [this.child, ...this.child.stdio] as readonly (Pick<Socket, 'ref' | 'unref'> | null)[];
+  private spawn(argv: readonly string[]): Run {
+    // A separate process group keeps Ctrl-C from reaching the child, so that the test runner can stop it in order.
+    const child = spawn(process.execPath, [findProgram(), ...argv], {
+      env: this.env,
+      cwd: this.cwd,
+      stdio: ['pipe', 'pipe', 'pipe'],
+      detached: true,
+    });
+    child.once('error', ({ message }) => this.recordLine(message)); // The spawn failed. A `close` event follows.
+    const exited = new Promise<undefined>((resolve) => child.once('close', () => resolve(undefined)));
+    const readyLine = new Promise<string>((resolve) => {
+      const onLine = (line: string) => (line.startsWith('{"ready":true') ? resolve(line) : this.recordLine(line));
+      for (const stream of [child.stdout, child.stderr]) if (stream) createInterface(stream).on('line', onLine);
+    });
+    return { child, readyLine, exited };
+  }
+
+  /** Sets whether the child keeps this process's event loop alive. */
+  private setReferenced(isReferenced: boolean): void {
+    const { child } = this.run;
+    const handles = [child, ...child.stdio] as readonly (Pick<Socket, 'ref' | 'unref'> | null)[];
     for (const handle of handles) {
-      if (awake) handle?.ref();
+      if (isReferenced) handle?.ref();
       else handle?.unref();
     }
   }
 
-  private note(line: string): void {
-    if (line.startsWith('{"ready":true')) return this.said?.(line);
-    this.lines.push(line);
-    if (this.lines.length > KEPT) this.lines.shift();
+  private recordLine(line: string): void {
+    this.output.push(line);
+    if (this.output.length > MAX_OUTPUT_LINES) this.output.shift();
   }
 }
 
-/** $PEERSTER_PROGRAM, or the program of this package. Throws if there is none. */
-function programPath(): string {
-  const named = process.env['PEERSTER_PROGRAM'];
-  const places = named ? [resolve(named)] : PLACES.map((place) => fileURLToPath(new URL(place, import.meta.url)));
-  const found = places.find((place) => existsSync(place));
+/** Returns the path in `$PEERSTER_PROGRAM`, or the path of this package's program. Throws if the file is missing. */
+function findProgram(): string {
+  const override = process.env['PEERSTER_PROGRAM'];
+  const paths = override
+    ? [resolve(override)]
+    : PROGRAM_PATHS.map((path) => fileURLToPath(new URL(path, import.meta.url)));
+  const found = paths.find((path) => existsSync(path));
   if (found === undefined)
-    throw new Error(`there is no ${places[0]}: build Peerster, or set PEERSTER_PROGRAM to its dist/peerster.cjs`);
+    throw new Error(`${paths[0]} does not exist; build Peerster, or set PEERSTER_PROGRAM to its dist/peerster.cjs`);
   return found;
 }
 
-/** Makes a directory that ends with this process at the latest. */
+/** Creates a temporary directory that is removed when this process exits, at the latest. */
 export function makeDirectory(): string {
   const directory = mkdtempSync(join(tmpdir(), 'peerster-'));
   directories.add(directory);
   return directory;
 }
 
-function remove(directory: string): void {
+function removeDirectory(directory: string): void {
   directories.delete(directory);
   try {
     rmSync(directory, { recursive: true, force: true });
   } catch {
-    // Something still writes there: that is no failure of whoever ends.
+    // Another process may still be writing to the directory. A failed cleanup must not fail the test.
   }
 }
 
-function after(ms: number): Promise<undefined> {
+function delay(ms: number): Promise<undefined> {
   return new Promise((resolve) => setTimeout(() => resolve(undefined), ms).unref());
 }

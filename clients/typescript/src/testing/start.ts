@@ -1,94 +1,169 @@
+// Starts a standalone node or a network server as a child process and connects a client to it.
+
 import { join, resolve } from 'node:path';
-import type { CreateNetworkRequest, DeepPartial } from '../../../../src/gen/peerster/v1alpha/network.js';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { NodeServiceClient } from '../../../../src/gen/peerster/v1/node.js';
 import type { ServerConnection } from '../connect.js';
 import type { Credentials } from '../credentials.js';
-import { connectLate } from '../late-connection.js';
+import { asTransientError, unsupportedError } from '../errors.js';
+import { connectLazily } from '../lazy-connection.js';
+import { type NodeLifecycle, UNMANAGED_LIFECYCLE } from '../lifecycle.js';
 import { Network } from '../network.js';
-import { Node } from '../node.js';
-import { SHOWN } from './describe-failure.js';
+import type { NetworkOptions } from '../network-options.js';
+import { Node, type NodeOrAddress } from '../node.js';
+import type { CallOptions } from '../options.js';
+import { MAX_LINES_SHOWN } from './describe-failure.js';
 import { makeDirectory, Program, type ReadyLine } from './program.js';
 
+const RECONNECT_TIMEOUT_MS = 10_000;
+const RECONNECT_INTERVAL_MS = 20;
+
+/** Options of {@link startNode}. */
 export interface StartNodeOptions {
+  /** The node's name. Default: the default of `peerster node`. */
   readonly name?: string;
-  /** Nodes to gossip with, or their gossip addresses. */
-  readonly peers?: readonly (string | Node)[];
+  /** Initial peers, as nodes or gossip addresses. */
+  readonly peers?: readonly NodeOrAddress[];
   /**
-   * How it spreads rumors: `tree` unless told otherwise, by which messages arrive soonest, `mongering`, `simple`, or the path of a strategy of your own
-   * (docs/strategies.md).
+   * Dissemination strategy: `tree`, `mongering`, `simple`, or the path of a custom strategy (docs/strategies.md).
+   * Default: `tree`.
    */
   readonly strategy?: string;
-  /** The directory in which it keeps its log, so that the next node started with it goes on from there. */
+  /** Data directory in which the node persists its log across restarts. Default: no persistence. */
   readonly data?: string;
-  /** Speaks TLS, with the certificates of this directory; they are made where they are missing. */
+  /** Certificate directory, which enables TLS. Missing certificates are created. Default: no TLS. */
   readonly tls?: string;
-  /** More flags as they are, e.g. `-antiEntropy=10`. Paths in them begin in the working directory. */
+  /** Additional flags of `peerster node`, for example `-antiEntropy=10`. Paths are relative to the working directory. */
   readonly flags?: readonly string[];
 }
 
-/** Something that was started for a test, with the program that runs it. `close` ends both, as `await using` does. */
-export type Started<Driver> = Driver & { readonly program: Program };
-
-/** Starts `peerster node` on ports that the system chooses: `await using node = await startNode()`. Throws if it does not start. */
-export async function startNode({
-  name,
-  peers = [],
-  strategy,
-  data,
-  tls,
-  flags = [],
-}: StartNodeOptions = {}): Promise<Started<Node>> {
-  const named = name === undefined ? [] : [`-name=${name}`];
-  const addresses = await Promise.all(
-    peers.map(async (peer) => (typeof peer === 'string' ? peer : (await peer.info()).gossipAddress)),
-  );
-  const known = addresses.length === 0 ? [] : [`-peers=${addresses.join(',')}`];
-  const chosen = strategy === undefined ? [] : [`-strategy=${strategy}`];
-  const kept = data === undefined ? [] : [`-data=${data}`];
-  const directory = makeDirectory();
-  const files = [`-shared=${join(directory, '_SharedFiles')}`, `-downloads=${join(directory, '_Downloads')}`];
-  const secured = tls === undefined ? [] : [`-tls=${tls}`];
-  const argv = [
-    'node',
-    '-UIPort=0',
-    '-gossipAddr=127.0.0.1:0',
-    '-ready',
-    ...files,
-    ...named,
-    ...known,
-    ...chosen,
-    ...secured,
-    ...kept,
-    ...flags,
-  ];
-  const program = new Program(argv, { directory, cwd: process.cwd(), defaults: { PEERSTER_STRATEGY: 'tree' } });
-  const ready = await program.ready();
-  return Object.assign(Node.over(await connectTo(program, ready['uiAddress'] as string, ready)), { program });
-}
-
-interface StartNetworkOptions {
-  /** The server speaks TLS, with the certificates of this directory; they are made where they are missing. */
+/** Server options of {@link startNetwork}. */
+export interface StartNetworkOptions {
+  /** Certificate directory, which enables TLS. Missing certificates are created. Default: no TLS. */
   readonly tls?: string;
 }
 
+/** A node or a network together with its child process. `close` and `await using` stop the process. */
+export type Started<Client> = Client & { readonly program: Program };
+
 /**
- * Starts a server with one network, which keeps lines for `describeFailure`. Throws CallError if there can be no such network. A `program` of the
- * request, an external node, is built and runs here.
+ * Starts `peerster node` on free ports and waits until the node is ready.
+ *
+ * @throws {PeersterError} `START_FAILED` if the node does not start. The message includes the node's output.
+ * @example
+ * ```ts
+ * await using alice = await startNode({ name: 'alice' });
+ * await using bob = await startNode({ name: 'bob', peers: [alice] });
+ * await alice.awaitMessage(await bob.send('hello'));
+ * ```
  */
-export async function startNetwork(
-  request: DeepPartial<CreateNetworkRequest>,
-  { tls }: StartNetworkOptions = {},
-): Promise<Started<Network>> {
-  const secured = tls === undefined ? [] : ['--tls', resolve(tls)];
-  const programs = request.program === undefined ? [] : ['--allow-programs'];
-  const program = new Program(['network', 'serve', '--port', '0', '--ready', ...secured, ...programs]);
-  const ready = await program.ready();
-  const server = await connectTo(program, ready['address'] as string, ready);
-  return Object.assign(await Network.create(server, { maxOutputLines: SHOWN.lines, ...request }), { program });
+export async function startNode(options: StartNodeOptions = {}): Promise<Started<Node>> {
+  const { name, peers = [], strategy, data, tls, flags = [] } = options;
+  const peerAddresses = await Promise.all(peers.map((peer) => Node.gossipAddressOf(peer)));
+  const directory = makeDirectory();
+  const values = {
+    UIPort: '0',
+    gossipAddr: '127.0.0.1:0',
+    shared: join(directory, '_SharedFiles'),
+    downloads: join(directory, '_Downloads'),
+    name,
+    peers: peerAddresses.join(',') || undefined,
+    strategy,
+    tls,
+    data,
+  };
+  const valueFlags = Object.entries(values).flatMap(([flag, value]) =>
+    value === undefined ? [] : `-${flag}=${value}`,
+  );
+  const argv = ['node', '-ready', ...valueFlags, ...flags];
+  const program = new Program(argv, { directory, cwd: process.cwd(), defaultEnv: { PEERSTER_STRATEGY: 'tree' } });
+  const ready = await readyOrStop(program);
+  const server = await connectToProgram(program, ready['uiAddress'] as string, ready);
+  const rpc = server.node({});
+  const node = new Node(
+    { address: server.address, node: rpc, close: () => server.close() },
+    { name: ready['name'], gossipAddress: ready['gossipAddress'] },
+    processLifecycle(program, pinIdentity(argv, ready), rpc),
+  );
+  return Object.assign(node, { program });
 }
 
-/** A connection whose end is that of the program, too. */
-async function connectTo(program: Program, address: string, ready: ReadyLine): Promise<ServerConnection> {
-  const connection = connectLate(address, await credentialsFor(ready));
+/** Returns arguments that restart a node with the name and the ports that it reported in its ready line. */
+function pinIdentity(argv: readonly string[], ready: ReadyLine): readonly string[] {
+  const portOf = (address = '') => address.slice(address.lastIndexOf(':') + 1);
+  const pinned = argv.map((flag) =>
+    flag
+      .replace(/(?<=^--?UIPort=)0$/, portOf(ready['uiAddress']))
+      .replace(/(?<=^--?gossipAddr=.*:)0$/, portOf(ready['gossipAddress'])),
+  );
+  return [...pinned, `-name=${ready['name']}`];
+}
+
+function processLifecycle(program: Program, argv: readonly string[], rpc: NodeServiceClient): NodeLifecycle {
+  return {
+    ...UNMANAGED_LIFECYCLE,
+    kill: () => program.kill(),
+    restart: async ({ keepMemory = false, ...options }) => {
+      if (keepMemory)
+        throw unsupportedError('a process cannot keep its memory; start the node with the data option instead');
+      const ready = await program.restart(argv);
+      await awaitReconnected(rpc, options);
+      return ready['gossipAddress'];
+    },
+  };
+}
+
+/** Waits until the channel has reconnected. gRPC fails calls immediately while it backs off after a lost connection. */
+async function awaitReconnected(rpc: NodeServiceClient, options: CallOptions): Promise<void> {
+  const deadline = Date.now() + RECONNECT_TIMEOUT_MS;
+  for (;;) {
+    try {
+      await rpc.getNode({}, options);
+      return;
+    } catch (error) {
+      if (asTransientError(error) === undefined || Date.now() > deadline) throw error;
+      await sleep(RECONNECT_INTERVAL_MS);
+    }
+  }
+}
+
+/**
+ * Starts a network server and creates one network on it. The network retains the output lines that `describeFailure`
+ * shows. If `network.program` is set, the server builds and runs that program on this machine.
+ *
+ * @throws {PeersterError} `START_FAILED` if the server does not start, or the errors of `Network.create`.
+ * @example
+ * ```ts
+ * await using network = await startNetwork({ topology: 'ring', nodes: 5 });
+ * await network.node('n1').send('hello');
+ * await network.awaitConverged();
+ * ```
+ */
+export async function startNetwork(
+  network: NetworkOptions,
+  { tls }: StartNetworkOptions = {},
+): Promise<Started<Network>> {
+  const tlsFlags = tls === undefined ? [] : ['--tls', resolve(tls)];
+  const programFlags = network.program === undefined ? [] : ['--allow-programs'];
+  const program = new Program(['network', 'serve', '--port', '0', '--ready', ...tlsFlags, ...programFlags]);
+  const ready = await readyOrStop(program);
+  const server = await connectToProgram(program, ready['address'] as string, ready);
+  return Object.assign(await Network.create(server, { maxOutputLines: MAX_LINES_SHOWN, ...network }), { program });
+}
+
+/** Waits until the program is ready. If it fails to start, cleans up, because the caller gets nothing to close. */
+async function readyOrStop(program: Program): Promise<ReadyLine> {
+  try {
+    return await program.ready();
+  } catch (error) {
+    await program.stop();
+    throw error;
+  }
+}
+
+/** Returns a connection whose `close` also stops the program. */
+async function connectToProgram(program: Program, address: string, ready: ReadyLine): Promise<ServerConnection> {
+  const connection = connectLazily(address, await credentialsFor(ready));
   const close = async (): Promise<void> => {
     await connection.close();
     await program.stop();
@@ -96,7 +171,7 @@ async function connectTo(program: Program, address: string, ready: ReadyLine): P
   return { ...connection, close };
 }
 
-/** Those of the program itself. What the environment says is for other servers. */
+/** Returns the program's own credentials. Credentials in the environment are meant for other servers. */
 async function credentialsFor({ tls = '', tokenFile }: ReadyLine): Promise<Credentials> {
   if (tls !== '' || tokenFile === undefined) return { tls, token: '' };
   const { readToken } = await import('../credentials.js');

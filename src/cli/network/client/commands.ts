@@ -2,8 +2,8 @@
 import { Status } from 'nice-grpc';
 import { connectToServer, type ServerConnection } from '../../../../clients/typescript/src/connect.js';
 import { fromDuration, toDuration } from '../../../../clients/typescript/src/durations.js';
-import { CallError, isUnanswered } from '../../../../clients/typescript/src/errors.js';
-import { named } from '../../../../clients/typescript/src/faults.js';
+import { isUnreachable, PeersterError } from '../../../../clients/typescript/src/errors.js';
+import { selectNodes } from '../../../../clients/typescript/src/selection.js';
 import { pagesOf, readAll } from '../../../../clients/typescript/src/values.js';
 import { toEnum, toWord } from '../../../api/messages/enums.js';
 import { formatCount, formatNumber, formatPercent } from '../../../core/format.js';
@@ -55,20 +55,20 @@ export async function callServer(
     const answer = await handler({ networks: server.networks, network: flags.network ?? '', flags, io }, words);
     if (answer !== undefined) io.out(flags.json ? formatJsonLine(answer[0]) : `${answer[1]}\n`);
   } catch (error) {
-    throw error instanceof CallError ? new Error(describeFailure(error, flags)) : error;
+    throw error instanceof PeersterError ? new Error(describeFailure(error, flags)) : error;
   } finally {
     await server?.close();
   }
 }
 
 /** Without a reason the error comes from a server that does not know the method. */
-function describeFailure(error: CallError, { address }: NetworkClientFlags): string {
-  const { code, details, reason, metadata } = error;
-  if (isUnanswered(error))
+function describeFailure(error: PeersterError, { address }: NetworkClientFlags): string {
+  const { code, message, reason, metadata } = error;
+  if (isUnreachable(error))
     return `cannot connect to a network server at ${address}; start one with "peerster network serve", or specify its address with --address`;
   if (code === Status.UNIMPLEMENTED && reason === '')
     return `${address} is a single node, not a network server; start a server with "peerster network serve", or specify its address with --address`;
-  return (metadata['commandLine'] ?? details) || Status[code];
+  return (metadata['commandLine'] ?? message) || Status[code];
 }
 
 function formatMs(time: Duration | undefined): string {
@@ -158,7 +158,7 @@ type NodesMethod = 'crashNodes' | 'pauseNodes' | 'resumeNodes' | 'removeNodes';
 /** A handler that calls `method` for the given nodes and prints their names. */
 export function nodesHandler(method: NodesMethod, pastTense: string) {
   return async ({ networks, network }: Context, words: readonly string[]): Promise<Answer> => {
-    const { names } = await networks[method]({ network, nodes: named(words) });
+    const { names } = await networks[method]({ network, nodes: selectNodes(words) });
     return [names, names.length === 0 ? 'nothing to do' : `${pastTense}: ${formatNames(names, MAX_LISTED)}`];
   };
 }
@@ -169,7 +169,7 @@ export async function restart(
 ): Promise<Answer> {
   const { nodes } = await networks.restartNodes({
     network,
-    nodes: named(words),
+    nodes: selectNodes(words),
     memory: toEnum(api.NodeMemory, flags.memory),
   });
   const restarted = nodes.map(({ name, state }) => `${name} (${toWord(api.NodeState, state)})`);
@@ -223,7 +223,7 @@ function readCondition([kind, origin, id = '']: readonly string[], at: string | 
     throw new UsageError(
       'invalid condition: expected "converged" or "rumor ORIGIN ID", for example "run-until rumor alice 1"',
     );
-  const nodes = at === undefined ? {} : { nodes: named(at.split(',')) };
+  const nodes = at === undefined ? {} : { nodes: selectNodes(at.split(',')) };
   return { $case: 'delivered', value: { ...nodes, versionVector: [{ origin, lastId: Number(id) }] } };
 }
 
@@ -273,7 +273,7 @@ async function addFault(
 }
 
 function readNodes(text: string): api.DeepPartial<api.NodeSelection> {
-  return named(text.split(',').map((name) => name.trim()));
+  return selectNodes(text.split(',').map((name) => name.trim()));
 }
 
 /** One of the flags, or none for all links. `--on` may be what a network file has. Throws UsageError. */

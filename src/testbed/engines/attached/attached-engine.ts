@@ -125,7 +125,7 @@ export class AttachedEngine extends SocketEngine<AttachedLinks> {
     });
   }
 
-  /** Creates the attachment without contacting the node. Throws CallError if the credentials are unusable. */
+  /** Creates the attachment without contacting the node. Throws INVALID_CREDENTIALS if the credentials are unusable. */
   private createAttachment({ node, settings, strategy }: NodeInit, entry: AttachedNode): NodeAttachment {
     const { seed, storage } = this.options;
     const requested = {

@@ -7,7 +7,7 @@ import { setTimeout } from 'node:timers/promises';
 import { type Connection, connect, connectToService } from '../../../../clients/typescript/src/connect.js';
 import { type Credentials, readToken } from '../../../../clients/typescript/src/credentials.js';
 import { fromTimestamp, toDuration } from '../../../../clients/typescript/src/durations.js';
-import { CallError, isUnanswered } from '../../../../clients/typescript/src/errors.js';
+import { PeersterError as ApiError, isUnreachable } from '../../../../clients/typescript/src/errors.js';
 import { toEnum } from '../../../api/messages/enums.js';
 import { invalidSetting, PeersterError } from '../../../core/protocol/errors.js';
 import type { Node } from '../../../gen/peerster/v1/node.js';
@@ -72,7 +72,7 @@ export class NodeAttachment {
   private renewal: NodeJS.Timeout | undefined;
   private lastResponseAt = 0;
 
-  /** Throws CallError if the TLS settings or the token file are unusable. */
+  /** Throws INVALID_CREDENTIALS if the TLS settings or the token file are unusable. */
   constructor(private readonly options: NodeAttachmentOptions) {
     const { api, tls = '', tokenFile = '' } = options.entry;
     this.credentials = { tls, token: tokenFile === '' ? '' : readToken(tokenFile) };
@@ -186,17 +186,14 @@ export class NodeAttachment {
   /** Converts a failed call into an INVALID_STATE error that names the node and, if possible, suggests a fix. */
   toAttachmentError(error: unknown): PeersterError {
     const { name, api } = this.options.entry;
-    if (error instanceof CallError && isUnanswered(error))
+    if (error instanceof ApiError && isUnreachable(error))
       return new PeersterError(
         'INVALID_STATE',
         `no node is responding at ${api}; start ${name} at that address or correct "api" in the node list`,
       );
-    if (error instanceof CallError && error.metadata['node'] === name)
-      return new PeersterError('INVALID_STATE', error.details);
-    return new PeersterError(
-      'INVALID_STATE',
-      `${name} at ${api}: ${error instanceof CallError ? error.details : (error as Error).message}`,
-    );
+    if (error instanceof ApiError && error.metadata['node'] === name)
+      return new PeersterError('INVALID_STATE', error.message);
+    return new PeersterError('INVALID_STATE', `${name} at ${api}: ${(error as Error).message}`);
   }
 
   /**
@@ -264,12 +261,12 @@ export class NodeAttachment {
  * reason.
  */
 function isRestarting(error: unknown): boolean {
-  return error instanceof CallError && (error.reason === 'CLOSED' || error.reason === '');
+  return error instanceof ApiError && (error.reason === 'CLOSED' || error.reason === '');
 }
 
 /** Returns whether another run holds the node. A killed run holds the node until its lease expires. */
 function isLeasedElsewhere(error: unknown): boolean {
-  return error instanceof CallError && error.metadata['retryAfterSeconds'] !== undefined;
+  return error instanceof ApiError && error.metadata['retryAfterSeconds'] !== undefined;
 }
 
 /** Number of recent round trips to keep. Older samples become inaccurate because clocks drift. */

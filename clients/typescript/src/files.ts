@@ -1,0 +1,121 @@
+// The streaming calls behind file sharing: uploads, downloads and searches.
+
+import { Status } from 'nice-grpc-common';
+import {
+  type DownloadFileResponse,
+  type DownloadProgress,
+  NodeFile,
+  type NodeServiceClient,
+  type SearchEnded,
+  type SearchFilesResponse,
+  type SearchMatch,
+  type ShareFileRequest,
+} from '../../../src/gen/peerster/v1/node.js';
+import { PeersterError } from './errors.js';
+import type { CallOptions } from './options.js';
+
+/** The bytes of a file, in pieces of any size. */
+export type FileContent = Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
+
+/** Maximum file data per request. gRPC rejects messages larger than 4 MiB. */
+const MAX_REQUEST_BYTES = 262_144;
+
+/** Shares a file from the node's shared directory. */
+export async function sharePath(rpc: NodeServiceClient, path: string, options: CallOptions): Promise<NodeFile> {
+  return fileOf(await rpc.shareFile(singleRequest({ $case: 'path', value: path }), options));
+}
+
+/** Uploads and shares a file. If `content` throws or `signal` aborts, the call is canceled and nothing is shared. */
+export async function shareContent(
+  rpc: NodeServiceClient,
+  name: string,
+  content: FileContent,
+  signal?: AbortSignal,
+): Promise<NodeFile> {
+  const readFailure = new AbortController();
+  const canceled = signal === undefined ? readFailure.signal : AbortSignal.any([signal, readFailure.signal]);
+  try {
+    return fileOf(await rpc.shareFile(uploadRequests(name, content, readFailure), { signal: canceled }));
+  } catch (error) {
+    throw canceled.aborted ? canceled.reason : error;
+  }
+}
+
+function fileOf({ file }: { file?: NodeFile | undefined }): NodeFile {
+  return NodeFile.fromPartial(file ?? {});
+}
+
+/** Yields the requests of an upload. If `content` throws, aborts `readFailure` with that error. */
+async function* uploadRequests(
+  name: string,
+  content: FileContent,
+  readFailure: AbortController,
+): AsyncGenerator<ShareFileRequest> {
+  yield* singleRequest({ $case: 'name', value: name });
+  try {
+    for await (const bytes of content)
+      for (let offset = 0; offset < bytes.length; offset += MAX_REQUEST_BYTES)
+        yield* singleRequest({ $case: 'data', value: bytes.subarray(offset, offset + MAX_REQUEST_BYTES) });
+  } catch (error) {
+    readFailure.abort(error);
+    throw error;
+  }
+}
+
+async function* singleRequest(content: ShareFileRequest['content']): AsyncGenerator<ShareFileRequest> {
+  yield { content };
+}
+
+/**
+ * A file download. Iterate once to receive about four progress reports per second, or await {@link Download.file}.
+ *
+ * The node continues the download if the client stops reading. Call `Node.download` again to reattach.
+ */
+export class Download implements AsyncIterable<DownloadProgress> {
+  private result: NodeFile | undefined;
+
+  constructor(private readonly responses: AsyncIterable<DownloadFileResponse>) {}
+
+  /** Yields progress reports until the download is complete. */
+  async *[Symbol.asyncIterator](): AsyncGenerator<DownloadProgress, void> {
+    for await (const { event } of this.responses) {
+      if (event?.$case === 'file') this.result = event.value;
+      else if (event?.$case === 'progress') yield event.value;
+    }
+  }
+
+  /**
+   * Waits until the download is complete and returns the file's description.
+   *
+   * @throws {PeersterError} The errors listed for `Node.download`.
+   */
+  async file(): Promise<NodeFile> {
+    if (this.result === undefined) for await (const _ of this) continue;
+    if (this.result === undefined)
+      throw new PeersterError(Status.INTERNAL, '', 'the download stream ended without a result');
+    return this.result;
+  }
+}
+
+/**
+ * A file search. Iterate once to receive the matches. A match is repeated when its list of chunks changes.
+ *
+ * The node continues the search if the client stops reading.
+ */
+export class Search implements AsyncIterable<SearchMatch> {
+  /** ID for `Node.followSearch` and `Node.cancelSearch`. Zero until the iteration has started. */
+  id = 0;
+  /** The reason why the search ended and the number of full matches. Undefined until the iteration has finished. */
+  ended: SearchEnded | undefined;
+
+  constructor(private readonly responses: AsyncIterable<SearchFilesResponse>) {}
+
+  /** Yields matches until the search ends. */
+  async *[Symbol.asyncIterator](): AsyncGenerator<SearchMatch, void> {
+    for await (const { event } of this.responses) {
+      if (event?.$case === 'started') this.id = event.value.searchId;
+      else if (event?.$case === 'ended') this.ended = event.value;
+      else if (event?.$case === 'found') yield event.value;
+    }
+  }
+}

@@ -1,0 +1,112 @@
+// Connections that open on first use, so that a program that only emulates networks never loads gRPC. A lazy
+// connection also tracks its calls and cancels them when it is closed.
+
+import { type CallOptions, Status } from 'nice-grpc-common';
+import { NodeServiceDefinition } from '../../../src/gen/peerster/v1/node.js';
+import { NetworkServiceDefinition } from '../../../src/gen/peerster/v1alpha/network.js';
+import type { ServerConnection } from './connect.js';
+import type { Credentials } from './credentials.js';
+import { CLIENT_CLOSED, explainTimeout, PeersterError } from './errors.js';
+
+/** Returns a lazy connection to a node or a network server at `host:port`. Unset credentials come from the environment. */
+export function connectLazily(address: string, credentials: Credentials = {}): ServerConnection {
+  return createLazyConnection(address, async () => {
+    const [{ connectToServer }, { withEnvironment }] = await Promise.all([
+      import('./connect.js'),
+      import('./credentials.js'),
+    ]);
+    return connectToServer(address, withEnvironment(credentials));
+  });
+}
+
+/** Returns a connection that calls `connect` on first use. */
+export function createLazyConnection(address: string, connect: () => Promise<ServerConnection>): ServerConnection {
+  const open = once(connect);
+  const calls = new ActiveCalls();
+  return {
+    address,
+    networks: createLazyClient(NetworkServiceDefinition, calls, async () => (await open()).networks),
+    node: (target) => createLazyClient(NodeServiceDefinition, calls, async () => (await open()).node(target)),
+    close: async () => {
+      calls.close();
+      const connection = await open().catch(() => undefined); // Calls report connection errors; `close` does not.
+      await connection?.close();
+    },
+  };
+}
+
+interface ServiceDefinition {
+  readonly fullName: string;
+  readonly methods: Readonly<Record<string, { readonly name: string; readonly responseStream: boolean }>>;
+}
+type Method = (request: unknown, options?: CallOptions) => unknown;
+
+/** Returns a client that calls `create` on first use and forwards every call to the result. */
+function createLazyClient<Client extends object>(
+  { fullName, methods }: ServiceDefinition,
+  calls: ActiveCalls,
+  create: () => Promise<Client>,
+): Client {
+  const client = once(create);
+  const lazyMethods = Object.entries(methods).map(([key, { name, responseStream }]): [string, Method] => {
+    const path = `/${fullName}/${name}`;
+    const stream = (request: unknown, options: CallOptions = {}) =>
+      calls.track(options, async function* start(trackedOptions) {
+        const method = ((await client()) as Readonly<Record<string, Method>>)[key] as Method;
+        return responseStream
+          ? yield* method(request, trackedOptions) as AsyncIterable<unknown>
+          : method(request, trackedOptions);
+      });
+    const unary: Method = async (request, options) => {
+      try {
+        return (await stream(request, options).next()).value;
+      } catch (error) {
+        throw explainTimeout(error, path, options?.signal);
+      }
+    };
+    return [key, responseStream ? stream : unary];
+  });
+  return Object.fromEntries(lazyMethods) as Client;
+}
+
+function once<T>(create: () => Promise<T>): () => Promise<T> {
+  let result: Promise<T> | undefined;
+  return () => (result ??= create());
+}
+
+/**
+ * The calls in progress on one connection. Closing a gRPC channel does not cancel its streams, which would keep their
+ * readers and the process waiting.
+ */
+class ActiveCalls {
+  private readonly controllers = new Set<AbortController>();
+  private isClosed = false;
+
+  /** Fails all current and future calls with the reason `CLIENT_CLOSED`. */
+  close(): void {
+    this.isClosed = true;
+    for (const call of this.controllers) call.abort();
+  }
+
+  /** Runs a call. `start` receives `options` with a signal that also aborts when the connection closes. */
+  async *track(options: CallOptions, start: (options: CallOptions) => AsyncGenerator): AsyncGenerator {
+    if (this.isClosed) throw closedError();
+    const { signal } = options;
+    const call = new AbortController();
+    this.controllers.add(call);
+    signal?.addEventListener('abort', () => call.abort(signal.reason), { signal: call.signal });
+    if (signal?.aborted) call.abort(signal.reason);
+    try {
+      return yield* start({ ...options, signal: call.signal });
+    } catch (error) {
+      throw this.isClosed ? closedError() : error;
+    } finally {
+      this.controllers.delete(call);
+      call.abort(); // Removes the listener from the caller's signal, which may be long-lived.
+    }
+  }
+}
+
+function closedError(): PeersterError {
+  return new PeersterError(Status.CANCELLED, CLIENT_CLOSED, 'the client is closed');
+}

@@ -1,0 +1,68 @@
+// Killing, restarting, pausing and resuming a node. A node's own API cannot do this, so `Node` delegates to whatever
+// runs the node: a network server, or the process that `startNode` started (testing/start.ts).
+
+import {
+  type DeepPartial,
+  type NetworkNode,
+  type NetworkServiceClient,
+  NodeMemory,
+  type NodeSelection,
+} from '../../../src/gen/peerster/v1alpha/network.js';
+import { unsupportedError } from './errors.js';
+import type { CallOptions, RestartOptions } from './options.js';
+
+/** What the client has learned about a node. A `Network` shares this object with the `Node` and keeps it current. */
+export interface NodeIdentity {
+  name?: string | undefined;
+  gossipAddress?: string | undefined;
+}
+
+/** Implements the methods of `Node` that have the same names. */
+export interface NodeLifecycle {
+  kill(options: CallOptions): Promise<unknown>;
+  /** Returns the node's gossip address after the restart. */
+  restart(options: RestartOptions): Promise<string | undefined>;
+  pause(options: CallOptions): Promise<unknown>;
+  resume(options: CallOptions): Promise<unknown>;
+}
+
+/** Lifecycle of a node that the client connected to but did not start. Every method fails with `UNSUPPORTED`. */
+export const UNMANAGED_LIFECYCLE: NodeLifecycle = {
+  kill: () => rejectUnmanaged('kill'),
+  restart: () => rejectUnmanaged('restart'),
+  pause: () => rejectOutsideNetwork('pause'),
+  resume: () => rejectOutsideNetwork('resume'),
+};
+
+function rejectUnmanaged(verb: string): Promise<never> {
+  const message = `cannot ${verb} a node that this client did not start; use startNode() or a node of a network`;
+  return Promise.reject(unsupportedError(message));
+}
+
+function rejectOutsideNetwork(verb: string): Promise<never> {
+  return Promise.reject(unsupportedError(`cannot ${verb} a standalone node; use a node of a network`));
+}
+
+/** Returns the lifecycle of the node `name` in a network. */
+export function networkLifecycle(rpc: NetworkServiceClient, network: string, name: string): NodeLifecycle {
+  const request = { network, nodes: { names: [name] } };
+  return {
+    kill: (options) => rpc.crashNodes(request, options),
+    restart: async (options) => {
+      await rpc.crashNodes(request, options); // RestartNodes skips running nodes.
+      return (await restartNodes(rpc, request, options))[0]?.gossipAddress;
+    },
+    pause: (options) => rpc.pauseNodes(request, options),
+    resume: (options) => rpc.resumeNodes(request, options),
+  };
+}
+
+/** Restarts the selected nodes that are down. Always sends the memory mode explicitly. */
+export async function restartNodes(
+  rpc: NetworkServiceClient,
+  request: { readonly network: string; readonly nodes: DeepPartial<NodeSelection> },
+  { keepMemory = false, ...options }: RestartOptions,
+): Promise<readonly NetworkNode[]> {
+  const memory = keepMemory ? NodeMemory.NODE_MEMORY_KEPT : NodeMemory.NODE_MEMORY_LOST;
+  return (await rpc.restartNodes({ ...request, memory }, options)).nodes;
+}

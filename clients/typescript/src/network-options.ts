@@ -1,0 +1,68 @@
+import { Status } from 'nice-grpc-common';
+import {
+  type CreateNetworkRequest,
+  type DeepPartial,
+  NetworkEngine,
+  type NewNode,
+} from '../../../src/gen/peerster/v1alpha/network.js';
+import { PeersterError } from './errors.js';
+
+/** Name of an engine. `emulated` runs in virtual time; the other engines use real sockets. */
+export type EngineName = 'emulated' | 'local' | 'processes' | 'attached';
+
+const ENGINES: Readonly<Record<EngineName, NetworkEngine>> = {
+  emulated: NetworkEngine.NETWORK_ENGINE_EMULATED,
+  local: NetworkEngine.NETWORK_ENGINE_LOCAL,
+  processes: NetworkEngine.NETWORK_ENGINE_PROCESSES,
+  attached: NetworkEngine.NETWORK_ENGINE_ATTACHED,
+};
+
+/**
+ * Describes a network to create. Every field of CreateNetworkRequest (docs/api.md) is also accepted.
+ *
+ * @example
+ * ```ts
+ * const options: NetworkOptions = { topology: 'ring', nodes: 5, engine: 'local', seed: 7 };
+ * ```
+ */
+export interface NetworkOptions extends Omit<DeepPartial<CreateNetworkRequest>, 'nodes' | 'engine' | 'seed'> {
+  /** Name of the topology, for example `ring`, `line`, `complete` or `regular:4`. Default: `ring` if `nodes` is a number. */
+  readonly topology?: string | undefined;
+  /**
+   * Number of nodes in the topology. They are named `n1`, `n2` and so on unless `names` is set. Alternatively, a list
+   * of individually configured nodes, as in CreateNetworkRequest.
+   */
+  readonly nodes?: number | readonly DeepPartial<NewNode>[] | undefined;
+  /** Engine that runs the nodes. Default: `emulated`, unless the network file or `program` requires another engine. */
+  readonly engine?: EngineName | NetworkEngine | undefined;
+  /** Seed for all randomness, at most 2^53 - 1. The same seed reproduces an emulated run. Default: a random seed. */
+  readonly seed?: number | bigint | undefined;
+}
+
+/**
+ * Converts network options to the API's request.
+ *
+ * @throws {PeersterError} `INVALID_REQUEST` if the options contradict each other or the engine is unknown.
+ */
+export function toCreateRequest(options: NetworkOptions): DeepPartial<CreateNetworkRequest> {
+  const { topology, nodes = [], engine, seed, ...rest } = options;
+  const request: DeepPartial<CreateNetworkRequest> = { ...rest };
+  if (typeof nodes !== 'number') request.nodes = [...nodes];
+  if (engine !== undefined) request.engine = toEngine(engine);
+  if (seed !== undefined) request.seed = BigInt(seed);
+  if (topology === undefined && typeof nodes !== 'number') return request;
+  if (request.shape !== undefined) throw invalidRequest('shape cannot be combined with topology or a number of nodes');
+  const count = typeof nodes === 'number' ? nodes : request.names?.length;
+  if (count === undefined) throw invalidRequest(`topology "${topology}" requires a number of nodes, such as nodes: 5`);
+  return { ...request, shape: { $case: 'topology', value: { name: topology ?? 'ring', nodes: count } } };
+}
+
+function toEngine(engine: EngineName | NetworkEngine): NetworkEngine {
+  if (typeof engine !== 'string') return engine;
+  if (Object.hasOwn(ENGINES, engine)) return ENGINES[engine];
+  throw invalidRequest(`invalid engine "${engine}": must be one of ${Object.keys(ENGINES).join(', ')}`);
+}
+
+function invalidRequest(message: string): PeersterError {
+  return new PeersterError(Status.INVALID_ARGUMENT, 'INVALID_REQUEST', message);
+}

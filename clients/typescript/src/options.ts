@@ -1,0 +1,25 @@
+// Options that `Node` and `Network` have in common.
+
+/** Options that every call accepts. */
+export interface CallOptions {
+  /**
+   * Cancels the call, which then rejects with an `AbortError`. If the signal comes from `AbortSignal.timeout`, a
+   * non-streaming call rejects with a DEADLINE_EXCEEDED `PeersterError` that states whether a retry is safe.
+   */
+  readonly signal?: AbortSignal;
+}
+
+/** Options of calls that wait for a condition. */
+export interface WaitOptions extends CallOptions {
+  /** Maximum wait, in milliseconds of network time. Default: 10,000 for a node, 60,000 for a network. */
+  readonly timeout?: number;
+}
+
+/** Options of `Node.restart` and `Network.restart`. */
+export interface RestartOptions extends CallOptions {
+  /**
+   * Whether the node keeps its in-memory state. Nodes that run as separate processes or external programs do not
+   * support this option. Persistent storage survives in either case. Default: false.
+   */
+  readonly keepMemory?: boolean;
+}

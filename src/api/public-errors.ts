@@ -1,0 +1,31 @@
+// Converts the core's errors to the package's public error type at the boundary of the library, so that an embedded
+// node fails with the same code, reason and metadata as a node that is called over gRPC.
+
+import { PeersterError } from '../../clients/typescript/src/errors.js';
+import { PeersterError as CoreError } from '../core/protocol/errors.js';
+import { STATUS } from './status-codes.js';
+
+/** Throws the public form of a core error. Rethrows any other error unchanged. */
+export function throwPublic(error: unknown): never {
+  if (!(error instanceof CoreError)) throw error;
+  throw new PeersterError(STATUS[error.code], error.code, error.message, error.metadata);
+}
+
+/** Calls `operation` and converts the error that it throws or rejects with. */
+export function withPublicErrors<T>(operation: () => T): T {
+  try {
+    const result = operation();
+    return result instanceof Promise ? (result.catch(throwPublic) as T) : result;
+  } catch (error) {
+    return throwPublic(error);
+  }
+}
+
+/** Yields the items of `source` and converts the error that it throws. */
+export async function* iterateWithPublicErrors<T>(source: AsyncIterable<T>): AsyncGenerator<T, void> {
+  try {
+    yield* source;
+  } catch (error) {
+    throwPublic(error);
+  }
+}
