@@ -169,8 +169,11 @@ function findProgram(): string {
     ? [resolve(override)]
     : PROGRAM_PATHS.map((path) => fileURLToPath(new URL(path, import.meta.url)));
   const found = paths.find((path) => existsSync(path));
-  if (found === undefined)
-    throw new Error(`${paths[0]} does not exist; build Peerster, or set PEERSTER_PROGRAM to its dist/peerster.cjs`);
+  if (found === undefined) {
+    const install = 'run `/path/to/peerster/scripts/install.sh typescript` in your project';
+    const hint = override ? `correct PEERSTER_PROGRAM, or unset it and ${install}` : install;
+    throw new Error(`${paths[0]} does not exist: ${hint}`);
+  }
   return found;
 }
 
