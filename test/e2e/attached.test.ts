@@ -167,9 +167,9 @@ test('nodes that cannot be had are named, with what to do', async () => {
   expect(await refusal(n1, { name: 'n2', api: is.uiAddress, gossip: is.gossipAddress })).toMatch(
     /n2 at .*; start it with -allow-attach/,
   );
-  expect(await refusal(n1, { ...n2, api: n3.api })).toMatch(/the node at .* is n3, not n2: .*-name=n2/);
+  expect(await refusal(n1, { ...n2, api: n3.api })).toMatch(/the node at .* is named n3, not n2; .*-name=n2/);
   expect(await refusal(n1, { ...n2, gossip: n3.gossip }, { ...n3, gossip: n2.gossip })).toMatch(
-    /reaches (n3 at .*, not n2|n2 at .*, not n3): correct "gossip"/, // of whichever neighbor hears first
+    /found (n3 at .* instead of n2|n2 at .* instead of n3); correct "gossip"/, // of whichever neighbor hears first
   );
   expect((await runLine(2, [n1])).complaints.at(-1)).toMatch(
     /the list of attached nodes \(1 in total\) does not include n2/,

@@ -165,7 +165,8 @@ describe('a harness written for the Go programs', () => {
     expect(await harness.end()).toEqual([0, 0, 0]);
     for (const [i, name] of NAMES.entries()) {
       const lines = harness.output(name).split('\n').slice(0, -1);
-      expect(lines.filter((line) => !LINE.test(line))).toEqual([]);
+      // The harness redirects standard error to the same file, so the file also has the startup log line.
+      expect(lines.filter((line) => !LINE.test(line))).toEqual([expect.stringContaining(`[${name}] node started`)]);
       expect(lines.filter((line) => line === `CLIENT MESSAGE Hello from ${name}`)).toHaveLength(1);
       expect(lines).toContain(`PEERS ${neighborsOf(i).join(',')}`);
       for (const neighbor of neighborsOf(i)) expect(harness.output(name)).toContain(`STATUS from ${neighbor}`);

@@ -249,7 +249,7 @@ test.concurrent('tests for Vitest pass; one that fails shows what its nodes and 
   expect([results.length, others]).toEqual([tests.length + 2, []]);
   expect(failed?.failureMessages).toEqual([expect.stringContaining('expected false to be true')]);
   const [said] = failed?.failureMessages ?? [];
-  expect(said).toContain('last output of alice:\n  CLIENT MESSAGE hello\n');
+  expect(said).toMatch(/last output of alice:\n.* node started .*\n {2}CLIENT MESSAGE hello\n/);
   expect(said).toContain('cannot collect diagnostics: ');
   expect(said).toContain('n3 is missing rumor 1 from n1: the link from n2 to n3 is down (fault linkFailure-1)');
 });
