@@ -1,17 +1,20 @@
+// Collects the per-node data that the charts of an HTML report need and that a `NetworkReport` does not contain.
+
 import { NO_NODE, type RumorRecord } from '../recording/recorder.js';
 import { type Infection, type MapNode, MOST_INFECTIONS, MOST_MAPPED } from './charts/graphs.js';
 import type { RecordedNetwork } from './results.js';
 
-/** The data of a run's charts, collected before the network is closed. */
+/** Input for the charts of one run. The data must be collected before the network is closed. */
 export interface ChartData {
-  /** The tree along which the first rumor spread; undefined: there is none, or it is too large for a chart. */
+  /** Propagation tree of the first rumor. Undefined if there is no such tree or if it is too large to draw. */
   readonly infection: { readonly rumor: string; readonly tree: readonly Infection[] } | undefined;
+  /** The running nodes and their links, as pairs of indexes into `nodes`. Undefined if there are too many nodes. */
   readonly map:
     | { readonly nodes: readonly MapNode[]; readonly links: readonly (readonly [number, number])[] }
     | undefined;
-  /** The links between the source and each delivery. */
+  /** Hop count of each delivery, measured from the rumor's origin. */
   readonly hops: readonly number[];
-  /** Datagrams sent by each living node. */
+  /** Number of datagrams sent by each running node. */
   readonly load: readonly number[];
 }
 
@@ -43,7 +46,10 @@ function infectionOf(rumor: RumorRecord, names: readonly string[]): ChartData['i
   return { rumor: `${rumor.origin}:${rumor.id}`, tree };
 }
 
-/** Whether the deliveries form a tree: they do not where a node lost its memory and got the rumor back from one that it had sent it to. */
+/**
+ * Reports whether the deliveries of a rumor form a tree. They do not if a node lost its state and then received the
+ * rumor from one of its own descendants.
+ */
 function isTree(rumor: RumorRecord, holders: readonly number[]): boolean {
   const hops = rumor.hops();
   const isRooted = (node: number): boolean => {

@@ -1,3 +1,6 @@
+// Compares dissemination strategies that ran on the same network with the same seeds. Each metric is summarized by its
+// median across runs, and the lowest median is marked as the best.
+
 import type { CustomMetricSample } from '../recording/custom-metrics.js';
 import { type Distribution, distribution } from '../recording/statistics.js';
 import type { Scenario } from '../scenario/scenario.js';
@@ -5,24 +8,24 @@ import type { ChartData } from './chart-data.js';
 import { formatValue } from './format.js';
 import { lastDelivery, numberOf, type ScenarioRuns, type SummaryNumber, withNever } from './results.js';
 
-/** The runs of one dissemination strategy: in a comparison every strategy plays the same network with the same seeds. */
+/** The runs of one dissemination strategy. All strategies in a comparison use the same network and seeds. */
 export interface StrategyRuns extends ScenarioRuns {
-  /** The strategy as the user writes it. */
+  /** Name of the strategy, as the user wrote it. */
   readonly title: string;
-  /** With this strategy; otherwise the same for all. */
+  /** The scenario that was run. The scenarios in a comparison differ only in their strategy. */
   readonly scenario: Scenario;
-  /** Of the first run; undefined: it was not collected. */
+  /** Chart data from the first run. Undefined if no chart data was collected. */
   readonly chartData: ChartData | undefined;
-  /** What the strategy has recorded in each run; empty unless it was asked for. */
+  /** Custom metric samples of each run. Empty unless the user requested them. */
   readonly samples: readonly (readonly CustomMetricSample[])[];
 }
 
-/** A measure by which dissemination strategies are compared. The less the better. */
+/** A metric by which dissemination strategies are compared. Lower values are better. */
 interface StrategyMeasure {
   readonly name: string;
   readonly number: SummaryNumber;
   readonly unit?: 'ms' | '%';
-  /** Its theoretical lower bound. */
+  /** Theoretical lower bound of the metric: either a constant or the name of the summary metric that contains it. */
   readonly bound?: SummaryNumber | 1;
 }
 
@@ -37,24 +40,24 @@ const MEASURES: readonly StrategyMeasure[] = [
   { name: 'max packets per node', number: 'maxPacketsPerNode' },
 ];
 
-/** The value of a measure for one strategy. */
+/** The value of one metric for one strategy. */
 interface ComparedValue {
-  /** Over the runs; Infinity stands for a run that never reached it. */
+  /** Distribution of the metric across runs. A run that never reached the target counts as Infinity. */
   readonly over: Distribution;
-  /** The median as it is shown, with the number of runs that never reached it. */
+  /** The formatted median, followed by the number of runs that never reached the target, if any. */
   readonly text: string;
-  /** Whether no other strategy has less, and one has more. */
+  /** Whether this strategy has the lowest median. False if all strategies are tied. */
   readonly isBest: boolean;
 }
 
 export interface ComparisonRow {
   readonly measure: StrategyMeasure;
-  /** One for each strategy, in their order. */
+  /** One value per strategy, in the order of the strategies. */
   readonly values: readonly ComparedValue[];
   readonly bound: number | undefined;
 }
 
-/** Compares strategies, each with one run or more, by every measure; by the residue where there is any. */
+/** Returns one comparison row per metric. The residue row is omitted if no run has any residue. */
 export function compareStrategies(strategies: readonly [StrategyRuns, ...StrategyRuns[]]): readonly ComparisonRow[] {
   const hasResidue = strategies.some(({ runs }) => runs.some(({ report }) => report.residue > 0));
   return MEASURES.filter(({ number }) => hasResidue || number !== 'residue').map((measure) => {
@@ -63,7 +66,7 @@ export function compareStrategies(strategies: readonly [StrategyRuns, ...Strateg
   });
 }
 
-/** Values that are shown alike are equally good. */
+/** Summarizes each strategy's values and marks the best. Medians that are equal after formatting count as a tie. */
 function markBest(numbers: readonly (readonly number[])[], measure: StrategyMeasure): readonly ComparedValue[] {
   const all = numbers.map((each) => distribution(each) as Distribution);
   const texts = all.map(({ median }) => formatMeasure(measure, median));
@@ -76,7 +79,7 @@ function markBest(numbers: readonly (readonly number[])[], measure: StrategyMeas
   }));
 }
 
-/** The same for all strategies. */
+/** Resolves the lower bound of a metric. The bound does not depend on the strategy, so any strategy's runs will do. */
 export function boundOf(bound: SummaryNumber | 1 | undefined, { summary }: ScenarioRuns): number | undefined {
   return typeof bound === 'string' ? summary.metrics[bound]?.median : bound;
 }
@@ -85,7 +88,7 @@ export function formatMeasure({ unit }: StrategyMeasure, value: number): string 
   return formatValue(unit === '%' ? 100 * value : value, unit === undefined ? '' : ` ${unit}`);
 }
 
-/** The longest time of a delivery by any of the strategies, ms: where their curves end. */
+/** Returns the highest delivery latency of any strategy, in milliseconds. All coverage curves end at this time. */
 export function curveEnd(strategies: readonly StrategyRuns[]): number {
   return lastDelivery(strategies.flatMap(({ runs }) => runs));
 }

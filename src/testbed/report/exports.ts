@@ -1,4 +1,4 @@
-// Runs as JSON and as tables for other programs.
+// Exports run results in machine-readable formats: JSON, CSV and JUnit XML.
 
 import { settings } from '../../core/protocol/settings.js';
 import { VERSION } from '../../version.js';
@@ -14,7 +14,7 @@ import { escapeMarkup } from './format.js';
 import type { Provenance } from './provenance.js';
 import { outcomeOf, passRateOf, type RecordedNetwork, type ScenarioRun } from './results.js';
 
-/** The runs with their provenance as JSON. */
+/** Formats the results and the provenance of a scenario's runs as JSON. */
 export function runsToJson(runs: StrategyRuns, provenance: Provenance): string {
   const { name } = runs.scenario;
   const notes = notesOf(runs.scenario);
@@ -22,7 +22,7 @@ export function runsToJson(runs: StrategyRuns, provenance: Provenance): string {
   return format({ name, engine: runs.engine, strategy, provenance: { ...provenance, notes }, ...results });
 }
 
-/** The same for a comparison: the results stand under `strategies`, each with its `strategy`. */
+/** Formats a strategy comparison as JSON. The `strategies` array contains the results of each strategy. */
 export function comparisonToJson(
   strategies: readonly [StrategyRuns, ...StrategyRuns[]],
   provenance: Provenance,
@@ -34,7 +34,7 @@ export function comparisonToJson(
   return format({ name, engine, provenance: { ...provenance, notes }, outcome, strategies: strategies.map(resultsOf) });
 }
 
-/** A module is among the files, with its hash. */
+/** Returns the JSON results of one strategy. The hash of a custom strategy's module is in the provenance, not here. */
 function resultsOf({ scenario, passRate, summary, runs }: StrategyRuns) {
   const { path, parameters } = parseStrategyReference(strategyOf(scenario));
   return { strategy: { module: path, parameters }, outcome: outcomeOf(passRate), passRate, summary, runs };
@@ -44,14 +44,19 @@ function format(report: object): string {
   return `${JSON.stringify(report, undefined, 2)}\n`;
 }
 
-/** The JSON of external programs that do not build or start. */
+/** Formats the JSON report for a scenario whose external programs failed to build or start. */
 export function unstartedJson({ name }: Scenario, why: string, provenance: Provenance): string {
   return format({ name, provenance, outcome: 'FAIL', reasons: [why], runs: [] });
 }
 
 const CSV_COLUMNS = 'seed,engine,strategy,origin,id,node,from,published_ms,accepted_ms,latency_ms,hops';
 
-/** A CSV row for each rumor that a node holds at the end. Its age is that of the report, which does not count nodes that are down then. `isFirst`: a comment with the provenance and the names of the columns come before. */
+/**
+ * Yields one CSV row for each rumor that each node stores at the end of a run. Latencies match those in the report, so
+ * the latency is empty for nodes that are down at the end.
+ *
+ * @param isFirst Whether to start with a provenance comment and the header row.
+ */
 export function* csvRowsOf(network: RecordedNetwork, { seed }: ScenarioRun, isFirst: boolean): Generator<string> {
   const { engine, recorder, scenario } = network;
   if (isFirst) yield `${commentOf(network)}\n${CSV_COLUMNS}\n`;
@@ -79,13 +84,16 @@ export function* csvRowsOf(network: RecordedNetwork, { seed }: ScenarioRun, isFi
   }
 }
 
-/** A CSV comment with version and settings, with which the rows can be reproduced. */
+/** Returns a CSV comment line with the version and settings that are needed to reproduce the rows. */
 function commentOf({ scenario }: RecordedNetwork): string {
   const all = Object.entries(settings(scenario.settings)).map(([name, value]) => `${name}=${value}`);
   return `# peerster ${VERSION}, Node ${process.version}, ${scenario.name.replaceAll(/[\r\n]+/g, ' ')}: ${all.join(' ')}`;
 }
 
-/** A row for each node at equal steps of each run, with a column for each measure; empty while the node has no value. */
+/**
+ * Formats custom metric samples as CSV, with one row per run, sample time and node, and one column per metric. A cell
+ * is empty if the node had not recorded a value yet.
+ */
 export function measuresCsv(strategies: readonly StrategyRuns[]): string {
   const names = [
     ...new Set(strategies.flatMap(({ runs }) => runs.flatMap(({ report }) => Object.keys(report.customMetrics)))),
@@ -107,39 +115,43 @@ export function measuresCsv(strategies: readonly StrategyRuns[]): string {
   return formatCsv([[...SAMPLE_COLUMNS, ...names], ...rows]);
 }
 
-/** Rows of cells as CSV. */
 export function formatCsv(rows: readonly (readonly (string | number)[])[]): string {
   return rows.map((row) => `${row.map(formatCsvCell).join(',')}\n`).join('');
 }
 
-/** A cell of CSV. A text that a spreadsheet would run as a formula begins with an apostrophe. Blanks stand for line ends and control characters. */
+/**
+ * Escapes a CSV cell. Line breaks and other control characters become spaces. To prevent formula injection, text that a
+ * spreadsheet would evaluate is prefixed with an apostrophe.
+ */
 export function formatCsvCell(value: string | number): string {
   const line = String(value).replaceAll(/\p{Cc}+/gu, ' ');
   const harmless = /^\s*[=+\-@]/.test(line) && Number.isNaN(Number(line)) ? `'${line}` : line;
   return /[",]|^\s|\s$/.test(harmless) ? `"${harmless.replaceAll('"', '""')}"` : harmless;
 }
 
-/** A measured number as pandas and R read it: empty for what is not known, `inf` for what was never reached. */
+/**
+ * Formats a number so that pandas and R can parse it: NaN (unknown) is empty, and Infinity (never reached) is `inf`.
+ */
 export function formatCsvNumber(value: number): string {
   if (Number.isNaN(value)) return '';
   return value === Number.POSITIVE_INFINITY ? 'inf' : String(value);
 }
 
-/** A test case of JUnit XML; without `failure` and `skipped` it passed. */
+/** A JUnit XML test case. The case passed if neither `failure` nor `skipped` is set. */
 export interface JunitCase {
   readonly name: string;
   readonly failure?: { readonly message: string; readonly details: string } | undefined;
-  /** Why it was not judged. */
+  /** Reason why the case was skipped. */
   readonly skipped?: string | undefined;
 }
 
 export interface JunitSuite {
   readonly name: string;
-  /** What all cases belong to. */
+  /** Value of the `classname` attribute of every case in the suite. */
   readonly className: string;
-  /** Left out where nothing was timed. */
+  /** Duration of the suite. Omitted if the duration was not measured. */
   readonly seconds?: number;
-  /** What is broken is an error, and no failure: nobody is to blame. */
+  /** If true, failed cases are reported as errors instead of failures because the result is unreliable. */
   readonly isInvalid?: boolean;
   readonly cases: readonly JunitCase[];
 }
@@ -168,14 +180,14 @@ function contentOf({ failure, skipped }: JunitCase, element: string): string {
 }
 
 /**
- * The results as JUnit XML: a test suite for each run, a test case for each assertion and each requirement that was checked. What is broken is a
- * failure; in a run that is INVALID it is an error.
+ * Formats results as JUnit XML, with one test suite per run and one test case per assertion and per checked
+ * requirement. Failed cases of an INVALID run are reported as errors.
  */
 export function runsToJunit(strategy: StrategyRuns): string {
   return formatJunit(strategy.scenario.name, suitesOf(strategy, strategy.scenario.name));
 }
 
-/** The same for a comparison of dissemination strategies. The names of suites and test cases have the strategy. */
+/** Formats a strategy comparison as JUnit XML. Suite names and class names include the strategy. */
 export function comparisonToJunit(strategies: readonly [StrategyRuns, ...StrategyRuns[]]): string {
   const { name } = strategies[0].scenario;
   return formatJunit(
@@ -226,7 +238,7 @@ function formatEvidence({ at, who, says, bytes }: EvidenceItem): string {
   return `${formatSeconds(at)}  ${who}  ${says}${bytes === undefined ? '' : `\n${bytes}`}`;
 }
 
-/** The JUnit XML of external programs that do not build or start. */
+/** Formats the JUnit XML report for a scenario whose external programs failed to build or start. */
 export function unstartedJunit({ name }: Scenario, why: string): string {
   const [message = ''] = why.split('\n', 1);
   return formatJunit(name, [

@@ -1,6 +1,10 @@
 import { formatNumber } from '../../core/format.js';
 
-/** A measured value. Infinity stands for what was never reached, NaN for what is not known. `unit`: with a blank before it where it needs one. */
+/**
+ * Formats a measured value. Infinity becomes "never", and NaN becomes "unknown".
+ *
+ * @param unit Suffix of finite values, including any leading space.
+ */
 export function formatValue(value: number, unit = ''): string {
   if (Number.isNaN(value)) return 'unknown';
   return Number.isFinite(value) ? `${formatNumber(value)}${unit}` : 'never';
@@ -8,12 +12,12 @@ export function formatValue(value: number, unit = ''): string {
 
 const ESCAPES: Readonly<Record<string, string>> = { '&': '&amp;', '<': '&lt;', '>': '&gt;', '"': '&quot;' };
 
-/** A text for an element or an attribute of HTML, SVG and XML. Control characters, which XML does not allow, are left out. */
+/** Escapes text for use in HTML, SVG or XML content and attributes. Removes control characters that XML forbids. */
 export function escapeMarkup(text: string): string {
   return text.replace(/[&<>"]/g, (character) => ESCAPES[character] as string).replace(/[^\P{Cc}\t\n\r]/gu, '');
 }
 
-/** A coordinate in pixels, to a tenth. */
+/** Formats a pixel coordinate with at most one decimal place. */
 export function coordinate(value: number): string {
   return String(Math.round(value * 10) / 10);
 }

@@ -1,4 +1,5 @@
-// What results were made from and by. Runs, comparisons and sweeps all record the same, so that they can be repeated.
+// Provenance records how results were produced: the version, command line, settings and input files. Runs, comparisons
+// and sweeps all include it so that they can be reproduced.
 import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { type Settings, settings } from '../../core/protocol/settings.js';
@@ -8,17 +9,24 @@ import type { Scenario } from '../scenario/scenario.js';
 import { findRunningProgram } from '../supervisor/built-program.js';
 
 export interface Provenance {
-  /** With a hash of the built program after a plus, which is no commit: between two releases it may play the same run in another way. */
+  /**
+   * Peerster version, followed by `+` and a hash of the bundled program (not a commit hash). The hash is needed because
+   * builds between two releases may produce different results from the same seed.
+   */
   readonly version: string;
   readonly commit?: string | undefined;
-  /** The version of Node. */
+  /** Node.js version. */
   readonly nodeVersion: string;
   readonly command: string;
   readonly settings: Settings;
   readonly files: readonly SourceFile[];
 }
 
-/** `sources`: the network file, and all files that it or the command names, by their paths. */
+/**
+ * Returns the provenance of the current process's results.
+ *
+ * @param sources Path and contents of the network file and of every file that it or the command line references.
+ */
 export function provenanceOf(
   command: string,
   scenario: Pick<Scenario, 'settings'>,
@@ -31,7 +39,8 @@ export function provenanceOf(
     nodeVersion: process.version,
     command,
     settings: settings(scenario.settings),
-    // A file may be read several times. Two of one path may differ where two files name them.
+    // Deduplicate by both hash and path. A file may be read several times, and the same relative path may refer to
+    // different files.
     files: [...new Map(files.map((file) => [`${file.sha256} ${file.path}`, file])).values()],
   };
 }
@@ -49,16 +58,16 @@ function hashOf(bytes: Uint8Array): string {
   return createHash('sha256').update(bytes).digest('hex');
 }
 
-/** Bytes. The text of a larger file would make a report that nobody can read; its hash tells whether another file is the same. */
+/** Maximum size of a file that is embedded in a report. Larger files are identified only by their hash. */
 const MOST_TEXT_BYTES = 65_536;
 
-/** A file that a run was made from. */
+/** An input file of a run. */
 export interface SourceFile {
-  /** As the user or the network file gives it. */
+  /** Path as written on the command line or in the network file. */
   readonly path: string;
   readonly bytes: number;
   readonly sha256: string;
-  /** Undefined for more than 64 KiB. */
+  /** Contents of the file. Undefined if the file is larger than 64 KiB. */
   readonly text?: string;
 }
 

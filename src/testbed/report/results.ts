@@ -1,4 +1,7 @@
-// The results of runs, and the verdict on them: FAIL if one failed, INVALID if the machine was not fit in one, else PASS.
+// Result types and statistics across runs: the pass rate, the distribution of each metric, coverage curves and traffic
+// per delivery.
+//
+// The overall outcome is FAIL if any run failed, otherwise INVALID if any run was invalid, and otherwise PASS.
 
 import { formatNumber } from '../../core/format.js';
 import type { Outcome, Result } from '../checker/result.js';
@@ -12,58 +15,60 @@ import type { Scenario } from '../scenario/scenario.js';
 import type { EngineKind } from '../scenario/scenario-node.js';
 import type { CoverageCurve } from './charts/coverage.js';
 
-/** Runs as far as their reports are concerned. */
+/** A list of runs, for functions that need only their reports. */
 export type Reports = readonly { readonly report: NetworkReport }[];
 
-/** The report of a run with its result. */
+/** The report of a run, together with its assertion results and outcome. */
 export interface CheckedReport {
   readonly report: NetworkReport;
-  /** One for each assertion, in their order. */
+  /** One result per assertion, in the order of the scenario's assertions. */
   readonly assertionResults: readonly AssertionResult[];
-  /** Follows from the assertions, the traffic and the machine. */
+  /** Overall result, derived from the assertions, the traffic checks and the machine load. */
   readonly result: Result;
 }
 
 export interface ScenarioRun extends CheckedReport {
   readonly seed: number;
-  /** Real time, set-up and end included. */
+  /** Wall-clock duration of the run, including setup. */
   readonly seconds: number;
-  /** SHA-256 over every packet and event, if asked for. */
+  /** SHA-256 hash of every packet and event. Present only if a digest was requested. */
   readonly digest?: string;
 }
 
 export interface ScenarioRuns {
   readonly engine: EngineKind;
   readonly runs: readonly [ScenarioRun, ...ScenarioRun[]];
-  /** The share of runs that passed. */
   readonly passRate: PassRate;
   readonly summary: Summary;
 }
 
-/** The network of a run that is over, before it is closed. */
+/** The parts of a finished run from which charts and exports read their data. Valid until the network is closed. */
 export interface RecordedNetwork {
   readonly scenario: Scenario;
   readonly engine: Engine;
   readonly recorder: Recorder;
 }
 
-/** The share of runs that passed, with its confidence interval. Shares are 0 to 1. */
+/** The fraction of runs that passed, with its confidence interval. */
 export interface PassRate {
   readonly passed: number;
   readonly failed: number;
-  /** Runs on machines that were not fit to decide. */
+  /** Number of runs whose result is unreliable because the machine was overloaded. */
   readonly invalid: number;
-  /** Of the other runs; undefined: there are none. */
+  /** Fraction of the valid runs that passed, from 0 to 1. Undefined if there are no valid runs. */
   readonly fraction: number | undefined;
-  /** The 95 % confidence interval of the share. */
+  /** Lower bound of the 95% confidence interval of `fraction`. */
   readonly low: number;
   readonly high: number;
 }
 
-/** Standard deviations of a normal distribution within which 95 % of it lie. */
+/** Critical value of the standard normal distribution for a two-sided 95% confidence interval. */
 const Z = 1.959_964;
 
-/** The pass rate with Wilson's interval, which also holds for few runs and for shares near 0 and 1 (Wilson, JASA 22, 1927). */
+/**
+ * Computes the pass rate and its Wilson score interval (Wilson, JASA 22, 1927). Unlike the normal approximation, this
+ * interval remains accurate for few runs and for rates near 0 or 1.
+ */
 export function passRateOf(outcomes: readonly Outcome[]): PassRate {
   const [passed, failed, invalid] = (['PASS', 'FAIL', 'INVALID'] as const).map(
     (one) => outcomes.filter((outcome) => outcome === one).length,
@@ -74,18 +79,20 @@ export function passRateOf(outcomes: readonly Outcome[]): PassRate {
   const middle = share + Z ** 2 / (2 * runs);
   const half = Z * Math.sqrt((share * (1 - share)) / runs + Z ** 2 / (4 * runs ** 2));
   const scale = 1 + Z ** 2 / runs;
-  // Exactly 0 and 1 in spite of rounding.
+  // Set the extremes explicitly, because rounding errors would miss exactly 0 and 1.
   const [low, high] = [failed === runs ? 0 : (middle - half) / scale, failed === 0 ? 1 : (middle + half) / scale];
   return { passed, failed, invalid, fraction: share, low, high };
 }
 
-/** The outcome of several runs: FAIL if one failed, else INVALID if one was. */
+/** Returns FAIL if any run failed, otherwise INVALID if any run was invalid, and otherwise PASS. */
 export function outcomeOf({ failed, invalid }: PassRate): Outcome {
   if (failed > 0) return 'FAIL';
   return invalid > 0 ? 'INVALID' : 'PASS';
 }
 
-/** Numbers of a report, by name; undefined or Infinity: not reached in this run. */
+/**
+ * Accessors for the metrics of a report, by name. Undefined or Infinity means that the run never reached the target.
+ */
 const NUMBERS = {
   durationMs: (report: NetworkReport) => report.durationMs,
   nodes: (report: NetworkReport) => report.nodes,
@@ -117,18 +124,21 @@ const NUMBERS = {
 
 export type SummaryNumber = keyof typeof NUMBERS;
 
-/** A number of a report; Infinity: not reached. */
+/** Returns the named metric of a report, or Infinity if the run never reached the target. */
 export function numberOf(report: NetworkReport, name: SummaryNumber): number {
   return NUMBERS[name](report) ?? Number.POSITIVE_INFINITY;
 }
 
-/** The numbers of several runs. */
+/** Statistics across the runs of a scenario. */
 interface Summary {
   readonly runs: number;
-  /** Over all runs: Infinity stands for one that never got there. `runs`: those that did; undefined: none did. */
+  /**
+   * Distribution of each metric across runs. A run that never reached the target counts as Infinity. `runs` is the
+   * number of runs with a finite value; the entry is undefined if there are none.
+   */
   readonly metrics: Readonly<Record<SummaryNumber, (Distribution & { readonly runs: number }) | undefined>>;
   readonly customMetrics: ReturnType<typeof summarizeMeasures>;
-  /** Coverage at so many equal steps up to the latest last delivery of all runs, by step. */
+  /** Coverage sampled every `step` milliseconds, up to the highest delivery latency of any run. */
   readonly curve: {
     readonly step: number;
     readonly mean: readonly number[];
@@ -152,7 +162,7 @@ export function summarize(runs: Reports): Summary {
   };
 }
 
-/** The mean over the runs. */
+/** Returns the mean of a report value across runs. */
 export function meanOf(runs: Reports, number: (report: NetworkReport) => number): number {
   return mean(runs.map(({ report }) => number(report)));
 }
@@ -167,13 +177,16 @@ function distributionOf(values: readonly number[]): Summary['metrics'][SummaryNu
   return of === undefined || runs === 0 ? undefined : { ...of, runs };
 }
 
-/** A median as it is shown, with the number of runs that never got there. `values`: of all runs. */
+/** Appends to a formatted median the number of runs that never reached the target, if there are any. */
 export function withNever(median: string, values: readonly number[]): string {
   const never = values.filter((value) => value === Number.POSITIVE_INFINITY).length;
   return never === 0 || median === 'never' ? median : `${median} (not reached in ${never} of ${values.length} runs)`;
 }
 
-/** Mean and percentiles of the runs at equal steps up to `end`, in ms. After its last delivery a run keeps its share. */
+/**
+ * Returns the mean and percentiles of coverage across runs, sampled at equal intervals up to `end` milliseconds. A run
+ * keeps its final coverage after its last delivery.
+ */
 export function curveOf(runs: Reports, end = lastDelivery(runs)): Summary['curve'] {
   const step = end / STEPS;
   if (step === 0) return { step, mean: [], p10: [], p90: [] };
@@ -184,21 +197,24 @@ export function curveOf(runs: Reports, end = lastDelivery(runs)): Summary['curve
   return { step, mean: all((of) => of.mean), p10: all(({ p10 }) => p10), p90: all(({ p90 }) => p90) };
 }
 
-/** What the figures of a strategy count, where that is not the usual. */
+/**
+ * Returns a note for the report if the strategy accepts rumors out of order, which changes how deliveries are counted.
+ */
 export function remarksOnOrder(runs: Reports): readonly string[] {
   return runs[0]?.report.order === 'any'
     ? ['rumors count as delivered on arrival because the dissemination strategy accepts them out of order']
     : [];
 }
 
-/** The longest time of a delivery in all runs, ms. */
+/** Returns the highest delivery latency in any of the runs, in milliseconds. */
 export function lastDelivery(runs: Reports): number {
   return runs.reduce((most, { report: { curve } }) => Math.max(most, curve.step * curve.fractions.length), 0);
 }
 
 /**
- * What all runs sent, over all their deliveries; where there are none, as it is. For each kind of packet, then for those of the dissemination strategy, for those that
- * nodes send by themselves, and for `all`.
+ * Returns the total traffic of all runs divided by their total deliveries, or the undivided traffic if there were no
+ * deliveries. There is one entry per packet kind, followed by totals for the strategy's packets, for the other packets,
+ * and for all packets.
  */
 export function trafficPerDelivery(runs: Reports): readonly (Cost & { readonly kind: string })[] {
   const traffic = runs.flatMap(({ report }) => report.traffic);
@@ -221,7 +237,10 @@ function shareAt({ step, fractions }: NetworkReport['curve'], ms: number): numbe
   return fractions[Math.min(fractions.length, Math.floor(ms / step + 1e-9)) - 1] ?? 0;
 }
 
-/** By name, at the end; undefined: no node that is up has a value. */
+/**
+ * Returns the distribution of each custom metric's final values across nodes and runs. An entry is undefined if no
+ * running node has a value.
+ */
 export function summarizeMeasures(runs: Reports): Readonly<Record<string, Distribution | undefined>> {
   const names = new Set(runs.flatMap(({ report }) => Object.keys(report.customMetrics)));
   return Object.fromEntries(
@@ -232,12 +251,12 @@ export function summarizeMeasures(runs: Reports): Readonly<Record<string, Distri
   );
 }
 
-/** Whether the strategy has recorded something and spread nothing: then there is nothing else to show. */
+/** Reports whether every run recorded custom metrics but published no rumors, so there is no delivery data to show. */
 export function hasOnlyMeasures({ runs }: { readonly runs: Reports }): boolean {
   return runs.every(({ report: { customMetrics, rumors } }) => rumors === 0 && Object.keys(customMetrics).length > 0);
 }
 
-/** Heads, and a row for each measure that begins with its name. */
+/** Returns a header row followed by one row of statistics per custom metric. Each row starts with the metric's name. */
 export function measureTable(runs: Reports): readonly (readonly string[])[] {
   const heads = [
     `final value across nodes${runs.length > 1 ? ' and runs' : ''}`,
@@ -252,7 +271,7 @@ export function measureTable(runs: Reports): readonly (readonly string[])[] {
   return [heads, ...Object.entries(summarizeMeasures(runs)).map(([name, over]) => [name, ...cellsOf(over)])];
 }
 
-/** Averages the statistics of a measure over the runs at each time. A finished run keeps its last values. */
+/** Averages the statistics of a custom metric across runs at each sample time. A finished run keeps its last values. */
 export function measureCurve(runs: Reports, name: string): CoverageCurve & { readonly variance: readonly number[] } {
   const curves = runs.map(({ report }) => report.customMetrics[name]?.curve ?? []);
   const known = curves.flat().filter((point) => point.mean !== undefined);

@@ -1,11 +1,18 @@
 import { getHeapStatistics } from 'node:v8';
 import { invalidSetting } from '../../core/protocol/errors.js';
 
-/** Bytes of an emulated node with one rumor: with less the process mostly collects garbage, and with as much it need not. Measured: docs/benchmarks.md. */
+/**
+ * Minimum heap size per emulated node with one rumor. With less, the process spends most of its time in garbage
+ * collection. See docs/benchmarks.md for the measurements.
+ */
 const LEAST_NODE_BYTES = 4_500;
+/** Heap size per emulated node at which garbage collection is no longer a bottleneck. */
 const USUAL_NODE_BYTES = 8_000;
 
-/** Throws INVALID_SETTING where so many emulated nodes would nearly fill the heap: such a run is slow, and may end after minutes. */
+/**
+ * Throws INVALID_SETTING if the emulated nodes would nearly fill the heap. Such a run would be slow and might run out
+ * of memory only after several minutes.
+ */
 export function checkHeap(nodes: number, limit: number = getHeapStatistics().heap_size_limit): void {
   if (nodes * LEAST_NODE_BYTES <= limit) return;
   const megabytes = (bytes: number): number => Math.ceil(bytes / 2 ** 20);

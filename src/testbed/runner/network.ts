@@ -1,5 +1,8 @@
-// One run of a scenario: time passes on the engine while the timeline and the workload act on its nodes, until there is nothing more to wait for;
-// then the records are held against the assertions.
+// Executes one run of a scenario on an engine.
+//
+// A run has three phases. During the warm-up, the nodes run undisturbed. Then recording starts, and the timeline and
+// workload act on the nodes until the scenario's end condition is met. Finally, the recorded data is checked against
+// the assertions. Use `openNetwork` to create a `ScenarioRunner`.
 
 import { PeersterError } from '../../core/protocol/errors.js';
 import type { Random } from '../../core/protocol/random.js';
@@ -28,14 +31,15 @@ import type { Workload } from '../scenario/workload.js';
 import { TimelinePlayer, WorkloadGenerator } from './timeline-player.js';
 
 export interface RunProgress {
-  /** ms since the end of the warm-up; negative: it lasts so much longer. */
+  /** Time since the end of the warm-up, in milliseconds. */
   readonly ms: number;
+  /** Value of `ms` at which the run ends at the latest. */
   readonly limit: number;
   readonly rumors: number;
   readonly deliveries: number;
 }
 
-/** The first failure of a run, shared by all parts that can fail. */
+/** A shared slot for the first error of a run. Every component that can fail writes to the same slot. */
 export interface FirstFailure {
   error: Error | undefined;
 }
@@ -43,7 +47,7 @@ export interface FirstFailure {
 interface NetworkParts {
   readonly engine: Engine;
   readonly faults: ActiveFaults;
-  /** Of the beginning. */
+  /** The links at the start of the run. */
   readonly links: Links;
   readonly random: Random;
   readonly texts: ConvergenceTarget;
@@ -53,25 +57,25 @@ interface NetworkParts {
   readonly observers?: RunMonitor | undefined;
 }
 
-/** A running scenario: its engine, faults, timeline, workload and records. */
+/** Runs a scenario on an engine. Owns the faults, timeline, workload and recorder of the run. */
 export class Network {
   readonly engine: Engine;
   readonly faults: ActiveFaults;
   readonly player: TimelinePlayer;
-  /** The texts that all nodes are to hold, with those that were there before a network came back. */
+  /** The messages that every node must have for convergence, including those that a restored network already had. */
   readonly texts: ConvergenceTarget;
-  /** Records from the end of the warm-up. */
+  /** Records deliveries and traffic. The recorder is replaced at the end of the warm-up. */
   recorder: Recorder;
-  /** Whether it records who held a rumor before losing its memory. To be set before the network runs. */
+  /** Whether to record which nodes had a rumor before they lost their state. Must be set before the run starts. */
   keepsFormerHolders = false;
   private startedAt: number;
-  /** Nodes that are down, in the order in which they went. */
+  /** Nodes that are down, in the order in which they went down. */
   private readonly down: Set<number>;
   private readonly generator: WorkloadGenerator;
   private readonly linkHistory: LinkHistory;
   private graphMeasures: GraphMeasures | undefined;
   private stopRecording: () => void = () => {};
-  /** A run does not wait for paused nodes. */
+  /** Reports whether the running nodes have converged. Paused nodes are ignored. */
   private readonly isConverged: () => boolean;
 
   constructor(
@@ -109,8 +113,9 @@ export class Network {
   }
 
   /**
-   * Runs the scenario to its end: the warm-up, then timeline and workload. Throws the first action that failed, and an AbortError when `signal`
-   * is aborted.
+   * Runs the scenario to completion and checks its assertions.
+   *
+   * @throws The error of the first action that failed, or an AbortError if `signal` is aborted.
    */
   async run(signal?: AbortSignal, onProgress: (progress: RunProgress) => void = () => {}): Promise<CheckedReport> {
     try {
@@ -125,7 +130,10 @@ export class Network {
     return this.conclude();
   }
 
-  /** The report and result of a run that was played. Throws the first action that failed, unless an external program is to blame. */
+  /**
+   * Returns the report and result of a finished run. Throws the error of the first failed action, unless an external
+   * program caused that error.
+   */
   async conclude(): Promise<CheckedReport> {
     const failure = await externalFailure(this.engine, this.player.endedByThemselves(), this.parts.firstFailure.error);
     if (failure === undefined) return this.evaluate();
@@ -134,13 +142,16 @@ export class Network {
       : this.evaluate([failure.message]);
   }
 
-  /** Plays warm-up, timeline and workload to the end, or until `isEnough` returns true. Throws as `run` does when `signal` is aborted. */
+  /**
+   * Runs the warm-up, timeline and workload until the scenario ends or `shouldStop` returns true. Throws an AbortError
+   * if `signal` is aborted.
+   */
   async play(isEnough: (progress: RunProgress) => boolean, signal?: AbortSignal): Promise<void> {
     const { scenario, engine } = this;
     await engine.time.until(() => false, scenario.warmUp, signal);
-    // The plan needs all nodes.
+    // The timeline and workload need every node, so skip them if a node exited during the warm-up.
     if (this.player.endedByThemselves().length === 0) {
-      this.restartRecording(); // what programs have published by themselves does not count yet
+      this.restartRecording(); // Discard anything that external programs published during the warm-up.
       this.begin();
       const limit = latestEnd(scenario);
       await engine.time.until(() => this.isOver(isEnough, limit), limit, signal);
@@ -150,8 +161,10 @@ export class Network {
   }
 
   /**
-   * Starts timeline and workload after so many ms of warm-up. The timeline is checked now, before callers change the network. Throws INVALID_REQUEST for one
-   * that cannot be played.
+   * Schedules the timeline and workload to start after `warmUp` milliseconds. The timeline is validated immediately,
+   * before API clients can change the network.
+   *
+   * @throws PeersterError with the reason INVALID_REQUEST if the timeline conflicts with the network.
    */
   begin(warmUp = 0): void {
     const { timeline, workload: workloads } = this.scenario;
@@ -159,25 +172,27 @@ export class Network {
     const start = time.now + warmUp;
     const atStart = (act: () => void): unknown => (warmUp === 0 ? act() : time.at(start, act));
     atStart(() => {
-      if (this.recorder.deliveryTable.published.length === 0) this.restartRecording(); // what users of a server have sent already is not forgotten
+      // Keep the recording if API clients have already published messages.
+      if (this.recorder.deliveryTable.published.length === 0) this.restartRecording();
     });
-    this.player.begin(timeline, start); // its first entries are recorded, and may add the senders of a workload
+    // Start the timeline before the workload, because its first entries may add the workload's senders.
+    this.player.begin(timeline, start);
     atStart(() =>
       stableNames(workloads).forEach((name, at) => this.generator.start(workloads[at] as Workload, start, name)),
     );
   }
 
-  /** Broken requirements of external nodes, by time. */
+  /** Protocol violations by external nodes, in chronological order. */
   get violations(): readonly DetectedViolation[] {
     return this.parts.observers?.violations ?? [];
   }
 
-  /** The first planned action that failed. */
+  /** The first error from a scheduled action or a custom strategy, if any. */
   get failure(): Error | undefined {
     return this.parts.firstFailure.error;
   }
 
-  /** The numbers since the end of the warm-up. */
+  /** Returns the metrics that have been recorded since the end of the warm-up. */
   report(): NetworkReport {
     const { engine, recorder, linkHistory } = this;
     return buildReport(recorder, {
@@ -192,7 +207,12 @@ export class Network {
     });
   }
 
-  /** The report and result so far. `failures`: found outside, a line each. `crashes`: programs that failed, other than nodes that ended. */
+  /**
+   * Returns the report and result of the run so far.
+   *
+   * @param failures Descriptions of failures that the caller detected.
+   * @param crashes Descriptions of external program failures, other than nodes that exited.
+   */
   async evaluate(failures: readonly string[] = [], crashes: readonly string[] = []): Promise<CheckedReport> {
     const report = this.report();
     const ended = describeEndedNodes(this.engine, this.down);
@@ -210,7 +230,7 @@ export class Network {
     };
   }
 
-  /** The data of the run so far, against which assertions are checked. */
+  /** Returns the data recorded so far, in the form that assertion checks use. */
   recordedRun(report = () => this.report()): RecordedRun {
     const { recorder, engine, startedAt, scenario } = this;
     return {
@@ -224,7 +244,10 @@ export class Network {
     };
   }
 
-  /** The share of all texts given to nodes that is at those that should hold them: the ones that run, and the ones that have ended by themselves. */
+  /**
+   * Fraction of the expected deliveries that have occurred. Every submitted message is expected at every node that is
+   * running or has exited unexpectedly.
+   */
   get deliveredFraction(): number {
     const { published } = this.recorder.deliveryTable;
     const nodes = [...this.living(), ...this.player.endedByThemselves()];
@@ -232,40 +255,42 @@ export class Network {
     return held / Math.max(1, nodes.length * Math.max(published.length, this.player.given + this.generator.given));
   }
 
-  /** Those with which it began. */
   get initialLinks(): Links {
     return this.parts.links;
   }
 
-  /** Whether everything planned has happened. */
+  /** Whether all timeline entries and workload messages have been executed. */
   get isPlanDone(): boolean {
     return this.player.pending === 0 && this.generator.pending === 0;
   }
 
-  /** Ends everything, within 2 s. */
+  /** Stops the run and shuts down all nodes. Takes at most 2 seconds. */
   async close(): Promise<void> {
     this.stop();
     await this.engine.close();
     this.parts.observers?.close();
   }
 
-  /** By node the lower bound of the time at which a rumor can arrive, ms; Infinity: never. Empty where its publication was not seen. */
+  /**
+   * Returns the earliest time at which a rumor could reach each node, in milliseconds, or Infinity for an unreachable
+   * node. The array is empty if the rumor's publication was not observed.
+   */
   earliestArrivals({ source, publishedAt }: RumorRecord): Float64Array {
     if (source === NO_NODE) return new Float64Array();
     return this.linkHistory.arrivalsFrom(source, publishedAt, this.leastDelay);
   }
 
-  /** Of a link, ms. */
+  /** Minimum delay of any link, in milliseconds. */
   private get leastDelay(): number {
     return minimumDelay(this.scenario.links) + minimumPerLinkDelay(this.scenario.describedLinks, this.measures.links);
   }
 
-  /** Measured for the first report only: it takes a walk from many nodes. */
+  /** Statistics of the initial topology. They are computed lazily because they need a graph search from many nodes. */
   private get measures(): GraphMeasures {
     return (this.graphMeasures ??= measureGraph(this.parts.links));
   }
 
-  /** Starts a new recording. */
+  /** Discards the recorded data and starts recording again from the current time. */
   private restartRecording(): void {
     this.stopRecording();
     this.startedAt = this.engine.time.now;
@@ -290,10 +315,12 @@ export class Network {
     };
     if (isEnough(progress) || this.parts.firstFailure.error !== undefined) return true;
     if (scenario.end.kind !== 'converged' || !this.isPlanDone || !this.isConverged()) return false;
-    return recorder.deliveryTable.isEqualAt(this.living()); // what processes accept may be reported after their vectors
+    // Node processes may report their version vectors before the corresponding deliveries, so wait for the deliveries
+    // too.
+    return recorder.deliveryTable.isEqualAt(this.living());
   }
 
-  /** Stops recording and all planned actions. */
+  /** Stops recording and cancels all scheduled actions. */
   private stop(): void {
     this.player.stop();
     this.generator.stop();
@@ -305,7 +332,7 @@ export class Network {
   }
 }
 
-/** Describes the nodes that ended by themselves and are still down: the first with its last lines. */
+/** Describes the nodes that exited unexpectedly and are still down. Only the first node's last output is included. */
 function describeEndedNodes(engine: Engine, down: Iterable<number>): readonly string[] {
   const [first, ...others] = [...down].filter((node) => engine.failureOf?.(node) !== undefined);
   if (first === undefined) return [];
@@ -313,7 +340,10 @@ function describeEndedNodes(engine: Engine, down: Iterable<number>): readonly st
   return [engine.failureOf?.(first) ?? '', ...(others.length > 0 ? [`${namesOf(engine, byName)} also exited`] : [])];
 }
 
-/** Whether an action failed because a disk does what the scenario asks: it is full, or has stopped its node. The others go on. */
+/**
+ * Reports whether an injected disk fault caused an action to fail, for example a full disk or a sync error that stopped
+ * the node. Such failures are part of the scenario and do not end the run.
+ */
 function isOfEmulatedDisk(failure: Error, { kind }: Engine, { storage }: Scenario): boolean {
   const cause = failure.cause ?? failure;
   if (kind !== 'emulated' || storage === undefined || !(cause instanceof PeersterError)) return false;
@@ -322,8 +352,13 @@ function isOfEmulatedDisk(failure: Error, { kind }: Engine, { storage }: Scenari
 }
 
 /**
- * The failure of an external program in a run, if it is none of a node that ended. `ended`: all nodes that did. `first`: the first action
- * that failed, mostly because of them. Throws where a program of ours is to blame, with its last line: the error of a user's strategy, for instance.
+ * Determines the cause of a run's failure. Returns the error if an external program failed without a node exiting.
+ * Returns undefined if nothing failed or if an external node exited, which `evaluate` reports.
+ *
+ * @param exited All nodes that exited unexpectedly.
+ * @param first Error of the first failed action, which is usually a consequence of those exits.
+ * @throws Error if a built-in node exited, for example because a custom strategy threw, or if `first` has any other
+ *   cause.
  */
 async function externalFailure(
   engine: Engine,

@@ -1,4 +1,5 @@
-// The engines: virtual time, sockets in this process, processes, and nodes that run already. Each is loaded when it is asked for.
+// Creates an engine of a given kind: emulated, local, processes or attached. The code of each engine is loaded on
+// demand.
 import { PeersterError } from '../../core/protocol/errors.js';
 import type { StdioNodeSupport } from '../engines/emulated/stdio-manager.js';
 import type { Engine } from '../engines/engine.js';
@@ -12,10 +13,10 @@ import { checkHeap } from './check-heap.js';
 
 type Open = (options: EngineOptions) => Engine | Promise<Engine>;
 
-/** The way to open each engine, which loads its code. */
+/** For each engine kind, a loader that imports the engine and returns its factory function. */
 const ENGINES: Readonly<Record<EngineKind, () => Promise<Open>>> = {
   emulated: async () => {
-    const { EmulatedEngine: EmulatedEngine } = await import('../engines/emulated/emulated-engine.js');
+    const { EmulatedEngine } = await import('../engines/emulated/emulated-engine.js');
     return async (options) => {
       checkHeap(options.nodes.length);
       const programs = hasExternalNodes(options) ? await openProgramsOf(options) : undefined;
@@ -28,23 +29,25 @@ const ENGINES: Readonly<Record<EngineKind, () => Promise<Open>>> = {
     };
   },
   local: async () => {
-    const { LocalEngine: LocalEngine } = await import('../engines/local/local-engine.js');
+    const { LocalEngine } = await import('../engines/local/local-engine.js');
     return (options) => LocalEngine.open(options);
   },
   processes: async () => {
-    const { ProcessEngine: ProcessEngine } = await import('../engines/processes/process-engine.js');
+    const { ProcessEngine } = await import('../engines/processes/process-engine.js');
     const { createLauncher } = await import('../external/external-node-launcher.js');
     return (options) => ProcessEngine.open(options, createLauncher);
   },
   attached: async () => {
-    const { AttachedEngine: AttachedEngine } = await import('../engines/attached/attached-engine.js');
+    const { AttachedEngine } = await import('../engines/attached/attached-engine.js');
     return (options) => AttachedEngine.open(options);
   },
 };
 
 /**
- * Throws UNSUPPORTED for an audit of real time or an external program that the engine cannot run, INVALID_SETTING for one that the other nodes do not
- * understand, and what the engine throws.
+ * Validates the options and opens an engine. Errors from the engine are propagated.
+ *
+ * @throws PeersterError with the reason UNSUPPORTED if the engine does not support a requested audit, disk fault or
+ *   external program, or INVALID_SETTING if the nodes use incompatible protocols.
  */
 export async function openEngine(kind: EngineKind, options: EngineOptions): Promise<Engine> {
   if (options.audit !== undefined && kind !== 'emulated') {
@@ -67,7 +70,7 @@ export async function openEngine(kind: EngineKind, options: EngineOptions): Prom
   return open(options);
 }
 
-/** Loaded only for networks that have programs: a browser can have none. */
+/** Sets up stdio nodes. Their code is imported lazily because it cannot run in a browser. */
 async function openProgramsOf(options: EngineOptions): Promise<StdioNodeSupport> {
   if (options.audit?.invariants === true)
     throw new PeersterError('UNSUPPORTED', 'invariants cannot be checked in external programs; remove --invariants');

@@ -1,4 +1,5 @@
-// From a scenario to a network that can run: draws what is left to chance, makes the links, loads the dissemination strategies and opens the engine.
+// Turns a scenario into a network that is ready to run. `openNetwork` resolves the random parts of the scenario from
+// the seed, generates the topology, loads the dissemination strategies and opens the engine.
 
 import { invalidRequest, PeersterError } from '../../core/protocol/errors.js';
 import { Random } from '../../core/protocol/random.js';
@@ -39,22 +40,25 @@ interface OpenNetworkOptions
     | 'dataDirectory'
     | 'setUp'
   > {
-  /** Instead of the scenario's. */
+  /** Overrides the scenario's engine. */
   readonly engine?: EngineKind;
-  /** Instead of the scenario's. */
+  /** Overrides the scenario's seed. */
   readonly seed?: number;
-  /** How nodes spread rumors, whatever the scenario says. */
+  /** Overrides the scenario's dissemination strategy. */
   readonly strategy?: NamedStrategy | undefined;
-  /** In force before the first node starts. One on nodes that are yet to come is left out. */
+  /** Faults to activate before the first node starts. Faults that refer to nodes that do not exist yet are skipped. */
   readonly firstFaults?: readonly LinkFault[];
-  /** Create observers of every datagram and event. */
+  /** Factories for observers that receive every datagram and event. */
   readonly observers?: readonly RunObserverFactory[] | undefined;
 }
 
 /**
- * Opens the network of a scenario. The same scenario and seed give the same network on every engine, and the same run on the emulated one.
- * Throws INVALID_SETTING, UNKNOWN_NODE, INVALID_REQUEST for an impossible scenario, what the engine throws, and the reason of a signal that
- * ends the set-up.
+ * Opens the network of a scenario. The same scenario and seed produce the same network on every engine, and the same
+ * run on the emulated engine.
+ *
+ * @returns A runner that the caller must close.
+ * @throws PeersterError with the reason INVALID_SETTING, UNKNOWN_NODE or INVALID_REQUEST if the scenario is invalid.
+ *   Engine errors and the abort reason of the setup signal are propagated.
  */
 export async function openNetwork(
   given: Scenario,
@@ -121,9 +125,12 @@ export async function openNetwork(
   );
 }
 
-/** The scenario with the commands of programs that are found by their files: they say which protocol its nodes speak. Throws PROGRAM_FAILED, INVALID_SETTING. */
+/**
+ * Fills in the commands of external programs from their detected recipes. This happens first because the commands
+ * determine which protocol the nodes use. Throws PROGRAM_FAILED or INVALID_SETTING.
+ */
 async function withRecipes(scenario: Scenario): Promise<Scenario> {
-  // Stdio programs are prepared once for all runs.
+  // Stdio programs are skipped here because they are prepared once for all runs.
   if (!scenario.programs.some(({ program }) => needsRecipe(program) && hasSockets(program))) return scenario;
   const { applyRecipe } = await import('../external/build/build-program.js');
   const programs = scenario.programs.map(({ nodes, program }) => ({ nodes, program: applyRecipe(program).program }));
@@ -132,7 +139,10 @@ async function withRecipes(scenario: Scenario): Promise<Scenario> {
   return prepared;
 }
 
-/** Calls `play` with the processes of external programs, for all runs that it plays one after another in virtual time. Undefined: no scenario has any. */
+/**
+ * Calls `use` with a pool of external program processes that emulated runs can share, and closes the pool afterward.
+ * The pool is undefined if no scenario has external nodes.
+ */
 export async function withProgramPool<T>(
   scenarios: readonly Scenario[],
   play: (pool?: ProgramPool) => Promise<T>,
@@ -148,7 +158,10 @@ export async function withProgramPool<T>(
   }
 }
 
-/** Calls `use` with the programs as they have been built, in directories that are removed afterward. Throws PROGRAM_FAILED, INVALID_REQUEST. */
+/**
+ * Builds the programs in temporary directories, calls `use` with the built programs, and then removes the directories.
+ * Throws PROGRAM_FAILED or INVALID_REQUEST.
+ */
 export async function withBuiltPrograms<T>(
   programs: Scenario['programs'],
   signal: AbortSignal | undefined,
@@ -163,7 +176,7 @@ export async function withBuiltPrograms<T>(
   }
 }
 
-/** Opens an engine whose traffic is observed from the first datagram on. */
+/** Opens an engine with the observers already attached, so that they receive the very first datagram. */
 async function openObserved(
   kind: EngineKind,
   observers: RunMonitor | undefined,
@@ -194,7 +207,10 @@ function namesOf({ nodes }: Scenario): readonly string[] {
   return nodes.map(({ name }) => name);
 }
 
-/** What the links of a network do, for engines that ask for each datagram, and for nodes that play it themselves. */
+/**
+ * Returns the link behavior in two forms: for engines that route each datagram, and for nodes that emulate their own
+ * links.
+ */
 function linkOptions(
   scenario: Scenario,
   faults: ActiveFaults,
@@ -204,13 +220,16 @@ function linkOptions(
   return { behavior, linkFaults: { faults, described }, attached };
 }
 
-/** Whether nodes send bytes: emulated ones of this program send objects among themselves. */
+/** Reports whether the testbed sees encoded datagrams. Built-in emulated nodes exchange objects instead. */
 function hasDatagrams(scenario: Scenario): boolean {
-  if (scenario.engine === 'attached') return false; // they go from node to node, and not through here
+  if (scenario.engine === 'attached') return false; // Attached nodes send directly to each other.
   return scenario.engine !== 'emulated' || hasExternalNodes(scenario);
 }
 
-/** Loaded only where somebody observes the traffic, or nodes send bytes, which are checked. Throws UNSUPPORTED where no datagrams can be observed. */
+/**
+ * Creates a monitor if there are observers or encoded datagrams to check. The monitor's code is loaded only in that
+ * case. Throws UNSUPPORTED if observers are requested for the attached engine.
+ */
 async function createObservers(
   scenario: Scenario,
   factories: readonly RunObserverFactory[],
@@ -227,7 +246,8 @@ async function createObservers(
   const checks = {
     course: courseOfNetwork(scenario.programs),
     mongers: areOfCourse,
-    repairs: areOfCourse || (!isTree && antiEntropy > 0), // a tree brings by itself what a Status shows to be missing
+    // The tree strategy repairs gaps on its own schedule instead of responding to each Status.
+    repairs: areOfCourse || (!isTree && antiEntropy > 0),
     isVirtual: scenario.engine === 'emulated',
     strict: new Set(scenario.assertions.flatMap((each) => (each.kind === 'conforms' ? [each.requirement] : []))),
   };
@@ -236,19 +256,22 @@ async function createObservers(
 
 /** The dissemination strategies of a network. */
 interface NetworkStrategies {
-  /** Of nodes that have none of their own. */
+  /** Default strategy, for nodes that do not override it. */
   readonly strategy: NamedStrategy;
-  /** By their names: those of all nodes. */
+  /** Every strategy that any node uses, by name. */
   readonly strategies: ReadonlyMap<string, NamedStrategy>;
-  /** Whether all of them are those of the course: its requirements say what each node is to send. */
+  /** Whether all nodes use a strategy from the EPFL course, whose requirements specify what each node must send. */
   readonly areOfCourse: boolean;
-  /** What they record. */
+  /** The custom metrics that the strategies record. */
   readonly measures: CustomMetricCollector;
 }
 
 /**
- * Loads the strategies of a scenario. `given`: in place of that of the network. Throws INVALID_SETTING, and INVALID_REQUEST for a user's module that cannot
- * be loaded. `onFailure` is called with what such a module throws later.
+ * Loads all strategies that a scenario uses.
+ *
+ * @param given Replaces the scenario's default strategy.
+ * @param onFailure Called with any error that a custom strategy throws during the run.
+ * @throws PeersterError with the reason INVALID_SETTING, or INVALID_REQUEST if a custom strategy cannot be loaded.
  */
 async function loadStrategies(
   scenario: Scenario,
@@ -274,8 +297,9 @@ async function loadStrategies(
 }
 
 /**
- * Throws INVALID_REQUEST for links among which a text of simple mode never comes to rest. A node forwards it as often as it comes, and only its origin stops it: in a
- * ring that ends, and where links make a circle and branch as well, it does not. Virtual time would then stand still.
+ * Throws INVALID_REQUEST if simple messages would circulate forever in the topology. In simple mode, nodes forward
+ * every copy of a message, and only the origin drops it. Forwarding therefore terminates in a tree or a ring, but not
+ * in a component that has both a cycle and a branch. Virtual time would stop advancing in such a network.
  */
 function checkSimpleModeLinks(links: Links): void {
   const parents = new Int32Array(links.nodes).fill(UNSEEN);
@@ -286,7 +310,10 @@ function checkSimpleModeLinks(links: Links): void {
       );
 }
 
-/** Whether there is both a circle and a node with more than two links among the nodes that are linked with `start`. Notes from where each was reached. */
+/**
+ * Reports whether the component that contains `start` has both a cycle and a node with more than two links. Records the
+ * search tree in `parents`.
+ */
 function hasBranchedCircle(links: Links, start: number, parents: Int32Array): boolean {
   let [hasCircle, hasBranch] = [false, false];
   parents[start] = start;

@@ -1,4 +1,4 @@
-// Plays a scenario as often as it is asked for, each run with its own seed, and sums the runs up.
+// Runs a scenario several times, with consecutive seeds by default, and summarizes the results.
 import { Digest } from '../engines/digest.js';
 import type { RunObserverFactory } from '../engines/network-observer.js';
 import type { ProgramPool } from '../external/stdio/program-pool.js';
@@ -14,32 +14,34 @@ import { openNetwork, withBuiltPrograms, withProgramPool } from './open-network.
 
 interface RunAllOptions {
   readonly engine: EngineKind;
-  /** Of the first run. Each further run has the next seed, unless `sameSeed`. */
+  /** Seed of the first run. Each subsequent run increments the seed unless `sameSeed` is set. */
   readonly seed: number;
   readonly sameSeed?: boolean;
   readonly runs: number;
-  /** Creates what observes the datagrams and events of a run. `number`: from 0. */
+  /** Returns the factories for the observers of a run's datagrams and events. Runs are numbered from 0. */
   readonly observersOf?: (number: number) => readonly RunObserverFactory[];
-  /** A digest of each run. */
+  /** Whether to compute a digest of each run. */
   readonly digest?: boolean;
-  /** Invariants are checked after every step of every node. */
+  /** Whether to check invariants after every step of every node. */
   readonly invariants?: boolean;
   readonly signal?: AbortSignal;
-  /** Called with the progress of a run's set-up. */
+  /** Called with the progress of a run's setup. */
   readonly onSetUpProgress?: (run: number, progress: BuildProgress) => void;
   readonly onProgress?: (run: number, progress: RunProgress) => void;
   /** Called at the end of a run, before its network is closed. */
   readonly onRunEnd?: (network: Network, run: ScenarioRun) => void;
 }
 
-/** Runs a scenario several times. Throws what openNetwork and Network.run throw. */
+/**
+ * Runs a scenario repeatedly and summarizes the runs. Propagates errors from `openNetwork` and `ScenarioRunner.run`.
+ */
 export async function runAll(scenario: Scenario, options: RunAllOptions): Promise<ScenarioRuns> {
   const runs = (await runWithPrograms(scenario, options)) as ScenarioRuns['runs'];
   const rate = passRateOf(runs.map(({ result }) => result.outcome));
   return { engine: options.engine, runs, passRate: rate, summary: summarize(runs) };
 }
 
-/** Builds external programs once for all runs, and starts those of emulated nodes no more often than necessary. */
+/** Executes all runs. External programs are built only once, and emulated runs reuse their processes if possible. */
 function runWithPrograms(scenario: Scenario, options: RunAllOptions): Promise<readonly ScenarioRun[]> {
   const { programs } = scenario;
   if (options.engine === 'emulated')
@@ -59,7 +61,7 @@ async function runEach(
   let first: TurnLog | undefined;
   for (let number = 0; number < options.runs; number++) {
     const turns = isRepeated ? new (await import('../external/stdio/turn-log.js')).TurnLog(first) : undefined;
-    first ??= turns; // with the same seed the programs are to do the same again
+    first ??= turns; // With the same seed, external programs must repeat the steps of the first run.
     runs.push(await runOne(scenario, options, number, { programStarter, turns }));
   }
   return runs;
@@ -100,7 +102,7 @@ async function runOne(
   }
 }
 
-/** An assertion that some runs have broken. */
+/** An assertion that failed in at least one run. */
 interface BrokenAssertion {
   readonly assertion: string;
   readonly first: FailedRun;

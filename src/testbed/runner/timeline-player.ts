@@ -1,4 +1,6 @@
-// What happens by itself while a network runs: the steps of its timeline, and the texts of its workload.
+// Executes the scheduled activity of a run. `TimelineExecutor` applies timeline actions such as faults, crashes and
+// joins, and `WorkloadGenerator` publishes the messages of workloads. Both use the engine's clock, so they work in
+// virtual and real time.
 import { fingerprint } from '../../core/hashing/fingerprint.js';
 import { PeersterError } from '../../core/protocol/errors.js';
 import { Random } from '../../core/protocol/random.js';
@@ -12,34 +14,38 @@ import { describeAction, type TimelineAction, type TimelineEntry } from '../scen
 import { createMessageText, publicationTimes, type Workload } from '../scenario/workload.js';
 
 export interface TimedCommand {
-  /** ms from now, to the µs. */
+  /** Delay from the current time, in milliseconds, with microsecond precision. */
   readonly at: number;
-  /** `settle`: what was done before at the same time has its effects in it before the next one. */
+  /**
+   * The action to execute. `settle` lets earlier commands at the same time take effect before the next command runs.
+   */
   readonly action: TimelineAction | 'settle';
 }
 
-/** Executes timelines on a network. */
+/** Schedules timeline actions and applies them to an engine. */
 export class TimelinePlayer {
-  /** Entries that are not done yet. */
+  /** Number of scheduled entries that have not finished. */
   pending = 0;
-  /** Texts given to nodes. */
+  /** Number of messages that have been submitted to nodes. */
   given = 0;
-  /** Nodes that a timeline crashed. */
+  /** Nodes that are down because of a `crash` action. */
   private readonly downByTimeline = new Set<number>();
   private readonly cancellations: (() => void)[] = [];
 
-  /** `onAction`: called with each action as text, when it begins. */
+  /** @param onAction Called with a description of each action when the action starts. */
   constructor(
     private readonly engine: Engine,
     private readonly faults: ActiveFaults,
     private readonly onAction: (at: number, text: string) => void = () => {},
-    /** Called with the error of an entry that failed. */
+    /** Called with the error if an entry fails. */
     private readonly onFailure: (failure: Error) => void = () => {},
   ) {}
 
   /**
-   * Schedules a timeline whose times count from `startTime`; what is due now is done at once. Returns when its last entry is due, in the network's time. Throws as
-   * `plan`; nothing is scheduled then.
+   * Schedules a timeline whose times are relative to `startTime`. Entries that are already due run immediately. If
+   * `plan` rejects the timeline, nothing is scheduled.
+   *
+   * @returns The network time of the last entry.
    */
   play(entries: readonly TimelineEntry[], startTime = this.engine.time.now, initial?: InitialState): number {
     const planned = this.plan(entries, initial);
@@ -47,7 +53,10 @@ export class TimelinePlayer {
     return startTime + (planned.at(-1)?.at ?? 0);
   }
 
-  /** A timeline as it will be played, with the ids of its faults reserved. Throws INVALID_REQUEST if an entry contradicts the network as it will be by then. */
+  /**
+   * Validates and resolves a timeline, and reserves the IDs of its faults. Throws INVALID_REQUEST if an entry conflicts
+   * with the state that the network will have at that time.
+   */
   plan(entries: readonly TimelineEntry[], initial = currentState(this.engine, this.faults)): readonly TimelineEntry[] {
     const planned = planTimeline(entries, initial);
     const faults = planned.flatMap(({ action }) => (action.do === 'fault' ? [action.fault] : []));
@@ -57,14 +66,18 @@ export class TimelinePlayer {
   }
 
   /**
-   * Schedules commands, as those of a replay. They are checked when they are due, because others may have changed the network by then: those that contradict it
-   * are failures then. `onDue`: called with each before it is done.
+   * Schedules commands, for example from a replay. Each command is validated only when it is due, because other clients
+   * may change the network in the meantime. Invalid commands are reported to `onFailure`.
+   *
+   * @param onDue Called with each action before it is executed.
+   * @returns The network time of the last command.
    */
   playCommands(commands: readonly TimedCommand[], onDue: (action: TimelineAction) => void): number {
     const { now } = this.engine.time;
     let hasSettled = false;
     for (const { at, action: given } of commands) {
-      // A replay has the faults in another order than they were given, and would number them otherwise.
+      // Reserve fault IDs now. A replay lists faults in a different order than they were submitted, so it would
+      // otherwise assign different IDs.
       const action =
         given !== 'settle' && given.do === 'fault'
           ? { ...given, fault: this.faults.withReservedId(given.fault) }
@@ -75,12 +88,15 @@ export class TimelinePlayer {
       };
       if (at > 0 || hasSettled) this.scheduleExactly(now + at, act, 'as command');
       else if (action !== 'settle') this.schedule(now, act);
-      else hasSettled = true; // before what is scheduled for now, events are played anyway
+      else hasSettled = true; // Pending events run before anything that is scheduled for the current time.
     }
     return commands.reduce((latest, { at }) => Math.max(latest, now + at), now);
   }
 
-  /** Plays the timeline of a scenario. Whoever wrote it could not know which nodes end by themselves before: they count as up. */
+  /**
+   * Schedules a scenario's timeline. Nodes that have exited unexpectedly are treated as up during validation, because
+   * the scenario's author could not have anticipated the exits.
+   */
   begin(entries: readonly TimelineEntry[], startTime: number): void {
     const initial = currentState(this.engine, this.faults);
     const state = (name: string) =>
@@ -88,7 +104,10 @@ export class TimelinePlayer {
     this.play(entries, startTime, { ...initial, state });
   }
 
-  /** Nodes in processes or on sockets that are down although no timeline crashed them. Emulated ones end only with their disks, as the scenario asks. */
+  /**
+   * Returns the nodes that are down although no timeline crashed them. Built-in emulated nodes are excluded, because
+   * they stop only as a result of injected disk faults.
+   */
   endedByThemselves(): readonly number[] {
     const { engine } = this;
     const mayFail = (node: number): boolean => engine.kind !== 'emulated' || engine.externalNode?.(node) !== undefined;
@@ -99,19 +118,19 @@ export class TimelinePlayer {
     return this.engine.state(node) === 'down' && !this.downByTimeline.has(node);
   }
 
-  /** Cancels all entries. */
+  /** Cancels all scheduled entries. */
   stop(): void {
     for (const cancel of this.cancellations.splice(0)) cancel();
   }
 
-  /** `act` is to call `execute`, which counts down. */
+  /** Schedules `act`, which must call `execute` to decrement `pending`. */
   private schedule(time: number, act: () => unknown): void {
     this.pending++;
     if (time <= this.engine.time.now) void act();
     else this.cancellations.push(this.engine.time.at(time, () => void act()));
   }
 
-  /** The same to the µs: see `Time.at`. */
+  /** Schedules an action with microsecond precision. See `Time.at`. */
   private scheduleExactly(...when: Required<Parameters<Time['at']>>): void {
     this.pending++;
     this.cancellations.push(this.engine.time.at(...when));
@@ -123,7 +142,7 @@ export class TimelinePlayer {
       this.pending--;
       return this.engine.time.settle();
     }
-    // Faults check themselves, and a dry run would have to copy all of them.
+    // `ActiveFaults` validates these actions itself, and planning them would copy every active fault.
     const isHealOfSome = action.do === 'heal' && action.ids.length > 0;
     if (isHealOfSome || (action.do === 'fault' && action.duration === undefined)) return void this.execute(action);
     try {
@@ -137,7 +156,7 @@ export class TimelinePlayer {
     }
   }
 
-  /** Whether it is the end of a fault that was healed before, or never began. */
+  /** Reports whether the action ends a fault that was already healed or never started. */
   private isOutdated(action: TimelineAction): boolean {
     return (
       'endOf' in action &&
@@ -145,7 +164,7 @@ export class TimelinePlayer {
     );
   }
 
-  /** Reports errors, and never rejects. */
+  /** Executes an action. Errors are passed to `onFailure`, so the promise never rejects. */
   private async execute(action: TimelineAction): Promise<void> {
     if (this.isOutdated(action)) return void this.pending--;
     const id = action.do === 'fault' ? ` (${action.fault.id})` : '';
@@ -196,18 +215,25 @@ export class TimelinePlayer {
     }
   }
 
-  /** `ids`: as they were planned, so none are none. A caller may have healed some before. Throws UNKNOWN_FAULT before any is healed. */
+  /**
+   * Heals the given faults, skipping those that have already ended. An empty list heals nothing. If an ID is unknown,
+   * throws UNKNOWN_FAULT before healing any fault.
+   */
   private heal(ids: readonly string[]): void {
     const { faults } = this;
     for (const id of ids) if (!faults.hasEnded(id)) faults.checkActive(id);
     for (const id of ids) if (faults.isActive(id)) faults.remove(id);
   }
 
-  /** Adds and links at the same time: virtual time does not wait for promises. The node has its number at once. */
+  /**
+   * Adds a node and links it without awaiting in between, because virtual time does not wait for promises. The engine
+   * assigns the node's index synchronously.
+   */
   private add(action: TimelineAction & { do: 'add' }): Promise<unknown> {
     const { do: _, neighbors, ...node } = action;
     const added = this.engine.add(node);
-    if (this.engine.find(node.name) === undefined) return added; // which rejects, and says why
+    // The node was not added, so `added` rejects with the reason.
+    if (this.engine.find(node.name) === undefined) return added;
     return Promise.all([
       added,
       ...neighbors.map((neighbor) => this.engine.link(this.find(node.name), this.find(neighbor))),
@@ -225,7 +251,11 @@ export class TimelinePlayer {
   }
 }
 
-/** The network as it is now: where a timeline begins. `start`: commands that are planned one by one draw other nodes each time. */
+/**
+ * Returns the current state of the network, for planning a timeline.
+ *
+ * @param start Selects the random sequence, so that separately planned commands choose different random nodes.
+ */
 export function currentState(engine: Engine, faults: ActiveFaults, start = 0): InitialState {
   const numberOf = (name: string) => engine.find(name);
   return {
@@ -252,11 +282,14 @@ function messageOf(error: unknown): string {
 const NO_FILES =
   'publishing files requires nodes for the EPFL course (2021 or later); remove "files" from the workload';
 
-/** Publishes the messages of workloads when they are due. Each message has its own random numbers, and so have the times of each sender. */
+/**
+ * Publishes workload messages at their scheduled times. Each message and each sender's schedule has an independent
+ * random sequence.
+ */
 export class WorkloadGenerator {
-  /** Senders with messages due later, and messages that wait for their ids. */
+  /** Number of senders with messages remaining, plus the number of publish calls in progress. */
   pending = 0;
-  /** Messages given to nodes, with those that were due at one that had ended by itself. */
+  /** Number of messages submitted, including messages for nodes that had exited unexpectedly. */
   given = 0;
   private readonly cancellations = new Set<() => void>();
   private readonly nodes: NodeDraw;
@@ -264,13 +297,18 @@ export class WorkloadGenerator {
   constructor(
     private readonly engine: Engine,
     private readonly random: Random,
-    /** Called when a node that is up refuses a message. */
+    /** Called if a running node rejects a message. */
     private readonly onFailure: (failure: Error) => void,
   ) {
     this.nodes = new NodeDraw(engine);
   }
 
-  /** Starts a workload whose times count from `startTime`. `name`: of its random numbers. Throws UNKNOWN_NODE if no sender has such a name. */
+  /**
+   * Starts a workload whose times are relative to `startTime`.
+   *
+   * @param name Label of the workload's random sequence.
+   * @throws PeersterError with the reason UNKNOWN_NODE if no node matches the workload's senders.
+   */
   start(workload: Workload, startTime: number, name: string): void {
     if (workload.from === 'any') return this.startSender(workload, startTime, this.random.fork(name), undefined);
     for (const node of this.sendersNamed(workload.from)) {
@@ -309,7 +347,7 @@ export class WorkloadGenerator {
     this.cancellations.add(cancel);
   }
 
-  /** Never rejects. */
+  /** Publishes a sender's next message. Errors are passed to `onFailure`, so the promise never rejects. */
   private async send(sender: SenderState): Promise<void> {
     const { engine } = this;
     const number = ++sender.number;
@@ -332,7 +370,7 @@ export class WorkloadGenerator {
   }
 }
 
-/** The messages of one sender. */
+/** The progress of one sender in a workload. */
 interface SenderState {
   readonly workload: Workload;
   readonly startTime: number;
@@ -343,16 +381,17 @@ interface SenderState {
 }
 
 /**
- * A random choice among the running nodes of a network by their names: each draw ranks all nodes, and takes the first that is up (rendezvous hashing, Thaler
- * and Ravishankar 1998). So a node that is missing or down changes only the draws that fall on it. It looks at every node, as the message will.
+ * Picks a random running node by rendezvous hashing (Thaler and Ravishankar 1998). Each pick ranks the nodes by a keyed
+ * hash of their names and takes the first node that is up. Removing or crashing a node therefore changes only the picks
+ * that would have selected it. The linear cost is acceptable because each message visits every node anyway.
  */
 export class NodeDraw {
-  /** Of the names, by node. */
+  /** Hash of each node's name, indexed by node. */
   private readonly hashes: number[] = [];
 
   constructor(private readonly engine: Pick<Engine, 'names' | 'state'>) {}
 
-  /** Undefined: no node is up. */
+  /** Returns a random running node, or undefined if no node is up. */
   draw(random: Random): number | undefined {
     const { engine, hashes } = this;
     for (let node = hashes.length; node < engine.names.length; node++)

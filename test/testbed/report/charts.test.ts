@@ -10,13 +10,13 @@ import { assertWellFormed, positionsOf, textsOf } from './read-chart.js';
 
 const AREA = { left: 0, right: 200, top: 0, bottom: 100 };
 
-test('a label whose place is taken stands at the next one that is free', () => {
+test("LabelPlacer uses the next free position if the first is occupied", () => {
   const placer = new LabelPlacer(AREA);
   expect(placer.place('n1', 'tick', placesAround(100, 50))).toContain('y="41"');
   expect(placer.place('n2', 'tick', placesAround(100, 50))).toContain('y="68"');
 });
 
-test('a label that would cover others everywhere, or leave the chart, is left out', () => {
+test("LabelPlacer omits a label that would overlap other labels or extend beyond the chart", () => {
   const placer = new LabelPlacer(AREA);
   const labels = ['n1', 'n2', 'n3', 'n4', 'n5'].map((name) => placer.place(name, 'tick', placesAround(100, 50)));
   expect(labels.filter((label) => label !== '')).toHaveLength(4);
@@ -111,13 +111,13 @@ describe('parameter axis', () => {
 });
 
 describe('value axis', () => {
-  test('is linear and starts at zero for values within two orders of magnitude', () => {
+  test("uses a linear scale from zero for values within two orders of magnitude", () => {
     const chart = renderMedians([1, 2, 3], [10, 100, 910]);
     expectSpacing(chart, 'y', [0, 0.1, 1]);
     expect(tickLabels(chart, 'y')[0]).toBe('0');
   });
 
-  test('is logarithmic for values that span two orders of magnitude', () => {
+  test("uses a log scale for values that span two orders of magnitude", () => {
     const chart = renderMedians([1, 2, 3], [10, 100, 10_000]);
     expectSpacing(chart, 'y', [0, 1 / 3, 1]);
     expect(tickLabels(chart, 'y')).toEqual(['10', '100', '1,000', '10,000']);
@@ -134,7 +134,7 @@ describe('value axis', () => {
     expect(tickLabels(chart, 'y')).toEqual(['0', '1e-5', '0.0001', '0.001', '0.01']);
   });
 
-  test('is linear if a value is negative', () => {
+  test("uses a linear scale if a value is negative", () => {
     expectSpacing(renderMedians([1, 2, 3], [-1_000, 1, 1_000]), 'y', [0, 0.5, 1]);
   });
 
@@ -169,7 +169,7 @@ describe('chart markup', () => {
     renderMedians([text, 'other']),
   ];
 
-  test('is identical each time the same data is rendered', () => {
+  test("renders identical markup for identical data", () => {
     expect(renderAll('name')).toEqual(renderAll('name'));
   });
 
@@ -203,6 +203,6 @@ test.each([
   [0.00000216, '2.16e-6'],
   [-0.00002, '-2e-5'],
   [0, '0'],
-])('%d is shown as %s', (value, text) => {
+])("formatNumber formats %d as %s", (value, text) => {
   expect(formatNumber(value)).toBe(text);
 });

@@ -13,7 +13,7 @@ import { EMPTY_SCENARIO, type Scenario } from '../../../src/testbed/scenario/sce
 import type { Workload } from '../../../src/testbed/scenario/workload.js';
 import { openScenario } from '../../support/scenarios.js';
 
-/** So many messages of n1, one after another. */
+/** Returns a workload in which n1 publishes the given number of messages, 100 ms apart. */
 function messagesOf(messages: number, text?: string): Workload {
   return {
     from: ['n1'],
@@ -47,7 +47,7 @@ const COMPARED: Scenario = {
   workload: [messagesOf(20)],
   assertions: [],
 };
-/** Nothing arrives. */
+/** Scenario overrides that make every link fail, so that no rumor is delivered. */
 const SILENT: Partial<Scenario> = {
   links: [{ on: { links: 'all' }, fault: { kind: 'linkFailure' } }],
   end: { kind: 'at', ms: 3_000 },
@@ -71,13 +71,13 @@ const play = (scenario: Scenario, runs = 1): Promise<StrategyRuns> => playStrate
 const pageOf = (strategy: StrategyRuns): string =>
   reportPage(strategy, provenanceOf('', strategy.scenario, [['ring <7>.yaml', Buffer.from('topology: ring # <all>')]]));
 
-/** What most tests look at. */
+/** Runs that are shared by most tests. */
 const [RING, TREE, MONGERING] = [await play(SCENARIO), await playStrategy('tree'), await playStrategy('mongering')];
 
 const pictures = (html: string): string[] =>
   [...html.matchAll(/<svg [^>]*aria-label="([^"]*)"/g)].map(([, label]) => label as string);
 
-test('a page shows the outcome, coverage, traffic, load, hops, the infection tree, the network and its graph, and needs no other file', () => {
+test("the HTML report contains the outcome and all charts, and loads no external resources", () => {
   const html = pageOf(RING);
   expect(pictures(html)).toEqual([
     'Delivery coverage over time',
@@ -91,20 +91,20 @@ test('a page shows the outcome, coverage, traffic, load, hops, the infection tre
   expect(html).not.toMatch(/(src|href)=|url\(|@import/);
 });
 
-test('the lower bounds stand beside what was measured: six hops of 20 ms, one rumor for each delivery', () => {
+test("the HTML report shows the lower bounds for latency and rumors per delivery", () => {
   const html = pageOf(RING);
   expect(html).toContain('lower bound 120 ms');
   expect(html).toContain('Rumors sent per delivery: 1.18 (the lower bound is 1).');
 });
 
-test('several runs are told by their mean, their band and each by its seed', async () => {
+test("the HTML report of several runs shows the mean, a percentile band and a row per seed", async () => {
   const html = pageOf(await play(SCENARIO, 3));
   expect(html).toContain('mean of 3 runs');
   expect(html).toContain('data-mark="area"');
   for (const seed of [7, 8, 9]) expect(html).toContain(`<tr><td>${seed}</td><td>PASS</td>`);
 });
 
-test('what names and texts contain does not become markup', async () => {
+test("the HTML report escapes markup in names and paths", async () => {
   const scenario = { ...SCENARIO, name: '<script>', nodes: SCENARIO.nodes.map(({ name }) => ({ name: `<b>${name}` })) };
   const html = pageOf(
     await play({ ...scenario, workload: [{ ...SCENARIO.workload[0], from: ['<b>n1'] }] } as Scenario),
@@ -112,13 +112,13 @@ test('what names and texts contain does not become markup', async () => {
   expect(html).not.toMatch(/<script|<b>|<7>/);
 });
 
-test('a run in which nothing was published has a page too', async () => {
+test("the HTML report contains no invalid numbers if no messages were published", async () => {
   const html = pageOf(await play({ ...SCENARIO, workload: [], end: { kind: 'at', ms: 2_000 } }));
   expect(html).toContain('FAIL: 1 of 1 run failed.');
   expect(html).not.toMatch(/NaN|Infinity|undefined/);
 });
 
-test('the better value is the smaller one, and of equal ones none', () => {
+test("compareStrategies marks the lowest value as best and marks none in a tie", () => {
   const best = (strategies: Parameters<typeof compareStrategies>[0]) =>
     compareStrategies(strategies).map(({ values }) => values.map(({ isBest }) => isBest));
   const byName = new Map(
@@ -128,7 +128,7 @@ test('the better value is the smaller one, and of equal ones none', () => {
   expect(best([TREE, TREE]).flat()).not.toContain(true);
 });
 
-test('a strategy by which some never have everything is worse than any that takes long', async () => {
+test("compareStrategies ranks a strategy that never reaches full coverage last", async () => {
   const rows = compareStrategies([await playStrategy('tree', SILENT), MONGERING]);
   expect(rows.find(({ measure }) => measure.name === 'time to 100%')?.values).toMatchObject([
     { text: 'never', isBest: false },
@@ -136,7 +136,7 @@ test('a strategy by which some never have everything is worse than any that take
   ]);
 });
 
-test('a median says how many runs never have everything', async () => {
+test("compareStrategies reports how many runs never reached full coverage", async () => {
   const silent = await playStrategy('tree', SILENT);
   const row = compareStrategies([{ ...TREE, runs: [...TREE.runs, silent.runs[0]] }]).find(
     ({ measure }) => measure.name === 'time to 100%',
@@ -146,7 +146,7 @@ test('a median says how many runs never have everything', async () => {
   expect(timeTo100).toMatchObject({ median: Number.POSITIVE_INFINITY, runs: 1 });
 });
 
-test('the page has a curve and an infection tree of each strategy, and needs no other file', () => {
+test("the comparison page has a coverage curve and a propagation tree per strategy, and is self-contained", () => {
   const html = comparisonPage([TREE, { ...MONGERING, title: './<own>.ts' }], provenanceOf('', COMPARED, []));
   const curves = html.matchAll(/<g (?=[^>]*data-mark="line")[^>]* stroke="([^"]*)"/g);
   expect(Array.from(curves, ([, stroke]) => stroke)).toEqual(['var(--ink)', 'var(--leaf)']);
@@ -155,7 +155,7 @@ test('the page has a curve and an infection tree of each strategy, and needs no 
   expect(html).not.toMatch(/(src|href)=|url\(|@import|<own>|<nodes>|NaN|Infinity|undefined/);
 });
 
-test('a node that lacks something is marked on the map, and a row of CSV has the way and the times of a delivery', async () => {
+test("the network map marks unreached nodes, and the deliveries CSV lists senders and times", async () => {
   const { chartData } = await play({ ...SCENARIO, ...SILENT });
   expect(chartData?.map?.nodes.map(({ reached }) => reached)).toEqual([0, ...new Array<undefined>(11).fill(undefined)]);
   const network = await openScenario(SCENARIO, { seed: 7 });
@@ -172,7 +172,7 @@ test('a node that lacks something is marked on the map, and a row of CSV has the
   ]);
 });
 
-test('rows of CSV have the ages of which the report has the mean, also of a node that lost its memory; one that is down has none', async () => {
+test("CSV latencies match the report's mean after a node loses its state, and omit nodes that are down", async () => {
   const timeline: Scenario['timeline'] = [
     { at: 1_000, action: { do: 'crash', nodes: ['n2', 'n3'] } },
     { at: 2_000, action: { do: 'restart', nodes: ['n2'], memory: 'lost' } },
@@ -185,7 +185,7 @@ test('rows of CSV have the ages of which the report has the mean, also of a node
   expect(mean(ages)).toBeCloseTo(report.meanDelay as number);
 });
 
-test('the numbers of a run have its times, and a run that is over early keeps what it delivered', async () => {
+test("summary metrics match the report's coverage times, and a shorter run keeps its final coverage", async () => {
   const [{ report }] = (
     await play({ ...SCENARIO, nodes: Array.from({ length: 50 }, (_, node) => ({ name: `n${node + 1}` })) })
   ).runs;
@@ -205,7 +205,7 @@ test('the numbers of a run have its times, and a run that is over early keeps wh
   expect(curveOf([{ report }, { report: immediate }]).mean[0]).toBeGreaterThanOrEqual(0.5);
 });
 
-test('a comparison fails if one of its strategies does', async () => {
+test("a comparison has the outcome FAIL if any strategy fails", async () => {
   const assertions: Scenario['assertions'] = [{ kind: 'noneLost' }];
   const strategies = [
     await playStrategy('tree', { assertions }),

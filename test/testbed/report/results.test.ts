@@ -40,14 +40,14 @@ const strategy = {
   passRate: passRateOf(['FAIL']),
 } as unknown as StrategyRuns;
 
-test('a failure is shown in whatever words', () => {
+test("formatResults prints a failure even if its text looks like a violation", () => {
   const failures = ['G5: n2 has failed in its own words'];
   const reasons = [...failures, ...result.reasons.slice(1)];
   const failed: StrategyRuns = { ...strategy, runs: [{ ...run, result: { ...result, failures, reasons } }] };
   expect(formatResults(failed)).toContain(`  ${failures[0]}`);
 });
 
-test('the table shows of the first node that broke a requirement what it got and printed', () => {
+test("formatResults prints evidence only for the first node that violated a requirement", () => {
   expect(formatResults(strategy)).toEqual([
     'outcome  FAIL',
     '  successful checks per requirement: G5 7',
@@ -61,7 +61,7 @@ test('the table shows of the first node that broke a requirement what it got and
   ]);
 });
 
-test('JUnit XML has a case for programs that run to the end', () => {
+test("the JUnit report has a 'run to completion' test case only if there are external programs", () => {
   const scenario = { ...EMPTY_SCENARIO, programs: [{ nodes: ['*'], program: PEERSTER_AS_EXTERNAL }] };
   expect(runsToJunit({ ...strategy, scenario })).toMatch(
     /name="programs run to completion"[^>]*>\s*<failure message="n4 exited:">n4 exited:\n {2}panic<\/failure>/,
@@ -71,25 +71,25 @@ test('JUnit XML has a case for programs that run to the end', () => {
   );
 });
 
-test('JUnit XML and the page show it of all', () => {
+test("the JUnit and HTML reports include the evidence for every violating node", () => {
   const shown = [runsToJunit(strategy), requirementsSection(strategy)?.content];
   for (const text of shown)
     for (const node of ['n2', 'n3'])
       expect(text).toMatch(new RegExp(`1\\.401 s.*${node} printed.*RUMOR, says ${node}`));
 });
 
-test('JUnit XML has an error and no failure where the machine was not fit to decide', () => {
+test("the JUnit report records errors instead of failures for an INVALID run", () => {
   const invalid = { ...run, result: { ...result, outcome: 'INVALID' as const } };
   expect(runsToJunit({ ...strategy, runs: [invalid] })).toContain('tests="1" failures="0" errors="1"');
 });
 
-test('a rate has the interval of Wilson, which also few runs and all or none have', () => {
+test("passRateOf computes the Wilson score interval and excludes invalid runs", () => {
   const runs = (passed: number, failed: number, invalid = 0) => [
     ...Array.from({ length: passed }, () => 'PASS' as const),
     ...Array.from({ length: failed }, () => 'FAIL' as const),
     ...Array.from({ length: invalid }, () => 'INVALID' as const),
   ];
-  // Values of Brown, Cai and DasGupta's formula (2001), by hand.
+  // The expected values were computed by hand with the formula in Brown, Cai and DasGupta (2001).
   expect(passRateOf(runs(45, 5))).toMatchObject({ passed: 45, failed: 5, fraction: 0.9 });
   expect(passRateOf(runs(45, 5)).low).toBeCloseTo(0.7864, 3);
   expect(passRateOf(runs(45, 5)).high).toBeCloseTo(0.9565, 3);
@@ -104,7 +104,7 @@ test('a rate has the interval of Wilson, which also few runs and all or none hav
   ]);
 });
 
-test('what the dissemination strategy costs stands apart from what nodes send by themselves; each datagram has 28 bytes of headers', () => {
+test("trafficPerDelivery separates strategy traffic from other traffic and adds 28 header bytes per packet", () => {
   const traffic = ['rumor', 'strategy_message', 'status'].map((kind) => ({ kind, packets: 6, bytes: 600 }));
   const report = { traffic, deliveries: 2 } as unknown as NetworkReport;
   expect(trafficPerDelivery([{ report }]).slice(-3)).toEqual([
@@ -116,6 +116,6 @@ test('what the dissemination strategy costs stands apart from what nodes send by
     trafficPerDelivery(
       deliveries.map((each) => ({ report: { traffic, deliveries: each } as unknown as NetworkReport })),
     ).at(-1)?.packets;
-  expect(costOf(2, 0), 'what a run without deliveries sent is paid for by those of the others').toBe(18);
-  expect(costOf(0), 'without any it is what was sent').toBe(18);
+  expect(costOf(2, 0), 'traffic of a run without deliveries is divided among the other runs').toBe(18);
+  expect(costOf(0), 'traffic is not divided if there are no deliveries').toBe(18);
 });

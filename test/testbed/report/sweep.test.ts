@@ -16,7 +16,7 @@ import { layOutCharts, sweepPage } from '../../../src/testbed/report/sweep/page.
 import { cellsOf } from '../../../src/testbed/runner/sweep/sweep-directory.js';
 import { positionsOf } from './read-chart.js';
 
-/** A run in which every measure has the same value. */
+/** Returns a run in which every metric has the same value. */
 function runOf(value: number, outcome: SweepRun['outcome'] = 'PASS'): SweepRun {
   return {
     seed: 1,
@@ -26,7 +26,7 @@ function runOf(value: number, outcome: SweepRun['outcome'] = 'PASS'): SweepRun {
   };
 }
 
-/** A sweep over all combinations of these parameters, with `runs` made by `play`. */
+/** Returns a sweep over all combinations of the parameters, with `runs` results from `createRun` for each. */
 function sweepOf(
   parameters: Readonly<Record<string, readonly string[]>>,
   play: (values: readonly string[], run: number) => SweepRun,
@@ -51,13 +51,13 @@ function sweepOf(
 
 const upTo = (count: number): readonly number[] => Array.from({ length: count }, (_, at) => at + 1);
 
-/** The probability that a coin shows heads exactly `heads` times. */
+/** Returns the probability of exactly `heads` heads in `flips` flips of a fair coin. */
 function binomial(flips: number, heads: number): number {
   return upTo(heads).reduce((product, at) => (product * (flips - heads + at)) / at, 0.5 ** flips);
 }
 
-describe('the interval of a median', () => {
-  test('is the narrowest that misses the true median at most once in twenty times', () => {
+describe("estimateMedian", () => {
+  test("returns the narrowest interval with at least 95% confidence", () => {
     for (let count = 6; count <= 60; count++) {
       const { interval } = estimateMedian(upTo(count));
       const missed = (beyond: number) => 2 * upTo(beyond).reduce((sum, heads) => sum + binomial(count, heads - 1), 0);
@@ -66,22 +66,22 @@ describe('the interval of a median', () => {
     }
   });
 
-  test('needs six values', () => {
+  test("returns no confidence interval for fewer than six values", () => {
     expect(estimateMedian([3, 1, 2, 5, 4])).toEqual({ value: 3, mean: 3, interval: undefined });
   });
 
-  test('takes a run that never got there for the slowest', () => {
+  test("treats runs that never reached the target as the slowest runs", () => {
     const { value, interval } = estimateMedian([...upTo(20), ...new Array<number>(10).fill(Number.POSITIVE_INFINITY)]);
     expect([value, interval]).toEqual([15, { low: 10, high: Number.POSITIVE_INFINITY }]);
   });
 
-  test('exists for as many runs as one likes', () => {
+  test("computes a confidence interval for 100,000 values without underflow", () => {
     const { interval } = estimateMedian(upTo(100_000));
     expect([interval?.low, interval?.high]).toEqual([49_690, 50_311]);
   });
 });
 
-/** Runs until they are enough, of at most 1,000. */
+/** Generates runs until the stopping rule is satisfied, up to a maximum of 1,000. */
 function playUntilPrecise(draw: () => number, share: number): readonly SweepRun[] {
   const runs: SweepRun[] = [];
   while (runs.length < 1_000 && !isPreciseEnough(runs, share)) runs.push(runOf(draw()));
@@ -90,7 +90,7 @@ function playUntilPrecise(draw: () => number, share: number): readonly SweepRun[
 
 const valuesOf = (runs: readonly SweepRun[]): readonly number[] => runs.map(({ metrics }) => metrics.time_to_100_ms);
 
-test('ends with an interval as narrow as was asked for', () => {
+test("a sweep stops once the confidence interval reaches the requested precision", () => {
   const random = new Random(1);
   const runs = playUntilPrecise(() => 100 + 100 * random.fraction(), 0.05);
   const { value, interval } = estimateMedian(valuesOf(runs));
@@ -98,19 +98,19 @@ test('ends with an interval as narrow as was asked for', () => {
   expect(((interval?.high ?? 0) - (interval?.low ?? 0)) / 2).toBeLessThanOrEqual(0.05 * value);
 });
 
-test('does not end early because the first runs are alike', () => {
+test("a sweep performs the minimum number of runs even if the first results are identical", () => {
   expect(playUntilPrecise(() => 100, 0.05)).toHaveLength(LEAST_RUNS);
 });
 
-test('takes for settled what no run ever reaches', () => {
+test("a sweep stops after the minimum number of runs if no run reaches the target", () => {
   expect(playUntilPrecise(() => Number.POSITIVE_INFINITY, 0.05)).toHaveLength(LEAST_RUNS);
 });
 
-// A sweep that ends when its interval happens to be narrow has it in the wrong place more often than one in twenty times. Not much more often here.
+// Stopping as soon as the interval is narrow reduces its coverage below 95%. This test checks that the loss is small.
 test.each([
-  ['even', (share: number) => 100 + 100 * share, 150],
+  ['uniform', (share: number) => 100 + 100 * share, 150],
   ['long-tailed', (share: number) => 100 - 50 * Math.log(1 - share), 100 + 50 * Math.LN2],
-])('nine of ten intervals hold the true median where times are %s', (_, draw, median) => {
+])("over 90 of 100 intervals contain the true median despite early stopping (%s times)", (_, draw, median) => {
   const random = new Random(7);
   const sweeps = Array.from(
     { length: 100 },
@@ -126,7 +126,7 @@ const PARAMETERS = { loss: ['0', '5%', '20%'], strategy: ['tree', 'mongering'], 
 const pageOf = (...sweep: Parameters<typeof sweepOf>): string => sweepPage(mediansOf(sweepOf(...sweep)));
 const count = (text: string, part: RegExp): number => text.match(part)?.length ?? 0;
 
-test('a measure has a picture for each value of a third parameter, with a line for each of a second and a mark for each of the first', () => {
+test("the sweep page maps three parameters to the x-axis, the series and the panels", () => {
   const page = pageOf(PARAMETERS, (_, run) => runOf(100 + run));
   const pictures = SWEEP_MEASURES.length * 2;
   expect(count(page, /<figure>/g)).toBe(pictures);
@@ -134,14 +134,14 @@ test('a measure has a picture for each value of a third parameter, with a line f
   expect(positionsOf(page, '.whisker line').length).toBe(pictures * 2 * 3);
 });
 
-test('a page needs no other file, and shows names as they are', () => {
+test("the sweep page loads no external resources and escapes names", () => {
   const page = pageOf({ strategy: ['tree', './<own>.ts'] }, (_, run) => runOf(run));
   expect(
     page.replace(/<script>.*<\/script>/s, '').match(/(src|href)=|url\(|@import|<own>|<sweep>|NaN|Infinity|undefined/),
   ).toBeNull();
 });
 
-test('where half of the runs never get there the mark is hollow, and the line has a gap', () => {
+test("the sweep page draws a hollow marker for a combination that never reaches the target", () => {
   const page = pageOf({ loss: ['0', '50%', '90%'] }, ([loss], run) =>
     runOf(loss === '90%' ? Number.POSITIVE_INFINITY : 100 + run),
   );
@@ -150,7 +150,7 @@ test('where half of the runs never get there the mark is hollow, and the line ha
   expect(page.match(/NaN|Infinity/)).toBeNull();
 });
 
-test('where no run ever gets there the marks stand at the upper edge, as the page says', () => {
+test("the sweep page draws markers at the top edge if no run reaches the target", () => {
   const heightsOf = (value: number) =>
     positionsOf(
       pageOf({ loss: ['0', '5%'] }, () => runOf(value)),
@@ -160,7 +160,7 @@ test('where no run ever gets there the marks stand at the upper edge, as the pag
   expect(new Set(heightsOf(Number.POSITIVE_INFINITY))).toEqual(new Set(heightsOf(100)));
 });
 
-test('the share of runs that passed is shown where some did not', () => {
+test("the sweep page shows the pass rate only if some runs failed", () => {
   const play = (outcome: 'PASS' | 'FAIL') =>
     pageOf({ loss: ['0', '5%'] }, (_, run) => runOf(run, run === 0 ? outcome : 'PASS'));
   expect(play('PASS')).not.toContain('Pass rate');
@@ -168,7 +168,7 @@ test('the share of runs that passed is shown where some did not', () => {
   expect(play('FAIL')).toContain('2 runs failed');
 });
 
-test('the medians are a table with the columns of the runs, and the bounds of each interval', () => {
+test("medians.csv has a row per combination with the median, confidence interval and mean", () => {
   const [heads, first, ...others] = mediansCsv(mediansOf(sweepOf(PARAMETERS, (_, run) => runOf(run), 20)))
     .trim()
     .split('\n')
@@ -192,7 +192,7 @@ test('the medians are a table with the columns of the runs, and the bounds of ea
 const parameters = (...all: readonly (readonly string[])[]) =>
   all.map((values, place) => ({ name: `p${place}`, column: `p${place}`, values, cells: cellsOf(values).cells }));
 
-test('the parameter with most values goes across, the next one is the lines', () => {
+test("layOutCharts puts the parameter with the most values on the x-axis and uses the next for the series", () => {
   expect(layOutCharts(parameters(['a', 'b'], ['1', '2', '3'], ['x', 'y', 'z', 'w']))).toEqual({
     across: 2,
     lines: 1,
@@ -200,16 +200,16 @@ test('the parameter with most values goes across, the next one is the lines', ()
   });
 });
 
-test('of two with as many values the one with numbers goes across', () => {
+test("layOutCharts prefers a numeric parameter for the x-axis in a tie", () => {
   expect(layOutCharts(parameters(['a', 'b'], ['5 ms', '10 ms']))).toEqual({ across: 1, lines: 0, panels: [] });
 });
 
-test('a parameter with more values than there are colors becomes pictures', () => {
+test("layOutCharts uses panels for a parameter with more values than there are series styles", () => {
   const many = Array.from({ length: 8 }, (_, at) => String(at));
   expect(layOutCharts(parameters(many, many, ['a', 'b']))).toEqual({ across: 0, lines: 2, panels: [1] });
 });
 
-test('nothing is drawn where nothing is varied', () => {
+test("layOutCharts returns undefined if no parameter varies", () => {
   expect(layOutCharts(parameters(['a']))).toBeUndefined();
 });
 

@@ -21,7 +21,7 @@ const spans = fc.record({ text: fc.constantFrom('a', 'bc', '●', ' ', '  d', 'e
 const frames = fc.array(fc.array(fc.array(spans, { maxLength: 6 }), { maxLength: 5 }), { minLength: 1, maxLength: 8 });
 const plain = (text: string): Line => [span(text)];
 
-/** What a terminal shows after these bytes: enough of one for what is written here. */
+/** A minimal terminal emulator that supports only the escape sequences that the display writes. */
 class Emulator {
   private rows: string[] = [];
   private row = 0;
@@ -43,8 +43,8 @@ class Emulator {
 const trimmed = (frame: Frame) => frame.map((line) => plainText(line).trimEnd());
 const withoutEmptyEnd = (lines: readonly string[]) => lines.slice(0, lines.findLastIndex((line) => line !== '') + 1);
 
-describe('terminal', () => {
-  test('repainting only what differs shows the same as painting everything', () => {
+describe("terminal output", () => {
+  test("incremental repainting produces the same screen as a full redraw", () => {
     fc.assert(
       fc.property(frames, (film) => {
         const terminal = new Emulator();
@@ -58,12 +58,12 @@ describe('terminal', () => {
     );
   });
 
-  test('a picture that has not changed costs not a byte', () => {
+  test("repaint writes nothing for unchanged lines", () => {
     expect(repaint([plain('a'), plain('b')], [plain('a'), plain('b')])).toBe('');
     expect(repaint([plain('a'), plain('b')], [plain('a'), plain('c')])).toBe('\u001b[2;1Hc\u001b[K');
   });
 
-  test('a screen takes the terminal over, gives it back, and leaves the last picture', () => {
+  test("terminalScreen enters the alternate screen, and prints the last frame after leaving it", () => {
     const written: string[] = [];
     const screen = terminalScreen({ columns: 80, rows: 24, write: (text) => written.push(text) });
     screen.show([plain('first')], 0);
@@ -73,7 +73,7 @@ describe('terminal', () => {
     expect(written.at(-1)).toBe(`${LEAVE}last\n`);
   });
 
-  test('after a change of size everything is painted again', () => {
+  test("terminalScreen redraws everything after the terminal is resized", () => {
     const written: string[] = [];
     const terminal = { columns: 80, rows: 24, write: (text: string) => written.push(text) };
     const screen = terminalScreen(terminal);
@@ -84,7 +84,7 @@ describe('terminal', () => {
   });
 });
 
-test('a live display paints ten times a second until it is closed, and then gives the screen back', () => {
+test("the live display draws ten frames per second and closes the screen when it is closed", () => {
   vi.useFakeTimers();
   onTestFinished(() => void vi.useRealTimers());
   const painted: string[] = [];
@@ -96,8 +96,8 @@ test('a live display paints ten times a second until it is closed, and then give
   expect(painted).toEqual(['frame', 'frame', 'frame', 'closed']);
 });
 
-describe('recording', () => {
-  test('the pieces that are there at a time make up the picture of that time', () => {
+describe("SVG recording", () => {
+  test("timedTexts returns spans from which every frame can be reconstructed", () => {
     fc.assert(
       fc.property(frames, (film) => {
         const found = timedTexts(
@@ -117,12 +117,12 @@ describe('recording', () => {
     );
   });
 
-  test('what stays is there once, however long the film', () => {
+  test("timedTexts returns an unchanged span only once", () => {
     const film = Array.from({ length: 50 }, (_, at) => ({ at, frame: [plain('stays')] }));
     expect(timedTexts(film, 60)).toEqual([{ row: 0, column: 0, text: 'stays', style: 'plain', from: 0, until: 60 }]);
   });
 
-  test('the film is one SVG whose last picture needs no animation', () => {
+  test("framesToSvg escapes text and shows the last frame if animation is disabled", () => {
     const shots = [
       { at: 0, frame: [plain('<first> & "quoted"')] },
       { at: 1_000, frame: [plain('last')] },
@@ -150,8 +150,8 @@ const lines = (frame: Frame) => frame.map((line) => plainText(line).trimEnd());
 const styleAt = (frame: Frame, row: number, mark: string) =>
   frame[row]?.find(({ text }) => text.startsWith(mark))?.style;
 
-describe('board', () => {
-  test('a node that is seen to hold the same rumor again changes nothing', () => {
+describe("DeliveryBoard", () => {
+  test("ignores a duplicate delivery of a rumor to the same node", () => {
     const board = new Board(names(2));
     board.note(0, rumor('n1', 1), 1);
     expect(board.note(0, rumor('n1', 1), 2)).toBeUndefined();
@@ -159,8 +159,8 @@ describe('board', () => {
   });
 });
 
-describe('picture', () => {
-  test('shows who has what, how far each rumor has got and how long that took', () => {
+describe("drawBoard", () => {
+  test("shows each rumor's recipients, delivery count and latency", () => {
     const board = new Board(names(4));
     for (const [node, at] of [
       [1, 0],
@@ -186,7 +186,7 @@ describe('picture', () => {
     ]);
   });
 
-  test('a cut stands between the nodes that it parts, in every row', () => {
+  test("draws a divider between partitioned nodes in every row", () => {
     const board = new Board(names(4));
     board.note(0, rumor('n1', 1), 0);
     const frame = lines(drawBoard(board, { ...SCENE, sides: [0, 0, 1, 1] }, 10, SIZE));
@@ -195,14 +195,14 @@ describe('picture', () => {
     expect(frame[6]).toContain('1  0 ┃0  0');
   });
 
-  test('keeps the marks near their texts on a wide screen', () => {
+  test("keeps the delivery marks close to the rumor labels on a wide screen", () => {
     const columnOf = (columns: number) =>
       (lines(drawBoard(new Board(names(4)), SCENE, 0, { columns, rows: 24 }))[4] ?? '').indexOf('n1');
     expect(columnOf(120)).toBeGreaterThan(columnOf(60));
     expect(columnOf(200)).toBe(columnOf(120));
   });
 
-  test('names that touch look different in turn', () => {
+  test("alternates the style of node names that have no space between them", () => {
     const line = drawBoard(new Board(names(12)), SCENE, 0, SIZE)[4] ?? [];
     const styleOf = (name: string) => line.find(({ text }) => text === name)?.style;
     expect(plainText(line)).toContain('n10n11n12');
@@ -211,7 +211,7 @@ describe('picture', () => {
     expect(apart.find(({ text }) => text === 'n10')?.style).toBe('bold');
   });
 
-  test('what has just come is bright, and is not for long', () => {
+  test("highlights a new delivery only briefly", () => {
     const board = new Board(names(2));
     board.note(0, rumor('n1', 1), 0);
     board.note(1, rumor('n1', 1), 1_000);
@@ -219,7 +219,7 @@ describe('picture', () => {
     expect(styleAt(drawBoard(board, SCENE, 5_000, SIZE), 5, '●')).toBe('held');
   });
 
-  test('where there are more rumors than rows the newest are shown', () => {
+  test("shows the newest rumors if there are more rumors than rows", () => {
     const board = new Board(names(3));
     for (let id = 1; id <= 40; id++) board.note(0, rumor('n1', id), id);
     const frame = lines(drawBoard(board, { ...SCENE, footer: ['the end'] }, 50, { columns: 80, rows: 12 }));
@@ -233,7 +233,7 @@ describe('picture', () => {
     expect(frame.at(-1)).toBe('the end');
   });
 
-  test.each([2, 10, 13, 60, 300])('fits any screen with %i nodes, each character one column', (nodes) => {
+  test.each([2, 10, 13, 60, 300])("fits a board with %i nodes on screens of any size", (nodes) => {
     const board = new Board(names(nodes));
     for (let node = 0; node < nodes; node += 2) board.note(node, rumor('n1', 1, 'x'.repeat(500)), node);
     for (const [columns, rows] of [
@@ -252,7 +252,7 @@ describe('picture', () => {
     }
   });
 
-  test('with too many nodes for columns a bar shows how far each rumor has got', () => {
+  test("draws a progress bar per rumor if there are too many nodes for columns", () => {
     const board = new Board(names(100));
     for (let node = 0; node < 50; node++) board.note(node, rumor('n1', 1), 0);
     const frame = lines(drawBoard(board, SCENE, 10, SIZE));
@@ -260,7 +260,7 @@ describe('picture', () => {
     expect(frame[6]).toContain('0 to 1 rumors');
   });
 
-  test('a text from the network cannot move the cursor or break the table', () => {
+  test("replaces control characters in node names and message text", () => {
     const board = new Board(names(2));
     board.note(0, rumor('n\u001b[2J', 1, 'a\nb\tc\u0007d\u202e\u200be漢\u0301😀'), 0);
     const row = lines(drawBoard(board, SCENE, 10, SIZE))[5] ?? '';
@@ -288,12 +288,12 @@ describe('picture', () => {
   });
 });
 
-describe('text in columns', () => {
-  test('is filled up or ends with an ellipsis', () => {
+describe("fit and wrap", () => {
+  test("fit pads short text and truncates long text with an ellipsis", () => {
     expect([fit('abc', 5), fit('abcdef', 5), fit('abc', 3), fit('abc', 0)]).toEqual(['abc  ', 'abcd…', 'abc', '']);
   });
 
-  test('counts CJK characters and emoji as two columns and never splits them', () => {
+  test("fit and wrap count CJK characters and emoji as two columns and never split them", () => {
     expect([fit('東京', 5), fit('東京都', 5), fit('東京都', 4), fit('👩‍🔬👩‍🔬👩‍🔬', 5), fit('e\u0301', 2)]).toEqual([
       '東京 ',
       '東京…',
@@ -304,7 +304,7 @@ describe('text in columns', () => {
     expect(wrap('東京 大阪 京都', 9)).toEqual(['東京 大阪', '京都']);
   });
 
-  test('is wrapped between words', () => {
+  test("wrap breaks lines between words", () => {
     expect(wrap('one two three four', 9)).toEqual(['one two', 'three', 'four']);
   });
 });

@@ -22,8 +22,8 @@ workload: {from: [n1, n4], once: 0}
 assert: [inOrder, noneLost]
 `;
 
-describe('a run of a network', () => {
-  test.each(['emulated', 'local'] as const)('tells the same kind of things on the engine %s', async (engine) => {
+describe("ScenarioRunner", () => {
+  test.each(['emulated', 'local'] as const)("reports the expected deliveries and lower bounds on the %s engine", async (engine) => {
     const { report, assertionResults } = await run(RING, engine);
     expect(report).toMatchObject({
       engine,
@@ -38,14 +38,14 @@ describe('a run of a network', () => {
     expect(report.perDelivery.packets).toBeGreaterThanOrEqual(1);
   });
 
-  test('is over as soon as everything planned has happened and everything is everywhere', async () => {
+  test("ends the run once the timeline has finished and the nodes have converged", async () => {
     const { report } = await run(`${RING}timeline: [{at: 4 s, publish: {from: n2, text: last}}]`);
     expect(report.rumors).toBe(3);
     expect(report.durationMs).toBeGreaterThanOrEqual(4_060);
     expect(report.durationMs).toBeLessThan(8_000);
   });
 
-  test('does what its timeline says, and tells of it', async () => {
+  test("executes the timeline and lists each action in the report", async () => {
     const { report } = await run(`${RING}end: 6 s
 timeline:
   - {at: 1 s, partition: [[n1, n2, n3], "*"], id: wall}
@@ -66,7 +66,7 @@ timeline:
   });
 
   test.each(['pause', 'crash'])(
-    'does not wait for a node that it is to %s, and does not fail by it',
+    "passes without waiting for a node that a timeline %s action stopped",
     async (action) => {
       const { report, result } = await run(`${RING}timeline: [{at: 0, ${action}: n3}]`);
       expect(result).toMatchObject({ outcome: 'PASS', reasons: [] });
@@ -74,7 +74,7 @@ timeline:
     },
   );
 
-  test('counts as missing what a program that ended by itself did not get, and not what a crash of the timeline kept from a node', async () => {
+  test("deliveredFraction includes nodes that exited unexpectedly but not nodes that the timeline crashed", async () => {
     let texts = 0;
     const answer = (event: ProgramEvent): ProgramResponse => {
       if (event.event !== 'send') return { actions: [], lines: [] };
@@ -90,17 +90,17 @@ timeline: { at: 0, crash: n3 }
 end: 3 s`);
     const network = await openScenario(scenario, { engine: 'emulated', seed: 1, programStarter: fakePrograms(answer) });
     await network.run();
-    expect(network.deliveredFraction).toBe(1 / (4 * 2)); // the first of four texts, at its sender alone
+    expect(network.deliveredFraction).toBe(1 / (4 * 2)); // Only the sender has the first of four messages.
   });
 
-  test('goes on though a node crashes before it could publish its message', async () => {
+  test("continues the run if a node crashes before it can publish its message", async () => {
     const { report, result } = await run(
       `${RING}timeline: [{at: 10 ms, crash: n1}]`.replace('warmUp: 300 ms', 'warmUp: 0 ms'),
     );
     expect([report.rumors, result.outcome]).toEqual([1, 'PASS']);
   });
 
-  test('goes on though disks are full for a while, and everything published comes to everybody', async () => {
+  test("continues the run while disks are full and delivers every accepted message", async () => {
     const { report, result } = await run(`
 nodes: 3
 topology: line
@@ -114,7 +114,7 @@ assert: [noneLost]`);
   });
 
   test.each([1, 2, 3, 4])(
-    'goes on without the nodes that a failing disk stops, whatever is planned for them: seed %s',
+    "continues the run if the timeline refers to nodes that a disk failure stopped (seed %s)",
     async (seed) => {
       const scenario = read(`
 nodes: 4
@@ -130,7 +130,7 @@ assert: [inOrder]`);
     },
   );
 
-  test.each([2, 3])('goes on where the disk fails under a text that was just published: seed %s', async (seed) => {
+  test.each([2, 3])("continues the run if a disk fails while a message is being published (seed %s)", async (seed) => {
     const scenario = read(`
 nodes: 4
 topology: complete
@@ -142,7 +142,7 @@ assert: [inOrder]`);
     expect(result.failures).toEqual([]);
   });
 
-  test('says what broke, with what was measured', async () => {
+  test("reports the result and the measured value of each assertion", async () => {
     const { assertionResults } = await run(`
 nodes: 6
 topology: ring
@@ -154,18 +154,18 @@ assert: [noneLost, {delivered: {to: n3, within: 5 s}}, {delivered: {to: n3, by: 
 `);
     expect(
       assertionResults.map(
-        ({ assertion, passed, measured }) => `${passed ? 'kept' : 'broken'}: ${assertion} (${measured})`,
+        ({ assertion, passed, measured }) => `${passed ? 'passed' : 'failed'}: ${assertion} (${measured})`,
       ),
     ).toEqual([
-      'broken: no messages lost (50%, 3 of 6 deliveries missing: message 1 from n1 never reached n4, n5, n6)',
-      expect.stringMatching(/^kept: delivered to n3 within 5000 ms \(100%, last delivery after \d{2,3} ms\)$/),
-      expect.stringMatching(/^kept: delivered to n3 by 4000 ms \(100%, last delivery at 1\d{3} ms\)$/),
-      'kept: coverage of all at 5000 ms at most 50% (50%)',
-      'broken: residue at most 10% (50%)',
+      'failed: no messages lost (50%, 3 of 6 deliveries missing: message 1 from n1 never reached n4, n5, n6)',
+      expect.stringMatching(/^passed: delivered to n3 within 5000 ms \(100%, last delivery after \d{2,3} ms\)$/),
+      expect.stringMatching(/^passed: delivered to n3 by 4000 ms \(100%, last delivery at 1\d{3} ms\)$/),
+      'passed: coverage of all at 5000 ms at most 50% (50%)',
+      'failed: residue at most 10% (50%)',
     ]);
   });
 
-  test('a message due at a node that is down is left out, and the run goes on', async () => {
+  test("skips a workload message whose sender is down", async () => {
     const { report } = await run(`
 nodes: 4
 topology: ring
@@ -182,7 +182,7 @@ const scenarioOf = (topology: string, strategy = 'simple') =>
   );
 
 test.each(['line', 'star', 'ring', 'tree', '[[a, b], [b, c], [c, a], [d, e]]'])(
-  'texts of simple mode come to rest in a network: %s',
+  "openNetwork accepts simple mode in a topology in which forwarding terminates: %s",
   async (topology) => {
     const { report } = await playOnce(scenarioOf(topology));
     expect(report.traffic.find(({ kind }) => kind === 'simple')?.packets).toBeGreaterThan(0);
@@ -194,14 +194,14 @@ test.each([
   'complete',
   '[[a, b], [b, c], [c, a], [c, d], [d, e]]',
   '[[d, e], [a, b], [b, c], [c, a], [a, d]]',
-])('links among which they would not are refused: %s', async (topology) => {
+])("openNetwork rejects simple mode in a topology in which messages would circulate forever: %s", async (topology) => {
   expect((await refusal(openNetwork(scenarioOf(topology)))).message).toMatch(
     /^in simple mode, messages would multiply and circulate forever/,
   );
   await (await openNetwork(scenarioOf(topology, 'mongering'))).close();
 });
 
-/** Two networks that never meet, in one file. */
+/** A network with two disconnected components, the a nodes and the b nodes. */
 const FILE = `
 nodes: [a1, a2, a3, b1, b2, b3, b4]
 topology: [[a1, a2], [a2, a3], [b1, b2], [b2, b3], [b3, b4], [b4, b1]]
@@ -223,7 +223,7 @@ timeline:
 end: 6 s
 `;
 
-/** Each datagram between two of the nodes b1 to b4: when, what and how long it takes. */
+/** Runs a network file and returns the time, kind, size and delay of each datagram between the nodes b1 to b4. */
 async function datagramsAmongB(file: string): Promise<string[]> {
   const network = await openNetwork(read(file), { seed: 5 });
   const { names } = network.engine;
@@ -237,23 +237,23 @@ async function datagramsAmongB(file: string): Promise<string[]> {
   return lines;
 }
 
-describe('the random draws of a run', async () => {
+describe("independence of random sequences", async () => {
   const datagrams = await datagramsAmongB(FILE);
 
   test.each<[string, string | RegExp, string]>([
     ['a fault', '  - { loss: 30%, on: [a2] }\n', ''],
-    ['a fault of the timeline', '  - { at: 1 s, loss: 50%, for: 1 s, on: [a1] }\n', ''],
+    ['a timeline fault', '  - { at: 1 s, loss: 50%, for: 1 s, on: [a1] }\n', ''],
     ['a message', '  - { at: 2 s, publish: { from: a2, text: hello } }\n', ''],
     ['a workload', '  - { from: [a1], poisson: 300 ms }\n', ''],
     ['churn', '  - { crashes: { every: 1 s, downtime: 200 ms }, nodes: [a3], until: 5 s }\n', ''],
     ['a link', '[a2, a3], ', ''],
-  ])('stay the same for all others when %s is taken away', async (_name, part, instead) => {
+  ])("removing %s from one component does not change the traffic in the other", async (_name, part, instead) => {
     expect(FILE).toContain(part);
     expect(datagrams.length).toBeGreaterThan(500);
     expect(await datagramsAmongB(FILE.replace(part, instead))).toEqual(datagrams);
   });
 
-  test('stay the same for all others when the first node is taken away, though all numbers of nodes change', async () => {
+  test("removing the first node does not change the other component's traffic, although node indexes shift", async () => {
     const few = FILE.replace('[a1, a2, a3, b1', '[a2, a3, b1')
       .replace('[a1, a2], ', '')
       .replaceAll(/.*\[a1\].*\n/g, '');
@@ -262,20 +262,20 @@ describe('the random draws of a run', async () => {
   });
 });
 
-describe('a random sender', () => {
+describe("NodePicker", () => {
   const draws = (names: readonly string[], down: readonly string[] = []) => {
     const nodes = new NodeDraw({ names, state: (node) => (down.includes(names[node] as string) ? 'down' : 'up') });
     return Array.from({ length: 6_000 }, (_, at) => names[nodes.draw(new Random(at)) as number]);
   };
   const NAMES = ['n1', 'n2', 'n3', 'n4', 'n5', 'n6'];
 
-  test('is each node as often as any other', () => {
+  test("picks every node with equal probability", () => {
     const drawn = draws(NAMES);
     for (const name of NAMES)
       expect(Math.abs(drawn.filter((each) => each === name).length - 1_000)).toBeLessThan(4.5 * Math.sqrt(833));
   });
 
-  test('changes only where it was a node that is down or missing', () => {
+  test("changes only the picks that had selected a node that is now down or removed", () => {
     const drawn = draws(NAMES);
     const others = drawn.filter((each) => each !== 'n2');
     for (const fewer of [draws(NAMES, ['n2']), draws(NAMES.toSpliced(1, 1))]) {

@@ -1,4 +1,4 @@
-// Charts of values over time: delivery coverage, and the measures that a custom strategy records.
+// Charts of values over time: delivery coverage, and the custom metrics that a strategy records.
 import * as Plot from '@observablehq/plot';
 import { formatNumber, formatPercent } from '../../../core/format.js';
 import { valueAxis } from './axes.js';
@@ -9,7 +9,7 @@ import { color, seriesStyle } from './theme.js';
 export interface CoverageCurve {
   /** Times in milliseconds. */
   readonly times: readonly number[];
-  /** Fractions from 0 to 1, or values of a measure. */
+  /** Coverage fractions from 0 to 1, or the values of a custom metric. */
   readonly mean: readonly number[];
   /** Lower and upper percentiles over several runs or nodes. */
   readonly low?: readonly number[];
@@ -24,7 +24,7 @@ export interface ChartEvent {
 }
 
 const EVENT_ROW_HEIGHT_PX = 14;
-/** Longer labels end in an ellipsis. The tooltip of the line shows the full text. */
+/** Maximum width of an event label. Longer labels end in an ellipsis, and the tooltip shows the full text. */
 const MAX_EVENT_LABEL_EM = 26;
 
 /**
@@ -41,7 +41,7 @@ export function coverageComparison(curves: readonly CoverageCurve[], lowerBound:
   return renderCoverage('Delivery coverage over time, by strategy', curves, lowerBound, []);
 }
 
-/** Renders a measure over the duration of a run. */
+/** Renders a custom metric over the duration of a run. */
 export function measureChart(name: string, curve: CoverageCurve): string {
   return renderChart(`${name} over time`, {
     x: { label: 's', domain: [0, curve.times.at(-1) || 1], tickFormat: (ms: number) => formatNumber(ms / 1_000) },

@@ -1,4 +1,5 @@
-// Pictures of nodes and links: the tree along which a rumor spread, and the map of a network.
+// SVG diagrams of nodes and links: the propagation tree of a rumor (radial layout) and the map of a network
+// (force-directed layout).
 import {
   forceCenter,
   forceLink,
@@ -16,20 +17,25 @@ import { LabelPlacer, placesAround } from './labels.js';
 export interface Infection {
   readonly node: string;
   readonly from: string | undefined;
-  /** ms since publication. */
+  /** Time since the rumor was published, in milliseconds. */
   readonly at: number;
 }
 
-/** More cannot be distinguished in a chart of this size. */
+/** Maximum number of nodes in a propagation tree. Larger trees are unreadable at this size. */
 export const MOST_INFECTIONS = 3_000;
-/** Pixels. */
+/** Width and height of a diagram. */
 const SIDE = 720;
+/** Node names are drawn only in diagrams with at most this many nodes. */
 const NAMED = 60;
 
-/** `x` is the angle from the top in radians, `y` the distance from the middle. */
+/** A tree node in polar coordinates: `x` is the angle from the top in radians, and `y` is the radius in pixels. */
 type PlacedNode = HierarchyPointNode<Infection>;
 
-/** Lays out the tree along which a rumor spread: its source in the middle, each hop on a ring around it. Throws where it is no tree. */
+/**
+ * Lays out a propagation tree radially, with the origin at the center and one ring per hop.
+ *
+ * @throws Error if the deliveries do not form a tree.
+ */
 export function placeInfections(infections: readonly Infection[], radius: number): PlacedNode {
   const root = stratify<Infection>()
     .id(({ node }) => node)
@@ -39,7 +45,7 @@ export function placeInfections(infections: readonly Infection[], radius: number
     .separation((a, b) => (a.parent === b.parent ? 1 : 2) / Math.max(1, a.depth))(root);
 }
 
-/** A chart of the tree along which a rumor spread: later deliveries are paler. */
+/** Renders the propagation tree of a rumor as SVG. Nodes that received the rumor later are paler. */
 export function infectionTree(infections: readonly Infection[]): string {
   const radius = SIDE / 2 - 46;
   const placed = placeInfections(infections, radius);
@@ -53,19 +59,18 @@ export function infectionTree(infections: readonly Infection[]): string {
   );
 }
 
-/** A node in a picture, in pixels from its middle. */
+/** A node in a diagram. Coordinates are in pixels, relative to the center. */
 interface Dot {
   readonly name: string;
   readonly x: number;
   readonly y: number;
   readonly radius: number;
-  /** Attributes of SVG. */
+  /** SVG attributes that style the circle. */
   readonly look: string;
-  /** Shown where the reader points. */
   readonly words: string;
 }
 
-/** `links`: as path data. Few nodes have their names beside them. */
+/** Renders dots and links on top of the `background` markup. `links` is SVG path data. */
 function picture(about: string, ground: string, links: string, dots: readonly Dot[]): string {
   const placer = new LabelPlacer({ left: -SIDE / 2, right: SIDE / 2, top: -SIDE / 2, bottom: SIDE / 2 });
   const circles = dots.map(({ x, y, radius, look, words }) => {
@@ -84,7 +89,7 @@ function rings(hops: number, radius: number): string {
   ).join('');
 }
 
-/** For each delivery the path that draws it: it leaves one ring and comes to the next at right angles. */
+/** Returns the SVG path data of each tree edge. An edge is a Bézier curve that meets both rings at right angles. */
 export function linkPaths(links: readonly HierarchyPointLink<Infection>[]): string[] {
   return links.map(({ source, target }) => {
     const middle = (source.y + target.y) / 2;
@@ -107,21 +112,25 @@ function toDot({ data, depth, x: angle, y: distance }: PlacedNode, last: number)
   return { name: data.node, x, y, radius: depth === 0 ? 6 : 3.5, look, words };
 }
 
+/** A node on the network map. */
 export interface MapNode {
   readonly name: string;
-  /** ms until it had everything; undefined: never. */
+  /**
+   * Highest latency with which the node received a rumor, in milliseconds. Undefined if the node is missing a rumor or
+   * no rumors were published.
+   */
   readonly reached: number | undefined;
 }
 
 interface Placed extends SimulationNodeDatum, MapNode {}
 
-/** Most nodes of a map: more take long to lay out and cannot be distinguished. */
+/** Maximum number of nodes on a map. Larger maps are slow to lay out and unreadable. */
 export const MOST_MAPPED = 400;
 const STEPS = 300;
-/** Pixels. */
+/** Space between the outermost nodes and the edge of the map. */
 const EDGE = 30;
 
-/** A map of the network, laid out by forces between its nodes, each colored by when it was reached. The same network gives the same map. */
+/** Renders a network as SVG with a deterministic force-directed layout. Nodes are colored by delivery latency. */
 export function networkMap(nodes: readonly MapNode[], links: readonly (readonly [number, number])[]): string {
   const placed = layOut(nodes, links);
   const last = nodes.reduce((latest, { reached }) => Math.max(latest, reached ?? 0), 1);
@@ -138,7 +147,7 @@ export function networkMap(nodes: readonly MapNode[], links: readonly (readonly 
   return picture('Network map with nodes colored by delivery time', '', lines, dots);
 }
 
-/** Scaled to the size of the picture. */
+/** Runs the force simulation and scales the resulting positions to fit the diagram. */
 function layOut(nodes: readonly MapNode[], links: readonly (readonly [number, number])[]): Placed[] {
   const placed: Placed[] = nodes.map((node) => ({ ...node }));
   const ties: SimulationLinkDatum<Placed>[] = links.map(([source, target]) => ({ source, target }));

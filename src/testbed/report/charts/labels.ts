@@ -1,7 +1,7 @@
 // Text measurement and label placement. There is no browser to measure text, so widths are estimates.
 import { coordinate, escapeMarkup } from '../format.js';
 
-/** Where a text may stand: `x` is its beginning, middle or end, `y` its base line, in pixels. */
+/** A candidate position for a label, in pixels. `x` is the position of the text anchor, and `y` is the baseline. */
 interface LabelPlace {
   readonly x: number;
   readonly y: number;
@@ -15,9 +15,9 @@ interface Box {
   readonly bottom: number;
 }
 
-/** Pixels of a character in the font of charts, whose fonts differ from reader to reader: those of a wide one. */
+/** Estimated width of a character. Readers have different fonts, so the estimate assumes a wide font. */
 const NARROW = 7.6;
-/** Of a Chinese, Japanese or Korean character. */
+/** Estimated width of a Chinese, Japanese or Korean character. */
 const WIDE = 12.5;
 const ASCENT = 10;
 const DESCENT = 3;
@@ -27,14 +27,14 @@ export function estimateTextWidth(label: string): number {
   return Array.from(label).reduce((sum, character) => sum + (character >= '\u2e80' ? WIDE : NARROW), 0);
 }
 
-/** Places the labels of a chart so that none covers another one or leaves the chart. */
+/** Places labels greedily so that they do not overlap each other or extend beyond the chart. */
 export class LabelPlacer {
   private readonly taken: Box[] = [];
 
-  /** `area`: of the chart, in pixels. */
+  /** @param area Bounds of the chart, in pixels. */
   constructor(private readonly area: Box) {}
 
-  /** The label at the first of `places` that is free; empty where none is. */
+  /** Returns an SVG text element at the first free position, or an empty string if no position is free. */
   place(label: string, look: string, places: Iterable<LabelPlace>): string {
     for (const { x, y, anchor } of places) {
       const box = boxOf(label, { x, y, anchor });
@@ -46,7 +46,7 @@ export class LabelPlacer {
   }
 }
 
-/** Above, below, right and left of a dot. */
+/** Returns the candidate label positions above, below, to the right and to the left of a dot. */
 export function placesAround(x: number, y: number): LabelPlace[] {
   return [
     { x, y: y - 9, anchor: 'middle' },

@@ -1,12 +1,16 @@
-// A picture of datagrams between a few nodes, one below the other: for the smallest case of a failure, and for the guide.
+// Renders sequence diagrams of the datagrams that a few nodes exchange. The diagrams illustrate counterexamples and the
+// user guide.
 import { escapeMarkup } from '../format.js';
 
-/** A datagram, or without `to` a note at a node. */
+/** One row of a sequence diagram: a datagram, or a note on a node's lifeline if `to` is undefined. */
 export interface SequenceStep {
   readonly from: string;
   readonly to?: string | undefined;
   readonly text: string;
-  /** `lost`: it ends half-way, at a cross. `wrong` and `correct` have colors of their own. */
+  /**
+   * A `lost` arrow ends in a cross before it reaches the receiver. `wrong` arrows are red, and `correct` arrows are
+   * green.
+   */
   readonly look?: 'given' | 'lost' | 'wrong' | 'correct' | undefined;
 }
 
@@ -16,7 +20,7 @@ export interface Sequence {
   readonly steps: readonly SequenceStep[];
 }
 
-/** Pixels: the least ones between two nodes and beside them, those above the first step, of a step, and of a letter. */
+/** Minimum distance between two lifelines. */
 const BETWEEN = 210;
 const MARGIN = 80;
 const TOP = 62;
@@ -49,7 +53,7 @@ text { fill: #1b2733; text-anchor: middle }
 }
 </style>`;
 
-/** An SVG file of its own, for light and dark screens. */
+/** Renders a sequence diagram as a standalone SVG document that supports light and dark color schemes. */
 export function sequencePicture({ about, nodes, steps }: Sequence): string {
   const widest = (isMeant: (step: SequenceStep) => boolean): number =>
     Math.max(0, ...steps.filter(isMeant).map(({ text }) => text.length * LETTER + 16));
@@ -86,7 +90,7 @@ function note(x: number, y: number, text: string): string {
   return `<rect class="note" x="${x - width / 2}" y="${y - 17}" width="${width}" height="24" rx="4"/><text x="${x}" y="${y}">${escapeMarkup(text)}</text>`;
 }
 
-/** `between`: pixels from one node to the next. */
+/** Renders a labeled arrow between two x coordinates. `spacing` is the distance between lifelines, in pixels. */
 function arrow(
   [from, to]: readonly [number, number],
   between: number,

@@ -1,3 +1,5 @@
+// The HTML report of a strategy comparison: a table of metrics, overlaid coverage curves, and each strategy's results.
+
 import { formatCount } from '../../../core/format.js';
 import { coverageComparison } from '../charts/coverage.js';
 import { infectionTree } from '../charts/graphs.js';
@@ -20,7 +22,7 @@ import {
 
 type Strategies = readonly [StrategyRuns, ...StrategyRuns[]];
 
-/** Dissemination strategies side by side as one HTML file, which loads nothing else. */
+/** Renders a self-contained HTML page that compares dissemination strategies side by side. */
 export function comparisonPage(strategies: Strategies, provenance: Provenance): string {
   const [first] = strategies;
   const sections = [
@@ -69,10 +71,10 @@ function keyMarkup({ title }: StrategyRuns, place: number): string {
   return `<span class="${seriesClass(place)} key">${escapeMarkup(title)}</span>`;
 }
 
-/** In rem: columns differ in width, and bars are to be compared. */
+/** Width of the longest bar. The width is absolute so that bars are comparable across columns of different widths. */
 const LONGEST_BAR = 7;
 
-/** A row with a bar for each strategy: the longest is that of the largest value. */
+/** Renders the table row of one metric, with a bar per strategy. Bars are scaled relative to the largest median. */
 function measureMarkup({ measure, values, bound }: ComparisonRow): string {
   const most = Math.max(...values.map(({ over: { median } }) => (Number.isFinite(median) ? median : 0)));
   const cells = values.map(({ over, text, isBest }, place) => {
@@ -101,7 +103,7 @@ function coverageSection(strategies: Strategies): Section {
   };
 }
 
-/** The way of the first rumor, which all strategies got from the same node. */
+/** Renders each strategy's propagation tree of the first rumor, which has the same origin under every strategy. */
 function infectionSection(strategies: Strategies): Section | undefined {
   const trees = strategies.flatMap((strategy, place) => {
     const infection = strategy.chartData?.infection;
@@ -115,7 +117,7 @@ function infectionSection(strategies: Strategies): Section | undefined {
   return { heading: 'Propagation trees', caption, content: `<div class="beside">${trees.join('')}</div>` };
 }
 
-/** What one strategy has recorded, its assertions, requirements and runs, as on a page of its own. */
+/** Returns the sections of one strategy's own results, with the strategy's name appended to each heading. */
 function resultSections(strategy: StrategyRuns): Section[] {
   return [recordedSection, assertionsSection, requirementsSection, machineSection, runsSection].flatMap((make) => {
     const section = make(strategy);

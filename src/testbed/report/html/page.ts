@@ -1,16 +1,16 @@
-// Reports as one HTML file that needs nothing else: its frame, its tables and its style.
+// Building blocks for self-contained HTML reports: the page layout, tables and the style sheet.
 import type { Scenario } from '../../scenario/scenario.js';
 import { THEME_STYLE } from '../charts/theme.js';
 import { escapeMarkup } from '../format.js';
 
-/** A part of a page. Caption and content are markup, the heading is text. */
+/** A section of a page. `caption` and `content` are HTML, whereas `heading` is plain text. */
 export interface Section {
   readonly heading: string;
   readonly content: string;
   readonly caption?: string;
 }
 
-/** An HTML page in one file, which loads nothing else. Sections that are undefined have nothing to show. */
+/** Renders an HTML page that loads no external resources. Undefined sections are skipped. */
 export function htmlPage(title: string, lead: string, sections: readonly (Section | undefined)[]): string {
   return `<!doctype html>
 <html lang="en"><head><meta charset="utf-8"><meta name="viewport" content="width=device-width,initial-scale=1">
@@ -29,12 +29,12 @@ function sectionMarkup({ heading, content, caption }: Section): string {
   return `<section><h2>${escapeMarkup(heading)}</h2>${caption === undefined ? '' : `<p class="quiet">${caption}</p>`}\n${content}</section>`;
 }
 
-/** How a page was made, so that it can be made again. */
+/** Renders the version and command line with which a report can be reproduced. */
 export function provenanceMarkup(provenance: string): string {
   return `<p class="quiet"><code>${escapeMarkup(provenance)}</code></p>`;
 }
 
-/** A table of texts, which are escaped. `bounds`: a last row with lower bounds. */
+/** Renders a table of plain-text cells. `bounds` is an optional highlighted last row that contains lower bounds. */
 export function htmlTable(
   heads: readonly string[],
   rows: readonly (readonly string[])[],
@@ -47,12 +47,12 @@ export function htmlTable(
   return `<div class="scroll" tabindex="0"><table><thead>${head}</thead><tbody>${body}</tbody></table></div>`;
 }
 
-/** The page of external programs that do not build or start. */
+/** Renders the HTML report for a scenario whose external programs failed to build or start. */
 export function unstartedPage({ name }: Scenario, why: string): string {
   return htmlPage(`${name}: FAIL`, `<pre>${escapeMarkup(why)}</pre>`, []);
 }
 
-/** The style sheet of pages and their charts, for light and dark screens and for paper. */
+/** Style sheet for reports and their charts. It supports light and dark color schemes and printing. */
 const STYLE = `
 ${THEME_STYLE}
 body{background:var(--ground);color:var(--text);font:15px/1.5 system-ui,sans-serif;max-width:780px;margin:2rem auto;padding:0 1rem}
@@ -85,28 +85,28 @@ input{font:inherit;color:inherit;background:none;border:1px solid var(--quiet);b
 @media print{body{margin:0;max-width:none}h2{break-after:avoid}figure{break-inside:avoid}}
 `;
 
-/** A cell of a table that can be sorted. */
+/** A cell of a sortable table. */
 interface SortableCell {
   readonly text: string;
-  /** What it is sorted by; its text unless given. */
+  /** Numeric sort key. If omitted, the cell is sorted by its text. */
   readonly value?: number;
-  /** Markup in place of the text. */
+  /** HTML to display instead of `text`. */
   readonly markup?: string;
 }
 
 export interface SortableRow {
   readonly cells: readonly SortableCell[];
-  /** Words by which the row is found, besides those of its cells. */
+  /** Additional words that the filter matches, besides the text of the cells. */
   readonly keywords: string;
 }
 
 interface Column {
   readonly name: string;
-  /** Texts stand on the left, numbers on the right. */
+  /** Whether the column is left-aligned text. By default, columns are right-aligned numbers. */
   readonly isText?: boolean;
 }
 
-/** A table with a field that filters its rows. A click on the name of a column sorts by it, another one the other way round. */
+/** Renders a table with a filter field. Clicking a heading sorts by that column; clicking again reverses the order. */
 export function sortableTable(columns: readonly Column[], rows: readonly SortableRow[]): string {
   const head = columns
     .map(({ name, isText }) => `<th scope="col"${look(isText)}><button>${escapeMarkup(name)}</button></th>`)
@@ -126,7 +126,7 @@ function look(isText: boolean | undefined): string {
   return isText === true ? ' class="text"' : '';
 }
 
-/** In the page: sorts and filters the table. A button elsewhere with `data-filter` fills in the field. */
+/** Inline script that sorts and filters the table. Any button with a `data-filter` attribute sets the filter. */
 const SCRIPT = `
 const [table, field, shown] = ['.class table', '.class input', '.class [role=status]'].map((each) => document.querySelector(each));
 const [body] = table.tBodies, heads = [...table.tHead.rows[0].cells];

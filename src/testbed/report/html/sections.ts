@@ -1,4 +1,5 @@
-// The parts of a report's page, each a heading with tables or pictures, or undefined where there is nothing to show.
+// The HTML report of a scenario's runs. Each section function returns a heading with tables or charts, or undefined if
+// the section has no data.
 
 import { formatCount, formatNumber, formatPercent } from '../../../core/format.js';
 import { formatSeconds } from '../../checker/format.js';
@@ -26,10 +27,10 @@ import {
 } from '../results.js';
 import { htmlPage, htmlTable, provenanceMarkup, type Section } from './page.js';
 
-/** Most reasons shown at the top. */
+/** Maximum number of failure reasons listed at the top of the page. */
 const MOST_REASONS = 20;
 
-/** The report of one or more runs as one HTML file, which loads nothing else. */
+/** Renders the report of one or more runs as a self-contained HTML page. */
 export function reportPage(strategy: StrategyRuns, provenance: Provenance): string {
   const sections = [
     assertionsSection,
@@ -54,7 +55,9 @@ function leadMarkup(strategy: StrategyRuns): string {
   return outcomeMarkup(strategy) + [facts, ...remarksOnOrder(strategy.runs)].map((line) => `<p>${line}</p>`).join('');
 }
 
-/** Empty for a network of which nothing was judged: an emulated one without assertions. */
+/**
+ * Renders the outcome and the failure reasons. Empty if nothing was checked, as in an emulated run without assertions.
+ */
 function outcomeMarkup({ runs, passRate }: StrategyRuns): string {
   const { assertionResults, result } = runs[0];
   const isJudged =
@@ -87,7 +90,7 @@ export function assertionsSection({ runs }: StrategyRuns): Section | undefined {
   };
 }
 
-/** The requirements that were checked, and the nodes that broke them. */
+/** Lists the protocol requirements that were checked and the nodes that violated them. */
 export function requirementsSection({ runs }: StrategyRuns): Section | undefined {
   const results = runs.map(({ result }) => result);
   const ids = [
@@ -112,7 +115,7 @@ export function requirementsSection({ runs }: StrategyRuns): Section | undefined
   return { heading: 'Protocol requirements', content, caption: 'Checked against the traffic of all runs.' };
 }
 
-/** The load of the machine in the first run. */
+/** Reports the machine load during the first run. */
 export function machineSection({ runs }: StrategyRuns): Section | undefined {
   const report = runs[0].result.machine;
   if (report === undefined) return undefined;
@@ -143,7 +146,7 @@ function violationMarkup(violation: Violation): string {
   return `<h3>${escapeMarkup(title)}</h3>${evidenceTable(evidenceItems(violation))}`;
 }
 
-/** What the dissemination strategy has recorded. */
+/** Renders the custom metrics that the dissemination strategy recorded. */
 export function recordedSection({ runs }: StrategyRuns): Section | undefined {
   const [heads = [], ...rows] = measureTable(runs);
   if (rows.length === 0) return undefined;
@@ -184,7 +187,12 @@ function coverageTable(runs: StrategyRuns['runs'], bound: number): string {
   return htmlTable(['delivered', 'p10', 'median', 'p90'], times, ['lower bound', '', formatValue(bound, ' ms'), '']);
 }
 
-/** The mean of the runs and, where there are several, the tenth and ninetieth percentile. `end`: ms; the last delivery unless given. */
+/**
+ * Returns the mean coverage curve of the runs. If there are several runs, the curve includes the 10th and 90th
+ * percentiles.
+ *
+ * @param end End of the curve, in milliseconds. Defaults to the highest delivery latency.
+ */
 export function curveOver(runs: Reports, end?: number): CoverageCurve {
   const { step, mean: shares, p10, p90 } = curveOf(runs, end);
   const curve = { times: [0, ...shares.map((_, at) => (at + 1) * step)], mean: [0, ...shares] };
@@ -280,7 +288,7 @@ export function runsSection({ runs: all }: StrategyRuns): Section | undefined {
   };
 }
 
-/** The files that the runs were made from, so that they can be repeated. */
+/** Lists the input files that are needed to reproduce the runs. */
 export function filesSection({ scenario }: StrategyRuns, { files }: Provenance): Section | undefined {
   if (files.length === 0) return undefined;
   const remarks = notesOf(scenario)
@@ -300,7 +308,7 @@ function fileMarkup({ path, bytes, sha256, text }: SourceFile): string {
     : `<details><summary>${title}</summary><pre>${escapeMarkup(text)}</pre></details>`;
 }
 
-/** Datagrams and printed lines, in order of time. */
+/** Renders the packets and output lines that are the evidence for a violation. */
 export function evidenceTable(items: readonly EvidenceItem[]): string {
   const rows = items.map(({ at, who, says }) => [formatSeconds(at), who.replace('->', '→'), says]);
   return `<div class="words">${htmlTable(['time', 'node', 'packet or output line'], rows)}</div>`;

@@ -12,7 +12,7 @@ import {
   type SweepRun,
 } from './measures.js';
 
-/** All runs of a sweep as CSV: a row for each, by combination and seed. */
+/** Formats runs.csv, which has one row per run, ordered by combination and then by seed. */
 export function runsCsv({ parameters, combinations }: SweepResults): string {
   const columns = [...SWEEP_MEASURES, ...recordedMeasures(combinations)].map(({ column }) => column);
   const heads = [...parameters.map(({ column }) => column), 'seed', 'outcome', 'failures', ...columns];
@@ -23,7 +23,10 @@ export function runsCsv({ parameters, combinations }: SweepResults): string {
   return formatCsv([heads, ...rows]);
 }
 
-/** The medians of a sweep as CSV: a row for each combination, with the columns of its runs. Bounds of intervals end in `_low` and `_high`, means in `_mean`. */
+/**
+ * Formats medians.csv, which has one row per combination. Each metric has a column for its median, `_low` and `_high`
+ * columns for the confidence interval, and a `_mean` column.
+ */
 export function mediansCsv({ parameters, combinations, recorded }: SweepMedians): string {
   const columns = [...SWEEP_MEASURES, ...recorded].map(({ column }) => column);
   const heads = [

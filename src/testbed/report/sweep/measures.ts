@@ -1,19 +1,21 @@
-// The numbers by which the runs of a sweep are compared: medians with an interval of 95 %, as exact as the runs allow.
+// The metrics and statistics of a sweep. The runs of each parameter combination are summarized by their median and a
+// distribution-free 95% confidence interval. This file also contains the stopping rule for sweeps that run until a
+// target precision is reached.
 import type { Outcome } from '../../checker/result.js';
 import { mean, percentile } from '../../recording/statistics.js';
 import { formatValue } from '../format.js';
 import { type PassRate, passRateOf, type SummaryNumber } from '../results.js';
 
-/** A number by which the runs of a sweep are compared: a column of its tables, and a picture. The less the better. */
+/** A metric that a sweep reports as a table column and a chart. Lower values are better. */
 interface SweepMeasure {
-  /** Of a time it ends in `_ms`. */
+  /** CSV column name. The names of durations end in `_ms`. */
   readonly column: string;
-  /** For people, without the unit. */
+  /** Human-readable name, without the unit. */
   readonly title: string;
   readonly number: SummaryNumber;
 }
 
-/** In the order of the columns. */
+/** The built-in sweep metrics, in column order. */
 export const SWEEP_MEASURES = [
   { column: 'time_to_50_ms', title: 'time to 50% coverage', number: 'timeTo50' },
   { column: 'time_to_95_ms', title: 'time to 95% coverage', number: 'timeTo95' },
@@ -50,16 +52,16 @@ type MeasureColumn = (typeof SWEEP_MEASURES)[number]['column'];
 type ByColumn<Value> = Readonly<Record<MeasureColumn, Value> & Record<string, Value>>;
 type MeasureNames = Omit<SweepMeasure, 'number'>;
 
-/** What the dissemination strategy has recorded in any run, by the columns that only such runs have. */
+/** Returns the columns of the custom metrics that the strategy recorded in any run. */
 export function recordedMeasures(combinations: readonly SweepCombination[]): readonly MeasureNames[] {
   const columns = new Set(combinations.flatMap(({ runs }) => runs.flatMap(({ metrics }) => Object.keys(metrics))));
   for (const { column } of SWEEP_MEASURES) columns.delete(column);
   return [...columns].map((column) => ({ column, title: column.replace(/_(mean|variance)$/, ': $1 across nodes') }));
 }
 
-/** A measure as people see it: in a picture, and in a column of a table. */
+/** A metric that is displayed in a sweep's charts and tables. */
 export interface ShownMeasure extends MeasureNames {
-  /** Behind a value, with a space before it where it needs one. */
+  /** Suffix of formatted values, including any leading space. */
   readonly unit: string;
   readonly estimateOf: (combination: CombinationMedians) => Estimate;
 }
@@ -71,7 +73,11 @@ const PASS_RATE: ShownMeasure = {
   estimateOf: ({ rate }) => estimateShare(rate),
 };
 
-/** The share of runs that passed is among them only where one did not, the residue where there is any, and what is of deliveries where there are some. */
+/**
+ * Selects the metrics to display. The pass rate is shown only if some run did not pass, and the residue only if some
+ * median is positive. The built-in metrics are hidden if there are custom metrics and no combination reached 50%
+ * coverage.
+ */
 export function shownMeasures({ combinations, recorded }: SweepMedians): readonly ShownMeasure[] {
   const hasResidue = combinations.some(({ medians: { residue } }) => residue.value > 0);
   const hasDeliveries =
@@ -85,59 +91,65 @@ export function shownMeasures({ combinations, recorded }: SweepMedians): readonl
   return combinations.every(({ rate, runs }) => rate.passed === runs) ? medians : [PASS_RATE, ...medians];
 }
 
-/** In percent. */
+/** Converts a pass rate to an estimate in percent. */
 function estimateShare({ fraction, low, high }: PassRate): Estimate {
   if (fraction === undefined) return { value: Number.NaN, interval: undefined };
   return { value: 100 * fraction, interval: { low: 100 * low, high: 100 * high } };
 }
 
-/** As `410 to 430`, without the unit; empty where there are too few runs for an interval. */
+/** Formats a confidence interval without its unit, for example `410 to 430`. Empty if there is no interval. */
 export function formatInterval({ interval }: Estimate): string {
   return interval === undefined
     ? ''
     : [...new Set([formatValue(interval.low), formatValue(interval.high)])].join(' to ');
 }
 
-/** The measure by which a sweep decides whether it has runs enough. */
+/** The metric whose precision determines when a combination has enough runs. */
 const MAIN_MEASURE: MeasureColumn = 'time_to_100_ms';
 
-/** Runs before which no combination ends. */
+/** Minimum number of runs of a combination before the stopping rule applies. */
 export const LEAST_RUNS = 32;
 
-/** Times that it is decided while the runs double. Each time is another chance for an interval that is narrow by luck. */
+/**
+ * Number of precision checks each time the run count doubles. Checks are rare because each check is another chance to
+ * stop at an interval that is narrow by coincidence.
+ */
 const DECISIONS = 2;
 
 /**
- * Whether a combination has runs enough: the interval of the main measure's median reaches to both sides by no more than a share of the median. `runs`: all
- * of them so far, in the order of their seeds.
+ * Reports whether a combination has enough runs: the half-width of the confidence interval of the stopping metric is at
+ * most `fraction` times its median.
+ *
+ * @param runs All finished runs of the combination, in seed order.
  */
 export function isPreciseEnough(runs: readonly SweepRun[], share: number): boolean {
   if (runs.length < LEAST_RUNS || runs.length % (2 ** Math.floor(Math.log2(runs.length)) / DECISIONS) !== 0)
     return false;
   const { value, interval } = estimateMedian(runs.map(({ metrics }) => metrics[MAIN_MEASURE]));
-  // Also where all of them are Infinity: never is an answer, too.
+  // Equal bounds include the case that both are Infinity, which establishes that the target is never reached.
   return (
     interval !== undefined && (interval.low === interval.high || (interval.high - interval.low) / 2 <= share * value)
   );
 }
 
-/** A value that was estimated from runs, with its 95 % confidence interval; undefined: there are too few runs for one. */
+/** An estimate with its 95% confidence interval. The interval is undefined if there are too few runs. */
 export interface Estimate {
   readonly value: number;
   readonly interval: { readonly low: number; readonly high: number } | undefined;
 }
 
-/** A median, with the mean of the same runs. */
+/** An estimated median, together with the mean of the same runs. */
 export interface EstimatedMedian extends Estimate {
   readonly mean: number;
 }
 
-/** The probability that the true value lies below an interval, and the same above it. */
+/** Maximum probability that the true value lies beyond one given end of a confidence interval. */
 const TAIL = 0.025;
 
 /**
- * The median with an interval between two of the values, which holds for every distribution: each value lies below the true median as often as
- * a coin shows heads. Six values are the fewest that have one. Infinity is a value as any other.
+ * Estimates the median, with a 95% confidence interval based on order statistics. The interval is valid for any
+ * distribution because the number of values below the true median is binomial with p = 0.5. An interval requires at
+ * least six values. Values may be Infinity.
  */
 export function estimateMedian(values: readonly number[]): EstimatedMedian {
   const ascending = Float64Array.from(values).sort();
@@ -149,9 +161,9 @@ export function estimateMedian(values: readonly number[]): EstimatedMedian {
   return { value: percentile(ascending, 0.5), mean: mean(values), interval };
 }
 
-/** The largest k for which fewer than k values lie below the true median with a probability of at most `TAIL`. */
+/** Returns the largest k such that P(fewer than k values are below the true median) is at most `TAIL_PROBABILITY`. */
 function countBeyond(values: number): number {
-  let logarithm = -values * Math.LN2; // of a probability that may be too small for a number
+  let logarithm = -values * Math.LN2; // Work with the logarithm because the binomial probability can underflow.
   let below = Math.exp(logarithm);
   let count = 0;
   while (below <= TAIL) {
@@ -162,7 +174,7 @@ function countBeyond(values: number): number {
   return count;
 }
 
-/** What the runs of one combination have in common. */
+/** Summary statistics of the runs of one parameter combination. */
 export interface CombinationMedians {
   readonly values: SweepCombination['values'];
   readonly runs: number;
@@ -170,13 +182,13 @@ export interface CombinationMedians {
   readonly medians: ByColumn<EstimatedMedian>;
 }
 
-/** A sweep with its medians, from which its tables and pictures are made. */
+/** The summarized results of a sweep, from which its tables and charts are generated. */
 export interface SweepMedians extends Omit<SweepResults, 'combinations'> {
   readonly combinations: readonly CombinationMedians[];
   readonly recorded: readonly MeasureNames[];
 }
 
-/** Combinations without a run are left out. */
+/** Computes the medians of each combination. Combinations without finished runs are omitted. */
 export function mediansOf({ combinations, ...sweep }: SweepResults): SweepMedians {
   const played = combinations.filter(({ runs }) => runs.length > 0);
   const recorded = recordedMeasures(played);
@@ -202,39 +214,39 @@ function combinationMedians({ values, runs }: SweepCombination, columns: readonl
 
 /** A parameter that a sweep varies. */
 export interface SweepParameter {
-  /** As the user names it, for example `loss`. */
+  /** Name as the user wrote it, for example `loss`. */
   readonly name: string;
-  /** Of the tables: with the unit at its end where values have one. */
+  /** CSV column name, with a unit suffix if the values have a unit. */
   readonly column: string;
-  /** As the user writes them, in that order. */
+  /** The values as the user wrote them, in the original order. */
   readonly values: readonly string[];
-  /** The same values as cells of the tables: in the unit of the column, without it. */
+  /** The values as CSV cells, converted to the unit of the column. */
   readonly cells: readonly string[];
 }
 
-/** A run of a sweep. */
+/** The result of one run of a sweep. */
 export interface SweepRun {
   readonly seed: number;
   readonly outcome: Outcome;
-  /** The broken assertions, and what failed besides: a line each. */
+  /** Descriptions of the failed assertions and of any other failures. */
   readonly failures: readonly string[];
-  /** Infinity: not reached. */
+  /** Metric values by column name. Infinity means that the run never reached the target. */
   readonly metrics: ByColumn<number>;
 }
 
-/** One value of each parameter, with the runs that were played with them. */
+/** One value of each parameter, and the runs that used those values. */
 export interface SweepCombination {
-  /** In the order of the parameters, as the user writes them. */
+  /** Parameter values as the user wrote them, in parameter order. */
   readonly values: readonly string[];
-  /** In the order of their seeds. */
+  /** Finished runs, in seed order. */
   readonly runs: readonly SweepRun[];
 }
 
-/** Everything that a sweep has measured. */
+/** The results of all finished runs of a sweep. */
 export interface SweepResults {
-  /** Of the network. */
+  /** Name of the network. */
   readonly title: string;
-  /** Version and command, with which the runs can be repeated. */
+  /** Version and command line with which the sweep can be reproduced. */
   readonly provenance: string;
   readonly parameters: readonly SweepParameter[];
   readonly combinations: readonly SweepCombination[];

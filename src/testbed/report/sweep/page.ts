@@ -1,4 +1,5 @@
-// The page of a sweep: its settings in a table, and for each measure a chart of medians, with their intervals, over one parameter.
+// The HTML report of a sweep. For each metric, the page plots medians and confidence intervals against one parameter. A
+// sortable table lists all combinations.
 
 import { formatCount } from '../../../core/format.js';
 import { type MedianPoint, medianCharts } from '../charts/medians.js';
@@ -15,7 +16,7 @@ import {
   shownMeasures,
 } from './measures.js';
 
-/** The medians of a sweep as one HTML file with pictures, which loads nothing else. */
+/** Renders the medians of a sweep as a self-contained HTML page. */
 export function sweepPage(sweep: SweepMedians): string {
   const layout = layOutCharts(sweep.parameters);
   const measures = shownMeasures(sweep);
@@ -65,7 +66,7 @@ function rowOf(combination: CombinationMedians, measures: readonly ShownMeasure[
   };
 }
 
-/** The pictures of a measure: one for each combination of the parameters that are neither on the axis nor lines. */
+/** Renders the charts of one metric, with one panel per combination of the parameters in `layout.panels`. */
 function measureSection(sweep: SweepMedians, layout: ChartLayout, measure: ShownMeasure): Section {
   const { parameters, combinations } = sweep;
   const panels = panelsOf(sweep, layout);
@@ -98,7 +99,7 @@ function capitalize(text: string): string {
   return text.charAt(0).toUpperCase() + text.slice(1);
 }
 
-/** The combinations of each picture, by its title. */
+/** Groups the combinations by panel. The keys are the panel titles. */
 function panelsOf(
   { parameters, combinations }: SweepMedians,
   { panels }: ChartLayout,
@@ -111,7 +112,7 @@ function panelsOf(
   return all;
 }
 
-/** As `coin 0.5, loss 5%`. */
+/** Formats the values of the parameters at the given indexes, for example `coin 0.5, loss 5%`. */
 function describeValues(
   parameters: readonly SweepParameter[],
   values: readonly string[],
@@ -151,15 +152,19 @@ function toPoint(
   };
 }
 
-/** Which parameter the pictures of a sweep show in which way: places in the list of parameters. */
+/** Assigns parameters to the x-axis (`across`), the series (`lines`) and the panels. Values are parameter indexes. */
 interface ChartLayout {
   readonly across: number;
   readonly lines: number | undefined;
-  /** A picture for each of their combinations. */
+  /** Each combination of the values of these parameters gets a separate chart. */
   readonly panels: readonly number[];
 }
 
-/** The parameter with most values goes across, the next one that has few enough becomes lines. undefined: nothing is varied. */
+/**
+ * Puts the parameter with the most values on the x-axis, preferring a numeric parameter in a tie. The next parameter
+ * with at most `MAX_SERIES` values becomes the series, and the remaining parameters become panels. Returns undefined if
+ * no parameter varies.
+ */
 export function layOutCharts(parameters: readonly SweepParameter[]): ChartLayout | undefined {
   const varied = parameters
     .map(({ values, cells }, place) => ({
@@ -176,7 +181,7 @@ export function layOutCharts(parameters: readonly SweepParameter[]): ChartLayout
   return { across: across.place, lines: lines?.place, panels: panels.sort((one, other) => one - other) };
 }
 
-/** The cells of a parameter as numbers; undefined unless all are. */
+/** Parses the cells of a parameter as numbers. Returns undefined if any cell is not numeric. */
 function numbersOf(cells: readonly string[]): readonly number[] | undefined {
   return cells.every((cell) => cell.trim() !== '' && Number.isFinite(Number(cell))) ? cells.map(Number) : undefined;
 }

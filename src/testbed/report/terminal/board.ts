@@ -1,22 +1,25 @@
-// Draws who holds which rumor, as rows of a terminal: first as lines of text with styles, which know nothing of escape codes.
+// The live delivery board, a table that shows which nodes have received which rumors.
+//
+// `DeliveryBoard` stores the state, and `drawBoard` lays it out as a `Frame` of styled text. Frames contain no escape
+// codes; display.ts and recording.ts render them for a terminal or as SVG.
 import { formatSeconds } from '../../checker/format.js';
 import { alignLeft, displayWidth, truncate } from './width.js';
 
-/** A rumor and the nodes that hold it. Times are ms since the board began. */
+/** The delivery state of one rumor. Times are in milliseconds since the board was started. */
 export interface RumorRow {
   readonly origin: string;
   readonly id: number;
   readonly text: string;
   readonly firstAt: number;
-  /** For each node, when it was first seen to hold the rumor; undefined: not yet. */
+  /** Time at which each node was first seen to have the rumor. Undefined for nodes that do not have it yet. */
   readonly heldAt: (number | undefined)[];
-  /** Nodes that hold it. */
+  /** Number of nodes that have the rumor. */
   reach: number;
-  /** When the last node got it; undefined: not yet. */
+  /** Time at which the last node received the rumor. Undefined until all nodes have it. */
   fullAt: number | undefined;
 }
 
-/** The rumors that each node of a network is known to hold. */
+/** Tracks which rumors each node of a network is known to have. */
 export class Board {
   private readonly byRumor = new Map<string, RumorRow>();
   private readonly held: number[];
@@ -25,17 +28,17 @@ export class Board {
     this.held = names.map(() => 0);
   }
 
-  /** In the order of first appearance. */
+  /** One row per rumor, in the order in which the rumors were first seen. */
   get rows(): readonly RumorRow[] {
     return [...this.byRumor.values()];
   }
 
-  /** The number of rumors that a node holds. */
+  /** Returns the number of rumors that a node has. */
   countOf(node: number): number {
     return this.held[node] ?? 0;
   }
 
-  /** Notes that a node holds a rumor. Returns its row; undefined if that was known. */
+  /** Records that a node has a rumor. Returns the rumor's row, or undefined if the delivery was already recorded. */
   note(node: number, rumor: { origin: string; id: number; text: string }, at: number): RumorRow | undefined {
     const row = this.row(rumor, at);
     if (row.heldAt[node] !== undefined) return undefined;
@@ -57,12 +60,12 @@ export class Board {
   }
 }
 
-/** The texts around a board. */
+/** The text that is displayed above and below the board. */
 export interface BoardCaptions {
   readonly title: string;
-  /** What is happening, in one sentence. */
+  /** One sentence that describes the current phase. */
   readonly explanation: string;
-  /** While the network is cut: the side (any number) of each node. */
+  /** An arbitrary number per node that identifies its side of the partition. Undefined if there is no partition. */
   readonly sides: readonly number[] | undefined;
   readonly footer: readonly string[];
 }
@@ -72,7 +75,11 @@ export interface ScreenSize {
   readonly rows: number;
 }
 
-/** Draws a board at `now` (ms since it began), newest rumor last. The oldest rumors are left out if there is no room. */
+/**
+ * Lays out the board with the newest rumor last. The oldest rumors are omitted if the screen is too small.
+ *
+ * @param now Time since the board was started, in milliseconds.
+ */
 export function drawBoard(board: Board, captions: BoardCaptions, now: number, size: ScreenSize): Frame {
   const columns = layOutColumns(board.names, size.columns);
   const above = [
@@ -93,7 +100,7 @@ function titleLine(title: string, now: number, columns: number): Line {
   return [span(` ${fit(title, columns - clock.length - 3)} `, 'title'), span(clock, 'dim')];
 }
 
-/** Always two lines, so that the table below stays where it is. */
+/** Wraps the explanation to exactly two lines, so that the table below it does not move. */
 function explanationLines(text: string, columns: number): Line[] {
   const lines = wrap(text, columns - 2);
   return [0, 1].map((i): Line => [span(` ${lines[i] ?? ''}`, 'explain')]);
@@ -110,25 +117,25 @@ function rumorLine(row: RumorRow, board: Board, captions: BoardCaptions, now: nu
   return [label, ...cells(row, board, captions.sides, now, columns), reach, full];
 }
 
-/** The widths of the columns. */
+/** Widths of the parts of a row, in terminal columns. */
 interface Columns {
-  /** Characters of a rumor's name and text. */
+  /** Width of the rumor's ID and text. */
   readonly label: number;
-  /** Characters per node; 0: one bar for all nodes, which are too many. */
+  /** Width of each node's cell. If 0, there are too many nodes for cells, and a progress bar is drawn instead. */
   readonly perNode: number;
-  /** Characters of all nodes together. */
+  /** Total width of all node cells, or of the progress bar. */
   readonly nodes: number;
 }
 
-/** Margins and the columns `reached` and `latency`. */
+/** Combined width of the margins and the `reached` and `latency` columns. */
 const REST = 20;
 const LEAST_LABEL = 16;
-/** Keeps the marks near their texts on a wide screen. */
+/** Limits the label width so that the marks stay close to the rumor's text on a wide screen. */
 const MOST_LABEL = 48;
-/** Ms for which a rumor that has just come is shown bright. */
+/** Duration for which a new delivery is highlighted. */
 const FRESH = 700;
 
-/** Lays out the widest node columns that leave room for the label. */
+/** Chooses the widest node cells that still leave room for the label. */
 function layOutColumns(names: readonly string[], width: number): Columns {
   const widest = Math.max(...names.map((name) => displayWidth(withoutControls(name))));
   const room = Math.max(1, width - REST - LEAST_LABEL);
@@ -141,7 +148,7 @@ function namesLine(board: Board, sides: readonly number[] | undefined, columns: 
   const label = span(` ${fit('rumor', columns.label)} `, 'dim');
   const rest = span(`${'reached'.padStart(8)}${'latency'.padStart(9)}`, 'dim');
   if (columns.perNode <= 1) return [label, span(fit(`${board.names.length} nodes`, columns.nodes), 'dim'), rest];
-  // Names without a gap between them alternate in style.
+  // If names fill their cells and run together, alternate the styles to keep them distinguishable.
   const touch = board.names.filter((name) => displayWidth(withoutControls(name)) >= columns.perNode).length > 1;
   const names = board.names.flatMap((name, node) =>
     cell(name, touch && node % 2 === 1 ? 'dim' : 'bold', node, sides, columns),
@@ -164,7 +171,7 @@ function cells(
   });
 }
 
-/** The number of rumors that each node holds. */
+/** Returns the line that shows how many rumors each node has. */
 function countsLine(board: Board, sides: readonly number[] | undefined, columns: Columns): Line {
   const label = span(` ${fit('rumors per node', columns.label)} `, 'dim');
   const counts = board.names.map((_, node) => board.countOf(node));
@@ -173,7 +180,7 @@ function countsLine(board: Board, sides: readonly number[] | undefined, columns:
   return [label, span(`${Math.min(...counts)} to ${Math.max(...counts)} rumors`, 'bold')];
 }
 
-/** The cell of a node: its mark and, where there is room, the cut to the next node. */
+/** Returns a node's cell: the mark, followed by a divider if there is room and a partition separates the next node. */
 function cell(
   mark: string,
   style: Span['style'],
@@ -193,7 +200,7 @@ function bar(row: RumorRow, columns: Columns): Span[] {
   return [span('█'.repeat(filled), 'held'), span('·'.repeat(columns.nodes - filled), 'lack')];
 }
 
-/** The style of a piece of text. Each screen has its own colors for it. */
+/** The semantic style of a text span. Each renderer maps styles to its own colors. */
 export type Style =
   | 'plain'
   | 'dim'
@@ -215,14 +222,14 @@ interface Span {
 
 export type Line = readonly Span[];
 
-/** Lines of styled text that fit the screen for which they were drawn. */
+/** Lines of styled text, already clipped to the size of the screen. */
 export type Frame = readonly Line[];
 
 export function span(text: string, style: Style = 'plain'): Span {
   return { text, style };
 }
 
-/** A line without its styles. */
+/** Returns the text of a line without its styles. */
 export function plainText(line: Line): string {
   return line.map(({ text }) => text).join('');
 }
@@ -253,7 +260,7 @@ export function fit(text: string, columns: number): string {
   return alignLeft(truncate(safe, columns) === safe ? safe : `${truncate(safe, columns - 1)}…`, columns);
 }
 
-/** Words of `text` in lines of at most `columns` terminal columns. */
+/** Wraps text at spaces into lines of at most `columns` terminal columns. Longer words are not split. */
 export function wrap(text: string, columns: number): string[] {
   const lines: string[] = [];
   for (const word of text.split(' ')) {

@@ -1,4 +1,5 @@
-// Shows a network as it runs: drawn again and again in a terminal, or as lines where the output is none.
+// Displays the progress of a running network, either as a continuously redrawn board on a terminal or as plain log
+// lines if the output is not a terminal.
 import { formatSeconds } from '../../checker/format.js';
 import {
   type Board,
@@ -11,21 +12,21 @@ import {
   type Style,
 } from './board.js';
 
-/** Shows the demo as it runs. Every call returns at once. */
+/** Displays the progress of the demo. No method blocks. */
 export interface Display {
-  /** Shows one sentence on what happens now. */
+  /** Displays one sentence that describes the current phase. */
   explain(sentence: string): void;
-  /** To be called when a node first holds a rumor. */
+  /** Reports that a node has received a rumor for the first time. */
   held(node: number, row: RumorRow): void;
-  /** The side of each node from now on; undefined: the network is whole. */
+  /** Sets each node's side of the partition. Undefined means that the network is not partitioned. */
   cut(sides: readonly number[] | undefined): void;
-  /** Shows commands for the nodes until the end. */
+  /** Displays example commands for the nodes until the display is closed. */
   commands(lines: readonly string[]): void;
   /** Restores the terminal. */
   close(): void;
 }
 
-/** Several displays as one. */
+/** Returns a display that forwards every call to both displays. */
 export function combineDisplays(first: Display, second: Display): Display {
   const each = [first, second];
   return {
@@ -37,18 +38,17 @@ export function combineDisplays(first: Display, second: Display): Display {
   };
 }
 
-/** Shows frames. */
+/** A destination for frames, for example a terminal or a recording. */
 export interface Screen {
   size(): ScreenSize;
-  /** `at`: ms since the beginning. */
+  /** Displays a frame. `at` is the time since the display started, in milliseconds. */
   show(frame: Frame, at: number): void;
   close(): void;
 }
 
-/** ms between two frames. */
 const FRAME_INTERVAL = 100;
 
-/** Shows the demo as frames, ten a second. */
+/** Returns a display that redraws the board ten times per second. */
 export function liveDisplay(board: Board, clock: () => number, screen: Screen, title: string): Display {
   let captions: BoardCaptions = { title, explanation: '', sides: undefined, footer: [] };
   const change = (changed: Partial<BoardCaptions>): void => void (captions = { ...captions, ...changed });
@@ -59,7 +59,7 @@ export function liveDisplay(board: Board, clock: () => number, screen: Screen, t
   const timer = setInterval(show, FRAME_INTERVAL);
   return {
     explain: (explanation) => change({ explanation }),
-    held: () => {}, // the board has it already
+    held: () => {}, // The next frame reads the delivery from the board.
     cut: (sides) => change({ sides }),
     commands: (footer) => change({ footer }),
     close: () => {
@@ -70,7 +70,7 @@ export function liveDisplay(board: Board, clock: () => number, screen: Screen, t
   };
 }
 
-/** Shows the demo as lines of text with their times: for pipes, files and CI. */
+/** Returns a display that writes timestamped lines of text, for pipes, files and CI logs. */
 export function plainDisplay({ names }: Board, clock: () => number, out: (text: string) => void): Display {
   let sides: readonly number[] | undefined;
   const line = (text: string): void => out(`${formatSeconds(clock(), 2).padStart(8)}  ${text}\n`);
@@ -91,24 +91,25 @@ export function plainDisplay({ names }: Board, clock: () => number, out: (text: 
   };
 }
 
-/** The part of a terminal's stream that is used here; sizes are undefined where they are not known. */
+/** The subset of `tty.WriteStream` that this module uses. The dimensions are undefined if they are unknown. */
 interface Terminal {
   readonly columns?: number;
   readonly rows?: number;
   write(text: string): unknown;
 }
 
-/** Shows frames on a terminal. At the end the last one stays in its scrollback. */
+/** Returns a screen that draws on a terminal. When the screen is closed, the last frame remains in the scrollback. */
 export function terminalScreen(terminal: Terminal): Screen {
   let shown: Frame = [];
   let shownSize = '';
-  const size = (): ScreenSize => ({ columns: terminal.columns || 80, rows: terminal.rows || 24 }); // some terminals say 0 while they start
+  // Some terminals report a size of 0 during startup.
+  const size = (): ScreenSize => ({ columns: terminal.columns || 80, rows: terminal.rows || 24 });
   terminal.write(ENTER);
   return {
     size,
     show: (frame) => {
       const { columns, rows } = size();
-      // A change of size moves the terminal's content: draw everything again.
+      // Resizing reflows the terminal's contents, so clear the screen and redraw everything.
       const clear = shownSize === `${columns}x${rows}` ? '' : '\u001b[2J';
       const output = clear + repaint(clear === '' ? shown : [], frame);
       shownSize = `${columns}x${rows}`;
@@ -121,7 +122,7 @@ export function terminalScreen(terminal: Terminal): Screen {
 
 const ESCAPE = '\u001b[';
 
-/** SGR parameters: the terminal's own colors, so that its theme applies. */
+/** ANSI SGR parameters of each style. Only standard colors are used, so that the terminal's theme applies. */
 const SGR: Readonly<Record<Style, string>> = {
   plain: '',
   dim: '2',
@@ -137,11 +138,11 @@ const SGR: Readonly<Record<Style, string>> = {
   cut: '1;31',
 };
 
-/** Switches to the alternate screen, without cursor and wrapping, and back. */
+/** Switches to the alternate screen, hides the cursor and disables line wrapping. */
 export const ENTER = `${ESCAPE}?1049h${ESCAPE}?25l${ESCAPE}?7l${ESCAPE}2J`;
 export const LEAVE = `${ESCAPE}?7h${ESCAPE}?25h${ESCAPE}?1049l`;
 
-/** The output that turns the frame `before` into `after`: only lines that differ, so that nothing flickers. */
+/** Returns the terminal output that changes `before` into `after`. Only changed lines are redrawn, to avoid flicker. */
 export function repaint(before: Frame, after: Frame): string {
   let output = '';
   for (let row = 0; row < Math.max(before.length, after.length); row++) {
@@ -151,7 +152,7 @@ export function repaint(before: Frame, after: Frame): string {
   return output;
 }
 
-/** One line with its colors. */
+/** Renders a line with ANSI color codes. */
 export function paint(line: Line): string {
   return line
     .map(({ text, style }) => (SGR[style] === '' ? text : `${ESCAPE}${SGR[style]}m${text}${ESCAPE}0m`))

@@ -1,20 +1,22 @@
+// Records the frames of the live board and converts them to an animated SVG image.
+
 import { escapeMarkup } from '../format.js';
 import type { Frame, ScreenSize, Style } from './board.js';
 import type { Screen } from './display.js';
 import { displayWidth } from './width.js';
 
-/** A frame and when it was shown, ms since the beginning. */
+/** A frame and the time at which it was displayed, in milliseconds since the recording started. */
 export interface TimedFrame {
   readonly at: number;
   readonly frame: Frame;
 }
 
-/** A screen that adds its frames to these. */
+/** Returns a screen that appends each displayed frame to `frames`. */
 export function recordingScreen(size: ScreenSize, frames: TimedFrame[]): Screen {
   return { size: () => size, show: (frame, at) => void frames.push({ at, frame }), close: () => {} };
 }
 
-/** A run of text that stays where it is from `from` to `until` (ms). */
+/** A text span that is visible at a fixed position between the times `from` and `until`, in milliseconds. */
 interface TimedText {
   readonly row: number;
   readonly column: number;
@@ -24,7 +26,9 @@ interface TimedText {
   readonly until: number;
 }
 
-/** Splits frames into texts that come and go: a text that does not change is there once. */
+/**
+ * Converts frames to text spans with visibility intervals. A span that persists across frames is returned only once.
+ */
 export function timedTexts(frames: readonly TimedFrame[], end: number): TimedText[] {
   const open = new Map<string, TimedText>();
   const closed: TimedText[] = [];
@@ -44,7 +48,7 @@ export function timedTexts(frames: readonly TimedFrame[], end: number): TimedTex
 
 type PlacedText = Omit<TimedText, 'from' | 'until'>;
 
-/** The visible spans of a frame, with their places. */
+/** Returns the non-blank spans of a frame with their row and column. */
 function placedTexts(frame: Frame): PlacedText[] {
   const found: PlacedText[] = [];
   for (const [row, line] of frame.entries()) {
@@ -59,16 +63,17 @@ function placedTexts(frame: Frame): PlacedText[] {
   return found;
 }
 
-/** Pixels. Each text has its length as an attribute, so that characters fit their columns in any font. */
+/** Width of a terminal column. Each text element sets `textLength`, so that characters align in any font. */
 const COLUMN = 8.4;
 const ROW = 18;
 const FONT = 14;
 const MARGIN = 14;
-/** ms. Frames start on this raster, so that many changes share an animation; the last frame stays for a while. */
+/** Frame times are rounded down to a multiple of this interval, so that many changes share one CSS animation. */
 const RASTER = 200;
+/** Duration for which the last frame is shown before the animation restarts. */
 const LINGER = 5_000;
 
-/** A background of its own, for light and dark pages. */
+/** The image has an opaque background, so that it is readable on both light and dark pages. */
 const GROUND = '#161b22';
 const STYLE_RULES: Readonly<Record<Style, string>> = {
   plain: 'fill:#d1d7e0',
@@ -85,7 +90,9 @@ const STYLE_RULES: Readonly<Record<Style, string>> = {
   cut: 'fill:#ff6a69;font-weight:bold',
 };
 
-/** An animated SVG that repeats the frames at their own pace. For readers who prefer reduced motion it shows the last frame. */
+/**
+ * Renders frames as a looping SVG animation in real time. Readers who prefer reduced motion see only the last frame.
+ */
 export function framesToSvg(frames: readonly TimedFrame[], size: ScreenSize, description: string): string {
   const raster = frames.map(({ at, frame }) => ({ at: Math.floor(at / RASTER) * RASTER, frame }));
   const end = (raster.at(-1)?.at ?? 0) + LINGER;
@@ -118,7 +125,7 @@ ${looks.join('')}.h{opacity:0}g{animation:${end}ms step-end infinite}
 `;
 }
 
-/** The element and style of texts that come and go at the same times. */
+/** Returns the markup and CSS animation for a group of spans that appear and disappear at the same times. */
 function textGroup(members: readonly TimedText[], end: number, index: number): { style: string; markup: string } {
   const { from, until } = members[0] as TimedText;
   const texts = members.map(textElement).join('');

@@ -1,5 +1,8 @@
-// Plays two runs side by side until a node does something else in one of them, and shows that moment: entry by entry, node by node, whatever the order
-// between nodes.
+// Finds where two emulated runs diverge, for `peerster network diff`.
+//
+// `LockstepRuns` advances both runs alternately in virtual time, and `TraceComparison` compares their traces as they
+// are produced. A trace is the sequence of datagrams and events at one node. Traces are compared node by node, so the
+// order in which different nodes act within a millisecond is irrelevant.
 import { bytesEqual } from '../../../core/hashing/hash.js';
 import { type ExplainedField, explain } from '../../../wire/explain.js';
 import { Digest } from '../../engines/digest.js';
@@ -19,7 +22,7 @@ import { strategyOf } from '../../scenario/strategy.js';
 import type { Network, RunProgress } from '../network.js';
 import { openNetwork, withProgramPool } from '../open-network.js';
 
-/** A run that is to be played and compared. */
+/** The scenario and seed of one of the two runs to compare. */
 export interface RunToCompare {
   readonly scenario: Scenario;
   readonly seed: number;
@@ -27,18 +30,18 @@ export interface RunToCompare {
 
 export interface RunsDiff {
   readonly runs: readonly [ComparedRun, ComparedRun];
-  /** By node, in the order in which they came about. */
+  /** The first difference at each node that diverged, in chronological order. */
   readonly differences: readonly NodeDifference[];
-  /** How many nodes there were in the two runs together. */
+  /** Number of distinct nodes that have a trace in either run. */
   readonly nodes: number;
-  /** Whether the node that differs first had the same neighbors in both runs when they began. */
+  /** Whether the first node to diverge had the same initial neighbors in both runs. */
   readonly haveSameNeighbors: boolean;
 }
 
-/** A run with its digest. */
+/** A finished run, with its digest and end time. */
 export interface ComparedRun extends ScenarioRun {
   readonly digest: string;
-  /** ms of the network's time. */
+  /** Network time at which the run ended, in milliseconds. */
   readonly endedAt: number;
 }
 
@@ -47,20 +50,23 @@ interface DiffOptions {
   readonly onProgress?: (progress: RunProgress) => void;
 }
 
-/** Plays two runs side by side in virtual time, and compares what each node does. Throws what openNetwork and Network.run throw. */
+/**
+ * Executes two runs in virtual time and compares the trace of each node. Errors from `openNetwork` and
+ * `ScenarioRunner.run` are propagated.
+ */
 export async function diffRuns(plans: readonly [RunToCompare, RunToCompare], options: DiffOptions): Promise<RunsDiff> {
   const scenarios = plans.map(({ scenario }) => scenario);
   return withProgramPool(scenarios, (programPool) => new PairOfRuns(plans, options, programPool).play());
 }
 
 /**
- * Two runs whose virtual times pass side by side: of each run, the next slice is played when the other one is not behind. So neither is ever ahead by
- * more than a slice, and what one has done until the other has done it, too, fits into memory however long the runs are.
+ * Executes two runs in lockstep by always giving the next time slice to the run that is behind. Neither run gets more
+ * than one slice ahead, so the unmatched trace entries fit in memory regardless of the length of the runs.
  */
 class PairOfRuns {
   private readonly networks: [Network | undefined, Network | undefined] = [undefined, undefined];
   private readonly comparison: HistoryComparison;
-  /** What each run is to do next. */
+  /** The pending time slice of each run. */
   private readonly slices: [(() => void) | undefined, (() => void) | undefined] = [undefined, undefined];
   private readonly isOver: [boolean, boolean] = [false, false];
   private readonly failure = new AbortController();
@@ -87,7 +93,7 @@ class PairOfRuns {
     return { runs, differences, nodes: size, haveSameNeighbors: a === b };
   }
 
-  /** The names of those that a node has at the beginning. */
+  /** Returns the names of a node's initial neighbors, sorted and joined with commas. */
   private neighborsOf(side: Side, name: string | undefined): string {
     const { initialLinks: links, engine } = this.networks[side] as Network;
     const node = engine.names.indexOf(name ?? '');
@@ -99,7 +105,7 @@ class PairOfRuns {
     return names.toSorted().join();
   }
 
-  /** A run that fails ends the other one, too. */
+  /** Executes one run. If the run throws, the other run is aborted. */
   private async playOne(side: Side): Promise<ComparedRun> {
     try {
       return await this.run(side);
@@ -107,7 +113,7 @@ class PairOfRuns {
       this.failure.abort(error);
       throw error;
     } finally {
-      this.isOver[side] = true; // the other one waits for it no more
+      this.isOver[side] = true; // The other run no longer waits for this run.
       this.playNext();
     }
   }
@@ -153,7 +159,10 @@ class PairOfRuns {
     });
   }
 
-  /** Undefined while a run is at something else than a slice: its set-up, or what it does between two waits. */
+  /**
+   * Returns the run that gets the next slice. Returns undefined while an unfinished run has no pending slice, for
+   * example during its setup.
+   */
   private nextSide(): Side | undefined {
     const [a, b] = this.slices;
     if (a !== undefined && b !== undefined) return this.timeOf(0) <= this.timeOf(1) ? 0 : 1;
@@ -166,15 +175,18 @@ class PairOfRuns {
   }
 }
 
-/** Extensions have these numbers and those above. */
+/** Protobuf fields with this number or higher are Peerster extensions. */
 const FIRST_EXTENSION = 16;
 
-/** Whether two entries say the same of a node: datagrams byte by byte. */
+/** Reports whether two trace entries are identical. Datagrams are compared byte by byte. */
 export function isSameEntry(a: NodeHistoryEntry, b: NodeHistoryEntry): boolean {
   return isAlike(a, b, bytesEqual);
 }
 
-/** The same for nodes of two dissemination strategies: what they announce and add beyond the protocol of the course makes no difference. */
+/**
+ * Reports whether two trace entries are equivalent in the course protocol. Runs with different strategies use this
+ * comparison because their capabilities and other extension fields always differ.
+ */
 export function isSameForProtocol(a: NodeHistoryEntry, b: NodeHistoryEntry): boolean {
   return isAlike(a, b, (one, other) => bytesEqual(one, other) || standardPartOf(one) === standardPartOf(other));
 }
@@ -186,8 +198,9 @@ function isAlike(a: NodeHistoryEntry, b: NodeHistoryEntry, areAlike: typeof byte
 }
 
 /**
- * What every node understands of a datagram, in one order: programs may write fields and vectors in any. In simple mode the address of the last sender
- * is left out, because the two programs know it by different ones.
+ * Returns a canonical string for the fields of a datagram that are not extensions. Nested fields are sorted because
+ * programs may encode fields and version vector entries in any order. The relay address of a simple message is omitted
+ * because it differs between the programs being compared.
  */
 export function standardPartOf(bytes: Uint8Array): string {
   return explain(bytes, 'course').fields.map(describeField).join();
@@ -199,14 +212,17 @@ function describeField({ number, value }: ExplainedField): string {
   return `${number} {${standard.map(describeField).sort().join()}}`;
 }
 
-/** What a node did, or what happened to it. `at`: ms of the network's time. `order`: its place among the entries of all nodes. */
+/**
+ * A datagram that a node sent or received, or an event at the node. `at` is the network time in milliseconds, and
+ * `order` is the entry's sequence number across all nodes of the run.
+ */
 export type NodeHistoryEntry = { readonly at: number; readonly order: number } & (
   | { readonly kind: 'sent' | 'got'; readonly peer: string; readonly bytes: Uint8Array }
-  /** `text`: words that follow the node's name. */
+  /** `text` is a verb phrase whose subject is the node. */
   | { readonly kind: 'event'; readonly text: string }
 );
 
-/** An entry as words that follow the name of its node. */
+/** Describes a trace entry as a verb phrase to be printed after the node's name. */
 export function describeEntry(entry: NodeHistoryEntry): string {
   if (entry.kind === 'event') return entry.text;
   return entry.kind === 'sent' ? describeSend(entry.bytes, entry.peer) : describeArrival(entry.bytes, entry.peer);
@@ -214,7 +230,7 @@ export function describeEntry(entry: NodeHistoryEntry): string {
 
 type AddEntry = (node: string, entry: NodeHistoryEntry) => void;
 
-/** Writes the histories of a network's nodes: the datagrams that they sent and got, and the events that no datagram shows. */
+/** Returns an observer that traces the datagrams of each node and the events that are not visible in the traffic. */
 function historyObserver(nodes: ObservedNodeInfo, add: AddEntry): RunObserver {
   let order = 0;
   const addEvent = (at: number, node: number, text: string): void =>
@@ -230,47 +246,48 @@ function historyObserver(nodes: ObservedNodeInfo, add: AddEntry): RunObserver {
   };
 }
 
-/** One of two runs: A or B. */
+/** Identifies one of the two compared runs: 0 is run A, and 1 is run B. */
 export type Side = 0 | 1;
 
-/** Entries that are kept of a node from before its histories differ, and of each history from then on. */
+/** Number of trace entries to report before the point at which a node diverges. */
 const KEPT_BEFORE = 6;
+/** Number of entries to report from each trace, starting at the point of divergence. */
 const KEPT_AFTER = 6;
 
-/** Where the two histories of a node begin to differ. */
+/** The point at which a node's traces diverge. */
 export interface NodeDifference {
   readonly node: string;
-  /** ms of the network's time: of the first entry that only one of them has. */
+  /** Network time of the first entry that occurs in only one trace, in milliseconds. */
   readonly at: number;
-  /** The last entries that both have, oldest first; also those of the ms `at`, in whatever order. */
+  /** The last entries that both traces share, oldest first. Includes shared entries at time `at` in any order. */
   readonly before: readonly NodeHistoryEntry[];
-  /** What comes then in each of them; the first entry is what differs. */
+  /** The following entries of each trace, starting with the first entry that differs. */
   readonly after: readonly [readonly NodeHistoryEntry[], readonly NodeHistoryEntry[]];
-  /** Both have the same entries in that ms, in another order. */
+  /** Whether both traces have the same entries at time `at` and differ only in their order. */
   readonly isOrder: boolean;
 }
 
-/** The two histories of a node up to where they differ. */
+/** The comparison state of one node. */
 interface ComparedNode {
   readonly node: string;
   readonly before: NodeHistoryEntry[];
-  /** Of each history, what the other one does not have, or not yet. */
+  /** The entries of each trace that have not been matched in the other trace. */
   readonly after: [NodeHistoryEntry[], NodeHistoryEntry[]];
   isDifferent: boolean;
 }
 
 /**
- * Compares the histories of nodes in two runs while they are played. The histories of one node are compared, not those of the whole network: in which
- * order different nodes act within a ms changes nothing for any of them.
+ * Incrementally compares the traces of two runs in progress. Each node is compared separately, because the order in
+ * which different nodes act within a millisecond does not affect any of them.
  */
 export class HistoryComparison {
   private readonly nodes = new Map<string, ComparedNode>();
-  /** ms at which each run ended. */
+  /** End time of each run in milliseconds, or Infinity while the run is in progress. */
   private readonly ends: [number, number] = [Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY];
 
   constructor(private readonly areEqual: (a: NodeHistoryEntry, b: NodeHistoryEntry) => boolean) {}
 
-  /** Adds the next entry of a node. What comes after the end of the other run is no difference. */
+  /** Appends an entry to a node's trace. Entries after the end of the other run do not count as differences. */
   add(side: Side, node: string, entry: NodeHistoryEntry): void {
     let compared = this.nodes.get(node);
     if (compared === undefined)
@@ -280,7 +297,7 @@ export class HistoryComparison {
       own.push(entry);
   }
 
-  /** Compares what both runs have done before that ms: it is complete. */
+  /** Compares all entries earlier than `time`. Both runs must have advanced to at least that time. */
   settle(time: number): void {
     const isDue = (entry: NodeHistoryEntry | undefined): boolean => entry !== undefined && entry.at < time;
     for (const compared of this.nodes.values()) {
@@ -299,7 +316,7 @@ export class HistoryComparison {
     }
   }
 
-  /** A run has ended: its times are complete up to `at`, that ms included. */
+  /** Marks a run as finished. Its traces are complete up to and including time `at`. */
   end(side: Side, at: number): void {
     this.ends[side] = at;
     const other = side === 0 ? 1 : 0;
@@ -308,7 +325,7 @@ export class HistoryComparison {
     if (this.ends[other] !== Number.POSITIVE_INFINITY) this.settle(Number.POSITIVE_INFINITY);
   }
 
-  /** Those of all nodes, in the order in which they came about. */
+  /** The first difference at each node that has diverged, in chronological order. */
   get differences(): readonly NodeDifference[] {
     return [...this.nodes.values()]
       .filter(({ isDifferent }) => isDifferent)
@@ -318,12 +335,15 @@ export class HistoryComparison {
       .map(({ difference }) => difference);
   }
 
-  /** How many nodes were compared. */
+  /** Number of nodes that have a trace in either run. */
   get size(): number {
     return this.nodes.size;
   }
 
-  /** What both runs have in the ms of the difference makes none: a datagram that one of them sends in between only moves it. */
+  /**
+   * Builds a node's difference. Entries that both traces have in the millisecond of the divergence count as shared,
+   * because an extra datagram in one run merely shifts their position.
+   */
   private differenceOf({ node, before, after }: ComparedNode): NodeDifference {
     const { at } = firstOf(after);
     const common: NodeHistoryEntry[] = [];
@@ -350,14 +370,14 @@ export class HistoryComparison {
   }
 }
 
-/** Of what follows a difference, all of its first ms are kept, and the first ones after that. */
+/** Reports whether to retain an entry after a divergence: all entries in the first millisecond, plus a few more. */
 function isKept({ at }: NodeHistoryEntry, place: number, entries: readonly NodeHistoryEntry[]): boolean {
   const first = entries[0]?.at ?? at;
   const later = entries.findIndex((each) => each.at > first);
   return at === first || place < KEPT_AFTER + (later < 0 ? entries.length : later);
 }
 
-/** The earlier one of the two entries that differ. */
+/** Returns the earlier of the first unmatched entries of the two traces. */
 function firstOf([[a], [b]]: NodeDifference['after']): NodeHistoryEntry {
   const [first, second] = [a ?? b, b ?? a] as [NodeHistoryEntry, NodeHistoryEntry];
   return second.at < first.at || (second.at === first.at && second.order < first.order) ? second : first;

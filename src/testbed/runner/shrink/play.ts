@@ -1,5 +1,8 @@
-// Plays a scenario once, and says in which manner it failed; of a missing rumor also whether it could have reached the node at all. A smaller network that
-// fails only because nodes are cut off is none that anybody wants.
+// Runs one trial of the shrinker and classifies the failure, if there is one.
+//
+// The shrinker may accept a smaller scenario only if it fails for the same reason as the original. For a late or
+// missing rumor, the classification therefore includes how long the node was reachable (see `ReachabilityHistory`).
+// Otherwise, the shrinker would converge on a trivial network that fails only because its nodes are disconnected.
 
 import { PeersterError } from '../../../core/protocol/errors.js';
 import { Random } from '../../../core/protocol/random.js';
@@ -24,44 +27,45 @@ import type { Links } from '../../scenario/topology/links.js';
 import type { Network } from '../network.js';
 import { openNetwork } from '../open-network.js';
 
-/** How a run failed. */
+/** The classified failure of a trial. */
 export interface Failure {
-  /** How it was broken. */
+  /** The kind of failure, for example `late` or `out of order`. Failures are compared by this string. */
   readonly manner: string;
   /**
-   * Of a rumor that came late or never: the ms in which the network would have let it arrive. Without it, a network without links or a run that
-   * ends at once would fail in the same way as one in which nodes forget a rumor.
+   * For a late or missing rumor, the time for which the network had a path to deliver it, in milliseconds. This
+   * distinguishes nodes that fail to forward a rumor from a network without links or a run that ends too early.
    */
   readonly openTime: number;
-  /** The failure in words. */
+  /** Human-readable description of the failure. */
   readonly description: string;
-  /** When the run was over, ms since the end of the warm-up. */
+  /** Time at which the run ended, in milliseconds since the end of the warm-up. */
   readonly endedAt: number;
-  /** Undefined: none was broken, but an invariant, or a node threw an error or failed. */
+  /** The failed assertion. Undefined if an invariant was violated, or if a node threw an error or exited. */
   readonly assertion?: Assertion;
 }
 
 const NOTHING_PUBLISHED = 'no messages were published';
 const BREAKS_ANYWAY = 'fails at any size';
 
-/** By manner, why a failure has no smaller case that shows anything. */
+/** The failure categories that cannot be shrunk usefully, each with an explanation for the user. */
 export const UNSHRINKABLE: Readonly<Record<string, string>> = {
   [NOTHING_PUBLISHED]: 'no messages were published, and a smaller network would not publish any either',
   [BREAKS_ANYWAY]:
     'any smaller network would also violate this bound, so a minimal reproduction would not be informative',
 };
 
-/** The share of the time of the original that nodes must have had at the least. */
+/** Minimum fraction of the original failure's reachable time that a smaller scenario must retain. */
 const LEAST_SHARE = 0.9;
 
-/** Whether a run failed in the same way as another one. */
+/** Reports whether a trial failed in the same way as the original run. */
 export function isSameFailure(failure: Failure, original: Failure): boolean {
   return isSameManner(failure, original) && failure.openTime >= LEAST_SHARE * original.openTime;
 }
 
 /**
- * Whether a changed run breaks an assertion as another one did, be it for another reason: without the cut that made a rumor late, loss may do the same. Where nothing
- * was published it does not.
+ * Reports whether a modified run fails an assertion as the original did, possibly for a different reason. For example,
+ * packet loss may delay a rumor after the link failure that originally delayed it is removed. Unshrinkable failures,
+ * such as a run without messages, do not count.
  */
 export function isLikeFailure(failure: Failure, original: Failure): boolean {
   if (original.assertion === undefined) return isSameManner(failure, original);
@@ -74,7 +78,7 @@ function isSameManner(a: Failure, b: Failure): boolean {
 
 type FailureOfRun = Omit<Failure, 'endedAt'>;
 
-/** The failure of a run that breaks an assertion; undefined: it keeps it. */
+/** Checks an assertion and classifies its failure. Returns undefined if the assertion holds. */
 function failureOf(assertion: Assertion, run: RecordedRun, paths: OpenPaths): FailureOfRun | undefined {
   const { passed, measured, assertion: text } = checkAssertion(assertion, run);
   if (passed) return undefined;
@@ -90,17 +94,17 @@ function mannerOf(assertion: Assertion, run: RecordedRun, paths: OpenPaths): Man
   if (assertion.kind === 'inOrder') return { manner: 'out of order', openTime: 0 };
   if (isBounded(assertion)) {
     const isTooLittle = checkAssertion({ ...assertion, atLeast: undefined }, run).passed;
-    // Of coverage too little is a fault of the network; of all other numbers, too much.
+    // A real problem shows as coverage that is too low, or as any other metric that is too high.
     if (isTooLittle !== (assertion.kind === 'coverage')) return { manner: BREAKS_ANYWAY, openTime: 0 };
   }
   const deadline = deadlineOf(assertion) ?? (deliveries === 0 ? FULL_DELIVERY : undefined);
   return deadline === undefined ? { manner: 'limit exceeded', openTime: 0 } : mannerOfLate(deadline, run, paths);
 }
 
-/** Late pairs of a rumor and a node that are looked at: the first ones. */
+/** Maximum number of late (rumor, node) pairs to analyze. */
 const MOST_PAIRS = 1_000;
 
-/** Of the late rumor that had the longest time to arrive. */
+/** Classifies missed deadlines by the late delivery whose node was reachable for the longest time. */
 function mannerOfLate(deadline: DeliveryDeadline, run: RecordedRun, paths: OpenPaths): Manner {
   const pairs = [...pairsOf(run, deadline.to)];
   const dueAt = ({ published }: Pair): number =>
@@ -121,7 +125,7 @@ function mannerOfLate(deadline: DeliveryDeadline, run: RecordedRun, paths: OpenP
   return { manner: `late because of ${PATH_OBSTACLES.find((each) => longest(each) > 0) ?? 'missing links'}`, openTime };
 }
 
-/** Settings with which a node of this program does no more than the course asks for. */
+/** Settings that restrict a built-in node to the behavior that the EPFL course requires. */
 export const PLAIN = {
   extensions: 0,
   idRecoveryTimeout: 0,
@@ -133,25 +137,27 @@ export const PLAIN = {
 
 export interface PlayOptions {
   readonly seed: number;
-  /** Invariants are checked after every step of every node. */
+  /** Whether to check invariants after every step of every node. */
   readonly invariants: boolean;
   readonly signal?: AbortSignal | undefined;
-  /** Called with the network before it runs. */
+  /** Called after the network is opened and before the run starts. */
   readonly onOpen?: (network: Network) => void;
-  /** Has the processes of external programs. */
+  /** Provides the processes of external programs. */
   readonly programStarter?: ProgramStarter | undefined;
-  /** Gets their turns. */
+  /** Observes each step of the external programs. */
   readonly turns?: StepObserver | undefined;
   readonly observers?: readonly RunObserverFactory[];
-  /** Ends with the first requirement that an external node breaks, whatever the scenario asserts. */
+  /** Whether to stop at the first protocol violation by an external node, regardless of the scenario's assertions. */
   readonly toFirstViolation?: boolean;
-  /** Plays to the end, even where it is known before that the run fails: what is late by then is not missing. */
+  /** Whether to continue after the failure is certain, so that late rumors are reported as late instead of missing. */
   readonly toEnd?: boolean;
 }
 
 /**
- * Plays a scenario in virtual time until it is known whether it fails. Returns how; undefined: it keeps everything. Throws PeersterError for a scenario
- * that cannot be played.
+ * Runs a scenario in virtual time until its outcome is certain.
+ *
+ * @returns The failure, or undefined if the run passes.
+ * @throws PeersterError if the scenario is invalid.
  */
 export async function playScenario(
   scenario: Scenario,
@@ -200,7 +206,10 @@ export async function playScenario(
   }
 }
 
-/** Plays a scenario as `playScenario` does. Returns the datagrams that links lost, by ms since the end of the warm-up, and the network, which is closed. */
+/**
+ * Runs a trial and returns the datagrams that the links dropped, along with the closed network. Times are in
+ * milliseconds since the end of the warm-up.
+ */
 export async function playForLosses(scenario: Scenario, options: PlayOptions) {
   const losses: { readonly at: number; readonly from: string; readonly to: string }[] = [];
   let network: Network | undefined;
@@ -218,7 +227,10 @@ export async function playForLosses(scenario: Scenario, options: PlayOptions) {
   return { losses, network: network as Network };
 }
 
-/** What external programs did that ended them, or a command. In the same manner is what begins with the same words: `has ended`, of `n1 has ended: killed`. */
+/**
+ * Classifies the failures of external programs. The category is the phrase after the node's name, for example `exited`
+ * in `n1 exited: killed`.
+ */
 function failuresOfPrograms({ result }: CheckedReport): readonly FailureOfRun[] {
   return result.failures.map((description) => {
     const [, manner = ''] = /^\S+ ([^:(\d]*)/.exec(description) ?? [];
@@ -226,12 +238,15 @@ function failuresOfPrograms({ result }: CheckedReport): readonly FailureOfRun[] 
   });
 }
 
-/** As assertions, by the time at which they were broken. */
+/** Converts the run's protocol violations to `conforms` assertions, in chronological order. */
 function brokenRequirements({ violations }: RecordedRun): readonly Assertion[] {
   return violations.map(({ requirement }) => ({ kind: 'conforms', requirement }));
 }
 
-/** An error of a node: a broken invariant, or what a user's dissemination strategy throws. Of that there is only the text: it is the same but for its numbers. */
+/**
+ * Classifies an invariant violation or an error from a custom strategy. Only the message identifies a strategy's error,
+ * so messages that differ only in their numbers have the same category.
+ */
 function failureOfError(error: Error): FailureOfRun {
   const { message } = error;
   const manner =
@@ -241,7 +256,10 @@ function failureOfError(error: Error): FailureOfRun {
   return { manner, openTime: 0, description: message };
 }
 
-/** Returns a check of whether nothing that is still to come can change the outcome of a run. It takes the ms since the end of the warm-up. */
+/**
+ * Returns a predicate that reports whether the outcome of the run can no longer change. Its argument is the time since
+ * the end of the warm-up, in milliseconds.
+ */
 function makeDecisionCheck(network: Network): (ms: number) => boolean {
   const { assertions } = network.scenario;
   const isAboutOrder = assertions.length > 0 && assertions.every(({ kind }) => kind === 'inOrder');
@@ -260,7 +278,10 @@ function makeDecisionCheck(network: Network): (ms: number) => boolean {
   };
 }
 
-/** When an assertion is decided, once everything planned has happened: ms since the end of the warm-up. */
+/**
+ * Returns the time after which an assertion's result is final, in milliseconds since the end of the warm-up. All
+ * scheduled actions must have been executed.
+ */
 function decisionTime(assertion: Assertion, network: Network): number {
   const deadline = deadlineOf(assertion);
   if (deadline === undefined) return Number.POSITIVE_INFINITY;
@@ -268,31 +289,31 @@ function decisionTime(assertion: Assertion, network: Network): number {
   return Math.min(lastStart(network) + within, by);
 }
 
-/** When the last rumor was published, or the last node started. */
+/** Returns the time of the last publication or node start, in milliseconds since the end of the warm-up. */
 function lastStart(network: Network): number {
   const { recorder, began, living } = network.recordedRun();
   const published = recorder.deliveryTable.rumors.map(({ publishedAt }) => publishedAt);
   return Math.max(began, ...published, ...living.map((node) => recorder.startedAt(node))) - began;
 }
 
-/** What can close every path to a node. */
+/** The conditions, other than missing links, that can make a node unreachable. */
 const PATH_OBSTACLES = ['cut', 'downtime'] as const;
 type PathObstacle = (typeof PATH_OBSTACLES)[number];
 
-/** In a network that changes more often, several changes count as one. */
+/** Maximum number of periods in the analysis of a run. Changes that are too close together are merged. */
 const MOST_PERIODS = 500;
-/** Periods × nodes. */
+/** Maximum number of periods times the number of nodes. This limits the memory for adjacency lists. */
 const MOST_LISTS = 1_000_000;
 
 /**
- * The history of the paths between the nodes of a run: when the network would have let a rumor get from one to another. It shows whether the network or
- * its nodes are to blame for a missing rumor.
+ * Records which nodes could reach each other at each point of a run. The history shows whether the network or the nodes
+ * are responsible for a missing rumor.
  */
 class OpenPaths implements NetworkObserver {
   private readonly changes: PathChange[] = [];
   private readonly periods = new Map<PathObstacle | undefined, readonly Period[]>();
 
-  /** To be created before the network runs. */
+  /** Starts observing the network. Must be called before the run starts. */
   constructor(private readonly network: Network) {
     const { engine, faults } = network;
     const known = new Map(faults.list().map((fault) => [fault.id, fault]));
@@ -316,14 +337,16 @@ class OpenPaths implements NetworkObserver {
     this.changes.push({ at, about: 'downtime', apply: (links) => void (links.isUp[node] = isUp) });
   }
 
-  /** ms of the network's time. */
+  /** Current network time, in milliseconds. */
   get end(): number {
     return this.network.engine.time.now;
   }
 
   /**
-   * The ms until `until` in which there was an open path to a node from another one that held the rumor. `ignored`: as if there were none of these. To be
-   * called when the run is over.
+   * Returns how long `node` was reachable from another node that had the rumor, in milliseconds, up to the time
+   * `until`. Call this method only after the run has ended.
+   *
+   * @param ignored A kind of obstacle to treat as if it had never occurred.
    */
   openTime(rumor: RumorRecord, node: number, until: number, ignored?: PathObstacle): number {
     let sum = 0;
@@ -350,7 +373,7 @@ class OpenPaths implements NetworkObserver {
     return made;
   }
 
-  /** Every change ends a period, also one that is ignored: a node may have lost its memory then. */
+  /** Splits the run into periods. Ignored changes also end a period, because a node may have lost its state then. */
   private makePeriods(ignored: PathObstacle | undefined): readonly Period[] {
     const { engine } = this.network;
     const states = new OpenLinks(engine.names, this.network.initialLinks);
@@ -369,18 +392,18 @@ class OpenPaths implements NetworkObserver {
   }
 }
 
-/** A time of a run in which the same links were open, ms of the network's time. */
+/** An interval of network time, in milliseconds, during which the set of usable links did not change. */
 class Period {
   private readonly reaching = new Map<number, ReadonlySet<number>>();
 
-  /** `senders`: by node, the neighbors whose datagrams get there. */
+  /** @param senders For each node, the neighbors from which it can receive datagrams. */
   constructor(
     readonly start: number,
     readonly end: number,
     private readonly senders: readonly (readonly number[])[],
   ) {}
 
-  /** The other nodes from which there is an open path to this one. */
+  /** Returns all other nodes that have a usable path to `node`. */
   nodesThatReach(node: number): ReadonlySet<number> {
     const known = this.reaching.get(node);
     if (known !== undefined) return known;
@@ -392,20 +415,23 @@ class Period {
   }
 }
 
-/** Something that changed which nodes can reach which, at a ms of the network's time. */
+/** A change in connectivity at a given network time, in milliseconds. */
 interface PathChange {
   readonly at: number;
   readonly about?: PathObstacle;
   readonly apply: (links: OpenLinks) => unknown;
 }
 
-/** The links of a network at a moment of its run, and whether they are open: between nodes that are up, where nothing is cut. */
+/** The state of all links at one point of a run. A link is usable if both of its nodes are up and it has not failed. */
 class OpenLinks {
   readonly neighbors: Set<number>[];
   readonly isUp: boolean[];
   readonly cuts: ActiveFaults;
 
-  /** `names`: of all nodes, also of those that join later. `links`: of the beginning. */
+  /**
+   * @param names Names of all nodes, including nodes that join later.
+   * @param links The links at the start of the run.
+   */
   constructor(names: readonly string[], links: Links) {
     this.neighbors = names.map(
       (_, node) =>
@@ -417,7 +443,7 @@ class OpenLinks {
     this.cuts = new ActiveFaults(new Random(0), names);
   }
 
-  /** By node, the neighbors whose datagrams get there. */
+  /** Returns, for each node, the neighbors from which it can receive datagrams. */
   senders(): readonly (readonly number[])[] {
     const hasCuts = this.cuts.list().length > 0;
     const isOpen = (from: number, to: number): boolean =>

@@ -1,5 +1,9 @@
-// Takes away what is not needed for a failure: nodes, links, faults, entries of the timeline. What is left gets simple: round times, faults that last for
-// ever, settings as they are by default.
+// The search that reduces a failing scenario.
+//
+// `removeAll` uses delta debugging to remove the nodes, links, faults, timeline entries and settings that the failure
+// does not need. `simplify` then makes the remainder easier to read, for example by rounding times and making faults
+// permanent. Both propose candidates to a `ShrinkSearch`, which keeps a candidate only if it fails in the same way as
+// the original.
 import { PeersterError } from '../../../core/protocol/errors.js';
 import type { Settings } from '../../../core/protocol/settings.js';
 import { type Assertion, assertionTimes } from '../../scenario/assertion.js';
@@ -15,10 +19,15 @@ import { runToCompletion } from '../../scenario/topology/incremental.js';
 import { linksOf } from '../../scenario/topology/resolve-links.js';
 import { type Failure, isSameFailure, PLAIN, type PlayOptions, playForLosses, playScenario } from './play.js';
 
-/** A pass of the search: it takes away what is not needed of one kind of things. */
+/** A reduction pass, which removes unnecessary items of one kind from the best scenario. */
 type Pass = (search: ShrinkSearch) => Promise<unknown>;
 
-/** `itemsOf`: the things of a scenario. `keep`: the scenario with only these of them. */
+/**
+ * Creates a reduction pass.
+ *
+ * @param itemsOf Returns the removable items of a scenario.
+ * @param keep Returns the scenario with only the given items, or undefined if that is impossible.
+ */
 function pass<T>(
   itemsOf: (scenario: Scenario) => readonly T[],
   keep: (scenario: Scenario, kept: readonly T[]) => Scenario | undefined,
@@ -29,7 +38,7 @@ function pass<T>(
   };
 }
 
-/** A pass over one of the lists of a scenario. */
+/** Creates a pass that removes elements from one list field of a scenario. */
 function passOf(list: 'timeline' | 'workload' | 'links' | 'overrides'): Pass {
   return pass<unknown>(
     (scenario) => scenario[list],
@@ -37,7 +46,7 @@ function passOf(list: 'timeline' | 'workload' | 'links' | 'overrides'): Pass {
   );
 }
 
-/** In this order: what makes a run shorter comes first. */
+/** The reduction passes, in order. Passes that make later trials cheaper come first. */
 const PASSES: readonly Pass[] = [
   pass(nodeNames, (scenario, kept) => {
     const names = new Set(kept);
@@ -61,7 +70,7 @@ const PASSES: readonly Pass[] = [
   ),
 ];
 
-/** Takes away whatever is not needed for the failure, until each single thing that is left is. */
+/** Repeats all reduction passes until no single remaining item can be removed. */
 export async function removeAll(search: ShrinkSearch): Promise<void> {
   for (let before: Scenario | undefined; before !== search.best; ) {
     before = search.best;
@@ -69,7 +78,7 @@ export async function removeAll(search: ShrinkSearch): Promise<void> {
   }
 }
 
-/** Also those that join later. */
+/** Returns the names of all nodes, including nodes that join later. */
 export function nodeNames(scenario: Scenario): readonly string[] {
   return [...scenario.nodes, ...addedNodes(scenario)].map(({ name }) => name);
 }
@@ -77,8 +86,9 @@ export function nodeNames(scenario: Scenario): readonly string[] {
 type Names = ReadonlySet<string>;
 
 /**
- * A scenario without some of its nodes and all that belongs to them. What was connected only through them is linked directly. Undefined: it is about these
- * nodes.
+ * Returns the scenario without the given nodes and everything that refers only to them. Nodes that were connected only
+ * through removed nodes are linked directly. Returns undefined if an assertion would lose all of its target nodes or if
+ * the topology is not a list of links.
  */
 export function withoutNodes(scenario: Scenario, gone: Names): Scenario | undefined {
   const assertions = scenario.assertions.map((each) => assertionWithout(each, gone));
@@ -103,7 +113,7 @@ function remaining(patterns: NodePatterns, gone: Names): NodePatterns {
   return patterns.filter((name) => !gone.has(name));
 }
 
-/** The same of other nodes; nothing where there is none. */
+/** Drops the removed nodes from an item's node list. Returns an empty array if none of its nodes remain. */
 function withRemaining<T extends { readonly nodes: NodePatterns }>(part: T, gone: Names): T[] {
   const nodes = remaining(part.nodes, gone);
   return nodes.length === 0 ? [] : [{ ...part, nodes }];
@@ -125,7 +135,7 @@ function faultWithout(fault: LinkFault, gone: Names): LinkFault[] {
   return on === undefined ? [] : [{ ...fault, on }];
 }
 
-/** Undefined: it selects nothing more. */
+/** Drops the removed nodes from a link selector. Returns undefined if the selector no longer matches any link. */
 function selectorWithout(selector: LinkSelector, gone: Names): LinkSelector | undefined {
   if (selector.links === 'all') return selector;
   const groups = selector.groups.map((group) => remaining(group, gone)).filter(({ length }) => length > 0);
@@ -144,14 +154,14 @@ function actionWithout(action: TimelineAction, gone: Names): TimelineAction[] {
 
 type Link = readonly [string, string];
 
-/** Links without those of some nodes. Nodes that were connected only through these are linked directly, so that what is left stays connected. */
+/** Removes the links of the removed nodes and adds direct links where needed to preserve connectivity. */
 export function bridgeLinks(links: readonly Link[], gone: ReadonlySet<string>): readonly Link[] {
   const kept = links.filter(([a, b]) => !gone.has(a) && !gone.has(b));
   const parts = new Parts();
   for (const [a, b] of kept) parts.join(a, b);
   const bridged = new Parts();
   for (const [a, b] of links) if (gone.has(a) && gone.has(b)) bridged.join(a, b);
-  /** By part of the nodes that are gone, the last node that was linked with it. */
+  /** For each connected component of removed nodes, the most recently seen remaining node that was adjacent to it. */
   const lastBeside = new Map<string, string>();
   const bridges: Link[] = [];
   for (const [a, b] of links) {
@@ -168,7 +178,7 @@ export function bridgeLinks(links: readonly Link[], gone: ReadonlySet<string>): 
   return [...kept, ...bridges];
 }
 
-/** Sets of nodes that are connected, each known by one of them (union and find). */
+/** A union-find structure over node names. */
 class Parts {
   private readonly parents = new Map<string, string>();
 
@@ -183,12 +193,12 @@ class Parts {
   }
 }
 
-/** ms to which times are rounded, and that lie between two things that happen: the first with which it still fails. */
+/** Time granularities for rounding and spacing events, coarsest first. The first that preserves the failure is used. */
 const GRAINS = [1_000, 500, 100, 50, 10];
-/** ms that a run goes on after the last thing that happens. */
+/** Candidate durations for which a run continues after its last event, shortest first. */
 const LAST_WAITS = [0, 100, 200, 500, 1_000, 2_000, 3_000, 5_000, 10_000, 20_000, 30_000];
 
-/** Makes the best scenario one that a person likes to read, as far as it still fails in the same way: simpler values and rounder times. */
+/** Makes the best scenario easier to read by simplifying values and rounding times, while preserving the failure. */
 export async function simplify(search: ShrinkSearch): Promise<void> {
   await search.accepts(withNamedLosses(search));
   await search.accepts(withShortTexts(search.best));
@@ -201,10 +211,16 @@ export async function simplify(search: ShrinkSearch): Promise<void> {
   await first(LAST_WAITS, (ms) => search.accepts(endAfter(search.best, ms)));
 }
 
-/** ms before and after a lost datagram for which its way is cut in its place: steps of a timeline come after all else of their ms. */
+/**
+ * Time by which a substitute link failure extends before and after a lost datagram. The margin is needed because
+ * timeline entries run after all other events in their millisecond.
+ */
 const CUT_AROUND = 1;
 
-/** The same scenario with a cut for each datagram that was lost by chance: so it shows which of them matter. Undefined: none was. */
+/**
+ * Replaces random packet loss with a brief link failure for each datagram that was lost, so that the search can
+ * determine which losses matter. Returns undefined if the scenario has no random loss.
+ */
 async function withNamedLosses(search: ShrinkSearch): Promise<Scenario | undefined> {
   const { best } = search;
   const isByChance = ({ fault }: LinkFault): boolean => simplerKinds(fault).some(({ kind }) => kind === 'linkFailure');
@@ -231,7 +247,7 @@ async function simplifyFaults(search: ShrinkSearch): Promise<void> {
     });
 }
 
-/** All times at once, then those one by one that are not round yet. */
+/** Tries to round all times together, and then each time individually. */
 async function roundTimes(search: ShrinkSearch): Promise<void> {
   const tryAll = (toTime: (grain: number) => (ms: number) => number): Promise<boolean> =>
     first(GRAINS, (grain) => search.accepts(withTimes(search.best, toTime(grain))));
@@ -243,13 +259,13 @@ function round(ms: number, grain: number): number {
   return Math.round(ms / grain) * grain;
 }
 
-/** Tries one after another until one is accepted. */
+/** Tries the items in order until one is accepted. Returns whether any item was accepted. */
 async function first<T>(items: readonly T[], accepts: (item: T) => Promise<boolean>): Promise<boolean> {
   for (const item of items) if (await accepts(item)) return true;
   return false;
 }
 
-/** The same scenario with other times. `toTime` keeps their order. */
+/** Applies `toTime` to the times of a scenario. The function must preserve the order of times. */
 function withTimes(scenario: Scenario, toTime: (ms: number) => number): Scenario {
   const { end } = scenario;
   return {
@@ -263,7 +279,8 @@ function withTimes(scenario: Scenario, toTime: (ms: number) => number): Scenario
 
 function entryAt({ at, action }: TimelineEntry, toTime: (ms: number) => number): TimelineEntry {
   if (action.do !== 'fault' || action.duration === undefined) return { at: toTime(at), action };
-  const duration = Math.max(1, toTime(at + action.duration) - toTime(at)); // rounding may leave none, which files refuse
+  // Rounding may produce a duration of 0, which is invalid in a network file.
+  const duration = Math.max(1, toTime(at + action.duration) - toTime(at));
   return { at: toTime(at), action: { ...action, duration } };
 }
 
@@ -272,13 +289,13 @@ function assertionAt(assertion: Assertion, toTime: (ms: number) => number): Asse
   return { ...assertion, ...Object.fromEntries(times) } as Assertion;
 }
 
-/** When something happens, ascending, each time once: steps, ends of faults, and messages. */
+/** Returns the distinct times of timeline entries, fault ends and workload starts, in ascending order. */
 export function timesOf({ timeline, workload }: Scenario): readonly number[] {
   const steps = timeline.flatMap(({ at, action }) => [at, at + (action.do === 'fault' ? (action.duration ?? 0) : 0)]);
   return [...new Set([...steps, ...workload.map(({ start }) => start)])].toSorted((a, b) => a - b);
 }
 
-/** The same scenario with `gap` ms from one thing that happens to the next. */
+/** Returns the scenario with exactly `gap` milliseconds between consecutive event times. */
 function spaceEvenly(scenario: Scenario, gap: number): Scenario {
   const times = timesOf(scenario);
   const last = times.at(-1);
@@ -287,7 +304,7 @@ function spaceEvenly(scenario: Scenario, gap: number): Scenario {
   return withTimes(scenario, (ms) => (ms > last ? ms - last + end : gap * times.findIndex((time) => time >= ms)));
 }
 
-/** The same scenario, at the latest over so many ms after the last thing that happens. Undefined: it is not longer than that. */
+/** Limits a scenario to `ms` milliseconds after its last event. Returns undefined if it already ends by then. */
 function endAfter(scenario: Scenario, ms: number): Scenario | undefined {
   const end = (timesOf(scenario).at(-1) ?? 0) + ms;
   if (end >= latestEnd(scenario)) return undefined;
@@ -297,7 +314,7 @@ function endAfter(scenario: Scenario, ms: number): Scenario | undefined {
   };
 }
 
-/** Simpler actions that may do in place of one, the simplest first. */
+/** Returns simpler alternatives to a timeline action, simplest first. */
 function simplerActions(action: TimelineAction): readonly TimelineAction[] {
   if (action.do === 'restart') return action.memory === 'lost' ? [{ ...action, memory: 'kept' }] : [];
   if (action.do !== 'fault') return [];
@@ -308,7 +325,7 @@ function simplerActions(action: TimelineAction): readonly TimelineAction[] {
   ];
 }
 
-/** Simpler faults that may do in place of one. */
+/** Returns simpler alternatives to a link fault. */
 function simplerFaults(linkFault: LinkFault): readonly LinkFault[] {
   const wider = linkFault.on.links === 'all' ? [] : [{ ...linkFault, on: { links: 'all' as const } }];
   return [...simplerKinds(linkFault.fault).map((fault) => ({ ...linkFault, fault })), ...wider];
@@ -321,13 +338,13 @@ function simplerKinds(fault: Fault): readonly Fault[] {
   );
 }
 
-/** The same scenario with texts of one letter: a, b, c, … */
+/** Replaces the workload's payloads with single letters: a, b, c, and so on. */
 function withShortTexts(scenario: Scenario): Scenario {
   const textOf = (place: number) => (place < 26 ? String.fromCodePoint(97 + place) : `text ${place + 1}`);
   return { ...scenario, workload: scenario.workload.map((workload, at) => ({ ...workload, text: textOf(at) })) };
 }
 
-/** The same scenario with faults that have no ids. */
+/** Removes the IDs from all faults in a scenario. */
 function withoutIds(scenario: Scenario): Scenario {
   const anonymous = ({ on, fault }: LinkFault): LinkFault => ({ on, fault });
   return {
@@ -341,27 +358,27 @@ function withoutIds(scenario: Scenario): Scenario {
 }
 
 export interface ShrinkSearchOptions extends PlayOptions {
-  /** Ends the search with the best so far. */
+  /** Stops the search, which then keeps the best scenario found so far. */
   readonly signal: AbortSignal;
-  /** Called after each scenario that was played. */
+  /** Called after each trial. */
   readonly onPlayed: (search: ShrinkSearch) => void;
 }
 
-/** A scenario, and how it fails. */
+/** A scenario together with its failure. */
 export interface FailingScenario {
   readonly scenario: Scenario;
   readonly failure: Failure;
 }
 
-/** The search for the smallest scenario that fails in the same way: it keeps the best so far. */
+/** Tracks the smallest scenario found so far that fails in the same way as the original. */
 export class ShrinkSearch {
-  /** Scenarios that were played. */
+  /** Number of candidate scenarios that have been run. */
   played = 0;
   best: Scenario;
   failure: Failure;
-  /** With which nodes of this program keep everything in the original. */
+  /** Seeds with which built-in nodes pass the original scenario. */
   private fairSeeds: readonly number[] | undefined;
-  /** Those that were played, as JSON. */
+  /** JSON encodings of the candidates that have already been tried. */
   private readonly known = new Set<string>();
 
   constructor(
@@ -371,7 +388,9 @@ export class ShrinkSearch {
     ({ scenario: this.best, failure: this.failure } = original);
   }
 
-  /** Plays a scenario, which is the best from now on if it fails in the same way. Returns whether it is the best. */
+  /**
+   * Runs a candidate and makes it the best scenario if it fails in the same way. Returns whether it is now the best.
+   */
   async accepts(proposed: Scenario | undefined | Promise<Scenario | undefined>): Promise<boolean> {
     const { signal } = this.options;
     try {
@@ -379,7 +398,8 @@ export class ShrinkSearch {
       if (scenario === undefined || signal.aborted) return false;
       return await this.compare(withPlayableTimeline(scenario));
     } catch (error) {
-      if (error instanceof PeersterError || signal.aborted) return false; // it contradicts itself, or there is no time left
+      // The candidate is invalid, or the search has been stopped.
+      if (error instanceof PeersterError || signal.aborted) return false;
       throw error;
     }
   }
@@ -390,7 +410,8 @@ export class ShrinkSearch {
     if (this.known.has(text)) return false;
     this.known.add(text);
     const failure = await playScenario(scenario, this.options);
-    const isReadable = (): boolean => runToCompletion(checkScenario(scenario)).length === 0; // a message that nobody sends could be in no file
+    // The result must be a valid network file. For example, every message needs a sender.
+    const isReadable = (): boolean => runToCompletion(checkScenario(scenario)).length === 0;
     const isAlike = failure !== undefined && isSameFailure(failure, this.original.failure) && isReadable();
     const isSame = isAlike && (await this.isOfNodes(scenario, failure));
     if (isSame) [this.best, this.failure] = [scenario, failure];
@@ -399,15 +420,20 @@ export class ShrinkSearch {
     return isSame;
   }
 
-  /** Whether a failure is one of the nodes, as far as the original is: those of this program keep everything with the same seeds as there. */
+  /**
+   * Reports whether the external nodes, not the network, still cause the failure. Built-in nodes must pass the
+   * candidate with every seed with which they pass the original.
+   */
   private async isOfNodes(scenario: Scenario, { assertion }: Failure): Promise<boolean> {
-    if (!hasExternalNodes(scenario) || assertion === undefined || assertion.kind === 'conforms') return true; // no network makes a node do that
-    const seeds = [0, 1, 2, 3, 4].map((more) => this.options.seed + more); // with one alone they may be lucky
+    // The check is only needed for assertions that a bad network could cause external nodes to fail.
+    if (!hasExternalNodes(scenario) || assertion === undefined || assertion.kind === 'conforms') return true;
+    // Use several seeds, because one run could pass by chance.
+    const seeds = [0, 1, 2, 3, 4].map((more) => this.options.seed + more);
     this.fairSeeds ??= await this.keptSeeds(this.original.scenario, seeds);
     return (await this.keptSeeds(scenario, this.fairSeeds)).length === this.fairSeeds.length;
   }
 
-  /** Those of some seeds with which nodes of this program keep everything in a scenario. */
+  /** Returns the seeds with which a scenario passes if built-in nodes replace the external nodes. */
   private async keptSeeds(scenario: Scenario, seeds: readonly number[]): Promise<readonly number[]> {
     const own = {
       ...scenario,
@@ -416,14 +442,16 @@ export class ShrinkSearch {
       settings: { ...scenario.settings, ...PLAIN },
     };
     const failures = await Promise.all(seeds.map((seed) => playScenario(own, { ...this.options, seed }).catch(String)));
-    this.options.signal.throwIfAborted(); // what was not played to its end says nothing
+    this.options.signal.throwIfAborted(); // The results of aborted runs are meaningless.
     return seeds.filter((_, at) => failures[at] === undefined);
   }
 }
 
 /**
- * A smaller list that still passes a test, found by taking away halves, then quarters, and so on down to single items (delta debugging: Zeller
- * and Hildebrandt 2002). `isEnough`: whether these items are enough.
+ * Minimizes a list by removing halves, then quarters, and so on down to single items. This is delta debugging (Zeller
+ * and Hildebrandt 2002, "Simplifying and isolating failure-inducing input").
+ *
+ * @param isEnough Reports whether a sublist still has the property of interest.
  */
 export async function shrinkList<T>(
   items: readonly T[],
@@ -444,7 +472,7 @@ export async function shrinkList<T>(
   return kept;
 }
 
-/** The same scenario without the steps that contradict the others, as the restart of a node whose crash was taken away. */
+/** Removes timeline entries that conflict with the rest, for example the restart of a node whose crash was removed. */
 export function withPlayableTimeline(scenario: Scenario): Scenario {
   return {
     ...scenario,

@@ -1,4 +1,9 @@
-// Looks for the smallest network that still fails in the same way: first things are taken away, then values are made simple.
+// Reduces a failing scenario to a minimal reproduction, for `peerster network shrink`.
+//
+// 1. `makeExplicit` expands generated topologies, workloads, churn and mobility into individually removable items.
+// 2. The search in search.ts alternates between removing items and simplifying values until nothing changes.
+// 3. The failure is explained, by a counterexample if an external node misbehaved, or otherwise by the point at which
+//    the failure became inevitable.
 
 import { PeersterError } from '../../../core/protocol/errors.js';
 import { Random } from '../../../core/protocol/random.js';
@@ -41,27 +46,33 @@ import {
 import { type Story, tellStory } from './story.js';
 
 interface ShrinkOptions extends ShrinkSearchOptions {
-  /** ms after which the search ends with the best so far. */
+  /** Time limit of the search, in milliseconds. Explaining the result has a separate limit of the same length. */
   readonly within: number;
 }
 
 export interface ShrinkResult {
-  /** That with which the search began: as the one given, with everything by name. */
+  /** The starting point of the search: the given scenario, in explicit form if that form fails in the same way. */
   readonly original: FailingScenario;
   readonly smallest: FailingScenario;
-  /** Scenarios that were played. */
+  /** Number of candidate scenarios that were run. */
   readonly played: number;
-  /** Whether nothing more could be taken away; false: the search was ended. */
+  /** Whether the search ran to completion. False if it was interrupted or timed out. */
   readonly isDone: boolean;
-  /** When the smallest one was lost; undefined where that was not found, because the user has ended the search or there was no time left. */
+  /**
+   * The point at which the smallest scenario's failure became inevitable. Undefined if there is a counterexample, or if
+   * the analysis was interrupted or timed out.
+   */
   readonly moment: LostMoment | undefined;
-  /** Of external nodes that speak Peerster's protocol, the first wrong answer of one. */
+  /** The first incorrect response of an external node, if the external nodes use Peerster's protocol. */
   readonly story: Story | undefined;
 }
 
 /**
- * Finds the smallest scenario that fails in the same way as this one: the fewest nodes, links, messages and steps, with the same seed. Undefined: this one does
- * not fail. Throws PeersterError for a failure of which no smaller case shows anything, and for an external program that does not do the same again.
+ * Finds a scenario with as few nodes, links, messages and timeline entries as possible that fails in the same way with
+ * the same seed.
+ *
+ * @returns The result, or undefined if the scenario does not fail.
+ * @throws PeersterError if the failure cannot be shrunk usefully, or if an external program is not deterministic.
  */
 export async function shrink(scenario: Scenario, options: ShrinkOptions): Promise<ShrinkResult | undefined> {
   return withProgramPool([scenario], (programStarter) => shrinkWith(scenario, { ...options, programStarter }));
@@ -92,11 +103,12 @@ async function shrinkWith(
   const isDone = !signal.aborted;
   const afterward = { ...options, signal: AbortSignal.any([options.signal, timeoutSignal(within)]) };
   const { best } = search;
-  // The search ends runs before late rumors come.
+  // Trials stop before late rumors arrive, so rerun to the end for an accurate description.
   const shown = await unlessAborted(afterward.signal, () => playScenario(best, { ...afterward, toEnd: true }));
   const smallest = { scenario: best, failure: shown ?? search.failure };
   const { programStarter } = options;
-  const isComparable = courseOfNetwork(scenario.programs).usesPeersterProtocol; // the correct node beside it is one of this program
+  // The reference node of a counterexample is a built-in node.
+  const isComparable = courseOfNetwork(scenario.programs).usesPeersterProtocol;
   const tell = async () =>
     programStarter && isComparable ? tellStory(best, { ...afterward, programStarter }) : undefined;
   const story = await unlessAborted(afterward.signal, tell);
@@ -104,7 +116,9 @@ async function shrinkWith(
   return { original, smallest, played: search.played, isDone, moment, story };
 }
 
-/** Undefined: the signal was aborted before. That is no reason to lose the smallest scenario, too. */
+/**
+ * Returns the result of `act`, or undefined if the signal is aborted. An abort must not discard the shrunk scenario.
+ */
 async function unlessAborted<T>(signal: AbortSignal, act: () => Promise<T>): Promise<T | undefined> {
   try {
     signal.throwIfAborted();
@@ -115,7 +129,10 @@ async function unlessAborted<T>(signal: AbortSignal, act: () => Promise<T>): Pro
   }
 }
 
-/** The scenario with only the assertion that a run broke. What a node owes may be due when all texts are everywhere, so that run does not end with that. */
+/**
+ * Removes all assertions except the one that failed. A protocol violation can occur after convergence, so a run with a
+ * failed `conforms` assertion gets a fixed end time.
+ */
 function onlyFor({ assertion, endedAt }: Failure, scenario: Scenario): Scenario {
   const assertions = assertion === undefined ? [] : [assertion];
   const end =
@@ -123,14 +140,14 @@ function onlyFor({ assertion, endedAt }: Failure, scenario: Scenario): Scenario 
   return { ...scenario, assertions, end };
 }
 
-/** Plays a scenario again. Throws PROGRAM_FAILED with the first turn in which an external program does something else than in `turns`. */
+/** Reruns a scenario. Throws PROGRAM_FAILED at the first step in which an external program deviates from `steps`. */
 async function checkRepeated(scenario: Scenario, turns: TurnLog, options: PlayOptions): Promise<void> {
   const again = new TurnLog(turns);
   await playScenario(scenario, { ...options, turns: again, toFirstViolation: true });
   if (again.difference !== undefined) throw again.difference;
 }
 
-/** When a scenario was lost. */
+/** Finds the point at which a scenario's failure became inevitable. Returns undefined if the search is aborted. */
 function findMoment(
   { scenario, failure }: FailingScenario,
   options: ShrinkSearchOptions,
@@ -142,19 +159,22 @@ function findMoment(
   return unlessAborted(options.signal, () => findLostMoment(scenario, options, fails));
 }
 
-/** The explicit form of a scenario, if it fails in the same way; else the scenario as it is, of which less can be taken away. */
+/**
+ * Returns the explicit form of a scenario if it fails in the same way. Otherwise, returns the original scenario, which
+ * is less reducible.
+ */
 async function explicitOrSame(original: FailingScenario, options: PlayOptions): Promise<FailingScenario> {
   const scenario = await makeExplicit(original.scenario, options);
   const failure = await playScenario(scenario, options);
   return failure !== undefined && isSameFailure(failure, original.failure) ? { scenario, failure } : original;
 }
 
-/** How much there is in a scenario. */
+/** The size of a scenario, as reported before and after shrinking. */
 export interface ScenarioSize {
-  /** Also those that join later. */
+  /** Number of nodes, including nodes that join later. */
   readonly nodes: number;
   readonly links: number;
-  /** Entries of the timeline that are no messages. */
+  /** Number of timeline entries other than `publish` actions. */
   readonly steps: number;
   readonly messages: number;
 }
@@ -177,18 +197,22 @@ function countMessages(workload: Workload, scenario: Scenario): number {
   return senders * Array.from(publicationTimes({ ...workload, end }, new Random(scenario.seed ?? 1))).length;
 }
 
-/** The moment that decided a failure. */
+/** The point in a run at which its failure became inevitable. */
 export interface LostMoment {
-  /** ms since the end of the warm-up. */
+  /** Time since the end of the warm-up, in milliseconds. */
   readonly at: number;
-  /** What happened then, as "the cut began before n4 had told anybody". */
+  /** Description of what happened, for example "n1 left before it had sent the message to any peer". */
   readonly reason: string;
 }
 
 /**
- * Finds the moment from which on a run was lost: what happened in that ms made it fail, even if nothing bad had happened afterward
- * (`harmlessFrom`). A run that fails without anything bad is lost with a message: without it and all later ones it keeps everything. `fails` plays a scenario with the same seed, and
- * returns whether it fails in the same way; it is called some 30 times. Undefined: the run does not fail. Throws an AbortError when its signal is aborted.
+ * Uses binary search to find the millisecond after which a run fails even if all faults are healed (see `healFrom`). If
+ * the run also fails without faults, the search instead finds the first message that causes the failure.
+ *
+ * @param fails Runs a scenario with the same seed and reports whether it fails in the same way. It is called a
+ *   logarithmic number of times.
+ * @returns The point of failure, or undefined if the run does not fail.
+ * @throws AbortError if the signal in `options` is aborted.
  */
 export async function findLostMoment(
   scenario: Scenario,
@@ -205,7 +229,7 @@ export async function findLostMoment(
   return { at, reason: await describeMoment(scenario, options, at) };
 }
 
-/** A number above `low` for which something holds that does not for the one before. It must not hold for `low`; for `high` it does. */
+/** Finds an integer at which `holds` changes from false to true. `holds` must be false at `low` and true at `high`. */
 async function bisect(low: number, high: number, holds: (at: number) => Promise<boolean>): Promise<number> {
   let [without, withIt] = [low, high];
   while (withIt - without > 1) {
@@ -216,7 +240,7 @@ async function bisect(low: number, high: number, holds: (at: number) => Promise<
   return withIt;
 }
 
-/** What happened at a moment of a run (ms since the end of the warm-up), in words. It plays the run once more. */
+/** Reruns a scenario and describes what happened `at` milliseconds after the end of the warm-up. */
 async function describeMoment(scenario: Scenario, options: PlayOptions, at: number): Promise<string> {
   const { network, losses } = await playForLosses(scenario, { ...options, toEnd: true });
   const [event, isNow] = formatEvents(scenario, at);
@@ -227,7 +251,9 @@ async function describeMoment(scenario: Scenario, options: PlayOptions, at: numb
   return [happened, spread].filter((part) => part !== '').join(isNow || event === undefined ? ' ' : ', ');
 }
 
-/** The last events until then, and whether they happened in that very ms. */
+/**
+ * Describes the most recent scheduled events up to time `at`, and reports whether they occurred exactly at that time.
+ */
 function formatEvents(scenario: Scenario, at: number): [text: string | undefined, isNow: boolean] {
   const past = pastEventsOf(scenario).filter((event) => event.at <= at);
   const last = past.at(-1);
@@ -237,7 +263,10 @@ function formatEvents(scenario: Scenario, at: number): [text: string | undefined
   return last.at === at ? [text, true] : [`${formatSeconds(at - last.at)} after ${text}`, false];
 }
 
-/** How far the rumor was by a moment that came last, or never. `happened`: the words before it. Empty where all nodes had it. */
+/**
+ * Describes how far the slowest rumor had spread at a given time. Returns an empty string if all nodes or no nodes had
+ * the rumor. `happened` is the preceding part of the sentence.
+ */
 function formatSpread(network: Network, moment: number, happened: string): string {
   const { names } = network.engine;
   const rumor = latestRumor(network);
@@ -248,7 +277,7 @@ function formatSpread(network: Network, moment: number, happened: string): strin
   return `when only ${formatNames(holders)} had message ${rumor.id} from ${rumor.origin}`;
 }
 
-/** Whether a node is the subject of the last event, as in `n3 left` and `0.2 s after n3 published a message`. */
+/** Reports whether the node is the subject of a clause such as `n3 left` or `0.2 s after n3 published a message`. */
 function isAbout(happened: string, node: string): boolean {
   return happened.startsWith(`${node} `) || happened.includes(` s after ${node} `);
 }
@@ -266,14 +295,14 @@ function latestRumor({ recorder, engine }: Network): RumorRecord | undefined {
   );
 }
 
-/** A planned event of a run, as a clause in the past tense. */
+/** A scheduled event, described by a clause in the past tense. */
 interface PastEvent {
-  /** ms since the end of the warm-up. */
+  /** Time since the end of the warm-up, in milliseconds. */
   readonly at: number;
   readonly text: string;
 }
 
-/** The steps of the timeline and the first messages of each sender, by time. */
+/** Returns the timeline entries, fault ends and first message of each workload, in chronological order. */
 function pastEventsOf({ timeline, workload }: Scenario): readonly PastEvent[] {
   const steps = timeline.flatMap((entry) => [{ at: entry.at, text: describeAction(entry.action) }, ...endOf(entry)]);
   const messages = workload.map(({ from, start }) => ({
@@ -288,7 +317,7 @@ function endOf({ at, action }: TimelineEntry): readonly PastEvent[] {
   return [{ at: at + action.duration, text: `the ${describeFault(action.fault.fault)} ended` }];
 }
 
-/** The same scenario in which nobody publishes anything from a time on (ms since the end of the warm-up). */
+/** Removes all messages that are published `at` or more milliseconds after the end of the warm-up. */
 function silentFrom(scenario: Scenario, at: number): Scenario {
   return {
     ...scenario,
@@ -300,16 +329,18 @@ function silentFrom(scenario: Scenario, at: number): Scenario {
 }
 
 /**
- * The same scenario in which nothing bad happens any more from a time on (ms since the end of the warm-up): all faults are healed, also what links lose from
- * the beginning on; whoever is down, paused or unlinked is back, and nothing of that kind follows. Messages and new nodes come as planned. Until then
- * the run is the same. The timeline has to name its nodes, without patterns.
+ * Returns a scenario that is identical until `at` milliseconds after the warm-up and fault-free from then on. At that
+ * time, all faults are healed, including the initial packet loss, and crashed or paused nodes and removed links are
+ * restored. Later messages, joins and new links are kept.
+ *
+ * The timeline must name its nodes explicitly instead of using patterns.
  */
 function harmlessFrom(scenario: Scenario, at: number): Scenario {
   const links = identifyFaults(scenario);
   const harmful = links.filter(({ fault }) => !faultDefinition(fault).isHarmless);
   const timeline = scenario.timeline.toSorted((a, b) => a.at - b.at);
   const before = timeline.filter((entry) => entry.at < at);
-  const memory = hasExternalNodes(scenario) ? 'lost' : 'kept'; // external nodes have no other
+  const memory = hasExternalNodes(scenario) ? 'lost' : 'kept'; // External nodes can only restart without their state.
   const repairs: TimelineAction[] = [
     ...harmful.map(({ id }) => ({ do: 'heal' as const, ids: [id] })),
     ...repairsOf(before, memory),
@@ -325,7 +356,7 @@ function harmlessFrom(scenario: Scenario, at: number): Scenario {
   });
 }
 
-/** What links do from the beginning on, each with the id that it would be given, and its draws as they are. */
+/** Returns the initial link faults with the IDs that the runner would assign. Their random sequences are unchanged. */
 function identifyFaults({ nodes, links }: Scenario): readonly (LinkFault & { readonly id: string })[] {
   const names = nodes.map(({ name }) => name);
   return new ActiveFaults(new Random(0), names, links)
@@ -333,9 +364,9 @@ function identifyFaults({ nodes, links }: Scenario): readonly (LinkFault & { rea
     .map(({ id, sequence, on, fault }) => ({ id, sequence, on, fault }));
 }
 
-/** Steps that bring back nodes and links which others have taken away. */
+/** Returns the actions that undo the crashes, pauses and link removals that are still in effect after `steps`. */
 function repairsOf(steps: readonly TimelineEntry[], memory: RestartMemory): Iterable<TimelineAction> {
-  /** By node or link. */
+  /** Keyed by node name or link. */
   const repairs = new Map<string, TimelineAction>();
   for (const { action } of steps) {
     if (action.do === 'unlink') repairs.set(pairKey(...action.ends), { ...action, do: 'link' });
@@ -357,7 +388,7 @@ function isHarmless({ do: kind }: TimelineAction): boolean {
   return kind === 'publish' || kind === 'add' || kind === 'link';
 }
 
-/** A text that a node published, ms after the end of the warm-up. */
+/** A message that a node published. `at` is the time since the end of the warm-up, in milliseconds. */
 interface Message {
   readonly at: number;
   readonly sender: string;
@@ -365,15 +396,15 @@ interface Message {
 }
 
 /**
- * A scenario that goes the same way as another one with its seed, and says everything by name: each link, each message with its sender and its time,
- * each step of churn and movement. So each can be taken away alone.
+ * Returns a scenario that produces the same run for the given seed but lists every link, message, churn event and
+ * mobility event explicitly. The shrinker can then remove each item individually.
  */
 export async function makeExplicit(scenario: Scenario, options: PlayOptions): Promise<Scenario> {
-  /** What clients publish. */
+  /** The messages that clients submitted during the run. */
   const published: { readonly at: number; readonly node: number; readonly text: string }[] = [];
   let explicit = scenario;
   let network: Network | undefined;
-  /** A program may fail in answer to its very text. */
+  /** Records messages to external nodes from their input events, because a program may fail before it publishes one. */
   const note = (name: string, event: ProgramEvent): unknown =>
     event.event === 'send' &&
     published.push({ at: event.now, node: network?.engine.find(name) as number, text: event.text });
@@ -402,14 +433,14 @@ export async function makeExplicit(scenario: Scenario, options: PlayOptions): Pr
   return {
     ...explicit,
     workload: messages.filter(isThere).map(toWorkload),
-    // A workload begins before others join.
+    // Workloads start before later nodes join, so the messages of those nodes become timeline entries.
     timeline: [...explicit.timeline, ...messages.filter((message) => !isThere(message)).map(toStep)].toSorted(
       (a, b) => a.at - b.at,
     ),
   };
 }
 
-/** Everything but the messages. */
+/** Returns the scenario with explicit links, faults and timeline entries. The caller makes the messages explicit. */
 function describe(
   scenario: Scenario,
   { engine, faults, scenario: planned, initialLinks }: Network,
@@ -447,11 +478,11 @@ function toStep({ at, sender, text }: Message): TimelineEntry {
 }
 
 /**
- * The links of a network as a list from which each node gets its neighbors in the same order: a node that draws one of them draws the same
- * again.
+ * Lists the links in an order that preserves the order of each node's neighbors, so that random peer selection is
+ * unchanged.
  */
 function toLinkList(links: Links, names: readonly string[]): [string, string][] {
-  /** By node, how many of its neighbors are in the list already. */
+  /** For each node, the number of its neighbors that are already in the list. */
   const listed = new Uint32Array(links.nodes);
   const list: [string, string][] = [];
   const nextOf = (node: number): number | undefined =>
@@ -459,7 +490,8 @@ function toLinkList(links: Links, names: readonly string[]): [string, string][] 
   const waiting = [...listed.keys()].toReversed();
   for (let node = waiting.pop(); node !== undefined; node = waiting.pop()) {
     const other = nextOf(node);
-    if (other === undefined || nextOf(other) !== node) continue; // it comes again behind the other's earlier neighbors
+    // The link is revisited after the other node's earlier links have been listed.
+    if (other === undefined || nextOf(other) !== node) continue;
     list.push([names[node] as string, names[other] as string]);
     for (const end of [node, other]) listed[end]!++;
     waiting.push(other, node);
@@ -468,8 +500,8 @@ function toLinkList(links: Links, names: readonly string[]): [string, string][] 
 }
 
 /**
- * A planned timeline with one step for each thing that happens: to one node, or to links. A fault lasts for a time in place of a step that heals it. Messages
- * are left out.
+ * Splits a planned timeline into entries that each affect one node or one set of links. A fault and its `heal` action
+ * become one entry with a duration. Messages are omitted.
  */
 function toSteps(planned: readonly TimelineEntry[]): TimelineEntry[] {
   const faults = new Set<string>();
@@ -501,7 +533,10 @@ function toActions(
   return 'nodes' in action ? action.nodes.map((name) => ({ ...action, nodes: [name] })) : [action];
 }
 
-/** A fault with the name of its random sequence as its id: it draws the same whatever becomes of the links that it is about. */
+/**
+ * Uses the name of a fault's random sequence as its ID, so that removing nodes from the fault's selector does not
+ * change its random numbers.
+ */
 function withOwnId({ sequence, on, fault }: LinkFault): LinkFault {
   return { id: sequence as string, on, fault };
 }

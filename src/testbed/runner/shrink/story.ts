@@ -1,6 +1,9 @@
-// What a person reads of the smallest case: the first wrong answer of a node. Each external node is played alone, with what came to it in the network, and so
-// is a correct one in its place: a node of this program. The story ends where their answers differ first, and begins with what is needed for that:
-// whatever else came to the node is taken away.
+// Builds a counterexample: the short sequence of events that leads to an external node's first incorrect response.
+//
+// The method is differential testing. The inputs that each external node received during the run are replayed in
+// isolation, both to the external program and to a built-in reference node. The counterexample ends at the first
+// response in which the two differ in a way that the protocol does not allow. Delta debugging then removes the earlier
+// inputs that are not needed to reproduce that difference.
 
 import type { Node } from '../../../core/node.js';
 import type { Rumor, Status } from '../../../core/protocol/packet.js';
@@ -28,26 +31,29 @@ import type { Network } from '../network.js';
 import { PLAIN, type PlayOptions, playScenario } from './play.js';
 import { nodeNames, shrinkList } from './search.js';
 
-/** A datagram, or something else that a node did. */
+/** One step of a counterexample: a datagram or another action of a node. */
 export interface StoryStep {
-  /** ms of the network's time, as in the events of a program and in the report of a run. */
+  /** Network time in milliseconds, as used in the program's input events and in the run report. */
   readonly at: number;
   readonly from: string;
-  /** Undefined: it is no datagram, and the text follows the name of the node. */
+  /** Receiver of the datagram. If undefined, the step is not a datagram, and `text` describes an action of `from`. */
   readonly to?: string;
   readonly text: string;
-  /** `lost`: on its way. `wrong`: what shows the fault. `correct`: what a correct node does in its place. */
+  /**
+   * Role of the step: context (`given`), a dropped datagram (`lost`), the incorrect behavior (`wrong`), or the behavior
+   * of the reference node (`correct`).
+   */
   readonly kind: 'given' | 'lost' | 'wrong' | 'correct';
 }
 
 export interface Story {
   readonly nodes: readonly string[];
   readonly steps: readonly StoryStep[];
-  /** The requirement that the last steps are about, with its number, if it has one. */
+  /** The violated requirement, prefixed with its ID if it has one. */
   readonly requirement: string;
 }
 
-/** As an SVG. `about`: what is wrong, for those who do not see it. */
+/** Renders a counterexample as an SVG sequence diagram. `about` describes the failure in the text alternative. */
 export function drawStory({ nodes, steps, requirement }: Story, about: string): string {
   const drawn = steps.map(({ kind, text, ...step }) => ({
     ...step,
@@ -57,31 +63,31 @@ export function drawStory({ nodes, steps, requirement }: Story, about: string): 
   return sequencePicture({ about: `${about}. ${requirement}`, nodes, steps: drawn });
 }
 
-/** What comes to a node from outside. */
+/** An external input to a node: a datagram, or a message from a client. */
 type Input = ProgramEvent & { readonly event: 'datagram' | 'send' };
 
-/** An instance of an external node, with all that came to it in a run. */
+/** One instance of an external node, with all inputs that it received during the run. */
 interface Instance {
   readonly start: StartEvent;
   readonly inputs: Input[];
 }
 
-/** Where a node does something else than a correct one. */
+/** An input to which an external node responded differently from the reference node, and the preceding inputs. */
 interface Mistake {
   readonly instance: Instance;
   readonly before: readonly Input[];
   readonly input: Input;
 }
 
-/** A datagram. */
+/** A datagram that a replayed node sent. */
 interface Sent {
   readonly at: number;
-  /** The node's number. */
+  /** Index of the destination node. */
   readonly to: number;
   readonly bytes: Uint8Array;
 }
 
-/** What a node sends at once when something comes to it, and the rumors that it sent before and that may still be on their way. */
+/** The datagrams that a node sent immediately after an input, and its earlier rumors that may still be in flight. */
 interface Answer {
   readonly sent: readonly Sent[];
   readonly before: readonly Sent[];
@@ -90,8 +96,10 @@ interface Answer {
 const addresses = new NodeAddresses();
 
 /**
- * The story of a scenario that fails. Undefined: each node answers as a correct one would, and no requirement is broken. Throws what playScenario
- * throws.
+ * Builds a counterexample for a failing scenario. Errors from `runTrial` are propagated.
+ *
+ * @returns The counterexample, or undefined if every node responds like the reference node and no requirement is
+ *   violated.
  */
 export async function tellStory(
   scenario: Scenario,
@@ -106,7 +114,7 @@ export async function tellStory(
       if (event.event === 'start') instances.push({ start: event, inputs: [] });
       else if (isInput(event)) instanceOf(name).inputs.push(event);
     },
-    // A program that fails with its first event has no instance yet.
+    // A program that fails on its start event has no instance yet.
     fail: (name, event, error) =>
       void (end ??= [name, event.event === 'start' ? [] : instanceOf(name).inputs, event, error]),
   };
@@ -124,7 +132,7 @@ export async function tellStory(
   const violation = violations.find(({ requirement }) => requirement === asserted) ?? violations[0];
   const teller = new StoryTeller(scenario, options.seed, options.programStarter, lost, violation);
   if (end !== undefined && assertion === undefined) return teller.tellEnd(...end);
-  // The correct one joins no network later, and is never in simple mode.
+  // The reference node supports neither nodes that join later nor simple mode.
   const isComparable = addedNodes(scenario).length === 0 && !instances.some(({ start }) => start.simple);
   const mistakes = isComparable ? instances.flatMap((instance) => teller.firstMistake(instance) ?? []) : [];
   const [first] = mistakes.toSorted((a, b) => a.input.now - b.input.now);
@@ -135,7 +143,7 @@ function isInput(event: ProgramEvent): event is Input {
   return event.event === 'datagram' || event.event === 'send';
 }
 
-/** Notes the rumors that links lose. */
+/** Returns an observer that appends a step to `lost` for each rumor that a link drops. */
 function observeLosses(lost: StoryStep[]): RunObserverFactory {
   let last: Uint8Array;
   return (nodes) => ({
@@ -147,14 +155,17 @@ function observeLosses(lost: StoryStep[]): RunObserverFactory {
   });
 }
 
-/** Datagrams that show a violation: the last ones. */
+/** Maximum number of evidence datagrams or inputs in a counterexample. The most recent ones are shown. */
 const MOST_EVIDENCE = 3;
 
 class StoryTeller {
   private readonly links;
   private readonly names: readonly string[];
 
-  /** `lost`: rumors that links have lost. `violation`: what is known to be broken; the story is about that. */
+  /**
+   * @param lost The rumors that links dropped during the run.
+   * @param violation A known protocol violation. If present, the counterexample explains this violation.
+   */
   constructor(
     private readonly scenario: Scenario,
     private readonly seed: number,
@@ -174,12 +185,16 @@ class StoryTeller {
     return at < 0 ? undefined : { instance, before: inputs.slice(0, at), input: inputs[at] as Input };
   }
 
-  /** By input, how the answer of a node differs from that of a correct one which issues its route rumors when this one does. */
+  /**
+   * For each input, compares the external node's response with the response of a reference node that issues route
+   * rumors at the same times.
+   */
   private differences(instance: Instance, inputs: readonly Input[]): readonly Difference[] {
     const sent: Sent[] = [];
     const own = this.answers(instance, inputs, sent);
     const { peers, now } = instance.start;
-    // To the correct one a peer says first that it has never heard its name: else it may publish texts again.
+    // First send the reference node a greeting that shows no rumors under its name. Otherwise, it might republish
+    // messages.
     const first = peers
       .slice(0, 1)
       .map((from): Input => ({ event: 'datagram', now, from, data: COURSE_2018.datagrams.greeting }));
@@ -187,7 +202,7 @@ class StoryTeller {
     return inputs.map((input, place) => this.differenceOf(input, own[place] as Answer, correct[place] as Answer));
   }
 
-  /** Without a missing Status, which may still come, unless that is what is broken. */
+  /** Compares two responses. A missing Status is ignored unless G5 is violated, because the node may send it later. */
   private differenceOf(input: Input, own: Answer, correct: Answer): Difference {
     const difference = differenceOf(input, own, correct);
     const [wrong, missing] = difference;
@@ -195,7 +210,10 @@ class StoryTeller {
     return [wrong, missing.filter(({ bytes }) => datagramKind(bytes) !== 'status')];
   }
 
-  /** Whether an answer that differs so is part of what is broken. Where that is not known, what is missing may still come, but for what a Status asks for. */
+  /**
+   * Reports whether a difference is part of the known violation. If no violation is known, missing datagrams are
+   * tolerated because they may be sent later, except for a rumor that a Status requested.
+   */
   private isMistake(input: Input, [wrong, missing]: Difference): boolean {
     const { violation } = this;
     if (violation !== undefined)
@@ -210,7 +228,8 @@ class StoryTeller {
       this.differences(instance, [...inputs, input]).at(-1) as Difference;
     const shown = inShort(differenceAfter(before));
     const needed = await shrinkList(before, async (kept) => {
-      await new Promise<void>((resolve) => EVENT_LOOP.soon(resolve)); // in which the signal may be aborted
+      // Yield to the event loop so that the signal can be aborted.
+      await new Promise<void>((resolve) => EVENT_LOOP.soon(resolve));
       signal?.throwIfAborted();
       return inShort(differenceAfter(kept)) === shown;
     });
@@ -230,7 +249,7 @@ class StoryTeller {
     ]);
   }
 
-  /** Where no single answer is wrong: too many are, or something never came. */
+  /** Builds a counterexample from a violation's evidence, for violations that no single response explains. */
   tellViolation({ requirement, node, at, description, evidence }: DetectedViolation): Story {
     const name = this.names[node] as string;
     const datagrams = evidence.slice(-MOST_EVIDENCE).map(({ at: sentAt, from, to, bytes }): StoryStep => {
@@ -245,7 +264,7 @@ class StoryTeller {
     return this.storyOf(inWords(requirement), [...datagrams, { at, from: name, text: description, kind: 'wrong' }]);
   }
 
-  /** Of a program that ended, or broke the rules of docs/stdio-nodes.md, in answer to an event. */
+  /** Builds a counterexample for a program that exited or violated the stdio protocol while handling an event. */
   tellEnd(name: string, inputs: readonly Input[], event: ProgramEvent, { message }: Error): Story {
     const given = [...inputs, event].slice(-MOST_EVIDENCE).map((each) => this.describeInput(each, name));
     const text = splitFailure(message).title.replace(`${name} `, '');
@@ -254,8 +273,11 @@ class StoryTeller {
   }
 
   /**
-   * What a node sends in answer to each of these inputs, when nothing else comes to it. `sent`: gets all that it sends. `replaced`: what the external node sent
-   * whose place a correct one takes, which issues route rumors when that one did.
+   * Replays inputs to an isolated node and returns its response to each input.
+   *
+   * @param sent Receives every datagram that the node sends.
+   * @param replaced The datagrams that the external node sent. If present, the reference node runs instead of the
+   *   external node and issues route rumors at the same times.
    */
   private answers(
     instance: Instance,
@@ -265,7 +287,7 @@ class StoryTeller {
   ): readonly Answer[] {
     const { start } = instance;
     const own = this.names.indexOf(start.name);
-    const { now: startedAt, ...facts } = start; // the time of this network begins with the instance
+    const { now: startedAt, ...facts } = start; // Time in the replay starts at 0 when the instance starts.
     const program = programFor({ name: start.name }, this.scenario.programs) as ExternalProgram;
     let played: StdioNodeDriver | undefined;
     const network = EmulatedEngine.open({
@@ -281,7 +303,7 @@ class StoryTeller {
         ...NO_STDIO_NODES,
         create: (node, { peers }) => {
           if (node !== own || replaced !== undefined) return undefined;
-          // What goes to itself, or to nobody, is lost.
+          // Drop datagrams that the node addresses to itself or to an unknown node.
           const send = (data: Uint8Array, to: number) =>
             to !== own && to in this.names && network.transmit(data, network.peer(to), data.length);
           const host = { addresses, format: COURSE_2018.datagrams, send, onPrinted: () => {}, onFailure: () => {} };
@@ -304,7 +326,8 @@ class StoryTeller {
     });
     played?.end();
     if (early >= inputs.length - 1) return answers;
-    // Nodes of this program keep a rumor that came before its turn, and others may forget it: what follows is answered as if it had never come.
+    // Built-in nodes buffer out-of-order rumors, but other programs may discard them. Compute the remaining responses
+    // as if that rumor had never arrived.
     return [
       ...answers.slice(0, early + 1),
       ...this.answers(instance, inputs.toSpliced(early, 1), [], replaced).slice(early),
@@ -325,7 +348,7 @@ class StoryTeller {
     return { at, from, to: name, text: describePacket(input.data), kind: 'given' };
   }
 
-  /** `other`: what the other node sends in its place. */
+  /** Converts a response to steps. If the response is empty, the step names the packet kinds that `other` contains. */
   private describeAnswer(at: number, from: string, [answer, other]: Difference, kind: StoryStep['kind']): StoryStep[] {
     const kinds = new Set(other.map(({ bytes }) => datagramKind(bytes)));
     if (answer.length === 0) return [{ at, from, text: `sends no ${[...kinds].join(' or ')}`, kind }];
@@ -339,7 +362,7 @@ class StoryTeller {
   }
 }
 
-/** Lets time pass for a node until `end`. It issues route rumors when the external node did that has sent all this. */
+/** Advances the replay to time `end`, making the reference node issue each route rumor that appears in `sent`. */
 function runBeside(sent: readonly Sent[], network: EmulatedEngine, own: number, end: number): void {
   const runTo = (at: number): unknown => network.runUntil(() => false, at - network.now);
   for (const { at, bytes } of sent.filter((each) => each.at >= network.now && each.at <= end)) {
@@ -351,18 +374,25 @@ function runBeside(sent: readonly Sent[], network: EmulatedEngine, own: number, 
   runTo(end);
 }
 
-/** What links have damaged some nodes read, and others drop: it is nothing by which to judge them. */
+/**
+ * Reports whether an input can be decoded. Corrupted datagrams are excluded because programs may accept or drop them.
+ */
 function isReadable(input: Input): boolean {
   return input.event !== 'datagram' || typeof decode(input.data, 'course') === 'object';
 }
 
-/** What an answer has that is wrong, and what it lacks. */
+/** The datagrams that a response should not contain, and the datagrams that it is missing. */
 type Difference = readonly [wrong: readonly Sent[], missing: readonly Sent[]];
 
 /**
- * How the answer of a node differs from that of a correct one, as far as the protocol settles it: to a Status that is the first datagram to its sender. More
- * may follow, coins decide what others get, and while a rumor is on its way there nothing more need be sent: what the sender lacks of that is the answer. Of which
- * origin it gets the next one is open, and a rumor may be passed on again.
+ * Compares a node's response with the reference response, ignoring behavior that the protocol leaves unspecified:
+ *
+ * - For a Status, only the first datagram to its sender is compared. More may follow, and other peers are chosen
+ *   randomly.
+ * - A node does not have to respond to a Status while a rumor to its sender is in flight. It may also resend that
+ *   rumor.
+ * - If the sender is missing rumors from several origins, the node may choose any of those origins.
+ * - A node may always forward the datagram that it just received.
  */
 function differenceOf(input: Input, own: Answer, correct: Answer): Difference {
   const sender = input.event === 'datagram' ? addresses.nodeOf(input.from) : undefined;
@@ -385,18 +415,18 @@ function differenceOf(input: Input, own: Answer, correct: Answer): Difference {
   return [without(given, [...expected, ...passedOn]), without(expected, given)];
 }
 
-/** The packets by which two answers differ, whoever they are for: dice may decide that. */
+/** Summarizes the packets of a difference. Destinations are omitted because they may be chosen randomly. */
 function inShort(difference: Difference): string {
   return difference.map((some) => some.map(({ bytes }) => describePacket(bytes)).join()).join('; ');
 }
 
-/** Whether the sender of a Status lacks a rumor. */
+/** Reports whether a Status shows that its sender is missing the given rumor. */
 function isLacked(rumor: Uint8Array, status: Uint8Array): boolean {
   const [sent, held] = [decode(rumor, 'course') as Rumor, decode(status, 'course') as Status];
   return (held.want.find(({ identifier }) => identifier === sent.origin)?.nextId ?? 1) <= sent.id;
 }
 
-/** Whether it is a rumor before its turn. */
+/** Reports whether the input is a rumor whose ID is higher than the next ID that the node expects. */
 function isEarly(input: Input, node: Node): boolean {
   const rumor = input.event === 'datagram' ? rumorIn(input.data) : undefined;
   return rumor !== undefined && rumor.id > node.nextId(rumor.origin);
@@ -407,7 +437,7 @@ function rumorIn(bytes: Uint8Array): Rumor | undefined {
   return typeof packet === 'object' && packet.kind === 'rumor' ? packet : undefined;
 }
 
-/** The requirement that a wrong answer breaks. `missing`: what a correct one has. */
+/** Returns the protocol requirement that an incorrect response violates. */
 function requirementOf(input: Input, [wrong, missing]: Difference): TrafficRequirement {
   const hasStatus = (answer: readonly Sent[]): boolean => answer.some(({ bytes }) => datagramKind(bytes) === 'status');
   if (input.event === 'send') return 'G1';
@@ -419,7 +449,7 @@ function inWords(requirement: TrafficRequirement): string {
   return `${requirement}: ${TRAFFIC_REQUIREMENTS[requirement]}`;
 }
 
-/** A datagram in a few words, as `rumor n1 2 “b”` or `status: n1 3 is next`. */
+/** Describes a datagram briefly, for example `rumor n1 2 “b”` or `status: next ID n1 3`. */
 function describePacket(bytes: Uint8Array): string {
   const packet = decode(bytes, 'course');
   if (typeof packet === 'string' || (packet.kind !== 'rumor' && packet.kind !== 'status'))

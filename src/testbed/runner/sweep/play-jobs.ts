@@ -1,4 +1,5 @@
-// Plays the runs of a sweep, each in this process or in others that are started again where they die.
+// Executes the runs of a sweep, either in this process or in worker processes. A worker that dies is replaced before
+// its next run.
 import { type ChildProcess, fork } from 'node:child_process';
 import { once } from 'node:events';
 import { numberOf, summarizeMeasures } from '../../report/results.js';
@@ -8,26 +9,28 @@ import type { EngineKind } from '../../scenario/scenario-node.js';
 import { runAll } from '../run-all.js';
 import type { PlannedRun } from './sweep-directory.js';
 
-/** Plays runs, one after another. */
+/** Executes sweep runs one at a time. */
 export interface RunPlayer {
   readonly play: (run: PlannedRun) => Promise<SweepRun>;
-  /** Ends it at once, whatever it plays. */
+  /** Stops the executor immediately, even if a run is in progress. */
   readonly close: () => void;
 }
 
-/** Runs of one combination that are played one after another. Each is over when the next one is asked for. */
+/** Runs of one combination that must be executed in order. Each run finishes before the next is requested. */
 export type SweepJob = Iterable<PlannedRun>;
 
 interface PlayJobsOptions {
-  /** Whether a run is still to be played when its turn comes. */
+  /** Called just before a run starts. If it returns false, the run is skipped. */
   readonly isNeeded: (run: PlannedRun) => boolean;
   readonly onRunEnd: (run: PlannedRun, finished: SweepRun) => void;
-  /** Called for a run that could not be played. The others are played all the same. */
+  /** Called when a run cannot be executed. The remaining runs continue. */
   readonly onError: (run: PlannedRun, error: Error) => void;
   readonly signal: AbortSignal;
 }
 
-/** Plays all jobs, each player one at a time. Returns early once the signal is aborted; throws the first error of `onRunEnd`. */
+/**
+ * Distributes jobs among the executors. Returns early if the signal is aborted, and rethrows errors from `onRunEnd`.
+ */
 export async function playJobs(
   jobs: readonly SweepJob[],
   players: readonly RunPlayer[],
@@ -36,7 +39,7 @@ export async function playJobs(
   const { isNeeded, onRunEnd, onError } = options;
   const failure = new AbortController();
   const signal = AbortSignal.any([options.signal, failure.signal]);
-  const waiting = jobs.values(); // each player takes the next one
+  const waiting = jobs.values(); // All executors share this iterator.
   const playNext = async (player: RunPlayer): Promise<void> => {
     for (const job of waiting)
       for (const run of job) {
@@ -50,14 +53,14 @@ export async function playJobs(
   await Promise.all(players.map(playNext)).finally(() => failure.abort());
 }
 
-/** A run as a worker gets it. */
+/** The message that asks a worker process to execute a run. */
 export interface SweepRunRequest {
   readonly scenario: Scenario;
   readonly engine: EngineKind;
   readonly seed: number;
 }
 
-/** Plays one run of a sweep. Throws what openNetwork and Network.run throw. */
+/** Executes one sweep run in this process. Propagates errors from `openNetwork` and `ScenarioRunner.run`. */
 export async function playRun({ scenario, engine, seed }: SweepRunRequest, signal?: AbortSignal): Promise<SweepRun> {
   const { runs } = await runAll(scenario, { engine, seed, runs: 1, ...(signal !== undefined && { signal }) });
   const { report, assertionResults, result } = runs[0];
@@ -74,14 +77,15 @@ export async function playRun({ scenario, engine, seed }: SweepRunRequest, signa
   };
 }
 
-/** What a process answers to a SweepRunRequest. */
+/** A worker's response to a `SweepRunRequest`. */
 type RunAnswer = { readonly finished: SweepRun } | { readonly error: string };
 
-/** Answers the requests of another process until that one is gone. */
+/** Serves run requests from the parent process until the parent disconnects. */
 export function runSweepWorker(): Promise<never> {
-  process.on('SIGTERM', () => {}); // a scheduler sends it to all processes, and the other one decides
+  process.on('SIGTERM', () => {}); // Job schedulers send SIGTERM to every process. Let the parent handle it.
   process.once('disconnect', () => process.exit());
-  const answer = (text: RunAnswer): unknown => process.send?.(text, undefined, {}, () => {}); // when nobody reads it any more, this process ends
+  // Ignore send errors. They mean that the parent is gone, and the disconnect handler then exits.
+  const answer = (text: RunAnswer): unknown => process.send?.(text, undefined, {}, () => {});
   process.on('message', (request: SweepRunRequest) => {
     playRun(request).then(
       (finished) => answer({ finished }),
@@ -92,8 +96,11 @@ export function runSweepWorker(): Promise<never> {
 }
 
 /**
- * Plays runs in a process of its own, which ends with this one. (In threads, an endless loop in a user's strategy would not be found: only the first thread of a process
- * is watched.) Where the system kills it, for want of memory, the next run gets another one. `program`: the built program, which can run as a worker.
+ * Returns an executor that uses a child process. If the child dies, for example because it runs out of memory, the next
+ * run starts a new child. Worker threads are not used because infinite loops in custom strategies are detected only on
+ * the main thread.
+ *
+ * @param program Path of the bundled Peerster program.
  */
 export function processPlayer(program: string, requestOf: (run: PlannedRun) => SweepRunRequest): RunPlayer {
   let worker = startWorker(program);
@@ -110,12 +117,12 @@ export function processPlayer(program: string, requestOf: (run: PlannedRun) => S
 
 interface Worker {
   readonly child: ChildProcess;
-  /** Aborted by the end of the process: nothing answers any more. */
+  /** Aborted when the worker process exits or reports an error. */
   readonly ended: AbortController;
 }
 
 function startWorker(program: string): Worker {
-  // Detached, for Ctrl-C is for this process, which saves the runs first.
+  // Detach the worker so that Ctrl-C reaches only the parent, which saves the finished runs first.
   const child = fork(program, ['network', 'sweep-worker'], {
     detached: true,
     serialization: 'advanced',
@@ -128,7 +135,7 @@ function startWorker(program: string): Worker {
 
 async function ask({ child, ended }: Worker, request: SweepRunRequest): Promise<RunAnswer> {
   const answered = once(child, 'message', { signal: ended.signal });
-  child.send(request, () => {}); // one that cannot be sent has no answer: the process has ended
+  child.send(request, () => {}); // A send error means that the worker has exited, which is handled below.
   try {
     return ((await answered) as [RunAnswer])[0];
   } catch (error) {
@@ -136,16 +143,19 @@ async function ask({ child, ended }: Worker, request: SweepRunRequest): Promise<
   }
 }
 
-/** Errors after which a combination is given up if none of its runs was ever played: its strategy has a mistake, or it needs more memory than there is. */
+/**
+ * Number of errors after which a combination with no completed run is abandoned. The cause is usually a bug in the
+ * strategy or insufficient memory.
+ */
 const MOST_ERRORS = 3;
 
-/** The errors of runs that could not be played, or whose process was killed. The other runs do not suffer from them. */
+/** Tracks the runs that threw an error or whose worker was killed, and decides when to abandon a combination. */
 export class RunErrors {
   count = 0;
   first: { readonly run: PlannedRun; readonly error: Error } | undefined;
-  /** By combination. */
+  /** Number of errors for each combination. */
   private readonly counts = new Map<number, number>();
-  /** Combinations of which a run was played. */
+  /** Combinations that have at least one completed run. */
   private readonly playable = new Set<number>();
 
   add(run: PlannedRun, error: Error): void {
@@ -163,7 +173,10 @@ export class RunErrors {
   }
 }
 
-/** Of a measure that a strategy records. The table of medians has a column as `residue_mean` for each of the sweep's own, too. */
+/**
+ * Returns the column prefix of a custom metric. A name that matches a built-in column gets the prefix `recorded_`,
+ * because medians.csv already has columns such as `residue_mean`.
+ */
 function columnOf(name: string): string {
   return SWEEP_MEASURES.some(({ column }) => column === name.replace(/^(recorded_)+/, '')) ? `recorded_${name}` : name;
 }

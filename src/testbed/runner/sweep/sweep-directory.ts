@@ -1,5 +1,9 @@
-// Which runs a sweep has: every combination of its parameters with the same seeds, in shards that machines can share. And its directory: a file for each shard,
-// to which each run adds a line. Whoever was killed goes on after its last whole line, and results come from the lines alone.
+// The plan and the on-disk state of a sweep.
+//
+// A sweep runs every combination of parameter values with the same seeds. The runs are numbered and divided into
+// shards, which different machines can execute. The sweep directory contains provenance.json and one JSON Lines file
+// per shard, with a header line and one line per finished run. Shard files are replaced atomically, so an interrupted
+// sweep resumes from its last save. The results depend only on the saved runs.
 import { createHash } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync, statfsSync } from 'node:fs';
 import { basename, join } from 'node:path';
@@ -15,34 +19,37 @@ import type { EngineKind } from '../../scenario/scenario-node.js';
 import { type FileOverride, findPath, parseAssignment } from '../../scenario/yaml/overrides.js';
 import { bytes, duration, fraction } from '../../scenario/yaml/shape/units.js';
 
-/** All runs of a sweep: each combination of the parameters' values with the same seeds. */
+/** Defines the runs of a sweep: every combination of parameter values, each with the same seeds. */
 interface SweepPlan {
   readonly parameters: readonly SweepParameter[];
-  /** The first seed; each further run of a combination has the next one. */
+  /** Seed of each combination's first run. Each subsequent run increments the seed. */
   readonly seed: number;
-  /** Of each combination; with `until` the most of them. */
+  /** Number of runs per combination. If `until` is set, this is the maximum. */
   readonly runs: number;
-  /** Half the width of the main measure's interval, as a share of its median, with which a combination ends. */
+  /**
+   * Target precision. A combination stops when the half-width of its confidence interval is at most this fraction of
+   * the median (see `isPreciseEnough`).
+   */
   readonly until?: number | undefined;
 }
 
-/** The place of a run in its sweep. */
+/** Identifies one run of a sweep. */
 export interface PlannedRun {
-  /** Runs are numbered seed by seed, so that more runs only add numbers. */
+  /** Sequence number of the run. Runs are ordered by seed first, so adding seeds does not renumber existing runs. */
   readonly number: number;
-  /** A place in `combinationsOf`. */
+  /** Index into the result of `combinationsOf`. */
   readonly combination: number;
   readonly seed: number;
 }
 
-/** A share of the runs of a sweep. */
+/** Identifies one of the shards into which a sweep is divided. */
 export interface SweepShard {
-  /** From 1. */
+  /** Shard number, starting at 1. */
   readonly shard: number;
   readonly shards: number;
 }
 
-/** The values of each combination, in the order of the parameters. The last parameter changes fastest. */
+/** Returns the Cartesian product of the parameter values. The last parameter varies fastest. */
 export function combinationsOf(parameters: readonly SweepParameter[]): readonly (readonly string[])[] {
   return parameters.reduce<readonly (readonly string[])[]>(
     (before, { values }) => before.flatMap((combination) => values.map((value) => [...combination, value])),
@@ -50,7 +57,7 @@ export function combinationsOf(parameters: readonly SweepParameter[]): readonly 
   );
 }
 
-/** What the values of a combination change in the network file. */
+/** Returns the network file overrides for one combination of parameter values. */
 export function changesOf(parameters: readonly SweepParameter[], values: readonly string[]): readonly FileOverride[] {
   return parameters.map(({ name }, at) => ({ name, value: values[at] as string }));
 }
@@ -59,7 +66,7 @@ export function countCombinations(parameters: readonly SweepParameter[]): number
   return parameters.reduce((count, { values }) => count * values.length, 1);
 }
 
-/** In the order of their numbers. */
+/** Returns all planned runs of a sweep, ordered by run number. */
 export function runsOf({ parameters, seed, runs }: SweepPlan): readonly PlannedRun[] {
   const combinations = countCombinations(parameters);
   return Array.from({ length: combinations * runs }, (_, number) => ({
@@ -70,26 +77,34 @@ export function runsOf({ parameters, seed, runs }: SweepPlan): readonly PlannedR
 }
 
 /**
- * The shard of a run, from 1. Of each `shards` runs that follow one another every shard has one, chosen at random, so that all shards have runs of slow and of
- * quick combinations.
+ * Returns the shard of a run number, starting at 1. Each block of `shards` consecutive runs is rotated across the
+ * shards by a pseudorandom offset, so that every shard gets a mix of slow and fast combinations.
  */
 export function shardOf(number: number, shards: number): number {
   const turn = new Random(Math.floor(number / shards)).below(shards);
   return ((number + turn) % shards) + 1;
 }
 
-/** The shard that plays a run. With `until` all runs of a combination are in one shard: only there it is known when they are enough. */
+/**
+ * Returns the shard that executes a run. If `until` is set, all runs of a combination belong to one shard, because the
+ * stopping rule needs all of their results.
+ */
 export function shardOfRun({ until }: SweepPlan, { number, combination }: PlannedRun, shards: number): number {
   return shardOf(until === undefined ? number : combination, shards);
 }
 
-/** The values of a parameter for a table, with the unit that they have in common. */
+/** The values of a parameter as CSV cells, with their common unit. */
 interface Cells {
   readonly unit: string | undefined;
   readonly cells: readonly string[];
 }
 
-/** Durations are numbers of ms, sizes are numbers of bytes, and shares are from 0 to 1. Anything else is as it is written: `007` may be a name. `unit`: of bare numbers. */
+/**
+ * Normalizes parameter values for CSV: durations become milliseconds, sizes become bytes, and percentages become
+ * fractions. Other values are left as written, because a value such as `007` may be a name.
+ *
+ * @param unit Unit of values that are written as plain numbers.
+ */
 export function cellsOf(written: readonly string[], unit?: string): Cells {
   const values = written.map((value) => value.replaceAll(/^["']|["']$/g, ''));
   const numbers = values.map((value) => (/^[-+]?[\d.]+(e[-+]?\d+)?$/i.test(value) ? Number(value) : undefined));
@@ -106,7 +121,7 @@ export function cellsOf(written: readonly string[], unit?: string): Cells {
   return { unit: undefined, cells: convert((value) => fraction.parse(value)) ?? values };
 }
 
-/** What every run has of its own, or what only names a network: [name, what to do instead]. */
+/** Network file keys that a sweep cannot vary, each with an explanation for the user. */
 const NOT_VARIED: Readonly<Record<string, string>> = {
   seed: 'each run has its own seed; use --runs and --seed',
   engine: 'use --engine instead',
@@ -115,7 +130,7 @@ const NOT_VARIED: Readonly<Record<string, string>> = {
   pcap: 'sweeps do not write packet captures',
 };
 
-/** A parameter as `loss=0,5%`: its name and its values as in a network file. Throws INVALID_REQUEST. */
+/** Parses a parameter such as `loss=0,5%`, whose values use network file syntax. Throws INVALID_REQUEST if invalid. */
 export function parseParameter(text: string): SweepParameter {
   const { name, values } = parseAssignment(text);
   const instead = NOT_VARIED[name];
@@ -127,7 +142,7 @@ export function parseParameter(text: string): SweepParameter {
   return { name, column: unit === undefined ? name : `${name}_${unit}`, values, cells };
 }
 
-/** Throws INVALID_REQUEST where two of them are the same place in the file. */
+/** Throws INVALID_REQUEST if two parameters refer to the same key of the network file. */
 export function checkParameters(parameters: readonly SweepParameter[]): void {
   const places = parameters.map(({ name }) => findPath(name).join('.'));
   const twice = parameters.find((_, at) => places.indexOf(places[at] as string) < at);
@@ -143,10 +158,13 @@ function unitOfSetting(name = ''): string | undefined {
 
 const PROVENANCE = 'provenance.json';
 const SHARD_NAME = /^shard-(\d+)-of-(\d+)\.jsonl$/;
-/** Bytes that a run takes in the file of its shard, with some more for long lists of broken assertions. */
+/** Estimated size of a run in a shard file, with a margin for long lists of failed assertions. */
 const RUN_BYTES = 600;
 
-/** A directory with the finished runs of a sweep: a file for each shard, which is there as a whole or not at all. Several machines may share it. */
+/**
+ * The directory that stores a sweep's finished runs, in one atomically replaced file per shard. Several machines can
+ * share the directory.
+ */
 export class SweepDirectory {
   readonly header: ShardHeader;
 
@@ -157,14 +175,20 @@ export class SweepDirectory {
     this.header = { sweep: fingerprintOfSweep(sweep), version: sweep.version };
   }
 
-  /** The directory of a sweep that has begun. Throws INVALID_REQUEST where there is none. */
+  /** Opens the directory of an existing sweep. Throws INVALID_REQUEST if the path is not a sweep directory. */
   static open(path: string): SweepDirectory {
     const sweep = readProvenance(path);
     if (sweep === undefined) throw invalidRequest(`${path} is not a sweep directory: ${PROVENANCE} is missing`);
     return new SweepDirectory(path, sweep);
   }
 
-  /** Begins a sweep in a directory, or goes on with it: the directory's sweep has as many runs as the last command says. Throws INVALID_REQUEST for the directory of another sweep, and DISK_FAILED where nothing can be written. */
+  /**
+   * Creates a sweep directory or resumes the sweep in an existing one. The given run count and target precision replace
+   * the stored values.
+   *
+   * @throws PeersterError with the reason INVALID_REQUEST if the directory belongs to a different sweep, or DISK_FAILED
+   *   if it is not writable.
+   */
   static begin(path: string, sweep: SweepProvenance): SweepDirectory {
     const before = readProvenance(path);
     const difference =
@@ -180,7 +204,7 @@ export class SweepDirectory {
     return directory;
   }
 
-  /** The runs of all shards. Throws INVALID_REQUEST for a file that does not belong here. */
+  /** Reads the finished runs of all shards. Throws INVALID_REQUEST if a shard file is corrupt or from another sweep. */
   readRuns(): FinishedRuns {
     const runs: FinishedRuns = new Map();
     for (const { name } of this.listShards()) readShard(join(this.shardDirectory, name), this.header, runs);
@@ -191,12 +215,12 @@ export class SweepDirectory {
     return join(this.shardDirectory, `shard-${shard}-of-${shards}.jsonl`);
   }
 
-  /** Into how many shards the sweep was divided, as the files show. */
+  /** Number of shards into which the sweep is divided, according to the names of the shard files. */
   get shards(): number {
     return this.listShards().reduce((most, { shards }) => Math.max(most, shards), 1);
   }
 
-  /** Writes a result beside the shards, and returns its path. Throws DISK_FAILED. */
+  /** Writes a file to the sweep directory and returns its path. Throws DISK_FAILED if the write fails. */
   write(name: string, text: string): string {
     const path = join(this.path, name);
     writeResult(path, text);
@@ -207,7 +231,7 @@ export class SweepDirectory {
     return join(this.path, 'shards');
   }
 
-  /** In an order that does not depend on the file system. */
+  /** Lists the shard files, sorted by name so that the order does not depend on the file system. */
   private listShards(): readonly { readonly name: string; readonly shards: number }[] {
     const names = existsSync(this.shardDirectory) ? readdirSync(this.shardDirectory).sort() : [];
     return names
@@ -215,7 +239,7 @@ export class SweepDirectory {
       .map((name) => ({ name, shards: Number(SHARD_NAME.exec(name)?.[2]) }));
   }
 
-  /** Throws DISK_FAILED unless so many bytes can be written. */
+  /** Creates the shard directory and removes stale temporary files. Throws DISK_FAILED unless `bytes` are free. */
   private prepare(bytes: number): void {
     try {
       ensureDirectory(this.shardDirectory);
@@ -247,7 +271,10 @@ function readProvenance(path: string): SweepProvenance | undefined {
   }
 }
 
-/** The runs that a sweep needs: with `until` fewer than planned. Where runs are missing, all later ones of their combination may be needed. */
+/**
+ * Returns the runs that a sweep needs. If `until` is set, a combination stops once it is precise enough. If one of its
+ * runs is missing, all of its later runs are considered necessary.
+ */
 export function neededRuns(plan: SweepPlan, finished: FinishedRuns): readonly PlannedRun[] {
   const { until } = plan;
   if (until === undefined) return runsOf(plan);
@@ -255,8 +282,8 @@ export function neededRuns(plan: SweepPlan, finished: FinishedRuns): readonly Pl
 }
 
 /**
- * The runs of a combination, in the order of their seeds, until those that are over are precise enough. Who plays them adds each to `finished` before
- * taking the next one, so that their number depends on the runs alone.
+ * Yields the runs of one combination in seed order until the finished runs are precise enough. The caller must add each
+ * result to `finished` before requesting the next run, so that the stopping point is deterministic.
  */
 export function* runsUntil(runs: readonly PlannedRun[], until: number, finished: FinishedRuns): Generator<PlannedRun> {
   const over: SweepRun[] = [];
@@ -268,7 +295,7 @@ export function* runsUntil(runs: readonly PlannedRun[], until: number, finished:
   }
 }
 
-/** Runs in a list for each combination, in their order. */
+/** Groups runs by combination, preserving their order. */
 export function byCombination(runs: readonly PlannedRun[]): readonly (readonly PlannedRun[])[] {
   const all = new Map<number, PlannedRun[]>();
   for (const run of runs) {
@@ -279,22 +306,25 @@ export function byCombination(runs: readonly PlannedRun[]): readonly (readonly P
   return [...all.values()];
 }
 
-/** Finished runs by their numbers. */
+/** Results of finished runs, keyed by run number. */
 export type FinishedRuns = Map<number, SweepRun>;
 
-/** The first line of a shard's file. */
+/** The first line of a shard file. `sweep` is the fingerprint of the sweep. */
 interface ShardHeader {
   readonly sweep: string;
   readonly version: string;
 }
 
-/** Replaces the file of a shard: lines of JSON, of which the first says to which sweep it belongs. Throws DISK_FAILED. */
+/** Atomically replaces a shard file with a header line and one JSON line per run. Throws DISK_FAILED on failure. */
 function writeShard(path: string, header: ShardHeader, runs: FinishedRuns): void {
   const lines = [...runs].sort(([one], [other]) => one - other).map(([number, run]) => ({ run: number, ...run }));
   writeResult(path, [header, ...lines].map((line) => `${JSON.stringify(line)}\n`).join(''));
 }
 
-/** Adds the runs of a shard's file, if it is there, to others. Throws INVALID_REQUEST for a damaged file, and for one of another sweep or version. */
+/**
+ * Adds the runs from a shard file to `runs`, if the file exists. Throws INVALID_REQUEST if the file is corrupt or
+ * belongs to a different sweep or version.
+ */
 function readShard(path: string, header: ShardHeader, runs: FinishedRuns): void {
   if (!existsSync(path)) return;
   const [{ sweep, version }, ...lines] = parseLines(path);
@@ -322,26 +352,29 @@ function parseLines(path: string): [ShardHeader, ...unknown[]] {
   }
 }
 
-/** JSON has no Infinity, which stands for what was never reached: it is written as null. */
+/** Restores the Infinity values of a parsed run, which JSON encodes as null. */
 function reviveRun(run: SweepRun): SweepRun {
   const measures = Object.entries(run.metrics).map(([column, value]) => [column, value ?? Number.POSITIVE_INFINITY]);
   return { ...run, metrics: Object.fromEntries(measures) as SweepRun['metrics'] };
 }
 
-/** Share of the time played so far that a process loses at most when it is killed. */
+/** The save interval as a fraction of the elapsed time. This limits the work that is lost if the process is killed. */
 const MOST_LOST = 0.1;
-/** Ms from one save to the next: many processes may share the disk. */
+/** Bounds of the save interval. The minimum exists because many processes may share the disk. */
 const [SHORTEST_INTERVAL, LONGEST_INTERVAL] = [250, 30_000];
-/** Share of the time in which a slow disk is written to at most. */
+/** Maximum fraction of the time to spend on saving. On a slow disk, this limit overrides the maximum interval. */
 const MOST_SAVING = 0.02;
 
-/** The finished runs of one shard, which are saved now and then. Another process that plays the same shard at once adds to them. */
+/**
+ * Collects the finished runs of one shard and saves them periodically. Each save merges in the runs that other
+ * processes have written to the same shard file.
+ */
 export class ShardRecorder {
   private readonly runs: FinishedRuns = new Map();
   private readonly startedAt = performance.now();
   private nextSave = 0;
 
-  /** Throws what `save` throws: a directory that cannot be written is found before the first run. */
+  /** Saves immediately, so that an unwritable directory is detected before the first run. */
   constructor(
     private readonly path: string,
     private readonly header: ShardHeader,
@@ -358,7 +391,9 @@ export class ShardRecorder {
     if (performance.now() >= this.nextSave) this.save();
   }
 
-  /** Throws what readShard and writeShard throw. */
+  /**
+   * Merges the runs into the shard file. Throws INVALID_REQUEST or DISK_FAILED if the file cannot be read or written.
+   */
   save(): void {
     const began = performance.now();
     readShard(this.path, this.header, this.runs);
@@ -369,14 +404,20 @@ export class ShardRecorder {
   }
 }
 
-/** What a sweep was made from and by. Its command is for all shards, without its directory; `settings` are those of the first combination. */
+/**
+ * The contents of provenance.json. `command` omits the shard and the output directory, and `settings` are those of the
+ * first combination.
+ */
 export interface SweepProvenance extends SweepPlan, Provenance {
-  /** Of the network. */
+  /** Name of the network. */
   readonly title: string;
   readonly engine: EngineKind;
 }
 
-/** What decides the result of a run, in words. Directories and commands do not, nor does the number of runs. */
+/**
+ * The inputs that determine run results, each with a label for error messages. Paths, the command line and the number
+ * of runs do not affect the results.
+ */
 const CONDITIONS: readonly (readonly [what: string, valueOf: (sweep: SweepProvenance) => unknown])[] = [
   ['Peerster version', ({ version }) => version],
   ['network file, graph, trace or strategy', ({ files }) => files.map(({ sha256 }) => sha256)],
@@ -385,13 +426,13 @@ const CONDITIONS: readonly (readonly [what: string, valueOf: (sweep: SweepProven
   ['first seed', ({ seed }) => seed],
 ];
 
-/** A hash that sweeps with the same runs have in common. */
+/** Returns a hash that is equal for two sweeps if their runs are interchangeable. */
 function fingerprintOfSweep(sweep: SweepProvenance): string {
   const conditions = CONDITIONS.map(([, valueOf]) => valueOf(sweep));
   return createHash('sha256').update(JSON.stringify(conditions)).digest('hex').slice(0, 16);
 }
 
-/** The finished runs by their combinations. They depend on nothing but the runs: not on the shards, the order, or the machine. */
+/** Groups the finished runs by combination. The result does not depend on sharding, execution order or the machine. */
 export function resultsOf(sweep: SweepProvenance, finished: FinishedRuns): SweepResults {
   const { title, parameters } = sweep;
   const combinations = combinationsOf(parameters).map((values) => ({ values, runs: [] as SweepRun[] }));
@@ -402,7 +443,7 @@ export function resultsOf(sweep: SweepProvenance, finished: FinishedRuns): Sweep
   return { title, provenance: provenanceInWords(sweep), parameters, combinations };
 }
 
-/** Writes a file as a whole, or leaves the old one as it is. Throws DISK_FAILED with its name. */
+/** Atomically replaces a file. If the write fails, leaves the old file intact and throws DISK_FAILED. */
 function writeResult(path: string, text: string): void {
   try {
     replaceFile(path, text, PUBLIC_MODE);

@@ -9,7 +9,7 @@ import {
 } from '../../../../src/testbed/runner/diff/diff-runs.js';
 import { encode } from '../../../../src/wire/codec.js';
 
-/** Adds events to the histories of a run: `ann 10 hello` is one of ann after 10 ms. */
+/** Adds events to the traces of one run. For example, `ann 10 hello` is the event `hello` at node ann at 10 ms. */
 function play(comparison: HistoryComparison, side: Side, ...events: readonly string[]): void {
   for (const [order, event] of events.entries()) {
     const [node, at, text] = event.split(' ') as [string, string, string];
@@ -17,7 +17,7 @@ function play(comparison: HistoryComparison, side: Side, ...events: readonly str
   }
 }
 
-/** When nothing more comes. */
+/** Compares all remaining entries and returns a one-line summary of each difference. */
 function summary(comparison: HistoryComparison): readonly string[] {
   comparison.settle(Number.POSITIVE_INFINITY);
   const { differences } = comparison;
@@ -28,8 +28,8 @@ function summary(comparison: HistoryComparison): readonly string[] {
   );
 }
 
-describe('the histories of two runs', () => {
-  test('differ where a node does another thing, after what both have in common', () => {
+describe("TraceComparison", () => {
+  test("reports a node's first differing entries together with the shared entries before them", () => {
     const comparison = new HistoryComparison(isSameEntry);
     play(comparison, 0, 'ann 1 a', 'bob 2 b', 'ann 3 c', 'ann 4 d');
     play(comparison, 1, 'ann 1 a', 'bob 2 b', 'ann 3 x', 'ann 5 y');
@@ -37,14 +37,14 @@ describe('the histories of two runs', () => {
     expect(comparison.size).toBe(2);
   });
 
-  test('have in common what run A tells of it, where two dissemination strategies say the same in other bytes', () => {
+  test("reports run A's version of shared entries that are equivalent but not identical", () => {
     const comparison = new HistoryComparison((a, b) => a.at === b.at);
     play(comparison, 0, 'ann 1 ofA', 'ann 3 c');
     play(comparison, 1, 'ann 1 ofB', 'ann 4 d');
     expect(summary(comparison)).toEqual(['ann at 3: ofA; c or d']);
   });
 
-  test('are the same in whatever order different nodes act within a ms', () => {
+  test("ignores the order in which different nodes act within a millisecond", () => {
     const comparison = new HistoryComparison(isSameEntry);
     play(comparison, 0, 'ann 1 a', 'bob 1 b');
     play(comparison, 1, 'bob 1 b', 'ann 1 a');
@@ -52,7 +52,7 @@ describe('the histories of two runs', () => {
     expect(summary(comparison)).toEqual([]);
   });
 
-  test('differ where one run has done nothing by the time that is over in both', () => {
+  test("reports a missing entry only after both runs have passed its time", () => {
     const comparison = new HistoryComparison(isSameEntry);
     play(comparison, 0, 'ann 5 a');
     comparison.settle(5);
@@ -62,14 +62,14 @@ describe('the histories of two runs', () => {
     expect(summary(comparison)).toEqual(['ann at 5: ; a or ']);
   });
 
-  test('do not differ in what both have in the same ms, wherever it stands in it', () => {
+  test("treats entries in the same millisecond as shared even if an extra entry shifts them", () => {
     const comparison = new HistoryComparison(isSameEntry);
     play(comparison, 0, 'ann 1 a', 'ann 5 b', 'ann 5 c', 'ann 9 d');
     play(comparison, 1, 'ann 1 a', 'ann 5 b', 'ann 5 answer', 'ann 5 c', 'ann 9 d');
     expect(summary(comparison)).toEqual(['ann at 5: a+b+c; d or answer+d']);
   });
 
-  test('have what follows after a ms in which much is common', () => {
+  test("retains later entries after a millisecond with many shared entries", () => {
     const comparison = new HistoryComparison(isSameEntry);
     const common = Array.from({ length: 9 }, (_, at) => `ann 5 common${at}`);
     play(comparison, 0, ...common, 'ann 9 later');
@@ -77,7 +77,7 @@ describe('the histories of two runs', () => {
     expect(summary(comparison)[0]).toMatch(/; later or answer\+later$/);
   });
 
-  test('differ in their order where there is nothing else', () => {
+  test("reports an ordering difference if both traces have the same entries in a different order", () => {
     const comparison = new HistoryComparison(isSameEntry);
     play(comparison, 0, 'ann 5 b', 'ann 5 c');
     play(comparison, 1, 'ann 5 c', 'ann 5 b');
@@ -85,7 +85,7 @@ describe('the histories of two runs', () => {
     expect(comparison.differences).toMatchObject([{ isOrder: true }]);
   });
 
-  test('are not compared after the end of the shorter run', () => {
+  test("ignores entries after the end of the shorter run", () => {
     const comparison = new HistoryComparison(isSameEntry);
     play(comparison, 0, 'ann 1 a');
     play(comparison, 1, 'ann 1 a', 'ann 6 b');
@@ -95,14 +95,14 @@ describe('the histories of two runs', () => {
     expect(summary(comparison)).toEqual([]);
   });
 
-  test('differ at the end of both where only one has done the last thing', () => {
+  test("reports an entry that only one run has in the final millisecond", () => {
     const comparison = new HistoryComparison(isSameEntry);
     play(comparison, 0, 'ann 5 a');
     for (const side of [0, 1] as const) comparison.end(side, 5);
     expect(summary(comparison)).toEqual(['ann at 5: ; a or ']);
   });
 
-  test('differ in the order of what happened, and keep little of a long run', () => {
+  test("sorts differences chronologically and limits the entries that it retains", () => {
     const comparison = new HistoryComparison(isSameEntry);
     const long = Array.from({ length: 1_000 }, (_, at) => `ann ${at} a`);
     play(comparison, 0, ...long, 'bob 1000 b', 'ann 1000 c', ...long.map((event) => event.replace('ann ', 'ann 1')));
@@ -114,7 +114,7 @@ describe('the histories of two runs', () => {
   });
 });
 
-test('datagrams of two programs are the same where they differ in extensions only, and in the order of a vector', () => {
+test("isEquivalentEntry ignores extension fields and the order of version vector entries", () => {
   const wants = [
     { identifier: 'ann', nextId: 2 },
     { identifier: 'bob', nextId: 3 },

@@ -47,14 +47,14 @@ async function smallestOf(text: string): Promise<Scenario> {
   return ((await shrinkAll(text)) as ShrinkResult).smallest.scenario;
 }
 
-/** A program that says that it has the texts of its user, and sends them to nobody. */
+/** A faulty program that prints its client's messages as delivered but never sends them to any peer. */
 const keepsTexts = (event: ProgramEvent): ProgramResponse => ({
   actions: event.event === 'send' ? [{ kind: 'print', text: `HAVE ${event.text}` }] : [],
   lines: [],
 });
 
-describe('the smallest case that fails', () => {
-  test('of a cut that lasts too long is two nodes, the cut and a message', async () => {
+describe("shrink", () => {
+  test("reduces a failure caused by a long partition to two nodes, one fault and one message", async () => {
     const smallest = await smallestOf(`
 timeline:
   - {at: 500 ms, crash: n9}
@@ -67,7 +67,7 @@ assert: [inOrder, {delivered: {within: 2 s}}]`);
     expect(formatNetworkFile(smallest)).toMatch(/^ {2}- \{ at: .*, (linkFailure|partition): .* \}$/m);
   });
 
-  test('of a node that never comes back has that crash, and not just a missing link', async () => {
+  test("keeps a permanent partition instead of reproducing the failure with a missing link", async () => {
     const smallest = await smallestOf(`
 timeout: 8 s
 timeline: [{at: 1 s, crash: n2}, {at: 1.2 s, partition: [n4, "*"]}]
@@ -77,7 +77,7 @@ assert: noneLost`);
   });
 
   test.each(['coverage: { at: 4 s, atLeast: 99% }', 'residue: { atMost: 0 }'])(
-    'of a rumor that does not come has links on which it could have come: %s',
+    "keeps the network connected when shrinking an undelivered rumor: %s",
     async (assertion) => {
       const text = `settings: { antiEntropy: 0, earlyStatusDelay: 0 }\ntimeline: { at: 0, loss: 60% }\nend: 5 s\nassert: { ${assertion} }`;
       const { nodes, links, messages } = sizeOf(await smallestOf(text));
@@ -90,18 +90,18 @@ assert: noneLost`);
     ['assert: { residue: { atLeast: 50% } }', 'would also violate this bound'],
     ['assert: { packetsPerDelivery: { atLeast: 1000 } }', 'would also violate this bound'],
     ['timeline: { at: 0, crash: "*" }\nassert: noneLost', 'no messages were published'],
-  ])('is refused with the reason where it would show nothing: %s', async (text, reason) => {
+  ])("rejects a failure that cannot be shrunk usefully and explains why: %s", async (text, reason) => {
     await expect(shrinkAll(`end: 5 s\n${text}`)).rejects.toThrow(new RegExp(`cannot shrink ".*": .*${reason}`));
   });
 
-  test('of two failures is that of the one that has a smallest case', async () => {
+  test("chooses the shrinkable failure if two assertions fail", async () => {
     const smallest = await smallestOf(
       'end: 5 s\nassert: [{ packetsLost: { atLeast: 9 } }, { maxHops: { atMost: 1 } }]',
     );
     expect(smallest.assertions).toMatchObject([{ kind: 'maxHops' }]);
   });
 
-  test('of a network without links was lost with its message, not before', async () => {
+  test("attributes the failure of a network without links to the first message", async () => {
     const scenario = read(
       'nodes: [ann, bob]\ntopology: [[ann, bob]]\nworkload: {from: ann, once: 500 ms}\nend: 2 s\nassert: {delivered: {within: 1 s}}',
     );
@@ -109,7 +109,7 @@ assert: noneLost`);
     expect(result?.moment?.reason).toMatch(/^ann published a message/);
   });
 
-  test('of a message that went with the memory of its node has a link on which it could have gone before', async () => {
+  test("keeps a usable link if a message was lost when its origin restarted without state", async () => {
     const scenario = read(`
 nodes: 4
 topology: ring
@@ -125,7 +125,7 @@ assert: noneLost`);
     expect(smallest.scenario.topology).not.toEqual([]);
   });
 
-  test('of a message that went with the memory of its node while the other one was down is late because of that', async () => {
+  test("attributes a lost message to downtime if the receiver was down until the origin lost its state", async () => {
     const scenario = read(`
 nodes: 2
 topology: line
@@ -140,7 +140,7 @@ assert: noneLost`);
     expect((await playScenario(scenario, { seed: 3, invariants: false }))?.manner).toBe('late because of downtime');
   });
 
-  test('of programs is none in which nodes of this one would fail, too', async () => {
+  test("rejects a candidate with external nodes if built-in nodes would also fail it", async () => {
     const scenario = read(`
 nodes: 2
 topology: line
@@ -157,7 +157,7 @@ assert: noneLost`);
     expect([await search.accepts(withLoss(0.01)), await search.accepts(withLoss(0.999))]).toEqual([true, false]);
   });
 
-  test('has the text in answer to which a program ended', async () => {
+  test("makeExplicit includes the message that caused an external program to exit", async () => {
     const answer = ({ event }: ProgramEvent): ProgramResponse => {
       if (event === 'send') throw new PeersterError('PROGRAM_FAILED', 'n1 exited: killed');
       return { actions: [], lines: [] };
@@ -170,7 +170,7 @@ assert: noneLost`);
     );
   });
 
-  test('of programs is none that was not compared with nodes of this one, because the search was ended', async () => {
+  test("rejects a candidate if the search is aborted before the comparison with built-in nodes", async () => {
     const stop = new AbortController();
     let isSearching = false;
     const programStarter = fakePrograms(keepsTexts, () => isSearching && stop.abort());
@@ -190,11 +190,11 @@ assert: noneLost`);
     ]);
   });
 
-  test('is none where nothing fails', async () => {
+  test("returns undefined if the scenario passes", async () => {
     expect(await shrinkAll('assert: noneLost')).toBeUndefined();
   });
 
-  test('is the best so far where the search is ended', async () => {
+  test("returns the best scenario so far if the search is aborted", async () => {
     const stop = new AbortController();
     const options = { ...OPTIONS, signal: stop.signal, onPlayed: () => stop.abort() };
     const scenario = read(
@@ -204,7 +204,7 @@ assert: noneLost`);
     expect([result.isDone, result.played]).toEqual([false, 1]);
   });
 
-  test('is not lost where the user ends the search for the moment that decided it', async () => {
+  test("returns the smallest scenario even if the search for the point of failure is aborted", async () => {
     const scenario = read(
       `${NETWORK}timeline: [{at: 1 s, partition: [n4, "*"], for: 4 s}]\nassert: {delivered: {within: 1 s}}`,
     );
@@ -237,8 +237,8 @@ end: 20 s
 assert: { delivered: { to: n3, by: 20 s } }
 `;
 
-describe('the moment from which on a run was lost', () => {
-  test('is the step that takes away the only copy of a message', async () => {
+describe("findFailurePoint", () => {
+  test("identifies the action that removes the only replica of a message", async () => {
     const moment = await momentOf(`${SQUARE}
 workload: { from: n1, once: 2 s }
 timeline:
@@ -250,7 +250,7 @@ timeline:
     expect(moment).toEqual({ at: 4_000, reason: 'n1 left before it had sent the message to any peer' });
   });
 
-  test('is not the crash of a node that could have come back with its memory, but its return without', async () => {
+  test("identifies the restart without state, not the preceding crash", async () => {
     const moment = await momentOf(`${SQUARE}
 workload: { from: n1, once: 2 s }
 timeline:
@@ -264,7 +264,7 @@ timeline:
     });
   });
 
-  test('is found where links come and go afterward, as between nodes that move', async () => {
+  test("identifies the point of failure even if links change afterward", async () => {
     const moment = await momentOf(`${SQUARE}
 workload: { from: n1, once: 2 s }
 timeline:
@@ -276,7 +276,7 @@ timeline:
     expect(moment?.at).toBe(4_000);
   });
 
-  test('is the last one at which a partition could have been healed in time', async () => {
+  test("identifies the last time at which healing a partition would have met the deadline", async () => {
     const moment = await momentOf(`${SQUARE.replace('by: 20 s', 'by: 10 s')}
 workload: { from: n1, once: 2 s }
 timeline: { at: 1 s, partition: [[n1], "*"] }
@@ -286,7 +286,7 @@ timeline: { at: 1 s, partition: [[n1], "*"] }
     expect(moment?.reason).toMatch(/s after n1 published a message, before it had sent the message to any peer$/);
   });
 
-  test('is a message where nothing bad happened', async () => {
+  test("identifies the first message if the run fails without any faults", async () => {
     const moment =
       await momentOf(`${SQUARE.replace('{ delivered: { to: n3, by: 20 s } }', '{ maxHops: { atMost: 0 } }')}
 settings: { antiEntropy: 0 }
@@ -295,7 +295,7 @@ workload: [{ from: n1, once: 2 s }, { from: n1, once: 2 s }, { from: n2, once: 4
     expect(moment).toMatchObject({ at: 2_000, reason: 'n1 published a message' });
   });
 
-  test('is none of a run that keeps everything', async () => {
+  test("returns undefined if the run passes", async () => {
     expect(await momentOf(`${SQUARE}workload: { from: n1, once: 2 s }`)).toBeUndefined();
   });
 });
@@ -312,7 +312,7 @@ workload: [{ poisson: 100 ms, messages: 20 }, { from: n2, burst: { messages: 2, 
 end: 4 s
 `;
 
-describe('an explicit scenario', () => {
+describe("makeExplicit", () => {
   test.each([
     ...sampleOf(['line', 'regular:9', 'erdos'], (topology) => topology === 'erdos').map(
       (topology) => `nodes: 12\ntopology: ${topology}`,
@@ -321,7 +321,7 @@ describe('an explicit scenario', () => {
     'nodes: 9\ntopology: ring\ntimeline: [{at: 500 ms, crash: [n3, n4]}, {at: 2 s, restart: [n3, n4]}, {at: 1 s, loss: 90%, on: n1, for: 700 ms}]',
     'nodes: 9\ntopology: ring\nchurn: [{crashes: {every: 300 ms, downtime: 400 ms}, until: 3 s, memory: lost}, {joins: {every: 400 ms, uptime: 1 s}, until: 3 s}]',
     'nodes: 9\nmobility: {range: 40, until: 3 s, move: {randomWaypoint: {width: 90, height: 90, speed: 50}}}',
-  ])('says everything by name, and goes the same way: %s', async (shape) => {
+  ])("produces an explicit scenario with the same digest as the original: %s", async (shape) => {
     const scenario = read(`${shape}${SHARED}`);
     const explicit = await makeExplicit(scenario, { seed: 7, invariants: false });
     expect(explicit).toMatchObject({ seed: 7, churn: [], mobility: undefined });
@@ -331,7 +331,7 @@ describe('an explicit scenario', () => {
   });
 });
 
-test('the size of a network counts the links of a named graph, and the messages of each sender', () => {
+test("sizeOf counts the links of a generated topology and the messages of each sender", () => {
   const workload = '[{ every: 500 ms, messages: 12 }, { from: [n1, n2], every: 1 s, until: 3 s }]';
   const scenario = read(
     `nodes: 10\ntopology: regular:3\nworkload: ${workload}\ntimeline: { at: 0, publish: { from: n1, text: a } }`,
@@ -339,8 +339,8 @@ test('the size of a network counts the links of a named graph, and the messages 
   expect(sizeOf(scenario)).toEqual({ nodes: 10, links: 15, steps: 0, messages: 12 + 2 * 4 + 1 });
 });
 
-describe('a list is made smaller', () => {
-  test('down to the items that are needed, in few tests', async () => {
+describe("shrinkList", () => {
+  test("finds the two required items among 1,000 in fewer than 100 tests", async () => {
     let tests = 0;
     const items = Array.from({ length: 1_000 }, (_, at) => at);
     const kept = await shrinkList(items, async (some) => {
@@ -351,13 +351,13 @@ describe('a list is made smaller', () => {
     expect(tests).toBeLessThan(100);
   });
 
-  test('and stays whole where all is needed', async () => {
+  test("returns the whole list if every item is required", async () => {
     expect(await shrinkList([1, 2, 3], async (some) => some.length === 3)).toEqual([1, 2, 3]);
   });
 });
 
-describe('nodes are taken away', () => {
-  test('and those that were connected only through them are linked', () => {
+describe("node removal", () => {
+  test("bridgeLinks links nodes that were connected only through removed nodes", () => {
     const line = [
       ['a', 'b'],
       ['b', 'c'],
@@ -367,7 +367,7 @@ describe('nodes are taken away', () => {
     expect(bridgeLinks([...line, ['a', 'd']], new Set(['b', 'c']))).toEqual([['a', 'd']]);
   });
 
-  test('with all that belongs to them', () => {
+  test("withoutNodes removes the links, workloads and timeline entries of removed nodes", () => {
     const scenario = read(`
 nodes: [ann, bob, eve]
 topology: line
@@ -384,7 +384,7 @@ timeline:
     expect(timeline?.map(({ at }) => at)).toEqual([3_000]);
   });
 
-  test('but not where an assertion is about them', () => {
+  test("withoutNodes returns undefined if an assertion targets only the removed nodes", () => {
     const scenario = read(
       'nodes: [ann, bob]\ntopology: [[ann, bob]]\nworkload: {once: 0}\nassert: {delivered: {to: bob}}',
     );
@@ -392,7 +392,7 @@ timeline:
   });
 });
 
-test('a step goes with the one that it needs', () => {
+test("withValidTimeline removes a restart whose crash was removed", () => {
   const scenario = read(`
 nodes: [ann, bob]
 topology: [[ann, bob]]
@@ -401,7 +401,7 @@ timeline: [{at: 1 s, crash: ann}, {at: 2 s, restart: ann}, {at: 3 s, pause: bob}
   expect(timeline.map(({ at }) => at)).toEqual([3_000]);
 });
 
-test('steps that contradict the network are left out, however many there are', () => {
+test("withValidTimeline removes thousands of entries that conflict with the network", () => {
   const steps = Array.from({ length: 5_000 }, (_, at) => ({
     at: at + 1,
     action: { do: 'link', ends: ['ann', 'bob'] } as const,

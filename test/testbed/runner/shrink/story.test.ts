@@ -12,7 +12,7 @@ const TWO_PROGRAMS = 'nodes: 2\ntopology: line\nprograms: { node: cat, interface
 const PROGRAM_BESIDE_OURS = 'nodes: 2\ntopology: line\nprograms: { nodes: n1, node: cat, interface: stdio }';
 const PROGRAM_BETWEEN_OURS = 'nodes: 3\ntopology: line\nprograms: { nodes: n2, node: cat, interface: stdio }';
 
-/** All programs answer in the same way. */
+/** Builds a counterexample for a scenario in which every external program uses the given response function. */
 function tell(scenario: Scenario, answer: ProgramProcess['respond']): Promise<Story | undefined> {
   return tellStory(scenario, { seed: 1, invariants: false, programStarter: fakePrograms(answer) });
 }
@@ -20,7 +20,7 @@ function tell(scenario: Scenario, answer: ProgramProcess['respond']): Promise<St
 const stepsOf = (story: Story | undefined) =>
   story?.steps.map(({ kind, from, to = '', text }) => `${kind} ${from} ${to}: ${text}`);
 
-test('time never goes back for a program, also where the instance that is played again was started late', async () => {
+test("replaying an instance that started late never moves a program's clock backward", async () => {
   const times: number[][] = [];
   const start = (): ProgramProcess => {
     const ofProcess: number[] = [];
@@ -39,11 +39,11 @@ timeline:
 end: 1 s
 `);
   await tellStory(scenario, { seed: 1, invariants: false, programStarter: poolOf(start) });
-  expect(times.length).toBeGreaterThan(3); // the three instances of the run, and those that are played again
+  expect(times.length).toBeGreaterThan(3); // The run has three instances, and the replays add more.
   expect(times).toEqual(times.map((ofProcess) => ofProcess.toSorted((a, b) => a - b)));
 });
 
-test('of a program that ends when it starts, the only step is its start, also where it joins late', async () => {
+test("the counterexample shows only the start event and the exit if a joining program exits at startup", async () => {
   const answer = (event: ProgramEvent): ProgramResponse => {
     if (event.event === 'start' && event.name === 'late')
       throw new PeersterError('PROGRAM_FAILED', 'late exited: no reason');
@@ -63,7 +63,7 @@ end: 1 s
   });
 });
 
-test('of a program that ends, the last step is the event that it did not answer', async () => {
+test("the counterexample for a program that exits ends with the event that the program was handling", async () => {
   const answer = ({ event }: ProgramEvent): ProgramResponse => {
     if (event === 'timer')
       throw new PeersterError('PROGRAM_FAILED', 'n1 exited: exit status 3; last output:\n  a line');
@@ -86,7 +86,7 @@ end: 1 s
   ]);
 });
 
-test('of a node that does not answer a Status, there are what was lost before and what a correct one sends', async () => {
+test("the counterexample for an ignored Status shows the lost rumor and the correct response", async () => {
   const answer = (event: ProgramEvent): ProgramResponse => {
     if (event.event !== 'send') return { actions: [], lines: [] };
     const data = encode(rumor('n1', 1, event.text), 'course');
@@ -112,7 +112,7 @@ end: 3 s
   ]);
 });
 
-test('of a node that changes a text and sends its Statuses later, which it may, there is the changed text', async () => {
+test("the counterexample shows a modified payload and tolerates a delayed Status", async () => {
   const answer = (event: ProgramEvent): ProgramResponse => {
     const packet = event.event === 'datagram' ? decode(event.data, 'course') : undefined;
     if (event.event === 'timer')
@@ -140,7 +140,7 @@ end: 3 s
   ]);
 });
 
-test('what a correct node answers is true in the network, and follows from what is given', async () => {
+test("the counterexample includes the earlier inputs on which the correct response depends", async () => {
   const answer = (event: ProgramEvent): ProgramResponse => {
     if (event.event !== 'send') return { actions: [], lines: [] };
     return {
@@ -162,7 +162,7 @@ assert: { conforms: { requirement: G5 } }
   ]);
 });
 
-test('a Status that was damaged on its way is nothing by which a node is judged', async () => {
+test("no counterexample is built from a node's response to a corrupted Status", async () => {
   const answer = (event: ProgramEvent): ProgramResponse => {
     if (event.event !== 'send') return { actions: [], lines: [] };
     return {
@@ -181,7 +181,7 @@ end: 500 ms
   expect(await tell(scenario, answer)).toBeUndefined();
 });
 
-test('a text that follows a route rumor has the next id, whenever a correct node would have sent one', async () => {
+test("the reference node issues route rumors when the external node does, so their rumor IDs match", async () => {
   const answer = (event: ProgramEvent): ProgramResponse => {
     if (event.event === 'start') return { actions: [{ kind: 'timer', timer: 'route', after: 1_000 }], lines: [] };
     if (event.event !== 'send' && event.event !== 'timer') return { actions: [], lines: [] };
@@ -193,10 +193,10 @@ settings: { extensions: 0, routeRumorInterval: 1 s }
 timeline: { at: 0, publish: { from: n1, text: a } }
 end: 3 s
 `);
-  expect(await tell(scenario, answer)).toBeUndefined(); // though it breaks A1
+  expect(await tell(scenario, answer)).toBeUndefined(); // The program does violate A1.
 });
 
-test('a node is not blamed for passing a rumor on a moment later than another one', async () => {
+test("no counterexample is built for a node that forwards a rumor slightly later than the reference node", async () => {
   const passedOn = encode(rumor('n1', 1, 'a'), 'course');
   const answer = (event: ProgramEvent): ProgramResponse => {
     if (event.event === 'timer') return { actions: [{ kind: 'send', data: passedOn, to: '10.0.0.3:5000' }], lines: [] };

@@ -24,7 +24,7 @@ import { makeTestDirectory } from '../../../support/test-directory.js';
 
 const PARAMETERS = ['fanOut=1,2,3', 'loss=0,5%'].map(parseParameter);
 
-test('every combination is played with the same seeds', () => {
+test("a sweep runs every combination with the same seeds", () => {
   const runs = runsOf({ parameters: PARAMETERS, seed: 7, runs: 2 });
   expect(combinationsOf(PARAMETERS).map((values) => values.join(' '))).toEqual([
     '1 0',
@@ -38,12 +38,12 @@ test('every combination is played with the same seeds', () => {
   expect([...new Set(runs.map(({ seed }) => seed))]).toEqual([7, 8]);
 });
 
-test('more runs leave the numbers of the others as they are', () => {
+test("adding runs to a sweep does not renumber the existing runs", () => {
   const [few, many] = [2, 5].map((runs) => runsOf({ parameters: PARAMETERS, seed: 1, runs }));
   expect(many?.slice(0, few?.length)).toEqual(few);
 });
 
-test('shards are equally large, and each has runs of all combinations where there are enough', () => {
+test("shardOf produces shards of equal size that each contain a mix of combinations", () => {
   fc.assert(
     fc.property(fc.integer({ min: 1, max: 40 }), fc.integer({ min: 1, max: 12 }), (shards, combinations) => {
       const runs = Array.from({ length: combinations * shards * 12 }, (_, number) => number);
@@ -65,11 +65,11 @@ test.each([
   [['20 ms', '20-50 ms'], undefined, ['20 ms', '20-50 ms']],
   [['007', '7', '"1.10"', '1e3'], undefined, ['007', '7', '1.10', '1e3']],
   [['ring', 'regular:4'], undefined, ['ring', 'regular:4']],
-] as const)('the values %j have one unit in a table', (values, unit, cells) => {
+] as const)("cellsOf converts the values %j to a common unit", (values, unit, cells) => {
   expect(cellsOf(values)).toEqual({ unit, cells });
 });
 
-test('the column of a setting has its unit', () => {
+test("the column name of a setting includes the setting's unit", () => {
   expect(parseParameter('ackTimeout=500,1 s').column).toBe('ackTimeout_ms');
   expect(parseParameter('ackTimeout=500,1000').column).toBe('ackTimeout_ms');
   expect(parseParameter('maxBundleBytes=500,1000').column).toBe('maxBundleBytes_bytes');
@@ -81,7 +81,7 @@ test.each([
   ['coin=', 'must be NAME=VALUE'],
   ['coin=0.5,50%', 'duplicate value 50% for parameter coin'],
   ['seed=1,2', 'cannot vary seed: each run has its own seed'],
-])('%s is refused', (text, message) => expect(() => parseParameter(text)).toThrow(message));
+])("parseParameter rejects %s", (text, message) => expect(() => parseParameter(text)).toThrow(message));
 
 const { path: all } = makeTestDirectory();
 let path: string;
@@ -98,7 +98,7 @@ const SWEEP: SweepProvenance = {
   runs: 5,
 };
 
-/** What a run would measure: it depends on its number only. */
+/** Returns a fake run result that depends only on the run number. */
 function finishedRun(number: number): SweepRun {
   const value = number % 7 === 0 ? Number.POSITIVE_INFINITY : number / 3;
   const measures = {
@@ -129,7 +129,7 @@ function record(directory: SweepDirectory, shard: number, shards: number, number
   recorder.save();
 }
 
-test('the table is the same whatever the shards, their order, and how often they were stopped', () => {
+test("runs.csv does not depend on sharding, execution order or interruptions", () => {
   const numbers = runsOf(SWEEP).map(({ number }) => number);
   const tableOf = (visits: readonly (readonly [shard: number, shards: number, runs: number])[]): string => {
     const directory = SweepDirectory.begin(mkdtempSync(join(all, 'visits-')), SWEEP);
@@ -151,7 +151,7 @@ test('the table is the same whatever the shards, their order, and how often they
   );
 });
 
-test('the table has a column for each parameter and inf for what was never reached', () => {
+test("runs.csv has a column per parameter and writes inf for targets that were never reached", () => {
   const directory = SweepDirectory.begin(path, SWEEP);
   record(directory, 1, 1, [0, 1, 4]);
   const [head, first, second, third] = runsCsv(resultsOf(SWEEP, directory.readRuns())).split('\n');
@@ -161,7 +161,7 @@ test('the table has a column for each parameter and inf for what was never reach
   expect(third).toMatch(/^0,regular:4,1,PASS,,0\.33/);
 });
 
-test('two processes that play the same shard lose nothing of one another', () => {
+test("two recorders for the same shard preserve each other's runs", () => {
   const directory = SweepDirectory.begin(path, SWEEP);
   const [one, other] = [1, 2].map(
     () => new ShardRecorder(directory.pathOf({ shard: 1, shards: 1 }), directory.header),
@@ -180,19 +180,19 @@ test.each([
   [{ files: [{ path: 'lab.yaml', bytes: 1, sha256: 'cd' }] }, 'a different network file'],
   [{ parameters: [parseParameter('loss=0,6%')] }, 'a different list of parameter values'],
   [{ engine: 'local' }, 'a different engine'],
-] as const)('the directory of another sweep is refused: %j', (change, difference) => {
+] as const)("SweepDirectory rejects a directory that belongs to a different sweep: %j", (change, difference) => {
   SweepDirectory.begin(path, SWEEP);
   expect(() => SweepDirectory.begin(path, { ...SWEEP, ...change })).toThrow(`results from a sweep with ${difference}`);
 });
 
-test('a directory takes more runs or fewer, and is the same from another place', () => {
+test("SweepDirectory accepts a changed run count and moved input files", () => {
   SweepDirectory.begin(path, SWEEP);
   const files = [{ path: '/elsewhere/lab.yaml', bytes: 1, sha256: 'ab' }];
   expect(SweepDirectory.begin(path, { ...SWEEP, runs: 9, files }).sweep.runs).toBe(9);
   expect(SweepDirectory.begin(path, SWEEP).sweep.runs).toBe(5);
 });
 
-test('shards that do not belong together are refused by name', () => {
+test("readRuns names the shard file that is corrupt or from a different version or sweep", () => {
   const directory = SweepDirectory.begin(path, SWEEP);
   const shards = join(path, 'shards');
   const write = (header: object) =>
@@ -207,13 +207,13 @@ test('shards that do not belong together are refused by name', () => {
   expect(() => directory.readRuns()).toThrow(/cannot read .*shard-2-of-3\.jsonl: .*; delete the file/);
 });
 
-test('a directory in which nothing can be written is refused, and one that is none', () => {
+test("SweepDirectory rejects an unwritable path and a directory without a sweep", () => {
   writeFileSync(join(path, 'file'), '');
   expect(() => SweepDirectory.begin(join(path, 'file'), SWEEP)).toThrow(/cannot write to .*file/);
   expect(() => SweepDirectory.open(path)).toThrow('not a sweep directory');
 });
 
-test('what a killed process was writing is removed, and a shard is never seen half', () => {
+test("SweepDirectory removes the temporary files of a killed process and leaves only complete shards", () => {
   const shards = join(path, 'shards');
   mkdirSync(shards);
   const { pid } = spawnSync('true');
@@ -224,7 +224,7 @@ test('what a killed process was writing is removed, and a shard is never seen ha
   expect(readFileSync(join(shards, 'shard-1-of-1.jsonl'), 'utf8').split('\n')).toHaveLength(5);
 });
 
-test('a combination is given up after three errors, unless one of its runs was played', () => {
+test("RunErrors abandons a combination after three errors unless one of its runs completed", () => {
   const errors = new RunErrors();
   const [run] = runsOf(SWEEP) as [PlannedRun];
   for (let count = 0; count < 3; count++) errors.add(run, new Error('no'));
