@@ -97,13 +97,13 @@ const PICTURES = {
 };
 
 /** @type {typeof import('../../src/testbed/report/charts/sequence.js')} */
-const { sequencePicture } = await load('src/testbed/report/charts/sequence.ts');
+const { renderSequenceDiagram } = await load('src/testbed/report/charts/sequence.ts');
 
 /** The files, each with the function that makes it. */
 export const guidePictures = Object.fromEntries(
   Object.entries(PICTURES).map(([name, picture]) => [
     `docs/media/guide-${name}.svg`,
-    () => sequencePicture({ ...picture, steps: picture.steps.map(toStep) }),
+    () => renderSequenceDiagram({ ...picture, steps: picture.steps.map(toStep) }),
   ]),
 );
 

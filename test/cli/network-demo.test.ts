@@ -10,7 +10,7 @@ import {
   watchDeliveries,
 } from '../../src/cli/network/up.js';
 import { programName } from '../../src/cli/output/format-values.js';
-import { Board } from '../../src/testbed/report/terminal/board.js';
+import { DeliveryBoard } from '../../src/testbed/report/terminal/board.js';
 import { type Display, plainDisplay } from '../../src/testbed/report/terminal/display.js';
 import { startTestNetwork } from '../testbed/server/test-server.js';
 
@@ -26,15 +26,15 @@ describe('a story in lines', () => {
     act: (note: (node: number, origin: string) => void, display: Display, at: (ms: number) => void) => void,
   ): string[] {
     let [now, text] = [0, ''];
-    const board = new Board(['n1', 'n2', 'n3', 'n4']);
+    const board = new DeliveryBoard(['n1', 'n2', 'n3', 'n4']);
     const display = plainDisplay(
       board,
       () => now,
       (more) => (text += more),
     );
     const note = (node: number, origin: string) => {
-      const row = board.note(node, { origin, id: 1, text: 'hi' }, now);
-      if (row !== undefined) display.held(node, row);
+      const row = board.record(node, { origin, id: 1, text: 'hi' }, now);
+      if (row !== undefined) display.onDelivery(node, row);
     };
     act(note, display, (ms) => (now = ms));
     return text.trimEnd().split('\n');
@@ -62,10 +62,10 @@ describe('a story in lines', () => {
 
   test('during a cut a rumor has a line when its side has it', () => {
     const lines = told((note, display) => {
-      display.cut([0, 0, 1, 1]);
+      display.setPartition([0, 0, 1, 1]);
       note(0, 'n1');
       note(1, 'n1');
-      display.cut(undefined);
+      display.setPartition(undefined);
       note(2, 'n1');
     });
     expect(lines).toEqual([
@@ -109,7 +109,7 @@ test('a private message is no row of the board: it would never reach all nodes',
   await node('n1').sendMessage({ text: 'for you alone', destination: 'n2' });
   await node('n1').sendMessage({ text: 'for all' });
   const nodes = Node.connect(address, { node: '*' });
-  const board = new Board(['n1', 'n2']);
+  const board = new DeliveryBoard(['n1', 'n2']);
   const end = new AbortController();
   const watching = watchDeliveries(
     nodes,

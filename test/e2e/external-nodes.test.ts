@@ -16,7 +16,7 @@ import type { EngineOptions } from '../../src/testbed/engines/options.js';
 import { ProcessEngine } from '../../src/testbed/engines/processes/process-engine.js';
 import { FreePorts } from '../../src/testbed/external/build/external-programs.js';
 import { createLauncher } from '../../src/testbed/external/external-node-launcher.js';
-import type { Network } from '../../src/testbed/runner/network.js';
+import type { ScenarioRunner } from '../../src/testbed/runner/network.js';
 import { runAll } from '../../src/testbed/runner/run-all.js';
 import { DEFAULT_PROGRAM_LIMITS, type ExternalProgram } from '../../src/testbed/scenario/programs/external-program.js';
 import { parseNetworkFile } from '../../src/testbed/scenario/yaml/network-file.js';
@@ -239,7 +239,7 @@ describe('external programs that fail', () => {
 
   test('one that is not there', async () => {
     const node = './Peerster {gossip} {name} {peers}';
-    expect(await errorOf({ ...PEERSTER_AS_EXTERNAL, node, directory: directory })).toMatch(
+    expect(await errorOf({ ...PEERSTER_AS_EXTERNAL, node, directory })).toMatch(
       /^n0 exited before it was ready: .*\.\/Peerster ENOENT/,
     );
   });
@@ -247,7 +247,7 @@ describe('external programs that fail', () => {
   test('are built once for all runs of a file, and nothing is left of that', requires('linux'), async () => {
     const log = join(directory, '..', `${basename(directory)}.log`);
     const program = shellProgram('cat built.txt; exec sleep 1000', {
-      directory: directory,
+      directory,
       build: [`pwd >> ${log}; echo done > built.txt`],
       readyPattern: 'done',
     });
@@ -255,7 +255,7 @@ describe('external programs that fail', () => {
     const before = descendantsOf(process.pid);
     const directories: string[] = [];
     const plan = { engine: 'processes', seed: 1, runs: 2, programs: [{ nodes: ['*'], program }] } as const;
-    const onRun = (played: Network) => void directories.push(played.engine.externalNode?.(0)?.directory ?? '');
+    const onRun = (played: ScenarioRunner) => void directories.push(played.engine.externalNode?.(0)?.directory ?? '');
     expect((await runAll({ ...scenario, programs: plan.programs }, { ...plan, onRunEnd: onRun })).runs).toHaveLength(2);
     const builds = readFileSync(log, 'utf8').trim().split('\n');
     rmSync(log);
@@ -267,7 +267,7 @@ describe('external programs that fail', () => {
       runAll(
         {
           ...scenario,
-          programs: [{ nodes: ['*'], program: shellProgram('true', { directory: directory, build: ['exit 2'] }) }],
+          programs: [{ nodes: ['*'], program: shellProgram('true', { directory, build: ['exit 2'] }) }],
         },
         plan,
       ),
@@ -388,7 +388,7 @@ describe('external programs that fail', () => {
 
   test('directories are copies, and they and every process are gone with the network', requires('linux'), async () => {
     const program = shellProgram('pwd; ls; exec sleep 1000', {
-      directory: directory,
+      directory,
       build: ['echo done > built.txt'],
       readyPattern: 'source.txt',
     });
@@ -407,7 +407,7 @@ describe('external programs that fail', () => {
   test('nodes that share the directory run in it, and open no more files than they may', async () => {
     const files = { ...DEFAULT_PROGRAM_LIMITS, openFiles: 64 };
     const program = shellProgram('ulimit -n; exec sleep 1000', {
-      directory: directory,
+      directory,
       isInPlace: true,
       limits: files,
       readyPattern: '^64$',
@@ -425,7 +425,7 @@ describe('external programs that fail', () => {
     const { address } = JSON.parse(server.lines[0] as string) as { address: string };
     const channel = createChannel(address);
     const { node, client = '' } = shellProgram('pwd; exec sleep 1000');
-    const program = { node, client, directory: directory, readyPattern: '/', build: [], inPlace: false };
+    const program = { node, client, directory, readyPattern: '/', build: [], inPlace: false };
     await createClient(NetworkServiceDefinition, channel).createNetwork(
       networkRequest('line', 3, { engine, program } as never),
     );

@@ -7,12 +7,16 @@ import {
   describeEntry,
   diffRuns,
   type NodeDifference,
-  type NodeHistoryEntry,
+  type TraceEntry,
 } from '../../src/testbed/runner/diff/diff-runs.js';
 import { openNetwork, withProgramPool } from '../../src/testbed/runner/open-network.js';
 import { runAll } from '../../src/testbed/runner/run-all.js';
 import { type ShrinkResult, shrink } from '../../src/testbed/runner/shrink/shrink.js';
-import { type Story, type StoryStep, tellStory } from '../../src/testbed/runner/shrink/story.js';
+import {
+  buildCounterexample,
+  type Counterexample,
+  type CounterexampleStep,
+} from '../../src/testbed/runner/shrink/story.js';
 import { DEFAULT_PROGRAM_LIMITS } from '../../src/testbed/scenario/programs/external-program.js';
 import type { Scenario } from '../../src/testbed/scenario/scenario.js';
 import { parseNetworkFile } from '../../src/testbed/scenario/yaml/network-file.js';
@@ -63,9 +67,9 @@ const shrinkOnce = (scenario: Scenario) =>
   shrink(scenario, {
     seed: 1,
     invariants: false,
-    within: 60_000,
+    timeoutMs: 60_000,
     signal: new AbortController().signal,
-    onPlayed: () => {},
+    onTrial: () => {},
   });
 
 describe('programs that answer over stdio', () => {
@@ -100,7 +104,7 @@ describe('programs that answer over stdio', () => {
     const { differences } = await diffRuns([run(NODE), run(`${NODE} --fault no-acknowledgment`)], { signal });
     const [{ before, after }] = differences as [NodeDifference];
     expect(before.slice(-2)).toMatchObject([{ kind: 'got' }, { kind: 'sent' }]); // a rumor, which goes on to another node
-    expect(describeEntry(after[0][0] as NodeHistoryEntry)).toMatch(/^sends status \{ want/);
+    expect(describeEntry(after[0][0] as TraceEntry)).toMatch(/^sends status \{ want/);
     expect(after[1][0]?.at).toBeGreaterThan(after[0][0]?.at ?? 0);
   });
 
@@ -122,10 +126,14 @@ describe('programs that answer over stdio', () => {
       ),
       'file',
     );
-    const { smallest, story } = (await shrinkOnce(scenario)) as ShrinkResult;
+    const { smallest, counterexample } = (await shrinkOnce(scenario)) as ShrinkResult;
     expect(smallest.scenario.nodes.length).toBeLessThanOrEqual(3);
     expect(smallest.scenario.assertions).toEqual([{ kind: 'conforms', requirement: 'G5' }]);
-    const [rumor, wrong, correct] = (story as Story).steps.slice(-3) as [StoryStep, StoryStep, StoryStep];
+    const [rumor, wrong, correct] = (counterexample as Counterexample).steps.slice(-3) as [
+      CounterexampleStep,
+      CounterexampleStep,
+      CounterexampleStep,
+    ];
     expect([rumor.kind, rumor.text]).toEqual(['given', expect.stringMatching(/^rumor n\d 1 “a”$/)]);
     expect(wrong).toMatchObject({ kind: 'wrong', from: rumor.to, text: 'sends no status' });
     expect(correct).toMatchObject({
@@ -143,8 +151,8 @@ describe('programs that answer over stdio', () => {
   test('are shrunk as far as the search came until the user ended it', async () => {
     const scenario = parseNetworkFile(withPrograms(FAIR, `${NODE} --reusable --fault ids-start-at-0`), 'file');
     const stop = new AbortController();
-    const options = { seed: 1, invariants: false, within: 60_000, signal: stop.signal, onPlayed: () => stop.abort() };
-    expect(await shrink(scenario, options)).toMatchObject({ played: 1, isDone: false, story: undefined });
+    const options = { seed: 1, invariants: false, timeoutMs: 60_000, signal: stop.signal, onTrial: () => stop.abort() };
+    expect(await shrink(scenario, options)).toMatchObject({ trialCount: 1, isDone: false, counterexample: undefined });
   });
 
   test('are not accused where the network is to blame', async () => {
@@ -154,19 +162,19 @@ describe('programs that answer over stdio', () => {
       withPrograms(`${cut}\nassert: { delivered: { within: 2 s } }`, `${NODE} --reusable`),
       'file',
     );
-    const { story, moment } = (await shrinkOnce(scenario)) as ShrinkResult;
-    expect(story).toBeUndefined();
-    expect(moment?.reason).toContain('link failure started');
+    const { counterexample, failurePoint } = (await shrinkOnce(scenario)) as ShrinkResult;
+    expect(counterexample).toBeUndefined();
+    expect(failurePoint?.reason).toContain('link failure started');
   });
 
   test('are not compared with a node that spreads rumors when they are in simple mode', async () => {
     const network =
       'nodes: 2\ntopology: line\nstrategy: simple\ntimeline: { at: 0, publish: { from: n1, text: a } }\ntimeout: 1 s';
     const scenario = parseNetworkFile(withPrograms(network, `${NODE} --fault ids-start-at-0`), 'file');
-    const story = withProgramPool([scenario], (programStarter) =>
-      tellStory(scenario, { seed: 1, invariants: false, programStarter: programStarter as ProgramStarter }),
+    const counterexample = withProgramPool([scenario], (programStarter) =>
+      buildCounterexample(scenario, { seed: 1, invariants: false, programStarter: programStarter as ProgramStarter }),
     );
-    expect(await story).toBeUndefined();
+    expect(await counterexample).toBeUndefined();
   });
 
   test('are not shrunk when they throw dice of their own: the first turn that differs is shown', async () => {
@@ -268,7 +276,10 @@ describe('the complete node', requires('python'), () => {
       withPrograms(cut, nodeOf('any-protocol.md'), ", deliveryPattern: '^HAVE (.*)'"),
       'file',
     );
-    const { story, moment } = (await shrinkOnce(scenario)) as ShrinkResult;
-    expect([story, moment?.reason]).toEqual([undefined, expect.stringContaining('link failure started')]);
+    const { counterexample, failurePoint } = (await shrinkOnce(scenario)) as ShrinkResult;
+    expect([counterexample, failurePoint?.reason]).toEqual([
+      undefined,
+      expect.stringContaining('link failure started'),
+    ]);
   });
 });

@@ -154,8 +154,8 @@ export const TESTBED = [
   [
     'tables-have-shares-as-they-were-typed',
     'report/sweep/csv.ts',
-    'cells[all.indexOf(values[place] as string)] as string',
-    'all[all.indexOf(values[place] as string)] as string',
+    'cells[all.indexOf(values[index] as string)] as string',
+    'all[all.indexOf(values[index] as string)] as string',
   ],
   ['parameter-axis-is-never-logarithmic', 'report/charts/axes.ts', 'isLog ? log : linear', 'linear'],
   ['log-axis-drops-zero', 'report/charts/axes.ts', 'if (!all.includes(0)) return', 'return'],
@@ -169,8 +169,8 @@ export const TESTBED = [
   [
     'run-waits-for-a-paused-node',
     'runner/network.ts',
-    "makeConvergenceCheck(engine, this.texts, (_, node) => engine.state(node) === 'up')",
-    'makeConvergenceCheck(engine, this.texts)',
+    "makeConvergenceCheck(engine, this.convergenceTarget, (_, node) => engine.state(node) === 'up')",
+    'makeConvergenceCheck(engine, this.convergenceTarget)',
   ],
   ['captures-stay-open', 'runner/network.ts', 'this.parts.observers?.close();', ''],
   [
@@ -273,19 +273,19 @@ export const TESTBED = [
   [
     'three-failed-runs-end-a-combination-that-can-be-played',
     'runner/sweep/play-jobs.ts',
-    ' && !this.playable.has(combination)',
+    '&& !this.completed.has(combination)',
     '',
   ],
   [
     'smallest-case-is-one-that-nobody-could-keep',
     'runner/shrink/search.ts',
-    'isAlike && (await this.isOfNodes(scenario, failure))',
+    'isAlike && (await this.isCausedByNodes(scenario, failure))',
     'isAlike',
   ],
   [
     'smallest-case-fails-in-another-way',
     'runner/shrink/play.ts',
-    'return isSameManner(failure, original) && ',
+    'return isSameCategory(failure, original) &&',
     'return ',
   ],
   [

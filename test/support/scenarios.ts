@@ -1,6 +1,6 @@
 import { onTestFinished } from 'vitest';
 import type { CheckedReport } from '../../src/testbed/report/results.js';
-import type { Network } from '../../src/testbed/runner/network.js';
+import type { ScenarioRunner } from '../../src/testbed/runner/network.js';
 import { openNetwork } from '../../src/testbed/runner/open-network.js';
 
 /** Plays a scenario to its end, and closes its network. */
@@ -14,7 +14,7 @@ export async function playOnce(...request: Parameters<typeof openNetwork>): Prom
 }
 
 /** Opens the network of a scenario, which ends with its test. */
-export async function openScenario(...request: Parameters<typeof openNetwork>): Promise<Network> {
+export async function openScenario(...request: Parameters<typeof openNetwork>): Promise<ScenarioRunner> {
   const network = await openNetwork(...request);
   onTestFinished(() => network.close());
   return network;

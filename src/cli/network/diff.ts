@@ -4,16 +4,16 @@ import { escapeUnprintable } from '../../node/logging/line-formatter.js';
 import { formatSeconds } from '../../testbed/checker/format.js';
 import { formatValue } from '../../testbed/report/format.js';
 import { provenanceOf } from '../../testbed/report/provenance.js';
-import { numberOf, type SummaryNumber } from '../../testbed/report/results.js';
+import { getMetric, type SummaryMetric } from '../../testbed/report/results.js';
 import {
   type ComparedRun,
   describeEntry,
   diffRuns,
   type NodeDifference,
-  type NodeHistoryEntry,
   type RunsDiff,
   type RunToCompare,
   type Side,
+  type TraceEntry,
 } from '../../testbed/runner/diff/diff-runs.js';
 import { hasExternalNodes } from '../../testbed/scenario/scenario.js';
 import type { EngineKind } from '../../testbed/scenario/scenario-node.js';
@@ -236,8 +236,11 @@ function formatFirst(difference: NodeDifference, others: readonly NodeDifference
 }
 
 /** What came to the first node that differs was sent in both runs, if its sender did not differ before. */
-function explainFirst({ node, at, after, isOrder }: NodeDifference, others: readonly NodeDifference[]): string[] {
-  if (isOrder) return ['   Both runs have the same events in this millisecond, but in a different order.'];
+function explainFirst(
+  { node, at, after, differsOnlyInOrder }: NodeDifference,
+  others: readonly NodeDifference[],
+): string[] {
+  if (differsOnlyInOrder) return ['   Both runs have the same events in this millisecond, but in a different order.'];
   const firsts = after.flatMap(([entry]) => (entry?.at === at ? [entry] : []));
   const peers = firsts.flatMap((entry) => (entry.kind === 'got' ? [entry.peer] : []));
   if (peers.length === 0 || peers.length === 2) return [];
@@ -246,13 +249,13 @@ function explainFirst({ node, at, after, isOrder }: NodeDifference, others: read
   return [`   ${peers[0]} sent this datagram in both runs, so the link to ${node} caused the difference.`];
 }
 
-function formatSide(side: string, node: string, entries: readonly NodeHistoryEntry[]): string[] {
+function formatSide(side: string, node: string, entries: readonly TraceEntry[]): string[] {
   return entries.length === 0
     ? [`${side}  no further events on ${node}`]
     : entries.map((entry) => formatEntry(side, node, entry));
 }
 
-function formatEntry(side: string, node: string, entry: NodeHistoryEntry): string {
+function formatEntry(side: string, node: string, entry: TraceEntry): string {
   return `${side}  ${formatSeconds(entry.at)}  ${node} ${describeEntry(entry)}`;
 }
 
@@ -273,7 +276,7 @@ function formatOther({ node, at, after }: NodeDifference): string[] {
   return after.flatMap(([entry], side) => (entry?.at === at ? [formatEntry(SIDES[side] as string, node, entry)] : []));
 }
 
-const MEASURES: readonly (readonly [string, SummaryNumber, string])[] = [
+const MEASURES: readonly (readonly [string, SummaryMetric, string])[] = [
   ['rumors', 'rumors', ''],
   ['deliveries', 'deliveries', ''],
   ['time to 50%', 'timeTo50', ' ms'],
@@ -284,7 +287,7 @@ const MEASURES: readonly (readonly [string, SummaryNumber, string])[] = [
 function formatEnds(runs: BothRuns<ComparedRun>): string {
   const row = (name: string, cell: (run: ComparedRun) => string): string[] => [name, ...runs.map(cell)];
   const measures = MEASURES.map(([name, number, unit]) =>
-    row(name, ({ report }) => formatValue(numberOf(report, number), unit)),
+    row(name, ({ report }) => formatValue(getMetric(report, number), unit)),
   );
   return formatTable(
     ['', ...SIDES],
@@ -319,7 +322,7 @@ function diffToJson(
   return `${JSON.stringify(result, undefined, 2)}\n`;
 }
 
-function toJson(entry: NodeHistoryEntry): object {
+function toJson(entry: TraceEntry): object {
   const { at, kind } = entry;
   const datagram = entry.kind === 'event' ? {} : { peer: entry.peer, bytes: Buffer.from(entry.bytes).toString('hex') };
   return { at, kind, ...datagram, description: describeEntry(entry) };

@@ -4,9 +4,9 @@ import { formatCount } from '../../core/format.js';
 import { escapeUnprintable } from '../../node/logging/line-formatter.js';
 import { formatSeconds } from '../../testbed/checker/format.js';
 import type { ShrinkSearch } from '../../testbed/runner/shrink/search.js';
-import type { LostMoment } from '../../testbed/runner/shrink/shrink.js';
+import type { FailurePoint } from '../../testbed/runner/shrink/shrink.js';
 import { type ShrinkResult, shrink, sizeOf } from '../../testbed/runner/shrink/shrink.js';
-import { drawStory, type Story } from '../../testbed/runner/shrink/story.js';
+import { type Counterexample, renderCounterexample } from '../../testbed/runner/shrink/story.js';
 import { formatShellWord } from '../../testbed/scenario/programs/commands.js';
 import type { Scenario } from '../../testbed/scenario/scenario.js';
 import { formatNetworkFile } from '../../testbed/scenario/yaml/write/network-file.js';
@@ -27,12 +27,12 @@ import {
 
 /** Writes the smallest network file that fails in the same way, unless this one is it. Throws an Error of one line where the run does not fail. */
 export async function shrinkFile(file: string, flags: ShrinkFlags, io: Io): Promise<void> {
-  const within = parseMs(flags.timeout, '--timeout');
+  const timeoutMs = parseMs(flags.timeout, '--timeout');
   const scenario = await readScenario(file, flags, io);
   const to = flags.output ?? freeFile(`${toFileName(scenario.name)}-minimal.yaml`);
   checkTarget(to, file);
   const seed = flags.seed ?? scenario.seed ?? 1;
-  const result = await search(scenario, { seed, within, invariants: flags.invariants === true }, io);
+  const result = await search(scenario, { seed, timeoutMs, invariants: flags.invariants === true }, io);
   if (result === undefined) {
     const command = `peerster network run ${formatShellWord(file)} --runs 100${formatScenarioFlags(flags)}`;
     throw new Error(
@@ -91,18 +91,18 @@ function write(to: string, text: string, io: Io): void {
 
 async function search(
   scenario: Scenario,
-  options: { readonly seed: number; readonly within: number; readonly invariants: boolean },
+  options: { readonly seed: number; readonly timeoutMs: number; readonly invariants: boolean },
   io: Io,
 ): Promise<ShrinkResult | undefined> {
   const progressLine = new ProgressLine(io);
   const startedAt = performance.now();
-  const onPlayed = ({ best, played }: ShrinkSearch): void => {
+  const onTrial = ({ best, trialCount }: ShrinkSearch): void => {
     const seconds = Math.round((performance.now() - startedAt) / 1_000);
     if (progressLine.isDue())
-      progressLine.show(`${scenario.name}: reduced to ${formatSize(best)} after ${played} runs (${seconds} s)`);
+      progressLine.show(`${scenario.name}: reduced to ${formatSize(best)} after ${trialCount} runs (${seconds} s)`);
   };
   try {
-    return await shrink(scenario, { ...options, signal: io.stopSignal(), onPlayed });
+    return await shrink(scenario, { ...options, signal: io.stopSignal(), onTrial });
   } catch (error) {
     if (io.stopSignal().aborted)
       throw new Error(`${scenario.name}: interrupted before shrinking started`, { cause: error });
@@ -147,7 +147,7 @@ function formatSize(scenario: Scenario): string {
 
 /** The comments at the beginning of the new file. */
 function formatComments(
-  { original, smallest, moment, story }: ShrinkResult,
+  { original, smallest, failurePoint: moment, counterexample: story }: ShrinkResult,
   file: string,
   flags: ShrinkFlags,
 ): readonly string[] {
@@ -163,13 +163,13 @@ function formatComments(
 
 /** What was found, as text. `file`: what was written, if anything. */
 function formatResult(result: ShrinkResult, file: string | undefined, flags: ShrinkFlags): string {
-  const { original, smallest, played, isDone, moment, story } = result;
+  const { original, smallest, trialCount, isDone, failurePoint: moment, counterexample: story } = result;
   return [
     `failure  ${smallest.failure.description}`,
     ...(moment === undefined ? [] : [`cause    ${formatMoment(moment)}`]),
     ...formatStory(story),
     `before   ${formatSize(original.scenario)}`,
-    `after    ${formatSize(smallest.scenario)} (found in ${formatCount(played, 'run')})`,
+    `after    ${formatSize(smallest.scenario)} (found in ${formatCount(trialCount, 'run')})`,
     ...(isDone ? [] : ['         the search stopped early; a longer --timeout may find a smaller network']),
     file === undefined
       ? 'output   no file written because no smaller network was found'
@@ -179,7 +179,7 @@ function formatResult(result: ShrinkResult, file: string | undefined, flags: Shr
 }
 
 /** Each datagram and answer on a line, and the requirement: the same as the picture has. */
-function formatStory(story: Story | undefined): readonly string[] {
+function formatStory(story: Counterexample | undefined): readonly string[] {
   if (story === undefined) return [];
   const steps = story.steps.map(({ at, from, to, text, kind }) => {
     const who = to === undefined ? from : `${from} -> ${to} `;
@@ -189,10 +189,10 @@ function formatStory(story: Story | undefined): readonly string[] {
 }
 
 /** Says so where there is no story to draw. */
-function writePicture(file: string, { smallest, story }: ShrinkResult, io: Io): void {
+function writePicture(file: string, { smallest, counterexample: story }: ShrinkResult, io: Io): void {
   if (story === undefined)
     io.err(`${file} was not written because no incorrect response from an external node was found\n`);
-  else writeOutput(file, drawStory(story, smallest.failure.description), io);
+  else writeOutput(file, renderCounterexample(story, smallest.failure.description), io);
 }
 
 function playCommand(file: string, { invariants }: ShrinkFlags): string {
@@ -200,6 +200,6 @@ function playCommand(file: string, { invariants }: ShrinkFlags): string {
 }
 
 /** As `at 3.2 s: the cut began before n4 had told anybody`. */
-function formatMoment({ at, reason }: LostMoment): string {
+function formatMoment({ at, reason }: FailurePoint): string {
   return `at ${at / 1_000} s: ${reason}`;
 }

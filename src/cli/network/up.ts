@@ -9,7 +9,7 @@ import { formatPercent } from '../../core/format.js';
 import { Random } from '../../core/protocol/random.js';
 import { MessageKind } from '../../gen/peerster/v1/node.js';
 import { whenAborted } from '../../node/when-aborted.js';
-import { Board, type RumorRow } from '../../testbed/report/terminal/board.js';
+import { DeliveryBoard, type RumorRow } from '../../testbed/report/terminal/board.js';
 import {
   combineDisplays,
   type Display,
@@ -20,7 +20,7 @@ import {
 import { framesToSvg, recordingScreen, type TimedFrame } from '../../testbed/report/terminal/recording.js';
 import { displayWidth } from '../../testbed/report/terminal/width.js';
 import { chooseDefaultSeed } from '../../testbed/runner/default-seed.js';
-import type { Network } from '../../testbed/runner/network.js';
+import type { ScenarioRunner } from '../../testbed/runner/network.js';
 import { openNetwork } from '../../testbed/runner/open-network.js';
 import type { DelayRange, LinkFault } from '../../testbed/scenario/faults/fault.js';
 import { formatNames } from '../../testbed/scenario/node-patterns.js';
@@ -105,7 +105,7 @@ async function openDemoNetwork(
   delay: DelayRange,
   topology: Topology,
   given: Pick<Scenario, 'seed' | 'programs' | 'attached'>,
-): Promise<Network> {
+): Promise<ScenarioRunner> {
   const { engine, loss, uiPort, once, strategy } = flags;
   if (uiPort > 0 && engine !== 'local')
     throw new UsageError(`--ui-port requires --engine local; the ${engine} engine does not support choosing UIPorts`);
@@ -168,7 +168,7 @@ type ResolvedUpFlags = UpFlags & { readonly engine: EngineKind };
 interface Demo {
   readonly flags: UpFlags;
   readonly io: Io;
-  readonly network: Network;
+  readonly network: ScenarioRunner;
   readonly server: NetworkServer;
   /** The side of each node, 0 or 1, while the network is cut. */
   readonly sides: readonly number[];
@@ -179,7 +179,7 @@ interface Demo {
   /** Messages are handed to the nodes from outside. */
   readonly connection: ServerConnection;
   readonly display: Display;
-  readonly board: Board;
+  readonly board: DeliveryBoard;
   readonly pace: typeof WATCHED_PACE;
   readonly signal: AbortSignal;
 }
@@ -194,7 +194,7 @@ async function runDemo(options: Omit<Demo, 'connection' | 'display' | 'board' | 
   const { names } = network.engine;
   const startedAt = performance.now();
   const clock = () => performance.now() - startedAt;
-  const board = new Board(names);
+  const board = new DeliveryBoard(names);
   const frames = openRecording(flags);
   const display = openDisplay(options, board, clock, frames);
   const connection = connectToServer(server.address);
@@ -210,7 +210,7 @@ async function runDemo(options: Omit<Demo, 'connection' | 'display' | 'board' | 
       Node.fromConnection(connection, { node: '*' }),
       board,
       clock,
-      (node, row) => display.held(node, row),
+      (node, row) => display.onDelivery(node, row),
       signal,
     );
     const watched = Promise.race([watching, whenAborted(noneLeft.signal)]).then(() => !signal.aborted);
@@ -245,7 +245,7 @@ async function playDemo(demo: Demo): Promise<void> {
   const pageHint = ` Open the web UI to watch and inject faults: ${server.pageUrl}`;
   // The live display covers standard error, so it repeats the notes.
   const notes = isLive(flags, demo.io) ? demo.notes.map((note) => ` ${note}`) : [];
-  if (!endsAfterDemo) display.commands([pageHint, ...notes]);
+  if (!endsAfterDemo) display.showCommands([pageHint, ...notes]);
   try {
     await playScript(demo);
   } catch (error) {
@@ -256,7 +256,7 @@ async function playDemo(demo: Demo): Promise<void> {
   const program = flags.record === undefined ? programName(process.argv[1]) : 'peerster'; // a recording is for readers elsewhere
   const { engine } = network;
   const nodes = engine.names.map((name, node) => ({ name, uiAddress: engine.uiAddress(node) }));
-  display.commands([pageHint, ...formatCommandHints(nodes, server.address, program)]);
+  display.showCommands([pageHint, ...formatCommandHints(nodes, server.address, program)]);
   if (!endsAfterDemo) await whenAborted(signal);
 }
 
@@ -268,7 +268,7 @@ function isLive({ record, once, plain }: UpFlags, io: Io): boolean {
 /** A live display on a terminal, else lines of text. With a recording both: pictures in the recording, lines on standard output. */
 function openDisplay(
   { flags, io, description: { title } }: Pick<Demo, 'flags' | 'io' | 'description'>,
-  board: Board,
+  board: DeliveryBoard,
   clock: () => number,
   frames: TimedFrame[] | undefined,
 ): Display {
@@ -319,7 +319,7 @@ async function playPartition(demo: Demo): Promise<void> {
   const allNodes = names.map((_, node) => node);
   const halves = [0, 1].map((side) => allNodes.filter((node) => sides[node] === side)) as [number[], number[]];
   const heal = cut(demo, halves);
-  display.cut(sides);
+  display.setPartition(sides);
   display.explain(
     `The network is partitioned: ${formatSides(names, halves)} cannot reach each other. Both sides keep publishing messages.`,
   );
@@ -347,7 +347,7 @@ function cut(
   const stopListening = faults.onChange((changed) => {
     if (changed !== id) return;
     stopListening();
-    display.cut(undefined);
+    display.setPartition(undefined);
     if (!signal.aborted)
       display.explain(
         'The partition has healed. Neighbors compare version vectors and exchange the messages they missed.',
@@ -401,7 +401,7 @@ async function waitForDelivery(demo: Demo, nodes: readonly number[], of: (row: R
     nodes
       .filter((node) => isUp(demo, node))
       .flatMap((node) =>
-        board.rows.filter((row) => of(row) && row.heldAt[node] === undefined).map((row) => ({ node, row })),
+        board.rows.filter((row) => of(row) && row.receivedAt[node] === undefined).map((row) => ({ node, row })),
       );
   if (await waitUntil(() => missing().length === 0, demo.flags.timeout * 1_000, demo.signal)) return;
   const all = missing().map(({ node, row }) => `${board.names[node]} is missing ${row.origin}:${row.id}`);
@@ -452,16 +452,16 @@ const DEMO_TEXTS = [
 /** Notes on a board who holds which rumor: all nodes are watched through gRPC, as any other program could, until the signal, or until the network is deleted. */
 export async function watchDeliveries(
   nodes: Node,
-  board: Board,
+  board: DeliveryBoard,
   clock: () => number,
-  onDelivery: Display['held'],
+  onDelivery: Display['onDelivery'],
   signal: AbortSignal,
 ): Promise<void> {
   const filter = { kind: MessageKind.MESSAGE_KIND_RUMOR };
   try {
     for await (const message of nodes.watch({ from: 'beginning', filter, signal, advanceTime: false })) {
       const node = board.names.indexOf(message.node);
-      const row = node < 0 ? undefined : board.note(node, message, clock()); // others may have added nodes
+      const row = node < 0 ? undefined : board.record(node, message, clock()); // others may have added nodes
       if (row !== undefined) onDelivery(node, row);
     }
   } catch (error) {

@@ -9,8 +9,8 @@ import { formatPercent } from '../../core/format.js';
 import { formatSeconds } from '../../testbed/checker/format.js';
 import { type EvidenceItem, evidenceItems, type Violation } from '../../testbed/checker/result.js';
 import type { ScenarioRun } from '../../testbed/report/results.js';
-import type { Network } from '../../testbed/runner/network.js';
-import { brokenAssertions } from '../../testbed/runner/run-all.js';
+import type { ScenarioRunner } from '../../testbed/runner/network.js';
+import { findFailedAssertions } from '../../testbed/runner/run-all.js';
 import { COURSES_BY_YEAR } from '../../testbed/scenario/courses/years.js';
 import { formatOptions, formatShellWord } from '../../testbed/scenario/programs/commands.js';
 import type { Scenario } from '../../testbed/scenario/scenario.js';
@@ -408,7 +408,7 @@ function getNetworkFailures(grading: GradingConfig, result: SubmissionResult): r
   return grading.networks.flatMap((network) => {
     const { name } = network;
     const { valid: runs } = getNetworkRuns(result, name);
-    const failures = brokenAssertions(runs).flatMap(({ assertion, failed }) =>
+    const failures = findFailedAssertions(runs).flatMap(({ assertion, failed }) =>
       failed.map(({ seed, measured }) => ({
         seed,
         text: `assertion "${assertion}" failed${runs.length === 1 ? '' : ` with seed ${seed}`}: ${measured}`,
@@ -497,7 +497,7 @@ export interface NetworkResult {
 }
 
 export type NetworkRun = Pick<ScenarioRun, 'seed' | 'seconds' | 'assertionResults' | 'result'> &
-  Pick<Network, 'deliveredFraction'> &
+  Pick<ScenarioRunner, 'deliveredFraction'> &
   Pick<ScenarioRun['report'], 'deliveries'>;
 
 /** The score for one part of a grade: a network or a group of requirements. */

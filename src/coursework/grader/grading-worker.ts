@@ -3,7 +3,7 @@
 
 import { PeersterError } from '../../core/protocol/errors.js';
 import type { ScenarioRun } from '../../testbed/report/results.js';
-import type { Network } from '../../testbed/runner/network.js';
+import type { ScenarioRunner } from '../../testbed/runner/network.js';
 import { runAll } from '../../testbed/runner/run-all.js';
 import { defaultEngineFor } from '../../testbed/scenario/programs/external-program.js';
 import { selectRequirements } from '../conformance/checks/all.js';
@@ -75,7 +75,7 @@ async function runGradingScenario(
   signal: AbortSignal,
 ): Promise<NetworkOutcome> {
   const runs: NetworkRun[] = [];
-  const onRunEnd = (network: Network, run: ScenarioRun): void => void runs.push(summarizeRun(network, run));
+  const onRunEnd = (network: ScenarioRunner, run: ScenarioRun): void => void runs.push(summarizeRun(network, run));
   try {
     await runAll(scenario, { engine: defaultEngineFor(scenario.programs), ...options, signal, onRunEnd });
     return { result: { name, runs }, isLate: runs.some(({ result }) => result.wasKilled) };
@@ -91,7 +91,7 @@ async function runGradingScenario(
  * runs.
  */
 function summarizeRun(
-  { deliveredFraction }: Network,
+  { deliveredFraction }: ScenarioRunner,
   { seed, seconds, assertionResults, result, report }: ScenarioRun,
 ): NetworkRun {
   return { seed, seconds, assertionResults, result, deliveredFraction, deliveries: report.deliveries };

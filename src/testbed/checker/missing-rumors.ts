@@ -31,11 +31,11 @@ interface ObservedNetwork {
 
 /** Finds the texts that running nodes hold and others lack. `most`: entries to list. */
 export function findMissing(
-  network: ObservedNetwork & { readonly texts: ConvergenceTarget },
+  network: ObservedNetwork & { readonly convergenceTarget: ConvergenceTarget },
   most: number,
 ): MissingSummary {
-  const { engine, recorder, texts } = network;
-  const missingAt = recorder.countsArrivals ? findInAnyOrder(network) : findInOrder(engine, texts);
+  const { engine, recorder, convergenceTarget } = network;
+  const missingAt = recorder.countsArrivals ? findInAnyOrder(network) : findInOrder(engine, convergenceTarget);
   const missing: MissingRumor[] = [];
   let [total, ofLiving] = [0, 0];
   for (let node = 0; node < engine.names.length; node++) {

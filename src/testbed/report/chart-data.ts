@@ -1,8 +1,8 @@
 // Collects the per-node data that the charts of an HTML report need and that a `NetworkReport` does not contain.
 
 import { NO_NODE, type RumorRecord } from '../recording/recorder.js';
-import { type Infection, type MapNode, MOST_INFECTIONS, MOST_MAPPED } from './charts/graphs.js';
-import type { RecordedNetwork } from './results.js';
+import { type Infection, MAX_MAP_NODES, MAX_TREE_NODES, type MapVertex } from './charts/graphs.js';
+import type { ReportSource } from './results.js';
 
 /** Input for the charts of one run. The data must be collected before the network is closed. */
 export interface ChartData {
@@ -10,7 +10,7 @@ export interface ChartData {
   readonly infection: { readonly rumor: string; readonly tree: readonly Infection[] } | undefined;
   /** The running nodes and their links, as pairs of indexes into `nodes`. Undefined if there are too many nodes. */
   readonly map:
-    | { readonly nodes: readonly MapNode[]; readonly links: readonly (readonly [number, number])[] }
+    | { readonly nodes: readonly MapVertex[]; readonly links: readonly (readonly [number, number])[] }
     | undefined;
   /** Hop count of each delivery, measured from the rumor's origin. */
   readonly hops: readonly number[];
@@ -18,23 +18,23 @@ export interface ChartData {
   readonly load: readonly number[];
 }
 
-export function collectChartData(network: RecordedNetwork): ChartData {
+export function collectChartData(network: ReportSource): ChartData {
   const { engine, recorder } = network;
-  const living = engine.names.flatMap((_, node) => (engine.state(node) === 'up' ? [node] : []));
+  const upNodes = engine.names.flatMap((_, node) => (engine.state(node) === 'up' ? [node] : []));
   const rumors = recorder.deliveryTable.published;
   const [first] = rumors;
   return {
-    infection: first === undefined ? undefined : infectionOf(first, engine.names),
-    map: living.length > MOST_MAPPED ? undefined : mapOf(network, living),
+    infection: first === undefined ? undefined : buildPropagationTree(first, engine.names),
+    map: upNodes.length > MAX_MAP_NODES ? undefined : buildMap(network, upNodes),
     hops: rumors.flatMap((rumor) => [...rumor.hops()].filter((hops) => hops > 0)),
-    load: living.map((node) => recorder.load.sentBy(node).packets),
+    load: upNodes.map((node) => recorder.load.sentBy(node).packets),
   };
 }
 
-function infectionOf(rumor: RumorRecord, names: readonly string[]): ChartData['infection'] {
-  const holders = names.flatMap((_, node) => (rumor.isStoredAt(node) ? [node] : []));
-  if (holders.length > MOST_INFECTIONS || !isTree(rumor, holders)) return undefined;
-  const tree = holders.map((node) => {
+function buildPropagationTree(rumor: RumorRecord, names: readonly string[]): ChartData['infection'] {
+  const replicas = names.flatMap((_, node) => (rumor.isStoredAt(node) ? [node] : []));
+  if (replicas.length > MAX_TREE_NODES || !isTree(rumor, replicas)) return undefined;
+  const tree = replicas.map((node) => {
     const from = rumor.deliveredBy(node);
     const name = names[node] as string;
     return {
@@ -50,7 +50,7 @@ function infectionOf(rumor: RumorRecord, names: readonly string[]): ChartData['i
  * Reports whether the deliveries of a rumor form a tree. They do not if a node lost its state and then received the
  * rumor from one of its own descendants.
  */
-function isTree(rumor: RumorRecord, holders: readonly number[]): boolean {
+function isTree(rumor: RumorRecord, replicas: readonly number[]): boolean {
   const hops = rumor.hops();
   const isRooted = (node: number): boolean => {
     const from = rumor.deliveredBy(node);
@@ -58,23 +58,23 @@ function isTree(rumor: RumorRecord, holders: readonly number[]): boolean {
       ? node === rumor.source
       : rumor.isStoredAt(from) && hops[from] === (hops[node] as number) - 1;
   };
-  return rumor.source !== NO_NODE && holders.every(isRooted);
+  return rumor.source !== NO_NODE && replicas.every(isRooted);
 }
 
-function mapOf({ engine, recorder }: RecordedNetwork, living: readonly number[]): ChartData['map'] {
-  const places = new Map(living.map((node, place) => [node, place]));
-  const links = living.flatMap((node, place) =>
+function buildMap({ engine, recorder }: ReportSource, upNodes: readonly number[]): ChartData['map'] {
+  const indexes = new Map(upNodes.map((node, index) => [node, index]));
+  const links = upNodes.flatMap((node, index) =>
     [...engine.neighbors(node)].flatMap((other) => {
-      const end = places.get(other);
-      return end !== undefined && place < end ? [[place, end] as const] : [];
+      const end = indexes.get(other);
+      return end !== undefined && index < end ? [[index, end] as const] : [];
     }),
   );
   const { published } = recorder.deliveryTable;
-  const nodes = living.map((node) => {
+  const nodes = upNodes.map((node) => {
     const ages = published.map((rumor) =>
       rumor.isStoredAt(node) ? rumor.acceptedAt(node) - rumor.publishedAt : Number.POSITIVE_INFINITY,
     );
-    const slowest = ages.reduce((most, age) => Math.max(most, age), 0);
+    const slowest = ages.reduce((max, age) => Math.max(max, age), 0);
     const isReached = ages.length > 0 && slowest < Number.POSITIVE_INFINITY;
     return { name: engine.names[node] as string, reached: isReached ? slowest : undefined };
   });

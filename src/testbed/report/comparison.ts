@@ -6,7 +6,13 @@ import { type Distribution, distribution } from '../recording/statistics.js';
 import type { Scenario } from '../scenario/scenario.js';
 import type { ChartData } from './chart-data.js';
 import { formatValue } from './format.js';
-import { lastDelivery, numberOf, type ScenarioRuns, type SummaryNumber, withNever } from './results.js';
+import {
+  appendUnreachedCount,
+  getMetric,
+  maxDeliveryLatency,
+  type ScenarioRuns,
+  type SummaryMetric,
+} from './results.js';
 
 /** The runs of one dissemination strategy. All strategies in a comparison use the same network and seeds. */
 export interface StrategyRuns extends ScenarioRuns {
@@ -21,15 +27,15 @@ export interface StrategyRuns extends ScenarioRuns {
 }
 
 /** A metric by which dissemination strategies are compared. Lower values are better. */
-interface StrategyMeasure {
+interface ComparisonMetric {
   readonly name: string;
-  readonly number: SummaryNumber;
+  readonly number: SummaryMetric;
   readonly unit?: 'ms' | '%';
   /** Theoretical lower bound of the metric: either a constant or the name of the summary metric that contains it. */
-  readonly bound?: SummaryNumber | 1;
+  readonly bound?: SummaryMetric | 1;
 }
 
-const MEASURES: readonly StrategyMeasure[] = [
+const COMPARISON_METRICS: readonly ComparisonMetric[] = [
   { name: 'time to 50%', number: 'timeTo50', unit: 'ms' },
   { name: 'time to 95%', number: 'timeTo95', unit: 'ms' },
   { name: 'time to 100%', number: 'timeTo100', unit: 'ms', bound: 'lowerBoundMs' },
@@ -43,7 +49,7 @@ const MEASURES: readonly StrategyMeasure[] = [
 /** The value of one metric for one strategy. */
 interface ComparedValue {
   /** Distribution of the metric across runs. A run that never reached the target counts as Infinity. */
-  readonly over: Distribution;
+  readonly distribution: Distribution;
   /** The formatted median, followed by the number of runs that never reached the target, if any. */
   readonly text: string;
   /** Whether this strategy has the lowest median. False if all strategies are tied. */
@@ -51,7 +57,7 @@ interface ComparedValue {
 }
 
 export interface ComparisonRow {
-  readonly measure: StrategyMeasure;
+  readonly measure: ComparisonMetric;
   /** One value per strategy, in the order of the strategies. */
   readonly values: readonly ComparedValue[];
   readonly bound: number | undefined;
@@ -60,35 +66,35 @@ export interface ComparisonRow {
 /** Returns one comparison row per metric. The residue row is omitted if no run has any residue. */
 export function compareStrategies(strategies: readonly [StrategyRuns, ...StrategyRuns[]]): readonly ComparisonRow[] {
   const hasResidue = strategies.some(({ runs }) => runs.some(({ report }) => report.residue > 0));
-  return MEASURES.filter(({ number }) => hasResidue || number !== 'residue').map((measure) => {
-    const numbers = strategies.map(({ runs }) => runs.map(({ report }) => numberOf(report, measure.number)));
-    return { measure, values: markBest(numbers, measure), bound: boundOf(measure.bound, strategies[0]) };
+  return COMPARISON_METRICS.filter(({ number }) => hasResidue || number !== 'residue').map((measure) => {
+    const numbers = strategies.map(({ runs }) => runs.map(({ report }) => getMetric(report, measure.number)));
+    return { measure, values: markBest(numbers, measure), bound: resolveLowerBound(measure.bound, strategies[0]) };
   });
 }
 
 /** Summarizes each strategy's values and marks the best. Medians that are equal after formatting count as a tie. */
-function markBest(numbers: readonly (readonly number[])[], measure: StrategyMeasure): readonly ComparedValue[] {
+function markBest(numbers: readonly (readonly number[])[], measure: ComparisonMetric): readonly ComparedValue[] {
   const all = numbers.map((each) => distribution(each) as Distribution);
-  const texts = all.map(({ median }) => formatMeasure(measure, median));
-  const best = formatMeasure(measure, Math.min(...all.map(({ median }) => median)));
+  const texts = all.map(({ median }) => formatMetric(measure, median));
+  const best = formatMetric(measure, Math.min(...all.map(({ median }) => median)));
   const isDecided = texts.some((text) => text !== best);
   return all.map((over, strategy) => ({
-    over,
-    text: withNever(texts[strategy] as string, numbers[strategy] as readonly number[]),
+    distribution: over,
+    text: appendUnreachedCount(texts[strategy] as string, numbers[strategy] as readonly number[]),
     isBest: isDecided && texts[strategy] === best,
   }));
 }
 
 /** Resolves the lower bound of a metric. The bound does not depend on the strategy, so any strategy's runs will do. */
-export function boundOf(bound: SummaryNumber | 1 | undefined, { summary }: ScenarioRuns): number | undefined {
+export function resolveLowerBound(bound: SummaryMetric | 1 | undefined, { summary }: ScenarioRuns): number | undefined {
   return typeof bound === 'string' ? summary.metrics[bound]?.median : bound;
 }
 
-export function formatMeasure({ unit }: StrategyMeasure, value: number): string {
+export function formatMetric({ unit }: ComparisonMetric, value: number): string {
   return formatValue(unit === '%' ? 100 * value : value, unit === undefined ? '' : ` ${unit}`);
 }
 
 /** Returns the highest delivery latency of any strategy, in milliseconds. All coverage curves end at this time. */
 export function curveEnd(strategies: readonly StrategyRuns[]): number {
-  return lastDelivery(strategies.flatMap(({ runs }) => runs));
+  return maxDeliveryLatency(strategies.flatMap(({ runs }) => runs));
 }

@@ -12,7 +12,7 @@ import { TRAFFIC_REQUIREMENTS, type TrafficRequirement } from '../scenario/traff
 import type { StrategyRuns } from './comparison.js';
 import { escapeMarkup } from './format.js';
 import type { Provenance } from './provenance.js';
-import { outcomeOf, passRateOf, type RecordedNetwork, type ScenarioRun } from './results.js';
+import { outcomeOf, passRateOf, type ReportSource, type ScenarioRun } from './results.js';
 
 /** Formats the results and the provenance of a scenario's runs as JSON. */
 export function runsToJson(runs: StrategyRuns, provenance: Provenance): string {
@@ -45,8 +45,8 @@ function format(report: object): string {
 }
 
 /** Formats the JSON report for a scenario whose external programs failed to build or start. */
-export function unstartedJson({ name }: Scenario, why: string, provenance: Provenance): string {
-  return format({ name, provenance, outcome: 'FAIL', reasons: [why], runs: [] });
+export function startupFailureToJson({ name }: Scenario, reason: string, provenance: Provenance): string {
+  return format({ name, provenance, outcome: 'FAIL', reasons: [reason], runs: [] });
 }
 
 const CSV_COLUMNS = 'seed,engine,strategy,origin,id,node,from,published_ms,accepted_ms,latency_ms,hops';
@@ -57,9 +57,9 @@ const CSV_COLUMNS = 'seed,engine,strategy,origin,id,node,from,published_ms,accep
  *
  * @param isFirst Whether to start with a provenance comment and the header row.
  */
-export function* csvRowsOf(network: RecordedNetwork, { seed }: ScenarioRun, isFirst: boolean): Generator<string> {
+export function* deliveryCsvRows(network: ReportSource, { seed }: ScenarioRun, isFirst: boolean): Generator<string> {
   const { engine, recorder, scenario } = network;
-  if (isFirst) yield `${commentOf(network)}\n${CSV_COLUMNS}\n`;
+  if (isFirst) yield `${provenanceComment(network)}\n${CSV_COLUMNS}\n`;
   const names = engine.names.map(formatCsvCell);
   for (const rumor of recorder.deliveryTable.published) {
     const hops = rumor.hops();
@@ -85,7 +85,7 @@ export function* csvRowsOf(network: RecordedNetwork, { seed }: ScenarioRun, isFi
 }
 
 /** Returns a CSV comment line with the version and settings that are needed to reproduce the rows. */
-function commentOf({ scenario }: RecordedNetwork): string {
+function provenanceComment({ scenario }: ReportSource): string {
   const all = Object.entries(settings(scenario.settings)).map(([name, value]) => `${name}=${value}`);
   return `# peerster ${VERSION}, Node ${process.version}, ${scenario.name.replaceAll(/[\r\n]+/g, ' ')}: ${all.join(' ')}`;
 }
@@ -94,7 +94,7 @@ function commentOf({ scenario }: RecordedNetwork): string {
  * Formats custom metric samples as CSV, with one row per run, sample time and node, and one column per metric. A cell
  * is empty if the node had not recorded a value yet.
  */
-export function measuresCsv(strategies: readonly StrategyRuns[]): string {
+export function customMetricsCsv(strategies: readonly StrategyRuns[]): string {
   const names = [
     ...new Set(strategies.flatMap(({ runs }) => runs.flatMap(({ report }) => Object.keys(report.customMetrics)))),
   ];
@@ -125,8 +125,8 @@ export function formatCsv(rows: readonly (readonly (string | number)[])[]): stri
  */
 export function formatCsvCell(value: string | number): string {
   const line = String(value).replaceAll(/\p{Cc}+/gu, ' ');
-  const harmless = /^\s*[=+\-@]/.test(line) && Number.isNaN(Number(line)) ? `'${line}` : line;
-  return /[",]|^\s|\s$/.test(harmless) ? `"${harmless.replaceAll('"', '""')}"` : harmless;
+  const escaped = /^\s*[=+\-@]/.test(line) && Number.isNaN(Number(line)) ? `'${line}` : line;
+  return /[",]|^\s|\s$/.test(escaped) ? `"${escaped.replaceAll('"', '""')}"` : escaped;
 }
 
 /**
@@ -162,9 +162,9 @@ export function formatJunit(name: string, suites: readonly JunitSuite[]): string
 
 function formatSuite({ name, className, seconds, isInvalid = false, cases }: JunitSuite): string {
   const time = seconds === undefined ? '' : ` time="${seconds.toFixed(3)}"`;
-  const broken = cases.filter((each) => each.failure !== undefined).length;
+  const failed = cases.filter((each) => each.failure !== undefined).length;
   const skipped = cases.filter((each) => each.skipped !== undefined).length;
-  const counts = `tests="${cases.length}" failures="${isInvalid ? 0 : broken}" errors="${isInvalid ? broken : 0}" skipped="${skipped}"`;
+  const counts = `tests="${cases.length}" failures="${isInvalid ? 0 : failed}" errors="${isInvalid ? failed : 0}" skipped="${skipped}"`;
   const lines = cases.map((each) => {
     const head = `    <testcase classname="${escapeMarkup(className)}" name="${escapeMarkup(each.name)}"${time}`;
     const content = contentOf(each, isInvalid ? 'error' : 'failure');
@@ -202,28 +202,28 @@ function suitesOf({ scenario: { programs }, engine, runs }: StrategyRuns, name: 
     className: name,
     seconds: run.seconds,
     isInvalid: run.result.outcome === 'INVALID',
-    cases: [...(programs.length > 0 ? [endCase(run)] : []), ...casesOf(run)],
+    cases: [...(programs.length > 0 ? [completionCase(run)] : []), ...casesOf(run)],
   }));
 }
 
-function endCase({ result: { failures } }: ScenarioRun): JunitCase {
+function completionCase({ result: { failures } }: ScenarioRun): JunitCase {
   const message = failures.map((each) => each.split('\n', 1)[0]).join('; ');
-  const broken = failures.length === 0 ? undefined : { message, details: failures.join('\n') };
-  return { name: 'programs run to completion', failure: broken };
+  const failed = failures.length === 0 ? undefined : { message, details: failures.join('\n') };
+  return { name: 'programs run to completion', failure: failed };
 }
 
 function casesOf({ assertionResults, result: { checkCounts, violations, machine } }: ScenarioRun): JunitCase[] {
-  const machineSays = (machine?.overloadReasons ?? []).map((why) => `machine overloaded: ${why}`).join('\n');
+  const overloadDetails = (machine?.overloadReasons ?? []).map((reason) => `machine overloaded: ${reason}`).join('\n');
   const requirements = Object.keys(checkCounts) as TrafficRequirement[];
   return [
     ...assertionResults.map(({ assertion, passed, measured }) => ({
       name: assertion,
-      failure: passed ? undefined : { message: `measured: ${measured}`, details: machineSays },
+      failure: passed ? undefined : { message: `measured: ${measured}`, details: overloadDetails },
     })),
     ...requirements.map((requirement) => {
       const found = violations.filter((one) => one.requirement === requirement);
       const message = found.map(({ node, description }) => `${node} ${description}`).join('; ');
-      const details = [machineSays, ...found.flatMap((one) => evidenceItems(one).map(formatEvidence))]
+      const details = [overloadDetails, ...found.flatMap((one) => evidenceItems(one).map(formatEvidence))]
         .filter((line) => line !== '')
         .join('\n');
       return {
@@ -239,9 +239,9 @@ function formatEvidence({ at, who, says, bytes }: EvidenceItem): string {
 }
 
 /** Formats the JUnit XML report for a scenario whose external programs failed to build or start. */
-export function unstartedJunit({ name }: Scenario, why: string): string {
-  const [message = ''] = why.split('\n', 1);
+export function startupFailureToJunit({ name }: Scenario, reason: string): string {
+  const [message = ''] = reason.split('\n', 1);
   return formatJunit(name, [
-    { name, className: name, cases: [{ name: 'programs build and start', failure: { message, details: why } }] },
+    { name, className: name, cases: [{ name: 'programs build and start', failure: { message, details: reason } }] },
   ]);
 }

@@ -18,10 +18,10 @@ export function escapeMarkup(text: string): string {
 }
 
 /** Formats a pixel coordinate with at most one decimal place. */
-export function coordinate(value: number): string {
+export function formatCoordinate(value: number): string {
   return String(Math.round(value * 10) / 10);
 }
 
-export function svgPicture(width: number, height: number, about: string, content: string): string {
-  return `<svg viewBox="0 0 ${width} ${height}" role="img" aria-label="${escapeMarkup(about)}">${content}</svg>`;
+export function wrapInSvg(width: number, height: number, description: string, content: string): string {
+  return `<svg viewBox="0 0 ${width} ${height}" role="img" aria-label="${escapeMarkup(description)}">${content}</svg>`;
 }

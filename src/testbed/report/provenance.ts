@@ -45,7 +45,7 @@ export function provenanceOf(
   };
 }
 
-export function provenanceInWords({ version, commit, nodeVersion, command }: Provenance): string {
+export function formatProvenance({ version, commit, nodeVersion, command }: Provenance): string {
   return `peerster ${formatVersion(version, commit)}, Node ${nodeVersion}: ${command}`;
 }
 
@@ -59,7 +59,7 @@ function hashOf(bytes: Uint8Array): string {
 }
 
 /** Maximum size of a file that is embedded in a report. Larger files are identified only by their hash. */
-const MOST_TEXT_BYTES = 65_536;
+const MAX_EMBEDDED_FILE_BYTES = 65_536;
 
 /** An input file of a run. */
 export interface SourceFile {
@@ -76,6 +76,6 @@ function describeSource(path: string, bytes: Uint8Array): SourceFile {
     path,
     bytes: bytes.length,
     sha256: hashOf(bytes),
-    ...(bytes.length <= MOST_TEXT_BYTES && { text: decodeText(bytes) }),
+    ...(bytes.length <= MAX_EMBEDDED_FILE_BYTES && { text: decodeText(bytes) }),
   };
 }

@@ -43,7 +43,7 @@ export interface ScenarioRuns {
 }
 
 /** The parts of a finished run from which charts and exports read their data. Valid until the network is closed. */
-export interface RecordedNetwork {
+export interface ReportSource {
   readonly scenario: Scenario;
   readonly engine: Engine;
   readonly recorder: Recorder;
@@ -63,7 +63,7 @@ export interface PassRate {
 }
 
 /** Critical value of the standard normal distribution for a two-sided 95% confidence interval. */
-const Z = 1.959_964;
+const Z_95 = 1.959_964;
 
 /**
  * Computes the pass rate and its Wilson score interval (Wilson, JASA 22, 1927). Unlike the normal approximation, this
@@ -75,13 +75,13 @@ export function passRateOf(outcomes: readonly Outcome[]): PassRate {
   ) as [number, number, number];
   const runs = passed + failed;
   if (runs === 0) return { passed, failed, invalid, fraction: undefined, low: 0, high: 1 };
-  const share = passed / runs;
-  const middle = share + Z ** 2 / (2 * runs);
-  const half = Z * Math.sqrt((share * (1 - share)) / runs + Z ** 2 / (4 * runs ** 2));
-  const scale = 1 + Z ** 2 / runs;
+  const fraction = passed / runs;
+  const middle = fraction + Z_95 ** 2 / (2 * runs);
+  const half = Z_95 * Math.sqrt((fraction * (1 - fraction)) / runs + Z_95 ** 2 / (4 * runs ** 2));
+  const scale = 1 + Z_95 ** 2 / runs;
   // Set the extremes explicitly, because rounding errors would miss exactly 0 and 1.
   const [low, high] = [failed === runs ? 0 : (middle - half) / scale, failed === 0 ? 1 : (middle + half) / scale];
-  return { passed, failed, invalid, fraction: share, low, high };
+  return { passed, failed, invalid, fraction, low, high };
 }
 
 /** Returns FAIL if any run failed, otherwise INVALID if any run was invalid, and otherwise PASS. */
@@ -93,7 +93,7 @@ export function outcomeOf({ failed, invalid }: PassRate): Outcome {
 /**
  * Accessors for the metrics of a report, by name. Undefined or Infinity means that the run never reached the target.
  */
-const NUMBERS = {
+const METRIC_ACCESSORS = {
   durationMs: (report: NetworkReport) => report.durationMs,
   nodes: (report: NetworkReport) => report.nodes,
   rumors: (report: NetworkReport) => report.rumors,
@@ -122,11 +122,11 @@ const NUMBERS = {
   lowerBoundPayloads: (report: NetworkReport) => report.lowerBounds.payloads,
 } as const satisfies Record<string, (report: NetworkReport) => number | undefined>;
 
-export type SummaryNumber = keyof typeof NUMBERS;
+export type SummaryMetric = keyof typeof METRIC_ACCESSORS;
 
 /** Returns the named metric of a report, or Infinity if the run never reached the target. */
-export function numberOf(report: NetworkReport, name: SummaryNumber): number {
-  return NUMBERS[name](report) ?? Number.POSITIVE_INFINITY;
+export function getMetric(report: NetworkReport, name: SummaryMetric): number {
+  return METRIC_ACCESSORS[name](report) ?? Number.POSITIVE_INFINITY;
 }
 
 /** Statistics across the runs of a scenario. */
@@ -136,8 +136,8 @@ interface Summary {
    * Distribution of each metric across runs. A run that never reached the target counts as Infinity. `runs` is the
    * number of runs with a finite value; the entry is undefined if there are none.
    */
-  readonly metrics: Readonly<Record<SummaryNumber, (Distribution & { readonly runs: number }) | undefined>>;
-  readonly customMetrics: ReturnType<typeof summarizeMeasures>;
+  readonly metrics: Readonly<Record<SummaryMetric, (Distribution & { readonly runs: number }) | undefined>>;
+  readonly customMetrics: ReturnType<typeof summarizeCustomMetrics>;
   /** Coverage sampled every `step` milliseconds, up to the highest delivery latency of any run. */
   readonly curve: {
     readonly step: number;
@@ -147,17 +147,17 @@ interface Summary {
   };
 }
 
-const STEPS = 60;
+const CURVE_SAMPLES = 60;
 
 export function summarize(runs: Reports): Summary {
-  const names = Object.keys(NUMBERS) as SummaryNumber[];
+  const names = Object.keys(METRIC_ACCESSORS) as SummaryMetric[];
   const numbers = Object.fromEntries(
-    names.map((name) => [name, distributionOf(runs.map(({ report }) => numberOf(report, name)))]),
+    names.map((name) => [name, distributionOf(runs.map(({ report }) => getMetric(report, name)))]),
   );
   return {
     runs: runs.length,
     metrics: numbers as Summary['metrics'],
-    customMetrics: summarizeMeasures(runs),
+    customMetrics: summarizeCustomMetrics(runs),
     curve: curveOf(runs),
   };
 }
@@ -171,14 +171,14 @@ function timeTo({ coverage }: NetworkReport, wanted: number): number | undefined
   return coverage.find(({ fraction }) => fraction === wanted)?.ms;
 }
 
-function distributionOf(values: readonly number[]): Summary['metrics'][SummaryNumber] {
+function distributionOf(values: readonly number[]): Summary['metrics'][SummaryMetric] {
   const runs = values.filter(Number.isFinite).length;
   const of = distribution(values.filter((value) => !Number.isNaN(value)));
   return of === undefined || runs === 0 ? undefined : { ...of, runs };
 }
 
 /** Appends to a formatted median the number of runs that never reached the target, if there are any. */
-export function withNever(median: string, values: readonly number[]): string {
+export function appendUnreachedCount(median: string, values: readonly number[]): string {
   const never = values.filter((value) => value === Number.POSITIVE_INFINITY).length;
   return never === 0 || median === 'never' ? median : `${median} (not reached in ${never} of ${values.length} runs)`;
 }
@@ -187,11 +187,11 @@ export function withNever(median: string, values: readonly number[]): string {
  * Returns the mean and percentiles of coverage across runs, sampled at equal intervals up to `end` milliseconds. A run
  * keeps its final coverage after its last delivery.
  */
-export function curveOf(runs: Reports, end = lastDelivery(runs)): Summary['curve'] {
-  const step = end / STEPS;
+export function curveOf(runs: Reports, end = maxDeliveryLatency(runs)): Summary['curve'] {
+  const step = end / CURVE_SAMPLES;
   if (step === 0) return { step, mean: [], p10: [], p90: [] };
-  const at = Array.from({ length: STEPS }, (_, index) =>
-    distribution(runs.map(({ report }) => shareAt(report.curve, (index + 1) * step))),
+  const at = Array.from({ length: CURVE_SAMPLES }, (_, index) =>
+    distribution(runs.map(({ report }) => coverageAt(report.curve, (index + 1) * step))),
   );
   const all = (pick: (of: Distribution) => number) => at.map((of) => (of === undefined ? 0 : pick(of)));
   return { step, mean: all((of) => of.mean), p10: all(({ p10 }) => p10), p90: all(({ p90 }) => p90) };
@@ -200,15 +200,15 @@ export function curveOf(runs: Reports, end = lastDelivery(runs)): Summary['curve
 /**
  * Returns a note for the report if the strategy accepts rumors out of order, which changes how deliveries are counted.
  */
-export function remarksOnOrder(runs: Reports): readonly string[] {
+export function deliveryOrderNotes(runs: Reports): readonly string[] {
   return runs[0]?.report.order === 'any'
     ? ['rumors count as delivered on arrival because the dissemination strategy accepts them out of order']
     : [];
 }
 
 /** Returns the highest delivery latency in any of the runs, in milliseconds. */
-export function lastDelivery(runs: Reports): number {
-  return runs.reduce((most, { report: { curve } }) => Math.max(most, curve.step * curve.fractions.length), 0);
+export function maxDeliveryLatency(runs: Reports): number {
+  return runs.reduce((max, { report: { curve } }) => Math.max(max, curve.step * curve.fractions.length), 0);
 }
 
 /**
@@ -220,9 +220,9 @@ export function trafficPerDelivery(runs: Reports): readonly (Cost & { readonly k
   const traffic = runs.flatMap(({ report }) => report.traffic);
   const deliveries = runs.reduce((sum, { report }) => sum + report.deliveries, 0);
   const kinds = [...new Set(traffic.map(({ kind }) => kind))];
-  const costs = (kind: string, isMeant: (traffic: Traffic) => boolean) => ({
+  const costs = (kind: string, matches: (traffic: Traffic) => boolean) => ({
     kind,
-    ...costPerDelivery(traffic.filter(isMeant), deliveries || 1),
+    ...costPerDelivery(traffic.filter(matches), deliveries || 1),
   });
   return [
     ...kinds.map((kind) => costs(kind, (each) => each.kind === kind)),
@@ -232,7 +232,7 @@ export function trafficPerDelivery(runs: Reports): readonly (Cost & { readonly k
   ];
 }
 
-function shareAt({ step, fractions }: NetworkReport['curve'], ms: number): number {
+function coverageAt({ step, fractions }: NetworkReport['curve'], ms: number): number {
   if (step === 0) return fractions[0] ?? 0;
   return fractions[Math.min(fractions.length, Math.floor(ms / step + 1e-9)) - 1] ?? 0;
 }
@@ -241,7 +241,7 @@ function shareAt({ step, fractions }: NetworkReport['curve'], ms: number): numbe
  * Returns the distribution of each custom metric's final values across nodes and runs. An entry is undefined if no
  * running node has a value.
  */
-export function summarizeMeasures(runs: Reports): Readonly<Record<string, Distribution | undefined>> {
+export function summarizeCustomMetrics(runs: Reports): Readonly<Record<string, Distribution | undefined>> {
   const names = new Set(runs.flatMap(({ report }) => Object.keys(report.customMetrics)));
   return Object.fromEntries(
     [...names].map((name) => [
@@ -252,13 +252,13 @@ export function summarizeMeasures(runs: Reports): Readonly<Record<string, Distri
 }
 
 /** Reports whether every run recorded custom metrics but published no rumors, so there is no delivery data to show. */
-export function hasOnlyMeasures({ runs }: { readonly runs: Reports }): boolean {
+export function hasOnlyCustomMetrics({ runs }: { readonly runs: Reports }): boolean {
   return runs.every(({ report: { customMetrics, rumors } }) => rumors === 0 && Object.keys(customMetrics).length > 0);
 }
 
 /** Returns a header row followed by one row of statistics per custom metric. Each row starts with the metric's name. */
-export function measureTable(runs: Reports): readonly (readonly string[])[] {
-  const heads = [
+export function customMetricTable(runs: Reports): readonly (readonly string[])[] {
+  const headers = [
     `final value across nodes${runs.length > 1 ? ' and runs' : ''}`,
     'mean',
     'median',
@@ -268,11 +268,14 @@ export function measureTable(runs: Reports): readonly (readonly string[])[] {
   ];
   const cellsOf = (over: Distribution | undefined) =>
     (['mean', 'median', 'p10', 'p90', 'variance'] as const).map((part) => formatNumber(over?.[part] ?? Number.NaN));
-  return [heads, ...Object.entries(summarizeMeasures(runs)).map(([name, over]) => [name, ...cellsOf(over)])];
+  return [headers, ...Object.entries(summarizeCustomMetrics(runs)).map(([name, over]) => [name, ...cellsOf(over)])];
 }
 
 /** Averages the statistics of a custom metric across runs at each sample time. A finished run keeps its last values. */
-export function measureCurve(runs: Reports, name: string): CoverageCurve & { readonly variance: readonly number[] } {
+export function customMetricCurve(
+  runs: Reports,
+  name: string,
+): CoverageCurve & { readonly variance: readonly number[] } {
   const curves = runs.map(({ report }) => report.customMetrics[name]?.curve ?? []);
   const known = curves.flat().filter((point) => point.mean !== undefined);
   const times = [...new Set(known.map(({ ms }) => ms))].sort((one, other) => one - other);

@@ -5,18 +5,18 @@ import { invalidSetting } from '../../core/protocol/errors.js';
  * Minimum heap size per emulated node with one rumor. With less, the process spends most of its time in garbage
  * collection. See docs/benchmarks.md for the measurements.
  */
-const LEAST_NODE_BYTES = 4_500;
+const MIN_NODE_BYTES = 4_500;
 /** Heap size per emulated node at which garbage collection is no longer a bottleneck. */
-const USUAL_NODE_BYTES = 8_000;
+const RECOMMENDED_NODE_BYTES = 8_000;
 
 /**
  * Throws INVALID_SETTING if the emulated nodes would nearly fill the heap. Such a run would be slow and might run out
  * of memory only after several minutes.
  */
 export function checkHeap(nodes: number, limit: number = getHeapStatistics().heap_size_limit): void {
-  if (nodes * LEAST_NODE_BYTES <= limit) return;
+  if (nodes * MIN_NODE_BYTES <= limit) return;
   const megabytes = (bytes: number): number => Math.ceil(bytes / 2 ** 20);
   throw invalidSetting(
-    `${nodes.toLocaleString('en-US')} nodes do not fit in the heap limit of ${megabytes(limit).toLocaleString('en-US')} MiB; use fewer nodes, or set NODE_OPTIONS=--max-old-space-size=${megabytes(nodes * USUAL_NODE_BYTES)} if this machine has enough memory`,
+    `${nodes.toLocaleString('en-US')} nodes do not fit in the heap limit of ${megabytes(limit).toLocaleString('en-US')} MiB; use fewer nodes, or set NODE_OPTIONS=--max-old-space-size=${megabytes(nodes * RECOMMENDED_NODE_BYTES)} if this machine has enough memory`,
   );
 }

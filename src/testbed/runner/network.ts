@@ -28,7 +28,7 @@ import { stableNames } from '../scenario/stable-names.js';
 import type { Links } from '../scenario/topology/links.js';
 import { type GraphMeasures, measureGraph } from '../scenario/topology/measures.js';
 import type { Workload } from '../scenario/workload.js';
-import { TimelinePlayer, WorkloadGenerator } from './timeline-player.js';
+import { TimelineExecutor, WorkloadGenerator } from './timeline-player.js';
 
 export interface RunProgress {
   /** Time since the end of the warm-up, in milliseconds. */
@@ -44,13 +44,13 @@ export interface FirstFailure {
   error: Error | undefined;
 }
 
-interface NetworkParts {
+interface RunnerComponents {
   readonly engine: Engine;
   readonly faults: ActiveFaults;
   /** The links at the start of the run. */
   readonly links: Links;
   readonly random: Random;
-  readonly texts: ConvergenceTarget;
+  readonly convergenceTarget: ConvergenceTarget;
   readonly firstFailure: FirstFailure;
   readonly strategies: ReadonlyMap<string, NamedStrategy>;
   readonly measures: CustomMetricCollector;
@@ -58,16 +58,16 @@ interface NetworkParts {
 }
 
 /** Runs a scenario on an engine. Owns the faults, timeline, workload and recorder of the run. */
-export class Network {
+export class ScenarioRunner {
   readonly engine: Engine;
   readonly faults: ActiveFaults;
-  readonly player: TimelinePlayer;
+  readonly timeline: TimelineExecutor;
   /** The messages that every node must have for convergence, including those that a restored network already had. */
-  readonly texts: ConvergenceTarget;
+  readonly convergenceTarget: ConvergenceTarget;
   /** Records deliveries and traffic. The recorder is replaced at the end of the warm-up. */
   recorder: Recorder;
   /** Whether to record which nodes had a rumor before they lost their state. Must be set before the run starts. */
-  keepsFormerHolders = false;
+  tracksFormerReplicas = false;
   private startedAt: number;
   /** Nodes that are down, in the order in which they went down. */
   private readonly down: Set<number>;
@@ -80,17 +80,17 @@ export class Network {
 
   constructor(
     readonly scenario: Scenario,
-    private readonly parts: NetworkParts,
+    private readonly parts: RunnerComponents,
   ) {
     const { engine, faults, firstFailure } = parts;
     this.engine = engine;
     this.faults = faults;
-    this.texts = parts.texts;
-    this.isConverged = makeConvergenceCheck(engine, this.texts, (_, node) => engine.state(node) === 'up');
+    this.convergenceTarget = parts.convergenceTarget;
+    this.isConverged = makeConvergenceCheck(engine, this.convergenceTarget, (_, node) => engine.state(node) === 'up');
     const fail = (failure: Error) => {
-      if (!isOfEmulatedDisk(failure, engine, scenario)) firstFailure.error ??= failure;
+      if (!isInjectedDiskFailure(failure, engine, scenario)) firstFailure.error ??= failure;
     };
-    this.player = new TimelinePlayer(
+    this.timeline = new TimelineExecutor(
       engine,
       faults,
       (at, text) => this.recorder.recordAction(at - this.startedAt, text),
@@ -119,7 +119,7 @@ export class Network {
    */
   async run(signal?: AbortSignal, onProgress: (progress: RunProgress) => void = () => {}): Promise<CheckedReport> {
     try {
-      await this.play((progress) => {
+      await this.execute((progress) => {
         onProgress(progress);
         return false;
       }, signal);
@@ -127,15 +127,15 @@ export class Network {
       if (error instanceof InvariantViolationError) return this.evaluate([error.message]);
       throw error;
     }
-    return this.conclude();
+    return this.finish();
   }
 
   /**
    * Returns the report and result of a finished run. Throws the error of the first failed action, unless an external
    * program caused that error.
    */
-  async conclude(): Promise<CheckedReport> {
-    const failure = await externalFailure(this.engine, this.player.endedByThemselves(), this.parts.firstFailure.error);
+  async finish(): Promise<CheckedReport> {
+    const failure = await findExternalFailure(this.engine, this.timeline.exitedNodes(), this.parts.firstFailure.error);
     if (failure === undefined) return this.evaluate();
     return failure.metadata['timedOut'] === undefined
       ? this.evaluate([], [failure.message])
@@ -146,15 +146,15 @@ export class Network {
    * Runs the warm-up, timeline and workload until the scenario ends or `shouldStop` returns true. Throws an AbortError
    * if `signal` is aborted.
    */
-  async play(isEnough: (progress: RunProgress) => boolean, signal?: AbortSignal): Promise<void> {
+  async execute(shouldStop: (progress: RunProgress) => boolean, signal?: AbortSignal): Promise<void> {
     const { scenario, engine } = this;
     await engine.time.until(() => false, scenario.warmUp, signal);
     // The timeline and workload need every node, so skip them if a node exited during the warm-up.
-    if (this.player.endedByThemselves().length === 0) {
+    if (this.timeline.exitedNodes().length === 0) {
       this.restartRecording(); // Discard anything that external programs published during the warm-up.
-      this.begin();
+      this.startSchedule();
       const limit = latestEnd(scenario);
-      await engine.time.until(() => this.isOver(isEnough, limit), limit, signal);
+      await engine.time.until(() => this.isFinished(shouldStop, limit), limit, signal);
       signal?.throwIfAborted();
     }
     this.stop();
@@ -166,7 +166,7 @@ export class Network {
    *
    * @throws PeersterError with the reason INVALID_REQUEST if the timeline conflicts with the network.
    */
-  begin(warmUp = 0): void {
+  startSchedule(warmUp = 0): void {
     const { timeline, workload: workloads } = this.scenario;
     const { time } = this.engine;
     const start = time.now + warmUp;
@@ -176,7 +176,7 @@ export class Network {
       if (this.recorder.deliveryTable.published.length === 0) this.restartRecording();
     });
     // Start the timeline before the workload, because its first entries may add the workload's senders.
-    this.player.begin(timeline, start);
+    this.timeline.scheduleScenario(timeline, start);
     atStart(() =>
       stableNames(workloads).forEach((name, at) => this.generator.start(workloads[at] as Workload, start, name)),
     );
@@ -200,10 +200,10 @@ export class Network {
       clockError: engine.clockError,
       seed: engine.seed,
       ms: Math.round(engine.time.now - this.startedAt),
-      upNodes: this.living(),
+      upNodes: this.upNodes(),
       linkHistory,
-      minDelay: this.leastDelay,
-      graph: this.measures,
+      minDelay: this.minLinkDelay,
+      graph: this.graphStatistics,
     });
   }
 
@@ -215,7 +215,7 @@ export class Network {
    */
   async evaluate(failures: readonly string[] = [], crashes: readonly string[] = []): Promise<CheckedReport> {
     const report = this.report();
-    const ended = describeEndedNodes(this.engine, this.down);
+    const exited = describeExitedNodes(this.engine, this.down);
     const wasKilled =
       [...this.engine.names.keys()].some((node) => this.engine.externalNode?.(node)?.wasKilled) || undefined;
     const recordedRun = this.recordedRun(() => report);
@@ -224,7 +224,7 @@ export class Network {
       report,
       assertionResults,
       result: {
-        ...resultOf(assertionResults, await this.parts.observers?.observations(), failures, [...crashes, ...ended]),
+        ...resultOf(assertionResults, await this.parts.observers?.observations(), failures, [...crashes, ...exited]),
         wasKilled,
       },
     };
@@ -236,7 +236,7 @@ export class Network {
     return {
       report,
       recorder,
-      living: this.living(),
+      living: this.upNodes(),
       names: engine.names,
       began: startedAt,
       isOrdered: courseOfNetwork(scenario.programs).isOrdered,
@@ -250,9 +250,15 @@ export class Network {
    */
   get deliveredFraction(): number {
     const { published } = this.recorder.deliveryTable;
-    const nodes = [...this.living(), ...this.player.endedByThemselves()];
-    const held = published.reduce((sum, rumor) => sum + nodes.filter((node) => rumor.isStoredAt(node)).length, 0);
-    return held / Math.max(1, nodes.length * Math.max(published.length, this.player.given + this.generator.given));
+    const nodes = [...this.upNodes(), ...this.timeline.exitedNodes()];
+    const delivered = published.reduce((sum, rumor) => sum + nodes.filter((node) => rumor.isStoredAt(node)).length, 0);
+    return (
+      delivered /
+      Math.max(
+        1,
+        nodes.length * Math.max(published.length, this.timeline.submittedCount + this.generator.submittedCount),
+      )
+    );
   }
 
   get initialLinks(): Links {
@@ -260,8 +266,8 @@ export class Network {
   }
 
   /** Whether all timeline entries and workload messages have been executed. */
-  get isPlanDone(): boolean {
-    return this.player.pending === 0 && this.generator.pending === 0;
+  get isScheduleComplete(): boolean {
+    return this.timeline.pending === 0 && this.generator.pending === 0;
   }
 
   /** Stops the run and shuts down all nodes. Takes at most 2 seconds. */
@@ -277,16 +283,18 @@ export class Network {
    */
   earliestArrivals({ source, publishedAt }: RumorRecord): Float64Array {
     if (source === NO_NODE) return new Float64Array();
-    return this.linkHistory.arrivalsFrom(source, publishedAt, this.leastDelay);
+    return this.linkHistory.arrivalsFrom(source, publishedAt, this.minLinkDelay);
   }
 
   /** Minimum delay of any link, in milliseconds. */
-  private get leastDelay(): number {
-    return minimumDelay(this.scenario.links) + minimumPerLinkDelay(this.scenario.describedLinks, this.measures.links);
+  private get minLinkDelay(): number {
+    return (
+      minimumDelay(this.scenario.links) + minimumPerLinkDelay(this.scenario.describedLinks, this.graphStatistics.links)
+    );
   }
 
   /** Statistics of the initial topology. They are computed lazily because they need a graph search from many nodes. */
-  private get measures(): GraphMeasures {
+  private get graphStatistics(): GraphMeasures {
     return (this.graphMeasures ??= measureGraph(this.parts.links));
   }
 
@@ -302,10 +310,10 @@ export class Network {
   private createRecorder(): Recorder {
     const { engine, measures, strategies } = this.parts;
     const takesAnyOrder = [...strategies.values()].some((strategy) => strategy.takesAnyOrder);
-    return new Recorder(engine.names.length, measures, takesAnyOrder ? engine : undefined, this.keepsFormerHolders);
+    return new Recorder(engine.names.length, measures, takesAnyOrder ? engine : undefined, this.tracksFormerReplicas);
   }
 
-  private isOver(isEnough: (progress: RunProgress) => boolean, limit: number): boolean {
+  private isFinished(shouldStop: (progress: RunProgress) => boolean, limit: number): boolean {
     const { recorder, scenario } = this;
     const progress = {
       ms: this.engine.time.now - this.startedAt,
@@ -313,27 +321,27 @@ export class Network {
       rumors: recorder.deliveryTable.rumors.length,
       deliveries: recorder.deliveries,
     };
-    if (isEnough(progress) || this.parts.firstFailure.error !== undefined) return true;
-    if (scenario.end.kind !== 'converged' || !this.isPlanDone || !this.isConverged()) return false;
+    if (shouldStop(progress) || this.parts.firstFailure.error !== undefined) return true;
+    if (scenario.end.kind !== 'converged' || !this.isScheduleComplete || !this.isConverged()) return false;
     // Node processes may report their version vectors before the corresponding deliveries, so wait for the deliveries
     // too.
-    return recorder.deliveryTable.isEqualAt(this.living());
+    return recorder.deliveryTable.isEqualAt(this.upNodes());
   }
 
   /** Stops recording and cancels all scheduled actions. */
   private stop(): void {
-    this.player.stop();
+    this.timeline.stop();
     this.generator.stop();
     this.stopRecording();
   }
 
-  private living(): number[] {
+  private upNodes(): number[] {
     return this.engine.names.map((_, node) => node).filter((node) => this.engine.state(node) === 'up');
   }
 }
 
 /** Describes the nodes that exited unexpectedly and are still down. Only the first node's last output is included. */
-function describeEndedNodes(engine: Engine, down: Iterable<number>): readonly string[] {
+function describeExitedNodes(engine: Engine, down: Iterable<number>): readonly string[] {
   const [first, ...others] = [...down].filter((node) => engine.failureOf?.(node) !== undefined);
   if (first === undefined) return [];
   const byName = others.toSorted((a, b) => a - b);
@@ -344,7 +352,7 @@ function describeEndedNodes(engine: Engine, down: Iterable<number>): readonly st
  * Reports whether an injected disk fault caused an action to fail, for example a full disk or a sync error that stopped
  * the node. Such failures are part of the scenario and do not end the run.
  */
-function isOfEmulatedDisk(failure: Error, { kind }: Engine, { storage }: Scenario): boolean {
+function isInjectedDiskFailure(failure: Error, { kind }: Engine, { storage }: Scenario): boolean {
   const cause = failure.cause ?? failure;
   if (kind !== 'emulated' || storage === undefined || !(cause instanceof PeersterError)) return false;
   const isDown = cause.code === 'CLOSED' || (cause.code === 'INVALID_STATE' && cause.metadata['state'] === 'down');
@@ -360,23 +368,23 @@ function isOfEmulatedDisk(failure: Error, { kind }: Engine, { storage }: Scenari
  * @throws Error if a built-in node exited, for example because a custom strategy threw, or if `first` has any other
  *   cause.
  */
-async function externalFailure(
+async function findExternalFailure(
   engine: Engine,
-  ended: readonly number[],
+  exited: readonly number[],
   first: Error | undefined,
 ): Promise<PeersterError | undefined> {
-  const ownNodes = ended.filter((node) => engine.externalNode?.(node) === undefined);
-  const [firstNode] = ownNodes;
+  const builtInNodes = exited.filter((node) => engine.externalNode?.(node) === undefined);
+  const [firstNode] = builtInNodes;
   if (firstNode !== undefined) {
     const lastLine = (await engine.printed(firstNode))?.at(-1)?.text ?? engine.failureOf?.(firstNode);
     throw (
       first ??
       new Error(
-        `${namesOf(engine, ownNodes)} exited unexpectedly (${lastLine ?? 'no output; check the machine that it runs on'})`,
+        `${namesOf(engine, builtInNodes)} exited unexpectedly (${lastLine ?? 'no output; check the machine that it runs on'})`,
       )
     );
   }
-  if (ended.length > 0 || first === undefined) return undefined;
+  if (exited.length > 0 || first === undefined) return undefined;
   const cause = first.cause ?? first;
   if (cause instanceof PeersterError && cause.code === 'PROGRAM_FAILED')
     return new PeersterError(cause.code, first.message, cause.metadata);

@@ -11,15 +11,15 @@ import { hasExternalNodes } from '../scenario/scenario.js';
 import type { EngineKind } from '../scenario/scenario-node.js';
 import { checkHeap } from './check-heap.js';
 
-type Open = (options: EngineOptions) => Engine | Promise<Engine>;
+type EngineFactory = (options: EngineOptions) => Engine | Promise<Engine>;
 
 /** For each engine kind, a loader that imports the engine and returns its factory function. */
-const ENGINES: Readonly<Record<EngineKind, () => Promise<Open>>> = {
+const ENGINE_LOADERS: Readonly<Record<EngineKind, () => Promise<EngineFactory>>> = {
   emulated: async () => {
     const { EmulatedEngine } = await import('../engines/emulated/emulated-engine.js');
     return async (options) => {
       checkHeap(options.nodes.length);
-      const programs = hasExternalNodes(options) ? await openProgramsOf(options) : undefined;
+      const programs = hasExternalNodes(options) ? await openStdioNodes(options) : undefined;
       try {
         return await runInSlices(EmulatedEngine.openIncrementally({ ...options, ...programs }), options.setUp);
       } catch (error) {
@@ -66,12 +66,12 @@ export async function openEngine(kind: EngineKind, options: EngineOptions): Prom
     checkEngine(program, kind);
     checkSameProtocol(program, programs);
   }
-  const open = await ENGINES[kind]();
+  const open = await ENGINE_LOADERS[kind]();
   return open(options);
 }
 
 /** Sets up stdio nodes. Their code is imported lazily because it cannot run in a browser. */
-async function openProgramsOf(options: EngineOptions): Promise<StdioNodeSupport> {
+async function openStdioNodes(options: EngineOptions): Promise<StdioNodeSupport> {
   if (options.audit?.invariants === true)
     throw new PeersterError('UNSUPPORTED', 'invariants cannot be checked in external programs; remove --invariants');
   const { openPrograms } = await import('../external/stdio/open-programs.js');

@@ -25,7 +25,7 @@ import type { Links } from '../scenario/topology/links.js';
 import { resolveLinksIncrementally } from '../scenario/topology/resolve-links.js';
 import { findStrategy } from '../strategies/find-strategy.js';
 import type { StrategyModules } from '../strategies/load-strategy.js';
-import { type FirstFailure, Network } from './network.js';
+import { type FirstFailure, ScenarioRunner } from './network.js';
 import { openEngine } from './open-engine.js';
 
 interface OpenNetworkOptions
@@ -47,7 +47,7 @@ interface OpenNetworkOptions
   /** Overrides the scenario's dissemination strategy. */
   readonly strategy?: NamedStrategy | undefined;
   /** Faults to activate before the first node starts. Faults that refer to nodes that do not exist yet are skipped. */
-  readonly firstFaults?: readonly LinkFault[];
+  readonly initialFaults?: readonly LinkFault[];
   /** Factories for observers that receive every datagram and event. */
   readonly observers?: readonly RunObserverFactory[] | undefined;
 }
@@ -66,10 +66,10 @@ export async function openNetwork(
     engine: kind = given.engine,
     seed = given.seed ?? 1,
     observers: factories = [],
-    firstFaults = [],
+    initialFaults = [],
     ...options
   }: OpenNetworkOptions = {},
-): Promise<Network> {
+): Promise<ScenarioRunner> {
   const scenario = await withRecipes(given);
   const random = new Random(seed);
   const schedule = await runInSlices(planScenario(scenario, random), options.setUp);
@@ -77,9 +77,9 @@ export async function openNetwork(
     resolveLinksIncrementally(schedule.topology, scenario.nodes, random.fork('topology')),
     options.setUp,
   );
-  const faults = faultsOf(scenario, random, firstFaults);
+  const faults = createFaults(scenario, random, initialFaults);
   const firstFailure: FirstFailure = { error: undefined };
-  const { strategy, strategies, areOfCourse, measures } = await loadStrategies(
+  const { strategy, strategies, areCourseStrategies, measures } = await loadStrategies(
     scenario,
     options.strategy,
     (failure) => (firstFailure.error ??= failure),
@@ -89,13 +89,13 @@ export async function openNetwork(
   const observers = await createObservers(
     { ...scenario, engine: kind },
     factories,
-    { isTree: strategies.has('tree'), areOfCourse },
+    { isTree: strategies.has('tree'), areCourseStrategies },
     links,
   );
-  let texts: ConvergenceTarget | undefined;
+  let target: ConvergenceTarget | undefined;
   const engine = await openObserved(kind, observers, {
     ...options,
-    onCreated: (created) => (texts = new ConvergenceTarget(created)),
+    onCreated: (created) => (target = new ConvergenceTarget(created)),
     seed,
     settings: settings(scenario.settings),
     nodes: scenario.nodes.map((node) => applyOverrides(node, scenario.overrides)),
@@ -109,14 +109,14 @@ export async function openNetwork(
   engine.observe({
     onNodeChange: (_at, node, change) => change === 'added' && faults.addNode(engine.names[node] as string),
   });
-  return new Network(
+  return new ScenarioRunner(
     { ...scenario, timeline: schedule.entries, strategy: strategy.name },
     {
       engine,
       faults,
       links,
       random,
-      texts: texts ?? new ConvergenceTarget(engine),
+      convergenceTarget: target ?? new ConvergenceTarget(engine),
       firstFailure,
       strategies,
       measures,
@@ -145,14 +145,14 @@ async function withRecipes(scenario: Scenario): Promise<Scenario> {
  */
 export async function withProgramPool<T>(
   scenarios: readonly Scenario[],
-  play: (pool?: ProgramPool) => Promise<T>,
+  use: (pool?: ProgramPool) => Promise<T>,
 ): Promise<T> {
-  if (!scenarios.some(hasExternalNodes)) return play();
+  if (!scenarios.some(hasExternalNodes)) return use();
   const { ProgramPool } = await import('../external/stdio/program-pool.js');
   const pool = new ProgramPool();
   try {
     pool.shareProcessor();
-    return await play(pool);
+    return await use(pool);
   } finally {
     await pool.close();
   }
@@ -192,7 +192,7 @@ async function openObserved(
   }
 }
 
-function faultsOf(scenario: Scenario, random: Random, first: readonly LinkFault[]): ActiveFaults {
+function createFaults(scenario: Scenario, random: Random, first: readonly LinkFault[]): ActiveFaults {
   const faults = new ActiveFaults(random.fork('faults'), namesOf(scenario), scenario.links);
   for (const fault of first)
     try {
@@ -233,7 +233,7 @@ function hasDatagrams(scenario: Scenario): boolean {
 async function createObservers(
   scenario: Scenario,
   factories: readonly RunObserverFactory[],
-  { isTree, areOfCourse }: { readonly isTree: boolean; readonly areOfCourse: boolean },
+  { isTree, areCourseStrategies }: { readonly isTree: boolean; readonly areCourseStrategies: boolean },
   links: Links,
 ): Promise<RunMonitor | undefined> {
   const isChecked = hasDatagrams(scenario);
@@ -245,9 +245,9 @@ async function createObservers(
   const { ackTimeout, antiEntropy } = settings(scenario.settings);
   const checks = {
     course: courseOfNetwork(scenario.programs),
-    mongers: areOfCourse,
+    mongers: areCourseStrategies,
     // The tree strategy repairs gaps on its own schedule instead of responding to each Status.
-    repairs: areOfCourse || (!isTree && antiEntropy > 0),
+    repairs: areCourseStrategies || (!isTree && antiEntropy > 0),
     isVirtual: scenario.engine === 'emulated',
     strict: new Set(scenario.assertions.flatMap((each) => (each.kind === 'conforms' ? [each.requirement] : []))),
   };
@@ -261,7 +261,7 @@ interface NetworkStrategies {
   /** Every strategy that any node uses, by name. */
   readonly strategies: ReadonlyMap<string, NamedStrategy>;
   /** Whether all nodes use a strategy from the EPFL course, whose requirements specify what each node must send. */
-  readonly areOfCourse: boolean;
+  readonly areCourseStrategies: boolean;
   /** The custom metrics that the strategies record. */
   readonly measures: CustomMetricCollector;
 }
@@ -291,7 +291,7 @@ async function loadStrategies(
   return {
     strategy: strategies.get(strategyOf(chosen)) as NamedStrategy,
     strategies,
-    areOfCourse: names.every(isCourseStrategy),
+    areCourseStrategies: names.every(isCourseStrategy),
     measures,
   };
 }
@@ -302,9 +302,9 @@ async function loadStrategies(
  * in a component that has both a cycle and a branch. Virtual time would stop advancing in such a network.
  */
 function checkSimpleModeLinks(links: Links): void {
-  const parents = new Int32Array(links.nodes).fill(UNSEEN);
+  const parents = new Int32Array(links.nodes).fill(UNVISITED);
   for (let start = 0; start < links.nodes; start++)
-    if (parents[start] === UNSEEN && hasBranchedCircle(links, start, parents))
+    if (parents[start] === UNVISITED && hasCycleAndBranch(links, start, parents))
       throw invalidRequest(
         'in simple mode, messages would multiply and circulate forever in this topology; use a ring, line, star or tree topology, or the tree or mongering strategy',
       );
@@ -314,22 +314,22 @@ function checkSimpleModeLinks(links: Links): void {
  * Reports whether the component that contains `start` has both a cycle and a node with more than two links. Records the
  * search tree in `parents`.
  */
-function hasBranchedCircle(links: Links, start: number, parents: Int32Array): boolean {
-  let [hasCircle, hasBranch] = [false, false];
+function hasCycleAndBranch(links: Links, start: number, parents: Int32Array): boolean {
+  let [hasCycle, hasBranch] = [false, false];
   parents[start] = start;
   const open = [start];
   for (let node = open.pop(); node !== undefined; node = open.pop()) {
     hasBranch ||= links.degree(node) > 2;
     for (let at = 0; at < links.degree(node); at++) {
       const next = links.neighbor(node, at);
-      if (parents[next] === UNSEEN) {
+      if (parents[next] === UNVISITED) {
         parents[next] = node;
         open.push(next);
-      } else hasCircle ||= next !== parents[node];
-      if (hasCircle && hasBranch) return true;
+      } else hasCycle ||= next !== parents[node];
+      if (hasCycle && hasBranch) return true;
     }
   }
   return false;
 }
 
-const UNSEEN = -1;
+const UNVISITED = -1;

@@ -9,7 +9,7 @@ import { needsRecipe } from '../scenario/programs/external-program.js';
 import type { Scenario } from '../scenario/scenario.js';
 import type { EngineKind } from '../scenario/scenario-node.js';
 import type { BuildProgress } from '../scenario/topology/incremental.js';
-import type { Network, RunProgress } from './network.js';
+import type { RunProgress, ScenarioRunner } from './network.js';
 import { openNetwork, withBuiltPrograms, withProgramPool } from './open-network.js';
 
 interface RunAllOptions {
@@ -29,7 +29,7 @@ interface RunAllOptions {
   readonly onSetUpProgress?: (run: number, progress: BuildProgress) => void;
   readonly onProgress?: (run: number, progress: RunProgress) => void;
   /** Called at the end of a run, before its network is closed. */
-  readonly onRunEnd?: (network: Network, run: ScenarioRun) => void;
+  readonly onRunEnd?: (network: ScenarioRunner, run: ScenarioRun) => void;
 }
 
 /**
@@ -60,9 +60,9 @@ async function runEach(
   const isRepeated = programStarter !== undefined && options.sameSeed === true;
   let first: TurnLog | undefined;
   for (let number = 0; number < options.runs; number++) {
-    const turns = isRepeated ? new (await import('../external/stdio/turn-log.js')).TurnLog(first) : undefined;
-    first ??= turns; // With the same seed, external programs must repeat the steps of the first run.
-    runs.push(await runOne(scenario, options, number, { programStarter, turns }));
+    const stepLog = isRepeated ? new (await import('../external/stdio/turn-log.js')).TurnLog(first) : undefined;
+    first ??= stepLog; // With the same seed, external programs must repeat the steps of the first run.
+    runs.push(await runOne(scenario, options, number, { programStarter, stepLog }));
   }
   return runs;
 }
@@ -71,7 +71,10 @@ async function runOne(
   scenario: Scenario,
   options: RunAllOptions,
   number: number,
-  { programStarter, turns }: { readonly programStarter: ProgramPool | undefined; readonly turns: TurnLog | undefined },
+  {
+    programStarter,
+    stepLog,
+  }: { readonly programStarter: ProgramPool | undefined; readonly stepLog: TurnLog | undefined },
 ): Promise<ScenarioRun> {
   const startedAt = performance.now();
   const seed = options.sameSeed === true ? options.seed : options.seed + number;
@@ -79,7 +82,9 @@ async function runOne(
   const digest = options.digest === true ? new Digest() : undefined;
   const invariants = options.invariants === true;
   const audit =
-    digest !== undefined || turns !== undefined || invariants ? { digest, stepObserver: turns, invariants } : undefined;
+    digest !== undefined || stepLog !== undefined || invariants
+      ? { digest, stepObserver: stepLog, invariants }
+      : undefined;
   const setUp = { signal, onProgress: (progress: BuildProgress) => options.onSetUpProgress?.(number, progress) };
   const observers = options.observersOf?.(number);
   const network = await openNetwork(scenario, {
@@ -103,7 +108,7 @@ async function runOne(
 }
 
 /** An assertion that failed in at least one run. */
-interface BrokenAssertion {
+interface FailedAssertion {
   readonly assertion: string;
   readonly first: FailedRun;
   readonly failed: readonly FailedRun[];
@@ -111,9 +116,9 @@ interface BrokenAssertion {
 
 type FailedRun = Pick<AssertionResult, 'measured'> & Pick<ScenarioRun, 'seed'>;
 
-export function brokenAssertions(
+export function findFailedAssertions(
   runs: readonly Pick<ScenarioRun, 'seed' | 'assertionResults'>[],
-): readonly BrokenAssertion[] {
+): readonly FailedAssertion[] {
   return (runs[0]?.assertionResults ?? []).flatMap(({ assertion }, at) => {
     const failed = runs.flatMap(({ seed, assertionResults }) => {
       const { passed = true, measured = '' } = assertionResults[at] ?? {};

@@ -23,11 +23,11 @@ export interface TimedCommand {
 }
 
 /** Schedules timeline actions and applies them to an engine. */
-export class TimelinePlayer {
+export class TimelineExecutor {
   /** Number of scheduled entries that have not finished. */
   pending = 0;
   /** Number of messages that have been submitted to nodes. */
-  given = 0;
+  submittedCount = 0;
   /** Nodes that are down because of a `crash` action. */
   private readonly downByTimeline = new Set<number>();
   private readonly cancellations: (() => void)[] = [];
@@ -47,7 +47,11 @@ export class TimelinePlayer {
    *
    * @returns The network time of the last entry.
    */
-  play(entries: readonly TimelineEntry[], startTime = this.engine.time.now, initial?: InitialState): number {
+  scheduleTimeline(
+    entries: readonly TimelineEntry[],
+    startTime = this.engine.time.now,
+    initial?: InitialState,
+  ): number {
     const planned = this.plan(entries, initial);
     for (const { at, action } of planned) this.schedule(startTime + at, () => this.execute(action));
     return startTime + (planned.at(-1)?.at ?? 0);
@@ -72,7 +76,7 @@ export class TimelinePlayer {
    * @param onDue Called with each action before it is executed.
    * @returns The network time of the last command.
    */
-  playCommands(commands: readonly TimedCommand[], onDue: (action: TimelineAction) => void): number {
+  scheduleCommands(commands: readonly TimedCommand[], onDue: (action: TimelineAction) => void): number {
     const { now } = this.engine.time;
     let hasSettled = false;
     for (const { at, action: given } of commands) {
@@ -97,24 +101,24 @@ export class TimelinePlayer {
    * Schedules a scenario's timeline. Nodes that have exited unexpectedly are treated as up during validation, because
    * the scenario's author could not have anticipated the exits.
    */
-  begin(entries: readonly TimelineEntry[], startTime: number): void {
+  scheduleScenario(entries: readonly TimelineEntry[], startTime: number): void {
     const initial = currentState(this.engine, this.faults);
     const state = (name: string) =>
-      initial.state(name) === 'down' && this.hasEnded(this.find(name)) ? 'up' : initial.state(name);
-    this.play(entries, startTime, { ...initial, state });
+      initial.state(name) === 'down' && this.hasExited(this.find(name)) ? 'up' : initial.state(name);
+    this.scheduleTimeline(entries, startTime, { ...initial, state });
   }
 
   /**
    * Returns the nodes that are down although no timeline crashed them. Built-in emulated nodes are excluded, because
    * they stop only as a result of injected disk faults.
    */
-  endedByThemselves(): readonly number[] {
+  exitedNodes(): readonly number[] {
     const { engine } = this;
     const mayFail = (node: number): boolean => engine.kind !== 'emulated' || engine.externalNode?.(node) !== undefined;
-    return [...engine.names.keys()].filter((node) => this.hasEnded(node) && mayFail(node));
+    return [...engine.names.keys()].filter((node) => this.hasExited(node) && mayFail(node));
   }
 
-  private hasEnded(node: number): boolean {
+  private hasExited(node: number): boolean {
     return this.engine.state(node) === 'down' && !this.downByTimeline.has(node);
   }
 
@@ -151,8 +155,8 @@ export class TimelinePlayer {
       if (end !== undefined) this.scheduleExactly(now + end.at, () => void this.execute(end.action), 'before commands');
     } catch (error) {
       this.pending--;
-      const why = (error instanceof PeersterError && error.metadata['description']) || messageOf(error);
-      this.onFailure(new Error(`at ${Math.round(now)} ms: ${why}`, { cause: error }));
+      const reason = (error instanceof PeersterError && error.metadata['description']) || messageOf(error);
+      this.onFailure(new Error(`at ${Math.round(now)} ms: ${reason}`, { cause: error }));
     }
   }
 
@@ -210,7 +214,7 @@ export class TimelinePlayer {
       case 'unlink':
         return engine[action.do](this.find(action.ends[0]), this.find(action.ends[1]));
       case 'publish':
-        this.given++;
+        this.submittedCount++;
         return engine.publish(this.find(action.from), action.text, true);
     }
   }
@@ -279,7 +283,7 @@ function messageOf(error: unknown): string {
   return error instanceof Error ? error.message : String(error);
 }
 
-const NO_FILES =
+const FILES_UNSUPPORTED_MESSAGE =
   'publishing files requires nodes for the EPFL course (2021 or later); remove "files" from the workload';
 
 /**
@@ -290,9 +294,9 @@ export class WorkloadGenerator {
   /** Number of senders with messages remaining, plus the number of publish calls in progress. */
   pending = 0;
   /** Number of messages submitted, including messages for nodes that had exited unexpectedly. */
-  given = 0;
+  submittedCount = 0;
   private readonly cancellations = new Set<() => void>();
-  private readonly nodes: NodeDraw;
+  private readonly nodes: NodePicker;
 
   constructor(
     private readonly engine: Engine,
@@ -300,7 +304,7 @@ export class WorkloadGenerator {
     /** Called if a running node rejects a message. */
     private readonly onFailure: (failure: Error) => void,
   ) {
-    this.nodes = new NodeDraw(engine);
+    this.nodes = new NodePicker(engine);
   }
 
   /**
@@ -352,14 +356,14 @@ export class WorkloadGenerator {
     const { engine } = this;
     const number = ++sender.number;
     const random = sender.random.fork(`${number}`);
-    const node = sender.node ?? this.nodes.draw(random.fork('sender'));
+    const node = sender.node ?? this.nodes.pick(random.fork('sender'));
     const text = createMessageText(sender.workload, number, random);
     if (node === undefined || (engine.state(node) !== 'up' && engine.failureOf?.(node) === undefined)) return;
-    this.given++;
+    this.submittedCount++;
     this.pending++;
     try {
       if (sender.workload.files !== true) await engine.publish(node, text, true);
-      else if (engine.publishFile === undefined) throw new PeersterError('UNSUPPORTED', NO_FILES);
+      else if (engine.publishFile === undefined) throw new PeersterError('UNSUPPORTED', FILES_UNSUPPORTED_MESSAGE);
       else await engine.publishFile(node, text);
     } catch (error) {
       const isDown = error instanceof PeersterError && (error.code === 'INVALID_STATE' || error.code === 'CLOSED');
@@ -385,27 +389,27 @@ interface SenderState {
  * hash of their names and takes the first node that is up. Removing or crashing a node therefore changes only the picks
  * that would have selected it. The linear cost is acceptable because each message visits every node anyway.
  */
-export class NodeDraw {
+export class NodePicker {
   /** Hash of each node's name, indexed by node. */
   private readonly hashes: number[] = [];
 
   constructor(private readonly engine: Pick<Engine, 'names' | 'state'>) {}
 
   /** Returns a random running node, or undefined if no node is up. */
-  draw(random: Random): number | undefined {
+  pick(random: Random): number | undefined {
     const { engine, hashes } = this;
     for (let node = hashes.length; node < engine.names.length; node++)
       hashes.push(fingerprint(engine.names[node] as string));
     const [key0, key1] = [random.next(), random.next()];
-    let drawn: number | undefined;
+    let picked: number | undefined;
     let lowest = Number.POSITIVE_INFINITY;
     for (let node = 0; node < hashes.length; node++) {
       const hash = hashes[node] as number;
       const rank = threefry(key0, key1, hash, hash / 4_294_967_296);
       if (rank >= lowest || engine.state(node) !== 'up') continue;
-      drawn = node;
+      picked = node;
       lowest = rank;
     }
-    return drawn;
+    return picked;
   }
 }

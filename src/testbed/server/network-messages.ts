@@ -41,7 +41,7 @@ export function toNetworkMessage(served: ServedNetwork): api.Network {
     upNodeCount: census.up,
     linkCount: BigInt(census.links),
     activeFaultCount: faults.list().length,
-    scheduledActionCount: network.player.pending,
+    scheduledActionCount: network.timeline.pending,
     speed: engine.time.speed,
     failure: network.failure?.message ?? '',
     strategy: served.strategy,

@@ -165,8 +165,8 @@ const runTimeline: NetworkMethod<'runTimeline'> = (served, { entries, deferValid
 function playChecked(served: ServedNetwork, entries: readonly TimelineEntry[]): number {
   const { engine, random, network } = served;
   const timeline = readTimeline(engine, entries, random);
-  if (!engine.time.isVirtual) return network.player.play(timeline);
-  const planned = network.player.plan(timeline);
+  if (!engine.time.isVirtual) return network.timeline.scheduleTimeline(timeline);
+  const planned = network.timeline.plan(timeline);
   playCommands(served, planned.flatMap(asInReplay));
   return engine.time.now + (planned.at(-1)?.at ?? 0);
 }
@@ -179,7 +179,7 @@ function asInReplay({ at, action }: TimedCommand & { action: TimelineAction }): 
 }
 
 function playCommands({ network, commands }: ServedNetwork, steps: readonly TimedCommand[]): number {
-  return network.player.playCommands(steps, (action) => commands.add(toCommand(action)));
+  return network.timeline.scheduleCommands(steps, (action) => commands.add(toCommand(action)));
 }
 
 /** What a server of networks serves. */

@@ -10,7 +10,7 @@ import { type GrpcServer, type ListeningServer, listen } from '../../api/server/
 import { reflectionMethods } from '../../api/server/reflection.js';
 import type { OnInternalError } from '../../api/status.js';
 import { CreateNetworkRequest } from '../../gen/peerster/v1alpha/network.js';
-import type { Network } from '../runner/network.js';
+import type { ScenarioRunner } from '../runner/network.js';
 import { ENGINE_KINDS } from '../scenario/scenario-node.js';
 import { keepNetwork, restoreNetwork } from './kept-networks.js';
 import { createNetwork } from './methods/create-network.js';
@@ -29,7 +29,7 @@ interface ServeNetworksOptions extends BindOptions {
   /** A directory from which networks with real sockets come back, and in which they are kept. Unset: all end with the server. */
   readonly dataDirectory?: string | undefined;
   /** A network that exists from the start. */
-  readonly network?: readonly [name: string, network: Network];
+  readonly network?: readonly [name: string, network: ScenarioRunner];
   /** The web page, an HTML file, to be served on the same port with the API for browsers; without it the port speaks gRPC only. */
   readonly page?: string;
   /** See WebOptions. */

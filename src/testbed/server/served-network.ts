@@ -22,7 +22,7 @@ import type { Digest } from '../engines/digest.js';
 import type { Engine } from '../engines/engine.js';
 import type { ExternalNode } from '../engines/external-node.js';
 import type { Time } from '../engines/time.js';
-import type { Network } from '../runner/network.js';
+import type { ScenarioRunner } from '../runner/network.js';
 import type { ActiveFault, ActiveFaults } from '../scenario/faults/active-faults.js';
 import { checkFault, type LinkFault } from '../scenario/faults/fault.js';
 import { strategyOf } from '../scenario/strategy.js';
@@ -90,7 +90,7 @@ export class ServedNetwork {
 
   constructor(
     readonly name: string,
-    readonly network: Network,
+    readonly network: ScenarioRunner,
     { strategy, programs = NO_PROGRAMS, digest, request }: ServedNetworkOptions = {},
   ) {
     this.programs = programs;
@@ -353,7 +353,7 @@ class CommandHistory {
 
   /** Notes a command that is done now. */
   add(command: TimelineCommand): void {
-    const { now: at, rounds, isVirtual, isInterrupted: isInterrupted } = this.time;
+    const { now: at, rounds, isVirtual, isInterrupted } = this.time;
     if (isInterrupted === true)
       this.omit(
         `the exact timing of a "${command.$case}" command (replayed after all other events in the same millisecond)`,

@@ -13,7 +13,7 @@ import type { Engine } from '../../testbed/engines/engine.js';
 import type { NetworkObserver } from '../../testbed/engines/network-observer.js';
 import type { NetworkReport } from '../../testbed/recording/network-report.js';
 import type { RumorRecord } from '../../testbed/recording/recorder.js';
-import type { Network } from '../../testbed/runner/network.js';
+import type { ScenarioRunner } from '../../testbed/runner/network.js';
 import { openNetwork } from '../../testbed/runner/open-network.js';
 import { DROP } from '../../testbed/scenario/links/link-rule.js';
 import type { NamedStrategy } from '../../testbed/scenario/scenario-node.js';
@@ -90,10 +90,10 @@ async function play(
   strategy: NamedStrategy,
   goOn: () => void,
   observer: NetworkObserver = {},
-): Promise<Network> {
+): Promise<ScenarioRunner> {
   const network = await openNetwork(parseNetworkFile(file, 'challenge'), { strategy });
   network.engine.observe(observer);
-  await network.play(() => goOn() === undefined && false);
+  await network.execute(() => goOn() === undefined && false);
   if (network.failure !== undefined) throw network.failure;
   return network;
 }
@@ -151,7 +151,7 @@ class SendLog implements NetworkObserver {
 /** ms between two neighbors that are more than the way between them takes. */
 const LATE = 101;
 
-function findWrongStep(network: Network, sent: readonly Sent[], { limits }: Challenge): WrongStep | undefined {
+function findWrongStep(network: ScenarioRunner, sent: readonly Sent[], { limits }: Challenge): WrongStep | undefined {
   const ways = network.recorder.deliveryTable.published.map((rumor) => new Way(network.engine, rumor, sent));
   const first = (find: (way: Way) => WrongStep | undefined) => ways.flatMap((way) => find(way) ?? [])[0];
   const report = network.report();

@@ -1,5 +1,5 @@
 // Scales and paths for the live charts of the web UI. Reports use Observable Plot, which is too large for the UI bundle.
-import { coordinate } from '../../testbed/report/format.js';
+import { formatCoordinate } from '../../testbed/report/format.js';
 
 /** A linear mapping from values to pixels. */
 export interface Scale {
@@ -29,7 +29,7 @@ function roundTicks(max: number, count: number): number[] {
 export function stepPath(x: Scale, y: Scale, times: readonly number[], values: readonly number[]): string {
   return times
     .map((time, index) => {
-      const [left, top] = [coordinate(x(time)), coordinate(y(values[index] ?? 0))];
+      const [left, top] = [formatCoordinate(x(time)), formatCoordinate(y(values[index] ?? 0))];
       return index === 0 ? `M${left},${top}` : `H${left}V${top}`;
     })
     .join('');

@@ -1,6 +1,6 @@
 import { runAll } from '../../../src/testbed/runner/run-all.js';
 import { shrink, sizeOf } from '../../../src/testbed/runner/shrink/shrink.js';
-import { drawStory, type Story } from '../../../src/testbed/runner/shrink/story.js';
+import { type Counterexample, renderCounterexample } from '../../../src/testbed/runner/shrink/story.js';
 import { parseNetworkFile } from '../../../src/testbed/scenario/yaml/network-file.js';
 import { formatNetworkFile } from '../../../src/testbed/scenario/yaml/write/network-file.js';
 
@@ -35,7 +35,7 @@ export interface NodeProof {
   readonly played: number;
   readonly seconds: number;
   readonly failure: string;
-  readonly story: Story | undefined;
+  readonly story: Counterexample | undefined;
   /** Of the story, an SVG. */
   readonly picture: string | undefined;
   readonly file: string;
@@ -54,13 +54,13 @@ export async function proveNode(faulty: string, correct: string): Promise<NodePr
     const found = await shrink(scenario, {
       seed,
       invariants: false,
-      within: LONGEST_SEARCH,
+      timeoutMs: LONGEST_SEARCH,
       signal,
-      onPlayed: () => {},
+      onTrial: () => {},
     });
     if (found === undefined) continue;
     const seconds = (performance.now() - startedAt) / 1_000;
-    const { smallest, played, story } = found;
+    const { smallest, trialCount: played, counterexample: story } = found;
     const file = formatNetworkFile(smallest.scenario);
     const play = async (text: string, runs: number) =>
       (await runAll(scenarioOf(text), { engine: 'emulated', seed, runs, sameSeed: true, digest: true })).runs;
@@ -77,7 +77,7 @@ export async function proveNode(faulty: string, correct: string): Promise<NodePr
         seconds,
         story,
         file,
-        picture: story && drawStory(story, smallest.failure.description),
+        picture: story && renderCounterexample(story, smallest.failure.description),
         failure: smallest.failure.description,
       },
       areReplaysEqual: replays.every(

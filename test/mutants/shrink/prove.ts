@@ -1,8 +1,8 @@
 import { Digest } from '../../../src/testbed/engines/digest.js';
 import { openNetwork } from '../../../src/testbed/runner/open-network.js';
-import { playScenario } from '../../../src/testbed/runner/shrink/play.js';
+import { runTrial } from '../../../src/testbed/runner/shrink/play.js';
 import { timesOf } from '../../../src/testbed/runner/shrink/search.js';
-import type { LostMoment } from '../../../src/testbed/runner/shrink/shrink.js';
+import type { FailurePoint } from '../../../src/testbed/runner/shrink/shrink.js';
 import { type ScenarioSize, type ShrinkResult, shrink, sizeOf } from '../../../src/testbed/runner/shrink/shrink.js';
 import type { Scenario } from '../../../src/testbed/scenario/scenario.js';
 import { parseNetworkFile } from '../../../src/testbed/scenario/yaml/network-file.js';
@@ -53,29 +53,29 @@ export async function prove(): Promise<Proof | undefined> {
   const result = (await shrink(scenario, {
     seed,
     invariants: true,
-    within: LONGEST_SEARCH,
+    timeoutMs: LONGEST_SEARCH,
     signal,
-    onPlayed: () => {},
+    onTrial: () => {},
   })) as ShrinkResult;
   const { user, system } = process.cpuUsage(before);
   const file = formatNetworkFile(result.smallest.scenario);
   const again = parseNetworkFile(file, 'minimal.yaml');
   const acts: number[] = [];
   const digests = [await digestOf(again, acts), await digestOf(again, acts)] as const;
-  const { at, reason } = result.moment as LostMoment;
+  const { at, reason } = result.failurePoint as FailurePoint;
   plant(false);
   return {
     seed,
     before: sizeOf(result.original.scenario),
     after: sizeOf(again),
     seconds: (user + system) / 1_000_000,
-    played: result.played,
+    played: result.trialCount,
     failure: result.smallest.failure.description,
     file,
     digests,
     moment: `at ${at} ms: ${reason}`,
     eventsApart: eventsBetween(again, at, acts),
-    isKeptByCorrectNodes: (await playScenario(again, { seed, invariants: true })) === undefined,
+    isKeptByCorrectNodes: (await runTrial(again, { seed, invariants: true })) === undefined,
   };
 }
 
@@ -85,7 +85,7 @@ async function findFailing(): Promise<{ readonly seed: number; readonly scenario
     const scenario = parseNetworkFile(formatNetworkFile(randomNetwork(seed)), 'random.yaml');
     const fails = async (isPlanted: boolean) => {
       plant(isPlanted);
-      return (await playScenario(scenario, { seed, invariants: true })) !== undefined;
+      return (await runTrial(scenario, { seed, invariants: true })) !== undefined;
     };
     if ((await fails(true)) && !(await fails(false))) return { seed, scenario };
   }

@@ -1,5 +1,5 @@
 import { Random } from '../../../src/core/protocol/random.js';
-import { withPlayableTimeline } from '../../../src/testbed/runner/shrink/search.js';
+import { withValidTimeline } from '../../../src/testbed/runner/shrink/search.js';
 import type { Fault } from '../../../src/testbed/scenario/faults/fault.js';
 import type { LinkSelector } from '../../../src/testbed/scenario/faults/link-selector.js';
 import { EMPTY_SCENARIO, type Scenario } from '../../../src/testbed/scenario/scenario.js';
@@ -50,7 +50,7 @@ export function randomNetwork(seed: number): Scenario {
   const draw = new StepGenerator(random, topology);
   let timeline: readonly TimelineEntry[] = [];
   while (timeline.length < FEWEST_STEPS)
-    ({ timeline } = withPlayableTimeline({
+    ({ timeline } = withValidTimeline({
       ...scenario,
       timeline: [...timeline, ...draw.episode()].toSorted((a, b) => a.at - b.at),
     }));

@@ -1,14 +1,14 @@
 import { expect, test } from 'vitest';
 import { ConvergenceTarget, makeConvergenceCheck } from '../../../src/testbed/engines/convergence.js';
 import type { Engine } from '../../../src/testbed/engines/engine.js';
-import type { Network } from '../../../src/testbed/runner/network.js';
+import type { ScenarioRunner } from '../../../src/testbed/runner/network.js';
 import { EMPTY_SCENARIO } from '../../../src/testbed/scenario/scenario.js';
 import { openScenario } from '../../support/scenarios.js';
 
 const NODES = 8;
 
 /** Opens a line network whose link delay is longer than the route rumor interval. */
-async function openLine(): Promise<Network> {
+async function openLine(): Promise<ScenarioRunner> {
   const nodes = Array.from({ length: NODES }, (_, at) => ({ name: `n${at}` }));
   const links = [{ on: { links: 'all' }, fault: { kind: 'delay', distribution: 'constant', ms: 200 } }] as const;
   const scenario = {
@@ -29,7 +29,7 @@ function haveTheSameVector(engine: Engine): boolean {
 }
 
 test('a network converges once every node has every message, even with route rumors in flight', async () => {
-  const { engine, texts } = await openLine();
+  const { engine, convergenceTarget: texts } = await openLine();
   await engine.time.until(() => false, 3_000);
   const isConverged = makeConvergenceCheck(engine, texts);
   expect([isConverged(), haveTheSameVector(engine)]).toEqual([true, false]);
@@ -42,7 +42,7 @@ test('a network converges once every node has every message, even with route rum
 });
 
 test('the convergence check ignores a message while only crashed nodes have it', async () => {
-  const { engine, texts } = await openLine();
+  const { engine, convergenceTarget: texts } = await openLine();
   await engine.time.until(() => false, 1_000);
   const isConverged = makeConvergenceCheck(engine, texts);
   const id = await engine.publish(0, 'hello');
@@ -59,7 +59,7 @@ test('the convergence check ignores a message while only crashed nodes have it',
 });
 
 test('the convergence check waits for a paused node but not for a removed node', async () => {
-  const { engine, texts } = await openLine();
+  const { engine, convergenceTarget: texts } = await openLine();
   await engine.time.until(() => false, 1_000);
   const isConverged = makeConvergenceCheck(engine, texts);
   await engine.pause(7);

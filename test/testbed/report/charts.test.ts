@@ -1,24 +1,24 @@
 import { describe, expect, test } from 'vitest';
 import { formatNumber } from '../../../src/core/format.js';
 import { barChart, histogramChart } from '../../../src/testbed/report/charts/bars.js';
-import { coverageChart, measureChart } from '../../../src/testbed/report/charts/coverage.js';
+import { coverageChart, customMetricChart } from '../../../src/testbed/report/charts/coverage.js';
 import { composeFigure } from '../../../src/testbed/report/charts/figure.js';
-import { LabelPlacer, placesAround } from '../../../src/testbed/report/charts/labels.js';
+import { LabelPlacer, positionsAround } from '../../../src/testbed/report/charts/labels.js';
 import { medianCharts } from '../../../src/testbed/report/charts/medians.js';
 import { PALETTE } from '../../../src/testbed/report/charts/theme.js';
 import { assertWellFormed, positionsOf, textsOf } from './read-chart.js';
 
 const AREA = { left: 0, right: 200, top: 0, bottom: 100 };
 
-test("LabelPlacer uses the next free position if the first is occupied", () => {
+test('LabelPlacer uses the next free position if the first is occupied', () => {
   const placer = new LabelPlacer(AREA);
-  expect(placer.place('n1', 'tick', placesAround(100, 50))).toContain('y="41"');
-  expect(placer.place('n2', 'tick', placesAround(100, 50))).toContain('y="68"');
+  expect(placer.place('n1', 'tick', positionsAround(100, 50))).toContain('y="41"');
+  expect(placer.place('n2', 'tick', positionsAround(100, 50))).toContain('y="68"');
 });
 
-test("LabelPlacer omits a label that would overlap other labels or extend beyond the chart", () => {
+test('LabelPlacer omits a label that would overlap other labels or extend beyond the chart', () => {
   const placer = new LabelPlacer(AREA);
-  const labels = ['n1', 'n2', 'n3', 'n4', 'n5'].map((name) => placer.place(name, 'tick', placesAround(100, 50)));
+  const labels = ['n1', 'n2', 'n3', 'n4', 'n5'].map((name) => placer.place(name, 'tick', positionsAround(100, 50)));
   expect(labels.filter((label) => label !== '')).toHaveLength(4);
   expect(placer.place('far away', 'tick', [{ x: 190, y: 90, anchor: 'start' }])).toBe('');
 });
@@ -111,13 +111,13 @@ describe('parameter axis', () => {
 });
 
 describe('value axis', () => {
-  test("uses a linear scale from zero for values within two orders of magnitude", () => {
+  test('uses a linear scale from zero for values within two orders of magnitude', () => {
     const chart = renderMedians([1, 2, 3], [10, 100, 910]);
     expectSpacing(chart, 'y', [0, 0.1, 1]);
     expect(tickLabels(chart, 'y')[0]).toBe('0');
   });
 
-  test("uses a log scale for values that span two orders of magnitude", () => {
+  test('uses a log scale for values that span two orders of magnitude', () => {
     const chart = renderMedians([1, 2, 3], [10, 100, 10_000]);
     expectSpacing(chart, 'y', [0, 1 / 3, 1]);
     expect(tickLabels(chart, 'y')).toEqual(['10', '100', '1,000', '10,000']);
@@ -134,12 +134,12 @@ describe('value axis', () => {
     expect(tickLabels(chart, 'y')).toEqual(['0', '1e-5', '0.0001', '0.001', '0.01']);
   });
 
-  test("uses a linear scale if a value is negative", () => {
+  test('uses a linear scale if a value is negative', () => {
     expectSpacing(renderMedians([1, 2, 3], [-1_000, 1, 1_000]), 'y', [0, 0.5, 1]);
   });
 
   test('limits the number of ticks for a variance that falls by 30 orders of magnitude', () => {
-    const chart = measureChart('variance', { times: [0, 1, 2], mean: [1, 1e-15, 1e-30] });
+    const chart = customMetricChart('variance', { times: [0, 1, 2], mean: [1, 1e-15, 1e-30] });
     expect(tickLabels(chart, 'y')).toEqual(['1e-30', '1e-25', '1e-20', '1e-15', '1e-10', '1e-5', '1']);
   });
 });
@@ -163,13 +163,13 @@ describe('histogramChart', () => {
 describe('chart markup', () => {
   const renderAll = (text: string): string[] => [
     coverageChart({ times: [0, 10], mean: [0, 1], low: [0, 1], high: [0, 1] }, 5, [{ at: 1, label: text }]),
-    measureChart(text, { times: [0, 10], mean: [1, 1e-6] }),
+    customMetricChart(text, { times: [0, 10], mean: [1, 1e-6] }),
     barChart(text, [{ name: text, value: 1 }]),
     histogramChart(text, text, [1, 2]),
     renderMedians([text, 'other']),
   ];
 
-  test("renders identical markup for identical data", () => {
+  test('renders identical markup for identical data', () => {
     expect(renderAll('name')).toEqual(renderAll('name'));
   });
 
@@ -184,7 +184,12 @@ describe('chart markup', () => {
 
   test('has no invalid coordinates or Plot warnings if there is no data', () => {
     const empty = { times: [], mean: [] };
-    const charts = [coverageChart(empty, 0), measureChart('x', empty), barChart('x', []), histogramChart('x', 'x', [])];
+    const charts = [
+      coverageChart(empty, 0),
+      customMetricChart('x', empty),
+      barChart('x', []),
+      histogramChart('x', 'x', []),
+    ];
     expect(charts.join('')).not.toMatch(/NaN|Infinity|undefined|warning/);
   });
 
@@ -203,6 +208,6 @@ test.each([
   [0.00000216, '2.16e-6'],
   [-0.00002, '-2e-5'],
   [0, '0'],
-])("formatNumber formats %d as %s", (value, text) => {
+])('formatNumber formats %d as %s', (value, text) => {
   expect(formatNumber(value)).toBe(text);
 });

@@ -2,12 +2,12 @@ import { expect, test } from 'vitest';
 import { mean } from '../../../src/testbed/recording/statistics.js';
 import { type ChartData, collectChartData } from '../../../src/testbed/report/chart-data.js';
 import { compareStrategies, type StrategyRuns } from '../../../src/testbed/report/comparison.js';
-import { comparisonToJson, csvRowsOf } from '../../../src/testbed/report/exports.js';
+import { comparisonToJson, deliveryCsvRows } from '../../../src/testbed/report/exports.js';
 import { comparisonPage } from '../../../src/testbed/report/html/comparison-page.js';
 import { reportPage } from '../../../src/testbed/report/html/sections.js';
 import { provenanceOf } from '../../../src/testbed/report/provenance.js';
-import type { RecordedNetwork, ScenarioRun } from '../../../src/testbed/report/results.js';
-import { curveOf, numberOf, summarize } from '../../../src/testbed/report/results.js';
+import type { ReportSource, ScenarioRun } from '../../../src/testbed/report/results.js';
+import { curveOf, getMetric, summarize } from '../../../src/testbed/report/results.js';
 import { runAll } from '../../../src/testbed/runner/run-all.js';
 import { EMPTY_SCENARIO, type Scenario } from '../../../src/testbed/scenario/scenario.js';
 import type { Workload } from '../../../src/testbed/scenario/workload.js';
@@ -53,7 +53,7 @@ const SILENT: Partial<Scenario> = {
   end: { kind: 'at', ms: 3_000 },
 };
 
-async function playStrategy(
+async function runStrategy(
   strategy: string,
   changes: Partial<Scenario> = {},
   seed = 1,
@@ -61,25 +61,29 @@ async function playStrategy(
 ): Promise<StrategyRuns> {
   const scenario = { ...COMPARED, strategy, ...changes };
   const gathered: ChartData[] = [];
-  const onRunEnd = (network: RecordedNetwork) => void gathered.push(collectChartData(network));
-  const played = await runAll(scenario, { engine: 'emulated', seed, runs, onRunEnd });
-  return { title: strategy, scenario, ...played, chartData: gathered[0], samples: [] };
+  const onRunEnd = (network: ReportSource) => void gathered.push(collectChartData(network));
+  const results = await runAll(scenario, { engine: 'emulated', seed, runs, onRunEnd });
+  return { title: strategy, scenario, ...results, chartData: gathered[0], samples: [] };
 }
 
-const play = (scenario: Scenario, runs = 1): Promise<StrategyRuns> => playStrategy('tree', scenario, 7, runs);
+const runScenario = (scenario: Scenario, runs = 1): Promise<StrategyRuns> => runStrategy('tree', scenario, 7, runs);
 
 const pageOf = (strategy: StrategyRuns): string =>
   reportPage(strategy, provenanceOf('', strategy.scenario, [['ring <7>.yaml', Buffer.from('topology: ring # <all>')]]));
 
 /** Runs that are shared by most tests. */
-const [RING, TREE, MONGERING] = [await play(SCENARIO), await playStrategy('tree'), await playStrategy('mongering')];
+const [RING, TREE, MONGERING] = [
+  await runScenario(SCENARIO),
+  await runStrategy('tree'),
+  await runStrategy('mongering'),
+];
 
-const pictures = (html: string): string[] =>
+const chartLabels = (html: string): string[] =>
   [...html.matchAll(/<svg [^>]*aria-label="([^"]*)"/g)].map(([, label]) => label as string);
 
-test("the HTML report contains the outcome and all charts, and loads no external resources", () => {
+test('the HTML report contains the outcome and all charts, and loads no external resources', () => {
   const html = pageOf(RING);
-  expect(pictures(html)).toEqual([
+  expect(chartLabels(html)).toEqual([
     'Delivery coverage over time',
     'Packets per delivery',
     'Histogram of packets sent per node',
@@ -91,34 +95,34 @@ test("the HTML report contains the outcome and all charts, and loads no external
   expect(html).not.toMatch(/(src|href)=|url\(|@import/);
 });
 
-test("the HTML report shows the lower bounds for latency and rumors per delivery", () => {
+test('the HTML report shows the lower bounds for latency and rumors per delivery', () => {
   const html = pageOf(RING);
   expect(html).toContain('lower bound 120 ms');
   expect(html).toContain('Rumors sent per delivery: 1.18 (the lower bound is 1).');
 });
 
-test("the HTML report of several runs shows the mean, a percentile band and a row per seed", async () => {
-  const html = pageOf(await play(SCENARIO, 3));
+test('the HTML report of several runs shows the mean, a percentile band and a row per seed', async () => {
+  const html = pageOf(await runScenario(SCENARIO, 3));
   expect(html).toContain('mean of 3 runs');
   expect(html).toContain('data-mark="area"');
   for (const seed of [7, 8, 9]) expect(html).toContain(`<tr><td>${seed}</td><td>PASS</td>`);
 });
 
-test("the HTML report escapes markup in names and paths", async () => {
+test('the HTML report escapes markup in names and paths', async () => {
   const scenario = { ...SCENARIO, name: '<script>', nodes: SCENARIO.nodes.map(({ name }) => ({ name: `<b>${name}` })) };
   const html = pageOf(
-    await play({ ...scenario, workload: [{ ...SCENARIO.workload[0], from: ['<b>n1'] }] } as Scenario),
+    await runScenario({ ...scenario, workload: [{ ...SCENARIO.workload[0], from: ['<b>n1'] }] } as Scenario),
   );
   expect(html).not.toMatch(/<script|<b>|<7>/);
 });
 
-test("the HTML report contains no invalid numbers if no messages were published", async () => {
-  const html = pageOf(await play({ ...SCENARIO, workload: [], end: { kind: 'at', ms: 2_000 } }));
+test('the HTML report contains no invalid numbers if no messages were published', async () => {
+  const html = pageOf(await runScenario({ ...SCENARIO, workload: [], end: { kind: 'at', ms: 2_000 } }));
   expect(html).toContain('FAIL: 1 of 1 run failed.');
   expect(html).not.toMatch(/NaN|Infinity|undefined/);
 });
 
-test("compareStrategies marks the lowest value as best and marks none in a tie", () => {
+test('compareStrategies marks the lowest value as best and marks none in a tie', () => {
   const best = (strategies: Parameters<typeof compareStrategies>[0]) =>
     compareStrategies(strategies).map(({ values }) => values.map(({ isBest }) => isBest));
   const byName = new Map(
@@ -128,16 +132,16 @@ test("compareStrategies marks the lowest value as best and marks none in a tie",
   expect(best([TREE, TREE]).flat()).not.toContain(true);
 });
 
-test("compareStrategies ranks a strategy that never reaches full coverage last", async () => {
-  const rows = compareStrategies([await playStrategy('tree', SILENT), MONGERING]);
+test('compareStrategies ranks a strategy that never reaches full coverage last', async () => {
+  const rows = compareStrategies([await runStrategy('tree', SILENT), MONGERING]);
   expect(rows.find(({ measure }) => measure.name === 'time to 100%')?.values).toMatchObject([
     { text: 'never', isBest: false },
     { isBest: true },
   ]);
 });
 
-test("compareStrategies reports how many runs never reached full coverage", async () => {
-  const silent = await playStrategy('tree', SILENT);
+test('compareStrategies reports how many runs never reached full coverage', async () => {
+  const silent = await runStrategy('tree', SILENT);
   const row = compareStrategies([{ ...TREE, runs: [...TREE.runs, silent.runs[0]] }]).find(
     ({ measure }) => measure.name === 'time to 100%',
   );
@@ -146,7 +150,7 @@ test("compareStrategies reports how many runs never reached full coverage", asyn
   expect(timeTo100).toMatchObject({ median: Number.POSITIVE_INFINITY, runs: 1 });
 });
 
-test("the comparison page has a coverage curve and a propagation tree per strategy, and is self-contained", () => {
+test('the comparison page has a coverage curve and a propagation tree per strategy, and is self-contained', () => {
   const html = comparisonPage([TREE, { ...MONGERING, title: './<own>.ts' }], provenanceOf('', COMPARED, []));
   const curves = html.matchAll(/<g (?=[^>]*data-mark="line")[^>]* stroke="([^"]*)"/g);
   expect(Array.from(curves, ([, stroke]) => stroke)).toEqual(['var(--ink)', 'var(--leaf)']);
@@ -155,12 +159,12 @@ test("the comparison page has a coverage curve and a propagation tree per strate
   expect(html).not.toMatch(/(src|href)=|url\(|@import|<own>|<nodes>|NaN|Infinity|undefined/);
 });
 
-test("the network map marks unreached nodes, and the deliveries CSV lists senders and times", async () => {
-  const { chartData } = await play({ ...SCENARIO, ...SILENT });
+test('the network map marks unreached nodes, and the deliveries CSV lists senders and times', async () => {
+  const { chartData } = await runScenario({ ...SCENARIO, ...SILENT });
   expect(chartData?.map?.nodes.map(({ reached }) => reached)).toEqual([0, ...new Array<undefined>(11).fill(undefined)]);
   const network = await openScenario(SCENARIO, { seed: 7 });
   await network.run();
-  const rows = [...csvRowsOf(network, { seed: 7 } as ScenarioRun, true)];
+  const rows = [...deliveryCsvRows(network, { seed: 7 } as ScenarioRun, true)];
   expect(rows).toHaveLength(1 + 12);
   expect(rows[0]).toMatch(
     /^# peerster .*\nseed,engine,strategy,origin,id,node,from,published_ms,accepted_ms,latency_ms,hops\n$/,
@@ -179,7 +183,7 @@ test("CSV latencies match the report's mean after a node loses its state, and om
   ];
   const network = await openScenario({ ...SCENARIO, timeline, end: { kind: 'at', ms: 4_000 } }, { seed: 7 });
   const { report } = await network.run();
-  const rows = [...csvRowsOf(network, { seed: 7 } as ScenarioRun, false)].map((row) => row.split(','));
+  const rows = [...deliveryCsvRows(network, { seed: 7 } as ScenarioRun, false)].map((row) => row.split(','));
   const ages = rows.flatMap(([, , , , , , from, , , age]) => (from === '' || age === '' ? [] : [Number(age)]));
   expect([rows.length, ages.length]).toEqual([12, 10]);
   expect(mean(ages)).toBeCloseTo(report.meanDelay as number);
@@ -187,29 +191,29 @@ test("CSV latencies match the report's mean after a node loses its state, and om
 
 test("summary metrics match the report's coverage times, and a shorter run keeps its final coverage", async () => {
   const [{ report }] = (
-    await play({ ...SCENARIO, nodes: Array.from({ length: 50 }, (_, node) => ({ name: `n${node + 1}` })) })
+    await runScenario({ ...SCENARIO, nodes: Array.from({ length: 50 }, (_, node) => ({ name: `n${node + 1}` })) })
   ).runs;
   const times = report.coverage.map(({ fraction, ms }) => [fraction, ms]);
-  expect(times).toEqual(expect.arrayContaining([0.5, 0.95, 0.99, 1].map((share) => [share, expect.any(Number)])));
-  for (const [name, share] of [
+  expect(times).toEqual(expect.arrayContaining([0.5, 0.95, 0.99, 1].map((fraction) => [fraction, expect.any(Number)])));
+  for (const [name, fraction] of [
     ['timeTo50', 0.5],
     ['timeTo95', 0.95],
     ['timeTo99', 0.99],
     ['timeTo100', 1],
   ] as const)
-    expect([share, numberOf(report, name)]).toEqual(times.find(([each]) => each === share));
-  expect(numberOf(report, 'timeTo95')).toBeLessThan(numberOf(report, 'timeTo99'));
+    expect([fraction, getMetric(report, name)]).toEqual(times.find(([each]) => each === fraction));
+  expect(getMetric(report, 'timeTo95')).toBeLessThan(getMetric(report, 'timeTo99'));
   const slow = { ...report, curve: { step: 2 * report.curve.step, fractions: report.curve.fractions } };
   expect(curveOf([{ report }, { report: slow }]).mean.at(-1)).toBe(1);
   const immediate = { ...report, curve: { step: 0, fractions: [1] } };
   expect(curveOf([{ report }, { report: immediate }]).mean[0]).toBeGreaterThanOrEqual(0.5);
 });
 
-test("a comparison has the outcome FAIL if any strategy fails", async () => {
+test('a comparison has the outcome FAIL if any strategy fails', async () => {
   const assertions: Scenario['assertions'] = [{ kind: 'noneLost' }];
   const strategies = [
-    await playStrategy('tree', { assertions }),
-    await playStrategy('mongering', { ...SILENT, assertions }),
+    await runStrategy('tree', { assertions }),
+    await runStrategy('mongering', { ...SILENT, assertions }),
   ] as const;
   expect(JSON.parse(comparisonToJson(strategies, provenanceOf('peerster', SCENARIO, [])))).toMatchObject({
     outcome: 'FAIL',

@@ -9,7 +9,7 @@ import { outcomeOf, passRateOf, type ScenarioRun, trafficPerDelivery } from '../
 import { EMPTY_SCENARIO } from '../../../src/testbed/scenario/scenario.js';
 import { PEERSTER_AS_EXTERNAL } from '../../support/external-program.js';
 
-function broken(node: string): Violation {
+function violationBy(node: string): Violation {
   const evidence = [{ at: 1_400, from: 'n1', to: node, summary: 'rumor {}', payloadHex: '1200' }];
   const printed = [{ at: 1_401, text: `RUMOR, says ${node}` }];
   return {
@@ -28,7 +28,7 @@ const result: Result = {
   outcome: 'FAIL',
   reasons: ['n4 exited:\n  panic', 'G5: n2 answered nothing', 'G5: n3 answered nothing'],
   failures: ['n4 exited:\n  panic'],
-  violations: [broken('n2'), broken('n3')],
+  violations: [violationBy('n2'), violationBy('n3')],
   checkCounts: { G5: 7 },
   machine: undefined,
 };
@@ -40,14 +40,14 @@ const strategy = {
   passRate: passRateOf(['FAIL']),
 } as unknown as StrategyRuns;
 
-test("formatResults prints a failure even if its text looks like a violation", () => {
+test('formatResults prints a failure even if its text looks like a violation', () => {
   const failures = ['G5: n2 has failed in its own words'];
   const reasons = [...failures, ...result.reasons.slice(1)];
   const failed: StrategyRuns = { ...strategy, runs: [{ ...run, result: { ...result, failures, reasons } }] };
   expect(formatResults(failed)).toContain(`  ${failures[0]}`);
 });
 
-test("formatResults prints evidence only for the first node that violated a requirement", () => {
+test('formatResults prints evidence only for the first node that violated a requirement', () => {
   expect(formatResults(strategy)).toEqual([
     'outcome  FAIL',
     '  successful checks per requirement: G5 7',
@@ -71,19 +71,19 @@ test("the JUnit report has a 'run to completion' test case only if there are ext
   );
 });
 
-test("the JUnit and HTML reports include the evidence for every violating node", () => {
+test('the JUnit and HTML reports include the evidence for every violating node', () => {
   const shown = [runsToJunit(strategy), requirementsSection(strategy)?.content];
   for (const text of shown)
     for (const node of ['n2', 'n3'])
       expect(text).toMatch(new RegExp(`1\\.401 s.*${node} printed.*RUMOR, says ${node}`));
 });
 
-test("the JUnit report records errors instead of failures for an INVALID run", () => {
+test('the JUnit report records errors instead of failures for an INVALID run', () => {
   const invalid = { ...run, result: { ...result, outcome: 'INVALID' as const } };
   expect(runsToJunit({ ...strategy, runs: [invalid] })).toContain('tests="1" failures="0" errors="1"');
 });
 
-test("passRateOf computes the Wilson score interval and excludes invalid runs", () => {
+test('passRateOf computes the Wilson score interval and excludes invalid runs', () => {
   const runs = (passed: number, failed: number, invalid = 0) => [
     ...Array.from({ length: passed }, () => 'PASS' as const),
     ...Array.from({ length: failed }, () => 'FAIL' as const),
@@ -104,7 +104,7 @@ test("passRateOf computes the Wilson score interval and excludes invalid runs", 
   ]);
 });
 
-test("trafficPerDelivery separates strategy traffic from other traffic and adds 28 header bytes per packet", () => {
+test('trafficPerDelivery separates strategy traffic from other traffic and adds 28 header bytes per packet', () => {
   const traffic = ['rumor', 'strategy_message', 'status'].map((kind) => ({ kind, packets: 6, bytes: 600 }));
   const report = { traffic, deliveries: 2 } as unknown as NetworkReport;
   expect(trafficPerDelivery([{ report }]).slice(-3)).toEqual([

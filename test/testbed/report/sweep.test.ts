@@ -4,9 +4,9 @@ import { mediansCsv } from '../../../src/testbed/report/sweep/csv.js';
 import {
   estimateMedian,
   isPreciseEnough,
-  LEAST_RUNS,
+  MIN_RUNS,
   mediansOf,
-  SWEEP_MEASURES,
+  SWEEP_METRICS,
   type SweepCombination,
   type SweepParameter,
   type SweepResults,
@@ -22,14 +22,14 @@ function runOf(value: number, outcome: SweepRun['outcome'] = 'PASS'): SweepRun {
     seed: 1,
     outcome,
     failures: [],
-    metrics: Object.fromEntries(SWEEP_MEASURES.map(({ column }) => [column, value])) as SweepRun['metrics'],
+    metrics: Object.fromEntries(SWEEP_METRICS.map(({ column }) => [column, value])) as SweepRun['metrics'],
   };
 }
 
 /** Returns a sweep over all combinations of the parameters, with `runs` results from `createRun` for each. */
 function sweepOf(
   parameters: Readonly<Record<string, readonly string[]>>,
-  play: (values: readonly string[], run: number) => SweepRun,
+  createRun: (values: readonly string[], run: number) => SweepRun,
   runs = 10,
 ): SweepResults {
   const named: readonly SweepParameter[] = Object.entries(parameters).map(([name, values]) => ({
@@ -42,11 +42,11 @@ function sweepOf(
     (before, { values }) => before.flatMap((each) => values.map((value) => [...each, value])),
     [[]],
   );
-  const played: readonly SweepCombination[] = combinations.map((values) => ({
+  const results: readonly SweepCombination[] = combinations.map((values) => ({
     values,
-    runs: Array.from({ length: runs }, (_, run) => play(values, run)),
+    runs: Array.from({ length: runs }, (_, run) => createRun(values, run)),
   }));
-  return { title: 'a <sweep>', provenance: 'peerster 0.0.0', parameters: named, combinations: played };
+  return { title: 'a <sweep>', provenance: 'peerster 0.0.0', parameters: named, combinations: results };
 }
 
 const upTo = (count: number): readonly number[] => Array.from({ length: count }, (_, at) => at + 1);
@@ -56,8 +56,8 @@ function binomial(flips: number, heads: number): number {
   return upTo(heads).reduce((product, at) => (product * (flips - heads + at)) / at, 0.5 ** flips);
 }
 
-describe("estimateMedian", () => {
-  test("returns the narrowest interval with at least 95% confidence", () => {
+describe('estimateMedian', () => {
+  test('returns the narrowest interval with at least 95% confidence', () => {
     for (let count = 6; count <= 60; count++) {
       const { interval } = estimateMedian(upTo(count));
       const missed = (beyond: number) => 2 * upTo(beyond).reduce((sum, heads) => sum + binomial(count, heads - 1), 0);
@@ -66,55 +66,55 @@ describe("estimateMedian", () => {
     }
   });
 
-  test("returns no confidence interval for fewer than six values", () => {
+  test('returns no confidence interval for fewer than six values', () => {
     expect(estimateMedian([3, 1, 2, 5, 4])).toEqual({ value: 3, mean: 3, interval: undefined });
   });
 
-  test("treats runs that never reached the target as the slowest runs", () => {
+  test('treats runs that never reached the target as the slowest runs', () => {
     const { value, interval } = estimateMedian([...upTo(20), ...new Array<number>(10).fill(Number.POSITIVE_INFINITY)]);
     expect([value, interval]).toEqual([15, { low: 10, high: Number.POSITIVE_INFINITY }]);
   });
 
-  test("computes a confidence interval for 100,000 values without underflow", () => {
+  test('computes a confidence interval for 100,000 values without underflow', () => {
     const { interval } = estimateMedian(upTo(100_000));
     expect([interval?.low, interval?.high]).toEqual([49_690, 50_311]);
   });
 });
 
 /** Generates runs until the stopping rule is satisfied, up to a maximum of 1,000. */
-function playUntilPrecise(draw: () => number, share: number): readonly SweepRun[] {
+function runUntilPrecise(draw: () => number, fraction: number): readonly SweepRun[] {
   const runs: SweepRun[] = [];
-  while (runs.length < 1_000 && !isPreciseEnough(runs, share)) runs.push(runOf(draw()));
+  while (runs.length < 1_000 && !isPreciseEnough(runs, fraction)) runs.push(runOf(draw()));
   return runs;
 }
 
 const valuesOf = (runs: readonly SweepRun[]): readonly number[] => runs.map(({ metrics }) => metrics.time_to_100_ms);
 
-test("a sweep stops once the confidence interval reaches the requested precision", () => {
+test('a sweep stops once the confidence interval reaches the requested precision', () => {
   const random = new Random(1);
-  const runs = playUntilPrecise(() => 100 + 100 * random.fraction(), 0.05);
+  const runs = runUntilPrecise(() => 100 + 100 * random.fraction(), 0.05);
   const { value, interval } = estimateMedian(valuesOf(runs));
   expect(runs.length).toBeLessThan(1_000);
   expect(((interval?.high ?? 0) - (interval?.low ?? 0)) / 2).toBeLessThanOrEqual(0.05 * value);
 });
 
-test("a sweep performs the minimum number of runs even if the first results are identical", () => {
-  expect(playUntilPrecise(() => 100, 0.05)).toHaveLength(LEAST_RUNS);
+test('a sweep performs the minimum number of runs even if the first results are identical', () => {
+  expect(runUntilPrecise(() => 100, 0.05)).toHaveLength(MIN_RUNS);
 });
 
-test("a sweep stops after the minimum number of runs if no run reaches the target", () => {
-  expect(playUntilPrecise(() => Number.POSITIVE_INFINITY, 0.05)).toHaveLength(LEAST_RUNS);
+test('a sweep stops after the minimum number of runs if no run reaches the target', () => {
+  expect(runUntilPrecise(() => Number.POSITIVE_INFINITY, 0.05)).toHaveLength(MIN_RUNS);
 });
 
 // Stopping as soon as the interval is narrow reduces its coverage below 95%. This test checks that the loss is small.
 test.each([
-  ['uniform', (share: number) => 100 + 100 * share, 150],
-  ['long-tailed', (share: number) => 100 - 50 * Math.log(1 - share), 100 + 50 * Math.LN2],
-])("over 90 of 100 intervals contain the true median despite early stopping (%s times)", (_, draw, median) => {
+  ['uniform', (fraction: number) => 100 + 100 * fraction, 150],
+  ['long-tailed', (fraction: number) => 100 - 50 * Math.log(1 - fraction), 100 + 50 * Math.LN2],
+])('over 90 of 100 intervals contain the true median despite early stopping (%s times)', (_, draw, median) => {
   const random = new Random(7);
   const sweeps = Array.from(
     { length: 100 },
-    () => estimateMedian(valuesOf(playUntilPrecise(() => draw(random.fraction()), 0.05))).interval,
+    () => estimateMedian(valuesOf(runUntilPrecise(() => draw(random.fraction()), 0.05))).interval,
   );
   const right = sweeps.filter(
     (interval) => interval !== undefined && interval.low <= median && median <= interval.high,
@@ -126,31 +126,31 @@ const PARAMETERS = { loss: ['0', '5%', '20%'], strategy: ['tree', 'mongering'], 
 const pageOf = (...sweep: Parameters<typeof sweepOf>): string => sweepPage(mediansOf(sweepOf(...sweep)));
 const count = (text: string, part: RegExp): number => text.match(part)?.length ?? 0;
 
-test("the sweep page maps three parameters to the x-axis, the series and the panels", () => {
+test('the sweep page maps three parameters to the x-axis, the series and the panels', () => {
   const page = pageOf(PARAMETERS, (_, run) => runOf(100 + run));
-  const pictures = SWEEP_MEASURES.length * 2;
+  const pictures = SWEEP_METRICS.length * 2;
   expect(count(page, /<figure>/g)).toBe(pictures);
   expect(count(page, /class="trend"/g)).toBe(pictures * 2);
   expect(positionsOf(page, '.whisker line').length).toBe(pictures * 2 * 3);
 });
 
-test("the sweep page loads no external resources and escapes names", () => {
+test('the sweep page loads no external resources and escapes names', () => {
   const page = pageOf({ strategy: ['tree', './<own>.ts'] }, (_, run) => runOf(run));
   expect(
     page.replace(/<script>.*<\/script>/s, '').match(/(src|href)=|url\(|@import|<own>|<sweep>|NaN|Infinity|undefined/),
   ).toBeNull();
 });
 
-test("the sweep page draws a hollow marker for a combination that never reaches the target", () => {
+test('the sweep page draws a hollow marker for a combination that never reaches the target', () => {
   const page = pageOf({ loss: ['0', '50%', '90%'] }, ([loss], run) =>
     runOf(loss === '90%' ? Number.POSITIVE_INFINITY : 100 + run),
   );
-  expect(count(page, /class="never"/g)).toBe(SWEEP_MEASURES.length);
+  expect(count(page, /class="never"/g)).toBe(SWEEP_METRICS.length);
   expect(page).toContain('never');
   expect(page.match(/NaN|Infinity/)).toBeNull();
 });
 
-test("the sweep page draws markers at the top edge if no run reaches the target", () => {
+test('the sweep page draws markers at the top edge if no run reaches the target', () => {
   const heightsOf = (value: number) =>
     positionsOf(
       pageOf({ loss: ['0', '5%'] }, () => runOf(value)),
@@ -160,15 +160,15 @@ test("the sweep page draws markers at the top edge if no run reaches the target"
   expect(new Set(heightsOf(Number.POSITIVE_INFINITY))).toEqual(new Set(heightsOf(100)));
 });
 
-test("the sweep page shows the pass rate only if some runs failed", () => {
-  const play = (outcome: 'PASS' | 'FAIL') =>
+test('the sweep page shows the pass rate only if some runs failed', () => {
+  const createRun = (outcome: 'PASS' | 'FAIL') =>
     pageOf({ loss: ['0', '5%'] }, (_, run) => runOf(run, run === 0 ? outcome : 'PASS'));
-  expect(play('PASS')).not.toContain('Pass rate');
-  expect(play('FAIL')).toContain('Pass rate');
-  expect(play('FAIL')).toContain('2 runs failed');
+  expect(createRun('PASS')).not.toContain('Pass rate');
+  expect(createRun('FAIL')).toContain('Pass rate');
+  expect(createRun('FAIL')).toContain('2 runs failed');
 });
 
-test("medians.csv has a row per combination with the median, confidence interval and mean", () => {
+test('medians.csv has a row per combination with the median, confidence interval and mean', () => {
   const [heads, first, ...others] = mediansCsv(mediansOf(sweepOf(PARAMETERS, (_, run) => runOf(run), 20)))
     .trim()
     .split('\n')
@@ -192,7 +192,7 @@ test("medians.csv has a row per combination with the median, confidence interval
 const parameters = (...all: readonly (readonly string[])[]) =>
   all.map((values, place) => ({ name: `p${place}`, column: `p${place}`, values, cells: cellsOf(values).cells }));
 
-test("layOutCharts puts the parameter with the most values on the x-axis and uses the next for the series", () => {
+test('layOutCharts puts the parameter with the most values on the x-axis and uses the next for the series', () => {
   expect(layOutCharts(parameters(['a', 'b'], ['1', '2', '3'], ['x', 'y', 'z', 'w']))).toEqual({
     across: 2,
     lines: 1,
@@ -200,16 +200,16 @@ test("layOutCharts puts the parameter with the most values on the x-axis and use
   });
 });
 
-test("layOutCharts prefers a numeric parameter for the x-axis in a tie", () => {
+test('layOutCharts prefers a numeric parameter for the x-axis in a tie', () => {
   expect(layOutCharts(parameters(['a', 'b'], ['5 ms', '10 ms']))).toEqual({ across: 1, lines: 0, panels: [] });
 });
 
-test("layOutCharts uses panels for a parameter with more values than there are series styles", () => {
+test('layOutCharts uses panels for a parameter with more values than there are series styles', () => {
   const many = Array.from({ length: 8 }, (_, at) => String(at));
   expect(layOutCharts(parameters(many, many, ['a', 'b']))).toEqual({ across: 0, lines: 2, panels: [1] });
 });
 
-test("layOutCharts returns undefined if no parameter varies", () => {
+test('layOutCharts returns undefined if no parameter varies', () => {
   expect(layOutCharts(parameters(['a']))).toBeUndefined();
 });
 

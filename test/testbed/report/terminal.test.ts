@@ -2,18 +2,24 @@ import * as fc from 'fast-check';
 import stringWidth from 'string-width';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import {
-  Board,
   type BoardCaptions,
+  DeliveryBoard,
   drawBoard,
   type Frame,
-  fit,
+  fitToWidth,
   type Line,
   plainText,
   type Style,
   span,
-  wrap,
+  wrapToWidth,
 } from '../../../src/testbed/report/terminal/board.js';
-import { ENTER, LEAVE, liveDisplay, repaint, terminalScreen } from '../../../src/testbed/report/terminal/display.js';
+import {
+  ENTER_ALTERNATE_SCREEN,
+  LEAVE_ALTERNATE_SCREEN,
+  liveDisplay,
+  repaint,
+  terminalScreen,
+} from '../../../src/testbed/report/terminal/display.js';
 import { framesToSvg, timedTexts } from '../../../src/testbed/report/terminal/recording.js';
 
 const styles: Style[] = ['plain', 'dim', 'held', 'cut'];
@@ -43,13 +49,13 @@ class Emulator {
 const trimmed = (frame: Frame) => frame.map((line) => plainText(line).trimEnd());
 const withoutEmptyEnd = (lines: readonly string[]) => lines.slice(0, lines.findLastIndex((line) => line !== '') + 1);
 
-describe("terminal output", () => {
-  test("incremental repainting produces the same screen as a full redraw", () => {
+describe('terminal output', () => {
+  test('incremental repainting produces the same screen as a full redraw', () => {
     fc.assert(
-      fc.property(frames, (film) => {
+      fc.property(frames, (sequence) => {
         const terminal = new Emulator();
         let before: Frame = [];
-        for (const frame of film) {
+        for (const frame of sequence) {
           terminal.write(repaint(before, frame));
           before = frame;
           expect(withoutEmptyEnd(terminal.shown)).toEqual(withoutEmptyEnd(trimmed(frame)));
@@ -58,22 +64,22 @@ describe("terminal output", () => {
     );
   });
 
-  test("repaint writes nothing for unchanged lines", () => {
+  test('repaint writes nothing for unchanged lines', () => {
     expect(repaint([plain('a'), plain('b')], [plain('a'), plain('b')])).toBe('');
     expect(repaint([plain('a'), plain('b')], [plain('a'), plain('c')])).toBe('\u001b[2;1Hc\u001b[K');
   });
 
-  test("terminalScreen enters the alternate screen, and prints the last frame after leaving it", () => {
+  test('terminalScreen enters the alternate screen, and prints the last frame after leaving it', () => {
     const written: string[] = [];
     const screen = terminalScreen({ columns: 80, rows: 24, write: (text) => written.push(text) });
     screen.show([plain('first')], 0);
     screen.show([plain('last')], 0);
     screen.close();
-    expect(written[0]).toBe(ENTER);
-    expect(written.at(-1)).toBe(`${LEAVE}last\n`);
+    expect(written[0]).toBe(ENTER_ALTERNATE_SCREEN);
+    expect(written.at(-1)).toBe(`${LEAVE_ALTERNATE_SCREEN}last\n`);
   });
 
-  test("terminalScreen redraws everything after the terminal is resized", () => {
+  test('terminalScreen redraws everything after the terminal is resized', () => {
     const written: string[] = [];
     const terminal = { columns: 80, rows: 24, write: (text: string) => written.push(text) };
     const screen = terminalScreen(terminal);
@@ -84,27 +90,27 @@ describe("terminal output", () => {
   });
 });
 
-test("the live display draws ten frames per second and closes the screen when it is closed", () => {
+test('the live display draws ten frames per second and closes the screen when it is closed', () => {
   vi.useFakeTimers();
   onTestFinished(() => void vi.useRealTimers());
   const painted: string[] = [];
   const screen = { size: () => SIZE, show: () => void painted.push('frame'), close: () => void painted.push('closed') };
-  const display = liveDisplay(new Board(names(2)), () => 0, screen, 'a test');
+  const display = liveDisplay(new DeliveryBoard(names(2)), () => 0, screen, 'a test');
   vi.advanceTimersByTime(200);
   display.close();
   vi.advanceTimersByTime(1_000);
   expect(painted).toEqual(['frame', 'frame', 'frame', 'closed']);
 });
 
-describe("SVG recording", () => {
-  test("timedTexts returns spans from which every frame can be reconstructed", () => {
+describe('SVG recording', () => {
+  test('timedTexts returns spans from which every frame can be reconstructed', () => {
     fc.assert(
-      fc.property(frames, (film) => {
+      fc.property(frames, (sequence) => {
         const found = timedTexts(
-          film.map((frame, at) => ({ at, frame })),
-          film.length,
+          sequence.map((frame, at) => ({ at, frame })),
+          sequence.length,
         );
-        for (const [at, frame] of film.entries()) {
+        for (const [at, frame] of sequence.entries()) {
           const rows = frame.map((line) => Array.from(plainText(line), () => ' '));
           for (const piece of found.filter(({ from, until }) => from <= at && at < until)) {
             Array.from(piece.text).forEach(
@@ -117,12 +123,14 @@ describe("SVG recording", () => {
     );
   });
 
-  test("timedTexts returns an unchanged span only once", () => {
-    const film = Array.from({ length: 50 }, (_, at) => ({ at, frame: [plain('stays')] }));
-    expect(timedTexts(film, 60)).toEqual([{ row: 0, column: 0, text: 'stays', style: 'plain', from: 0, until: 60 }]);
+  test('timedTexts returns an unchanged span only once', () => {
+    const sequence = Array.from({ length: 50 }, (_, at) => ({ at, frame: [plain('stays')] }));
+    expect(timedTexts(sequence, 60)).toEqual([
+      { row: 0, column: 0, text: 'stays', style: 'plain', from: 0, until: 60 },
+    ]);
   });
 
-  test("framesToSvg escapes text and shows the last frame if animation is disabled", () => {
+  test('framesToSvg escapes text and shows the last frame if animation is disabled', () => {
     const shots = [
       { at: 0, frame: [plain('<first> & "quoted"')] },
       { at: 1_000, frame: [plain('last')] },
@@ -150,30 +158,30 @@ const lines = (frame: Frame) => frame.map((line) => plainText(line).trimEnd());
 const styleAt = (frame: Frame, row: number, mark: string) =>
   frame[row]?.find(({ text }) => text.startsWith(mark))?.style;
 
-describe("DeliveryBoard", () => {
-  test("ignores a duplicate delivery of a rumor to the same node", () => {
-    const board = new Board(names(2));
-    board.note(0, rumor('n1', 1), 1);
-    expect(board.note(0, rumor('n1', 1), 2)).toBeUndefined();
-    expect([board.countOf(0), board.countOf(1), board.rows[0]?.heldAt[0]]).toEqual([1, 0, 1]);
+describe('DeliveryBoard', () => {
+  test('ignores a duplicate delivery of a rumor to the same node', () => {
+    const board = new DeliveryBoard(names(2));
+    board.record(0, rumor('n1', 1), 1);
+    expect(board.record(0, rumor('n1', 1), 2)).toBeUndefined();
+    expect([board.countOf(0), board.countOf(1), board.rows[0]?.receivedAt[0]]).toEqual([1, 0, 1]);
   });
 });
 
-describe("drawBoard", () => {
+describe('drawBoard', () => {
   test("shows each rumor's recipients, delivery count and latency", () => {
-    const board = new Board(names(4));
+    const board = new DeliveryBoard(names(4));
     for (const [node, at] of [
       [1, 0],
       [0, 120],
       [2, 130],
       [3, 1_240],
     ] as const)
-      board.note(node, rumor('n2', 1, 'a'), at);
+      board.record(node, rumor('n2', 1, 'a'), at);
     for (const [node, at] of [
       [3, 2_000],
       [0, 2_100],
     ] as const)
-      board.note(node, rumor('n4', 1, 'b'), at);
+      board.record(node, rumor('n4', 1, 'b'), at);
     expect(lines(drawBoard(board, SCENE, 3_400, { columns: 50, rows: 9 }))).toEqual([
       ' Peerster: a test                             3 s',
       ' Something happens.',
@@ -186,42 +194,42 @@ describe("drawBoard", () => {
     ]);
   });
 
-  test("draws a divider between partitioned nodes in every row", () => {
-    const board = new Board(names(4));
-    board.note(0, rumor('n1', 1), 0);
+  test('draws a divider between partitioned nodes in every row', () => {
+    const board = new DeliveryBoard(names(4));
+    board.record(0, rumor('n1', 1), 0);
     const frame = lines(drawBoard(board, { ...SCENE, sides: [0, 0, 1, 1] }, 10, SIZE));
     expect(frame[4]).toContain('n1 n2┃n3 n4');
     expect(frame[5]).toContain('◆  · ┃·  ·');
     expect(frame[6]).toContain('1  0 ┃0  0');
   });
 
-  test("keeps the delivery marks close to the rumor labels on a wide screen", () => {
+  test('keeps the delivery marks close to the rumor labels on a wide screen', () => {
     const columnOf = (columns: number) =>
-      (lines(drawBoard(new Board(names(4)), SCENE, 0, { columns, rows: 24 }))[4] ?? '').indexOf('n1');
+      (lines(drawBoard(new DeliveryBoard(names(4)), SCENE, 0, { columns, rows: 24 }))[4] ?? '').indexOf('n1');
     expect(columnOf(120)).toBeGreaterThan(columnOf(60));
     expect(columnOf(200)).toBe(columnOf(120));
   });
 
-  test("alternates the style of node names that have no space between them", () => {
-    const line = drawBoard(new Board(names(12)), SCENE, 0, SIZE)[4] ?? [];
+  test('alternates the style of node names that have no space between them', () => {
+    const line = drawBoard(new DeliveryBoard(names(12)), SCENE, 0, SIZE)[4] ?? [];
     const styleOf = (name: string) => line.find(({ text }) => text === name)?.style;
     expect(plainText(line)).toContain('n10n11n12');
     expect([styleOf('n10'), styleOf('n11'), styleOf('n12')]).toEqual(['dim', 'bold', 'dim']);
-    const apart = drawBoard(new Board(names(10)), SCENE, 0, SIZE)[4] ?? [];
+    const apart = drawBoard(new DeliveryBoard(names(10)), SCENE, 0, SIZE)[4] ?? [];
     expect(apart.find(({ text }) => text === 'n10')?.style).toBe('bold');
   });
 
-  test("highlights a new delivery only briefly", () => {
-    const board = new Board(names(2));
-    board.note(0, rumor('n1', 1), 0);
-    board.note(1, rumor('n1', 1), 1_000);
+  test('highlights a new delivery only briefly', () => {
+    const board = new DeliveryBoard(names(2));
+    board.record(0, rumor('n1', 1), 0);
+    board.record(1, rumor('n1', 1), 1_000);
     expect(styleAt(drawBoard(board, SCENE, 1_100, SIZE), 5, '●')).toBe('fresh');
     expect(styleAt(drawBoard(board, SCENE, 5_000, SIZE), 5, '●')).toBe('held');
   });
 
-  test("shows the newest rumors if there are more rumors than rows", () => {
-    const board = new Board(names(3));
-    for (let id = 1; id <= 40; id++) board.note(0, rumor('n1', id), id);
+  test('shows the newest rumors if there are more rumors than rows', () => {
+    const board = new DeliveryBoard(names(3));
+    for (let id = 1; id <= 40; id++) board.record(0, rumor('n1', id), id);
     const frame = lines(drawBoard(board, { ...SCENE, footer: ['the end'] }, 50, { columns: 80, rows: 12 }));
     expect(frame.filter((line) => line.includes('n1:')).map((line) => line.slice(1, 6))).toEqual([
       'n1:37',
@@ -233,9 +241,9 @@ describe("drawBoard", () => {
     expect(frame.at(-1)).toBe('the end');
   });
 
-  test.each([2, 10, 13, 60, 300])("fits a board with %i nodes on screens of any size", (nodes) => {
-    const board = new Board(names(nodes));
-    for (let node = 0; node < nodes; node += 2) board.note(node, rumor('n1', 1, 'x'.repeat(500)), node);
+  test.each([2, 10, 13, 60, 300])('fits a board with %i nodes on screens of any size', (nodes) => {
+    const board = new DeliveryBoard(names(nodes));
+    for (let node = 0; node < nodes; node += 2) board.record(node, rumor('n1', 1, 'x'.repeat(500)), node);
     for (const [columns, rows] of [
       [80, 24],
       [40, 10],
@@ -252,24 +260,24 @@ describe("drawBoard", () => {
     }
   });
 
-  test("draws a progress bar per rumor if there are too many nodes for columns", () => {
-    const board = new Board(names(100));
-    for (let node = 0; node < 50; node++) board.note(node, rumor('n1', 1), 0);
+  test('draws a progress bar per rumor if there are too many nodes for columns', () => {
+    const board = new DeliveryBoard(names(100));
+    for (let node = 0; node < 50; node++) board.record(node, rumor('n1', 1), 0);
     const frame = lines(drawBoard(board, SCENE, 10, SIZE));
     expect(frame[5]).toMatch(/█{22}·{22}\s+50\/100$/);
     expect(frame[6]).toContain('0 to 1 rumors');
   });
 
-  test("replaces control characters in node names and message text", () => {
-    const board = new Board(names(2));
-    board.note(0, rumor('n\u001b[2J', 1, 'a\nb\tc\u0007d\u202e\u200be漢\u0301😀'), 0);
+  test('replaces control characters in node names and message text', () => {
+    const board = new DeliveryBoard(names(2));
+    board.record(0, rumor('n\u001b[2J', 1, 'a\nb\tc\u0007d\u202e\u200be漢\u0301😀'), 0);
     const row = lines(drawBoard(board, SCENE, 10, SIZE))[5] ?? '';
     expect(row).toContain('n·[2J:1 a·b·c·d··e漢\u0301😀');
   });
 
   test('aligns the marks under CJK and emoji node names', () => {
-    const board = new Board(['東京', '😀', 'bob']);
-    board.note(0, rumor('東京', 1, '你好，世界'), 0);
+    const board = new DeliveryBoard(['東京', '😀', 'bob']);
+    board.record(0, rumor('東京', 1, '你好，世界'), 0);
     const [header = '', row = ''] = lines(drawBoard(board, SCENE, 10, SIZE)).slice(4);
     const columnOf = (line: string, text: string): number => stringWidth(line.slice(0, line.indexOf(text)));
     expect(row).toContain('東京:1 你好，世界');
@@ -279,8 +287,8 @@ describe("drawBoard", () => {
   });
 
   test('keeps lines with wide characters within the screen', () => {
-    const board = new Board(['東京', '大阪']);
-    board.note(0, rumor('東京', 1, '😀'.repeat(50)), 0);
+    const board = new DeliveryBoard(['東京', '大阪']);
+    board.record(0, rumor('東京', 1, '😀'.repeat(50)), 0);
     const captions = { ...SCENE, title: '網'.repeat(50), footer: ['語'.repeat(50)] };
     for (const columns of [7, 40, 41])
       for (const line of lines(drawBoard(board, captions, 10, { columns, rows: 24 })))
@@ -288,23 +296,28 @@ describe("drawBoard", () => {
   });
 });
 
-describe("fit and wrap", () => {
-  test("fit pads short text and truncates long text with an ellipsis", () => {
-    expect([fit('abc', 5), fit('abcdef', 5), fit('abc', 3), fit('abc', 0)]).toEqual(['abc  ', 'abcd…', 'abc', '']);
-  });
-
-  test("fit and wrap count CJK characters and emoji as two columns and never split them", () => {
-    expect([fit('東京', 5), fit('東京都', 5), fit('東京都', 4), fit('👩‍🔬👩‍🔬👩‍🔬', 5), fit('e\u0301', 2)]).toEqual([
-      '東京 ',
-      '東京…',
-      '東… ',
-      '👩‍🔬👩‍🔬…',
-      'e\u0301 ',
+describe('fit and wrap', () => {
+  test('fit pads short text and truncates long text with an ellipsis', () => {
+    expect([fitToWidth('abc', 5), fitToWidth('abcdef', 5), fitToWidth('abc', 3), fitToWidth('abc', 0)]).toEqual([
+      'abc  ',
+      'abcd…',
+      'abc',
+      '',
     ]);
-    expect(wrap('東京 大阪 京都', 9)).toEqual(['東京 大阪', '京都']);
   });
 
-  test("wrap breaks lines between words", () => {
-    expect(wrap('one two three four', 9)).toEqual(['one two', 'three', 'four']);
+  test('fit and wrap count CJK characters and emoji as two columns and never split them', () => {
+    expect([
+      fitToWidth('東京', 5),
+      fitToWidth('東京都', 5),
+      fitToWidth('東京都', 4),
+      fitToWidth('👩‍🔬👩‍🔬👩‍🔬', 5),
+      fitToWidth('e\u0301', 2),
+    ]).toEqual(['東京 ', '東京…', '東… ', '👩‍🔬👩‍🔬…', 'e\u0301 ']);
+    expect(wrapToWidth('東京 大阪 京都', 9)).toEqual(['東京 大阪', '京都']);
+  });
+
+  test('wrap breaks lines between words', () => {
+    expect(wrapToWidth('one two three four', 9)).toEqual(['one two', 'three', 'four']);
   });
 });

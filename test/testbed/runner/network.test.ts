@@ -3,7 +3,7 @@ import { PeersterError } from '../../../src/core/protocol/errors.js';
 import { Random } from '../../../src/core/protocol/random.js';
 import type { ProgramEvent, ProgramResponse } from '../../../src/testbed/engines/stdio-protocol.js';
 import { openNetwork } from '../../../src/testbed/runner/open-network.js';
-import { NodeDraw } from '../../../src/testbed/runner/timeline-player.js';
+import { NodePicker } from '../../../src/testbed/runner/timeline-player.js';
 import type { EngineKind } from '../../../src/testbed/scenario/scenario-node.js';
 import { fakePrograms } from '../../support/fake-programs.js';
 import { refusal } from '../../support/refusal.js';
@@ -22,30 +22,33 @@ workload: {from: [n1, n4], once: 0}
 assert: [inOrder, noneLost]
 `;
 
-describe("ScenarioRunner", () => {
-  test.each(['emulated', 'local'] as const)("reports the expected deliveries and lower bounds on the %s engine", async (engine) => {
-    const { report, assertionResults } = await run(RING, engine);
-    expect(report).toMatchObject({
-      engine,
-      nodes: 6,
-      rumors: 2,
-      deliveries: 10,
-      residue: 0,
-      lowerBounds: { payloads: 10, hops: 3, ms: 60 },
-    });
-    expect(assertionResults.map(({ passed }) => passed)).toEqual([true, true]);
-    expect(report.completion).toBeGreaterThanOrEqual(60);
-    expect(report.perDelivery.packets).toBeGreaterThanOrEqual(1);
-  });
+describe('ScenarioRunner', () => {
+  test.each(['emulated', 'local'] as const)(
+    'reports the expected deliveries and lower bounds on the %s engine',
+    async (engine) => {
+      const { report, assertionResults } = await run(RING, engine);
+      expect(report).toMatchObject({
+        engine,
+        nodes: 6,
+        rumors: 2,
+        deliveries: 10,
+        residue: 0,
+        lowerBounds: { payloads: 10, hops: 3, ms: 60 },
+      });
+      expect(assertionResults.map(({ passed }) => passed)).toEqual([true, true]);
+      expect(report.completion).toBeGreaterThanOrEqual(60);
+      expect(report.perDelivery.packets).toBeGreaterThanOrEqual(1);
+    },
+  );
 
-  test("ends the run once the timeline has finished and the nodes have converged", async () => {
+  test('ends the run once the timeline has finished and the nodes have converged', async () => {
     const { report } = await run(`${RING}timeline: [{at: 4 s, publish: {from: n2, text: last}}]`);
     expect(report.rumors).toBe(3);
     expect(report.durationMs).toBeGreaterThanOrEqual(4_060);
     expect(report.durationMs).toBeLessThan(8_000);
   });
 
-  test("executes the timeline and lists each action in the report", async () => {
+  test('executes the timeline and lists each action in the report', async () => {
     const { report } = await run(`${RING}end: 6 s
 timeline:
   - {at: 1 s, partition: [[n1, n2, n3], "*"], id: wall}
@@ -66,7 +69,7 @@ timeline:
   });
 
   test.each(['pause', 'crash'])(
-    "passes without waiting for a node that a timeline %s action stopped",
+    'passes without waiting for a node that a timeline %s action stopped',
     async (action) => {
       const { report, result } = await run(`${RING}timeline: [{at: 0, ${action}: n3}]`);
       expect(result).toMatchObject({ outcome: 'PASS', reasons: [] });
@@ -74,11 +77,11 @@ timeline:
     },
   );
 
-  test("deliveredFraction includes nodes that exited unexpectedly but not nodes that the timeline crashed", async () => {
-    let texts = 0;
-    const answer = (event: ProgramEvent): ProgramResponse => {
+  test('deliveredFraction includes nodes that exited unexpectedly but not nodes that the timeline crashed', async () => {
+    let messageCount = 0;
+    const respond = (event: ProgramEvent): ProgramResponse => {
       if (event.event !== 'send') return { actions: [], lines: [] };
-      if (++texts === 2) throw new PeersterError('PROGRAM_FAILED', 'n1 exited: killed');
+      if (++messageCount === 2) throw new PeersterError('PROGRAM_FAILED', 'n1 exited: killed');
       return { actions: [{ kind: 'print', text: `HAVE ${event.text}` }], lines: [] };
     };
     const scenario = read(`
@@ -88,19 +91,23 @@ programs: { node: cat, interface: stdio, deliveryPattern: ^HAVE (.*) }
 workload: { from: n1, every: 100 ms, messages: 4 }
 timeline: { at: 0, crash: n3 }
 end: 3 s`);
-    const network = await openScenario(scenario, { engine: 'emulated', seed: 1, programStarter: fakePrograms(answer) });
+    const network = await openScenario(scenario, {
+      engine: 'emulated',
+      seed: 1,
+      programStarter: fakePrograms(respond),
+    });
     await network.run();
     expect(network.deliveredFraction).toBe(1 / (4 * 2)); // Only the sender has the first of four messages.
   });
 
-  test("continues the run if a node crashes before it can publish its message", async () => {
+  test('continues the run if a node crashes before it can publish its message', async () => {
     const { report, result } = await run(
       `${RING}timeline: [{at: 10 ms, crash: n1}]`.replace('warmUp: 300 ms', 'warmUp: 0 ms'),
     );
     expect([report.rumors, result.outcome]).toEqual([1, 'PASS']);
   });
 
-  test("continues the run while disks are full and delivers every accepted message", async () => {
+  test('continues the run while disks are full and delivers every accepted message', async () => {
     const { report, result } = await run(`
 nodes: 3
 topology: line
@@ -114,7 +121,7 @@ assert: [noneLost]`);
   });
 
   test.each([1, 2, 3, 4])(
-    "continues the run if the timeline refers to nodes that a disk failure stopped (seed %s)",
+    'continues the run if the timeline refers to nodes that a disk failure stopped (seed %s)',
     async (seed) => {
       const scenario = read(`
 nodes: 4
@@ -130,7 +137,7 @@ assert: [inOrder]`);
     },
   );
 
-  test.each([2, 3])("continues the run if a disk fails while a message is being published (seed %s)", async (seed) => {
+  test.each([2, 3])('continues the run if a disk fails while a message is being published (seed %s)', async (seed) => {
     const scenario = read(`
 nodes: 4
 topology: complete
@@ -142,7 +149,7 @@ assert: [inOrder]`);
     expect(result.failures).toEqual([]);
   });
 
-  test("reports the result and the measured value of each assertion", async () => {
+  test('reports the result and the measured value of each assertion', async () => {
     const { assertionResults } = await run(`
 nodes: 6
 topology: ring
@@ -165,7 +172,7 @@ assert: [noneLost, {delivered: {to: n3, within: 5 s}}, {delivered: {to: n3, by: 
     ]);
   });
 
-  test("skips a workload message whose sender is down", async () => {
+  test('skips a workload message whose sender is down', async () => {
     const { report } = await run(`
 nodes: 4
 topology: ring
@@ -182,7 +189,7 @@ const scenarioOf = (topology: string, strategy = 'simple') =>
   );
 
 test.each(['line', 'star', 'ring', 'tree', '[[a, b], [b, c], [c, a], [d, e]]'])(
-  "openNetwork accepts simple mode in a topology in which forwarding terminates: %s",
+  'openNetwork accepts simple mode in a topology in which forwarding terminates: %s',
   async (topology) => {
     const { report } = await playOnce(scenarioOf(topology));
     expect(report.traffic.find(({ kind }) => kind === 'simple')?.packets).toBeGreaterThan(0);
@@ -194,7 +201,7 @@ test.each([
   'complete',
   '[[a, b], [b, c], [c, a], [c, d], [d, e]]',
   '[[d, e], [a, b], [b, c], [c, a], [a, d]]',
-])("openNetwork rejects simple mode in a topology in which messages would circulate forever: %s", async (topology) => {
+])('openNetwork rejects simple mode in a topology in which messages would circulate forever: %s', async (topology) => {
   expect((await refusal(openNetwork(scenarioOf(topology)))).message).toMatch(
     /^in simple mode, messages would multiply and circulate forever/,
   );
@@ -229,15 +236,15 @@ async function datagramsAmongB(file: string): Promise<string[]> {
   const { names } = network.engine;
   const lines: string[] = [];
   network.engine.observe({
-    onPacket: (at, from, to, ...facts) =>
-      void (names[from]?.startsWith('b') && lines.push(`${at} ${names[from]} ${names[to]} ${facts.join(' ')}`)),
+    onPacket: (at, from, to, ...details) =>
+      void (names[from]?.startsWith('b') && lines.push(`${at} ${names[from]} ${names[to]} ${details.join(' ')}`)),
   });
   await network.run();
   await network.close();
   return lines;
 }
 
-describe("independence of random sequences", async () => {
+describe('independence of random sequences', async () => {
   const datagrams = await datagramsAmongB(FILE);
 
   test.each<[string, string | RegExp, string]>([
@@ -247,7 +254,7 @@ describe("independence of random sequences", async () => {
     ['a workload', '  - { from: [a1], poisson: 300 ms }\n', ''],
     ['churn', '  - { crashes: { every: 1 s, downtime: 200 ms }, nodes: [a3], until: 5 s }\n', ''],
     ['a link', '[a2, a3], ', ''],
-  ])("removing %s from one component does not change the traffic in the other", async (_name, part, instead) => {
+  ])('removing %s from one component does not change the traffic in the other', async (_name, part, instead) => {
     expect(FILE).toContain(part);
     expect(datagrams.length).toBeGreaterThan(500);
     expect(await datagramsAmongB(FILE.replace(part, instead))).toEqual(datagrams);
@@ -262,20 +269,20 @@ describe("independence of random sequences", async () => {
   });
 });
 
-describe("NodePicker", () => {
+describe('NodePicker', () => {
   const draws = (names: readonly string[], down: readonly string[] = []) => {
-    const nodes = new NodeDraw({ names, state: (node) => (down.includes(names[node] as string) ? 'down' : 'up') });
-    return Array.from({ length: 6_000 }, (_, at) => names[nodes.draw(new Random(at)) as number]);
+    const nodes = new NodePicker({ names, state: (node) => (down.includes(names[node] as string) ? 'down' : 'up') });
+    return Array.from({ length: 6_000 }, (_, at) => names[nodes.pick(new Random(at)) as number]);
   };
   const NAMES = ['n1', 'n2', 'n3', 'n4', 'n5', 'n6'];
 
-  test("picks every node with equal probability", () => {
+  test('picks every node with equal probability', () => {
     const drawn = draws(NAMES);
     for (const name of NAMES)
       expect(Math.abs(drawn.filter((each) => each === name).length - 1_000)).toBeLessThan(4.5 * Math.sqrt(833));
   });
 
-  test("changes only the picks that had selected a node that is now down or removed", () => {
+  test('changes only the picks that had selected a node that is now down or removed', () => {
     const drawn = draws(NAMES);
     const others = drawn.filter((each) => each !== 'n2');
     for (const fewer of [draws(NAMES, ['n2']), draws(NAMES.toSpliced(1, 1))]) {

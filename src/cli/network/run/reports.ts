@@ -7,11 +7,11 @@ import type { MachineReport } from '../../../testbed/checker/machine/machine-mon
 import { evidenceItems, type Violation } from '../../../testbed/checker/result.js';
 import type { NetworkReport } from '../../../testbed/recording/network-report.js';
 import {
-  boundOf,
   type ComparisonRow,
   compareStrategies,
   curveEnd,
-  formatMeasure,
+  formatMetric,
+  resolveLowerBound,
   type StrategyRuns,
 } from '../../../testbed/report/comparison.js';
 import {
@@ -19,29 +19,29 @@ import {
   comparisonToJunit,
   runsToJson,
   runsToJunit,
-  unstartedJson,
-  unstartedJunit,
+  startupFailureToJson,
+  startupFailureToJunit,
 } from '../../../testbed/report/exports.js';
 import { formatValue } from '../../../testbed/report/format.js';
-import { unstartedPage } from '../../../testbed/report/html/page.js';
-import { type Provenance, provenanceInWords } from '../../../testbed/report/provenance.js';
+import { startupFailurePage } from '../../../testbed/report/html/page.js';
+import { formatProvenance, type Provenance } from '../../../testbed/report/provenance.js';
 import {
+  appendUnreachedCount,
   curveOf,
-  hasOnlyMeasures,
+  customMetricTable,
+  deliveryOrderNotes,
+  getMetric,
+  hasOnlyCustomMetrics,
   meanOf,
-  measureTable,
-  numberOf,
   outcomeOf,
   type PassRate,
   type Reports,
-  remarksOnOrder,
   type ScenarioRun,
   type ScenarioRuns,
-  type SummaryNumber,
+  type SummaryMetric,
   trafficPerDelivery,
-  withNever,
 } from '../../../testbed/report/results.js';
-import { brokenAssertions } from '../../../testbed/runner/run-all.js';
+import { findFailedAssertions } from '../../../testbed/runner/run-all.js';
 import { MAELSTROM } from '../../../testbed/scenario/courses/maelstrom.js';
 import { courseOfNetwork } from '../../../testbed/scenario/programs/external-program.js';
 import type { Scenario } from '../../../testbed/scenario/scenario.js';
@@ -85,9 +85,9 @@ export function writeUnstarted(
   io: Io,
 ): void {
   if (json !== '-') io.out(`outcome  FAIL\n  ${reason.replaceAll('\n', '\n    ')}\n`);
-  if (json !== undefined) writeOutput(json, unstartedJson(scenario, reason, provenance), io);
-  if (junit !== undefined) writeOutput(junit, unstartedJunit(scenario, reason), io);
-  if (html !== undefined) writeOutput(html, unstartedPage(scenario, reason), io);
+  if (json !== undefined) writeOutput(json, startupFailureToJson(scenario, reason, provenance), io);
+  if (junit !== undefined) writeOutput(junit, startupFailureToJunit(scenario, reason), io);
+  if (html !== undefined) writeOutput(html, startupFailurePage(scenario, reason), io);
 }
 
 type FormatValue = (value: number) => string;
@@ -107,18 +107,18 @@ function formatRuns(strategy: StrategyRuns, provenance: Provenance): string {
       : []),
     formatCoverage(strategy),
     ...formatClocks(strategy),
-    ...remarksOnOrder(runs),
+    ...deliveryOrderNotes(runs),
     '',
   ];
   const lines = [
     formatTitle(strategy),
     '',
     ...formatMeasures(strategy),
-    ...(hasOnlyMeasures(strategy) ? [] : deliveries),
+    ...(hasOnlyCustomMetrics(strategy) ? [] : deliveries),
     ...formatOutcome(strategy),
     ...notesOf(scenario).map((note) => `note: ${note}`),
   ];
-  return [...lines, provenanceInWords(provenance), ''].join('\n');
+  return [...lines, formatProvenance(provenance), ''].join('\n');
 }
 
 function formatTitle({ scenario: { name, nodes, topology }, engine, runs }: StrategyRuns): string {
@@ -127,14 +127,14 @@ function formatTitle({ scenario: { name, nodes, topology }, engine, runs }: Stra
 }
 
 function formatMeasures({ runs }: ScenarioRuns): string[] {
-  const table = measureTable(runs);
+  const table = customMetricTable(runs);
   return table.length === 1 ? [] : [...formatColumns(table), ''];
 }
 
 function formatNumbers(strategy: ScenarioRuns): string[] {
   const hasSeveralRuns = strategy.runs.length > 1;
   const heads = hasSeveralRuns ? ['median', 'mean', 'p10', 'p90', 'lower bound'] : ['', 'lower bound'];
-  const lines: readonly [string, SummaryNumber, FormatValue, SummaryNumber | 1 | undefined][] = [
+  const lines: readonly [string, SummaryMetric, FormatValue, SummaryMetric | 1 | undefined][] = [
     ['time to 50%', 'timeTo50', formatMs, undefined],
     ['time to 99%', 'timeTo99', formatMs, undefined],
     ['time to 100%', 'timeTo100', formatMs, 'lowerBoundMs'],
@@ -150,27 +150,27 @@ function formatNumbers(strategy: ScenarioRuns): string[] {
   return [
     formatRow('', heads),
     ...lines.map(([name, quantity, format, bound]) =>
-      formatRow(name, formatCells(strategy, quantity, format, boundOf(bound, strategy))),
+      formatRow(name, formatCells(strategy, quantity, format, resolveLowerBound(bound, strategy))),
     ),
   ];
 }
 
 function formatCells(
   { runs, summary }: ScenarioRuns,
-  quantity: SummaryNumber,
+  quantity: SummaryMetric,
   format: FormatValue,
   bound: number | undefined,
 ): string[] {
   const over = summary.metrics[quantity];
   const last = bound === undefined ? '' : format(bound);
-  const none = formatValue(numberOf(runs[0].report, quantity));
+  const none = formatValue(getMetric(runs[0].report, quantity));
   if (over === undefined) return runs.length > 1 ? [none, '', '', '', last] : [none, last];
   const [median = '', ...others] = [over.median, over.mean, over.p10, over.p90].map((value) =>
     Number.isFinite(value) ? format(value) : formatValue(value),
   );
   if (runs.length === 1) return [median, last];
-  const values = runs.map(({ report }) => numberOf(report, quantity));
-  return [withNever(median, values), ...others, last];
+  const values = runs.map(({ report }) => getMetric(report, quantity));
+  return [appendUnreachedCount(median, values), ...others, last];
 }
 
 /** Over all runs. Where nothing was delivered, as in simple mode, there is nothing to divide by. */
@@ -210,7 +210,7 @@ function explainNoCurve(runs: Reports): string {
 }
 
 function formatAssertions({ runs }: ScenarioRuns): string[] {
-  const broken = brokenAssertions(runs);
+  const broken = findFailedAssertions(runs);
   const lines = runs[0].assertionResults.map(({ assertion, measured }) => {
     const failure = broken.find((each) => each.assertion === assertion);
     if (failure === undefined) return `  passed  ${assertion}  (${measured})`;
@@ -339,17 +339,17 @@ function formatComparison(strategies: AllStrategies, provenance: Provenance): st
     `${BEST.trim()} best value${first.runs.length === 1 ? '' : ' (median across runs)'}`,
     '',
     ...formatCurves(strategies),
-    ...strategies.flatMap(({ title, runs }) => remarksOnOrder(runs).map((remark) => `${title}: ${remark}`)),
+    ...strategies.flatMap(({ title, runs }) => deliveryOrderNotes(runs).map((remark) => `${title}: ${remark}`)),
     '',
     ...strategies.flatMap(formatStrategy),
     ...notesOf(...strategies.map(({ scenario }) => scenario)).map((note) => `note: ${note}`),
   ];
-  return [...lines, provenanceInWords(provenance), ''].join('\n');
+  return [...lines, formatProvenance(provenance), ''].join('\n');
 }
 
 function toCells({ measure, values, bound }: ComparisonRow): string[] {
   const shown = values.map(({ text, isBest }) => text + (isBest ? BEST : ' '.repeat(BEST.length)));
-  return [measure.name, ...shown, bound === undefined ? '' : formatMeasure(measure, bound)];
+  return [measure.name, ...shown, bound === undefined ? '' : formatMetric(measure, bound)];
 }
 
 /** The curves of all strategies to the same scale. */

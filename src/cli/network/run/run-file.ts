@@ -13,12 +13,12 @@ import type { RunObserverFactory } from '../../../testbed/engines/network-observ
 import type { ShiVizLog } from '../../../testbed/recording/capture/shiviz-log.js';
 import { type ChartData, collectChartData } from '../../../testbed/report/chart-data.js';
 import type { StrategyRuns } from '../../../testbed/report/comparison.js';
-import { csvRowsOf, measuresCsv } from '../../../testbed/report/exports.js';
+import { customMetricsCsv, deliveryCsvRows } from '../../../testbed/report/exports.js';
 import { provenanceOf } from '../../../testbed/report/provenance.js';
-import { measureTable, outcomeOf, type ScenarioRun, type ScenarioRuns } from '../../../testbed/report/results.js';
+import { customMetricTable, outcomeOf, type ScenarioRun, type ScenarioRuns } from '../../../testbed/report/results.js';
 import type { RunProgress } from '../../../testbed/runner/network.js';
 import { withBuiltPrograms } from '../../../testbed/runner/open-network.js';
-import { brokenAssertions, runAll } from '../../../testbed/runner/run-all.js';
+import { findFailedAssertions, runAll } from '../../../testbed/runner/run-all.js';
 import { decodeText } from '../../../testbed/scenario/decode-text.js';
 import type { ProgramAssignment } from '../../../testbed/scenario/programs/external-program.js';
 import type { Scenario } from '../../../testbed/scenario/scenario.js';
@@ -71,8 +71,8 @@ export async function runFile(file: string, given: RunFlags, io: Io): Promise<vo
   }
   await writeReports(strategies, provenance, flags, io);
   if (flags.customMetrics !== undefined) {
-    writeOutput(flags.customMetrics, measuresCsv(strategies), io);
-    if (strategies.every((strategy) => measureTable(strategy.runs).length === 1))
+    writeOutput(flags.customMetrics, customMetricsCsv(strategies), io);
+    if (strategies.every((strategy) => customMetricTable(strategy.runs).length === 1))
       io.err('no custom metrics were recorded by any dissemination strategy (see docs/strategies.md)\n');
   }
   await checkOutcome(strategies, flags, source, io);
@@ -138,7 +138,7 @@ async function playRuns(
       onRunEnd: (network, run) => {
         if (flags.html !== undefined && gathered.length === 0) gathered.push(collectChartData(network));
         if (flags.deliveries !== undefined)
-          for (const row of csvRowsOf(network, run, rows.length === 0)) rows.push(row);
+          for (const row of deliveryCsvRows(network, run, rows.length === 0)) rows.push(row);
         if (flags.customMetrics !== undefined) samples.push(network.recorder.customMetrics.samples());
       },
     });
@@ -223,7 +223,7 @@ function firstFailed({ runs }: ScenarioRuns): ScenarioRun {
 }
 
 function describeFailure({ scenario, runs }: StrategyRuns): string {
-  const failed = brokenAssertions(runs).length;
+  const failed = findFailedAssertions(runs).length;
   const requirements = [
     ...new Set(
       runs.flatMap(({ result }) => result.violations.map(({ requirement, node }) => `${requirement} by ${node}`)),

@@ -6,39 +6,39 @@ import { provenanceOf } from '../../../testbed/report/provenance.js';
 import { mediansCsv, runsCsv } from '../../../testbed/report/sweep/csv.js';
 import {
   formatInterval,
-  LEAST_RUNS,
+  MIN_RUNS,
   mediansOf,
   type SweepMedians,
   type SweepParameter,
   type SweepResults,
-  shownMeasures,
+  selectDisplayedMetrics,
 } from '../../../testbed/report/sweep/measures.js';
 import {
-  playJobs,
-  playRun,
-  processPlayer,
+  createProcessExecutor,
+  executeSweepRun,
   RunErrors,
-  type RunPlayer,
+  type RunExecutor,
+  runJobs,
   type SweepJob,
   type SweepRunRequest,
 } from '../../../testbed/runner/sweep/play-jobs.js';
 import {
-  byCombination,
-  changesOf,
   checkParameters,
+  collectSweepResults,
   combinationsOf,
   countCombinations,
   type FinishedRuns,
+  groupByCombination,
   neededRuns,
   type PlannedRun,
   parseParameter,
-  resultsOf,
   runsUntil,
   ShardRecorder,
   SweepDirectory,
   type SweepProvenance,
   type SweepShard,
   shardOfRun,
+  toFileOverrides,
 } from '../../../testbed/runner/sweep/sweep-directory.js';
 import { formatOptions, formatShellWord } from '../../../testbed/scenario/programs/commands.js';
 import type { Scenario } from '../../../testbed/scenario/scenario.js';
@@ -70,7 +70,7 @@ interface ShardRuns {
 export async function sweep(file: string, flags: SweepFlags, io: Io): Promise<void> {
   const read = await readSweep(file, flags, io);
   const { shard, shards } = flags.shard ?? { shard: 1, shards: 1 };
-  const directory = withUsageErrors(() => SweepDirectory.begin(flags.outputDir, read.sweep));
+  const directory = withUsageErrors(() => SweepDirectory.openOrCreate(flags.outputDir, read.sweep));
   const finished = withUsageErrors(() => directory.readRuns());
   const needed = neededRuns(read.sweep, finished).filter((run) => shardOfRun(read.sweep, run, shards) === shard);
   const missing = needed.filter(({ number }) => !finished.has(number));
@@ -101,16 +101,16 @@ async function play(
   signal.addEventListener('abort', close, { once: true });
   const display = new SweepDisplay(io, missing.length);
   const errors = new RunErrors();
-  for (const run of needed) if (finished.has(run.number)) errors.onPlayed(run);
+  for (const run of needed) if (finished.has(run.number)) errors.onCompleted(run);
   const jobs = jobsOf(runs, read.sweep.until, (unplayed) => display.leaveOut(unplayed));
   try {
-    await playJobs(jobs, players, {
-      isNeeded: (run) => !recorder.has(run.number) && !finished.has(run.number) && !errors.isGivenUp(run),
+    await runJobs(jobs, players, {
+      isNeeded: (run) => !recorder.has(run.number) && !finished.has(run.number) && !errors.isAbandoned(run),
       onRunEnd: (run, result) => {
         finished.set(run.number, result);
         recorder.add(run.number, result);
         display.onRunEnd();
-        errors.onPlayed(run);
+        errors.onCompleted(run);
       },
       onError: (run, error) => errors.add(run, error),
       signal,
@@ -145,7 +145,7 @@ function jobsOf(
   onEnd: (unplayed: number) => void,
 ): SweepJob[] {
   if (until === undefined) return missing.map((run) => [run]);
-  return byCombination(needed).map(function* (runs) {
+  return groupByCombination(needed).map(function* (runs) {
     yield* runsUntil(runs, until, finished);
     onEnd(runs.filter(({ number }) => !finished.has(number)).length);
   });
@@ -160,7 +160,7 @@ function openPlayers(
   runs: number,
   jobs = availableParallelism(),
   signal: AbortSignal,
-): readonly RunPlayer[] {
+): readonly RunExecutor[] {
   const { scenarios } = read;
   const { engine } = read.sweep;
   const requestOf = ({ combination, seed }: PlannedRun): SweepRunRequest => ({
@@ -169,8 +169,8 @@ function openPlayers(
     seed,
   });
   const program = engine === 'emulated' ? findRunningProgram() : undefined;
-  if (program === undefined) return [{ play: (run) => playRun(requestOf(run), signal), close: () => {} }];
-  return Array.from({ length: Math.min(runs, jobs) }, () => processPlayer(program, requestOf));
+  if (program === undefined) return [{ execute: (run) => executeSweepRun(requestOf(run), signal), close: () => {} }];
+  return Array.from({ length: Math.min(runs, jobs) }, () => createProcessExecutor(program, requestOf));
 }
 
 /** Ms between two lines in the log of a scheduler. */
@@ -255,7 +255,7 @@ export async function merge(path: string, io: Io): Promise<void> {
 
 /** Writes the tables and the page of these runs into their directory, and prints the medians. */
 async function writeTables(directory: SweepDirectory, finished: FinishedRuns, io: Io): Promise<void> {
-  const results = resultsOf(directory.sweep, finished);
+  const results = collectSweepResults(directory.sweep, finished);
   const medians = mediansOf(results);
   const path = directory.write('runs.csv', runsCsv(results));
   directory.write('medians.csv', mediansCsv(medians));
@@ -289,7 +289,7 @@ const MOST_ROWS = 40;
 function formatMedians(sweep: SweepMedians): string {
   const { parameters, combinations } = sweep;
   const shown = { ...SHOWN, ...Object.fromEntries(sweep.recorded.map(({ column }) => [column, column])) };
-  const measures = shownMeasures(sweep).filter(({ column }) => shown[column] !== undefined);
+  const measures = selectDisplayedMetrics(sweep).filter(({ column }) => shown[column] !== undefined);
   const heads = [
     ...parameters.map(({ name }) => name),
     'runs',
@@ -322,7 +322,7 @@ function formatSweepRun(
 ): string {
   return formatRunCommand(files[0]?.path ?? '-', seed, {
     engine,
-    set: changesOf(parameters, values).map(formatOverride),
+    set: toFileOverrides(parameters, values).map(formatOverride),
   });
 }
 
@@ -374,7 +374,7 @@ async function readScenarios(
         progress.show(
           `validated ${formatNumber(scenarios.length)} of ${formatNumber(combinations.length)} combinations`,
         );
-      const scenario = await parseScenario(source, changesOf(parameters, values), io);
+      const scenario = await parseScenario(source, toFileOverrides(parameters, values), io);
       await checkPlayable(scenario, flags);
       scenarios.push(scenario);
     }
@@ -387,8 +387,8 @@ async function readScenarios(
 
 function chooseRuns({ runs, until }: SweepFlags): number {
   if (until === undefined) return runs ?? DEFAULT_RUNS;
-  if (runs !== undefined && runs < LEAST_RUNS)
-    throw new UsageError(`--until requires at least ${LEAST_RUNS} runs per combination; increase or omit --runs`);
+  if (runs !== undefined && runs < MIN_RUNS)
+    throw new UsageError(`--until requires at least ${MIN_RUNS} runs per combination; increase or omit --runs`);
   return runs ?? DEFAULT_RUNS_UNTIL;
 }
 

@@ -42,7 +42,7 @@ export function coverageComparison(curves: readonly CoverageCurve[], lowerBound:
 }
 
 /** Renders a custom metric over the duration of a run. */
-export function measureChart(name: string, curve: CoverageCurve): string {
+export function customMetricChart(name: string, curve: CoverageCurve): string {
   return renderChart(`${name} over time`, {
     x: { label: 's', domain: [0, curve.times.at(-1) || 1], tickFormat: (ms: number) => formatNumber(ms / 1_000) },
     y: valueAxis(name, curve.mean, [...(curve.low ?? []), ...(curve.high ?? [])]),

@@ -10,8 +10,8 @@ import {
 } from 'd3-force';
 import { type HierarchyPointLink, type HierarchyPointNode, stratify, tree } from 'd3-hierarchy';
 import { formatNumber } from '../../../core/format.js';
-import { coordinate, escapeMarkup, svgPicture } from '../format.js';
-import { LabelPlacer, placesAround } from './labels.js';
+import { escapeMarkup, formatCoordinate, wrapInSvg } from '../format.js';
+import { LabelPlacer, positionsAround } from './labels.js';
 
 /** The delivery of a rumor to a node. `from` is undefined for the node that published it. */
 export interface Infection {
@@ -22,21 +22,21 @@ export interface Infection {
 }
 
 /** Maximum number of nodes in a propagation tree. Larger trees are unreadable at this size. */
-export const MOST_INFECTIONS = 3_000;
+export const MAX_TREE_NODES = 3_000;
 /** Width and height of a diagram. */
-const SIDE = 720;
+const SIZE_PX = 720;
 /** Node names are drawn only in diagrams with at most this many nodes. */
-const NAMED = 60;
+const MAX_LABELED_NODES = 60;
 
 /** A tree node in polar coordinates: `x` is the angle from the top in radians, and `y` is the radius in pixels. */
-type PlacedNode = HierarchyPointNode<Infection>;
+type TreePoint = HierarchyPointNode<Infection>;
 
 /**
  * Lays out a propagation tree radially, with the origin at the center and one ring per hop.
  *
  * @throws Error if the deliveries do not form a tree.
  */
-export function placeInfections(infections: readonly Infection[], radius: number): PlacedNode {
+export function layOutInfectionTree(infections: readonly Infection[], radius: number): TreePoint {
   const root = stratify<Infection>()
     .id(({ node }) => node)
     .parentId(({ from }) => from)([...infections]);
@@ -46,14 +46,14 @@ export function placeInfections(infections: readonly Infection[], radius: number
 }
 
 /** Renders the propagation tree of a rumor as SVG. Nodes that received the rumor later are paler. */
-export function infectionTree(infections: readonly Infection[]): string {
-  const radius = SIDE / 2 - 46;
-  const placed = placeInfections(infections, radius);
+export function renderInfectionTree(infections: readonly Infection[]): string {
+  const radius = SIZE_PX / 2 - 46;
+  const placed = layOutInfectionTree(infections, radius);
   const last = infections.reduce((latest, { at: time }) => Math.max(latest, time), 1);
   const dots = placed.descendants().map((node) => toDot(node, last));
-  return picture(
+  return renderDiagram(
     'Propagation tree of the rumor',
-    rings(placed.height, radius),
+    renderRings(placed.height, radius),
     linkPaths(placed.links()).join(''),
     dots,
   );
@@ -66,26 +66,34 @@ interface Dot {
   readonly y: number;
   readonly radius: number;
   /** SVG attributes that style the circle. */
-  readonly look: string;
-  readonly words: string;
+  readonly attributes: string;
+  readonly tooltip: string;
 }
 
 /** Renders dots and links on top of the `background` markup. `links` is SVG path data. */
-function picture(about: string, ground: string, links: string, dots: readonly Dot[]): string {
-  const placer = new LabelPlacer({ left: -SIDE / 2, right: SIDE / 2, top: -SIDE / 2, bottom: SIDE / 2 });
-  const circles = dots.map(({ x, y, radius, look, words }) => {
-    const place = `cx="${coordinate(x)}" cy="${coordinate(y)}" r="${radius}"`;
+function renderDiagram(description: string, background: string, links: string, dots: readonly Dot[]): string {
+  const placer = new LabelPlacer({ left: -SIZE_PX / 2, right: SIZE_PX / 2, top: -SIZE_PX / 2, bottom: SIZE_PX / 2 });
+  const circles = dots.map(({ x, y, radius, attributes: look, tooltip: words }) => {
+    const place = `cx="${formatCoordinate(x)}" cy="${formatCoordinate(y)}" r="${radius}"`;
     return `<circle ${look} ${place}><title>${escapeMarkup(words)}</title></circle>`;
   });
-  const names = dots.length > NAMED ? [] : dots.map(({ name, x, y }) => placer.place(name, 'tick', placesAround(x, y)));
-  const content = `${ground}<path class="way" d="${links}"/>${circles.join('')}${names.join('')}`;
-  return svgPicture(SIDE, SIDE, about, `<g transform="translate(${SIDE / 2} ${SIDE / 2})">${content}</g>`);
+  const names =
+    dots.length > MAX_LABELED_NODES
+      ? []
+      : dots.map(({ name, x, y }) => placer.place(name, 'tick', positionsAround(x, y)));
+  const content = `${background}<path class="way" d="${links}"/>${circles.join('')}${names.join('')}`;
+  return wrapInSvg(
+    SIZE_PX,
+    SIZE_PX,
+    description,
+    `<g transform="translate(${SIZE_PX / 2} ${SIZE_PX / 2})">${content}</g>`,
+  );
 }
 
-function rings(hops: number, radius: number): string {
+function renderRings(hops: number, radius: number): string {
   return Array.from(
     { length: hops },
-    (_, hop) => `<circle class="ring" r="${coordinate((radius * (hop + 1)) / hops)}"/>`,
+    (_, hop) => `<circle class="ring" r="${formatCoordinate((radius * (hop + 1)) / hops)}"/>`,
   ).join('');
 }
 
@@ -99,21 +107,21 @@ export function linkPaths(links: readonly HierarchyPointLink<Infection>[]): stri
 }
 
 function pointAt(angle: number, radius: number): string {
-  return `${coordinate(radius * Math.sin(angle))},${coordinate(-radius * Math.cos(angle))}`;
+  return `${formatCoordinate(radius * Math.sin(angle))},${formatCoordinate(-radius * Math.cos(angle))}`;
 }
 
-function toDot({ data, depth, x: angle, y: distance }: PlacedNode, last: number): Dot {
+function toDot({ data, depth, x: angle, y: distance }: TreePoint, last: number): Dot {
   const words =
     data.from === undefined
       ? `${data.node}: origin`
       : `${data.node}: received from ${data.from} after ${formatNumber(data.at)} ms, hop ${depth}`;
-  const look = `class="${depth === 0 ? 'source' : 'node'}" style="--age:${coordinate((1 - data.at / last) * 100)}%"`;
+  const look = `class="${depth === 0 ? 'source' : 'node'}" style="--age:${formatCoordinate((1 - data.at / last) * 100)}%"`;
   const [x, y] = [distance * Math.sin(angle), -distance * Math.cos(angle)];
-  return { name: data.node, x, y, radius: depth === 0 ? 6 : 3.5, look, words };
+  return { name: data.node, x, y, radius: depth === 0 ? 6 : 3.5, attributes: look, tooltip: words };
 }
 
 /** A node on the network map. */
-export interface MapNode {
+export interface MapVertex {
   readonly name: string;
   /**
    * Highest latency with which the node received a rumor, in milliseconds. Undefined if the node is missing a rumor or
@@ -122,40 +130,41 @@ export interface MapNode {
   readonly reached: number | undefined;
 }
 
-interface Placed extends SimulationNodeDatum, MapNode {}
+interface PositionedVertex extends SimulationNodeDatum, MapVertex {}
 
 /** Maximum number of nodes on a map. Larger maps are slow to lay out and unreadable. */
-export const MOST_MAPPED = 400;
-const STEPS = 300;
+export const MAX_MAP_NODES = 400;
+const LAYOUT_ITERATIONS = 300;
 /** Space between the outermost nodes and the edge of the map. */
-const EDGE = 30;
+const MAP_MARGIN_PX = 30;
 
 /** Renders a network as SVG with a deterministic force-directed layout. Nodes are colored by delivery latency. */
-export function networkMap(nodes: readonly MapNode[], links: readonly (readonly [number, number])[]): string {
+export function renderNetworkMap(nodes: readonly MapVertex[], links: readonly (readonly [number, number])[]): string {
   const placed = layOut(nodes, links);
   const last = nodes.reduce((latest, { reached }) => Math.max(latest, reached ?? 0), 1);
-  const place = (at: number): string => `${coordinate(placed[at]?.x ?? 0)},${coordinate(placed[at]?.y ?? 0)}`;
+  const place = (at: number): string =>
+    `${formatCoordinate(placed[at]?.x ?? 0)},${formatCoordinate(placed[at]?.y ?? 0)}`;
   const lines = links.map(([a, b]) => `M${place(a)}L${place(b)}`).join('');
   const dots = placed.map(({ name, reached, x = 0, y = 0 }): Dot => {
     const words = reached === undefined ? `${name}: not reached` : `${name}: reached after ${formatNumber(reached)} ms`;
     const look =
       reached === undefined
         ? 'class="missed"'
-        : `class="node" style="--age:${coordinate((1 - reached / last) * 100)}%"`;
-    return { name, x, y, radius: 5, look, words };
+        : `class="node" style="--age:${formatCoordinate((1 - reached / last) * 100)}%"`;
+    return { name, x, y, radius: 5, attributes: look, tooltip: words };
   });
-  return picture('Network map with nodes colored by delivery time', '', lines, dots);
+  return renderDiagram('Network map with nodes colored by delivery time', '', lines, dots);
 }
 
 /** Runs the force simulation and scales the resulting positions to fit the diagram. */
-function layOut(nodes: readonly MapNode[], links: readonly (readonly [number, number])[]): Placed[] {
-  const placed: Placed[] = nodes.map((node) => ({ ...node }));
-  const ties: SimulationLinkDatum<Placed>[] = links.map(([source, target]) => ({ source, target }));
+function layOut(nodes: readonly MapVertex[], links: readonly (readonly [number, number])[]): PositionedVertex[] {
+  const placed: PositionedVertex[] = nodes.map((node) => ({ ...node }));
+  const edges: SimulationLinkDatum<PositionedVertex>[] = links.map(([source, target]) => ({ source, target }));
   const simulation = forceSimulation(placed)
     .force('charge', forceManyBody().strength(-60))
-    .force('links', forceLink(ties).distance(30));
-  simulation.force('center', forceCenter(0, 0)).stop().tick(STEPS);
-  const reach = placed.reduce((most, { x = 0, y = 0 }) => Math.max(most, Math.abs(x), Math.abs(y)), 1);
-  const scale = (SIDE / 2 - EDGE) / reach;
+    .force('links', forceLink(edges).distance(30));
+  simulation.force('center', forceCenter(0, 0)).stop().tick(LAYOUT_ITERATIONS);
+  const extent = placed.reduce((max, { x = 0, y = 0 }) => Math.max(max, Math.abs(x), Math.abs(y)), 1);
+  const scale = (SIZE_PX / 2 - MAP_MARGIN_PX) / extent;
   return placed.map((node) => ({ ...node, x: (node.x ?? 0) * scale, y: (node.y ?? 0) * scale }));
 }

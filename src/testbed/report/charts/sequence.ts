@@ -14,18 +14,18 @@ export interface SequenceStep {
   readonly look?: 'given' | 'lost' | 'wrong' | 'correct' | undefined;
 }
 
-export interface Sequence {
+export interface SequenceDiagram {
   readonly about: string;
   readonly nodes: readonly string[];
   readonly steps: readonly SequenceStep[];
 }
 
 /** Minimum distance between two lifelines. */
-const BETWEEN = 210;
-const MARGIN = 80;
-const TOP = 62;
-const STEP = 40;
-const LETTER = 7.5;
+const MIN_LIFELINE_SPACING_PX = 210;
+const MIN_MARGIN_PX = 80;
+const HEADER_HEIGHT_PX = 62;
+const STEP_HEIGHT_PX = 40;
+const CHARACTER_WIDTH_PX = 7.5;
 
 const STYLE = `<style>
 rect { fill: #fff; stroke: #c9d3dd }
@@ -54,25 +54,28 @@ text { fill: #1b2733; text-anchor: middle }
 </style>`;
 
 /** Renders a sequence diagram as a standalone SVG document that supports light and dark color schemes. */
-export function sequencePicture({ about, nodes, steps }: Sequence): string {
-  const widest = (isMeant: (step: SequenceStep) => boolean): number =>
-    Math.max(0, ...steps.filter(isMeant).map(({ text }) => text.length * LETTER + 16));
+export function renderSequenceDiagram({ about, nodes, steps }: SequenceDiagram): string {
+  const widest = (matches: (step: SequenceStep) => boolean): number =>
+    Math.max(0, ...steps.filter(matches).map(({ text }) => text.length * CHARACTER_WIDTH_PX + 16));
   const isAtEdge = ({ from }: SequenceStep): boolean => from === nodes[0] || from === nodes.at(-1);
-  const margin = Math.max(MARGIN, widest((step) => step.to === undefined && isAtEdge(step)) / 2 + 8);
-  const between = Math.max(
-    BETWEEN,
+  const margin = Math.max(MIN_MARGIN_PX, widest((step) => step.to === undefined && isAtEdge(step)) / 2 + 8);
+  const spacing = Math.max(
+    MIN_LIFELINE_SPACING_PX,
     widest(({ to }) => to !== undefined),
   );
-  const [width, height] = [2 * margin + (nodes.length - 1) * between, TOP + steps.length * STEP + 16];
-  const x = (node: string): number => margin + nodes.indexOf(node) * between;
-  const lives = nodes.map(
+  const [width, height] = [
+    2 * margin + (nodes.length - 1) * spacing,
+    HEADER_HEIGHT_PX + steps.length * STEP_HEIGHT_PX + 16,
+  ];
+  const x = (node: string): number => margin + nodes.indexOf(node) * spacing;
+  const lifelines = nodes.map(
     (node) =>
       `<text class="name" x="${x(node)}" y="28">${escapeMarkup(node)}</text><line class="life" x1="${x(node)}" x2="${x(node)}" y1="38" y2="${height - 12}"/>`,
   );
   const drawn = steps.map((step, at) => {
     const { from, to, text, look } = step;
-    const y = TOP + at * STEP + 14;
-    const markup = to === undefined ? note(x(from), y, text) : arrow([x(from), x(to)], between, y, step);
+    const y = HEADER_HEIGHT_PX + at * STEP_HEIGHT_PX + 14;
+    const markup = to === undefined ? renderNote(x(from), y, text) : renderArrow([x(from), x(to)], spacing, y, step);
     return look === 'wrong' || look === 'correct' ? `<g class="${look}">${markup}</g>` : markup;
   });
   const head = `<svg xmlns="http://www.w3.org/2000/svg" width="${width}" height="${height}" viewBox="0 0 ${width} ${height}"`;
@@ -80,29 +83,29 @@ export function sequencePicture({ about, nodes, steps }: Sequence): string {
 <title>${escapeMarkup(about)}</title>
 ${STYLE}
 <rect x="0.5" y="0.5" width="${width - 1}" height="${height - 1}" rx="8"/>
-${[...lives, ...drawn].join('\n')}
+${[...lifelines, ...drawn].join('\n')}
 </svg>
 `;
 }
 
-function note(x: number, y: number, text: string): string {
-  const width = text.length * LETTER + 16;
+function renderNote(x: number, y: number, text: string): string {
+  const width = text.length * CHARACTER_WIDTH_PX + 16;
   return `<rect class="note" x="${x - width / 2}" y="${y - 17}" width="${width}" height="24" rx="4"/><text x="${x}" y="${y}">${escapeMarkup(text)}</text>`;
 }
 
 /** Renders a labeled arrow between two x coordinates. `spacing` is the distance between lifelines, in pixels. */
-function arrow(
+function renderArrow(
   [from, to]: readonly [number, number],
-  between: number,
+  spacing: number,
   y: number,
   { text, look }: SequenceStep,
 ): string {
   const isLost = look === 'lost';
-  const way = Math.sign(to - from);
-  const end = isLost ? from + (to - from) * 0.75 : to - way * 8;
+  const direction = Math.sign(to - from);
+  const end = isLost ? from + (to - from) * 0.75 : to - direction * 8;
   const tip = isLost
     ? `<path class="lost" d="M${end - 6},${y - 6}l12,12m0,-12l-12,12"/>`
-    : `<path class="head" d="M${to - way * 2},${y}l${-way * 10},-5v10z"/>`;
-  const middle = isLost ? (from + end) / 2 : to - (way * between) / 2;
+    : `<path class="head" d="M${to - direction * 2},${y}l${-direction * 10},-5v10z"/>`;
+  const middle = isLost ? (from + end) / 2 : to - (direction * spacing) / 2;
   return `<text x="${middle}" y="${y - 7}">${escapeMarkup(text)}</text><line class="way" x1="${from}" x2="${end}" y1="${y}" y2="${y}"/>${tip}`;
 }

@@ -2,20 +2,20 @@
 
 import { formatCount } from '../../../core/format.js';
 import { coverageComparison } from '../charts/coverage.js';
-import { infectionTree } from '../charts/graphs.js';
+import { renderInfectionTree } from '../charts/graphs.js';
 import { seriesClass } from '../charts/theme.js';
-import { type ComparisonRow, compareStrategies, curveEnd, formatMeasure, type StrategyRuns } from '../comparison.js';
+import { type ComparisonRow, compareStrategies, curveEnd, formatMetric, type StrategyRuns } from '../comparison.js';
 import { escapeMarkup } from '../format.js';
-import { type Provenance, provenanceInWords } from '../provenance.js';
-import { hasOnlyMeasures, outcomeOf, remarksOnOrder } from '../results.js';
+import { formatProvenance, type Provenance } from '../provenance.js';
+import { deliveryOrderNotes, hasOnlyCustomMetrics, outcomeOf } from '../results.js';
 import { htmlPage, provenanceMarkup, type Section } from './page.js';
 import {
   assertionsSection,
-  curveOver,
+  customMetricsSection,
   filesSection,
   graphSection,
   machineSection,
-  recordedSection,
+  meanCoverageCurve,
   requirementsSection,
   runsSection,
 } from './sections.js';
@@ -26,8 +26,8 @@ type Strategies = readonly [StrategyRuns, ...StrategyRuns[]];
 export function comparisonPage(strategies: Strategies, provenance: Provenance): string {
   const [first] = strategies;
   const sections = [
-    measuresSection(strategies),
-    strategies.every(hasOnlyMeasures) ? undefined : coverageSection(strategies),
+    metricsSection(strategies),
+    strategies.every(hasOnlyCustomMetrics) ? undefined : coverageSection(strategies),
     infectionSection(strategies),
     ...strategies.flatMap(resultSections),
     graphSection(first),
@@ -35,7 +35,7 @@ export function comparisonPage(strategies: Strategies, provenance: Provenance): 
   ];
   return htmlPage(
     first.scenario.name,
-    leadMarkup(strategies) + provenanceMarkup(provenanceInWords(provenance)),
+    leadMarkup(strategies) + provenanceMarkup(formatProvenance(provenance)),
     sections,
   );
 }
@@ -43,19 +43,19 @@ export function comparisonPage(strategies: Strategies, provenance: Provenance): 
 function leadMarkup(strategies: Strategies): string {
   const [{ runs }] = strategies;
   const { nodes, rumors, engine } = runs[0].report;
-  const facts = `${formatCount(nodes, 'node')}, ${formatCount(rumors, 'rumor')}, ${engine} engine. ${formatCount(runs.length, 'run')} per dissemination strategy, using the same ${runs.length === 1 ? 'seed' : 'seeds'}.`;
-  return `${strategies.map(outcomeMarkup).join('')}<p>${facts}</p>`;
+  const overview = `${formatCount(nodes, 'node')}, ${formatCount(rumors, 'rumor')}, ${engine} engine. ${formatCount(runs.length, 'run')} per dissemination strategy, using the same ${runs.length === 1 ? 'seed' : 'seeds'}.`;
+  return `${strategies.map(outcomeMarkup).join('')}<p>${overview}</p>`;
 }
 
 function outcomeMarkup({ title, passRate, runs }: StrategyRuns): string {
   const outcome = outcomeOf(passRate);
-  const remarks = remarksOnOrder(runs).map((remark) => `<p>${remark}</p>`);
+  const remarks = deliveryOrderNotes(runs).map((remark) => `<p>${remark}</p>`);
   return `<p class="outcome ${outcome === 'PASS' ? 'kept' : 'broken'}">${escapeMarkup(title)}: ${outcome}</p>${remarks.join('')}`;
 }
 
-function measuresSection(strategies: Strategies): Section {
-  const heads = strategies.map((strategy, place) => `<th scope="col">${keyMarkup(strategy, place)}</th>`).join('');
-  const rows = compareStrategies(strategies).map(measureMarkup).join('');
+function metricsSection(strategies: Strategies): Section {
+  const headers = strategies.map((strategy, index) => `<th scope="col">${legendMarkup(strategy, index)}</th>`).join('');
+  const rows = compareStrategies(strategies).map(metricRowMarkup).join('');
   const several =
     strategies[0].runs.length > 1
       ? ' Each cell shows the median across runs, with the 10th to 90th percentile range below it.'
@@ -63,38 +63,38 @@ function measuresSection(strategies: Strategies): Section {
   return {
     heading: 'Time and cost',
     caption: `Lower is better for all metrics. ✓ marks the best value.${several}`,
-    content: `<div class="scroll" tabindex="0"><table><thead><tr><th></th>${heads}<th scope="col">lower bound</th></tr></thead><tbody>${rows}</tbody></table></div>`,
+    content: `<div class="scroll" tabindex="0"><table><thead><tr><th></th>${headers}<th scope="col">lower bound</th></tr></thead><tbody>${rows}</tbody></table></div>`,
   };
 }
 
-function keyMarkup({ title }: StrategyRuns, place: number): string {
-  return `<span class="${seriesClass(place)} key">${escapeMarkup(title)}</span>`;
+function legendMarkup({ title }: StrategyRuns, index: number): string {
+  return `<span class="${seriesClass(index)} key">${escapeMarkup(title)}</span>`;
 }
 
 /** Width of the longest bar. The width is absolute so that bars are comparable across columns of different widths. */
-const LONGEST_BAR = 7;
+const MAX_BAR_WIDTH_REM = 7;
 
 /** Renders the table row of one metric, with a bar per strategy. Bars are scaled relative to the largest median. */
-function measureMarkup({ measure, values, bound }: ComparisonRow): string {
-  const most = Math.max(...values.map(({ over: { median } }) => (Number.isFinite(median) ? median : 0)));
-  const cells = values.map(({ over, text, isBest }, place) => {
+function metricRowMarkup({ measure, values, bound }: ComparisonRow): string {
+  const max = Math.max(...values.map(({ distribution: { median } }) => (Number.isFinite(median) ? median : 0)));
+  const cells = values.map(({ distribution: over, text, isBest }, index) => {
     const range =
       over.p10 === over.p90
         ? ''
-        : `<span class="quiet">${formatMeasure(measure, over.p10)} to ${formatMeasure(measure, over.p90)}</span>`;
-    const share = Number.isFinite(over.median) ? over.median / (most || 1) : 1;
-    const bar = `<span class="${seriesClass(place)} amount" style="width:${(LONGEST_BAR * share).toFixed(2)}rem"></span>`;
+        : `<span class="quiet">${formatMetric(measure, over.p10)} to ${formatMetric(measure, over.p90)}</span>`;
+    const fraction = Number.isFinite(over.median) ? over.median / (max || 1) : 1;
+    const bar = `<span class="${seriesClass(index)} amount" style="width:${(MAX_BAR_WIDTH_REM * fraction).toFixed(2)}rem"></span>`;
     return `<td><span${isBest ? ' class="best"' : ''}>${text}</span>${bar}${range}</td>`;
   });
-  const last = bound === undefined ? '' : formatMeasure(measure, bound);
+  const last = bound === undefined ? '' : formatMetric(measure, bound);
   return `<tr><td>${measure.name}</td>${cells.join('')}<td class="bound">${last}</td></tr>`;
 }
 
 function coverageSection(strategies: Strategies): Section {
   const end = curveEnd(strategies);
-  const curves = strategies.map(({ runs }) => curveOver(runs, end));
+  const curves = strategies.map(({ runs }) => meanCoverageCurve(runs, end));
   const [{ runs, summary }] = strategies;
-  const keys = strategies.map(keyMarkup).join(' &ensp; ');
+  const keys = strategies.map(legendMarkup).join(' &ensp; ');
   const band = runs.length > 1 ? ' Lines show the mean across runs, and bands show the 10th to 90th percentiles.' : '';
   return {
     heading: 'Coverage',
@@ -105,11 +105,11 @@ function coverageSection(strategies: Strategies): Section {
 
 /** Renders each strategy's propagation tree of the first rumor, which has the same origin under every strategy. */
 function infectionSection(strategies: Strategies): Section | undefined {
-  const trees = strategies.flatMap((strategy, place) => {
+  const trees = strategies.flatMap((strategy, index) => {
     const infection = strategy.chartData?.infection;
     return infection === undefined
       ? []
-      : [`<figure>${keyMarkup(strategy, place)}${infectionTree(infection.tree)}</figure>`];
+      : [`<figure>${legendMarkup(strategy, index)}${renderInfectionTree(infection.tree)}</figure>`];
   });
   if (trees.length === 0) return undefined;
   const caption =
@@ -119,7 +119,7 @@ function infectionSection(strategies: Strategies): Section | undefined {
 
 /** Returns the sections of one strategy's own results, with the strategy's name appended to each heading. */
 function resultSections(strategy: StrategyRuns): Section[] {
-  return [recordedSection, assertionsSection, requirementsSection, machineSection, runsSection].flatMap((make) => {
+  return [customMetricsSection, assertionsSection, requirementsSection, machineSection, runsSection].flatMap((make) => {
     const section = make(strategy);
     return section === undefined ? [] : [{ ...section, heading: `${section.heading}: ${strategy.title}` }];
   });

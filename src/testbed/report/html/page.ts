@@ -36,20 +36,20 @@ export function provenanceMarkup(provenance: string): string {
 
 /** Renders a table of plain-text cells. `bounds` is an optional highlighted last row that contains lower bounds. */
 export function htmlTable(
-  heads: readonly string[],
+  headers: readonly string[],
   rows: readonly (readonly string[])[],
   bounds?: readonly string[],
 ): string {
   const cells = (texts: readonly string[]): string => texts.map((text) => `<td>${escapeMarkup(text)}</td>`).join('');
-  const head = `<tr>${heads.map((text) => `<th scope="col">${escapeMarkup(text)}</th>`).join('')}</tr>`;
+  const head = `<tr>${headers.map((text) => `<th scope="col">${escapeMarkup(text)}</th>`).join('')}</tr>`;
   const last = bounds === undefined ? '' : `<tr class="bound">${cells(bounds)}</tr>`;
   const body = rows.map((row) => `<tr>${cells(row)}</tr>`).join('') + last;
   return `<div class="scroll" tabindex="0"><table><thead>${head}</thead><tbody>${body}</tbody></table></div>`;
 }
 
 /** Renders the HTML report for a scenario whose external programs failed to build or start. */
-export function unstartedPage({ name }: Scenario, why: string): string {
-  return htmlPage(`${name}: FAIL`, `<pre>${escapeMarkup(why)}</pre>`, []);
+export function startupFailurePage({ name }: Scenario, reason: string): string {
+  return htmlPage(`${name}: FAIL`, `<pre>${escapeMarkup(reason)}</pre>`, []);
 }
 
 /** Style sheet for reports and their charts. It supports light and dark color schemes and printing. */
@@ -109,12 +109,14 @@ interface Column {
 /** Renders a table with a filter field. Clicking a heading sorts by that column; clicking again reverses the order. */
 export function sortableTable(columns: readonly Column[], rows: readonly SortableRow[]): string {
   const head = columns
-    .map(({ name, isText }) => `<th scope="col"${look(isText)}><button>${escapeMarkup(name)}</button></th>`)
+    .map(
+      ({ name, isText }) => `<th scope="col"${alignmentAttribute(isText)}><button>${escapeMarkup(name)}</button></th>`,
+    )
     .join('');
   const body = rows.map(({ cells, keywords }) => {
     const markup = cells.map(({ text, value, markup: own = escapeMarkup(text) }, at) => {
       const sortedBy = value === undefined ? '' : ` data-value="${value}"`;
-      return `<td${look(columns[at]?.isText)}${sortedBy}>${own}</td>`;
+      return `<td${alignmentAttribute(columns[at]?.isText)}${sortedBy}>${own}</td>`;
     });
     return `<tr data-keywords="${escapeMarkup(keywords)}">${markup.join('')}</tr>`;
   });
@@ -122,7 +124,7 @@ export function sortableTable(columns: readonly Column[], rows: readonly Sortabl
   return `<div class="class">${field}<table><thead><tr>${head}</tr></thead><tbody>${body.join('')}</tbody></table></div><script>${SCRIPT}</script>`;
 }
 
-function look(isText: boolean | undefined): string {
+function alignmentAttribute(isText: boolean | undefined): string {
   return isText === true ? ' class="text"' : '';
 }
 

@@ -9,34 +9,34 @@ import { notesOf } from '../../scenario/strategy.js';
 import type { Measure } from '../../scenario/topology/measures.js';
 import { TRAFFIC_REQUIREMENTS, type TrafficRequirement } from '../../scenario/traffic-requirements.js';
 import { barChart, histogramChart } from '../charts/bars.js';
-import { type ChartEvent, type CoverageCurve, coverageChart, measureChart } from '../charts/coverage.js';
-import { infectionTree, networkMap } from '../charts/graphs.js';
+import { type ChartEvent, type CoverageCurve, coverageChart, customMetricChart } from '../charts/coverage.js';
+import { renderInfectionTree, renderNetworkMap } from '../charts/graphs.js';
 import type { StrategyRuns } from '../comparison.js';
 import { escapeMarkup, formatValue } from '../format.js';
-import { type Provenance, provenanceInWords, type SourceFile } from '../provenance.js';
+import { formatProvenance, type Provenance, type SourceFile } from '../provenance.js';
 import {
   curveOf,
-  hasOnlyMeasures,
+  customMetricCurve,
+  customMetricTable,
+  deliveryOrderNotes,
+  hasOnlyCustomMetrics,
   meanOf,
-  measureCurve,
-  measureTable,
   outcomeOf,
   type Reports,
-  remarksOnOrder,
   trafficPerDelivery,
 } from '../results.js';
 import { htmlPage, htmlTable, provenanceMarkup, type Section } from './page.js';
 
 /** Maximum number of failure reasons listed at the top of the page. */
-const MOST_REASONS = 20;
+const MAX_LISTED_REASONS = 20;
 
 /** Renders the report of one or more runs as a self-contained HTML page. */
 export function reportPage(strategy: StrategyRuns, provenance: Provenance): string {
   const sections = [
     assertionsSection,
     requirementsSection,
-    recordedSection,
-    ...(hasOnlyMeasures(strategy) ? [] : [coverageSection, trafficSection]),
+    customMetricsSection,
+    ...(hasOnlyCustomMetrics(strategy) ? [] : [coverageSection, trafficSection]),
     loadSection,
     hopsSection,
     infectionSection,
@@ -45,14 +45,16 @@ export function reportPage(strategy: StrategyRuns, provenance: Provenance): stri
     machineSection,
     runsSection,
   ].map((make) => make(strategy));
-  const lead = leadMarkup(strategy) + provenanceMarkup(provenanceInWords(provenance));
+  const lead = leadMarkup(strategy) + provenanceMarkup(formatProvenance(provenance));
   return htmlPage(strategy.scenario.name, lead, [...sections, filesSection(strategy, provenance)]);
 }
 
 function leadMarkup(strategy: StrategyRuns): string {
   const { nodes, rumors, deliveries, engine } = strategy.runs[0].report;
-  const facts = `${formatCount(nodes, 'node')}, ${formatCount(rumors, 'rumor')}, ${formatNumber(deliveries)} deliveries, ${engine} engine.`;
-  return outcomeMarkup(strategy) + [facts, ...remarksOnOrder(strategy.runs)].map((line) => `<p>${line}</p>`).join('');
+  const overview = `${formatCount(nodes, 'node')}, ${formatCount(rumors, 'rumor')}, ${formatNumber(deliveries)} deliveries, ${engine} engine.`;
+  return (
+    outcomeMarkup(strategy) + [overview, ...deliveryOrderNotes(strategy.runs)].map((line) => `<p>${line}</p>`).join('')
+  );
 }
 
 /**
@@ -60,29 +62,29 @@ function leadMarkup(strategy: StrategyRuns): string {
  */
 function outcomeMarkup({ runs, passRate }: StrategyRuns): string {
   const { assertionResults, result } = runs[0];
-  const isJudged =
+  const wasChecked =
     assertionResults.length > 0 || result.reasons.length > 0 || Object.keys(result.checkCounts).length > 0;
-  if (!isJudged) return '';
+  if (!wasChecked) return '';
   const all = formatCount(runs.length, 'run');
-  const words = {
+  const messages = {
     PASS: `PASS: all assertions held in ${passRate.passed} of ${all}.`,
     FAIL: `FAIL: ${passRate.failed} of ${all} failed${passRate.invalid === 0 ? '' : ` (${passRate.invalid} more INVALID)`}.`,
     INVALID: `INVALID: ${passRate.invalid} of ${all} failed while the machine was overloaded, so the result is unreliable.`,
   } as const;
   const outcome = outcomeOf(passRate);
-  const reasons = runs.flatMap((run) => run.result.reasons).slice(0, MOST_REASONS);
+  const reasons = runs.flatMap((run) => run.result.reasons).slice(0, MAX_LISTED_REASONS);
   const list =
     reasons.length === 0 ? '' : `<ul>${reasons.map((reason) => `<li>${escapeMarkup(reason)}</li>`).join('')}</ul>`;
   const remark = result.remark === undefined ? '' : ` Note: ${escapeMarkup(result.remark)}.`;
-  return `<p class="outcome ${outcome === 'PASS' ? 'kept' : 'broken'}">${words[outcome]}${remark}</p>${list}`;
+  return `<p class="outcome ${outcome === 'PASS' ? 'kept' : 'broken'}">${messages[outcome]}${remark}</p>${list}`;
 }
 
 export function assertionsSection({ runs }: StrategyRuns): Section | undefined {
   const [first] = runs;
   if (first.assertionResults.length === 0) return undefined;
   const rows = first.assertionResults.map(({ assertion, measured }, at) => {
-    const kept = runs.filter(({ assertionResults }) => assertionResults[at]?.passed === true).length;
-    return [assertion, kept === runs.length ? 'passed' : 'failed', `${kept} of ${runs.length}`, measured];
+    const passCount = runs.filter(({ assertionResults }) => assertionResults[at]?.passed === true).length;
+    return [assertion, passCount === runs.length ? 'passed' : 'failed', `${passCount} of ${runs.length}`, measured];
   });
   return {
     heading: 'Assertions',
@@ -108,7 +110,7 @@ export function requirementsSection({ runs }: StrategyRuns): Section | undefined
     ];
     return [id, TRAFFIC_REQUIREMENTS[id], formatNumber(times), violators.length === 0 ? 'none' : violators.join(', ')];
   });
-  const violations = results.flatMap((result) => result.violations).slice(0, MOST_SHOWN);
+  const violations = results.flatMap((result) => result.violations).slice(0, MAX_LISTED_VIOLATIONS);
   const content =
     htmlTable(['requirement', 'description', 'checks passed', 'violated by'], rows) +
     violations.map(violationMarkup).join('');
@@ -139,7 +141,7 @@ export function machineSection({ runs }: StrategyRuns): Section | undefined {
   return { heading: 'Machine', content: htmlTable(['', ''], rows), caption };
 }
 
-const MOST_SHOWN = 10;
+const MAX_LISTED_VIOLATIONS = 10;
 
 function violationMarkup(violation: Violation): string {
   const title = `${violation.requirement}: ${violation.node} ${violation.description}`;
@@ -147,19 +149,19 @@ function violationMarkup(violation: Violation): string {
 }
 
 /** Renders the custom metrics that the dissemination strategy recorded. */
-export function recordedSection({ runs }: StrategyRuns): Section | undefined {
-  const [heads = [], ...rows] = measureTable(runs);
+export function customMetricsSection({ runs }: StrategyRuns): Section | undefined {
+  const [headers = [], ...rows] = customMetricTable(runs);
   if (rows.length === 0) return undefined;
   const charts = rows.map(([name = '']) => {
-    const curve = measureCurve(runs, name);
-    const variance = measureChart(`variance of ${name}`, { times: curve.times, mean: curve.variance });
-    return `<figure>${measureChart(name, curve)}</figure><figure>${variance}</figure>`;
+    const curve = customMetricCurve(runs, name);
+    const variance = customMetricChart(`variance of ${name}`, { times: curve.times, mean: curve.variance });
+    return `<figure>${customMetricChart(name, curve)}</figure><figure>${variance}</figure>`;
   });
   const caption = `Mean and variance across nodes. The band shows the 10th to 90th percentiles.${runs.length > 1 ? ' Values are averaged over all runs.' : ''}`;
   return {
     heading: 'Custom metrics',
     caption,
-    content: `${charts.join('')}${htmlTable(heads, rows)}`,
+    content: `${charts.join('')}${htmlTable(headers, rows)}`,
   };
 }
 
@@ -175,7 +177,7 @@ function coverageSection({ runs }: StrategyRuns): Section {
   return {
     heading: 'Coverage',
     caption: `Fraction of nodes that have received a rumor, by time since publication, averaged over all rumors.${band}`,
-    content: `<figure>${coverageChart(curveOver(runs), bound, events)}</figure>${coverageTable(runs, bound)}`,
+    content: `<figure>${coverageChart(meanCoverageCurve(runs), bound, events)}</figure>${coverageTable(runs, bound)}`,
   };
 }
 
@@ -193,9 +195,9 @@ function coverageTable(runs: StrategyRuns['runs'], bound: number): string {
  *
  * @param end End of the curve, in milliseconds. Defaults to the highest delivery latency.
  */
-export function curveOver(runs: Reports, end?: number): CoverageCurve {
-  const { step, mean: shares, p10, p90 } = curveOf(runs, end);
-  const curve = { times: [0, ...shares.map((_, at) => (at + 1) * step)], mean: [0, ...shares] };
+export function meanCoverageCurve(runs: Reports, end?: number): CoverageCurve {
+  const { step, mean: fractions, p10, p90 } = curveOf(runs, end);
+  const curve = { times: [0, ...fractions.map((_, at) => (at + 1) * step)], mean: [0, ...fractions] };
   return runs.length === 1 ? curve : { ...curve, low: [0, ...p10], high: [0, ...p90] };
 }
 
@@ -232,7 +234,7 @@ function infectionSection({ chartData }: StrategyRuns): Section | undefined {
   if (chartData?.infection === undefined) return undefined;
   const { rumor, tree } = chartData.infection;
   const caption = `Propagation of rumor ${escapeMarkup(rumor)} in the first run. The origin is at the center, each ring is one hop, and paler nodes received the rumor later.`;
-  return { heading: 'Propagation tree', caption, content: `<figure>${infectionTree(tree)}</figure>` };
+  return { heading: 'Propagation tree', caption, content: `<figure>${renderInfectionTree(tree)}</figure>` };
 }
 
 function mapSection({ chartData }: StrategyRuns): Section | undefined {
@@ -242,7 +244,7 @@ function mapSection({ chartData }: StrategyRuns): Section | undefined {
   return {
     heading: 'Network',
     caption,
-    content: `<figure>${networkMap(chartData.map.nodes, chartData.map.links)}</figure>`,
+    content: `<figure>${renderNetworkMap(chartData.map.nodes, chartData.map.links)}</figure>`,
   };
 }
 
@@ -274,10 +276,10 @@ function formatMeasure({ value, isExact }: Measure, qualifier: string): string {
 
 export function runsSection({ runs: all }: StrategyRuns): Section | undefined {
   if (all.length === 1) return undefined;
-  const rows = all.map(({ report: { seed, coverage: shares, residue, perDelivery, maxHops }, result }) => [
+  const rows = all.map(({ report: { seed, coverage: fractions, residue, perDelivery, maxHops }, result }) => [
     String(seed),
     result.outcome,
-    formatValue(shares.at(-1)?.ms ?? Number.POSITIVE_INFINITY, ' ms'),
+    formatValue(fractions.at(-1)?.ms ?? Number.POSITIVE_INFINITY, ' ms'),
     formatPercent(residue),
     formatNumber(perDelivery.packets),
     formatValue(maxHops),

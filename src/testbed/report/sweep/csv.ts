@@ -2,9 +2,9 @@
 import { formatCsv, formatCsvNumber } from '../exports.js';
 import {
   type CombinationMedians,
+  customMetricColumns,
   type EstimatedMedian,
-  recordedMeasures,
-  SWEEP_MEASURES,
+  SWEEP_METRICS,
   type SweepCombination,
   type SweepMedians,
   type SweepParameter,
@@ -14,13 +14,13 @@ import {
 
 /** Formats runs.csv, which has one row per run, ordered by combination and then by seed. */
 export function runsCsv({ parameters, combinations }: SweepResults): string {
-  const columns = [...SWEEP_MEASURES, ...recordedMeasures(combinations)].map(({ column }) => column);
-  const heads = [...parameters.map(({ column }) => column), 'seed', 'outcome', 'failures', ...columns];
+  const columns = [...SWEEP_METRICS, ...customMetricColumns(combinations)].map(({ column }) => column);
+  const headers = [...parameters.map(({ column }) => column), 'seed', 'outcome', 'failures', ...columns];
   const rows = combinations.flatMap((combination) => {
     const cells = parameterCells(parameters, combination);
     return combination.runs.map((run) => [...cells, ...runCells(run, columns)]);
   });
-  return formatCsv([heads, ...rows]);
+  return formatCsv([headers, ...rows]);
 }
 
 /**
@@ -28,8 +28,8 @@ export function runsCsv({ parameters, combinations }: SweepResults): string {
  * columns for the confidence interval, and a `_mean` column.
  */
 export function mediansCsv({ parameters, combinations, recorded }: SweepMedians): string {
-  const columns = [...SWEEP_MEASURES, ...recorded].map(({ column }) => column);
-  const heads = [
+  const columns = [...SWEEP_METRICS, ...recorded].map(({ column }) => column);
+  const headers = [
     ...parameters.map(({ column }) => column),
     'runs',
     'passed',
@@ -37,7 +37,7 @@ export function mediansCsv({ parameters, combinations, recorded }: SweepMedians)
     ...columns.flatMap((column) => [column, `${column}_low`, `${column}_high`, `${column}_mean`]),
   ];
   return formatCsv([
-    heads,
+    headers,
     ...combinations.map((each) => [...parameterCells(parameters, each), ...medianCells(each, columns)]),
   ]);
 }
@@ -46,7 +46,7 @@ function parameterCells(
   parameters: readonly SweepParameter[],
   { values }: Pick<SweepCombination, 'values'>,
 ): readonly string[] {
-  return parameters.map(({ values: all, cells }, place) => cells[all.indexOf(values[place] as string)] as string);
+  return parameters.map(({ values: all, cells }, index) => cells[all.indexOf(values[index] as string)] as string);
 }
 
 function runCells({ seed, outcome, failures, metrics }: SweepRun, columns: readonly string[]): readonly string[] {
@@ -59,11 +59,11 @@ function runCells({ seed, outcome, failures, metrics }: SweepRun, columns: reado
 }
 
 function medianCells({ runs, rate, medians }: CombinationMedians, columns: readonly string[]): readonly string[] {
-  const shares =
+  const rates =
     rate.fraction === undefined ? [Number.NaN, Number.NaN, Number.NaN] : [rate.fraction, rate.low, rate.high];
   const estimates = columns.flatMap((column) => {
     const { value, mean, interval } = medians[column] as EstimatedMedian;
     return [value, interval?.low ?? Number.NaN, interval?.high ?? Number.NaN, mean];
   });
-  return [String(runs), String(rate.passed), ...[...shares, ...estimates].map(formatCsvNumber)];
+  return [String(runs), String(rate.passed), ...[...rates, ...estimates].map(formatCsvNumber)];
 }

@@ -4,19 +4,19 @@
 import type { Outcome } from '../../checker/result.js';
 import { mean, percentile } from '../../recording/statistics.js';
 import { formatValue } from '../format.js';
-import { type PassRate, passRateOf, type SummaryNumber } from '../results.js';
+import { type PassRate, passRateOf, type SummaryMetric } from '../results.js';
 
 /** A metric that a sweep reports as a table column and a chart. Lower values are better. */
-interface SweepMeasure {
+interface SweepMetric {
   /** CSV column name. The names of durations end in `_ms`. */
   readonly column: string;
   /** Human-readable name, without the unit. */
   readonly title: string;
-  readonly number: SummaryNumber;
+  readonly number: SummaryMetric;
 }
 
 /** The built-in sweep metrics, in column order. */
-export const SWEEP_MEASURES = [
+export const SWEEP_METRICS = [
   { column: 'time_to_50_ms', title: 'time to 50% coverage', number: 'timeTo50' },
   { column: 'time_to_95_ms', title: 'time to 95% coverage', number: 'timeTo95' },
   { column: 'time_to_100_ms', title: 'time to 100% coverage', number: 'timeTo100' },
@@ -45,32 +45,32 @@ export const SWEEP_MEASURES = [
     number: 'strategyBytesWithHeadersPerDelivery',
   },
   { column: 'max_packets_per_node', title: 'packets sent by the busiest node', number: 'maxPacketsPerNode' },
-] as const satisfies readonly SweepMeasure[];
+] as const satisfies readonly SweepMetric[];
 
-type MeasureColumn = (typeof SWEEP_MEASURES)[number]['column'];
+type MetricColumn = (typeof SWEEP_METRICS)[number]['column'];
 
-type ByColumn<Value> = Readonly<Record<MeasureColumn, Value> & Record<string, Value>>;
-type MeasureNames = Omit<SweepMeasure, 'number'>;
+type ByColumn<Value> = Readonly<Record<MetricColumn, Value> & Record<string, Value>>;
+type MetricNames = Omit<SweepMetric, 'number'>;
 
 /** Returns the columns of the custom metrics that the strategy recorded in any run. */
-export function recordedMeasures(combinations: readonly SweepCombination[]): readonly MeasureNames[] {
+export function customMetricColumns(combinations: readonly SweepCombination[]): readonly MetricNames[] {
   const columns = new Set(combinations.flatMap(({ runs }) => runs.flatMap(({ metrics }) => Object.keys(metrics))));
-  for (const { column } of SWEEP_MEASURES) columns.delete(column);
+  for (const { column } of SWEEP_METRICS) columns.delete(column);
   return [...columns].map((column) => ({ column, title: column.replace(/_(mean|variance)$/, ': $1 across nodes') }));
 }
 
 /** A metric that is displayed in a sweep's charts and tables. */
-export interface ShownMeasure extends MeasureNames {
+export interface DisplayedMetric extends MetricNames {
   /** Suffix of formatted values, including any leading space. */
   readonly unit: string;
   readonly estimateOf: (combination: CombinationMedians) => Estimate;
 }
 
-const PASS_RATE: ShownMeasure = {
+const PASS_RATE: DisplayedMetric = {
   column: 'pass_rate',
   title: 'pass rate',
   unit: ' %',
-  estimateOf: ({ rate }) => estimateShare(rate),
+  estimateOf: ({ rate }) => estimatePassRate(rate),
 };
 
 /**
@@ -78,11 +78,11 @@ const PASS_RATE: ShownMeasure = {
  * median is positive. The built-in metrics are hidden if there are custom metrics and no combination reached 50%
  * coverage.
  */
-export function shownMeasures({ combinations, recorded }: SweepMedians): readonly ShownMeasure[] {
+export function selectDisplayedMetrics({ combinations, recorded }: SweepMedians): readonly DisplayedMetric[] {
   const hasResidue = combinations.some(({ medians: { residue } }) => residue.value > 0);
   const hasDeliveries =
     recorded.length === 0 || combinations.some(({ medians }) => medians.time_to_50_ms.value < Number.POSITIVE_INFINITY);
-  const measures = SWEEP_MEASURES.filter(({ column }) => hasDeliveries && (column !== 'residue' || hasResidue));
+  const measures = SWEEP_METRICS.filter(({ column }) => hasDeliveries && (column !== 'residue' || hasResidue));
   const medians = [...recorded, ...measures].map((measure) => ({
     ...measure,
     unit: measure.column.endsWith('_ms') ? ' ms' : '',
@@ -92,7 +92,7 @@ export function shownMeasures({ combinations, recorded }: SweepMedians): readonl
 }
 
 /** Converts a pass rate to an estimate in percent. */
-function estimateShare({ fraction, low, high }: PassRate): Estimate {
+function estimatePassRate({ fraction, low, high }: PassRate): Estimate {
   if (fraction === undefined) return { value: Number.NaN, interval: undefined };
   return { value: 100 * fraction, interval: { low: 100 * low, high: 100 * high } };
 }
@@ -105,16 +105,16 @@ export function formatInterval({ interval }: Estimate): string {
 }
 
 /** The metric whose precision determines when a combination has enough runs. */
-const MAIN_MEASURE: MeasureColumn = 'time_to_100_ms';
+const STOPPING_METRIC: MetricColumn = 'time_to_100_ms';
 
 /** Minimum number of runs of a combination before the stopping rule applies. */
-export const LEAST_RUNS = 32;
+export const MIN_RUNS = 32;
 
 /**
  * Number of precision checks each time the run count doubles. Checks are rare because each check is another chance to
  * stop at an interval that is narrow by coincidence.
  */
-const DECISIONS = 2;
+const CHECKS_PER_DOUBLING = 2;
 
 /**
  * Reports whether a combination has enough runs: the half-width of the confidence interval of the stopping metric is at
@@ -122,13 +122,13 @@ const DECISIONS = 2;
  *
  * @param runs All finished runs of the combination, in seed order.
  */
-export function isPreciseEnough(runs: readonly SweepRun[], share: number): boolean {
-  if (runs.length < LEAST_RUNS || runs.length % (2 ** Math.floor(Math.log2(runs.length)) / DECISIONS) !== 0)
+export function isPreciseEnough(runs: readonly SweepRun[], fraction: number): boolean {
+  if (runs.length < MIN_RUNS || runs.length % (2 ** Math.floor(Math.log2(runs.length)) / CHECKS_PER_DOUBLING) !== 0)
     return false;
-  const { value, interval } = estimateMedian(runs.map(({ metrics }) => metrics[MAIN_MEASURE]));
+  const { value, interval } = estimateMedian(runs.map(({ metrics }) => metrics[STOPPING_METRIC]));
   // Equal bounds include the case that both are Infinity, which establishes that the target is never reached.
   return (
-    interval !== undefined && (interval.low === interval.high || (interval.high - interval.low) / 2 <= share * value)
+    interval !== undefined && (interval.low === interval.high || (interval.high - interval.low) / 2 <= fraction * value)
   );
 }
 
@@ -144,7 +144,7 @@ export interface EstimatedMedian extends Estimate {
 }
 
 /** Maximum probability that the true value lies beyond one given end of a confidence interval. */
-const TAIL = 0.025;
+const TAIL_PROBABILITY = 0.025;
 
 /**
  * Estimates the median, with a 95% confidence interval based on order statistics. The interval is valid for any
@@ -153,7 +153,7 @@ const TAIL = 0.025;
  */
 export function estimateMedian(values: readonly number[]): EstimatedMedian {
   const ascending = Float64Array.from(values).sort();
-  const beyond = countBeyond(ascending.length);
+  const beyond = lowerBoundRank(ascending.length);
   const interval =
     beyond === 0
       ? undefined
@@ -162,11 +162,11 @@ export function estimateMedian(values: readonly number[]): EstimatedMedian {
 }
 
 /** Returns the largest k such that P(fewer than k values are below the true median) is at most `TAIL_PROBABILITY`. */
-function countBeyond(values: number): number {
+function lowerBoundRank(values: number): number {
   let logarithm = -values * Math.LN2; // Work with the logarithm because the binomial probability can underflow.
   let below = Math.exp(logarithm);
   let count = 0;
-  while (below <= TAIL) {
+  while (below <= TAIL_PROBABILITY) {
     count++;
     logarithm += Math.log((values - count + 1) / count);
     below += Math.exp(logarithm);
@@ -185,21 +185,21 @@ export interface CombinationMedians {
 /** The summarized results of a sweep, from which its tables and charts are generated. */
 export interface SweepMedians extends Omit<SweepResults, 'combinations'> {
   readonly combinations: readonly CombinationMedians[];
-  readonly recorded: readonly MeasureNames[];
+  readonly recorded: readonly MetricNames[];
 }
 
 /** Computes the medians of each combination. Combinations without finished runs are omitted. */
 export function mediansOf({ combinations, ...sweep }: SweepResults): SweepMedians {
-  const played = combinations.filter(({ runs }) => runs.length > 0);
-  const recorded = recordedMeasures(played);
+  const withRuns = combinations.filter(({ runs }) => runs.length > 0);
+  const recorded = customMetricColumns(withRuns);
   return {
     ...sweep,
-    combinations: played.map((each) => combinationMedians(each, [...SWEEP_MEASURES, ...recorded])),
+    combinations: withRuns.map((each) => combinationMedians(each, [...SWEEP_METRICS, ...recorded])),
     recorded,
   };
 }
 
-function combinationMedians({ values, runs }: SweepCombination, columns: readonly MeasureNames[]): CombinationMedians {
+function combinationMedians({ values, runs }: SweepCombination, columns: readonly MetricNames[]): CombinationMedians {
   const medians = columns.map(({ column }) => [
     column,
     estimateMedian(runs.flatMap(({ metrics }) => metrics[column] ?? [])),

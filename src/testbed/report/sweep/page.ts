@@ -9,19 +9,19 @@ import { escapeMarkup, formatValue } from '../format.js';
 import { htmlPage, provenanceMarkup, type Section, type SortableRow, sortableTable } from '../html/page.js';
 import {
   type CombinationMedians,
+  type DisplayedMetric,
   formatInterval,
-  type ShownMeasure,
   type SweepMedians,
   type SweepParameter,
-  shownMeasures,
+  selectDisplayedMetrics,
 } from './measures.js';
 
 /** Renders the medians of a sweep as a self-contained HTML page. */
 export function sweepPage(sweep: SweepMedians): string {
   const layout = layOutCharts(sweep.parameters);
-  const measures = shownMeasures(sweep);
-  const pictures = layout === undefined ? [] : measures.map((measure) => measureSection(sweep, layout, measure));
-  return htmlPage(sweep.title, leadMarkup(sweep), [...pictures, tableSection(sweep, measures)]);
+  const measures = selectDisplayedMetrics(sweep);
+  const chartSections = layout === undefined ? [] : measures.map((measure) => metricSection(sweep, layout, measure));
+  return htmlPage(sweep.title, leadMarkup(sweep), [...chartSections, tableSection(sweep, measures)]);
 }
 
 function leadMarkup({ combinations, provenance }: SweepMedians): string {
@@ -29,13 +29,13 @@ function leadMarkup({ combinations, provenance }: SweepMedians): string {
   const failed = combinations.reduce((sum, { rate }) => sum + rate.failed, 0);
   const outcome =
     failed === 0 ? '' : ` <span class="broken">${formatCount(failed, 'run')} failed (see runs.csv).</span>`;
-  const facts = `${formatCount(runs, 'run')} across ${formatCount(combinations.length, 'parameter combination')}.${outcome}`;
-  const how =
+  const overview = `${formatCount(runs, 'run')} across ${formatCount(combinations.length, 'parameter combination')}.${outcome}`;
+  const explanation =
     'Points show medians, and error bars show 95% confidence intervals. Points with too few runs have no error bar.';
-  return `<p>${facts} ${how}</p>${provenanceMarkup(provenance)}`;
+  return `<p>${overview} ${explanation}</p>${provenanceMarkup(provenance)}`;
 }
 
-function tableSection({ parameters, combinations }: SweepMedians, measures: readonly ShownMeasure[]): Section {
+function tableSection({ parameters, combinations }: SweepMedians, measures: readonly DisplayedMetric[]): Section {
   const columns = [
     ...parameters.map(({ name }) => ({ name, isText: true })),
     { name: 'runs' },
@@ -49,7 +49,7 @@ function tableSection({ parameters, combinations }: SweepMedians, measures: read
   };
 }
 
-function rowOf(combination: CombinationMedians, measures: readonly ShownMeasure[]): SortableRow {
+function rowOf(combination: CombinationMedians, measures: readonly DisplayedMetric[]): SortableRow {
   const cells = measures.map((measure) => {
     const estimate = measure.estimateOf(combination);
     const text = formatValue(estimate.value, measure.unit);
@@ -67,7 +67,7 @@ function rowOf(combination: CombinationMedians, measures: readonly ShownMeasure[
 }
 
 /** Renders the charts of one metric, with one panel per combination of the parameters in `layout.panels`. */
-function measureSection(sweep: SweepMedians, layout: ChartLayout, measure: ShownMeasure): Section {
+function metricSection(sweep: SweepMedians, layout: ChartLayout, measure: DisplayedMetric): Section {
   const { parameters, combinations } = sweep;
   const panels = panelsOf(sweep, layout);
   const { name, values, cells } = parameters[layout.across] as SweepParameter;
@@ -91,7 +91,7 @@ function measureSection(sweep: SweepMedians, layout: ChartLayout, measure: Shown
     ...(!isReached && {
       caption: 'A hollow marker at the top edge means that at least half of the runs never reached the target.',
     }),
-    content: `${keysOf(parameters, layout)}<div${panels.size > 1 ? ' class="beside"' : ''}>${figures.join('')}</div>`,
+    content: `${renderLegend(parameters, layout)}<div${panels.size > 1 ? ' class="beside"' : ''}>${figures.join('')}</div>`,
   };
 }
 
@@ -116,19 +116,19 @@ function panelsOf(
 function describeValues(
   parameters: readonly SweepParameter[],
   values: readonly string[],
-  places: readonly number[],
+  indexes: readonly number[],
 ): string {
-  return places.map((place) => `${parameters[place]?.name} ${values[place]}`).join(', ');
+  return indexes.map((place) => `${parameters[place]?.name} ${values[place]}`).join(', ');
 }
 
-function keysOf(parameters: readonly SweepParameter[], { lines }: ChartLayout): string {
+function renderLegend(parameters: readonly SweepParameter[], { lines }: ChartLayout): string {
   const parameter = lines === undefined ? undefined : parameters[lines];
   if (parameter === undefined) return '';
-  return `<p>${escapeMarkup(parameter.name)}: ${parameter.values.map((value, place) => lineKey(value, place)).join(' ')}</p>`;
+  return `<p>${escapeMarkup(parameter.name)}: ${parameter.values.map((value, place) => renderLegendEntry(value, place)).join(' ')}</p>`;
 }
 
 /** Returns the legend entry of a series. */
-function lineKey(name: string, index: number): string {
+function renderLegendEntry(name: string, index: number): string {
   return `<span class="symbol">${renderSymbol(index)}${escapeMarkup(name)}</span>`;
 }
 
@@ -136,7 +136,7 @@ function toPoint(
   combination: CombinationMedians,
   parameters: readonly SweepParameter[],
   { across, lines }: ChartLayout,
-  measure: ShownMeasure,
+  measure: DisplayedMetric,
 ): MedianPoint {
   const { values, runs } = combination;
   const estimate = measure.estimateOf(combination);

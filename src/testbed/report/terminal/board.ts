@@ -10,22 +10,22 @@ export interface RumorRow {
   readonly origin: string;
   readonly id: number;
   readonly text: string;
-  readonly firstAt: number;
+  readonly firstSeenAt: number;
   /** Time at which each node was first seen to have the rumor. Undefined for nodes that do not have it yet. */
-  readonly heldAt: (number | undefined)[];
+  readonly receivedAt: (number | undefined)[];
   /** Number of nodes that have the rumor. */
-  reach: number;
+  reachedCount: number;
   /** Time at which the last node received the rumor. Undefined until all nodes have it. */
-  fullAt: number | undefined;
+  completedAt: number | undefined;
 }
 
 /** Tracks which rumors each node of a network is known to have. */
-export class Board {
+export class DeliveryBoard {
   private readonly byRumor = new Map<string, RumorRow>();
-  private readonly held: number[];
+  private readonly rumorCounts: number[];
 
   constructor(readonly names: readonly string[]) {
-    this.held = names.map(() => 0);
+    this.rumorCounts = names.map(() => 0);
   }
 
   /** One row per rumor, in the order in which the rumors were first seen. */
@@ -35,17 +35,17 @@ export class Board {
 
   /** Returns the number of rumors that a node has. */
   countOf(node: number): number {
-    return this.held[node] ?? 0;
+    return this.rumorCounts[node] ?? 0;
   }
 
   /** Records that a node has a rumor. Returns the rumor's row, or undefined if the delivery was already recorded. */
-  note(node: number, rumor: { origin: string; id: number; text: string }, at: number): RumorRow | undefined {
+  record(node: number, rumor: { origin: string; id: number; text: string }, at: number): RumorRow | undefined {
     const row = this.row(rumor, at);
-    if (row.heldAt[node] !== undefined) return undefined;
-    row.heldAt[node] = at;
-    row.reach++;
-    if (row.reach === this.names.length) row.fullAt = at;
-    this.held[node] = this.countOf(node) + 1;
+    if (row.receivedAt[node] !== undefined) return undefined;
+    row.receivedAt[node] = at;
+    row.reachedCount++;
+    if (row.reachedCount === this.names.length) row.completedAt = at;
+    this.rumorCounts[node] = this.countOf(node) + 1;
     return row;
   }
 
@@ -54,7 +54,15 @@ export class Board {
     const known = this.byRumor.get(key);
     if (known !== undefined) return known;
     const { origin, id, text } = rumor;
-    const row = { origin, id, text, firstAt: at, heldAt: this.names.map(() => undefined), reach: 0, fullAt: undefined };
+    const row = {
+      origin,
+      id,
+      text,
+      firstSeenAt: at,
+      receivedAt: this.names.map(() => undefined),
+      reachedCount: 0,
+      completedAt: undefined,
+    };
     this.byRumor.set(key, row);
     return row;
   }
@@ -80,7 +88,7 @@ export interface ScreenSize {
  *
  * @param now Time since the board was started, in milliseconds.
  */
-export function drawBoard(board: Board, captions: BoardCaptions, now: number, size: ScreenSize): Frame {
+export function drawBoard(board: DeliveryBoard, captions: BoardCaptions, now: number, size: ScreenSize): Frame {
   const columns = layOutColumns(board.names, size.columns);
   const above = [
     titleLine(captions.title, now, size.columns),
@@ -89,31 +97,37 @@ export function drawBoard(board: Board, captions: BoardCaptions, now: number, si
   ];
   const footer = captions.footer.map((text): Line => [span(text, 'plain')]);
   const below: Line[] = [countsLine(board, captions.sides, columns), ...(footer.length === 0 ? [] : [[], ...footer])];
-  const room = Math.max(1, size.rows - above.length - 1 - below.length);
-  const rumors = board.rows.slice(-room).map((row) => rumorLine(row, board, captions, now, columns));
+  const available = Math.max(1, size.rows - above.length - 1 - below.length);
+  const rumors = board.rows.slice(-available).map((row) => rumorLine(row, board, captions, now, columns));
   const lines = [...above, namesLine(board, captions.sides, columns), ...rumors, ...below];
   return lines.slice(0, size.rows).map((line) => clip(line, size.columns));
 }
 
 function titleLine(title: string, now: number, columns: number): Line {
   const clock = `${Math.floor(now / 1_000)} s`;
-  return [span(` ${fit(title, columns - clock.length - 3)} `, 'title'), span(clock, 'dim')];
+  return [span(` ${fitToWidth(title, columns - clock.length - 3)} `, 'title'), span(clock, 'dim')];
 }
 
 /** Wraps the explanation to exactly two lines, so that the table below it does not move. */
 function explanationLines(text: string, columns: number): Line[] {
-  const lines = wrap(text, columns - 2);
+  const lines = wrapToWidth(text, columns - 2);
   return [0, 1].map((i): Line => [span(` ${lines[i] ?? ''}`, 'explain')]);
 }
 
-function rumorLine(row: RumorRow, board: Board, captions: BoardCaptions, now: number, columns: Columns): Line {
+function rumorLine(row: RumorRow, board: DeliveryBoard, captions: BoardCaptions, now: number, columns: Columns): Line {
   const total = board.names.length;
   const label = span(
-    ` ${fit(`${row.origin}:${row.id} ${row.text}`, columns.label)} `,
-    row.fullAt === undefined ? 'plain' : 'dim',
+    ` ${fitToWidth(`${row.origin}:${row.id} ${row.text}`, columns.label)} `,
+    row.completedAt === undefined ? 'plain' : 'dim',
   );
-  const reach = span(` ${`${row.reach}/${total}`.padStart(7)}`, row.fullAt === undefined ? 'partial' : 'full');
-  const full = span(row.fullAt === undefined ? '' : formatSeconds(row.fullAt - row.firstAt, 2).padStart(9), 'full');
+  const reach = span(
+    ` ${`${row.reachedCount}/${total}`.padStart(7)}`,
+    row.completedAt === undefined ? 'partial' : 'full',
+  );
+  const full = span(
+    row.completedAt === undefined ? '' : formatSeconds(row.completedAt - row.firstSeenAt, 2).padStart(9),
+    'full',
+  );
   return [label, ...cells(row, board, captions.sides, now, columns), reach, full];
 }
 
@@ -128,26 +142,26 @@ interface Columns {
 }
 
 /** Combined width of the margins and the `reached` and `latency` columns. */
-const REST = 20;
-const LEAST_LABEL = 16;
+const FIXED_COLUMNS = 20;
+const MIN_LABEL_COLUMNS = 16;
 /** Limits the label width so that the marks stay close to the rumor's text on a wide screen. */
-const MOST_LABEL = 48;
+const MAX_LABEL_COLUMNS = 48;
 /** Duration for which a new delivery is highlighted. */
-const FRESH = 700;
+const HIGHLIGHT_MS = 700;
 
 /** Chooses the widest node cells that still leave room for the label. */
 function layOutColumns(names: readonly string[], width: number): Columns {
   const widest = Math.max(...names.map((name) => displayWidth(withoutControls(name))));
-  const room = Math.max(1, width - REST - LEAST_LABEL);
-  const perNode = [Math.max(3, widest), 1].find((each) => each * names.length <= room) ?? 0;
-  const nodes = perNode === 0 ? room : perNode * names.length;
-  return { perNode, nodes, label: Math.min(MOST_LABEL, Math.max(0, width - REST - nodes)) };
+  const available = Math.max(1, width - FIXED_COLUMNS - MIN_LABEL_COLUMNS);
+  const perNode = [Math.max(3, widest), 1].find((each) => each * names.length <= available) ?? 0;
+  const nodes = perNode === 0 ? available : perNode * names.length;
+  return { perNode, nodes, label: Math.min(MAX_LABEL_COLUMNS, Math.max(0, width - FIXED_COLUMNS - nodes)) };
 }
 
-function namesLine(board: Board, sides: readonly number[] | undefined, columns: Columns): Line {
-  const label = span(` ${fit('rumor', columns.label)} `, 'dim');
+function namesLine(board: DeliveryBoard, sides: readonly number[] | undefined, columns: Columns): Line {
+  const label = span(` ${fitToWidth('rumor', columns.label)} `, 'dim');
   const rest = span(`${'reached'.padStart(8)}${'latency'.padStart(9)}`, 'dim');
-  if (columns.perNode <= 1) return [label, span(fit(`${board.names.length} nodes`, columns.nodes), 'dim'), rest];
+  if (columns.perNode <= 1) return [label, span(fitToWidth(`${board.names.length} nodes`, columns.nodes), 'dim'), rest];
   // If names fill their cells and run together, alternate the styles to keep them distinguishable.
   const touch = board.names.filter((name) => displayWidth(withoutControls(name)) >= columns.perNode).length > 1;
   const names = board.names.flatMap((name, node) =>
@@ -158,22 +172,22 @@ function namesLine(board: Board, sides: readonly number[] | undefined, columns: 
 
 function cells(
   row: RumorRow,
-  board: Board,
+  board: DeliveryBoard,
   sides: readonly number[] | undefined,
   now: number,
   columns: Columns,
 ): Span[] {
   if (columns.perNode === 0) return bar(row, columns);
-  return row.heldAt.flatMap((at, node) => {
+  return row.receivedAt.flatMap((at, node) => {
     if (at === undefined) return cell('·', 'lack', node, sides, columns);
     if (board.names[node] === row.origin) return cell('◆', 'origin', node, sides, columns);
-    return cell('●', now - at < FRESH ? 'fresh' : 'held', node, sides, columns);
+    return cell('●', now - at < HIGHLIGHT_MS ? 'fresh' : 'held', node, sides, columns);
   });
 }
 
 /** Returns the line that shows how many rumors each node has. */
-function countsLine(board: Board, sides: readonly number[] | undefined, columns: Columns): Line {
-  const label = span(` ${fit('rumors per node', columns.label)} `, 'dim');
+function countsLine(board: DeliveryBoard, sides: readonly number[] | undefined, columns: Columns): Line {
+  const label = span(` ${fitToWidth('rumors per node', columns.label)} `, 'dim');
   const counts = board.names.map((_, node) => board.countOf(node));
   if (columns.perNode > 1)
     return [label, ...counts.flatMap((count, node) => cell(String(count), 'bold', node, sides, columns))];
@@ -189,14 +203,14 @@ function cell(
   columns: Columns,
 ): Span[] {
   const gap = columns.perNode - displayWidth(withoutControls(mark));
-  if (gap <= 0) return [span(fit(mark, columns.perNode), style)];
+  if (gap <= 0) return [span(fitToWidth(mark, columns.perNode), style)];
   const next = sides?.[node + 1];
   const isCut = next !== undefined && sides?.[node] !== next;
-  return [span(fit(mark, columns.perNode - 1), style), span(isCut ? '┃' : ' ', 'cut')];
+  return [span(fitToWidth(mark, columns.perNode - 1), style), span(isCut ? '┃' : ' ', 'cut')];
 }
 
 function bar(row: RumorRow, columns: Columns): Span[] {
-  const filled = Math.floor((row.reach / row.heldAt.length) * columns.nodes);
+  const filled = Math.floor((row.reachedCount / row.receivedAt.length) * columns.nodes);
   return [span('█'.repeat(filled), 'held'), span('·'.repeat(columns.nodes - filled), 'lack')];
 }
 
@@ -236,14 +250,14 @@ export function plainText(line: Line): string {
 
 /** Truncates a line to `columns` terminal columns. */
 function clip(line: Line, columns: number): Line {
-  const kept: Span[] = [];
-  let room = columns;
+  const clipped: Span[] = [];
+  let available = columns;
   for (const { text, style } of line) {
-    if (room <= 0) break;
-    kept.push({ text: truncate(text, room), style });
-    room -= displayWidth(text);
+    if (available <= 0) break;
+    clipped.push({ text: truncate(text, available), style });
+    available -= displayWidth(text);
   }
-  return kept;
+  return clipped;
 }
 
 /** Characters that move the cursor or are invisible, except the zero-width joiner, which emoji sequences need. */
@@ -254,14 +268,14 @@ function withoutControls(text: string): string {
 }
 
 /** Pads or truncates the text to exactly `columns` terminal columns. Truncated text ends with an ellipsis. */
-export function fit(text: string, columns: number): string {
+export function fitToWidth(text: string, columns: number): string {
   if (columns <= 0) return '';
   const safe = withoutControls(text);
   return alignLeft(truncate(safe, columns) === safe ? safe : `${truncate(safe, columns - 1)}…`, columns);
 }
 
 /** Wraps text at spaces into lines of at most `columns` terminal columns. Longer words are not split. */
-export function wrap(text: string, columns: number): string[] {
+export function wrapToWidth(text: string, columns: number): string[] {
   const lines: string[] = [];
   for (const word of text.split(' ')) {
     const last = lines.at(-1);

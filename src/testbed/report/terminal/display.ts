@@ -2,8 +2,8 @@
 // lines if the output is not a terminal.
 import { formatSeconds } from '../../checker/format.js';
 import {
-  type Board,
   type BoardCaptions,
+  type DeliveryBoard,
   drawBoard,
   type Frame,
   type Line,
@@ -17,11 +17,11 @@ export interface Display {
   /** Displays one sentence that describes the current phase. */
   explain(sentence: string): void;
   /** Reports that a node has received a rumor for the first time. */
-  held(node: number, row: RumorRow): void;
+  onDelivery(node: number, row: RumorRow): void;
   /** Sets each node's side of the partition. Undefined means that the network is not partitioned. */
-  cut(sides: readonly number[] | undefined): void;
+  setPartition(sides: readonly number[] | undefined): void;
   /** Displays example commands for the nodes until the display is closed. */
-  commands(lines: readonly string[]): void;
+  showCommands(lines: readonly string[]): void;
   /** Restores the terminal. */
   close(): void;
 }
@@ -31,9 +31,9 @@ export function combineDisplays(first: Display, second: Display): Display {
   const each = [first, second];
   return {
     explain: (sentence) => each.forEach((display) => display.explain(sentence)),
-    held: (node, row) => each.forEach((display) => display.held(node, row)),
-    cut: (sides) => each.forEach((display) => display.cut(sides)),
-    commands: (lines) => each.forEach((display) => display.commands(lines)),
+    onDelivery: (node, row) => each.forEach((display) => display.onDelivery(node, row)),
+    setPartition: (sides) => each.forEach((display) => display.setPartition(sides)),
+    showCommands: (lines) => each.forEach((display) => display.showCommands(lines)),
     close: () => each.forEach((display) => display.close()),
   };
 }
@@ -46,22 +46,22 @@ export interface Screen {
   close(): void;
 }
 
-const FRAME_INTERVAL = 100;
+const FRAME_INTERVAL_MS = 100;
 
 /** Returns a display that redraws the board ten times per second. */
-export function liveDisplay(board: Board, clock: () => number, screen: Screen, title: string): Display {
+export function liveDisplay(board: DeliveryBoard, clock: () => number, screen: Screen, title: string): Display {
   let captions: BoardCaptions = { title, explanation: '', sides: undefined, footer: [] };
   const change = (changed: Partial<BoardCaptions>): void => void (captions = { ...captions, ...changed });
   const show = (): void => {
     const now = clock();
     screen.show(drawBoard(board, captions, now, screen.size()), now);
   };
-  const timer = setInterval(show, FRAME_INTERVAL);
+  const timer = setInterval(show, FRAME_INTERVAL_MS);
   return {
     explain: (explanation) => change({ explanation }),
-    held: () => {}, // The next frame reads the delivery from the board.
-    cut: (sides) => change({ sides }),
-    commands: (footer) => change({ footer }),
+    onDelivery: () => {}, // The next frame reads the delivery from the board.
+    setPartition: (sides) => change({ sides }),
+    showCommands: (footer) => change({ footer }),
     close: () => {
       clearInterval(timer);
       show();
@@ -71,22 +71,22 @@ export function liveDisplay(board: Board, clock: () => number, screen: Screen, t
 }
 
 /** Returns a display that writes timestamped lines of text, for pipes, files and CI logs. */
-export function plainDisplay({ names }: Board, clock: () => number, out: (text: string) => void): Display {
+export function plainDisplay({ names }: DeliveryBoard, clock: () => number, out: (text: string) => void): Display {
   let sides: readonly number[] | undefined;
   const line = (text: string): void => out(`${formatSeconds(clock(), 2).padStart(8)}  ${text}\n`);
   return {
     explain: (sentence) => line(`-- ${sentence}`),
-    held: (node, row) => {
+    onDelivery: (node, row) => {
       const name = `${row.origin}:${row.id}`;
-      if (row.reach === 1) line(`${name} "${row.text}"`);
+      if (row.reachedCount === 1) line(`${name} "${row.text}"`);
       const side = sides && names.flatMap((_, other) => (sides?.[other] === sides?.[node] ? [other] : []));
-      if (row.fullAt !== undefined)
-        line(`${name} reached all ${names.length} nodes in ${formatSeconds(row.fullAt - row.firstAt, 2)}`);
-      else if (side?.every((each) => row.heldAt[each] !== undefined) === true)
-        line(`${name} reached ${row.reach} of ${names.length} nodes (every node on its side of the partition)`);
+      if (row.completedAt !== undefined)
+        line(`${name} reached all ${names.length} nodes in ${formatSeconds(row.completedAt - row.firstSeenAt, 2)}`);
+      else if (side?.every((each) => row.receivedAt[each] !== undefined) === true)
+        line(`${name} reached ${row.reachedCount} of ${names.length} nodes (every node on its side of the partition)`);
     },
-    cut: (changed) => void (sides = changed),
-    commands: (lines) => out(`\n${lines.join('\n')}\n`),
+    setPartition: (changed) => void (sides = changed),
+    showCommands: (lines) => out(`\n${lines.join('\n')}\n`),
     close: () => {},
   };
 }
@@ -104,7 +104,7 @@ export function terminalScreen(terminal: Terminal): Screen {
   let shownSize = '';
   // Some terminals report a size of 0 during startup.
   const size = (): ScreenSize => ({ columns: terminal.columns || 80, rows: terminal.rows || 24 });
-  terminal.write(ENTER);
+  terminal.write(ENTER_ALTERNATE_SCREEN);
   return {
     size,
     show: (frame) => {
@@ -116,7 +116,7 @@ export function terminalScreen(terminal: Terminal): Screen {
       shown = frame;
       if (output !== '') terminal.write(output);
     },
-    close: () => void terminal.write(`${LEAVE}${shown.map((line) => `${paint(line)}\n`).join('')}`),
+    close: () => void terminal.write(`${LEAVE_ALTERNATE_SCREEN}${shown.map((line) => `${paint(line)}\n`).join('')}`),
   };
 }
 
@@ -139,8 +139,8 @@ const SGR: Readonly<Record<Style, string>> = {
 };
 
 /** Switches to the alternate screen, hides the cursor and disables line wrapping. */
-export const ENTER = `${ESCAPE}?1049h${ESCAPE}?25l${ESCAPE}?7l${ESCAPE}2J`;
-export const LEAVE = `${ESCAPE}?7h${ESCAPE}?25h${ESCAPE}?1049l`;
+export const ENTER_ALTERNATE_SCREEN = `${ESCAPE}?1049h${ESCAPE}?25l${ESCAPE}?7l${ESCAPE}2J`;
+export const LEAVE_ALTERNATE_SCREEN = `${ESCAPE}?7h${ESCAPE}?25h${ESCAPE}?1049l`;
 
 /** Returns the terminal output that changes `before` into `after`. Only changed lines are redrawn, to avoid flicker. */
 export function repaint(before: Frame, after: Frame): string {

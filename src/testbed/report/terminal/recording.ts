@@ -64,17 +64,17 @@ function placedTexts(frame: Frame): PlacedText[] {
 }
 
 /** Width of a terminal column. Each text element sets `textLength`, so that characters align in any font. */
-const COLUMN = 8.4;
-const ROW = 18;
-const FONT = 14;
-const MARGIN = 14;
+const COLUMN_WIDTH_PX = 8.4;
+const ROW_HEIGHT_PX = 18;
+const FONT_SIZE_PX = 14;
+const MARGIN_PX = 14;
 /** Frame times are rounded down to a multiple of this interval, so that many changes share one CSS animation. */
-const RASTER = 200;
+const TIME_RESOLUTION_MS = 200;
 /** Duration for which the last frame is shown before the animation restarts. */
-const LINGER = 5_000;
+const FINAL_FRAME_MS = 5_000;
 
 /** The image has an opaque background, so that it is readable on both light and dark pages. */
-const GROUND = '#161b22';
+const BACKGROUND_COLOR = '#161b22';
 const STYLE_RULES: Readonly<Record<Style, string>> = {
   plain: 'fill:#d1d7e0',
   dim: 'fill:#848d97',
@@ -94,19 +94,22 @@ const STYLE_RULES: Readonly<Record<Style, string>> = {
  * Renders frames as a looping SVG animation in real time. Readers who prefer reduced motion see only the last frame.
  */
 export function framesToSvg(frames: readonly TimedFrame[], size: ScreenSize, description: string): string {
-  const raster = frames.map(({ at, frame }) => ({ at: Math.floor(at / RASTER) * RASTER, frame }));
-  const end = (raster.at(-1)?.at ?? 0) + LINGER;
-  const groups = byTime(timedTexts(raster, end)).map((members, index) => textGroup(members, end, index));
-  const [width, height] = [size.columns * COLUMN + 2 * MARGIN, size.rows * ROW + 2 * MARGIN];
+  const quantized = frames.map(({ at, frame }) => ({
+    at: Math.floor(at / TIME_RESOLUTION_MS) * TIME_RESOLUTION_MS,
+    frame,
+  }));
+  const end = (quantized.at(-1)?.at ?? 0) + FINAL_FRAME_MS;
+  const groups = groupByInterval(timedTexts(quantized, end)).map((members, index) => textGroup(members, end, index));
+  const [width, height] = [size.columns * COLUMN_WIDTH_PX + 2 * MARGIN_PX, size.rows * ROW_HEIGHT_PX + 2 * MARGIN_PX];
   return `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${width} ${height}" width="${width}" height="${height}" role="img" aria-label="${escapeMarkup(description)}">
 <style>${styles(end)}${groups.map(({ style }) => style).join('')}</style>
-<rect width="100%" height="100%" rx="8" fill="${GROUND}"/>
+<rect width="100%" height="100%" rx="8" fill="${BACKGROUND_COLOR}"/>
 ${groups.map(({ markup }) => markup).join('\n')}
 </svg>
 `;
 }
 
-function byTime(all: readonly TimedText[]): TimedText[][] {
+function groupByInterval(all: readonly TimedText[]): TimedText[][] {
   const groups = new Map<string, TimedText[]>();
   for (const piece of all) {
     const key = `${piece.from} ${piece.until}`;
@@ -119,7 +122,7 @@ function byTime(all: readonly TimedText[]): TimedText[][] {
 
 function styles(end: number): string {
   const looks = Object.entries(STYLE_RULES).map(([style, look]) => `.${style}{${look}}`);
-  return `text{font:${FONT}px ui-monospace,SFMono-Regular,Menlo,Consolas,"DejaVu Sans Mono",monospace;white-space:pre}
+  return `text{font:${FONT_SIZE_PX}px ui-monospace,SFMono-Regular,Menlo,Consolas,"DejaVu Sans Mono",monospace;white-space:pre}
 ${looks.join('')}.h{opacity:0}g{animation:${end}ms step-end infinite}
 @media (prefers-reduced-motion:reduce){g{animation:none!important}}
 `;
@@ -138,7 +141,7 @@ function textGroup(members: readonly TimedText[], end: number, index: number): {
 }
 
 function textElement({ row, column, text, style }: TimedText): string {
-  const length = displayWidth(text) * COLUMN;
-  const [x, y] = [MARGIN + column * COLUMN, MARGIN + row * ROW + FONT];
+  const length = displayWidth(text) * COLUMN_WIDTH_PX;
+  const [x, y] = [MARGIN_PX + column * COLUMN_WIDTH_PX, MARGIN_PX + row * ROW_HEIGHT_PX + FONT_SIZE_PX];
   return `<text x="${x.toFixed(1)}" y="${y}" textLength="${length.toFixed(1)}" class="${style}">${escapeMarkup(text)}</text>`;
 }

@@ -19,7 +19,7 @@ import {
 import type { ScenarioRun } from '../../report/results.js';
 import type { Scenario } from '../../scenario/scenario.js';
 import { strategyOf } from '../../scenario/strategy.js';
-import type { Network, RunProgress } from '../network.js';
+import type { RunProgress, ScenarioRunner } from '../network.js';
 import { openNetwork, withProgramPool } from '../open-network.js';
 
 /** The scenario and seed of one of the two runs to compare. */
@@ -56,19 +56,19 @@ interface DiffOptions {
  */
 export async function diffRuns(plans: readonly [RunToCompare, RunToCompare], options: DiffOptions): Promise<RunsDiff> {
   const scenarios = plans.map(({ scenario }) => scenario);
-  return withProgramPool(scenarios, (programPool) => new PairOfRuns(plans, options, programPool).play());
+  return withProgramPool(scenarios, (programPool) => new LockstepRuns(plans, options, programPool).compare());
 }
 
 /**
  * Executes two runs in lockstep by always giving the next time slice to the run that is behind. Neither run gets more
  * than one slice ahead, so the unmatched trace entries fit in memory regardless of the length of the runs.
  */
-class PairOfRuns {
-  private readonly networks: [Network | undefined, Network | undefined] = [undefined, undefined];
-  private readonly comparison: HistoryComparison;
+class LockstepRuns {
+  private readonly networks: [ScenarioRunner | undefined, ScenarioRunner | undefined] = [undefined, undefined];
+  private readonly comparison: TraceComparison;
   /** The pending time slice of each run. */
   private readonly slices: [(() => void) | undefined, (() => void) | undefined] = [undefined, undefined];
-  private readonly isOver: [boolean, boolean] = [false, false];
+  private readonly isFinished: [boolean, boolean] = [false, false];
   private readonly failure = new AbortController();
 
   constructor(
@@ -77,14 +77,14 @@ class PairOfRuns {
     private readonly programStarter?: ProgramPool,
   ) {
     const [a, b] = plans;
-    const isSameNode = strategyOf(a.scenario) === strategyOf(b.scenario);
-    this.comparison = new HistoryComparison(isSameNode ? isSameEntry : isSameForProtocol);
+    const isSameStrategy = strategyOf(a.scenario) === strategyOf(b.scenario);
+    this.comparison = new TraceComparison(isSameStrategy ? isSameEntry : isEquivalentEntry);
   }
 
-  async play(): Promise<RunsDiff> {
-    const played = await Promise.allSettled([this.playOne(0), this.playOne(1)]);
+  async compare(): Promise<RunsDiff> {
+    const settled = await Promise.allSettled([this.runOrAbort(0), this.runOrAbort(1)]);
     if (this.failure.signal.aborted) throw this.failure.signal.reason;
-    const runs = played.map((each) => (each as PromiseFulfilledResult<ComparedRun>).value) as [
+    const runs = settled.map((each) => (each as PromiseFulfilledResult<ComparedRun>).value) as [
       ComparedRun,
       ComparedRun,
     ];
@@ -95,7 +95,7 @@ class PairOfRuns {
 
   /** Returns the names of a node's initial neighbors, sorted and joined with commas. */
   private neighborsOf(side: Side, name: string | undefined): string {
-    const { initialLinks: links, engine } = this.networks[side] as Network;
+    const { initialLinks: links, engine } = this.networks[side] as ScenarioRunner;
     const node = engine.names.indexOf(name ?? '');
     if (node < 0 || node >= links.nodes) return '';
     const names = Array.from(
@@ -106,15 +106,15 @@ class PairOfRuns {
   }
 
   /** Executes one run. If the run throws, the other run is aborted. */
-  private async playOne(side: Side): Promise<ComparedRun> {
+  private async runOrAbort(side: Side): Promise<ComparedRun> {
     try {
       return await this.run(side);
     } catch (error) {
       this.failure.abort(error);
       throw error;
     } finally {
-      this.isOver[side] = true; // The other run no longer waits for this run.
-      this.playNext();
+      this.isFinished[side] = true; // The other run no longer waits for this run.
+      this.runNextSlice();
     }
   }
 
@@ -128,8 +128,8 @@ class PairOfRuns {
       seed,
       audit: { digest, invariants: false },
       programStarter: this.programStarter,
-      observers: [(nodes) => historyObserver(nodes, (node, entry) => this.comparison.add(side, node, entry))],
-      loop: { ...EVENT_LOOP, soon: (act) => this.playLater(side, act) },
+      observers: [(nodes) => createTraceObserver(nodes, (node, entry) => this.comparison.add(side, node, entry))],
+      loop: { ...EVENT_LOOP, soon: (act) => this.queueSlice(side, act) },
       setUp: { signal },
     });
     this.networks[side] = network;
@@ -143,12 +143,12 @@ class PairOfRuns {
     }
   }
 
-  private playLater(side: Side, slice: () => void): void {
+  private queueSlice(side: Side, slice: () => void): void {
     this.slices[side] = slice;
-    this.playNext();
+    this.runNextSlice();
   }
 
-  private playNext(): void {
+  private runNextSlice(): void {
     const side = this.nextSide();
     const slice = side === undefined ? undefined : this.slices[side];
     if (side === undefined || slice === undefined) return;
@@ -166,8 +166,8 @@ class PairOfRuns {
   private nextSide(): Side | undefined {
     const [a, b] = this.slices;
     if (a !== undefined && b !== undefined) return this.timeOf(0) <= this.timeOf(1) ? 0 : 1;
-    if (a !== undefined) return this.isOver[1] ? 0 : undefined;
-    return b !== undefined && this.isOver[0] ? 1 : undefined;
+    if (a !== undefined) return this.isFinished[1] ? 0 : undefined;
+    return b !== undefined && this.isFinished[0] ? 1 : undefined;
   }
 
   private timeOf(side: Side): number {
@@ -176,25 +176,29 @@ class PairOfRuns {
 }
 
 /** Protobuf fields with this number or higher are Peerster extensions. */
-const FIRST_EXTENSION = 16;
+const FIRST_EXTENSION_FIELD = 16;
 
 /** Reports whether two trace entries are identical. Datagrams are compared byte by byte. */
-export function isSameEntry(a: NodeHistoryEntry, b: NodeHistoryEntry): boolean {
-  return isAlike(a, b, bytesEqual);
+export function isSameEntry(a: TraceEntry, b: TraceEntry): boolean {
+  return entriesMatch(a, b, bytesEqual);
 }
 
 /**
  * Reports whether two trace entries are equivalent in the course protocol. Runs with different strategies use this
  * comparison because their capabilities and other extension fields always differ.
  */
-export function isSameForProtocol(a: NodeHistoryEntry, b: NodeHistoryEntry): boolean {
-  return isAlike(a, b, (one, other) => bytesEqual(one, other) || standardPartOf(one) === standardPartOf(other));
+export function isEquivalentEntry(a: TraceEntry, b: TraceEntry): boolean {
+  return entriesMatch(
+    a,
+    b,
+    (one, other) => bytesEqual(one, other) || canonicalizeDatagram(one) === canonicalizeDatagram(other),
+  );
 }
 
-function isAlike(a: NodeHistoryEntry, b: NodeHistoryEntry, areAlike: typeof bytesEqual): boolean {
+function entriesMatch(a: TraceEntry, b: TraceEntry, payloadsMatch: typeof bytesEqual): boolean {
   if (a.at !== b.at) return false;
   if (a.kind === 'event' || b.kind === 'event') return a.kind === 'event' && b.kind === 'event' && a.text === b.text;
-  return a.kind === b.kind && a.peer === b.peer && areAlike(a.bytes, b.bytes);
+  return a.kind === b.kind && a.peer === b.peer && payloadsMatch(a.bytes, b.bytes);
 }
 
 /**
@@ -202,13 +206,15 @@ function isAlike(a: NodeHistoryEntry, b: NodeHistoryEntry, areAlike: typeof byte
  * programs may encode fields and version vector entries in any order. The relay address of a simple message is omitted
  * because it differs between the programs being compared.
  */
-export function standardPartOf(bytes: Uint8Array): string {
+export function canonicalizeDatagram(bytes: Uint8Array): string {
   return explain(bytes, 'course').fields.map(describeField).join();
 }
 
 function describeField({ number, value }: ExplainedField): string {
   if (!('message' in value)) return `${number} ${JSON.stringify(value)}`;
-  const standard = value.fields.filter((field) => field.number < FIRST_EXTENSION && field.name !== 'relay_peer_addr');
+  const standard = value.fields.filter(
+    (field) => field.number < FIRST_EXTENSION_FIELD && field.name !== 'relay_peer_addr',
+  );
   return `${number} {${standard.map(describeField).sort().join()}}`;
 }
 
@@ -216,22 +222,22 @@ function describeField({ number, value }: ExplainedField): string {
  * A datagram that a node sent or received, or an event at the node. `at` is the network time in milliseconds, and
  * `order` is the entry's sequence number across all nodes of the run.
  */
-export type NodeHistoryEntry = { readonly at: number; readonly order: number } & (
+export type TraceEntry = { readonly at: number; readonly order: number } & (
   | { readonly kind: 'sent' | 'got'; readonly peer: string; readonly bytes: Uint8Array }
   /** `text` is a verb phrase whose subject is the node. */
   | { readonly kind: 'event'; readonly text: string }
 );
 
 /** Describes a trace entry as a verb phrase to be printed after the node's name. */
-export function describeEntry(entry: NodeHistoryEntry): string {
+export function describeEntry(entry: TraceEntry): string {
   if (entry.kind === 'event') return entry.text;
   return entry.kind === 'sent' ? describeSend(entry.bytes, entry.peer) : describeArrival(entry.bytes, entry.peer);
 }
 
-type AddEntry = (node: string, entry: NodeHistoryEntry) => void;
+type AddEntry = (node: string, entry: TraceEntry) => void;
 
 /** Returns an observer that traces the datagrams of each node and the events that are not visible in the traffic. */
-function historyObserver(nodes: ObservedNodeInfo, add: AddEntry): RunObserver {
+function createTraceObserver(nodes: ObservedNodeInfo, add: AddEntry): RunObserver {
   let order = 0;
   const addEvent = (at: number, node: number, text: string): void =>
     add(nodes.nameOf(node), { at, order: order++, kind: 'event', text });
@@ -250,9 +256,9 @@ function historyObserver(nodes: ObservedNodeInfo, add: AddEntry): RunObserver {
 export type Side = 0 | 1;
 
 /** Number of trace entries to report before the point at which a node diverges. */
-const KEPT_BEFORE = 6;
+const MAX_ENTRIES_BEFORE = 6;
 /** Number of entries to report from each trace, starting at the point of divergence. */
-const KEPT_AFTER = 6;
+const MAX_ENTRIES_AFTER = 6;
 
 /** The point at which a node's traces diverge. */
 export interface NodeDifference {
@@ -260,19 +266,19 @@ export interface NodeDifference {
   /** Network time of the first entry that occurs in only one trace, in milliseconds. */
   readonly at: number;
   /** The last entries that both traces share, oldest first. Includes shared entries at time `at` in any order. */
-  readonly before: readonly NodeHistoryEntry[];
+  readonly before: readonly TraceEntry[];
   /** The following entries of each trace, starting with the first entry that differs. */
-  readonly after: readonly [readonly NodeHistoryEntry[], readonly NodeHistoryEntry[]];
+  readonly after: readonly [readonly TraceEntry[], readonly TraceEntry[]];
   /** Whether both traces have the same entries at time `at` and differ only in their order. */
-  readonly isOrder: boolean;
+  readonly differsOnlyInOrder: boolean;
 }
 
 /** The comparison state of one node. */
 interface ComparedNode {
   readonly node: string;
-  readonly before: NodeHistoryEntry[];
+  readonly before: TraceEntry[];
   /** The entries of each trace that have not been matched in the other trace. */
-  readonly after: [NodeHistoryEntry[], NodeHistoryEntry[]];
+  readonly after: [TraceEntry[], TraceEntry[]];
   isDifferent: boolean;
 }
 
@@ -280,37 +286,37 @@ interface ComparedNode {
  * Incrementally compares the traces of two runs in progress. Each node is compared separately, because the order in
  * which different nodes act within a millisecond does not affect any of them.
  */
-export class HistoryComparison {
+export class TraceComparison {
   private readonly nodes = new Map<string, ComparedNode>();
   /** End time of each run in milliseconds, or Infinity while the run is in progress. */
   private readonly ends: [number, number] = [Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY];
 
-  constructor(private readonly areEqual: (a: NodeHistoryEntry, b: NodeHistoryEntry) => boolean) {}
+  constructor(private readonly areEqual: (a: TraceEntry, b: TraceEntry) => boolean) {}
 
   /** Appends an entry to a node's trace. Entries after the end of the other run do not count as differences. */
-  add(side: Side, node: string, entry: NodeHistoryEntry): void {
+  add(side: Side, node: string, entry: TraceEntry): void {
     let compared = this.nodes.get(node);
     if (compared === undefined)
       this.nodes.set(node, (compared = { node, before: [], after: [[], []], isDifferent: false }));
     const own = compared.after[side];
-    if (compared.isDifferent ? isKept(entry, own.length, own) : entry.at <= this.ends[side === 0 ? 1 : 0])
+    if (compared.isDifferent ? shouldRetain(entry, own.length, own) : entry.at <= this.ends[side === 0 ? 1 : 0])
       own.push(entry);
   }
 
   /** Compares all entries earlier than `time`. Both runs must have advanced to at least that time. */
   settle(time: number): void {
-    const isDue = (entry: NodeHistoryEntry | undefined): boolean => entry !== undefined && entry.at < time;
+    const isDue = (entry: TraceEntry | undefined): boolean => entry !== undefined && entry.at < time;
     for (const compared of this.nodes.values()) {
       const { before, after } = compared;
       while (!compared.isDifferent && after.some(([next]) => isDue(next))) {
         const [[a], [b]] = after;
         if (a === undefined || b === undefined || !this.areEqual(a, b)) {
           compared.isDifferent = true;
-          for (const entries of after) entries.splice(0, Number.POSITIVE_INFINITY, ...entries.filter(isKept));
+          for (const entries of after) entries.splice(0, Number.POSITIVE_INFINITY, ...entries.filter(shouldRetain));
           continue;
         }
         before.push(a);
-        if (before.length > KEPT_BEFORE) before.shift();
+        if (before.length > MAX_ENTRIES_BEFORE) before.shift();
         for (const entries of after) entries.shift();
       }
     }
@@ -346,15 +352,15 @@ export class HistoryComparison {
    */
   private differenceOf({ node, before, after }: ComparedNode): NodeDifference {
     const { at } = firstOf(after);
-    const common: NodeHistoryEntry[] = [];
+    const common: TraceEntry[] = [];
     const onlyB = [...after[1]];
     const onlyA = after[0].filter((entry) => {
-      const place = entry.at === at ? onlyB.findIndex((other) => this.areEqual(entry, other)) : -1;
-      if (place >= 0) common.push(...onlyB.splice(place, 1));
-      return place < 0;
+      const index = entry.at === at ? onlyB.findIndex((other) => this.areEqual(entry, other)) : -1;
+      if (index >= 0) common.push(...onlyB.splice(index, 1));
+      return index < 0;
     });
-    const isOrder = onlyA[0]?.at !== at && onlyB[0]?.at !== at;
-    const [shared, [a, b]] = isOrder
+    const differsOnlyInOrder = onlyA[0]?.at !== at && onlyB[0]?.at !== at;
+    const [shared, [a, b]] = differsOnlyInOrder
       ? [before, after]
       : [
           [...before, ...common],
@@ -363,22 +369,22 @@ export class HistoryComparison {
     return {
       node,
       at,
-      before: shared.slice(-KEPT_BEFORE),
-      after: [a.slice(0, KEPT_AFTER), b.slice(0, KEPT_AFTER)],
-      isOrder,
+      before: shared.slice(-MAX_ENTRIES_BEFORE),
+      after: [a.slice(0, MAX_ENTRIES_AFTER), b.slice(0, MAX_ENTRIES_AFTER)],
+      differsOnlyInOrder,
     };
   }
 }
 
 /** Reports whether to retain an entry after a divergence: all entries in the first millisecond, plus a few more. */
-function isKept({ at }: NodeHistoryEntry, place: number, entries: readonly NodeHistoryEntry[]): boolean {
+function shouldRetain({ at }: TraceEntry, index: number, entries: readonly TraceEntry[]): boolean {
   const first = entries[0]?.at ?? at;
   const later = entries.findIndex((each) => each.at > first);
-  return at === first || place < KEPT_AFTER + (later < 0 ? entries.length : later);
+  return at === first || index < MAX_ENTRIES_AFTER + (later < 0 ? entries.length : later);
 }
 
 /** Returns the earlier of the first unmatched entries of the two traces. */
-function firstOf([[a], [b]]: NodeDifference['after']): NodeHistoryEntry {
-  const [first, second] = [a ?? b, b ?? a] as [NodeHistoryEntry, NodeHistoryEntry];
+function firstOf([[a], [b]]: NodeDifference['after']): TraceEntry {
+  const [first, second] = [a ?? b, b ?? a] as [TraceEntry, TraceEntry];
   return second.at < first.at || (second.at === first.at && second.order < first.order) ? second : first;
 }

@@ -24,18 +24,18 @@ import { lossRateOf } from '../../scenario/faults/fault.js';
 import { DROP } from '../../scenario/links/link-rule.js';
 import { hasExternalNodes, type Scenario } from '../../scenario/scenario.js';
 import type { Links } from '../../scenario/topology/links.js';
-import type { Network } from '../network.js';
+import type { ScenarioRunner } from '../network.js';
 import { openNetwork } from '../open-network.js';
 
 /** The classified failure of a trial. */
-export interface Failure {
+export interface TrialFailure {
   /** The kind of failure, for example `late` or `out of order`. Failures are compared by this string. */
-  readonly manner: string;
+  readonly category: string;
   /**
    * For a late or missing rumor, the time for which the network had a path to deliver it, in milliseconds. This
    * distinguishes nodes that fail to forward a rumor from a network without links or a run that ends too early.
    */
-  readonly openTime: number;
+  readonly reachableMs: number;
   /** Human-readable description of the failure. */
   readonly description: string;
   /** Time at which the run ended, in milliseconds since the end of the warm-up. */
@@ -45,21 +45,21 @@ export interface Failure {
 }
 
 const NOTHING_PUBLISHED = 'no messages were published';
-const BREAKS_ANYWAY = 'fails at any size';
+const FAILS_AT_ANY_SIZE = 'fails at any size';
 
 /** The failure categories that cannot be shrunk usefully, each with an explanation for the user. */
-export const UNSHRINKABLE: Readonly<Record<string, string>> = {
+export const UNSHRINKABLE_REASONS: Readonly<Record<string, string>> = {
   [NOTHING_PUBLISHED]: 'no messages were published, and a smaller network would not publish any either',
-  [BREAKS_ANYWAY]:
+  [FAILS_AT_ANY_SIZE]:
     'any smaller network would also violate this bound, so a minimal reproduction would not be informative',
 };
 
 /** Minimum fraction of the original failure's reachable time that a smaller scenario must retain. */
-const LEAST_SHARE = 0.9;
+const MIN_REACHABLE_FRACTION = 0.9;
 
 /** Reports whether a trial failed in the same way as the original run. */
-export function isSameFailure(failure: Failure, original: Failure): boolean {
-  return isSameManner(failure, original) && failure.openTime >= LEAST_SHARE * original.openTime;
+export function isSameFailure(failure: TrialFailure, original: TrialFailure): boolean {
+  return isSameCategory(failure, original) && failure.reachableMs >= MIN_REACHABLE_FRACTION * original.reachableMs;
 }
 
 /**
@@ -67,66 +67,75 @@ export function isSameFailure(failure: Failure, original: Failure): boolean {
  * packet loss may delay a rumor after the link failure that originally delayed it is removed. Unshrinkable failures,
  * such as a run without messages, do not count.
  */
-export function isLikeFailure(failure: Failure, original: Failure): boolean {
-  if (original.assertion === undefined) return isSameManner(failure, original);
-  return failure.assertion !== undefined && !(failure.manner in UNSHRINKABLE);
+export function isSimilarFailure(failure: TrialFailure, original: TrialFailure): boolean {
+  if (original.assertion === undefined) return isSameCategory(failure, original);
+  return failure.assertion !== undefined && !(failure.category in UNSHRINKABLE_REASONS);
 }
 
-function isSameManner(a: Failure, b: Failure): boolean {
-  return a.manner === b.manner && a.assertion?.kind === b.assertion?.kind;
+function isSameCategory(a: TrialFailure, b: TrialFailure): boolean {
+  return a.category === b.category && a.assertion?.kind === b.assertion?.kind;
 }
 
-type FailureOfRun = Omit<Failure, 'endedAt'>;
+type UntimedFailure = Omit<TrialFailure, 'endedAt'>;
 
 /** Checks an assertion and classifies its failure. Returns undefined if the assertion holds. */
-function failureOf(assertion: Assertion, run: RecordedRun, paths: OpenPaths): FailureOfRun | undefined {
+function failureOf(assertion: Assertion, run: RecordedRun, paths: ReachabilityHistory): UntimedFailure | undefined {
   const { passed, measured, assertion: text } = checkAssertion(assertion, run);
   if (passed) return undefined;
-  return { ...mannerOf(assertion, run, paths), description: `${text} (${measured})`, assertion };
+  return { ...classifyFailure(assertion, run, paths), description: `${text} (${measured})`, assertion };
 }
 
-type Manner = Pick<Failure, 'manner' | 'openTime'>;
+type Classification = Pick<TrialFailure, 'category' | 'reachableMs'>;
 
-function mannerOf(assertion: Assertion, run: RecordedRun, paths: OpenPaths): Manner {
-  if (assertion.kind === 'conforms') return { manner: 'violates a requirement', openTime: 0 };
+function classifyFailure(assertion: Assertion, run: RecordedRun, paths: ReachabilityHistory): Classification {
+  if (assertion.kind === 'conforms') return { category: 'violates a requirement', reachableMs: 0 };
   const { rumors, deliveries } = run.report();
-  if (rumors === 0) return { manner: NOTHING_PUBLISHED, openTime: 0 };
-  if (assertion.kind === 'inOrder') return { manner: 'out of order', openTime: 0 };
+  if (rumors === 0) return { category: NOTHING_PUBLISHED, reachableMs: 0 };
+  if (assertion.kind === 'inOrder') return { category: 'out of order', reachableMs: 0 };
   if (isBounded(assertion)) {
-    const isTooLittle = checkAssertion({ ...assertion, atLeast: undefined }, run).passed;
+    const isTooLow = checkAssertion({ ...assertion, atLeast: undefined }, run).passed;
     // A real problem shows as coverage that is too low, or as any other metric that is too high.
-    if (isTooLittle !== (assertion.kind === 'coverage')) return { manner: BREAKS_ANYWAY, openTime: 0 };
+    if (isTooLow !== (assertion.kind === 'coverage')) return { category: FAILS_AT_ANY_SIZE, reachableMs: 0 };
   }
   const deadline = deadlineOf(assertion) ?? (deliveries === 0 ? FULL_DELIVERY : undefined);
-  return deadline === undefined ? { manner: 'limit exceeded', openTime: 0 } : mannerOfLate(deadline, run, paths);
+  return deadline === undefined
+    ? { category: 'limit exceeded', reachableMs: 0 }
+    : classifyLateDelivery(deadline, run, paths);
 }
 
 /** Maximum number of late (rumor, node) pairs to analyze. */
-const MOST_PAIRS = 1_000;
+const MAX_LATE_PAIRS = 1_000;
 
 /** Classifies missed deadlines by the late delivery whose node was reachable for the longest time. */
-function mannerOfLate(deadline: DeliveryDeadline, run: RecordedRun, paths: OpenPaths): Manner {
+function classifyLateDelivery(
+  deadline: DeliveryDeadline,
+  run: RecordedRun,
+  paths: ReachabilityHistory,
+): Classification {
   const pairs = [...pairsOf(run, deadline.to)];
   const dueAt = ({ published }: Pair): number =>
     Math.min(published + (deadline.within ?? Number.POSITIVE_INFINITY), deadline.by ?? Number.POSITIVE_INFINITY);
   const end = paths.end - run.began;
   const late = pairs
     .filter((pair) => pair.age === undefined || pair.published + pair.age > dueAt(pair))
-    .slice(0, MOST_PAIRS);
+    .slice(0, MAX_LATE_PAIRS);
   if (late.every((pair) => dueAt(pair) > end && Number.isFinite(dueAt(pair))))
-    return { manner: 'run ended before the deadline', openTime: 0 };
+    return { category: 'run ended before the deadline', reachableMs: 0 };
   const longest = (ignored?: PathObstacle): number =>
     late.reduce(
-      (most, pair) => Math.max(most, paths.openTime(pair.rumor, pair.node, run.began + dueAt(pair), ignored)),
+      (max, pair) => Math.max(max, paths.reachableTime(pair.rumor, pair.node, run.began + dueAt(pair), ignored)),
       0,
     );
-  const openTime = longest();
-  if (openTime > 0) return { manner: 'late', openTime };
-  return { manner: `late because of ${PATH_OBSTACLES.find((each) => longest(each) > 0) ?? 'missing links'}`, openTime };
+  const reachableMs = longest();
+  if (reachableMs > 0) return { category: 'late', reachableMs };
+  return {
+    category: `late because of ${PATH_OBSTACLES.find((each) => longest(each) > 0) ?? 'missing links'}`,
+    reachableMs,
+  };
 }
 
 /** Settings that restrict a built-in node to the behavior that the EPFL course requires. */
-export const PLAIN = {
+export const BASELINE_SETTINGS = {
   extensions: 0,
   idRecoveryTimeout: 0,
   minStatusReplyInterval: 0,
@@ -135,22 +144,22 @@ export const PLAIN = {
   minRetransmitTimeout: 1_000,
 };
 
-export interface PlayOptions {
+export interface TrialOptions {
   readonly seed: number;
   /** Whether to check invariants after every step of every node. */
   readonly invariants: boolean;
   readonly signal?: AbortSignal | undefined;
   /** Called after the network is opened and before the run starts. */
-  readonly onOpen?: (network: Network) => void;
+  readonly onOpen?: (network: ScenarioRunner) => void;
   /** Provides the processes of external programs. */
   readonly programStarter?: ProgramStarter | undefined;
   /** Observes each step of the external programs. */
-  readonly turns?: StepObserver | undefined;
+  readonly stepObserver?: StepObserver | undefined;
   readonly observers?: readonly RunObserverFactory[];
   /** Whether to stop at the first protocol violation by an external node, regardless of the scenario's assertions. */
-  readonly toFirstViolation?: boolean;
+  readonly stopAtFirstViolation?: boolean;
   /** Whether to continue after the failure is certain, so that late rumors are reported as late instead of missing. */
-  readonly toEnd?: boolean;
+  readonly runToEnd?: boolean;
 }
 
 /**
@@ -159,7 +168,7 @@ export interface PlayOptions {
  * @returns The failure, or undefined if the run passes.
  * @throws PeersterError if the scenario is invalid.
  */
-export async function playScenario(
+export async function runTrial(
   scenario: Scenario,
   {
     seed,
@@ -167,13 +176,13 @@ export async function playScenario(
     signal,
     onOpen,
     programStarter,
-    turns,
+    stepObserver,
     observers,
-    toFirstViolation = false,
-    toEnd = false,
-  }: PlayOptions,
-): Promise<Failure | undefined> {
-  const audit = invariants || turns !== undefined ? { invariants, digest: undefined, stepObserver: turns } : undefined;
+    stopAtFirstViolation = false,
+    runToEnd = false,
+  }: TrialOptions,
+): Promise<TrialFailure | undefined> {
+  const audit = invariants || stepObserver !== undefined ? { invariants, digest: undefined, stepObserver } : undefined;
   const network = await openNetwork(scenario, {
     engine: 'emulated',
     seed,
@@ -184,23 +193,23 @@ export async function playScenario(
   });
   try {
     onOpen?.(network);
-    network.keepsFormerHolders = true;
-    const paths = new OpenPaths(network);
+    network.tracksFormerReplicas = true;
+    const paths = new ReachabilityHistory(network);
     const isDecided = makeDecisionCheck(network);
-    const isBroken = (): boolean => toFirstViolation && network.violations.length > 0;
-    await network.play(({ ms }) => !toEnd && (isBroken() || isDecided(ms)), signal);
-    const crashes = hasExternalNodes(scenario) ? failuresOfPrograms(await network.conclude()) : [];
+    const hasViolation = (): boolean => stopAtFirstViolation && network.violations.length > 0;
+    await network.execute(({ ms }) => !runToEnd && (hasViolation() || isDecided(ms)), signal);
+    const crashes = hasExternalNodes(scenario) ? classifyProgramFailures(await network.finish()) : [];
     if (network.failure !== undefined && crashes.length === 0) throw network.failure;
     const run = network.recordedRun();
-    const assertions = [...(isBroken() ? brokenRequirements(run) : []), ...scenario.assertions];
-    const broken = assertions.flatMap((assertion) => failureOf(assertion, run, paths) ?? []);
-    const failures = toFirstViolation ? [...crashes, ...broken] : [...broken, ...crashes];
-    const failure = failures.find(({ manner }) => !(manner in UNSHRINKABLE)) ?? failures[0];
+    const assertions = [...(hasViolation() ? violationsToAssertions(run) : []), ...scenario.assertions];
+    const failedAssertions = assertions.flatMap((assertion) => failureOf(assertion, run, paths) ?? []);
+    const failures = stopAtFirstViolation ? [...crashes, ...failedAssertions] : [...failedAssertions, ...crashes];
+    const failure = failures.find(({ category }) => !(category in UNSHRINKABLE_REASONS)) ?? failures[0];
     return failure && { ...failure, endedAt: paths.end - run.began };
   } catch (error) {
     const { cause = error } = error as Error;
     if (signal?.aborted === true || cause instanceof PeersterError) throw signal?.aborted === true ? error : cause;
-    return { ...failureOfError(error as Error), endedAt: network.engine.time.now - scenario.warmUp };
+    return { ...classifyError(error as Error), endedAt: network.engine.time.now - scenario.warmUp };
   } finally {
     await network.close();
   }
@@ -210,10 +219,10 @@ export async function playScenario(
  * Runs a trial and returns the datagrams that the links dropped, along with the closed network. Times are in
  * milliseconds since the end of the warm-up.
  */
-export async function playForLosses(scenario: Scenario, options: PlayOptions) {
+export async function recordPacketLosses(scenario: Scenario, options: TrialOptions) {
   const losses: { readonly at: number; readonly from: string; readonly to: string }[] = [];
-  let network: Network | undefined;
-  const onOpen = (opened: Network): void => {
+  let network: ScenarioRunner | undefined;
+  const onOpen = (opened: ScenarioRunner): void => {
     network = opened;
     const nameOf = (node: number): string => opened.engine.names[node] as string;
     const add = (at: number, from: number, to: number): unknown =>
@@ -223,23 +232,23 @@ export async function playForLosses(scenario: Scenario, options: PlayOptions) {
       onPacket: (at, from, to, _kind, _bytes, delay) => void (delay === DROP && add(at - warmUp, from, to)),
     });
   };
-  await playScenario(scenario, { ...options, onOpen });
-  return { losses, network: network as Network };
+  await runTrial(scenario, { ...options, onOpen });
+  return { losses, network: network as ScenarioRunner };
 }
 
 /**
  * Classifies the failures of external programs. The category is the phrase after the node's name, for example `exited`
  * in `n1 exited: killed`.
  */
-function failuresOfPrograms({ result }: CheckedReport): readonly FailureOfRun[] {
+function classifyProgramFailures({ result }: CheckedReport): readonly UntimedFailure[] {
   return result.failures.map((description) => {
-    const [, manner = ''] = /^\S+ ([^:(\d]*)/.exec(description) ?? [];
-    return { manner, openTime: 0, description };
+    const [, category = ''] = /^\S+ ([^:(\d]*)/.exec(description) ?? [];
+    return { category, reachableMs: 0, description };
   });
 }
 
 /** Converts the run's protocol violations to `conforms` assertions, in chronological order. */
-function brokenRequirements({ violations }: RecordedRun): readonly Assertion[] {
+function violationsToAssertions({ violations }: RecordedRun): readonly Assertion[] {
   return violations.map(({ requirement }) => ({ kind: 'conforms', requirement }));
 }
 
@@ -247,20 +256,20 @@ function brokenRequirements({ violations }: RecordedRun): readonly Assertion[] {
  * Classifies an invariant violation or an error from a custom strategy. Only the message identifies a strategy's error,
  * so messages that differ only in their numbers have the same category.
  */
-function failureOfError(error: Error): FailureOfRun {
+function classifyError(error: Error): UntimedFailure {
   const { message } = error;
-  const manner =
+  const category =
     error instanceof InvariantViolationError
       ? `invariant ${error.invariant}`
       : `error: ${message.replaceAll(/\d+/g, '')}`;
-  return { manner, openTime: 0, description: message };
+  return { category, reachableMs: 0, description: message };
 }
 
 /**
  * Returns a predicate that reports whether the outcome of the run can no longer change. Its argument is the time since
  * the end of the warm-up, in milliseconds.
  */
-function makeDecisionCheck(network: Network): (ms: number) => boolean {
+function makeDecisionCheck(network: ScenarioRunner): (ms: number) => boolean {
   const { assertions } = network.scenario;
   const isAboutOrder = assertions.length > 0 && assertions.every(({ kind }) => kind === 'inOrder');
   const requirements = assertions.flatMap((each) => (each.kind === 'conforms' ? [each.requirement] : []));
@@ -269,7 +278,7 @@ function makeDecisionCheck(network: Network): (ms: number) => boolean {
     if (requirements.length > 0 && network.violations.some(({ requirement }) => requirements.includes(requirement)))
       return true;
     if (isAboutOrder && network.recorder.order.report().count > 0) return true;
-    if (!network.isPlanDone) return false;
+    if (!network.isScheduleComplete) return false;
     decidedAt ??=
       assertions.length === 0
         ? Number.POSITIVE_INFINITY
@@ -282,7 +291,7 @@ function makeDecisionCheck(network: Network): (ms: number) => boolean {
  * Returns the time after which an assertion's result is final, in milliseconds since the end of the warm-up. All
  * scheduled actions must have been executed.
  */
-function decisionTime(assertion: Assertion, network: Network): number {
+function decisionTime(assertion: Assertion, network: ScenarioRunner): number {
   const deadline = deadlineOf(assertion);
   if (deadline === undefined) return Number.POSITIVE_INFINITY;
   const { within = Number.POSITIVE_INFINITY, by = Number.POSITIVE_INFINITY } = deadline;
@@ -290,7 +299,7 @@ function decisionTime(assertion: Assertion, network: Network): number {
 }
 
 /** Returns the time of the last publication or node start, in milliseconds since the end of the warm-up. */
-function lastStart(network: Network): number {
+function lastStart(network: ScenarioRunner): number {
   const { recorder, began, living } = network.recordedRun();
   const published = recorder.deliveryTable.rumors.map(({ publishedAt }) => publishedAt);
   return Math.max(began, ...published, ...living.map((node) => recorder.startedAt(node))) - began;
@@ -301,28 +310,28 @@ const PATH_OBSTACLES = ['cut', 'downtime'] as const;
 type PathObstacle = (typeof PATH_OBSTACLES)[number];
 
 /** Maximum number of periods in the analysis of a run. Changes that are too close together are merged. */
-const MOST_PERIODS = 500;
+const MAX_PERIODS = 500;
 /** Maximum number of periods times the number of nodes. This limits the memory for adjacency lists. */
-const MOST_LISTS = 1_000_000;
+const MAX_ADJACENCY_LISTS = 1_000_000;
 
 /**
  * Records which nodes could reach each other at each point of a run. The history shows whether the network or the nodes
  * are responsible for a missing rumor.
  */
-class OpenPaths implements NetworkObserver {
+class ReachabilityHistory implements NetworkObserver {
   private readonly changes: PathChange[] = [];
   private readonly periods = new Map<PathObstacle | undefined, readonly Period[]>();
 
   /** Starts observing the network. Must be called before the run starts. */
-  constructor(private readonly network: Network) {
+  constructor(private readonly network: ScenarioRunner) {
     const { engine, faults } = network;
     const known = new Map(faults.list().map((fault) => [fault.id, fault]));
     for (const fault of known.values()) this.onFaultChange(fault, true);
-    faults.onChange((id, isInForce) => {
-      const fault = isInForce ? faults.list().find((each) => each.id === id) : known.get(id);
+    faults.onChange((id, isActive) => {
+      const fault = isActive ? faults.list().find((each) => each.id === id) : known.get(id);
       if (fault === undefined) return;
       known.set(id, fault);
-      this.onFaultChange(fault, isInForce);
+      this.onFaultChange(fault, isActive);
     });
     engine.observe(this);
   }
@@ -334,7 +343,7 @@ class OpenPaths implements NetworkObserver {
 
   onNodeChange(at: number, node: number, change: NodeStateChange): void {
     const isUp = !['crashed', 'paused', 'removed'].includes(change);
-    this.changes.push({ at, about: 'downtime', apply: (links) => void (links.isUp[node] = isUp) });
+    this.changes.push({ at, obstacle: 'downtime', apply: (links) => void (links.isUp[node] = isUp) });
   }
 
   /** Current network time, in milliseconds. */
@@ -348,21 +357,21 @@ class OpenPaths implements NetworkObserver {
    *
    * @param ignored A kind of obstacle to treat as if it had never occurred.
    */
-  openTime(rumor: RumorRecord, node: number, until: number, ignored?: PathObstacle): number {
+  reachableTime(rumor: RumorRecord, node: number, until: number, ignored?: PathObstacle): number {
     let sum = 0;
     for (const period of this.periodsWithout(ignored)) {
       if (period.start >= until) break;
-      let heldFrom = Number.POSITIVE_INFINITY;
+      let availableFrom = Number.POSITIVE_INFINITY;
       for (const other of period.nodesThatReach(node))
-        heldFrom = Math.min(heldFrom, rumor.storedSince(other, period.end));
-      sum += Math.max(0, Math.min(period.end, until) - Math.max(period.start, heldFrom));
+        availableFrom = Math.min(availableFrom, rumor.storedSince(other, period.end));
+      sum += Math.max(0, Math.min(period.end, until) - Math.max(period.start, availableFrom));
     }
     return sum;
   }
 
-  private onFaultChange(fault: ActiveFault, isInForce: boolean): void {
-    const apply = ({ cuts }: OpenLinks): unknown => (isInForce ? cuts.add(fault) : cuts.remove(fault.id));
-    if (lossRateOf(fault.fault) >= 1) this.changes.push({ at: this.network.engine.time.now, about: 'cut', apply });
+  private onFaultChange(fault: ActiveFault, isActive: boolean): void {
+    const apply = ({ cuts }: LinkState): unknown => (isActive ? cuts.add(fault) : cuts.remove(fault.id));
+    if (lossRateOf(fault.fault) >= 1) this.changes.push({ at: this.network.engine.time.now, obstacle: 'cut', apply });
   }
 
   private periodsWithout(ignored: PathObstacle | undefined): readonly Period[] {
@@ -376,9 +385,9 @@ class OpenPaths implements NetworkObserver {
   /** Splits the run into periods. Ignored changes also end a period, because a node may have lost its state then. */
   private makePeriods(ignored: PathObstacle | undefined): readonly Period[] {
     const { engine } = this.network;
-    const states = new OpenLinks(engine.names, this.network.initialLinks);
+    const states = new LinkState(engine.names, this.network.initialLinks);
     const { now } = engine.time;
-    const shortest = now / Math.min(MOST_PERIODS, MOST_LISTS / engine.names.length);
+    const shortest = now / Math.min(MAX_PERIODS, MAX_ADJACENCY_LISTS / engine.names.length);
     const periods: Period[] = [];
     let start = 0;
     for (const change of this.changes) {
@@ -386,7 +395,7 @@ class OpenPaths implements NetworkObserver {
         periods.push(new Period(start, change.at, states.senders()));
         start = change.at;
       }
-      if (change.about === undefined || change.about !== ignored) change.apply(states);
+      if (change.obstacle === undefined || change.obstacle !== ignored) change.apply(states);
     }
     return [...periods, new Period(start, now, states.senders())];
   }
@@ -418,12 +427,12 @@ class Period {
 /** A change in connectivity at a given network time, in milliseconds. */
 interface PathChange {
   readonly at: number;
-  readonly about?: PathObstacle;
-  readonly apply: (links: OpenLinks) => unknown;
+  readonly obstacle?: PathObstacle;
+  readonly apply: (links: LinkState) => unknown;
 }
 
 /** The state of all links at one point of a run. A link is usable if both of its nodes are up and it has not failed. */
-class OpenLinks {
+class LinkState {
   readonly neighbors: Set<number>[];
   readonly isUp: boolean[];
   readonly cuts: ActiveFaults;

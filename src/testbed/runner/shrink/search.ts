@@ -17,7 +17,14 @@ import { removeConflictingEntries } from '../../scenario/timeline/plan-timeline.
 import type { TimelineAction, TimelineEntry } from '../../scenario/timeline/timeline-entry.js';
 import { runToCompletion } from '../../scenario/topology/incremental.js';
 import { linksOf } from '../../scenario/topology/resolve-links.js';
-import { type Failure, isSameFailure, PLAIN, type PlayOptions, playForLosses, playScenario } from './play.js';
+import {
+  BASELINE_SETTINGS,
+  isSameFailure,
+  recordPacketLosses,
+  runTrial,
+  type TrialFailure,
+  type TrialOptions,
+} from './play.js';
 
 /** A reduction pass, which removes unnecessary items of one kind from the best scenario. */
 type Pass = (search: ShrinkSearch) => Promise<unknown>;
@@ -28,19 +35,19 @@ type Pass = (search: ShrinkSearch) => Promise<unknown>;
  * @param itemsOf Returns the removable items of a scenario.
  * @param keep Returns the scenario with only the given items, or undefined if that is impossible.
  */
-function pass<T>(
+function createPass<T>(
   itemsOf: (scenario: Scenario) => readonly T[],
   keep: (scenario: Scenario, kept: readonly T[]) => Scenario | undefined,
 ): Pass {
   return async (search) => {
     const scenario = search.best;
-    await shrinkList(itemsOf(scenario), (kept) => search.accepts(keep(scenario, kept)));
+    await shrinkList(itemsOf(scenario), (kept) => search.tryCandidate(keep(scenario, kept)));
   };
 }
 
 /** Creates a pass that removes elements from one list field of a scenario. */
-function passOf(list: 'timeline' | 'workload' | 'links' | 'overrides'): Pass {
-  return pass<unknown>(
+function createListPass(list: 'timeline' | 'workload' | 'links' | 'overrides'): Pass {
+  return createPass<unknown>(
     (scenario) => scenario[list],
     (scenario, kept) => ({ ...scenario, [list]: kept }),
   );
@@ -48,23 +55,23 @@ function passOf(list: 'timeline' | 'workload' | 'links' | 'overrides'): Pass {
 
 /** The reduction passes, in order. Passes that make later trials cheaper come first. */
 const PASSES: readonly Pass[] = [
-  pass(nodeNames, (scenario, kept) => {
+  createPass(nodeNames, (scenario, kept) => {
     const names = new Set(kept);
     return withoutNodes(scenario, new Set(nodeNames(scenario).filter((name) => !names.has(name))));
   }),
-  pass(
+  createPass(
     ({ timeline }) => [...new Set(timeline.map(({ action }) => action.do))],
     (scenario, kept) => ({ ...scenario, timeline: scenario.timeline.filter(({ action }) => kept.includes(action.do)) }),
   ),
-  passOf('timeline'),
-  passOf('workload'),
-  pass(
+  createListPass('timeline'),
+  createListPass('workload'),
+  createPass(
     ({ topology }) => (typeof topology === 'string' ? [] : topology),
     (scenario, topology) => ({ ...scenario, topology }),
   ),
-  passOf('links'),
-  passOf('overrides'),
-  pass(
+  createListPass('links'),
+  createListPass('overrides'),
+  createPass(
     ({ settings }) => Object.entries(settings),
     (scenario, settings) => ({ ...scenario, settings: Object.fromEntries(settings) as Partial<Settings> }),
   ),
@@ -90,177 +97,184 @@ type Names = ReadonlySet<string>;
  * through removed nodes are linked directly. Returns undefined if an assertion would lose all of its target nodes or if
  * the topology is not a list of links.
  */
-export function withoutNodes(scenario: Scenario, gone: Names): Scenario | undefined {
-  const assertions = scenario.assertions.map((each) => assertionWithout(each, gone));
+export function withoutNodes(scenario: Scenario, removed: Names): Scenario | undefined {
+  const assertions = scenario.assertions.map((each) => assertionWithout(each, removed));
   if (assertions.includes(undefined) || typeof scenario.topology === 'string') return undefined;
   return {
     ...scenario,
-    nodes: scenario.nodes.filter(({ name }) => !gone.has(name)),
-    topology: bridgeLinks(scenario.topology, gone),
-    describedLinks: scenario.describedLinks.filter(({ ends }) => !ends.some((end) => gone.has(end))),
-    overrides: scenario.overrides.flatMap((each) => withRemaining(each, gone)),
-    programs: scenario.programs.flatMap((each) => withRemaining(each, gone)),
-    links: scenario.links.flatMap((each) => faultWithout(each, gone)),
-    workload: scenario.workload.flatMap((each) => (each.from === 'any' ? [each] : withSenders(each, each.from, gone))),
+    nodes: scenario.nodes.filter(({ name }) => !removed.has(name)),
+    topology: bridgeLinks(scenario.topology, removed),
+    describedLinks: scenario.describedLinks.filter(({ ends }) => !ends.some((end) => removed.has(end))),
+    overrides: scenario.overrides.flatMap((each) => withRemaining(each, removed)),
+    programs: scenario.programs.flatMap((each) => withRemaining(each, removed)),
+    links: scenario.links.flatMap((each) => faultWithout(each, removed)),
+    workload: scenario.workload.flatMap((each) =>
+      each.from === 'any' ? [each] : withSenders(each, each.from, removed),
+    ),
     timeline: scenario.timeline.flatMap(({ at, action }) =>
-      actionWithout(action, gone).map((each) => ({ at, action: each })),
+      actionWithout(action, removed).map((each) => ({ at, action: each })),
     ),
     assertions: assertions as readonly Assertion[],
   };
 }
 
-function remaining(patterns: NodePatterns, gone: Names): NodePatterns {
-  return patterns.filter((name) => !gone.has(name));
+function remaining(patterns: NodePatterns, removed: Names): NodePatterns {
+  return patterns.filter((name) => !removed.has(name));
 }
 
 /** Drops the removed nodes from an item's node list. Returns an empty array if none of its nodes remain. */
-function withRemaining<T extends { readonly nodes: NodePatterns }>(part: T, gone: Names): T[] {
-  const nodes = remaining(part.nodes, gone);
+function withRemaining<T extends { readonly nodes: NodePatterns }>(part: T, removed: Names): T[] {
+  const nodes = remaining(part.nodes, removed);
   return nodes.length === 0 ? [] : [{ ...part, nodes }];
 }
 
-function withSenders<T extends object>(workload: T, from: NodePatterns, gone: Names): T[] {
-  const senders = remaining(from, gone);
+function withSenders<T extends object>(workload: T, from: NodePatterns, removed: Names): T[] {
+  const senders = remaining(from, removed);
   return senders.length === 0 ? [] : [{ ...workload, from: senders }];
 }
 
-function assertionWithout(assertion: Assertion, gone: Names): Assertion | undefined {
+function assertionWithout(assertion: Assertion, removed: Names): Assertion | undefined {
   if (!('to' in assertion)) return assertion;
-  const to = remaining(assertion.to, gone);
+  const to = remaining(assertion.to, removed);
   return to.length === 0 ? undefined : { ...assertion, to };
 }
 
-function faultWithout(fault: LinkFault, gone: Names): LinkFault[] {
-  const on = selectorWithout(fault.on, gone);
+function faultWithout(fault: LinkFault, removed: Names): LinkFault[] {
+  const on = selectorWithout(fault.on, removed);
   return on === undefined ? [] : [{ ...fault, on }];
 }
 
 /** Drops the removed nodes from a link selector. Returns undefined if the selector no longer matches any link. */
-function selectorWithout(selector: LinkSelector, gone: Names): LinkSelector | undefined {
+function selectorWithout(selector: LinkSelector, removed: Names): LinkSelector | undefined {
   if (selector.links === 'all') return selector;
-  const groups = selector.groups.map((group) => remaining(group, gone)).filter(({ length }) => length > 0);
+  const groups = selector.groups.map((group) => remaining(group, removed)).filter(({ length }) => length > 0);
   return groups.length < (selectionDefinition(selector).groups ?? 2) ? undefined : { ...selector, groups };
 }
 
-function actionWithout(action: TimelineAction, gone: Names): TimelineAction[] {
-  if (action.do === 'fault') return faultWithout(action.fault, gone).map((fault) => ({ ...action, fault }));
-  if ('nodes' in action) return withRemaining(action, gone);
+function actionWithout(action: TimelineAction, removed: Names): TimelineAction[] {
+  if (action.do === 'fault') return faultWithout(action.fault, removed).map((fault) => ({ ...action, fault }));
+  if ('nodes' in action) return withRemaining(action, removed);
   if (action.do === 'heal') return [action];
   if (action.do === 'add')
-    return gone.has(action.name) ? [] : [{ ...action, neighbors: remaining(action.neighbors, gone) }];
+    return removed.has(action.name) ? [] : [{ ...action, neighbors: remaining(action.neighbors, removed) }];
   const names = 'ends' in action ? action.ends : [action.from];
-  return names.some((name) => gone.has(name)) ? [] : [action];
+  return names.some((name) => removed.has(name)) ? [] : [action];
 }
 
 type Link = readonly [string, string];
 
 /** Removes the links of the removed nodes and adds direct links where needed to preserve connectivity. */
-export function bridgeLinks(links: readonly Link[], gone: ReadonlySet<string>): readonly Link[] {
-  const kept = links.filter(([a, b]) => !gone.has(a) && !gone.has(b));
-  const parts = new Parts();
-  for (const [a, b] of kept) parts.join(a, b);
-  const bridged = new Parts();
-  for (const [a, b] of links) if (gone.has(a) && gone.has(b)) bridged.join(a, b);
+export function bridgeLinks(links: readonly Link[], removed: ReadonlySet<string>): readonly Link[] {
+  const kept = links.filter(([a, b]) => !removed.has(a) && !removed.has(b));
+  const parts = new DisjointSets();
+  for (const [a, b] of kept) parts.union(a, b);
+  const bridged = new DisjointSets();
+  for (const [a, b] of links) if (removed.has(a) && removed.has(b)) bridged.union(a, b);
   /** For each connected component of removed nodes, the most recently seen remaining node that was adjacent to it. */
-  const lastBeside = new Map<string, string>();
+  const lastNeighbor = new Map<string, string>();
   const bridges: Link[] = [];
   for (const [a, b] of links) {
-    if (gone.has(a) === gone.has(b)) continue;
-    const [outside, inside] = gone.has(a) ? [b, a] : [a, b];
-    const part = bridged.of(inside);
-    const last = lastBeside.get(part);
-    if (last !== undefined && parts.of(last) !== parts.of(outside)) {
+    if (removed.has(a) === removed.has(b)) continue;
+    const [outside, inside] = removed.has(a) ? [b, a] : [a, b];
+    const part = bridged.find(inside);
+    const last = lastNeighbor.get(part);
+    if (last !== undefined && parts.find(last) !== parts.find(outside)) {
       bridges.push([last, outside]);
-      parts.join(last, outside);
+      parts.union(last, outside);
     }
-    lastBeside.set(part, outside);
+    lastNeighbor.set(part, outside);
   }
   return [...kept, ...bridges];
 }
 
 /** A union-find structure over node names. */
-class Parts {
+class DisjointSets {
   private readonly parents = new Map<string, string>();
 
-  of(node: string): string {
+  find(node: string): string {
     const parent = this.parents.get(node);
-    return parent === undefined ? node : this.of(parent);
+    return parent === undefined ? node : this.find(parent);
   }
 
-  join(a: string, b: string): void {
-    const [one, other] = [this.of(a), this.of(b)];
+  union(a: string, b: string): void {
+    const [one, other] = [this.find(a), this.find(b)];
     if (one !== other) this.parents.set(one, other);
   }
 }
 
 /** Time granularities for rounding and spacing events, coarsest first. The first that preserves the failure is used. */
-const GRAINS = [1_000, 500, 100, 50, 10];
+const GRANULARITIES_MS = [1_000, 500, 100, 50, 10];
 /** Candidate durations for which a run continues after its last event, shortest first. */
-const LAST_WAITS = [0, 100, 200, 500, 1_000, 2_000, 3_000, 5_000, 10_000, 20_000, 30_000];
+const END_DELAYS_MS = [0, 100, 200, 500, 1_000, 2_000, 3_000, 5_000, 10_000, 20_000, 30_000];
 
 /** Makes the best scenario easier to read by simplifying values and rounding times, while preserving the failure. */
 export async function simplify(search: ShrinkSearch): Promise<void> {
-  await search.accepts(withNamedLosses(search));
-  await search.accepts(withShortTexts(search.best));
+  await search.tryCandidate(withExplicitLosses(search));
+  await search.tryCandidate(withShortPayloads(search.best));
   await simplifyFaults(search);
-  await search.accepts(withoutIds(search.best));
-  await first(GRAINS, (grain) => search.accepts(spaceEvenly(search.best, grain)));
+  await search.tryCandidate(withoutIds(search.best));
+  await tryInOrder(GRANULARITIES_MS, (granularity) => search.tryCandidate(spaceEvenly(search.best, granularity)));
   const [start = 0] = timesOf(search.best);
-  await search.accepts(withTimes(search.best, (ms) => Math.max(0, ms - start)));
+  await search.tryCandidate(withTimes(search.best, (ms) => Math.max(0, ms - start)));
   await roundTimes(search);
-  await first(LAST_WAITS, (ms) => search.accepts(endAfter(search.best, ms)));
+  await tryInOrder(END_DELAYS_MS, (ms) => search.tryCandidate(endAfter(search.best, ms)));
 }
 
 /**
  * Time by which a substitute link failure extends before and after a lost datagram. The margin is needed because
  * timeline entries run after all other events in their millisecond.
  */
-const CUT_AROUND = 1;
+const LINK_FAILURE_MARGIN_MS = 1;
 
 /**
  * Replaces random packet loss with a brief link failure for each datagram that was lost, so that the search can
  * determine which losses matter. Returns undefined if the scenario has no random loss.
  */
-async function withNamedLosses(search: ShrinkSearch): Promise<Scenario | undefined> {
+async function withExplicitLosses(search: ShrinkSearch): Promise<Scenario | undefined> {
   const { best } = search;
-  const isByChance = ({ fault }: LinkFault): boolean => simplerKinds(fault).some(({ kind }) => kind === 'linkFailure');
-  const timeline = best.timeline.filter(({ action }) => action.do !== 'fault' || !isByChance(action.fault));
-  const links = best.links.filter((fault) => !isByChance(fault));
+  const isRandomLoss = ({ fault }: LinkFault): boolean =>
+    simplerKinds(fault).some(({ kind }) => kind === 'linkFailure');
+  const timeline = best.timeline.filter(({ action }) => action.do !== 'fault' || !isRandomLoss(action.fault));
+  const links = best.links.filter((fault) => !isRandomLoss(fault));
   if (timeline.length === best.timeline.length && links.length === best.links.length) return undefined;
-  const { losses } = await playForLosses(best, search.options);
+  const { losses } = await recordPacketLosses(best, search.options);
   const cuts = losses.map(({ at, from, to }): TimelineEntry => {
     const fault: LinkFault = { on: { links: 'oneWay', groups: [[from], [to]] }, fault: { kind: 'linkFailure' } };
-    return { at: Math.max(0, at - CUT_AROUND), action: { do: 'fault', fault, duration: 2 * CUT_AROUND } };
+    return {
+      at: Math.max(0, at - LINK_FAILURE_MARGIN_MS),
+      action: { do: 'fault', fault, duration: 2 * LINK_FAILURE_MARGIN_MS },
+    };
   });
   return { ...best, links, timeline: [...timeline, ...cuts].toSorted((a, b) => a.at - b.at) };
 }
 
 async function simplifyFaults(search: ShrinkSearch): Promise<void> {
-  for (const [place, fault] of search.best.links.entries())
-    await first(simplerFaults(fault), (simpler) =>
-      search.accepts({ ...search.best, links: search.best.links.with(place, simpler) }),
+  for (const [index, fault] of search.best.links.entries())
+    await tryInOrder(simplerFaults(fault), (simpler) =>
+      search.tryCandidate({ ...search.best, links: search.best.links.with(index, simpler) }),
     );
   for (const entry of search.best.timeline)
-    await first(simplerActions(entry.action), (action) => {
+    await tryInOrder(simplerActions(entry.action), (action) => {
       const timeline = search.best.timeline.map((each) => (each === entry ? { ...entry, action } : each));
-      return search.accepts({ ...search.best, timeline });
+      return search.tryCandidate({ ...search.best, timeline });
     });
 }
 
 /** Tries to round all times together, and then each time individually. */
 async function roundTimes(search: ShrinkSearch): Promise<void> {
-  const tryAll = (toTime: (grain: number) => (ms: number) => number): Promise<boolean> =>
-    first(GRAINS, (grain) => search.accepts(withTimes(search.best, toTime(grain))));
-  await tryAll((grain) => (ms) => round(ms, grain));
-  for (const time of timesOf(search.best)) await tryAll((grain) => (ms) => (ms === time ? round(ms, grain) : ms));
+  const tryAll = (toTime: (granularity: number) => (ms: number) => number): Promise<boolean> =>
+    tryInOrder(GRANULARITIES_MS, (granularity) => search.tryCandidate(withTimes(search.best, toTime(granularity))));
+  await tryAll((granularity) => (ms) => round(ms, granularity));
+  for (const time of timesOf(search.best))
+    await tryAll((granularity) => (ms) => (ms === time ? round(ms, granularity) : ms));
 }
 
-function round(ms: number, grain: number): number {
-  return Math.round(ms / grain) * grain;
+function round(ms: number, granularity: number): number {
+  return Math.round(ms / granularity) * granularity;
 }
 
 /** Tries the items in order until one is accepted. Returns whether any item was accepted. */
-async function first<T>(items: readonly T[], accepts: (item: T) => Promise<boolean>): Promise<boolean> {
+async function tryInOrder<T>(items: readonly T[], accepts: (item: T) => Promise<boolean>): Promise<boolean> {
   for (const item of items) if (await accepts(item)) return true;
   return false;
 }
@@ -339,8 +353,8 @@ function simplerKinds(fault: Fault): readonly Fault[] {
 }
 
 /** Replaces the workload's payloads with single letters: a, b, c, and so on. */
-function withShortTexts(scenario: Scenario): Scenario {
-  const textOf = (place: number) => (place < 26 ? String.fromCodePoint(97 + place) : `text ${place + 1}`);
+function withShortPayloads(scenario: Scenario): Scenario {
+  const textOf = (index: number) => (index < 26 ? String.fromCodePoint(97 + index) : `text ${index + 1}`);
   return { ...scenario, workload: scenario.workload.map((workload, at) => ({ ...workload, text: textOf(at) })) };
 }
 
@@ -357,29 +371,29 @@ function withoutIds(scenario: Scenario): Scenario {
   };
 }
 
-export interface ShrinkSearchOptions extends PlayOptions {
+export interface ShrinkSearchOptions extends TrialOptions {
   /** Stops the search, which then keeps the best scenario found so far. */
   readonly signal: AbortSignal;
   /** Called after each trial. */
-  readonly onPlayed: (search: ShrinkSearch) => void;
+  readonly onTrial: (search: ShrinkSearch) => void;
 }
 
 /** A scenario together with its failure. */
 export interface FailingScenario {
   readonly scenario: Scenario;
-  readonly failure: Failure;
+  readonly failure: TrialFailure;
 }
 
 /** Tracks the smallest scenario found so far that fails in the same way as the original. */
 export class ShrinkSearch {
   /** Number of candidate scenarios that have been run. */
-  played = 0;
+  trialCount = 0;
   best: Scenario;
-  failure: Failure;
+  failure: TrialFailure;
   /** Seeds with which built-in nodes pass the original scenario. */
-  private fairSeeds: readonly number[] | undefined;
+  private baselineSeeds: readonly number[] | undefined;
   /** JSON encodings of the candidates that have already been tried. */
-  private readonly known = new Set<string>();
+  private readonly tried = new Set<string>();
 
   constructor(
     private readonly original: FailingScenario,
@@ -391,12 +405,12 @@ export class ShrinkSearch {
   /**
    * Runs a candidate and makes it the best scenario if it fails in the same way. Returns whether it is now the best.
    */
-  async accepts(proposed: Scenario | undefined | Promise<Scenario | undefined>): Promise<boolean> {
+  async tryCandidate(proposed: Scenario | undefined | Promise<Scenario | undefined>): Promise<boolean> {
     const { signal } = this.options;
     try {
       const scenario = await proposed;
       if (scenario === undefined || signal.aborted) return false;
-      return await this.compare(withPlayableTimeline(scenario));
+      return await this.compare(withValidTimeline(scenario));
     } catch (error) {
       // The candidate is invalid, or the search has been stopped.
       if (error instanceof PeersterError || signal.aborted) return false;
@@ -407,16 +421,16 @@ export class ShrinkSearch {
   private async compare(scenario: Scenario): Promise<boolean> {
     const text = JSON.stringify(scenario);
     if (text === JSON.stringify(this.best)) return true;
-    if (this.known.has(text)) return false;
-    this.known.add(text);
-    const failure = await playScenario(scenario, this.options);
+    if (this.tried.has(text)) return false;
+    this.tried.add(text);
+    const failure = await runTrial(scenario, this.options);
     // The result must be a valid network file. For example, every message needs a sender.
-    const isReadable = (): boolean => runToCompletion(checkScenario(scenario)).length === 0;
-    const isAlike = failure !== undefined && isSameFailure(failure, this.original.failure) && isReadable();
-    const isSame = isAlike && (await this.isOfNodes(scenario, failure));
+    const isValid = (): boolean => runToCompletion(checkScenario(scenario)).length === 0;
+    const isAlike = failure !== undefined && isSameFailure(failure, this.original.failure) && isValid();
+    const isSame = isAlike && (await this.isCausedByNodes(scenario, failure));
     if (isSame) [this.best, this.failure] = [scenario, failure];
-    this.played++;
-    this.options.onPlayed(this);
+    this.trialCount++;
+    this.options.onTrial(this);
     return isSame;
   }
 
@@ -424,24 +438,24 @@ export class ShrinkSearch {
    * Reports whether the external nodes, not the network, still cause the failure. Built-in nodes must pass the
    * candidate with every seed with which they pass the original.
    */
-  private async isOfNodes(scenario: Scenario, { assertion }: Failure): Promise<boolean> {
+  private async isCausedByNodes(scenario: Scenario, { assertion }: TrialFailure): Promise<boolean> {
     // The check is only needed for assertions that a bad network could cause external nodes to fail.
     if (!hasExternalNodes(scenario) || assertion === undefined || assertion.kind === 'conforms') return true;
     // Use several seeds, because one run could pass by chance.
     const seeds = [0, 1, 2, 3, 4].map((more) => this.options.seed + more);
-    this.fairSeeds ??= await this.keptSeeds(this.original.scenario, seeds);
-    return (await this.keptSeeds(scenario, this.fairSeeds)).length === this.fairSeeds.length;
+    this.baselineSeeds ??= await this.findPassingSeeds(this.original.scenario, seeds);
+    return (await this.findPassingSeeds(scenario, this.baselineSeeds)).length === this.baselineSeeds.length;
   }
 
   /** Returns the seeds with which a scenario passes if built-in nodes replace the external nodes. */
-  private async keptSeeds(scenario: Scenario, seeds: readonly number[]): Promise<readonly number[]> {
+  private async findPassingSeeds(scenario: Scenario, seeds: readonly number[]): Promise<readonly number[]> {
     const own = {
       ...scenario,
       programs: [],
       strategy: strategyOf(scenario),
-      settings: { ...scenario.settings, ...PLAIN },
+      settings: { ...scenario.settings, ...BASELINE_SETTINGS },
     };
-    const failures = await Promise.all(seeds.map((seed) => playScenario(own, { ...this.options, seed }).catch(String)));
+    const failures = await Promise.all(seeds.map((seed) => runTrial(own, { ...this.options, seed }).catch(String)));
     this.options.signal.throwIfAborted(); // The results of aborted runs are meaningless.
     return seeds.filter((_, at) => failures[at] === undefined);
   }
@@ -473,7 +487,7 @@ export async function shrinkList<T>(
 }
 
 /** Removes timeline entries that conflict with the rest, for example the restart of a node whose crash was removed. */
-export function withPlayableTimeline(scenario: Scenario): Scenario {
+export function withValidTimeline(scenario: Scenario): Scenario {
   return {
     ...scenario,
     timeline: removeConflictingEntries(scenario.timeline, initialStateOf(scenario, linksOf(scenario))),

@@ -23,17 +23,17 @@ import { describeAction, type TimelineAction, type TimelineEntry } from '../../s
 import type { Links } from '../../scenario/topology/links.js';
 import { linksOf } from '../../scenario/topology/resolve-links.js';
 import { publicationTimes, type Workload } from '../../scenario/workload.js';
-import type { Network } from '../network.js';
+import type { ScenarioRunner } from '../network.js';
 import { withProgramPool } from '../open-network.js';
 import { currentState } from '../timeline-player.js';
 import {
-  type Failure,
-  isLikeFailure,
   isSameFailure,
-  type PlayOptions,
-  playForLosses,
-  playScenario,
-  UNSHRINKABLE,
+  isSimilarFailure,
+  recordPacketLosses,
+  runTrial,
+  type TrialFailure,
+  type TrialOptions,
+  UNSHRINKABLE_REASONS,
 } from './play.js';
 import {
   type FailingScenario,
@@ -41,13 +41,13 @@ import {
   ShrinkSearch,
   type ShrinkSearchOptions,
   simplify,
-  withPlayableTimeline,
+  withValidTimeline,
 } from './search.js';
-import { type Story, tellStory } from './story.js';
+import { buildCounterexample, type Counterexample } from './story.js';
 
 interface ShrinkOptions extends ShrinkSearchOptions {
   /** Time limit of the search, in milliseconds. Explaining the result has a separate limit of the same length. */
-  readonly within: number;
+  readonly timeoutMs: number;
 }
 
 export interface ShrinkResult {
@@ -55,16 +55,16 @@ export interface ShrinkResult {
   readonly original: FailingScenario;
   readonly smallest: FailingScenario;
   /** Number of candidate scenarios that were run. */
-  readonly played: number;
+  readonly trialCount: number;
   /** Whether the search ran to completion. False if it was interrupted or timed out. */
   readonly isDone: boolean;
   /**
    * The point at which the smallest scenario's failure became inevitable. Undefined if there is a counterexample, or if
    * the analysis was interrupted or timed out.
    */
-  readonly moment: LostMoment | undefined;
+  readonly failurePoint: FailurePoint | undefined;
   /** The first incorrect response of an external node, if the external nodes use Peerster's protocol. */
-  readonly story: Story | undefined;
+  readonly counterexample: Counterexample | undefined;
 }
 
 /**
@@ -80,20 +80,20 @@ export async function shrink(scenario: Scenario, options: ShrinkOptions): Promis
 
 async function shrinkWith(
   scenario: Scenario,
-  { within, ...options }: ShrinkOptions,
+  { timeoutMs, ...options }: ShrinkOptions,
 ): Promise<ShrinkResult | undefined> {
-  const turns = new TurnLog();
-  const failure = await playScenario(scenario, { ...options, turns, toFirstViolation: true });
-  if (hasExternalNodes(scenario)) await checkRepeated(scenario, turns, options);
+  const steps = new TurnLog();
+  const failure = await runTrial(scenario, { ...options, stepObserver: steps, stopAtFirstViolation: true });
+  if (hasExternalNodes(scenario)) await checkDeterministic(scenario, steps, options);
   if (failure === undefined) return undefined;
-  const obstacle = UNSHRINKABLE[failure.manner];
+  const obstacle = UNSHRINKABLE_REASONS[failure.category];
   if (obstacle !== undefined)
     throw new PeersterError('UNSUPPORTED', `cannot shrink "${failure.description}": ${obstacle}`);
-  const original = await explicitOrSame(
-    { scenario: onlyFor(failure, { ...scenario, seed: options.seed }), failure },
+  const original = await tryMakeExplicit(
+    { scenario: keepFailedAssertion(failure, { ...scenario, seed: options.seed }), failure },
     options,
   );
-  const signal = AbortSignal.any([options.signal, timeoutSignal(within)]);
+  const signal = AbortSignal.any([options.signal, timeoutSignal(timeoutMs)]);
   const search = new ShrinkSearch(original, { ...options, signal });
   for (let before: Scenario | undefined; before !== search.best; ) {
     before = search.best;
@@ -101,19 +101,19 @@ async function shrinkWith(
     await simplify(search);
   }
   const isDone = !signal.aborted;
-  const afterward = { ...options, signal: AbortSignal.any([options.signal, timeoutSignal(within)]) };
+  const afterward = { ...options, signal: AbortSignal.any([options.signal, timeoutSignal(timeoutMs)]) };
   const { best } = search;
   // Trials stop before late rumors arrive, so rerun to the end for an accurate description.
-  const shown = await unlessAborted(afterward.signal, () => playScenario(best, { ...afterward, toEnd: true }));
+  const shown = await unlessAborted(afterward.signal, () => runTrial(best, { ...afterward, runToEnd: true }));
   const smallest = { scenario: best, failure: shown ?? search.failure };
   const { programStarter } = options;
   // The reference node of a counterexample is a built-in node.
   const isComparable = courseOfNetwork(scenario.programs).usesPeersterProtocol;
-  const tell = async () =>
-    programStarter && isComparable ? tellStory(best, { ...afterward, programStarter }) : undefined;
-  const story = await unlessAborted(afterward.signal, tell);
-  const moment = story === undefined ? await findMoment(smallest, afterward) : undefined;
-  return { original, smallest, played: search.played, isDone, moment, story };
+  const explain = async () =>
+    programStarter && isComparable ? buildCounterexample(best, { ...afterward, programStarter }) : undefined;
+  const counterexample = await unlessAborted(afterward.signal, explain);
+  const failurePoint = counterexample === undefined ? await tryFindFailurePoint(smallest, afterward) : undefined;
+  return { original, smallest, trialCount: search.trialCount, isDone, failurePoint, counterexample };
 }
 
 /**
@@ -133,7 +133,7 @@ async function unlessAborted<T>(signal: AbortSignal, act: () => Promise<T>): Pro
  * Removes all assertions except the one that failed. A protocol violation can occur after convergence, so a run with a
  * failed `conforms` assertion gets a fixed end time.
  */
-function onlyFor({ assertion, endedAt }: Failure, scenario: Scenario): Scenario {
+function keepFailedAssertion({ assertion, endedAt }: TrialFailure, scenario: Scenario): Scenario {
   const assertions = assertion === undefined ? [] : [assertion];
   const end =
     assertion?.kind === 'conforms' ? ({ kind: 'at', ms: Math.max(0, Math.ceil(endedAt)) } as const) : scenario.end;
@@ -141,31 +141,31 @@ function onlyFor({ assertion, endedAt }: Failure, scenario: Scenario): Scenario 
 }
 
 /** Reruns a scenario. Throws PROGRAM_FAILED at the first step in which an external program deviates from `steps`. */
-async function checkRepeated(scenario: Scenario, turns: TurnLog, options: PlayOptions): Promise<void> {
-  const again = new TurnLog(turns);
-  await playScenario(scenario, { ...options, turns: again, toFirstViolation: true });
+async function checkDeterministic(scenario: Scenario, steps: TurnLog, options: TrialOptions): Promise<void> {
+  const again = new TurnLog(steps);
+  await runTrial(scenario, { ...options, stepObserver: again, stopAtFirstViolation: true });
   if (again.difference !== undefined) throw again.difference;
 }
 
 /** Finds the point at which a scenario's failure became inevitable. Returns undefined if the search is aborted. */
-function findMoment(
+function tryFindFailurePoint(
   { scenario, failure }: FailingScenario,
   options: ShrinkSearchOptions,
-): Promise<LostMoment | undefined> {
+): Promise<FailurePoint | undefined> {
   const fails = async (changed: Scenario): Promise<boolean> => {
-    const found = await playScenario(changed, options);
-    return found !== undefined && isLikeFailure(found, failure);
+    const found = await runTrial(changed, options);
+    return found !== undefined && isSimilarFailure(found, failure);
   };
-  return unlessAborted(options.signal, () => findLostMoment(scenario, options, fails));
+  return unlessAborted(options.signal, () => findFailurePoint(scenario, options, fails));
 }
 
 /**
  * Returns the explicit form of a scenario if it fails in the same way. Otherwise, returns the original scenario, which
  * is less reducible.
  */
-async function explicitOrSame(original: FailingScenario, options: PlayOptions): Promise<FailingScenario> {
+async function tryMakeExplicit(original: FailingScenario, options: TrialOptions): Promise<FailingScenario> {
   const scenario = await makeExplicit(original.scenario, options);
-  const failure = await playScenario(scenario, options);
+  const failure = await runTrial(scenario, options);
   return failure !== undefined && isSameFailure(failure, original.failure) ? { scenario, failure } : original;
 }
 
@@ -198,7 +198,7 @@ function countMessages(workload: Workload, scenario: Scenario): number {
 }
 
 /** The point in a run at which its failure became inevitable. */
-export interface LostMoment {
+export interface FailurePoint {
   /** Time since the end of the warm-up, in milliseconds. */
   readonly at: number;
   /** Description of what happened, for example "n1 left before it had sent the message to any peer". */
@@ -214,19 +214,20 @@ export interface LostMoment {
  * @returns The point of failure, or undefined if the run does not fail.
  * @throws AbortError if the signal in `options` is aborted.
  */
-export async function findLostMoment(
+export async function findFailurePoint(
   scenario: Scenario,
-  options: PlayOptions,
+  options: TrialOptions,
   fails: (scenario: Scenario) => Promise<boolean>,
-): Promise<LostMoment | undefined> {
+): Promise<FailurePoint | undefined> {
   if (!(await fails(scenario))) return undefined;
   const end = latestEnd(scenario) + 1;
-  const isLostBy = (at: number): Promise<boolean> => fails(harmlessFrom(scenario, at));
-  const isLostWithout = (at: number): Promise<boolean> => fails(silentFrom(harmlessFrom(scenario, 0), at));
-  const needsHarm = !(await isLostBy(0));
-  if (!needsHarm && (await isLostWithout(0))) return { at: 0, reason: 'the run fails even without messages or faults' };
-  const at = (await bisect(0, end, needsHarm ? isLostBy : isLostWithout)) - 1;
-  return { at, reason: await describeMoment(scenario, options, at) };
+  const failsIfHealedAt = (at: number): Promise<boolean> => fails(healFrom(scenario, at));
+  const failsIfSilentFrom = (at: number): Promise<boolean> => fails(stopPublishingFrom(healFrom(scenario, 0), at));
+  const needsFault = !(await failsIfHealedAt(0));
+  if (!needsFault && (await failsIfSilentFrom(0)))
+    return { at: 0, reason: 'the run fails even without messages or faults' };
+  const at = (await bisect(0, end, needsFault ? failsIfHealedAt : failsIfSilentFrom)) - 1;
+  return { at, reason: await describeFailurePoint(scenario, options, at) };
 }
 
 /** Finds an integer at which `holds` changes from false to true. `holds` must be false at `low` and true at `high`. */
@@ -241,8 +242,8 @@ async function bisect(low: number, high: number, holds: (at: number) => Promise<
 }
 
 /** Reruns a scenario and describes what happened `at` milliseconds after the end of the warm-up. */
-async function describeMoment(scenario: Scenario, options: PlayOptions, at: number): Promise<string> {
-  const { network, losses } = await playForLosses(scenario, { ...options, toEnd: true });
+async function describeFailurePoint(scenario: Scenario, options: TrialOptions, at: number): Promise<string> {
+  const { network, losses } = await recordPacketLosses(scenario, { ...options, runToEnd: true });
   const [event, isNow] = formatEvents(scenario, at);
   const lost = isNow ? undefined : losses.find((loss) => loss.at === at);
   const loss = lost && `a packet from ${lost.from} to ${lost.to} was lost`;
@@ -267,14 +268,14 @@ function formatEvents(scenario: Scenario, at: number): [text: string | undefined
  * Describes how far the slowest rumor had spread at a given time. Returns an empty string if all nodes or no nodes had
  * the rumor. `happened` is the preceding part of the sentence.
  */
-function formatSpread(network: Network, moment: number, happened: string): string {
+function formatSpread(network: ScenarioRunner, at: number, happened: string): string {
   const { names } = network.engine;
-  const rumor = latestRumor(network);
-  const holders = names.filter((_, node) => rumor !== undefined && Number.isFinite(rumor.storedSince(node, moment)));
-  if (rumor === undefined || holders.length === 0 || holders.length === names.length) return '';
-  if (holders.length === 1 && holders[0] === rumor.origin)
+  const rumor = findSlowestRumor(network);
+  const replicas = names.filter((_, node) => rumor !== undefined && Number.isFinite(rumor.storedSince(node, at)));
+  if (rumor === undefined || replicas.length === 0 || replicas.length === names.length) return '';
+  if (replicas.length === 1 && replicas[0] === rumor.origin)
     return `before ${isAbout(happened, rumor.origin) ? 'it' : rumor.origin} had sent the message to any peer`;
-  return `when only ${formatNames(holders)} had message ${rumor.id} from ${rumor.origin}`;
+  return `when only ${formatNames(replicas)} had message ${rumor.id} from ${rumor.origin}`;
 }
 
 /** Reports whether the node is the subject of a clause such as `n3 left` or `0.2 s after n3 published a message`. */
@@ -282,10 +283,10 @@ function isAbout(happened: string, node: string): boolean {
   return happened.startsWith(`${node} `) || happened.includes(` s after ${node} `);
 }
 
-function latestRumor({ recorder, engine }: Network): RumorRecord | undefined {
-  const living = [...engine.names.keys()].filter((node) => engine.state(node) === 'up');
+function findSlowestRumor({ recorder, engine }: ScenarioRunner): RumorRecord | undefined {
+  const upNodes = [...engine.names.keys()].filter((node) => engine.state(node) === 'up');
   const completion = (rumor: RumorRecord): number =>
-    living.reduce(
+    upNodes.reduce(
       (latest, node) => Math.max(latest, rumor.isStoredAt(node) ? rumor.acceptedAt(node) : Number.POSITIVE_INFINITY),
       0,
     );
@@ -318,7 +319,7 @@ function endOf({ at, action }: TimelineEntry): readonly PastEvent[] {
 }
 
 /** Removes all messages that are published `at` or more milliseconds after the end of the warm-up. */
-function silentFrom(scenario: Scenario, at: number): Scenario {
+function stopPublishingFrom(scenario: Scenario, at: number): Scenario {
   return {
     ...scenario,
     workload: scenario.workload
@@ -335,7 +336,7 @@ function silentFrom(scenario: Scenario, at: number): Scenario {
  *
  * The timeline must name its nodes explicitly instead of using patterns.
  */
-function harmlessFrom(scenario: Scenario, at: number): Scenario {
+function healFrom(scenario: Scenario, at: number): Scenario {
   const links = identifyFaults(scenario);
   const harmful = links.filter(({ fault }) => !faultDefinition(fault).isHarmless);
   const timeline = scenario.timeline.toSorted((a, b) => a.at - b.at);
@@ -345,7 +346,7 @@ function harmlessFrom(scenario: Scenario, at: number): Scenario {
     ...harmful.map(({ id }) => ({ do: 'heal' as const, ids: [id] })),
     ...repairsOf(before, memory),
   ];
-  return withPlayableTimeline({
+  return withValidTimeline({
     ...scenario,
     links,
     timeline: [
@@ -399,18 +400,18 @@ interface Message {
  * Returns a scenario that produces the same run for the given seed but lists every link, message, churn event and
  * mobility event explicitly. The shrinker can then remove each item individually.
  */
-export async function makeExplicit(scenario: Scenario, options: PlayOptions): Promise<Scenario> {
+export async function makeExplicit(scenario: Scenario, options: TrialOptions): Promise<Scenario> {
   /** The messages that clients submitted during the run. */
   const published: { readonly at: number; readonly node: number; readonly text: string }[] = [];
   let explicit = scenario;
-  let network: Network | undefined;
+  let network: ScenarioRunner | undefined;
   /** Records messages to external nodes from their input events, because a program may fail before it publishes one. */
   const note = (name: string, event: ProgramEvent): unknown =>
     event.event === 'send' &&
     published.push({ at: event.now, node: network?.engine.find(name) as number, text: event.text });
-  await playScenario(scenario, {
+  await runTrial(scenario, {
     ...options,
-    turns: { add: note, fail: note },
+    stepObserver: { add: note, fail: note },
     onOpen: (opened) => {
       network = opened;
       opened.engine.observe({
@@ -420,30 +421,30 @@ export async function makeExplicit(scenario: Scenario, options: PlayOptions): Pr
           opened.engine.externalNode?.(node) === undefined &&
           published.push({ at, node, text: event.text }),
       });
-      explicit = describe(scenario, opened, options.seed);
+      explicit = withExplicitStructure(scenario, opened, options.seed);
     },
   });
-  const { names, began } = (network as Network).recordedRun();
+  const { names, began } = (network as ScenarioRunner).recordedRun();
   const messages = published.map(({ at, node, text }) => ({
     at: Math.max(0, at - began),
     sender: names[node] as string,
     text,
   }));
-  const isThere = ({ sender }: Message): boolean => scenario.nodes.some(({ name }) => name === sender);
+  const isInitialSender = ({ sender }: Message): boolean => scenario.nodes.some(({ name }) => name === sender);
   return {
     ...explicit,
-    workload: messages.filter(isThere).map(toWorkload),
+    workload: messages.filter(isInitialSender).map(toWorkload),
     // Workloads start before later nodes join, so the messages of those nodes become timeline entries.
-    timeline: [...explicit.timeline, ...messages.filter((message) => !isThere(message)).map(toStep)].toSorted(
+    timeline: [...explicit.timeline, ...messages.filter((message) => !isInitialSender(message)).map(toStep)].toSorted(
       (a, b) => a.at - b.at,
     ),
   };
 }
 
 /** Returns the scenario with explicit links, faults and timeline entries. The caller makes the messages explicit. */
-function describe(
+function withExplicitStructure(
   scenario: Scenario,
-  { engine, faults, scenario: planned, initialLinks }: Network,
+  { engine, faults, scenario: planned, initialLinks }: ScenarioRunner,
   seed: number,
 ): Scenario {
   return {
@@ -452,7 +453,7 @@ function describe(
     engine: 'emulated',
     attached: [],
     topology: toLinkList(initialLinks, engine.names),
-    links: faults.list().map(withOwnId),
+    links: faults.list().map(withSequenceAsId),
     timeline: toSteps(planTimeline(planned.timeline, currentState(engine, faults))),
     churn: [],
     mobility: undefined,
@@ -506,8 +507,8 @@ function toLinkList(links: Links, names: readonly string[]): [string, string][] 
 function toSteps(planned: readonly TimelineEntry[]): TimelineEntry[] {
   const faults = new Set<string>();
   for (const { action } of planned) if (action.do === 'fault') faults.add(action.fault.id as string);
-  return planned.flatMap(({ at, action }, place) =>
-    toActions(action, at, planned.slice(place), faults).map((each) => ({ at, action: each })),
+  return planned.flatMap(({ at, action }, index) =>
+    toActions(action, at, planned.slice(index), faults).map((each) => ({ at, action: each })),
   );
 }
 
@@ -524,7 +525,9 @@ function toActions(
       (entry) => entry.action.do === 'heal' && entry.action.ids.includes(fault.id as string),
     )?.at;
     if (healedAt === at) return [];
-    return [{ do: 'fault', fault: withOwnId(fault), ...(healedAt !== undefined && { duration: healedAt - at }) }];
+    return [
+      { do: 'fault', fault: withSequenceAsId(fault), ...(healedAt !== undefined && { duration: healedAt - at }) },
+    ];
   }
   if (action.do === 'heal') {
     const ids = action.ids.filter((id) => !faults.has(id));
@@ -537,6 +540,6 @@ function toActions(
  * Uses the name of a fault's random sequence as its ID, so that removing nodes from the fault's selector does not
  * change its random numbers.
  */
-function withOwnId({ sequence, on, fault }: LinkFault): LinkFault {
+function withSequenceAsId({ sequence, on, fault }: LinkFault): LinkFault {
   return { id: sequence as string, on, fault };
 }

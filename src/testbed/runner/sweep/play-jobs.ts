@@ -2,16 +2,16 @@
 // its next run.
 import { type ChildProcess, fork } from 'node:child_process';
 import { once } from 'node:events';
-import { numberOf, summarizeMeasures } from '../../report/results.js';
-import { SWEEP_MEASURES, type SweepRun } from '../../report/sweep/measures.js';
+import { getMetric, summarizeCustomMetrics } from '../../report/results.js';
+import { SWEEP_METRICS, type SweepRun } from '../../report/sweep/measures.js';
 import type { Scenario } from '../../scenario/scenario.js';
 import type { EngineKind } from '../../scenario/scenario-node.js';
 import { runAll } from '../run-all.js';
 import type { PlannedRun } from './sweep-directory.js';
 
 /** Executes sweep runs one at a time. */
-export interface RunPlayer {
-  readonly play: (run: PlannedRun) => Promise<SweepRun>;
+export interface RunExecutor {
+  readonly execute: (run: PlannedRun) => Promise<SweepRun>;
   /** Stops the executor immediately, even if a run is in progress. */
   readonly close: () => void;
 }
@@ -19,7 +19,7 @@ export interface RunPlayer {
 /** Runs of one combination that must be executed in order. Each run finishes before the next is requested. */
 export type SweepJob = Iterable<PlannedRun>;
 
-interface PlayJobsOptions {
+interface RunJobsOptions {
   /** Called just before a run starts. If it returns false, the run is skipped. */
   readonly isNeeded: (run: PlannedRun) => boolean;
   readonly onRunEnd: (run: PlannedRun, finished: SweepRun) => void;
@@ -31,26 +31,26 @@ interface PlayJobsOptions {
 /**
  * Distributes jobs among the executors. Returns early if the signal is aborted, and rethrows errors from `onRunEnd`.
  */
-export async function playJobs(
+export async function runJobs(
   jobs: readonly SweepJob[],
-  players: readonly RunPlayer[],
-  options: PlayJobsOptions,
+  executors: readonly RunExecutor[],
+  options: RunJobsOptions,
 ): Promise<void> {
   const { isNeeded, onRunEnd, onError } = options;
   const failure = new AbortController();
   const signal = AbortSignal.any([options.signal, failure.signal]);
   const waiting = jobs.values(); // All executors share this iterator.
-  const playNext = async (player: RunPlayer): Promise<void> => {
+  const drainJobs = async (executor: RunExecutor): Promise<void> => {
     for (const job of waiting)
       for (const run of job) {
         if (signal.aborted) return;
         if (!isNeeded(run)) continue;
-        const finished = await player.play(run).catch((error: Error) => error);
+        const finished = await executor.execute(run).catch((error: Error) => error);
         if (!(finished instanceof Error)) onRunEnd(run, finished);
         else if (!signal.aborted) onError(run, finished);
       }
   };
-  await Promise.all(players.map(playNext)).finally(() => failure.abort());
+  await Promise.all(executors.map(drainJobs)).finally(() => failure.abort());
 }
 
 /** The message that asks a worker process to execute a run. */
@@ -61,33 +61,36 @@ export interface SweepRunRequest {
 }
 
 /** Executes one sweep run in this process. Propagates errors from `openNetwork` and `ScenarioRunner.run`. */
-export async function playRun({ scenario, engine, seed }: SweepRunRequest, signal?: AbortSignal): Promise<SweepRun> {
+export async function executeSweepRun(
+  { scenario, engine, seed }: SweepRunRequest,
+  signal?: AbortSignal,
+): Promise<SweepRun> {
   const { runs } = await runAll(scenario, { engine, seed, runs: 1, ...(signal !== undefined && { signal }) });
   const { report, assertionResults, result } = runs[0];
-  const broken = assertionResults.filter(({ passed }) => !passed).map(({ assertion }) => assertion);
-  const measures = SWEEP_MEASURES.map(({ column, number }) => [column, numberOf(report, number)]);
-  const recorded = Object.entries(summarizeMeasures([{ report }])).flatMap(([name, over]) =>
+  const failed = assertionResults.filter(({ passed }) => !passed).map(({ assertion }) => assertion);
+  const measures = SWEEP_METRICS.map(({ column, number }) => [column, getMetric(report, number)]);
+  const recorded = Object.entries(summarizeCustomMetrics([{ report }])).flatMap(([name, over]) =>
     (['mean', 'variance'] as const).map((part) => [`${columnOf(name)}_${part}`, over?.[part]]),
   );
   return {
     seed,
     outcome: result.outcome,
-    failures: [...result.failures, ...broken],
+    failures: [...result.failures, ...failed],
     metrics: Object.fromEntries([...measures, ...recorded]) as SweepRun['metrics'],
   };
 }
 
 /** A worker's response to a `SweepRunRequest`. */
-type RunAnswer = { readonly finished: SweepRun } | { readonly error: string };
+type WorkerResponse = { readonly finished: SweepRun } | { readonly error: string };
 
 /** Serves run requests from the parent process until the parent disconnects. */
 export function runSweepWorker(): Promise<never> {
   process.on('SIGTERM', () => {}); // Job schedulers send SIGTERM to every process. Let the parent handle it.
   process.once('disconnect', () => process.exit());
   // Ignore send errors. They mean that the parent is gone, and the disconnect handler then exits.
-  const answer = (text: RunAnswer): unknown => process.send?.(text, undefined, {}, () => {});
+  const answer = (text: WorkerResponse): unknown => process.send?.(text, undefined, {}, () => {});
   process.on('message', (request: SweepRunRequest) => {
-    playRun(request).then(
+    executeSweepRun(request).then(
       (finished) => answer({ finished }),
       (error: Error) => answer({ error: error.message }),
     );
@@ -102,12 +105,12 @@ export function runSweepWorker(): Promise<never> {
  *
  * @param program Path of the bundled Peerster program.
  */
-export function processPlayer(program: string, requestOf: (run: PlannedRun) => SweepRunRequest): RunPlayer {
+export function createProcessExecutor(program: string, requestOf: (run: PlannedRun) => SweepRunRequest): RunExecutor {
   let worker = startWorker(program);
   return {
-    play: async (run) => {
+    execute: async (run) => {
       if (worker.ended.signal.aborted) worker = startWorker(program);
-      const answer = await ask(worker, requestOf(run));
+      const answer = await sendRequest(worker, requestOf(run));
       if ('error' in answer) throw new Error(answer.error);
       return answer.finished;
     },
@@ -133,11 +136,11 @@ function startWorker(program: string): Worker {
   return { child, ended };
 }
 
-async function ask({ child, ended }: Worker, request: SweepRunRequest): Promise<RunAnswer> {
-  const answered = once(child, 'message', { signal: ended.signal });
+async function sendRequest({ child, ended }: Worker, request: SweepRunRequest): Promise<WorkerResponse> {
+  const received = once(child, 'message', { signal: ended.signal });
   child.send(request, () => {}); // A send error means that the worker has exited, which is handled below.
   try {
-    return ((await answered) as [RunAnswer])[0];
+    return ((await received) as [WorkerResponse])[0];
   } catch (error) {
     throw ended.signal.aborted ? new Error('the worker process exited', { cause: error }) : error;
   }
@@ -147,7 +150,7 @@ async function ask({ child, ended }: Worker, request: SweepRunRequest): Promise<
  * Number of errors after which a combination with no completed run is abandoned. The cause is usually a bug in the
  * strategy or insufficient memory.
  */
-const MOST_ERRORS = 3;
+const MAX_ERRORS_PER_COMBINATION = 3;
 
 /** Tracks the runs that threw an error or whose worker was killed, and decides when to abandon a combination. */
 export class RunErrors {
@@ -156,7 +159,7 @@ export class RunErrors {
   /** Number of errors for each combination. */
   private readonly counts = new Map<number, number>();
   /** Combinations that have at least one completed run. */
-  private readonly playable = new Set<number>();
+  private readonly completed = new Set<number>();
 
   add(run: PlannedRun, error: Error): void {
     this.count++;
@@ -164,12 +167,12 @@ export class RunErrors {
     this.counts.set(run.combination, (this.counts.get(run.combination) ?? 0) + 1);
   }
 
-  onPlayed({ combination }: PlannedRun): void {
-    this.playable.add(combination);
+  onCompleted({ combination }: PlannedRun): void {
+    this.completed.add(combination);
   }
 
-  isGivenUp({ combination }: PlannedRun): boolean {
-    return (this.counts.get(combination) ?? 0) >= MOST_ERRORS && !this.playable.has(combination);
+  isAbandoned({ combination }: PlannedRun): boolean {
+    return (this.counts.get(combination) ?? 0) >= MAX_ERRORS_PER_COMBINATION && !this.completed.has(combination);
   }
 }
 
@@ -178,5 +181,5 @@ export class RunErrors {
  * because medians.csv already has columns such as `residue_mean`.
  */
 function columnOf(name: string): string {
-  return SWEEP_MEASURES.some(({ column }) => column === name.replace(/^(recorded_)+/, '')) ? `recorded_${name}` : name;
+  return SWEEP_METRICS.some(({ column }) => column === name.replace(/^(recorded_)+/, '')) ? `recorded_${name}` : name;
 }

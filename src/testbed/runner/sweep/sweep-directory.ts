@@ -13,7 +13,7 @@ import { Random } from '../../../core/protocol/random.js';
 import { SETTING_DEFINITIONS } from '../../../core/protocol/settings.js';
 import { ensureDirectory } from '../../../node/storage/ensure-directory.js';
 import { PUBLIC_MODE, removeAbandoned, replaceFile } from '../../../node/storage/partial-files.js';
-import { type Provenance, provenanceInWords } from '../../report/provenance.js';
+import { formatProvenance, type Provenance } from '../../report/provenance.js';
 import { isPreciseEnough, type SweepParameter, type SweepResults, type SweepRun } from '../../report/sweep/measures.js';
 import type { EngineKind } from '../../scenario/scenario-node.js';
 import { type FileOverride, findPath, parseAssignment } from '../../scenario/yaml/overrides.js';
@@ -58,7 +58,10 @@ export function combinationsOf(parameters: readonly SweepParameter[]): readonly 
 }
 
 /** Returns the network file overrides for one combination of parameter values. */
-export function changesOf(parameters: readonly SweepParameter[], values: readonly string[]): readonly FileOverride[] {
+export function toFileOverrides(
+  parameters: readonly SweepParameter[],
+  values: readonly string[],
+): readonly FileOverride[] {
   return parameters.map(({ name }, at) => ({ name, value: values[at] as string }));
 }
 
@@ -81,8 +84,8 @@ export function runsOf({ parameters, seed, runs }: SweepPlan): readonly PlannedR
  * shards by a pseudorandom offset, so that every shard gets a mix of slow and fast combinations.
  */
 export function shardOf(number: number, shards: number): number {
-  const turn = new Random(Math.floor(number / shards)).below(shards);
-  return ((number + turn) % shards) + 1;
+  const offset = new Random(Math.floor(number / shards)).below(shards);
+  return ((number + offset) % shards) + 1;
 }
 
 /**
@@ -122,7 +125,7 @@ export function cellsOf(written: readonly string[], unit?: string): Cells {
 }
 
 /** Network file keys that a sweep cannot vary, each with an explanation for the user. */
-const NOT_VARIED: Readonly<Record<string, string>> = {
+const FIXED_KEYS: Readonly<Record<string, string>> = {
   seed: 'each run has its own seed; use --runs and --seed',
   engine: 'use --engine instead',
   name: 'this key does not affect the results',
@@ -133,21 +136,22 @@ const NOT_VARIED: Readonly<Record<string, string>> = {
 /** Parses a parameter such as `loss=0,5%`, whose values use network file syntax. Throws INVALID_REQUEST if invalid. */
 export function parseParameter(text: string): SweepParameter {
   const { name, values } = parseAssignment(text);
-  const instead = NOT_VARIED[name];
+  const instead = FIXED_KEYS[name];
   if (instead !== undefined) throw invalidRequest(`cannot vary ${name}: ${instead}`);
   const [part, setting] = findPath(name);
   const { unit, cells } = cellsOf(values, part === 'settings' ? unitOfSetting(setting) : undefined);
-  const twice = values.find((_, at) => cells.indexOf(cells[at] as string) < at);
-  if (twice !== undefined) throw invalidRequest(`duplicate value ${twice} for parameter ${name}; list each value once`);
+  const duplicate = values.find((_, at) => cells.indexOf(cells[at] as string) < at);
+  if (duplicate !== undefined)
+    throw invalidRequest(`duplicate value ${duplicate} for parameter ${name}; list each value once`);
   return { name, column: unit === undefined ? name : `${name}_${unit}`, values, cells };
 }
 
 /** Throws INVALID_REQUEST if two parameters refer to the same key of the network file. */
 export function checkParameters(parameters: readonly SweepParameter[]): void {
-  const places = parameters.map(({ name }) => findPath(name).join('.'));
-  const twice = parameters.find((_, at) => places.indexOf(places[at] as string) < at);
-  if (twice !== undefined)
-    throw invalidRequest(`parameter ${twice.name} is specified twice; put all of its values in one list`);
+  const paths = parameters.map(({ name }) => findPath(name).join('.'));
+  const duplicate = parameters.find((_, at) => paths.indexOf(paths[at] as string) < at);
+  if (duplicate !== undefined)
+    throw invalidRequest(`parameter ${duplicate.name} is specified twice; put all of its values in one list`);
 }
 
 function unitOfSetting(name = ''): string | undefined {
@@ -156,10 +160,10 @@ function unitOfSetting(name = ''): string | undefined {
     : undefined;
 }
 
-const PROVENANCE = 'provenance.json';
-const SHARD_NAME = /^shard-(\d+)-of-(\d+)\.jsonl$/;
+const PROVENANCE_FILE = 'provenance.json';
+const SHARD_FILE_PATTERN = /^shard-(\d+)-of-(\d+)\.jsonl$/;
 /** Estimated size of a run in a shard file, with a margin for long lists of failed assertions. */
-const RUN_BYTES = 600;
+const ESTIMATED_RUN_BYTES = 600;
 
 /**
  * The directory that stores a sweep's finished runs, in one atomically replaced file per shard. Several machines can
@@ -178,7 +182,7 @@ export class SweepDirectory {
   /** Opens the directory of an existing sweep. Throws INVALID_REQUEST if the path is not a sweep directory. */
   static open(path: string): SweepDirectory {
     const sweep = readProvenance(path);
-    if (sweep === undefined) throw invalidRequest(`${path} is not a sweep directory: ${PROVENANCE} is missing`);
+    if (sweep === undefined) throw invalidRequest(`${path} is not a sweep directory: ${PROVENANCE_FILE} is missing`);
     return new SweepDirectory(path, sweep);
   }
 
@@ -189,18 +193,18 @@ export class SweepDirectory {
    * @throws PeersterError with the reason INVALID_REQUEST if the directory belongs to a different sweep, or DISK_FAILED
    *   if it is not writable.
    */
-  static begin(path: string, sweep: SweepProvenance): SweepDirectory {
+  static openOrCreate(path: string, sweep: SweepProvenance): SweepDirectory {
     const before = readProvenance(path);
     const difference =
-      before && CONDITIONS.find(([, valueOf]) => JSON.stringify(valueOf(before)) !== JSON.stringify(valueOf(sweep)));
+      before && RESULT_INPUTS.find(([, valueOf]) => JSON.stringify(valueOf(before)) !== JSON.stringify(valueOf(sweep)));
     if (difference !== undefined)
       throw invalidRequest(
         `${path} contains results from a sweep with a different ${difference[0]}; use another directory`,
       );
     const isNew = before?.runs !== sweep.runs || before.until !== sweep.until;
     const directory = new SweepDirectory(path, isNew ? sweep : before);
-    directory.prepare(countCombinations(sweep.parameters) * sweep.runs * RUN_BYTES);
-    if (isNew) directory.write(PROVENANCE, `${JSON.stringify(sweep, undefined, 2)}\n`);
+    directory.prepare(countCombinations(sweep.parameters) * sweep.runs * ESTIMATED_RUN_BYTES);
+    if (isNew) directory.write(PROVENANCE_FILE, `${JSON.stringify(sweep, undefined, 2)}\n`);
     return directory;
   }
 
@@ -217,7 +221,7 @@ export class SweepDirectory {
 
   /** Number of shards into which the sweep is divided, according to the names of the shard files. */
   get shards(): number {
-    return this.listShards().reduce((most, { shards }) => Math.max(most, shards), 1);
+    return this.listShards().reduce((max, { shards }) => Math.max(max, shards), 1);
   }
 
   /** Writes a file to the sweep directory and returns its path. Throws DISK_FAILED if the write fails. */
@@ -235,8 +239,8 @@ export class SweepDirectory {
   private listShards(): readonly { readonly name: string; readonly shards: number }[] {
     const names = existsSync(this.shardDirectory) ? readdirSync(this.shardDirectory).sort() : [];
     return names
-      .filter((name) => SHARD_NAME.test(name))
-      .map((name) => ({ name, shards: Number(SHARD_NAME.exec(name)?.[2]) }));
+      .filter((name) => SHARD_FILE_PATTERN.test(name))
+      .map((name) => ({ name, shards: Number(SHARD_FILE_PATTERN.exec(name)?.[2]) }));
   }
 
   /** Creates the shard directory and removes stale temporary files. Throws DISK_FAILED unless `bytes` are free. */
@@ -258,7 +262,7 @@ export class SweepDirectory {
 }
 
 function readProvenance(path: string): SweepProvenance | undefined {
-  const file = join(path, PROVENANCE);
+  const file = join(path, PROVENANCE_FILE);
   if (!existsSync(file)) return undefined;
   try {
     const sweep = JSON.parse(readFileSync(file, 'utf8')) as SweepProvenance | null;
@@ -278,7 +282,7 @@ function readProvenance(path: string): SweepProvenance | undefined {
 export function neededRuns(plan: SweepPlan, finished: FinishedRuns): readonly PlannedRun[] {
   const { until } = plan;
   if (until === undefined) return runsOf(plan);
-  return byCombination(runsOf(plan)).flatMap((runs) => [...runsUntil(runs, until, finished)]);
+  return groupByCombination(runsOf(plan)).flatMap((runs) => [...runsUntil(runs, until, finished)]);
 }
 
 /**
@@ -286,17 +290,17 @@ export function neededRuns(plan: SweepPlan, finished: FinishedRuns): readonly Pl
  * result to `finished` before requesting the next run, so that the stopping point is deterministic.
  */
 export function* runsUntil(runs: readonly PlannedRun[], until: number, finished: FinishedRuns): Generator<PlannedRun> {
-  const over: SweepRun[] = [];
-  for (const [place, run] of runs.entries()) {
-    if (over.length === place && isPreciseEnough(over, until)) return;
+  const completed: SweepRun[] = [];
+  for (const [index, run] of runs.entries()) {
+    if (completed.length === index && isPreciseEnough(completed, until)) return;
     yield run;
     const result = finished.get(run.number);
-    if (result !== undefined) over.push(result);
+    if (result !== undefined) completed.push(result);
   }
 }
 
 /** Groups runs by combination, preserving their order. */
-export function byCombination(runs: readonly PlannedRun[]): readonly (readonly PlannedRun[])[] {
+export function groupByCombination(runs: readonly PlannedRun[]): readonly (readonly PlannedRun[])[] {
   const all = new Map<number, PlannedRun[]>();
   for (const run of runs) {
     const list = all.get(run.combination);
@@ -359,11 +363,11 @@ function reviveRun(run: SweepRun): SweepRun {
 }
 
 /** The save interval as a fraction of the elapsed time. This limits the work that is lost if the process is killed. */
-const MOST_LOST = 0.1;
+const SAVE_INTERVAL_FRACTION = 0.1;
 /** Bounds of the save interval. The minimum exists because many processes may share the disk. */
-const [SHORTEST_INTERVAL, LONGEST_INTERVAL] = [250, 30_000];
+const [MIN_SAVE_INTERVAL_MS, MAX_SAVE_INTERVAL_MS] = [250, 30_000];
 /** Maximum fraction of the time to spend on saving. On a slow disk, this limit overrides the maximum interval. */
-const MOST_SAVING = 0.02;
+const MAX_SAVE_TIME_FRACTION = 0.02;
 
 /**
  * Collects the finished runs of one shard and saves them periodically. Each save merges in the runs that other
@@ -399,8 +403,11 @@ export class ShardRecorder {
     readShard(this.path, this.header, this.runs);
     writeShard(this.path, this.header, this.runs);
     const now = performance.now();
-    const interval = Math.min(Math.max((now - this.startedAt) * MOST_LOST, SHORTEST_INTERVAL), LONGEST_INTERVAL);
-    this.nextSave = now + Math.max(interval, (now - began) / MOST_SAVING);
+    const interval = Math.min(
+      Math.max((now - this.startedAt) * SAVE_INTERVAL_FRACTION, MIN_SAVE_INTERVAL_MS),
+      MAX_SAVE_INTERVAL_MS,
+    );
+    this.nextSave = now + Math.max(interval, (now - began) / MAX_SAVE_TIME_FRACTION);
   }
 }
 
@@ -418,7 +425,7 @@ export interface SweepProvenance extends SweepPlan, Provenance {
  * The inputs that determine run results, each with a label for error messages. Paths, the command line and the number
  * of runs do not affect the results.
  */
-const CONDITIONS: readonly (readonly [what: string, valueOf: (sweep: SweepProvenance) => unknown])[] = [
+const RESULT_INPUTS: readonly (readonly [what: string, valueOf: (sweep: SweepProvenance) => unknown])[] = [
   ['Peerster version', ({ version }) => version],
   ['network file, graph, trace or strategy', ({ files }) => files.map(({ sha256 }) => sha256)],
   ['list of parameter values', ({ parameters }) => parameters.map(({ name, values }) => [name, values])],
@@ -428,19 +435,19 @@ const CONDITIONS: readonly (readonly [what: string, valueOf: (sweep: SweepProven
 
 /** Returns a hash that is equal for two sweeps if their runs are interchangeable. */
 function fingerprintOfSweep(sweep: SweepProvenance): string {
-  const conditions = CONDITIONS.map(([, valueOf]) => valueOf(sweep));
+  const conditions = RESULT_INPUTS.map(([, valueOf]) => valueOf(sweep));
   return createHash('sha256').update(JSON.stringify(conditions)).digest('hex').slice(0, 16);
 }
 
 /** Groups the finished runs by combination. The result does not depend on sharding, execution order or the machine. */
-export function resultsOf(sweep: SweepProvenance, finished: FinishedRuns): SweepResults {
+export function collectSweepResults(sweep: SweepProvenance, finished: FinishedRuns): SweepResults {
   const { title, parameters } = sweep;
   const combinations = combinationsOf(parameters).map((values) => ({ values, runs: [] as SweepRun[] }));
   for (const { number, combination } of neededRuns(sweep, finished)) {
     const run = finished.get(number);
     if (run !== undefined) combinations[combination]?.runs.push(run);
   }
-  return { title, provenance: provenanceInWords(sweep), parameters, combinations };
+  return { title, provenance: formatProvenance(sweep), parameters, combinations };
 }
 
 /** Atomically replaces a file. If the write fails, leaves the old file intact and throws DISK_FAILED. */

@@ -66,8 +66,8 @@ export function createNetwork(
     try {
       const saved = restored?.read();
       const opened = saved === undefined ? scenario : withSavedLinks(scenario, saved);
-      const firstFaults = saved === undefined ? [] : returningFaults(scenario, saved);
-      served = await openServed(networks, request, { scenario: opened, directory, firstFaults }, { ...call, signal });
+      const initialFaults = saved === undefined ? [] : returningFaults(scenario, saved);
+      served = await openServed(networks, request, { scenario: opened, directory, initialFaults }, { ...call, signal });
       await begin(served, policy, signal, restored === undefined);
       if (restored === undefined && directory !== undefined) keepNetwork(served, directory);
       saveNetwork(served);
@@ -84,13 +84,13 @@ interface RequestedNetwork {
   /** That of the request, with the links that the nodes had where the network comes back. */
   readonly scenario: Scenario;
   readonly directory: NetworkDirectory | undefined;
-  readonly firstFaults: readonly LinkFault[];
+  readonly initialFaults: readonly LinkFault[];
 }
 
 async function openServed(
   networks: Networks,
   request: CreateNetworkRequest,
-  { scenario: requested, directory, firstFaults }: RequestedNetwork,
+  { scenario: requested, directory, initialFaults }: RequestedNetwork,
   call: CallContext,
 ): Promise<ServedNetwork> {
   const digest = request.digest && requested.engine === 'emulated' ? new Digest() : undefined;
@@ -102,7 +102,7 @@ async function openServed(
     audit,
     hasPrivateNodes,
     dataDirectory: directory?.nodes,
-    firstFaults,
+    initialFaults,
   };
   const network = await openNetwork(scenario, options).catch((error: unknown) => {
     remove();
@@ -131,7 +131,7 @@ async function begin(
   await addUnlinkedNodes(served, request as CreateNetworkRequest, policy, hasPlan);
   signal.throwIfAborted();
   commands.begin(request as CreateNetworkRequest);
-  if (hasPlan) network.begin(network.scenario.warmUp);
+  if (hasPlan) network.startSchedule(network.scenario.warmUp);
 }
 
 /** Where a new network is kept beyond its server; undefined: nowhere. */

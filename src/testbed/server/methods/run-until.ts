@@ -63,7 +63,7 @@ export const awaitConverged: NetworkMethod<'awaitConverged'> = async (served, { 
         ? DEFAULT_LIMIT
         : Number.POSITIVE_INFINITY
       : toMilliseconds(timeout, 'timeout');
-  const holds = makeConvergenceCheck(engine, network.texts);
+  const holds = makeConvergenceCheck(engine, network.convergenceTarget);
   const deadline = new AbortController();
   const cancelDeadline = beforeDeadline(call, () => deadline.abort());
   try {
@@ -80,7 +80,10 @@ export const awaitConverged: NetworkMethod<'awaitConverged'> = async (served, { 
       'TIMED_OUT',
       `the network has not converged: ${explainMissing(served, undefined).description}`,
     );
-  const versionVector = [...network.texts.nextIds()].map(([origin, nextId]) => ({ origin, lastId: nextId - 1 }));
+  const versionVector = [...network.convergenceTarget.nextIds()].map(([origin, nextId]) => ({
+    origin,
+    lastId: nextId - 1,
+  }));
   return { time: toDuration(engine.time.now), versionVector };
 };
 
@@ -106,7 +109,7 @@ async function wait(
 function conditionOf(served: ServedNetwork, { condition }: api.RunUntilRequest): WaitCondition {
   switch (condition?.$case) {
     case 'converged':
-      return { holds: makeConvergenceCheck(served.engine, served.network.texts) };
+      return { holds: makeConvergenceCheck(served.engine, served.network.convergenceTarget) };
     case 'delivered':
       return vectorCondition(served, condition.value);
     case 'event':

@@ -1,16 +1,16 @@
 import { describe, expect, test } from 'vitest';
 import { status } from '../../../../src/core/protocol/packet.js';
 import {
-  HistoryComparison,
+  isEquivalentEntry,
   isSameEntry,
-  isSameForProtocol,
-  type NodeHistoryEntry,
   type Side,
+  TraceComparison,
+  type TraceEntry,
 } from '../../../../src/testbed/runner/diff/diff-runs.js';
 import { encode } from '../../../../src/wire/codec.js';
 
 /** Adds events to the traces of one run. For example, `ann 10 hello` is the event `hello` at node ann at 10 ms. */
-function play(comparison: HistoryComparison, side: Side, ...events: readonly string[]): void {
+function addEvents(comparison: TraceComparison, side: Side, ...events: readonly string[]): void {
   for (const [order, event] of events.entries()) {
     const [node, at, text] = event.split(' ') as [string, string, string];
     comparison.add(side, node, { at: Number(at), order, kind: 'event', text });
@@ -18,43 +18,43 @@ function play(comparison: HistoryComparison, side: Side, ...events: readonly str
 }
 
 /** Compares all remaining entries and returns a one-line summary of each difference. */
-function summary(comparison: HistoryComparison): readonly string[] {
+function summary(comparison: TraceComparison): readonly string[] {
   comparison.settle(Number.POSITIVE_INFINITY);
   const { differences } = comparison;
-  const texts = (entries: readonly NodeHistoryEntry[]) =>
+  const texts = (entries: readonly TraceEntry[]) =>
     entries.map((entry) => (entry.kind === 'event' ? entry.text : '')).join('+');
   return differences.map(
     ({ node, at, before, after: [a, b] }) => `${node} at ${at}: ${texts(before)}; ${texts(a)} or ${texts(b)}`,
   );
 }
 
-describe("TraceComparison", () => {
+describe('TraceComparison', () => {
   test("reports a node's first differing entries together with the shared entries before them", () => {
-    const comparison = new HistoryComparison(isSameEntry);
-    play(comparison, 0, 'ann 1 a', 'bob 2 b', 'ann 3 c', 'ann 4 d');
-    play(comparison, 1, 'ann 1 a', 'bob 2 b', 'ann 3 x', 'ann 5 y');
+    const comparison = new TraceComparison(isSameEntry);
+    addEvents(comparison, 0, 'ann 1 a', 'bob 2 b', 'ann 3 c', 'ann 4 d');
+    addEvents(comparison, 1, 'ann 1 a', 'bob 2 b', 'ann 3 x', 'ann 5 y');
     expect(summary(comparison)).toEqual(['ann at 3: a; c+d or x+y']);
     expect(comparison.size).toBe(2);
   });
 
   test("reports run A's version of shared entries that are equivalent but not identical", () => {
-    const comparison = new HistoryComparison((a, b) => a.at === b.at);
-    play(comparison, 0, 'ann 1 ofA', 'ann 3 c');
-    play(comparison, 1, 'ann 1 ofB', 'ann 4 d');
+    const comparison = new TraceComparison((a, b) => a.at === b.at);
+    addEvents(comparison, 0, 'ann 1 ofA', 'ann 3 c');
+    addEvents(comparison, 1, 'ann 1 ofB', 'ann 4 d');
     expect(summary(comparison)).toEqual(['ann at 3: ofA; c or d']);
   });
 
-  test("ignores the order in which different nodes act within a millisecond", () => {
-    const comparison = new HistoryComparison(isSameEntry);
-    play(comparison, 0, 'ann 1 a', 'bob 1 b');
-    play(comparison, 1, 'bob 1 b', 'ann 1 a');
+  test('ignores the order in which different nodes act within a millisecond', () => {
+    const comparison = new TraceComparison(isSameEntry);
+    addEvents(comparison, 0, 'ann 1 a', 'bob 1 b');
+    addEvents(comparison, 1, 'bob 1 b', 'ann 1 a');
     for (const side of [0, 1] as const) comparison.end(side, 1);
     expect(summary(comparison)).toEqual([]);
   });
 
-  test("reports a missing entry only after both runs have passed its time", () => {
-    const comparison = new HistoryComparison(isSameEntry);
-    play(comparison, 0, 'ann 5 a');
+  test('reports a missing entry only after both runs have passed its time', () => {
+    const comparison = new TraceComparison(isSameEntry);
+    addEvents(comparison, 0, 'ann 5 a');
     comparison.settle(5);
     expect(comparison.differences).toEqual([]);
     comparison.settle(6);
@@ -62,51 +62,58 @@ describe("TraceComparison", () => {
     expect(summary(comparison)).toEqual(['ann at 5: ; a or ']);
   });
 
-  test("treats entries in the same millisecond as shared even if an extra entry shifts them", () => {
-    const comparison = new HistoryComparison(isSameEntry);
-    play(comparison, 0, 'ann 1 a', 'ann 5 b', 'ann 5 c', 'ann 9 d');
-    play(comparison, 1, 'ann 1 a', 'ann 5 b', 'ann 5 answer', 'ann 5 c', 'ann 9 d');
+  test('treats entries in the same millisecond as shared even if an extra entry shifts them', () => {
+    const comparison = new TraceComparison(isSameEntry);
+    addEvents(comparison, 0, 'ann 1 a', 'ann 5 b', 'ann 5 c', 'ann 9 d');
+    addEvents(comparison, 1, 'ann 1 a', 'ann 5 b', 'ann 5 answer', 'ann 5 c', 'ann 9 d');
     expect(summary(comparison)).toEqual(['ann at 5: a+b+c; d or answer+d']);
   });
 
-  test("retains later entries after a millisecond with many shared entries", () => {
-    const comparison = new HistoryComparison(isSameEntry);
+  test('retains later entries after a millisecond with many shared entries', () => {
+    const comparison = new TraceComparison(isSameEntry);
     const common = Array.from({ length: 9 }, (_, at) => `ann 5 common${at}`);
-    play(comparison, 0, ...common, 'ann 9 later');
-    play(comparison, 1, 'ann 5 answer', ...common, 'ann 9 later');
+    addEvents(comparison, 0, ...common, 'ann 9 later');
+    addEvents(comparison, 1, 'ann 5 answer', ...common, 'ann 9 later');
     expect(summary(comparison)[0]).toMatch(/; later or answer\+later$/);
   });
 
-  test("reports an ordering difference if both traces have the same entries in a different order", () => {
-    const comparison = new HistoryComparison(isSameEntry);
-    play(comparison, 0, 'ann 5 b', 'ann 5 c');
-    play(comparison, 1, 'ann 5 c', 'ann 5 b');
+  test('reports an ordering difference if both traces have the same entries in a different order', () => {
+    const comparison = new TraceComparison(isSameEntry);
+    addEvents(comparison, 0, 'ann 5 b', 'ann 5 c');
+    addEvents(comparison, 1, 'ann 5 c', 'ann 5 b');
     expect(summary(comparison)).toEqual(['ann at 5: ; b+c or c+b']);
-    expect(comparison.differences).toMatchObject([{ isOrder: true }]);
+    expect(comparison.differences).toMatchObject([{ differsOnlyInOrder: true }]);
   });
 
-  test("ignores entries after the end of the shorter run", () => {
-    const comparison = new HistoryComparison(isSameEntry);
-    play(comparison, 0, 'ann 1 a');
-    play(comparison, 1, 'ann 1 a', 'ann 6 b');
+  test('ignores entries after the end of the shorter run', () => {
+    const comparison = new TraceComparison(isSameEntry);
+    addEvents(comparison, 0, 'ann 1 a');
+    addEvents(comparison, 1, 'ann 1 a', 'ann 6 b');
     comparison.end(0, 5);
-    play(comparison, 1, 'bob 7 c');
+    addEvents(comparison, 1, 'bob 7 c');
     comparison.end(1, 9);
     expect(summary(comparison)).toEqual([]);
   });
 
-  test("reports an entry that only one run has in the final millisecond", () => {
-    const comparison = new HistoryComparison(isSameEntry);
-    play(comparison, 0, 'ann 5 a');
+  test('reports an entry that only one run has in the final millisecond', () => {
+    const comparison = new TraceComparison(isSameEntry);
+    addEvents(comparison, 0, 'ann 5 a');
     for (const side of [0, 1] as const) comparison.end(side, 5);
     expect(summary(comparison)).toEqual(['ann at 5: ; a or ']);
   });
 
-  test("sorts differences chronologically and limits the entries that it retains", () => {
-    const comparison = new HistoryComparison(isSameEntry);
+  test('sorts differences chronologically and limits the entries that it retains', () => {
+    const comparison = new TraceComparison(isSameEntry);
     const long = Array.from({ length: 1_000 }, (_, at) => `ann ${at} a`);
-    play(comparison, 0, ...long, 'bob 1000 b', 'ann 1000 c', ...long.map((event) => event.replace('ann ', 'ann 1')));
-    play(comparison, 1, ...long, 'bob 1000 x', 'ann 1000 y');
+    addEvents(
+      comparison,
+      0,
+      ...long,
+      'bob 1000 b',
+      'ann 1000 c',
+      ...long.map((event) => event.replace('ann ', 'ann 1')),
+    );
+    addEvents(comparison, 1, ...long, 'bob 1000 x', 'ann 1000 y');
     comparison.settle(Number.POSITIVE_INFINITY);
     const [bob, ann] = comparison.differences;
     expect([bob?.node, ann?.node]).toEqual(['bob', 'ann']);
@@ -114,27 +121,27 @@ describe("TraceComparison", () => {
   });
 });
 
-test("isEquivalentEntry ignores extension fields and the order of version vector entries", () => {
+test('isEquivalentEntry ignores extension fields and the order of version vector entries', () => {
   const wants = [
     { identifier: 'ann', nextId: 2 },
     { identifier: 'bob', nextId: 3 },
   ];
-  const entry = (packet: Parameters<typeof encode>[0]): NodeHistoryEntry => ({
+  const entry = (packet: Parameters<typeof encode>[0]): TraceEntry => ({
     at: 1,
     order: 0,
     kind: 'sent',
     peer: 'eve',
     bytes: encode(packet, 'course'),
   });
-  const [plain, extended, turned] = [
+  const [plain, extended, reversed] = [
     entry(status(wants)),
     entry({ ...status(wants), capabilities: 3 }),
     entry(status(wants.toReversed())),
   ];
-  expect([isSameEntry(plain, extended), isSameForProtocol(plain, extended), isSameForProtocol(plain, turned)]).toEqual([
-    false,
-    true,
-    true,
-  ]);
-  expect(isSameForProtocol(plain, entry(status(wants.slice(1))))).toBe(false);
+  expect([
+    isSameEntry(plain, extended),
+    isEquivalentEntry(plain, extended),
+    isEquivalentEntry(plain, reversed),
+  ]).toEqual([false, true, true]);
+  expect(isEquivalentEntry(plain, entry(status(wants.slice(1))))).toBe(false);
 });

@@ -2,16 +2,16 @@ import { describe, expect, test } from 'vitest';
 import { PeersterError } from '../../../../src/core/protocol/errors.js';
 import { Digest } from '../../../../src/testbed/engines/digest.js';
 import type { ProgramEvent, ProgramResponse } from '../../../../src/testbed/engines/stdio-protocol.js';
-import { type Failure, playScenario } from '../../../../src/testbed/runner/shrink/play.js';
+import { runTrial, type TrialFailure } from '../../../../src/testbed/runner/shrink/play.js';
 import {
   bridgeLinks,
   ShrinkSearch,
   shrinkList,
   withoutNodes,
-  withPlayableTimeline,
+  withValidTimeline,
 } from '../../../../src/testbed/runner/shrink/search.js';
 import {
-  findLostMoment,
+  findFailurePoint,
   makeExplicit,
   type ShrinkResult,
   shrink,
@@ -36,9 +36,9 @@ const SEED = 3;
 const OPTIONS = {
   seed: SEED,
   invariants: false,
-  within: 60_000,
+  timeoutMs: 60_000,
   signal: new AbortController().signal,
-  onPlayed: () => {},
+  onTrial: () => {},
 };
 
 const shrinkAll = (text: string): Promise<ShrinkResult | undefined> => shrink(read(`${NETWORK}${text}`), OPTIONS);
@@ -48,13 +48,13 @@ async function smallestOf(text: string): Promise<Scenario> {
 }
 
 /** A faulty program that prints its client's messages as delivered but never sends them to any peer. */
-const keepsTexts = (event: ProgramEvent): ProgramResponse => ({
+const neverForwards = (event: ProgramEvent): ProgramResponse => ({
   actions: event.event === 'send' ? [{ kind: 'print', text: `HAVE ${event.text}` }] : [],
   lines: [],
 });
 
-describe("shrink", () => {
-  test("reduces a failure caused by a long partition to two nodes, one fault and one message", async () => {
+describe('shrink', () => {
+  test('reduces a failure caused by a long partition to two nodes, one fault and one message', async () => {
     const smallest = await smallestOf(`
 timeline:
   - {at: 500 ms, crash: n9}
@@ -67,7 +67,7 @@ assert: [inOrder, {delivered: {within: 2 s}}]`);
     expect(formatNetworkFile(smallest)).toMatch(/^ {2}- \{ at: .*, (linkFailure|partition): .* \}$/m);
   });
 
-  test("keeps a permanent partition instead of reproducing the failure with a missing link", async () => {
+  test('keeps a permanent partition instead of reproducing the failure with a missing link', async () => {
     const smallest = await smallestOf(`
 timeout: 8 s
 timeline: [{at: 1 s, crash: n2}, {at: 1.2 s, partition: [n4, "*"]}]
@@ -77,7 +77,7 @@ assert: noneLost`);
   });
 
   test.each(['coverage: { at: 4 s, atLeast: 99% }', 'residue: { atMost: 0 }'])(
-    "keeps the network connected when shrinking an undelivered rumor: %s",
+    'keeps the network connected when shrinking an undelivered rumor: %s',
     async (assertion) => {
       const text = `settings: { antiEntropy: 0, earlyStatusDelay: 0 }\ntimeline: { at: 0, loss: 60% }\nend: 5 s\nassert: { ${assertion} }`;
       const { nodes, links, messages } = sizeOf(await smallestOf(text));
@@ -90,26 +90,26 @@ assert: noneLost`);
     ['assert: { residue: { atLeast: 50% } }', 'would also violate this bound'],
     ['assert: { packetsPerDelivery: { atLeast: 1000 } }', 'would also violate this bound'],
     ['timeline: { at: 0, crash: "*" }\nassert: noneLost', 'no messages were published'],
-  ])("rejects a failure that cannot be shrunk usefully and explains why: %s", async (text, reason) => {
+  ])('rejects a failure that cannot be shrunk usefully and explains why: %s', async (text, reason) => {
     await expect(shrinkAll(`end: 5 s\n${text}`)).rejects.toThrow(new RegExp(`cannot shrink ".*": .*${reason}`));
   });
 
-  test("chooses the shrinkable failure if two assertions fail", async () => {
+  test('chooses the shrinkable failure if two assertions fail', async () => {
     const smallest = await smallestOf(
       'end: 5 s\nassert: [{ packetsLost: { atLeast: 9 } }, { maxHops: { atMost: 1 } }]',
     );
     expect(smallest.assertions).toMatchObject([{ kind: 'maxHops' }]);
   });
 
-  test("attributes the failure of a network without links to the first message", async () => {
+  test('attributes the failure of a network without links to the first message', async () => {
     const scenario = read(
       'nodes: [ann, bob]\ntopology: [[ann, bob]]\nworkload: {from: ann, once: 500 ms}\nend: 2 s\nassert: {delivered: {within: 1 s}}',
     );
     const result = await shrink({ ...scenario, topology: [] }, OPTIONS);
-    expect(result?.moment?.reason).toMatch(/^ann published a message/);
+    expect(result?.failurePoint?.reason).toMatch(/^ann published a message/);
   });
 
-  test("keeps a usable link if a message was lost when its origin restarted without state", async () => {
+  test('keeps a usable link if a message was lost when its origin restarted without state', async () => {
     const scenario = read(`
 nodes: 4
 topology: ring
@@ -121,11 +121,11 @@ timeline:
 end: 5 s
 assert: noneLost`);
     const { smallest } = (await shrink(scenario, OPTIONS)) as ShrinkResult;
-    expect(smallest.failure.openTime).toBeGreaterThan(0);
+    expect(smallest.failure.reachableMs).toBeGreaterThan(0);
     expect(smallest.scenario.topology).not.toEqual([]);
   });
 
-  test("attributes a lost message to downtime if the receiver was down until the origin lost its state", async () => {
+  test('attributes a lost message to downtime if the receiver was down until the origin lost its state', async () => {
     const scenario = read(`
 nodes: 2
 topology: line
@@ -137,10 +137,10 @@ timeline:
   - { at: 4 s, restart: n2 }
 end: 5 s
 assert: noneLost`);
-    expect((await playScenario(scenario, { seed: 3, invariants: false }))?.manner).toBe('late because of downtime');
+    expect((await runTrial(scenario, { seed: 3, invariants: false }))?.category).toBe('late because of downtime');
   });
 
-  test("rejects a candidate with external nodes if built-in nodes would also fail it", async () => {
+  test('rejects a candidate with external nodes if built-in nodes would also fail it', async () => {
     const scenario = read(`
 nodes: 2
 topology: line
@@ -148,32 +148,38 @@ programs: { node: cat, interface: stdio, deliveryPattern: ^HAVE (.*) }
 workload: { from: n1, once: 0 }
 end: 3 s
 assert: noneLost`);
-    const options = { ...OPTIONS, programStarter: fakePrograms(keepsTexts) };
-    const search = new ShrinkSearch({ scenario, failure: (await playScenario(scenario, options)) as Failure }, options);
+    const options = { ...OPTIONS, programStarter: fakePrograms(neverForwards) };
+    const search = new ShrinkSearch(
+      { scenario, failure: (await runTrial(scenario, options)) as TrialFailure },
+      options,
+    );
     const withLoss = (probability: number): Scenario => ({
       ...scenario,
       links: [{ on: { links: 'all' }, fault: { kind: 'loss', probability } }],
     });
-    expect([await search.accepts(withLoss(0.01)), await search.accepts(withLoss(0.999))]).toEqual([true, false]);
+    expect([await search.tryCandidate(withLoss(0.01)), await search.tryCandidate(withLoss(0.999))]).toEqual([
+      true,
+      false,
+    ]);
   });
 
-  test("makeExplicit includes the message that caused an external program to exit", async () => {
-    const answer = ({ event }: ProgramEvent): ProgramResponse => {
+  test('makeExplicit includes the message that caused an external program to exit', async () => {
+    const respond = ({ event }: ProgramEvent): ProgramResponse => {
       if (event === 'send') throw new PeersterError('PROGRAM_FAILED', 'n1 exited: killed');
       return { actions: [], lines: [] };
     };
     const scenario = read(
       'nodes: 2\ntopology: line\nprograms: { node: cat, interface: stdio }\nworkload: { from: n1, once: 0 }\nend: 3 s\nassert: noneLost',
     );
-    expect((await makeExplicit(scenario, { ...OPTIONS, programStarter: fakePrograms(answer) })).workload).toHaveLength(
+    expect((await makeExplicit(scenario, { ...OPTIONS, programStarter: fakePrograms(respond) })).workload).toHaveLength(
       1,
     );
   });
 
-  test("rejects a candidate if the search is aborted before the comparison with built-in nodes", async () => {
+  test('rejects a candidate if the search is aborted before the comparison with built-in nodes', async () => {
     const stop = new AbortController();
     let isSearching = false;
-    const programStarter = fakePrograms(keepsTexts, () => isSearching && stop.abort());
+    const programStarter = fakePrograms(neverForwards, () => isSearching && stop.abort());
     const scenario = read(`
 nodes: 3
 topology: line
@@ -182,42 +188,45 @@ workload: { from: n1, once: 0 }
 end: 3 s
 assert: noneLost`);
     const options = { ...OPTIONS, signal: stop.signal, programStarter };
-    const search = new ShrinkSearch({ scenario, failure: (await playScenario(scenario, options)) as Failure }, options);
+    const search = new ShrinkSearch(
+      { scenario, failure: (await runTrial(scenario, options)) as TrialFailure },
+      options,
+    );
     isSearching = true;
-    expect([await search.accepts({ ...scenario, end: { kind: 'at', ms: 2_900 } }), search.best]).toEqual([
+    expect([await search.tryCandidate({ ...scenario, end: { kind: 'at', ms: 2_900 } }), search.best]).toEqual([
       false,
       scenario,
     ]);
   });
 
-  test("returns undefined if the scenario passes", async () => {
+  test('returns undefined if the scenario passes', async () => {
     expect(await shrinkAll('assert: noneLost')).toBeUndefined();
   });
 
-  test("returns the best scenario so far if the search is aborted", async () => {
+  test('returns the best scenario so far if the search is aborted', async () => {
     const stop = new AbortController();
-    const options = { ...OPTIONS, signal: stop.signal, onPlayed: () => stop.abort() };
+    const options = { ...OPTIONS, signal: stop.signal, onTrial: () => stop.abort() };
     const scenario = read(
       `${NETWORK}timeline: [{at: 1 s, partition: [n4, "*"], for: 4 s}]\nassert: {delivered: {within: 1 s}}`,
     );
     const result = (await shrink(scenario, options)) as ShrinkResult;
-    expect([result.isDone, result.played]).toEqual([false, 1]);
+    expect([result.isDone, result.trialCount]).toEqual([false, 1]);
   });
 
-  test("returns the smallest scenario even if the search for the point of failure is aborted", async () => {
+  test('returns the smallest scenario even if the search for the point of failure is aborted', async () => {
     const scenario = read(
       `${NETWORK}timeline: [{at: 1 s, partition: [n4, "*"], for: 4 s}]\nassert: {delivered: {within: 1 s}}`,
     );
     const shrinkUntil = async (last: number): Promise<ShrinkResult> => {
       const stop = new AbortController();
-      const onPlayed = ({ played }: { readonly played: number }): void =>
-        void (played === last && setImmediate(() => stop.abort()));
-      return (await shrink(scenario, { ...OPTIONS, signal: stop.signal, onPlayed })) as ShrinkResult;
+      const onTrial = ({ trialCount }: { readonly trialCount: number }): void =>
+        void (trialCount === last && setImmediate(() => stop.abort()));
+      return (await shrink(scenario, { ...OPTIONS, signal: stop.signal, onTrial })) as ShrinkResult;
     };
     const whole = await shrinkUntil(Number.POSITIVE_INFINITY);
-    const ended = await shrinkUntil(whole.played);
-    expect(whole.moment).toBeDefined();
-    expect([ended.moment, ended.smallest.scenario]).toEqual([undefined, whole.smallest.scenario]);
+    const ended = await shrinkUntil(whole.trialCount);
+    expect(whole.failurePoint).toBeDefined();
+    expect([ended.failurePoint, ended.smallest.scenario]).toEqual([undefined, whole.smallest.scenario]);
   });
 });
 
@@ -226,7 +235,7 @@ async function fails(scenario: Scenario): Promise<boolean> {
   return assertionResults.some(({ passed }) => !passed);
 }
 
-const momentOf = (text: string) => findLostMoment(read(text), { seed: SEED, invariants: false }, fails);
+const failurePointOf = (text: string) => findFailurePoint(read(text), { seed: SEED, invariants: false }, fails);
 
 const SQUARE = `
 nodes: 4
@@ -237,9 +246,9 @@ end: 20 s
 assert: { delivered: { to: n3, by: 20 s } }
 `;
 
-describe("findFailurePoint", () => {
-  test("identifies the action that removes the only replica of a message", async () => {
-    const moment = await momentOf(`${SQUARE}
+describe('findFailurePoint', () => {
+  test('identifies the action that removes the only replica of a message', async () => {
+    const failurePoint = await failurePointOf(`${SQUARE}
 workload: { from: n1, once: 2 s }
 timeline:
   - { at: 1 s, partition: [[n1], "*"], id: wall }
@@ -247,25 +256,25 @@ timeline:
   - { at: 4 s, remove: n1 }
   - { at: 5 s, heal: wall }
 `);
-    expect(moment).toEqual({ at: 4_000, reason: 'n1 left before it had sent the message to any peer' });
+    expect(failurePoint).toEqual({ at: 4_000, reason: 'n1 left before it had sent the message to any peer' });
   });
 
-  test("identifies the restart without state, not the preceding crash", async () => {
-    const moment = await momentOf(`${SQUARE}
+  test('identifies the restart without state, not the preceding crash', async () => {
+    const failurePoint = await failurePointOf(`${SQUARE}
 workload: { from: n1, once: 2 s }
 timeline:
   - { at: 1 s, partition: [[n1], "*"], for: 10 s }
   - { at: 3 s, crash: n1 }
   - { at: 6 s, restart: n1, memory: lost }
 `);
-    expect(moment).toEqual({
+    expect(failurePoint).toEqual({
       at: 6_000,
       reason: 'n1 restarted with memory lost before it had sent the message to any peer',
     });
   });
 
-  test("identifies the point of failure even if links change afterward", async () => {
-    const moment = await momentOf(`${SQUARE}
+  test('identifies the point of failure even if links change afterward', async () => {
+    const failurePoint = await failurePointOf(`${SQUARE}
 workload: { from: n1, once: 2 s }
 timeline:
   - { at: 1 s, partition: [[n1], "*"], id: wall }
@@ -273,30 +282,30 @@ timeline:
   - { at: 5 s, unlink: [n2, n3] }
   - { at: 6 s, link: [n2, n3] }
 `);
-    expect(moment?.at).toBe(4_000);
+    expect(failurePoint?.at).toBe(4_000);
   });
 
-  test("identifies the last time at which healing a partition would have met the deadline", async () => {
-    const moment = await momentOf(`${SQUARE.replace('by: 20 s', 'by: 10 s')}
+  test('identifies the last time at which healing a partition would have met the deadline', async () => {
+    const failurePoint = await failurePointOf(`${SQUARE.replace('by: 20 s', 'by: 10 s')}
 workload: { from: n1, once: 2 s }
 timeline: { at: 1 s, partition: [[n1], "*"] }
 `);
-    expect(moment?.at).toBeGreaterThan(8_000);
-    expect(moment?.at).toBeLessThan(10_000);
-    expect(moment?.reason).toMatch(/s after n1 published a message, before it had sent the message to any peer$/);
+    expect(failurePoint?.at).toBeGreaterThan(8_000);
+    expect(failurePoint?.at).toBeLessThan(10_000);
+    expect(failurePoint?.reason).toMatch(/s after n1 published a message, before it had sent the message to any peer$/);
   });
 
-  test("identifies the first message if the run fails without any faults", async () => {
-    const moment =
-      await momentOf(`${SQUARE.replace('{ delivered: { to: n3, by: 20 s } }', '{ maxHops: { atMost: 0 } }')}
+  test('identifies the first message if the run fails without any faults', async () => {
+    const failurePoint =
+      await failurePointOf(`${SQUARE.replace('{ delivered: { to: n3, by: 20 s } }', '{ maxHops: { atMost: 0 } }')}
 settings: { antiEntropy: 0 }
 workload: [{ from: n1, once: 2 s }, { from: n1, once: 2 s }, { from: n2, once: 4 s }]
 `);
-    expect(moment).toMatchObject({ at: 2_000, reason: 'n1 published a message' });
+    expect(failurePoint).toMatchObject({ at: 2_000, reason: 'n1 published a message' });
   });
 
-  test("returns undefined if the run passes", async () => {
-    expect(await momentOf(`${SQUARE}workload: { from: n1, once: 2 s }`)).toBeUndefined();
+  test('returns undefined if the run passes', async () => {
+    expect(await failurePointOf(`${SQUARE}workload: { from: n1, once: 2 s }`)).toBeUndefined();
   });
 });
 
@@ -312,7 +321,7 @@ workload: [{ poisson: 100 ms, messages: 20 }, { from: n2, burst: { messages: 2, 
 end: 4 s
 `;
 
-describe("makeExplicit", () => {
+describe('makeExplicit', () => {
   test.each([
     ...sampleOf(['line', 'regular:9', 'erdos'], (topology) => topology === 'erdos').map(
       (topology) => `nodes: 12\ntopology: ${topology}`,
@@ -321,7 +330,7 @@ describe("makeExplicit", () => {
     'nodes: 9\ntopology: ring\ntimeline: [{at: 500 ms, crash: [n3, n4]}, {at: 2 s, restart: [n3, n4]}, {at: 1 s, loss: 90%, on: n1, for: 700 ms}]',
     'nodes: 9\ntopology: ring\nchurn: [{crashes: {every: 300 ms, downtime: 400 ms}, until: 3 s, memory: lost}, {joins: {every: 400 ms, uptime: 1 s}, until: 3 s}]',
     'nodes: 9\nmobility: {range: 40, until: 3 s, move: {randomWaypoint: {width: 90, height: 90, speed: 50}}}',
-  ])("produces an explicit scenario with the same digest as the original: %s", async (shape) => {
+  ])('produces an explicit scenario with the same digest as the original: %s', async (shape) => {
     const scenario = read(`${shape}${SHARED}`);
     const explicit = await makeExplicit(scenario, { seed: 7, invariants: false });
     expect(explicit).toMatchObject({ seed: 7, churn: [], mobility: undefined });
@@ -331,7 +340,7 @@ describe("makeExplicit", () => {
   });
 });
 
-test("sizeOf counts the links of a generated topology and the messages of each sender", () => {
+test('sizeOf counts the links of a generated topology and the messages of each sender', () => {
   const workload = '[{ every: 500 ms, messages: 12 }, { from: [n1, n2], every: 1 s, until: 3 s }]';
   const scenario = read(
     `nodes: 10\ntopology: regular:3\nworkload: ${workload}\ntimeline: { at: 0, publish: { from: n1, text: a } }`,
@@ -339,8 +348,8 @@ test("sizeOf counts the links of a generated topology and the messages of each s
   expect(sizeOf(scenario)).toEqual({ nodes: 10, links: 15, steps: 0, messages: 12 + 2 * 4 + 1 });
 });
 
-describe("shrinkList", () => {
-  test("finds the two required items among 1,000 in fewer than 100 tests", async () => {
+describe('shrinkList', () => {
+  test('finds the two required items among 1,000 in fewer than 100 tests', async () => {
     let tests = 0;
     const items = Array.from({ length: 1_000 }, (_, at) => at);
     const kept = await shrinkList(items, async (some) => {
@@ -351,13 +360,13 @@ describe("shrinkList", () => {
     expect(tests).toBeLessThan(100);
   });
 
-  test("returns the whole list if every item is required", async () => {
+  test('returns the whole list if every item is required', async () => {
     expect(await shrinkList([1, 2, 3], async (some) => some.length === 3)).toEqual([1, 2, 3]);
   });
 });
 
-describe("node removal", () => {
-  test("bridgeLinks links nodes that were connected only through removed nodes", () => {
+describe('node removal', () => {
+  test('bridgeLinks links nodes that were connected only through removed nodes', () => {
     const line = [
       ['a', 'b'],
       ['b', 'c'],
@@ -367,7 +376,7 @@ describe("node removal", () => {
     expect(bridgeLinks([...line, ['a', 'd']], new Set(['b', 'c']))).toEqual([['a', 'd']]);
   });
 
-  test("withoutNodes removes the links, workloads and timeline entries of removed nodes", () => {
+  test('withoutNodes removes the links, workloads and timeline entries of removed nodes', () => {
     const scenario = read(`
 nodes: [ann, bob, eve]
 topology: line
@@ -384,7 +393,7 @@ timeline:
     expect(timeline?.map(({ at }) => at)).toEqual([3_000]);
   });
 
-  test("withoutNodes returns undefined if an assertion targets only the removed nodes", () => {
+  test('withoutNodes returns undefined if an assertion targets only the removed nodes', () => {
     const scenario = read(
       'nodes: [ann, bob]\ntopology: [[ann, bob]]\nworkload: {once: 0}\nassert: {delivered: {to: bob}}',
     );
@@ -392,20 +401,20 @@ timeline:
   });
 });
 
-test("withValidTimeline removes a restart whose crash was removed", () => {
+test('withValidTimeline removes a restart whose crash was removed', () => {
   const scenario = read(`
 nodes: [ann, bob]
 topology: [[ann, bob]]
 timeline: [{at: 1 s, crash: ann}, {at: 2 s, restart: ann}, {at: 3 s, pause: bob}]`);
-  const { timeline } = withPlayableTimeline({ ...scenario, timeline: scenario.timeline.slice(1) });
+  const { timeline } = withValidTimeline({ ...scenario, timeline: scenario.timeline.slice(1) });
   expect(timeline.map(({ at }) => at)).toEqual([3_000]);
 });
 
-test("withValidTimeline removes thousands of entries that conflict with the network", () => {
+test('withValidTimeline removes thousands of entries that conflict with the network', () => {
   const steps = Array.from({ length: 5_000 }, (_, at) => ({
     at: at + 1,
     action: { do: 'link', ends: ['ann', 'bob'] } as const,
   }));
   const scenario = { ...read('nodes: [ann, bob]\ntopology: [[ann, bob]]'), timeline: steps };
-  expect(withPlayableTimeline(scenario).timeline).toEqual([]);
+  expect(withValidTimeline(scenario).timeline).toEqual([]);
 });

@@ -2,34 +2,34 @@ import { expect, test } from 'vitest';
 import { PeersterError } from '../../../../src/core/protocol/errors.js';
 import { rumor, status } from '../../../../src/core/protocol/packet.js';
 import type { ProgramEvent, ProgramProcess, ProgramResponse } from '../../../../src/testbed/engines/stdio-protocol.js';
-import { type Story, tellStory } from '../../../../src/testbed/runner/shrink/story.js';
+import { buildCounterexample, type Counterexample } from '../../../../src/testbed/runner/shrink/story.js';
 import type { Scenario } from '../../../../src/testbed/scenario/scenario.js';
 import { decode, encode } from '../../../../src/wire/codec.js';
 import { fakePrograms, poolOf } from '../../../support/fake-programs.js';
 import { read } from '../../scenario/yaml/files.js';
 
 const TWO_PROGRAMS = 'nodes: 2\ntopology: line\nprograms: { node: cat, interface: stdio }';
-const PROGRAM_BESIDE_OURS = 'nodes: 2\ntopology: line\nprograms: { nodes: n1, node: cat, interface: stdio }';
-const PROGRAM_BETWEEN_OURS = 'nodes: 3\ntopology: line\nprograms: { nodes: n2, node: cat, interface: stdio }';
+const PROGRAM_BESIDE_BUILT_IN = 'nodes: 2\ntopology: line\nprograms: { nodes: n1, node: cat, interface: stdio }';
+const PROGRAM_BETWEEN_BUILT_INS = 'nodes: 3\ntopology: line\nprograms: { nodes: n2, node: cat, interface: stdio }';
 
 /** Builds a counterexample for a scenario in which every external program uses the given response function. */
-function tell(scenario: Scenario, answer: ProgramProcess['respond']): Promise<Story | undefined> {
-  return tellStory(scenario, { seed: 1, invariants: false, programStarter: fakePrograms(answer) });
+function counterexampleOf(scenario: Scenario, respond: ProgramProcess['respond']): Promise<Counterexample | undefined> {
+  return buildCounterexample(scenario, { seed: 1, invariants: false, programStarter: fakePrograms(respond) });
 }
 
-const stepsOf = (story: Story | undefined) =>
-  story?.steps.map(({ kind, from, to = '', text }) => `${kind} ${from} ${to}: ${text}`);
+const stepsOf = (counterexample: Counterexample | undefined) =>
+  counterexample?.steps.map(({ kind, from, to = '', text }) => `${kind} ${from} ${to}: ${text}`);
 
 test("replaying an instance that started late never moves a program's clock backward", async () => {
   const times: number[][] = [];
   const start = (): ProgramProcess => {
     const ofProcess: number[] = [];
     times.push(ofProcess);
-    const answer = ({ now }: ProgramEvent) => {
+    const respond = ({ now }: ProgramEvent) => {
       ofProcess.push(now);
       return { actions: [], lines: [] };
     };
-    return { begin: () => true, respond: answer, end: () => {} };
+    return { begin: () => true, respond, end: () => {} };
   };
   const scenario = read(`${TWO_PROGRAMS}
 timeline:
@@ -38,13 +38,13 @@ timeline:
   - { at: 600 ms, publish: { from: n1, text: a } }
 end: 1 s
 `);
-  await tellStory(scenario, { seed: 1, invariants: false, programStarter: poolOf(start) });
+  await buildCounterexample(scenario, { seed: 1, invariants: false, programStarter: poolOf(start) });
   expect(times.length).toBeGreaterThan(3); // The run has three instances, and the replays add more.
   expect(times).toEqual(times.map((ofProcess) => ofProcess.toSorted((a, b) => a - b)));
 });
 
-test("the counterexample shows only the start event and the exit if a joining program exits at startup", async () => {
-  const answer = (event: ProgramEvent): ProgramResponse => {
+test('the counterexample shows only the start event and the exit if a joining program exits at startup', async () => {
+  const respond = (event: ProgramEvent): ProgramResponse => {
     if (event.event === 'start' && event.name === 'late')
       throw new PeersterError('PROGRAM_FAILED', 'late exited: no reason');
     return { actions: [], lines: [] };
@@ -53,8 +53,8 @@ test("the counterexample shows only the start event and the exit if a joining pr
 timeline: { at: 100 ms, add: { name: late, neighbors: n1 } }
 end: 1 s
 `);
-  const story = await tell(scenario, answer);
-  expect(story).toMatchObject({
+  const counterexample = await counterexampleOf(scenario, respond);
+  expect(counterexample).toMatchObject({
     nodes: ['late'],
     steps: [
       { text: expect.stringMatching(/^receives \{"event":"start"/) },
@@ -63,8 +63,8 @@ end: 1 s
   });
 });
 
-test("the counterexample for a program that exits ends with the event that the program was handling", async () => {
-  const answer = ({ event }: ProgramEvent): ProgramResponse => {
+test('the counterexample for a program that exits ends with the event that the program was handling', async () => {
+  const respond = ({ event }: ProgramEvent): ProgramResponse => {
     if (event === 'timer')
       throw new PeersterError('PROGRAM_FAILED', 'n1 exited: exit status 3; last output:\n  a line');
     return { actions: event === 'send' ? [{ kind: 'timer', timer: 'late', after: 500 }] : [], lines: [] };
@@ -73,8 +73,8 @@ test("the counterexample for a program that exits ends with the event that the p
 timeline: { at: 100 ms, publish: { from: n1, text: a } }
 end: 1 s
 `);
-  const story = await tell(scenario, answer);
-  expect(story?.steps).toEqual([
+  const counterexample = await counterexampleOf(scenario, respond);
+  expect(counterexample?.steps).toEqual([
     { at: 1_100, from: 'n1', text: 'publishes “a”', kind: 'given' },
     {
       at: 1_600,
@@ -86,8 +86,8 @@ end: 1 s
   ]);
 });
 
-test("the counterexample for an ignored Status shows the lost rumor and the correct response", async () => {
-  const answer = (event: ProgramEvent): ProgramResponse => {
+test('the counterexample for an ignored Status shows the lost rumor and the correct response', async () => {
+  const respond = (event: ProgramEvent): ProgramResponse => {
     if (event.event !== 'send') return { actions: [], lines: [] };
     const data = encode(rumor('n1', 1, event.text), 'course');
     return {
@@ -95,15 +95,15 @@ test("the counterexample for an ignored Status shows the lost rumor and the corr
       lines: [],
     };
   };
-  const scenario = read(`${PROGRAM_BESIDE_OURS}
+  const scenario = read(`${PROGRAM_BESIDE_BUILT_IN}
 settings: { extensions: 0 }
 workload: { from: n1, once: 1 s, text: a }
 timeline: { at: 0, linkFailure: all, on: { oneWay: [n1, n2] } }
 end: 3 s
 `);
-  const story = await tell(scenario, answer);
-  expect(story?.requirement).toMatch(/^G10: /);
-  expect(stepsOf(story)).toEqual([
+  const counterexample = await counterexampleOf(scenario, respond);
+  expect(counterexample?.requirement).toMatch(/^G10: /);
+  expect(stepsOf(counterexample)).toEqual([
     'given n1 : publishes “a”',
     'lost n1 n2: rumor n1 1 “a”',
     'given n2 n1: status: no rumors',
@@ -112,8 +112,8 @@ end: 3 s
   ]);
 });
 
-test("the counterexample shows a modified payload and tolerates a delayed Status", async () => {
-  const answer = (event: ProgramEvent): ProgramResponse => {
+test('the counterexample shows a modified payload and tolerates a delayed Status', async () => {
+  const respond = (event: ProgramEvent): ProgramResponse => {
     const packet = event.event === 'datagram' ? decode(event.data, 'course') : undefined;
     if (event.event === 'timer')
       return { actions: [{ kind: 'send', data: encode(status([]), 'course'), to: event.timer }], lines: [] };
@@ -126,35 +126,35 @@ test("the counterexample shows a modified payload and tolerates a delayed Status
     ];
     return { actions, lines: [] };
   };
-  const scenario = read(`${PROGRAM_BETWEEN_OURS}
+  const scenario = read(`${PROGRAM_BETWEEN_BUILT_INS}
 settings: { extensions: 0 }
 timeline: [{ at: 0, publish: { from: n1, text: A } }, { at: 1 s, publish: { from: n1, text: b } }]
 end: 3 s
 `);
-  const story = await tell(scenario, answer);
-  expect(story?.requirement).toMatch(/^I6: /);
-  expect(stepsOf(story)?.slice(-3)).toEqual([
+  const counterexample = await counterexampleOf(scenario, respond);
+  expect(counterexample?.requirement).toMatch(/^I6: /);
+  expect(stepsOf(counterexample)?.slice(-3)).toEqual([
     'given n1 n2: rumor n1 2 “b”',
     'wrong n2 n3: rumor n1 2 “B”',
     'correct n2 n3: rumor n1 2 “b”',
   ]);
 });
 
-test("the counterexample includes the earlier inputs on which the correct response depends", async () => {
-  const answer = (event: ProgramEvent): ProgramResponse => {
+test('the counterexample includes the earlier inputs on which the correct response depends', async () => {
+  const respond = (event: ProgramEvent): ProgramResponse => {
     if (event.event !== 'send') return { actions: [], lines: [] };
     return {
       actions: [{ kind: 'send', data: encode(rumor('n1', 1, event.text), 'course'), to: '10.0.0.2:5000' }],
       lines: [],
     };
   };
-  const scenario = read(`${PROGRAM_BESIDE_OURS}
+  const scenario = read(`${PROGRAM_BESIDE_BUILT_IN}
 settings: { extensions: 0 }
 timeline: [{ at: 0, publish: { from: n1, text: a } }, { at: 1 s, publish: { from: n2, text: b } }]
 end: 3 s
 assert: { conforms: { requirement: G5 } }
 `);
-  expect(stepsOf(await tell(scenario, answer))).toEqual([
+  expect(stepsOf(await counterexampleOf(scenario, respond))).toEqual([
     'given n1 : publishes “a”',
     'given n2 n1: rumor n2 1 “b”',
     'wrong n1 : sends no status',
@@ -163,7 +163,7 @@ assert: { conforms: { requirement: G5 } }
 });
 
 test("no counterexample is built from a node's response to a corrupted Status", async () => {
-  const answer = (event: ProgramEvent): ProgramResponse => {
+  const respond = (event: ProgramEvent): ProgramResponse => {
     if (event.event !== 'send') return { actions: [], lines: [] };
     return {
       actions: [
@@ -172,34 +172,35 @@ test("no counterexample is built from a node's response to a corrupted Status", 
       lines: [],
     };
   };
-  const scenario = read(`${PROGRAM_BESIDE_OURS}
+  const scenario = read(`${PROGRAM_BESIDE_BUILT_IN}
 links: { corruption: 100%, on: { oneWay: [n2, n1] } }
 settings: { extensions: 0 }
 timeline: [${[1, 2, 3, 4, 5, 6, 7, 8].map((id) => `{ at: ${id} ms, publish: { from: n1, text: '${id}' } }`).join(', ')}]
 end: 500 ms
 `);
-  expect(await tell(scenario, answer)).toBeUndefined();
+  expect(await counterexampleOf(scenario, respond)).toBeUndefined();
 });
 
-test("the reference node issues route rumors when the external node does, so their rumor IDs match", async () => {
-  const answer = (event: ProgramEvent): ProgramResponse => {
+test('the reference node issues route rumors when the external node does, so their rumor IDs match', async () => {
+  const respond = (event: ProgramEvent): ProgramResponse => {
     if (event.event === 'start') return { actions: [{ kind: 'timer', timer: 'route', after: 1_000 }], lines: [] };
     if (event.event !== 'send' && event.event !== 'timer') return { actions: [], lines: [] };
     const sent = event.event === 'send' ? rumor('n1', 2, event.text) : rumor('n1', 1, '');
     return { actions: [{ kind: 'send', data: encode(sent, 'course'), to: '10.0.0.2:5000' }], lines: [] };
   };
-  const scenario = read(`${PROGRAM_BESIDE_OURS}
+  const scenario = read(`${PROGRAM_BESIDE_BUILT_IN}
 settings: { extensions: 0, routeRumorInterval: 1 s }
 timeline: { at: 0, publish: { from: n1, text: a } }
 end: 3 s
 `);
-  expect(await tell(scenario, answer)).toBeUndefined(); // The program does violate A1.
+  expect(await counterexampleOf(scenario, respond)).toBeUndefined(); // The program does violate A1.
 });
 
-test("no counterexample is built for a node that forwards a rumor slightly later than the reference node", async () => {
-  const passedOn = encode(rumor('n1', 1, 'a'), 'course');
-  const answer = (event: ProgramEvent): ProgramResponse => {
-    if (event.event === 'timer') return { actions: [{ kind: 'send', data: passedOn, to: '10.0.0.3:5000' }], lines: [] };
+test('no counterexample is built for a node that forwards a rumor slightly later than the reference node', async () => {
+  const forwarded = encode(rumor('n1', 1, 'a'), 'course');
+  const respond = (event: ProgramEvent): ProgramResponse => {
+    if (event.event === 'timer')
+      return { actions: [{ kind: 'send', data: forwarded, to: '10.0.0.3:5000' }], lines: [] };
     const packet = event.event === 'datagram' ? decode(event.data, 'course') : undefined;
     if (event.event !== 'datagram' || typeof packet !== 'object' || packet.kind !== 'rumor')
       return { actions: [], lines: [] };
@@ -210,10 +211,10 @@ test("no counterexample is built for a node that forwards a rumor slightly later
     ];
     return { actions, lines: [] };
   };
-  const scenario = read(`${PROGRAM_BETWEEN_OURS}
+  const scenario = read(`${PROGRAM_BETWEEN_BUILT_INS}
 settings: { extensions: 0 }
 timeline: { at: 0, publish: { from: n1, text: a } }
 end: 300 ms
 `);
-  expect(await tell(scenario, answer)).toBeUndefined();
+  expect(await counterexampleOf(scenario, respond)).toBeUndefined();
 });

@@ -10,10 +10,10 @@ import type { SweepRun } from '../../../../src/testbed/report/sweep/measures.js'
 import { RunErrors } from '../../../../src/testbed/runner/sweep/play-jobs.js';
 import {
   cellsOf,
+  collectSweepResults,
   combinationsOf,
   type PlannedRun,
   parseParameter,
-  resultsOf,
   runsOf,
   ShardRecorder,
   SweepDirectory,
@@ -24,7 +24,7 @@ import { makeTestDirectory } from '../../../support/test-directory.js';
 
 const PARAMETERS = ['fanOut=1,2,3', 'loss=0,5%'].map(parseParameter);
 
-test("a sweep runs every combination with the same seeds", () => {
+test('a sweep runs every combination with the same seeds', () => {
   const runs = runsOf({ parameters: PARAMETERS, seed: 7, runs: 2 });
   expect(combinationsOf(PARAMETERS).map((values) => values.join(' '))).toEqual([
     '1 0',
@@ -38,12 +38,12 @@ test("a sweep runs every combination with the same seeds", () => {
   expect([...new Set(runs.map(({ seed }) => seed))]).toEqual([7, 8]);
 });
 
-test("adding runs to a sweep does not renumber the existing runs", () => {
+test('adding runs to a sweep does not renumber the existing runs', () => {
   const [few, many] = [2, 5].map((runs) => runsOf({ parameters: PARAMETERS, seed: 1, runs }));
   expect(many?.slice(0, few?.length)).toEqual(few);
 });
 
-test("shardOf produces shards of equal size that each contain a mix of combinations", () => {
+test('shardOf produces shards of equal size that each contain a mix of combinations', () => {
   fc.assert(
     fc.property(fc.integer({ min: 1, max: 40 }), fc.integer({ min: 1, max: 12 }), (shards, combinations) => {
       const runs = Array.from({ length: combinations * shards * 12 }, (_, number) => number);
@@ -65,7 +65,7 @@ test.each([
   [['20 ms', '20-50 ms'], undefined, ['20 ms', '20-50 ms']],
   [['007', '7', '"1.10"', '1e3'], undefined, ['007', '7', '1.10', '1e3']],
   [['ring', 'regular:4'], undefined, ['ring', 'regular:4']],
-] as const)("cellsOf converts the values %j to a common unit", (values, unit, cells) => {
+] as const)('cellsOf converts the values %j to a common unit', (values, unit, cells) => {
   expect(cellsOf(values)).toEqual({ unit, cells });
 });
 
@@ -81,7 +81,7 @@ test.each([
   ['coin=', 'must be NAME=VALUE'],
   ['coin=0.5,50%', 'duplicate value 50% for parameter coin'],
   ['seed=1,2', 'cannot vary seed: each run has its own seed'],
-])("parseParameter rejects %s", (text, message) => expect(() => parseParameter(text)).toThrow(message));
+])('parseParameter rejects %s', (text, message) => expect(() => parseParameter(text)).toThrow(message));
 
 const { path: all } = makeTestDirectory();
 let path: string;
@@ -129,10 +129,10 @@ function record(directory: SweepDirectory, shard: number, shards: number, number
   recorder.save();
 }
 
-test("runs.csv does not depend on sharding, execution order or interruptions", () => {
+test('runs.csv does not depend on sharding, execution order or interruptions', () => {
   const numbers = runsOf(SWEEP).map(({ number }) => number);
   const tableOf = (visits: readonly (readonly [shard: number, shards: number, runs: number])[]): string => {
-    const directory = SweepDirectory.begin(mkdtempSync(join(all, 'visits-')), SWEEP);
+    const directory = SweepDirectory.openOrCreate(mkdtempSync(join(all, 'visits-')), SWEEP);
     for (const [shard, shards, most] of [...visits, [1, 1, numbers.length] as const]) {
       const known = directory.readRuns();
       const missing = numbers.filter(
@@ -140,7 +140,7 @@ test("runs.csv does not depend on sharding, execution order or interruptions", (
       );
       record(directory, (shard % shards) + 1, shards, missing.slice(0, most));
     }
-    return runsCsv(resultsOf(SWEEP, directory.readRuns()));
+    return runsCsv(collectSweepResults(SWEEP, directory.readRuns()));
   };
   const whole = tableOf([]);
   expect(whole.split('\n')).toHaveLength(22);
@@ -151,10 +151,10 @@ test("runs.csv does not depend on sharding, execution order or interruptions", (
   );
 });
 
-test("runs.csv has a column per parameter and writes inf for targets that were never reached", () => {
-  const directory = SweepDirectory.begin(path, SWEEP);
+test('runs.csv has a column per parameter and writes inf for targets that were never reached', () => {
+  const directory = SweepDirectory.openOrCreate(path, SWEEP);
   record(directory, 1, 1, [0, 1, 4]);
-  const [head, first, second, third] = runsCsv(resultsOf(SWEEP, directory.readRuns())).split('\n');
+  const [head, first, second, third] = runsCsv(collectSweepResults(SWEEP, directory.readRuns())).split('\n');
   expect(head).toMatch(/^loss,topology,seed,outcome,failures,time_to_50_ms,/);
   expect(first).toBe('0,ring,1,FAIL,"no messages lost, ever",inf,inf,inf,inf,inf,0,1,2,3,1,2,4');
   expect(second).toMatch(/^0,ring,2,PASS,,1\.33/);
@@ -162,7 +162,7 @@ test("runs.csv has a column per parameter and writes inf for targets that were n
 });
 
 test("two recorders for the same shard preserve each other's runs", () => {
-  const directory = SweepDirectory.begin(path, SWEEP);
+  const directory = SweepDirectory.openOrCreate(path, SWEEP);
   const [one, other] = [1, 2].map(
     () => new ShardRecorder(directory.pathOf({ shard: 1, shards: 1 }), directory.header),
   ) as [ShardRecorder, ShardRecorder];
@@ -180,20 +180,22 @@ test.each([
   [{ files: [{ path: 'lab.yaml', bytes: 1, sha256: 'cd' }] }, 'a different network file'],
   [{ parameters: [parseParameter('loss=0,6%')] }, 'a different list of parameter values'],
   [{ engine: 'local' }, 'a different engine'],
-] as const)("SweepDirectory rejects a directory that belongs to a different sweep: %j", (change, difference) => {
-  SweepDirectory.begin(path, SWEEP);
-  expect(() => SweepDirectory.begin(path, { ...SWEEP, ...change })).toThrow(`results from a sweep with ${difference}`);
+] as const)('SweepDirectory rejects a directory that belongs to a different sweep: %j', (change, difference) => {
+  SweepDirectory.openOrCreate(path, SWEEP);
+  expect(() => SweepDirectory.openOrCreate(path, { ...SWEEP, ...change })).toThrow(
+    `results from a sweep with ${difference}`,
+  );
 });
 
-test("SweepDirectory accepts a changed run count and moved input files", () => {
-  SweepDirectory.begin(path, SWEEP);
+test('SweepDirectory accepts a changed run count and moved input files', () => {
+  SweepDirectory.openOrCreate(path, SWEEP);
   const files = [{ path: '/elsewhere/lab.yaml', bytes: 1, sha256: 'ab' }];
-  expect(SweepDirectory.begin(path, { ...SWEEP, runs: 9, files }).sweep.runs).toBe(9);
-  expect(SweepDirectory.begin(path, SWEEP).sweep.runs).toBe(5);
+  expect(SweepDirectory.openOrCreate(path, { ...SWEEP, runs: 9, files }).sweep.runs).toBe(9);
+  expect(SweepDirectory.openOrCreate(path, SWEEP).sweep.runs).toBe(5);
 });
 
-test("readRuns names the shard file that is corrupt or from a different version or sweep", () => {
-  const directory = SweepDirectory.begin(path, SWEEP);
+test('readRuns names the shard file that is corrupt or from a different version or sweep', () => {
+  const directory = SweepDirectory.openOrCreate(path, SWEEP);
   const shards = join(path, 'shards');
   const write = (header: object) =>
     writeFileSync(join(shards, 'shard-2-of-3.jsonl'), `${JSON.stringify({ ...directory.header, ...header })}\n`);
@@ -207,28 +209,28 @@ test("readRuns names the shard file that is corrupt or from a different version 
   expect(() => directory.readRuns()).toThrow(/cannot read .*shard-2-of-3\.jsonl: .*; delete the file/);
 });
 
-test("SweepDirectory rejects an unwritable path and a directory without a sweep", () => {
+test('SweepDirectory rejects an unwritable path and a directory without a sweep', () => {
   writeFileSync(join(path, 'file'), '');
-  expect(() => SweepDirectory.begin(join(path, 'file'), SWEEP)).toThrow(/cannot write to .*file/);
+  expect(() => SweepDirectory.openOrCreate(join(path, 'file'), SWEEP)).toThrow(/cannot write to .*file/);
   expect(() => SweepDirectory.open(path)).toThrow('not a sweep directory');
 });
 
-test("SweepDirectory removes the temporary files of a killed process and leaves only complete shards", () => {
+test('SweepDirectory removes the temporary files of a killed process and leaves only complete shards', () => {
   const shards = join(path, 'shards');
   mkdirSync(shards);
   const { pid } = spawnSync('true');
   writeFileSync(makePartialPath(shards).replace(`-${process.pid}-`, `-${pid}-`), 'half');
-  const directory = SweepDirectory.begin(path, SWEEP);
+  const directory = SweepDirectory.openOrCreate(path, SWEEP);
   record(directory, 1, 1, [1, 2, 3]);
   expect(readdirSync(shards)).toEqual(['shard-1-of-1.jsonl']);
   expect(readFileSync(join(shards, 'shard-1-of-1.jsonl'), 'utf8').split('\n')).toHaveLength(5);
 });
 
-test("RunErrors abandons a combination after three errors unless one of its runs completed", () => {
+test('RunErrors abandons a combination after three errors unless one of its runs completed', () => {
   const errors = new RunErrors();
   const [run] = runsOf(SWEEP) as [PlannedRun];
   for (let count = 0; count < 3; count++) errors.add(run, new Error('no'));
-  expect(errors.isGivenUp(run)).toBe(true);
-  errors.onPlayed(run);
-  expect(errors.isGivenUp(run)).toBe(false);
+  expect(errors.isAbandoned(run)).toBe(true);
+  errors.onCompleted(run);
+  expect(errors.isAbandoned(run)).toBe(false);
 });
