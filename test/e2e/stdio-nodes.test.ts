@@ -11,12 +11,12 @@ import {
 } from '../../src/testbed/runner/diff/diff-runs.js';
 import { openNetwork, withProgramPool } from '../../src/testbed/runner/open-network.js';
 import { runAll } from '../../src/testbed/runner/run-all.js';
-import { type ShrinkResult, shrink } from '../../src/testbed/runner/shrink/shrink.js';
 import {
   buildCounterexample,
   type Counterexample,
   type CounterexampleStep,
-} from '../../src/testbed/runner/shrink/story.js';
+} from '../../src/testbed/runner/shrink/counterexample.js';
+import { type ShrinkResult, shrink } from '../../src/testbed/runner/shrink/shrink.js';
 import { DEFAULT_PROGRAM_LIMITS } from '../../src/testbed/scenario/programs/external-program.js';
 import type { Scenario } from '../../src/testbed/scenario/scenario.js';
 import { parseNetworkFile } from '../../src/testbed/scenario/yaml/network-file.js';

@@ -1,7 +1,7 @@
 import { onTestFinished } from 'vitest';
 import type { CheckedReport } from '../../src/testbed/report/results.js';
-import type { ScenarioRunner } from '../../src/testbed/runner/network.js';
 import { openNetwork } from '../../src/testbed/runner/open-network.js';
+import type { ScenarioRunner } from '../../src/testbed/runner/scenario-runner.js';
 
 /** Plays a scenario to its end, and closes its network. */
 export async function playOnce(...request: Parameters<typeof openNetwork>): Promise<CheckedReport> {

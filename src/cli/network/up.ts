@@ -20,8 +20,8 @@ import {
 import { framesToSvg, recordingScreen, type TimedFrame } from '../../testbed/report/terminal/recording.js';
 import { displayWidth } from '../../testbed/report/terminal/width.js';
 import { chooseDefaultSeed } from '../../testbed/runner/default-seed.js';
-import type { ScenarioRunner } from '../../testbed/runner/network.js';
 import { openNetwork } from '../../testbed/runner/open-network.js';
+import type { ScenarioRunner } from '../../testbed/runner/scenario-runner.js';
 import type { DelayRange, LinkFault } from '../../testbed/scenario/faults/fault.js';
 import { formatNames } from '../../testbed/scenario/node-patterns.js';
 import { defaultEngineFor, type ProgramAssignment } from '../../testbed/scenario/programs/external-program.js';

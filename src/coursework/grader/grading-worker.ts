@@ -3,8 +3,8 @@
 
 import { PeersterError } from '../../core/protocol/errors.js';
 import type { ScenarioRun } from '../../testbed/report/results.js';
-import type { ScenarioRunner } from '../../testbed/runner/network.js';
 import { runAll } from '../../testbed/runner/run-all.js';
+import type { ScenarioRunner } from '../../testbed/runner/scenario-runner.js';
 import { defaultEngineFor } from '../../testbed/scenario/programs/external-program.js';
 import { selectRequirements } from '../conformance/checks/all.js';
 import { createHarnessOptions, getCourseProfile } from '../conformance/harness/harness.js';

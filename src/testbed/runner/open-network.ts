@@ -25,8 +25,8 @@ import type { Links } from '../scenario/topology/links.js';
 import { resolveLinksIncrementally } from '../scenario/topology/resolve-links.js';
 import { findStrategy } from '../strategies/find-strategy.js';
 import type { StrategyModules } from '../strategies/load-strategy.js';
-import { type FirstFailure, ScenarioRunner } from './network.js';
 import { openEngine } from './open-engine.js';
+import { type FirstFailure, ScenarioRunner } from './scenario-runner.js';
 
 interface OpenNetworkOptions
   extends Pick<

@@ -9,8 +9,8 @@ import { needsRecipe } from '../scenario/programs/external-program.js';
 import type { Scenario } from '../scenario/scenario.js';
 import type { EngineKind } from '../scenario/scenario-node.js';
 import type { BuildProgress } from '../scenario/topology/incremental.js';
-import type { RunProgress, ScenarioRunner } from './network.js';
 import { openNetwork, withBuiltPrograms, withProgramPool } from './open-network.js';
+import type { RunProgress, ScenarioRunner } from './scenario-runner.js';
 
 interface RunAllOptions {
   readonly engine: EngineKind;

@@ -18,7 +18,7 @@ import {
   readWholeMs,
   toFaultMessage,
 } from '../engines/fault-messages.js';
-import type { TimedCommand } from '../runner/timeline-player.js';
+import type { TimedCommand } from '../runner/timeline-executor.js';
 import type { AttachedNode } from '../scenario/attached-node.js';
 import { durationProblem, type LinkFault } from '../scenario/faults/fault.js';
 import type { KindDefinition, KindField } from '../scenario/kinds.js';

@@ -12,7 +12,7 @@ import { HealthDefinition } from '../../gen/grpc/health/v1/health.js';
 import { type NodeServiceClient, NodeServiceDefinition, SendMessageRequest } from '../../gen/peerster/v1/node.js';
 import { type Fault, NetworkServiceDefinition, type TimelineEntry } from '../../gen/peerster/v1alpha/network.js';
 import { toFaultMessage } from '../engines/fault-messages.js';
-import type { TimedCommand } from '../runner/timeline-player.js';
+import type { TimedCommand } from '../runner/timeline-executor.js';
 import type { ActiveFault } from '../scenario/faults/active-faults.js';
 import { notesOf } from '../scenario/strategy.js';
 import type { TimelineAction } from '../scenario/timeline/timeline-entry.js';

@@ -10,7 +10,7 @@ import { type GrpcServer, type ListeningServer, listen } from '../../api/server/
 import { reflectionMethods } from '../../api/server/reflection.js';
 import type { OnInternalError } from '../../api/status.js';
 import { CreateNetworkRequest } from '../../gen/peerster/v1alpha/network.js';
-import type { ScenarioRunner } from '../runner/network.js';
+import type { ScenarioRunner } from '../runner/scenario-runner.js';
 import { ENGINE_KINDS } from '../scenario/scenario-node.js';
 import { keepNetwork, restoreNetwork } from './kept-networks.js';
 import { createNetwork } from './methods/create-network.js';

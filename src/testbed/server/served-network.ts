@@ -22,7 +22,7 @@ import type { Digest } from '../engines/digest.js';
 import type { Engine } from '../engines/engine.js';
 import type { ExternalNode } from '../engines/external-node.js';
 import type { Time } from '../engines/time.js';
-import type { ScenarioRunner } from '../runner/network.js';
+import type { ScenarioRunner } from '../runner/scenario-runner.js';
 import type { ActiveFault, ActiveFaults } from '../scenario/faults/active-faults.js';
 import { checkFault, type LinkFault } from '../scenario/faults/fault.js';
 import { strategyOf } from '../scenario/strategy.js';

@@ -1,6 +1,6 @@
 import { runAll } from '../../../src/testbed/runner/run-all.js';
+import { type Counterexample, renderCounterexample } from '../../../src/testbed/runner/shrink/counterexample.js';
 import { shrink, sizeOf } from '../../../src/testbed/runner/shrink/shrink.js';
-import { type Counterexample, renderCounterexample } from '../../../src/testbed/runner/shrink/story.js';
 import { parseNetworkFile } from '../../../src/testbed/scenario/yaml/network-file.js';
 import { formatNetworkFile } from '../../../src/testbed/scenario/yaml/write/network-file.js';
 

@@ -1,9 +1,9 @@
 import { Digest } from '../../../src/testbed/engines/digest.js';
 import { openNetwork } from '../../../src/testbed/runner/open-network.js';
-import { runTrial } from '../../../src/testbed/runner/shrink/play.js';
 import { timesOf } from '../../../src/testbed/runner/shrink/search.js';
 import type { FailurePoint } from '../../../src/testbed/runner/shrink/shrink.js';
 import { type ScenarioSize, type ShrinkResult, shrink, sizeOf } from '../../../src/testbed/runner/shrink/shrink.js';
+import { runTrial } from '../../../src/testbed/runner/shrink/trial.js';
 import type { Scenario } from '../../../src/testbed/scenario/scenario.js';
 import { parseNetworkFile } from '../../../src/testbed/scenario/yaml/network-file.js';
 import { formatNetworkFile } from '../../../src/testbed/scenario/yaml/write/network-file.js';

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { ConvergenceTarget, makeConvergenceCheck } from '../../../src/testbed/engines/convergence.js';
 import type { Engine } from '../../../src/testbed/engines/engine.js';
-import type { ScenarioRunner } from '../../../src/testbed/runner/network.js';
+import type { ScenarioRunner } from '../../../src/testbed/runner/scenario-runner.js';
 import { EMPTY_SCENARIO } from '../../../src/testbed/scenario/scenario.js';
 import { openScenario } from '../../support/scenarios.js';
 

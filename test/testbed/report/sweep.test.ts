@@ -11,7 +11,7 @@ import {
   type SweepParameter,
   type SweepResults,
   type SweepRun,
-} from '../../../src/testbed/report/sweep/measures.js';
+} from '../../../src/testbed/report/sweep/metrics.js';
 import { layOutCharts, sweepPage } from '../../../src/testbed/report/sweep/page.js';
 import { cellsOf } from '../../../src/testbed/runner/sweep/sweep-directory.js';
 import { positionsOf } from './read-chart.js';

@@ -86,7 +86,7 @@ export function sweepWorkerParser(): Parser {
   return new Parser('sweep-worker').action(async () => {
     if (process.send === undefined)
       throw new UsageError('sweep-worker is an internal command; use "peerster network sweep" instead');
-    await (await import('../../../testbed/runner/sweep/play-jobs.js')).runSweepWorker();
+    await (await import('../../../testbed/runner/sweep/run-jobs.js')).runSweepWorker();
   });
 }
 

@@ -12,7 +12,7 @@ import {
   type SweepParameter,
   type SweepResults,
   selectDisplayedMetrics,
-} from '../../../testbed/report/sweep/measures.js';
+} from '../../../testbed/report/sweep/metrics.js';
 import {
   createProcessExecutor,
   executeSweepRun,
@@ -21,7 +21,7 @@ import {
   runJobs,
   type SweepJob,
   type SweepRunRequest,
-} from '../../../testbed/runner/sweep/play-jobs.js';
+} from '../../../testbed/runner/sweep/run-jobs.js';
 import {
   checkParameters,
   collectSweepResults,

@@ -10,7 +10,7 @@ import {
   type SweepParameter,
   type SweepResults,
   type SweepRun,
-} from './measures.js';
+} from './metrics.js';
 
 /** Formats runs.csv, which has one row per run, ordered by combination and then by seed. */
 export function runsCsv({ parameters, combinations }: SweepResults): string {

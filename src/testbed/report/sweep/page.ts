@@ -14,7 +14,7 @@ import {
   type SweepMedians,
   type SweepParameter,
   selectDisplayedMetrics,
-} from './measures.js';
+} from './metrics.js';
 
 /** Renders the medians of a sweep as a self-contained HTML page. */
 export function sweepPage(sweep: SweepMedians): string {

@@ -19,8 +19,8 @@ import {
 import type { ScenarioRun } from '../../report/results.js';
 import type { Scenario } from '../../scenario/scenario.js';
 import { strategyOf } from '../../scenario/strategy.js';
-import type { RunProgress, ScenarioRunner } from '../network.js';
 import { openNetwork, withProgramPool } from '../open-network.js';
+import type { RunProgress, ScenarioRunner } from '../scenario-runner.js';
 
 /** The scenario and seed of one of the two runs to compare. */
 export interface RunToCompare {

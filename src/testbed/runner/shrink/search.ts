@@ -24,7 +24,7 @@ import {
   runTrial,
   type TrialFailure,
   type TrialOptions,
-} from './play.js';
+} from './trial.js';
 
 /** A reduction pass, which removes unnecessary items of one kind from the best scenario. */
 type Pass = (search: ShrinkSearch) => Promise<unknown>;

@@ -23,18 +23,10 @@ import { describeAction, type TimelineAction, type TimelineEntry } from '../../s
 import type { Links } from '../../scenario/topology/links.js';
 import { linksOf } from '../../scenario/topology/resolve-links.js';
 import { publicationTimes, type Workload } from '../../scenario/workload.js';
-import type { ScenarioRunner } from '../network.js';
 import { withProgramPool } from '../open-network.js';
-import { currentState } from '../timeline-player.js';
-import {
-  isSameFailure,
-  isSimilarFailure,
-  recordPacketLosses,
-  runTrial,
-  type TrialFailure,
-  type TrialOptions,
-  UNSHRINKABLE_REASONS,
-} from './play.js';
+import type { ScenarioRunner } from '../scenario-runner.js';
+import { currentState } from '../timeline-executor.js';
+import { buildCounterexample, type Counterexample } from './counterexample.js';
 import {
   type FailingScenario,
   removeAll,
@@ -43,7 +35,15 @@ import {
   simplify,
   withValidTimeline,
 } from './search.js';
-import { buildCounterexample, type Counterexample } from './story.js';
+import {
+  isSameFailure,
+  isSimilarFailure,
+  recordPacketLosses,
+  runTrial,
+  type TrialFailure,
+  type TrialOptions,
+  UNSHRINKABLE_REASONS,
+} from './trial.js';
 
 interface ShrinkOptions extends ShrinkSearchOptions {
   /** Time limit of the search, in milliseconds. Explaining the result has a separate limit of the same length. */

@@ -14,7 +14,7 @@ import { SETTING_DEFINITIONS } from '../../../core/protocol/settings.js';
 import { ensureDirectory } from '../../../node/storage/ensure-directory.js';
 import { PUBLIC_MODE, removeAbandoned, replaceFile } from '../../../node/storage/partial-files.js';
 import { formatProvenance, type Provenance } from '../../report/provenance.js';
-import { isPreciseEnough, type SweepParameter, type SweepResults, type SweepRun } from '../../report/sweep/measures.js';
+import { isPreciseEnough, type SweepParameter, type SweepResults, type SweepRun } from '../../report/sweep/metrics.js';
 import type { EngineKind } from '../../scenario/scenario-node.js';
 import { type FileOverride, findPath, parseAssignment } from '../../scenario/yaml/overrides.js';
 import { bytes, duration, fraction } from '../../scenario/yaml/shape/units.js';

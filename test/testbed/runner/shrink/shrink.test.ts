@@ -2,7 +2,6 @@ import { describe, expect, test } from 'vitest';
 import { PeersterError } from '../../../../src/core/protocol/errors.js';
 import { Digest } from '../../../../src/testbed/engines/digest.js';
 import type { ProgramEvent, ProgramResponse } from '../../../../src/testbed/engines/stdio-protocol.js';
-import { runTrial, type TrialFailure } from '../../../../src/testbed/runner/shrink/play.js';
 import {
   bridgeLinks,
   ShrinkSearch,
@@ -17,6 +16,7 @@ import {
   shrink,
   sizeOf,
 } from '../../../../src/testbed/runner/shrink/shrink.js';
+import { runTrial, type TrialFailure } from '../../../../src/testbed/runner/shrink/trial.js';
 import type { Scenario } from '../../../../src/testbed/scenario/scenario.js';
 import { formatNetworkFile } from '../../../../src/testbed/scenario/yaml/write/network-file.js';
 import { fakePrograms } from '../../../support/fake-programs.js';

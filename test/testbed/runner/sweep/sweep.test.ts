@@ -6,8 +6,8 @@ import { beforeEach, expect, test } from 'vitest';
 import { makePartialPath } from '../../../../src/node/storage/partial-files.js';
 import { provenanceOf } from '../../../../src/testbed/report/provenance.js';
 import { runsCsv } from '../../../../src/testbed/report/sweep/csv.js';
-import type { SweepRun } from '../../../../src/testbed/report/sweep/measures.js';
-import { RunErrors } from '../../../../src/testbed/runner/sweep/play-jobs.js';
+import type { SweepRun } from '../../../../src/testbed/report/sweep/metrics.js';
+import { RunErrors } from '../../../../src/testbed/runner/sweep/run-jobs.js';
 import {
   cellsOf,
   collectSweepResults,

@@ -3,7 +3,7 @@
 import { type ChildProcess, fork } from 'node:child_process';
 import { once } from 'node:events';
 import { getMetric, summarizeCustomMetrics } from '../../report/results.js';
-import { SWEEP_METRICS, type SweepRun } from '../../report/sweep/measures.js';
+import { SWEEP_METRICS, type SweepRun } from '../../report/sweep/metrics.js';
 import type { Scenario } from '../../scenario/scenario.js';
 import type { EngineKind } from '../../scenario/scenario-node.js';
 import { runAll } from '../run-all.js';

@@ -27,9 +27,9 @@ import { linksOf } from '../../scenario/topology/resolve-links.js';
 import { TRAFFIC_REQUIREMENTS, type TrafficRequirement } from '../../scenario/traffic-requirements.js';
 import { splitFailure } from '../../supervisor/process-handle.js';
 import { canonicalizeDatagram } from '../diff/diff-runs.js';
-import type { ScenarioRunner } from '../network.js';
-import { BASELINE_SETTINGS, runTrial, type TrialOptions } from './play.js';
+import type { ScenarioRunner } from '../scenario-runner.js';
 import { nodeNames, shrinkList } from './search.js';
+import { BASELINE_SETTINGS, runTrial, type TrialOptions } from './trial.js';
 
 /** One step of a counterexample: a datagram or another action of a node. */
 export interface CounterexampleStep {

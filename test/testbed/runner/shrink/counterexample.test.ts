@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { PeersterError } from '../../../../src/core/protocol/errors.js';
 import { rumor, status } from '../../../../src/core/protocol/packet.js';
 import type { ProgramEvent, ProgramProcess, ProgramResponse } from '../../../../src/testbed/engines/stdio-protocol.js';
-import { buildCounterexample, type Counterexample } from '../../../../src/testbed/runner/shrink/story.js';
+import { buildCounterexample, type Counterexample } from '../../../../src/testbed/runner/shrink/counterexample.js';
 import type { Scenario } from '../../../../src/testbed/scenario/scenario.js';
 import { decode, encode } from '../../../../src/wire/codec.js';
 import { fakePrograms, poolOf } from '../../../support/fake-programs.js';

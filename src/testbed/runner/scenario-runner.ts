@@ -28,7 +28,7 @@ import { stableNames } from '../scenario/stable-names.js';
 import type { Links } from '../scenario/topology/links.js';
 import { type GraphMeasures, measureGraph } from '../scenario/topology/measures.js';
 import type { Workload } from '../scenario/workload.js';
-import { TimelineExecutor, WorkloadGenerator } from './timeline-player.js';
+import { TimelineExecutor, WorkloadGenerator } from './timeline-executor.js';
 
 export interface RunProgress {
   /** Time since the end of the warm-up, in milliseconds. */

@@ -24,8 +24,8 @@ import { lossRateOf } from '../../scenario/faults/fault.js';
 import { DROP } from '../../scenario/links/link-rule.js';
 import { hasExternalNodes, type Scenario } from '../../scenario/scenario.js';
 import type { Links } from '../../scenario/topology/links.js';
-import type { ScenarioRunner } from '../network.js';
 import { openNetwork } from '../open-network.js';
+import type { ScenarioRunner } from '../scenario-runner.js';
 
 /** The classified failure of a trial. */
 export interface TrialFailure {
