@@ -1,3 +1,6 @@
+// The root component of the web UI. It selects a view from the URL fragment and the kind of backend, and renders the
+// page header.
+
 import { type ReadonlySignal, signal, useSignal } from '@preact/signals';
 import { useCallback, useEffect, useMemo } from 'preact/hooks';
 import { readAll } from '../../clients/typescript/src/values.js';
@@ -15,20 +18,20 @@ import { linkTo, type Route, route } from './route.js';
 import { wait } from './ui/browser.js';
 import { Failure, useCommand } from './ui/controls.js';
 
-/** The page: a node, a network, or the list of all where there are several. */
+/** Root component. Displays a node, a network, a lesson, a replay or the list of networks. */
 export function App({ api }: { readonly api: Api }) {
   const server = useServer(api).value;
   const place = server.kind === 'node' ? { network: undefined, node: undefined, page: undefined } : route.value;
   const isHome = place.network === undefined && place.page === undefined;
   const home = isHome && server.kind === 'networks' ? findHome(server.networks) : undefined;
-  // It stays open when others come.
+  // Redirect to the network's own URL, so that the view stays open if more networks are created.
   useEffect(() => {
     if (home !== undefined) location.replace(home);
   }, [home]);
   return (
     <>
       <Header api={api} place={place} />
-      {/* Another one for each place, so that it is not scrolled yet. */}
+      {/* The key recreates the element for each route, which resets the scroll position. */}
       <main key={JSON.stringify(place)}>
         {home === undefined && <Content api={api} server={server} place={place} />}
       </main>
@@ -36,7 +39,10 @@ export function App({ api }: { readonly api: Api }) {
   );
 }
 
-/** Where the page begins: with the only network, or with one of its own; undefined: with a list. */
+/**
+ * Returns the URL that the home page redirects to: the introductory lesson if there are no networks, or the network
+ * itself if there is exactly one. Returns undefined if the network list should be displayed.
+ */
 function findHome([first, second]: readonly Network[]): string | undefined {
   if (first === undefined) return linkTo(nameLesson(HELLO));
   return second === undefined ? linkTo(first.name) : undefined;
@@ -65,13 +71,14 @@ function Content({
   return <FirstCall server={server} />;
 }
 
-/** Makes the network of a lesson, and shows it. One that has ended meanwhile begins anew. */
+/** Creates and displays the network of a lesson. Recreates the network if the server has deleted it. */
 function LessonView({ api, name }: { readonly api: Api; readonly name: string }) {
   const { lesson, seed } = lessonOf(name) as NonNullable<ReturnType<typeof lessonOf>>;
   const command = useCommand();
   const isOpen = useSignal(false);
   const open = useCallback(() => {
-    // Where nobody answers, the view says so, and opens it again once it finds no network.
+    // Connection errors are ignored here. The network view reports them, and calls `open` again if it finds no network
+    // after reconnecting.
     const make = () =>
       openLesson(api, lesson, seed as number).catch((error: unknown) => {
         if (!isLost(error)) throw error;
@@ -89,7 +96,7 @@ function LessonView({ api, name }: { readonly api: Api; readonly name: string })
   );
 }
 
-/** Before the server has answered for the first time. */
+/** Placeholder that is displayed until the first successful response from the server. */
 function FirstCall({ server }: { readonly server: Server }) {
   return server.kind === 'failed' ? (
     <p class="start failure" role="alert">
@@ -102,19 +109,22 @@ function FirstCall({ server }: { readonly server: Server }) {
   );
 }
 
-/** ms between questions while the list of networks is shown, or the server does not answer. */
+/** Polling interval while no network is open or the server is unreachable, in milliseconds. */
 const PERIOD = 1_000;
 
-/** What is behind the page: networks, or a single node. */
+/** The kind of backend (a standalone node or a host of networks), or the state of the attempt to reach it. */
 type Server =
   | { readonly kind: 'connecting' | 'node' }
   | { readonly kind: 'networks'; readonly networks: readonly Network[] }
   | { readonly kind: 'failed'; readonly why: string };
 
-/** Asks what the server has, anew with each change of the route, and again and again where no network is open: one may be created elsewhere. */
+/**
+ * Fetches the server's networks after each route change. Keeps polling while no network is open, because another client
+ * may create one.
+ */
 function useServer(api: Api): ReadonlySignal<Server> {
   const { value: place } = route;
-  // What was found at the last place holds no more.
+  // Reset the state on each route change, because the previous result may be stale.
   const server = useMemo(() => signal<Server>({ kind: api.hasNetworks ? 'connecting' : 'node' }), [api, place]);
   useEffect(() => {
     if (!api.hasNetworks) return undefined;
@@ -123,7 +133,7 @@ function useServer(api: Api): ReadonlySignal<Server> {
       while (!stop.signal.aborted) {
         const found = await describeServer(api, stop.signal);
         if (stop.signal.aborted) return;
-        // What is shown already says itself that its connection is lost.
+        // Keep the current view after a failed poll instead of replacing it with an error page.
         if (found.kind !== 'failed' || server.value.kind === 'connecting' || server.value.kind === 'failed')
           server.value = found;
         if (found.kind === 'networks' && place.network !== undefined) return;
@@ -145,7 +155,7 @@ async function describeServer(api: Api, signal: AbortSignal): Promise<Server> {
   }
 }
 
-/** Where the user is, and the ways from there. */
+/** Page header with links to the home page, the lessons and the current network. */
 function Header({ api, place: { network, node } }: { readonly api: Api; readonly place: Route }) {
   const lesson = network === undefined ? undefined : lessonOf(network)?.lesson;
   return (

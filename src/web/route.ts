@@ -1,11 +1,13 @@
+// Client-side routing based on the URL fragment, and tracking of tab visibility.
+
 import { signal } from '@preact/signals';
 
-/** What the address of the page names after its `#`. */
+/** The parsed URL fragment, which determines the current view. */
 export interface Route {
-  /** Of `#/NETWORK` and `#/NETWORK/NODE`. */
+  /** Network name from a fragment of the form `#/NETWORK` or `#/NETWORK/NODE`. */
   readonly network: string | undefined;
   readonly node: string | undefined;
-  /** Of `#PAGE`: what is no network, as `networks`, the list of them all. */
+  /** Page name from a fragment of the form `#PAGE`, for example `networks`. */
   readonly page: string | undefined;
 }
 
@@ -14,12 +16,12 @@ export const ALL_NETWORKS = '#networks';
 export const route = signal(readRoute(''));
 
 /**
- * Whether the page can be seen, not another tab in its place. A browser opens six connections to a server, for all tabs together: one that nobody
- * sees should keep none of them.
+ * Whether the browser tab is visible. Hidden tabs should close their streams, because browsers allow only six
+ * connections per server across all tabs.
  */
 export const isPageSeen = signal(true);
 
-/** Keeps both as the browser has them. To be called before the page is drawn. */
+/** Keeps `route` and `isPageVisible` in sync with the browser. Call this before the first render. */
 export function followBrowser(): void {
   const readAddress = (): void => void (route.value = readRoute(location.hash));
   const readVisibility = (): void => void (isPageSeen.value = !document.hidden);
@@ -29,12 +31,12 @@ export function followBrowser(): void {
   readVisibility();
 }
 
-/** The address of a network or a node in this page. */
+/** Returns the URL fragment for a network or one of its nodes. */
 export function linkTo(network: string, node?: string): string {
   return `#/${[network, node].flatMap((name) => (name === undefined ? [] : encodeURIComponent(name))).join('/')}`;
 }
 
-/** The route of an address. One that was cut off or mistyped leads as far as it can be read. */
+/** Parses a URL fragment. Malformed percent-encoding is kept as is instead of causing an error. */
 export function readRoute(hash: string): Route {
   if (/^#[^/]/.test(hash)) return { network: undefined, node: undefined, page: hash.slice(1) };
   const [network, node] = hash.slice(2).split('/').map(decode);

@@ -1,3 +1,5 @@
+// Tests the network commands of the web UI and the status messages that describe their results.
+
 import { create, type MessageInitShape } from '@bufbuild/protobuf';
 import { signal } from '@preact/signals';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
@@ -17,13 +19,13 @@ import { NetworkModel } from '../../src/web/network/model/network-model.js';
 import type { NetworkSession } from '../../src/web/network/session.js';
 
 interface Network {
-  /** As `A-B`. */
+  /** Links in the form `A-B`. */
   readonly links: readonly string[];
   readonly states?: Readonly<Record<string, NodeState>>;
   readonly faults?: readonly MessageInitShape<typeof FaultSchema>[];
 }
 
-/** What the page knows of a network with nodes of one letter each. */
+/** Builds a network model whose nodes have single-letter names. */
 export function knownNetwork({ links, states = {}, faults = [] }: Network): NetworkModel {
   const model = new NetworkModel();
   const names = [...new Set([...links.flatMap((link) => link.split('-')), ...Object.keys(states)])].toSorted();
@@ -42,7 +44,7 @@ export function knownNetwork({ links, states = {}, faults = [] }: Network): Netw
 
 export const CUT = { case: 'linkFailure', value: {} } as const;
 
-/** A cut between two nodes. */
+/** Returns a link failure between two nodes. */
 export function cutBetween(a: string, b: string): MessageInitShape<typeof FaultSchema> {
   return { kind: CUT, selection: { senders: { names: [a] }, receivers: { names: [b] } } };
 }
@@ -50,32 +52,32 @@ export function cutBetween(a: string, b: string): MessageInitShape<typeof FaultS
 const RING = ['A-B', 'B-C', 'C-D', 'D-E', 'E-A'];
 const STAYS = 'Messages cannot cross the partition until the nodes are reconnected.';
 
-describe('what comes of a command', () => {
-  test('names the way that messages take round a cut link', () => {
+describe('command result descriptions', () => {
+  test('the status message lists the detour that messages take around a cut link', () => {
     const network = knownNetwork({ links: RING, faults: [cutBetween('A', 'B')] });
     expect(afterParting('A', 'B', 'They are apart.')(network)).toBe(
       'They are apart. Messages now travel via E, D and C.',
     );
   });
 
-  test('names who is cut off where there is no other way', () => {
+  test('the status message names the isolated nodes if a cut link has no detour', () => {
     const network = knownNetwork({ links: ['A-B', 'B-C'], faults: [cutBetween('B', 'A')] });
     expect(afterParting('A', 'B', 'They are apart.')(network)).toBe(
       `They are apart. There is no path from A to the other nodes. ${STAYS}`,
     );
   });
 
-  test('counts more than two parts', () => {
+  test('the status message reports the number of groups if there are more than two', () => {
     const network = knownNetwork({ links: ['A-B', 'B-C'], states: { B: 'down', D: 'up' } });
     expect(NODE_EFFECTS.crash(['B'])(network)).toBe(`B crashed. The network is split into 3 groups. ${STAYS}`);
   });
 
-  test('knows that messages do not go by way of nodes that are paused', () => {
+  test('describeConnectivity ignores paths through paused nodes', () => {
     const network = knownNetwork({ links: ['A-B', 'B-C', 'C-D'], states: { B: 'paused' } });
     expect(describeParts(network)).toBe(`There is no path from A to the other nodes. ${STAYS}`);
   });
 
-  test('says that all is well where it is', () => {
+  test('describeConnectivity reports no partition if the running nodes are connected', () => {
     expect(describeParts(knownNetwork({ links: RING, states: { A: 'down' } }))).toBe(
       'The remaining nodes are still connected.',
     );
@@ -83,14 +85,14 @@ describe('what comes of a command', () => {
     expect(describeParts(knownNetwork({ links: ['A-B'], states: { A: 'down', B: 'down' } }))).toBe('No nodes are up.');
   });
 
-  test('sees no cut in a link that loses a part, and one in a link that loses all', () => {
+  test('describeConnectivity treats a link as cut only if its packet loss is 100%', () => {
     const lossy = (value: number) =>
       knownNetwork({ links: ['A-B'], faults: [{ ...cutBetween('A', 'B'), kind: { case: 'loss', value } }] });
     expect(describeParts(lossy(0.9))).toBe('The remaining nodes are still connected.');
     expect(describeParts(lossy(1))).toContain('There is no path from B');
   });
 
-  test('knows that a cut between groups leaves alone who is in none', () => {
+  test('a partition between groups does not affect nodes outside those groups', () => {
     const groups = [{ names: ['A'] }, { names: ['B'] }];
     expect(
       describeParts(knownNetwork({ links: ['A-B', 'B-C', 'C-A'], faults: [{ kind: CUT, selection: { groups } }] })),
@@ -101,8 +103,8 @@ describe('what comes of a command', () => {
 const LINKS = ['A-B', 'B-C', 'C-D'];
 const between = { senders: { names: ['A'] }, receivers: { names: ['B'] } };
 
-describe('loss and delay of a link', () => {
-  test('are those that were set for exactly this link, whichever end was named first', () => {
+describe('readQuality and findFaults', () => {
+  test('readQuality returns the loss and delay set for exactly that link, in either endpoint order', () => {
     const network = knownNetwork({
       links: LINKS,
       faults: [
@@ -120,7 +122,7 @@ describe('loss and delay of a link', () => {
     expect(readQuality(network, undefined)).toEqual({ loss: 0.7, delay: 0 });
   });
 
-  test('do not count a fault that has ended', () => {
+  test('findFaults ignores healed faults', () => {
     const network = knownNetwork({ links: LINKS, faults: [cutBetween('A', 'B')] });
     expect(findFaults(network, ['A', 'B'])).toHaveLength(1);
     network.changes.add({ kind: 'fault', at: 1, id: 'fault-0', isInForce: false });
@@ -128,7 +130,7 @@ describe('loss and delay of a link', () => {
   });
 });
 
-test('what an explanation speaks of is marked: who lacks something, and the links in question', () => {
+test('findHighlights returns the nodes that are missing rumors and the obstructing links', () => {
   const { nodes } = knownNetwork({ links: LINKS });
   const missing = [{ node: 'D', obstacles: [{ link: { a: 'B', b: 'C' } }] }];
   expect(findMarked(create(ExplainResponseSchema, { missing }), nodes)).toEqual({
@@ -137,15 +139,15 @@ test('what an explanation speaks of is marked: who lacks something, and the link
   });
 });
 
-describe('two sides of a network', () => {
-  test('are halves that hang together', () => {
+describe('findHalves', () => {
+  test('findHalves splits a line into two connected halves', () => {
     expect(findHalves(knownNetwork({ links: LINKS }))).toEqual([
       [0, 1],
       [2, 3],
     ]);
   });
 
-  test('leave out nodes that are gone', () => {
+  test('findHalves excludes removed nodes', () => {
     const network = knownNetwork({ links: ['B-C', 'C-D', 'D-E'], states: { A: 'removed' } });
     expect(findHalves(network)).toEqual([
       [1, 2],
@@ -153,14 +155,14 @@ describe('two sides of a network', () => {
     ]);
   });
 
-  test('take in nodes without a link', () => {
+  test('findHalves includes nodes that have no links', () => {
     const sides = findHalves(knownNetwork({ links: ['A-B'], states: { C: 'up', D: 'up' } }));
     expect(new Set(sides.flat())).toEqual(new Set([0, 1, 2, 3]));
   });
 });
 
-describe('a command', () => {
-  /** The page of a network that changes with each call. `calls`: what was asked of the server. */
+describe('network commands', () => {
+  /** Returns a fake session that records each API call in `calls` and increments the model's revision. */
   function pageOf(model: NetworkModel) {
     const calls: [string, unknown][] = [];
     const call = (name: string) => (request: unknown) => {
@@ -175,13 +177,13 @@ describe('a command', () => {
     };
   }
 
-  test('goes to those of the chosen nodes that can take it', async () => {
+  test('runNodeCommand skips nodes whose state does not allow the command', async () => {
     const { session, calls } = pageOf(knownNetwork({ links: ['A-B', 'B-C'], states: { B: 'paused', C: 'down' } }));
     await commandNodes(session, 'crash', [0, 1, 2]);
     expect(calls).toEqual([['crashNodes', { network: 'net', nodes: { names: ['A', 'B'] } }]]);
   });
 
-  test('for another loss replaces the one before', async () => {
+  test("setQuality replaces the link's previous loss fault", async () => {
     const loss = { kind: { case: 'loss' as const, value: 0.3 }, selection: between };
     const { session, calls } = pageOf(knownNetwork({ links: LINKS, faults: [loss, cutBetween('A', 'B')] }));
     await setQuality(session, ['A', 'B'], { loss: 0.5, delay: 0 });
@@ -192,7 +194,7 @@ describe('a command', () => {
     ]);
   });
 
-  test('says what it did once the page knows of the change', async () => {
+  test('runCommand sets the status text only after the model reflects the change', async () => {
     vi.useFakeTimers();
     onTestFinished(() => void vi.useRealTimers());
     const model = knownNetwork({ links: ['A-B'] });

@@ -1,3 +1,5 @@
+// Tests how the "New network" form combines uploaded files and locates errors in a network file.
+
 import { describe, expect, test } from 'vitest';
 import { parseNetworkFile } from '../../src/testbed/scenario/yaml/network-file.js';
 import { addFiles, FIRST_FILE, offsetOf, readMistakes, toFileRequest } from '../../src/web/network/new-network.js';
@@ -6,18 +8,18 @@ const file = (name: string, text: string) => ({ name, bytes: new TextEncoder().e
 const NETWORK = file('net.yaml', 'topology: { file: graphs/ring.csv }\n');
 const GRAPH = file('ring.csv', 'a,b\nb,c\nc,a\n');
 
-/** The scenario that a server reads. */
+/** Parses a draft into a scenario in the same way as the server. */
 function parse(draft: typeof FIRST_FILE) {
   const { shape, files = {} } = toFileRequest(draft);
   return parseNetworkFile(shape?.value as string, 'file', (path) => new TextDecoder().decode(files[path]));
 }
 
-describe('files for a network', () => {
-  test('begin with one that can be played', () => {
+describe('network file draft', () => {
+  test('the default draft is a valid network file', () => {
     expect(parse(FIRST_FILE)).toMatchObject({ engine: 'emulated', strategy: 'mongering', nodes: { length: 20 } });
   });
 
-  test('may come in any order, and are found by the directories in which the network file looks for them', () => {
+  test('addFiles accepts files in any order and resolves them at the paths that the network file uses', () => {
     for (const files of [
       [NETWORK, GRAPH],
       [GRAPH, NETWORK],
@@ -25,11 +27,11 @@ describe('files for a network', () => {
       expect(parse(addFiles(FIRST_FILE, files)).nodes.map(({ name }) => name)).toEqual(['a', 'b', 'c']);
   });
 
-  test('may come one after the other', () => {
+  test('addFiles combines files from separate uploads', () => {
     expect(parse(addFiles(addFiles(FIRST_FILE, [NETWORK]), [GRAPH])).nodes).toHaveLength(3);
   });
 
-  test('may be a graph alone, whose datagrams are slow enough to be seen unless it has delays itself', () => {
+  test('addFiles generates a network file for a graph and adds delays only if the graph has none', () => {
     expect(parse(addFiles(FIRST_FILE, [GRAPH]))).toMatchObject({
       topology: [
         ['a', 'b'],
@@ -43,13 +45,13 @@ describe('files for a network', () => {
     );
   });
 
-  test('never replace a text that was typed by one made for a graph', () => {
+  test('uploading a graph does not overwrite text that the user typed', () => {
     expect(addFiles({ ...FIRST_FILE, text: 'nodes: 3' }, [GRAPH]).text).toBe('nodes: 3');
   });
 });
 
-describe('the mistakes in a network file', () => {
-  test('have the places that the server names', () => {
+describe('parseFileErrors', () => {
+  test('parseFileErrors returns the line and column of each error', () => {
     const text = 'nodes: five\ntopology: ring\nloss: 1\n';
     let error = '';
     try {
@@ -61,7 +63,7 @@ describe('the mistakes in a network file', () => {
     expect(mistakes.map((mistake) => text.slice(offsetOf(text, mistake)).split('\n')[0])).toEqual(['five', 'loss: 1']);
   });
 
-  test('are none where the error is about something else', () => {
+  test('parseFileErrors returns no errors for a message without file positions', () => {
     expect(readMistakes('there is a network "x" already')).toEqual([]);
   });
 });

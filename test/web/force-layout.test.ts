@@ -1,3 +1,5 @@
+// Tests the geometry and stability of the force-directed graph layout.
+
 import { describe, expect, test } from 'vitest';
 import { ForceLayout, type Graph } from '../../src/web/network/graph/force-layout.js';
 
@@ -39,7 +41,7 @@ function placesOf(of: Graph): Place[] {
   return rest(layout);
 }
 
-/** Positive where the way from a by b to c turns to the right. */
+/** Returns a cross product whose sign indicates whether the path from a through b to c turns left or right. */
 const turn = ([ax, ay]: Place, [bx, by]: Place, [cx, cy]: Place): number =>
   (bx - ax) * (cy - ay) - (by - ay) * (cx - ax);
 
@@ -55,12 +57,12 @@ function countCrossings(places: readonly Place[], links: readonly Link[]): numbe
   );
 }
 
-describe('the layout of a network', () => {
-  test('of a grid has no crossing links', () => {
+describe('ForceLayout', () => {
+  test('ForceLayout draws a grid without crossing links', () => {
     expect(countCrossings(placesOf(graph(100, grid(10))), grid(10))).toBe(0);
   });
 
-  test('of a ring is one, with the first node at the top and the others in order to its right', () => {
+  test('ForceLayout draws a ring clockwise, with the first node at the top', () => {
     const places = placesOf(graph(20, ring(20)));
     expect(countCrossings(places, ring(20))).toBe(0);
     const heights = places.map(([, y]) => y);
@@ -68,18 +70,18 @@ describe('the layout of a network', () => {
     expect(places[5]?.[0]).toBeGreaterThan(places[15]?.[0] as number);
   });
 
-  test('is the same each time', () => {
+  test('ForceLayout is deterministic', () => {
     expect(placesOf(graph(30, ring(30)))).toEqual(placesOf(graph(30, ring(30))));
   });
 
-  test('begins with whatever there is: no node, one, or parts without a link between them', () => {
+  test('ForceLayout handles empty, single-node and disconnected graphs', () => {
     const nodes = [[], [0], [0, 1, 2, 3]];
     const all = nodes.map((numbers) => placesOf(graph(numbers.length, numbers.length > 1 ? [[0, 1]] : [])));
     expect(all.map(({ length }) => length)).toEqual([0, 1, 4]);
     expect(all.flat(2).every(Number.isFinite)).toBe(true);
   });
 
-  test('keeps a node where the user has put it, and one that is gone where it was', () => {
+  test('ForceLayout does not move pinned or removed nodes', () => {
     const layout = new ForceLayout();
     layout.set(graph(10, ring(10)));
     rest(layout);
@@ -90,7 +92,7 @@ describe('the layout of a network', () => {
     expect([places[3], places[9]]).toEqual([[500, 600], last]);
   });
 
-  test('puts a new node beside those that it is linked with', () => {
+  test('ForceLayout places a new node next to its neighbors', () => {
     const layout = new ForceLayout();
     layout.set(graph(20, ring(20)));
     rest(layout);

@@ -1,3 +1,5 @@
+// Tests the evaluation of custom strategies against the challenges of the strategy editor.
+
 import { expect, test } from 'vitest';
 import type { StrategyFactory } from '../../src/core/dissemination/strategy.js';
 import { CHALLENGES, type Challenge } from '../../src/web/strategy-editor/challenges.js';
@@ -5,14 +7,14 @@ import { judge } from '../../src/web/strategy-editor/judge.js';
 
 const [everybody, lossy, frugal] = CHALLENGES as readonly [Challenge, Challenge, Challenge];
 
-/** Sends each message to all other neighbors. */
+/** A strategy that forwards each new rumor to every neighbor except the sender. */
 const flood: StrategyFactory = (node) => ({
   onRumor(rumor, from) {
     for (const peer of node.peers) if (peer !== from) node.send(rumor, peer);
   },
 });
 
-test('the first wrong step of a strategy is a neighbor that it left out, a datagram that did not arrive, or one that nobody needed', async () => {
+test('evaluateStrategy diagnoses a skipped neighbor, a lost packet and a redundant packet', async () => {
   const toOne: StrategyFactory = (node) => ({
     onRumor: (rumor, from) => void node.send(rumor, node.randomPeer(from)!),
   });
@@ -31,14 +33,14 @@ test('the first wrong step of a strategy is a neighbor that it left out, a datag
   );
 });
 
-test('one that sends everything three times reaches everybody though a fifth is lost', async () => {
+test('a strategy that sends every rumor three times passes the 20% packet loss challenge', async () => {
   const stubborn: StrategyFactory = (node) => ({
     onRumor: (...rumor) => [0, 100, 200].forEach((ms) => node.after(ms, () => flood(node).onRumor?.(...rumor))),
   });
   expect((await judge({ default: stubborn }, lossy)).wrong).toBeUndefined();
 });
 
-test('32 datagrams a message are enough for a strategy that learns a tree for each origin', async () => {
+test('a strategy that learns a spanning tree per origin passes the 32-packet challenge', async () => {
   const tree: StrategyFactory = (node) => {
     const needless = new Set<string>();
     const key = (origin: string, peer: Parameters<typeof node.addressOf>[0]) => `${origin} ${node.addressOf(peer)}`;
@@ -54,7 +56,7 @@ test('32 datagrams a message are enough for a strategy that learns a tree for ea
   expect((await judge({ default: tree }, frugal)).wrong).toBeUndefined();
 });
 
-test('a strategy that answers each datagram with others, one that is async and one that looks for other neighbors are refused', async () => {
+test('evaluateStrategy rejects forwarding loops, async callbacks and calls to connect', async () => {
   const play = (strategy: StrategyFactory) => judge({ default: strategy }, everybody);
   const echo: StrategyFactory = (node) => ({
     ...flood(node),

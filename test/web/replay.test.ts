@@ -1,3 +1,5 @@
+// Tests the encoding of replay links and the restrictions on running a replay from an untrusted link.
+
 import { create, type MessageInitShape } from '@bufbuild/protobuf';
 import { Code } from '@connectrpc/connect';
 import { createGrpcTransport } from '@connectrpc/connect-node';
@@ -14,25 +16,25 @@ import { startTestServer } from '../testbed/server/test-server.js';
 
 const bytes = Uint8Array.from({ length: 3_000 }, (_, at) => (at * at) % 251);
 
-describe('the address of a replay', () => {
-  test('gives back the bytes that it was made of', async () => {
+describe('encodeReplay and decodeReplay', () => {
+  test('decodeReplay returns the bytes that were passed to encodeReplay', async () => {
     expect(await decodeReplay(await encodeReplay(bytes))).toEqual(bytes);
     expect(await decodeReplay(await encodeReplay(new Uint8Array()))).toEqual(new Uint8Array());
   });
 
-  test('has only characters that an address may have', async () => {
+  test('encodeReplay uses only URL-safe characters', async () => {
     expect(await encodeReplay(bytes)).toMatch(/^#replay=[\w-]+$/);
   });
 
-  test('is refused where a part of it is missing, or it is none', async () => {
+  test('decodeReplay rejects truncated and malformed fragments', async () => {
     const fragment = await encodeReplay(bytes);
     for (const broken of [fragment.slice(0, -20), `#replay=${fragment.slice(20)}`, '#replay=!', ''])
       await expect(decodeReplay(broken)).rejects.toThrow('copy the entire URL');
   });
 
-  test('is refused where it unpacks to more than a replay has', async () => {
+  test('decodeReplay rejects data that decompresses to more than the size limit', async () => {
     const unpacked = decodeReplay(await encodeReplay(new Uint8Array(5_000_001)));
-    // Its length, because no failure can show so many bytes.
+    // Map to the length so that a failure does not print five million bytes.
     await expect(unpacked.then(({ length }) => length)).rejects.toThrow('copy the entire URL');
   });
 });
@@ -40,7 +42,7 @@ describe('the address of a replay', () => {
 const PAIR = { case: 'topology' as const, value: { name: 'line', nodes: 2 } };
 const PROGRAM = { node: '/bin/false {ui} {gossip} {name} {peers}' };
 
-/** Plays a replay on a server that starts whatever programs it is told to. */
+/** Runs a replay on a server that allows external programs. */
 async function play(
   network: MessageInitShape<typeof CreateNetworkRequestSchema>,
   stop = new AbortController(),
@@ -52,7 +54,7 @@ async function play(
   return { api, played: playReplay(api, replay, stop.signal, onProgress) };
 }
 
-describe('the replay of a link', () => {
+describe('runReplay', () => {
   test.each<[string, MessageInitShape<typeof CreateNetworkRequestSchema>]>([
     ['for all nodes', { shape: PAIR, program: PROGRAM }],
     ['for a node', { shape: PAIR, nodes: [{ name: 'n1', program: PROGRAM }] }],
@@ -60,20 +62,20 @@ describe('the replay of a link', () => {
       'in a file',
       { shape: { case: 'networkFile', value: `nodes: 2\ntopology: line\nprograms: {node: "${PROGRAM.node}"}` } },
     ],
-  ])('starts no program %s, though its server may', async (_, network) => {
+  ])('runReplay refuses to start a program configured %s, even if the server allows programs', async (_, network) => {
     const { api, played } = await play({ ...network, engine: NetworkEngine.PROCESSES });
     await expect(played).rejects.toThrow('external programs run as processes');
     expect((await api.networks.listNetworks({})).networks).toEqual([]);
   });
 
-  test('leaves no network behind when it is broken off', async () => {
+  test('runReplay deletes its network if it is canceled', async () => {
     const stop = new AbortController();
     const { api, played } = await play({ shape: PAIR }, stop, () => stop.abort());
     await expect(played).rejects.toMatchObject({ code: Code.Canceled });
     expect((await api.networks.listNetworks({})).networks).toEqual([]);
   });
 
-  test('runs in virtual time, whatever engine it names', async () => {
+  test('runReplay uses the emulated engine even if the replay requests another engine', async () => {
     const { api, played } = await play({ shape: PAIR, engine: NetworkEngine.LOCAL });
     const { network } = await api.networks.getNetwork({ network: (await played).network });
     expect(network?.engine).toBe(NetworkEngine.EMULATED);

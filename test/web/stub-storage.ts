@@ -1,6 +1,6 @@
 import { vi } from 'vitest';
 
-/** Gives the page a storage as browsers have it. To be undone by `vi.unstubAllGlobals`. */
+/** Installs an in-memory `localStorage`. Call `vi.unstubAllGlobals` to remove it. */
 export function stubStorage(entries: Readonly<Record<string, string>> = {}): void {
   const items = new Map(Object.entries(entries));
   vi.stubGlobal('localStorage', {

@@ -1,3 +1,5 @@
+// Tests the shared utilities of the web UI: link detection, text formatting, storage, routing and color contrast.
+
 import { readFileSync } from 'node:fs';
 import { timestampFromMs } from '@bufbuild/protobuf/wkt';
 import fc from 'fast-check';
@@ -18,11 +20,11 @@ test.each([
   ['javascript:alert(1) data:text/html,x file:///etc/passwd vbscript:x', []],
   ['xhttps://example.com https:// "https://a.example">', ['https://a.example']],
   ['https://a.example/\u202egnp.exe', ['https://a.example/']],
-])('the links of "%s"', (text, expected) => {
+])('splitLinks finds only the HTTP and HTTPS links in "%s"', (text, expected) => {
   expect(links(text)).toEqual(expected);
 });
 
-test('nothing of a text is lost, and every link is one of the web', () => {
+test('splitLinks preserves the entire text and marks only HTTP and HTTPS URLs as links', () => {
   const piece = fc.oneof(
     fc.string(),
     fc.constantFrom('http://', 'https://a.b', '\n', '語', '\u202e', '\ud800', 'javascript:'),
@@ -37,13 +39,13 @@ test('nothing of a text is lost, and every link is one of the web', () => {
   );
 });
 
-test('characters that would change a text unseen are written out; lines, tabs and joined emojis stay', () => {
+test('escapeInvisible escapes invisible characters but keeps line breaks, tabs and joined emoji', () => {
   expect(readableText('a\u202eb\u0007\x1b[2J')).toBe('a\\u202eb\\u0007\\u001b[2J');
   expect(readableText('n\u200b1\ufeff')).toBe('n\\u200b1\\ufeff');
   expect(readableText('two\n\tlines 👩‍🔬\r\n')).toBe('two\n\tlines 👩‍🔬\r\n');
 });
 
-test('a text is shortened between characters, and only where it is too long', () => {
+test('truncate shortens only overlong strings and never splits a code point', () => {
   expect([shorten('👩👩👩', 3), shorten('👩👩👩👩', 3), shorten('abcd', 3), shorten('', 3)]).toEqual([
     '👩👩👩',
     '👩👩👩…',
@@ -61,16 +63,16 @@ test.each([
   [125_000, '2 minutes ago'],
   [3 * 3_600_000, '3 hours ago'],
   [49 * 3_600_000, '2 days ago'],
-])('%d ms ago is %s', (age, text) => {
+])('formatAge formats an age of %d ms as "%s"', (age, text) => {
   expect(formatAge(timestampFromMs(NOW - age), NOW)).toBe(text);
 });
 
-test('in virtual time the network has its own clock', () => {
+test('virtual timestamps are formatted as network time', () => {
   const time = timestampFromMs(Date.UTC(2000, 0, 1) + 65_300);
   expect([formatAge(time), formatMoment(time)]).toEqual(['at 1:05.3 min', '1:05.3 min']);
 });
 
-test('the day is said only if it is another one', () => {
+test('formatTimestamp includes the date only if it is not today', () => {
   const now = new Date(2026, 5, 1, 12);
   const [today, yesterday] = [new Date(2026, 5, 1, 9), new Date(2026, 4, 31, 9)].map((date) =>
     formatMoment(timestampFromMs(date.getTime()), now),
@@ -79,24 +81,24 @@ test('the day is said only if it is another one', () => {
   expect(yesterday).toContain(new Date(2026, 4, 31, 9).toLocaleDateString());
 });
 
-describe('a stored value', () => {
+describe('storedSignal', () => {
   const readNumber = (kept: unknown): number => (typeof kept === 'number' ? kept : 0);
 
   afterEach(() => void vi.unstubAllGlobals());
 
-  test('is there again at the next visit', () => {
+  test('storedSignal restores its value on the next visit', () => {
     stubStorage();
     storedSignal('reached', readNumber).value = 3;
     expect(storedSignal('reached', readNumber).value).toBe(3);
   });
 
-  test('what is no value of this kind, or no JSON, counts as nothing', () => {
+  test('storedSignal falls back to the default if the stored value is invalid', () => {
     stubStorage({ text: '"three"', broken: '{' });
     expect(storedSignal('text', readNumber).value).toBe(0);
     expect(storedSignal('broken', readNumber).value).toBe(0);
   });
 
-  test('a browser that keeps nothing does no harm', () => {
+  test('storedSignal works without local storage', () => {
     vi.stubGlobal('localStorage', undefined);
     const value = storedSignal('reached', readNumber);
     value.value = 3;
@@ -104,7 +106,7 @@ describe('a stored value', () => {
   });
 });
 
-describe('an address', () => {
+describe('routing', () => {
   const NONE = { network: undefined, node: undefined, page: undefined };
 
   test.each([
@@ -115,11 +117,11 @@ describe('an address', () => {
     ['#/net1/n%2F3', { ...NONE, network: 'net1', node: 'n/3' }],
     ['#/100%/n3', { ...NONE, network: '100%', node: 'n3' }],
     ['#networks', { ...NONE, page: 'networks' }],
-  ])('the address %s leads to its place', (hash, place) => {
+  ])('parseRoute parses the fragment "%s"', (hash, place) => {
     expect(readRoute(hash)).toEqual(place);
   });
 
-  test('a link leads to what it was made for, whatever the names are', () => {
+  test('linkTo and parseRoute round-trip names that contain special characters', () => {
     for (const name of ['n1', 'a/b', '#?%', 'ü 語'])
       expect([readRoute(linkTo(name)), readRoute(linkTo('net', name))]).toEqual([
         { ...NONE, network: name },
@@ -130,13 +132,13 @@ describe('an address', () => {
 
 const css = readFileSync(new URL('../../src/web/ui/page.css', import.meta.url), 'utf8');
 
-/** Colors by name: of the light page first, and those that the dark one changes. */
+/** The colors of the light theme and the overrides of the dark theme, by name. */
 const [light = {}, changes = {}] = [...css.matchAll(/:root \{([^}]*)\}/g)].map(
   ([, block = '']): Record<string, string> =>
     Object.fromEntries([...block.matchAll(/--([\w-]+): (#[0-9a-f]{6});/g)].map(([, name, color]) => [name, color])),
 );
 
-/** What is written on what. */
+/** Pairs of text and background colors. */
 const TEXTS = ['text', 'quiet', 'accent', 'bad', 'good', 'source'].flatMap((color) =>
   ['ground', 'panel'].map((on) => [color, on]),
 );
@@ -148,7 +150,7 @@ const ON_BUTTONS = [
   ['text', 'tint'],
   ['quiet', 'tint'],
 ];
-/** What must be told from its ground, without being read. */
+/** Pairs of graphic and background colors, which require less contrast than text. */
 const SHAPES = [
   ...['edge', 'link', 'node-edge', 'reached', 'source', 'misled', 'down', 'accent'].map((color) => [color, 'ground']),
   ...['rumor', 'status', 'private', 'file', 'search'].map((kind) => [`packet-${kind}`, 'ground']),
@@ -157,7 +159,7 @@ const SHAPES = [
   ['source', 'node'],
 ];
 
-/** WCAG 2.2, relative luminance. */
+/** Returns the relative luminance of a color, as defined by WCAG 2.2. */
 function luminance(color: string): number {
   const [red, green, blue] = [1, 3, 5].map((at) => {
     const share = Number.parseInt(color.slice(at, at + 2), 16) / 255;
@@ -174,15 +176,15 @@ function contrast(one: string, other: string): number {
 describe.each([
   ['light', light],
   ['dark', { ...light, ...changes }],
-])('on the %s page', (_, colors) => {
+])('%s theme', (_, colors) => {
   const contrastOf = ([color, on]: readonly string[]): number =>
     contrast(colors[color as string] as string, colors[on as string] as string);
 
-  test.each([...TEXTS, ...ON_BUTTONS])('%s can be read on %s', (...pair) => {
+  test.each([...TEXTS, ...ON_BUTTONS])('the text color "%s" has a contrast of at least 4.5:1 on "%s"', (...pair) => {
     expect(contrastOf(pair)).toBeGreaterThanOrEqual(4.5);
   });
 
-  test.each(SHAPES)('%s can be seen on %s', (...pair) => {
+  test.each(SHAPES)('the graphic color "%s" has a contrast of at least 3:1 on "%s"', (...pair) => {
     expect(contrastOf(pair)).toBeGreaterThanOrEqual(3);
   });
 });

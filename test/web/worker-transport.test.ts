@@ -1,3 +1,5 @@
+// Tests `WorkerTransport` and the worker's call dispatcher, connected by a MessageChannel within one thread.
+
 import { type Client, Code, ConnectError, createClient } from '@connectrpc/connect';
 import { afterEach, describe, expect, test } from 'vitest';
 import type { Method } from '../../src/api/method.js';
@@ -11,7 +13,7 @@ import { WorkerTransport } from '../../src/web/playground/worker-transport.js';
 const ports: MessagePort[] = [];
 afterEach(() => ports.splice(0).forEach((port) => port.close()));
 
-/** The page's end of a channel, at whose other end `serve` answers, as a worker does. */
+/** Returns a transport that is connected to `serve`, which stands in for the worker. */
 function connect(serve: (port: MessagePort) => void, broken = new AbortController().signal): WorkerTransport {
   const { port1, port2 } = new MessageChannel();
   ports.push(port1, port2);
@@ -26,8 +28,8 @@ function openApi(): Api {
 
 const FOUR_NODES = { name: 'four', shape: { case: 'topology' as const, value: { name: 'ring', nodes: 4 } } };
 
-describe('the API of the emulator behind messages', () => {
-  test('networks are created and listed, and their nodes called by name', async () => {
+describe('emulator API over WorkerTransport', () => {
+  test('WorkerTransport supports creating and listing networks and calling their nodes', async () => {
     const api = openApi();
     await api.networks.createNetwork(FOUR_NODES);
     expect((await api.networks.listNetworks({})).networks.map(({ name, nodeCount }) => [name, nodeCount])).toEqual([
@@ -39,7 +41,7 @@ describe('the API of the emulator behind messages', () => {
     expect(messages.map(({ origin, text }) => [origin, text])).toEqual([['n2', 'hello']]);
   });
 
-  test('an error has the code, the text and the details that it has over HTTP', async () => {
+  test('WorkerTransport preserves the code, message and details of an error', async () => {
     const error = await openApi()
       .networks.getNetwork({ network: 'nowhere' })
       .catch((reason: unknown) => reason);
@@ -50,13 +52,13 @@ describe('the API of the emulator behind messages', () => {
     expect(new TextDecoder().decode((details[0] as { readonly value: Uint8Array }).value)).toContain('UNKNOWN_NETWORK');
   });
 
-  test('an engine that needs sockets is refused with what to do', async () => {
+  test('the in-browser emulator rejects an engine that needs sockets and suggests alternatives', async () => {
     await expect(openApi().networks.createNetwork({ ...FOUR_NODES, engine: NetworkEngine.LOCAL })).rejects.toThrow(
       'the "local" engine requires a server; use the "emulated" engine or run "peerster network serve"',
     );
   });
 
-  test('a file goes to a node in pieces, and comes back from another one', async () => {
+  test('a file uploaded to one emulated node can be downloaded from another', async () => {
     const api = openApi();
     await api.networks.createNetwork(FOUR_NODES);
     const [first, third] = ['n1', 'n3'].map((node) => api.node({ network: 'four', node })) as [
@@ -82,7 +84,7 @@ describe('the API of the emulator behind messages', () => {
   });
 });
 
-test('an upload that is canceled is not shared', async () => {
+test('a canceled upload is not shared', async () => {
   const api = openApi();
   await api.networks.createNetwork(FOUR_NODES);
   const node = api.node({ network: 'four', node: 'n1' });
@@ -96,7 +98,7 @@ test('an upload that is canceled is not shared', async () => {
   expect((await node.listFiles({})).files).toEqual([]);
 });
 
-/** A method of NodeService that a test answers by itself. */
+/** Returns a stub for a NodeService method. */
 function method(name: string, more: Partial<Method>): Method {
   const call = () => {
     throw new Error('not called');
@@ -109,8 +111,8 @@ function clientOf(served: Method): Client<typeof NodeService> {
   return createClient(NodeService, transport);
 }
 
-describe('streams behind messages', () => {
-  test('a slow reader holds the source back', async () => {
+describe('streams over WorkerTransport', () => {
+  test('a slow reader applies backpressure to the response stream', async () => {
     let made = 0;
     const read = method('ReadFile', {
       responseStream: true,
@@ -123,7 +125,7 @@ describe('streams behind messages', () => {
     expect(made).toBe(100);
   });
 
-  test('a caller who leaves ends the method, and its generator cleans up', async () => {
+  test('canceling a call aborts the handler and runs its cleanup', async () => {
     const ended: boolean[] = [];
     const read = method('ReadFile', {
       responseStream: true,
@@ -145,7 +147,7 @@ describe('streams behind messages', () => {
     await expect.poll(() => ended).toEqual([true]);
   });
 
-  test('an error of the requests is what the caller gets', async () => {
+  test('an error in the request stream is propagated to the caller', async () => {
     const share = method('ShareFile', {
       requestStream: true,
       call: async function* (requests) {
@@ -161,7 +163,7 @@ describe('streams behind messages', () => {
     await expect(client.shareFile(unreadable())).rejects.toThrow('the file is gone');
   });
 
-  test('a call that is not answered in time fails, and its method ends', async () => {
+  test('a call that times out fails with DEADLINE_EXCEEDED and aborts the handler', async () => {
     let signal: AbortSignal | undefined;
     const never = method('GetVersionVector', {
       call: async function* (_, call) {
@@ -174,7 +176,7 @@ describe('streams behind messages', () => {
     await expect.poll(() => signal?.aborted).toBe(true);
   });
 
-  test('all calls end when the worker breaks, and later ones fail at once', async () => {
+  test('a worker failure rejects pending calls and all later calls', async () => {
     const broken = new AbortController();
     const client = createClient(
       NodeService,

@@ -1,24 +1,27 @@
+// The web UI's client for the Peerster API, and helpers that classify its errors. The same `Api` class serves both
+// backends: a server reached over HTTP (http-api.ts) and the emulator in a web worker (playground/emulator-api.ts).
+
 import { type Client, Code, ConnectError, createClient, type Transport } from '@connectrpc/connect';
 import { NodeService } from '../../gen/web/peerster/v1/node_pb.js';
 import { NetworkService } from '../../gen/web/peerster/v1alpha/network_pb.js';
 
-/** A node of a network by its names; none where the server is a single node. */
+/** Identifies a node within a network. Callers pass undefined instead if the server is a standalone node. */
 export interface NodeName {
   readonly network: string;
   readonly node: string;
 }
 
-/** The API behind the page: that of a server, or of the emulator in the page itself. */
+/** Typed clients for the backend of the web UI, which is either a server or the in-browser emulator. */
 export class Api {
   readonly networks: Client<typeof NetworkService>;
-  /** Whether nodes can be on real sockets: the emulator in the page has none. */
+  /** Whether the backend can run nodes on real sockets. False for the in-browser emulator. */
   readonly hasSockets: boolean;
-  /** Whether there are networks: a single node has none. */
+  /** Whether the backend hosts networks. False for a standalone node. */
   readonly hasNetworks: boolean;
 
   constructor(
     private readonly transport: Transport,
-    /** Undefined: the user's files cannot be shared. */
+    /** Uploads and downloads files. Undefined if the backend does not support file transfers. */
     readonly files: FileTransfer | undefined,
     { hasSockets = true, hasNetworks = true }: { readonly hasSockets?: boolean; readonly hasNetworks?: boolean } = {},
   ) {
@@ -27,33 +30,41 @@ export class Api {
     this.networks = createClient(NetworkService, transport);
   }
 
-  /** Where users write dissemination strategies: in the page in one file, which a server has beside this one. */
+  /** URL of the strategy editor. The editor is part of the playground, which servers provide as playground.html. */
   get strategyEditor(): string {
     return this.hasSockets ? 'playground.html#strategy' : '#strategy';
   }
 
+  /** Returns a client for a node of a network, or for the standalone node if `name` is undefined. */
   node(name: NodeName | undefined): Client<typeof NodeService> {
     return createClient(NodeService, name === undefined ? this.transport : withNode(this.transport, name));
   }
 }
 
-/** Shares files of the user, and returns links to those of a node. */
+/** Transfers files between the user's computer and a node. */
 export interface FileTransfer {
-  /** Rejects with a ConnectError. `signal`: ends it; nothing is shared then. */
+  /**
+   * Uploads a file to a node, which then shares the file.
+   *
+   * @param onProgress Called with the uploaded fraction, from 0 to 1.
+   * @param signal Cancels the upload. A canceled upload is not shared.
+   * @throws ConnectError if the upload fails or is canceled.
+   */
   upload(
     file: File,
     to: NodeName | undefined,
     onProgress: (share: number) => void,
     signal?: AbortSignal,
   ): Promise<void>;
+  /** Returns a URL from which the browser can download a node's file. */
   linkTo(metahash: string, name: string, at: NodeName | undefined): string;
 }
 
-/** Names the node in the headers of each call. */
+/** Wraps a transport so that every call carries the headers that route it to the given node. */
 function withNode(transport: Transport, { network, node }: NodeName): Transport {
   const named = (headers: ConstructorParameters<typeof Headers>[0]): Headers => {
     const all = new Headers(headers);
-    all.set('peerster-network', encodeURIComponent(network)); // headers are ASCII
+    all.set('peerster-network', encodeURIComponent(network)); // Header values must be ASCII.
     all.set('peerster-node', encodeURIComponent(node));
     return all;
   };
@@ -66,32 +77,35 @@ function withNode(transport: Transport, { network, node }: NodeName): Transport 
 }
 
 /**
- * The state of a connection that follows a network or a node. `lost`: the page tries to connect again. `ended`: what it follows is not there, but may
- * come back. `replaced`: something else has its name now, so that nothing that is known holds any more.
+ * State of the connection that watches a network or a node.
+ *
+ * - `lost`: the connection failed, and the UI is reconnecting.
+ * - `ended`: the network or node is unavailable, for example because it was deleted. It may come back later.
+ * - `replaced`: a different network now has the same name, so all cached state is invalid.
  */
 export type ConnectionState =
   | { readonly kind: 'connecting' | 'live' | 'replaced' }
   | { readonly kind: 'lost' | 'ended'; readonly why: string };
 
-/** An error for people: the server's own words, which say what to do. */
+/** Returns a user-facing message for an error. Uses the server's own message if the server responded. */
 export function describeError(error: unknown): string {
   const { rawMessage, code } = ConnectError.from(error);
   return isLost(error) && code !== Code.Unavailable ? noAnswer().rawMessage : rawMessage;
 }
 
-/** Whether the connection is lost: the same call may succeed later. */
+/** Reports whether an error indicates a connection failure, in which case a retry may succeed. */
 export function isLost(error: unknown): boolean {
   const { code, cause } = ConnectError.from(error);
   return code === Code.Unavailable || cause instanceof TypeError;
 }
 
-/** Whether a later call will not succeed either: there is no such thing, or this page may not ask for it. */
+/** Reports whether retrying is pointless because the resource does not exist or access is denied. */
 export function isFinal(error: unknown): boolean {
   const { code } = ConnectError.from(error);
   return code === Code.NotFound || code === Code.PermissionDenied;
 }
 
-/** The error of a call that nobody answers. */
+/** Creates the error that is reported when the server does not respond. */
 export function noAnswer(): ConnectError {
   return new ConnectError('the server is not responding', Code.Unavailable);
 }

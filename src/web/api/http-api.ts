@@ -1,13 +1,18 @@
+// Connects the web UI to the server that served it. RPCs use the Connect protocol, and files use plain HTTP requests.
+
 import { Code, ConnectError, type Interceptor } from '@connectrpc/connect';
 import { createConnectTransport } from '@connectrpc/connect-web';
 import { NetworkService } from '../../gen/web/peerster/v1alpha/network_pb.js';
 import { noteCalls } from '../calls/calls.js';
 import { Api, type FileTransfer, type NodeName, noAnswer } from './api.js';
 
-/** The API of the server that this page comes from, which has written its services, and the port of its gRPC API, into the page. */
+/**
+ * Creates a client for the server that served this page. The server lists its services and its gRPC port in the page's
+ * `services` meta tag.
+ */
 export function createHttpApi(): Api {
   const services = document.querySelector<HTMLMetaElement>('meta[name="services"]')?.content.split(' ') ?? [];
-  // By this header JupyterHub's proxy hands on the messages of a stream as they come.
+  // JupyterHub's proxy forwards streamed responses without buffering only if the request has this header.
   const asStream: Interceptor = (next) => (request) => {
     if (request.stream) request.header.set('accept', 'text/event-stream');
     return next(request);
@@ -18,14 +23,14 @@ export function createHttpApi(): Api {
     baseUrl: new URL('.', location.href).href,
     useBinaryFormat: true,
     interceptors,
-  }); // it may be behind a proxy, in a directory
+  }); // The base URL is relative because a proxy may serve the UI under a path prefix.
   return new Api(transport, { upload, linkTo }, { hasNetworks: services.includes(NetworkService.typeName) });
 }
 
 const linkTo: FileTransfer['linkTo'] = (metahash, name, at) =>
   `files/${metahash}/${encodeURIComponent(name)}${queryOf(at)}`;
 
-/** By XMLHttpRequest, because fetch reports no progress. */
+/** Uploads a file with XMLHttpRequest, because fetch does not report upload progress. */
 const upload: FileTransfer['upload'] = (file, to, onProgress, signal) =>
   new Promise((resolve, reject) => {
     const request = new XMLHttpRequest();

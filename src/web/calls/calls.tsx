@@ -1,4 +1,6 @@
-// "What you just did": the last calls that changed something, as programs and shell commands. All of it is read from the method and its request.
+// The "Recent API calls" panel. An interceptor records each successful call that changes state, and the panel formats
+// the call as a shell command or as Python, Go or TypeScript code. The snippets are derived from the method descriptor
+// and the request, so new RPCs need no changes here.
 import type { DescField, DescMessage, DescMethod } from '@bufbuild/protobuf';
 import { FeatureSet_FieldPresence } from '@bufbuild/protobuf/wkt';
 import type { Interceptor } from '@connectrpc/connect';
@@ -6,24 +8,28 @@ import { signal } from '@preact/signals';
 import { storedSignal } from '../ui/browser.js';
 import { CopyButton, Details } from '../ui/controls.js';
 
-/** A call of the API. */
+/** A recorded API call. */
 interface ApiCall {
-  /** In the order in which they began: answers may come in another one. */
+  /** Sequence number, assigned when the call starts. Responses may arrive in a different order. */
   readonly number: number;
   readonly method: DescMethod;
-  /** `package.Service/Method`. */
+  /** Full method name in the form `package.Service/Method`. */
   readonly path: string;
-  /** The request in proto3 JSON, without the quotes ' and `: so it can stand between them. */
+  /**
+   * The request in proto3 JSON. Single quotes and backticks are escaped so that snippets can use them as delimiters.
+   */
   readonly json: string;
-  /** `host:port` of the server's gRPC API. */
+  /** Address of the server's gRPC API, as `host:port`. */
   readonly address: string;
-  /** The `network` and the `node` that metadata name; none for a call to a whole network, or to the only node. */
+  /**
+   * The target `network` and `node`, decoded from the metadata. Empty for NetworkService calls and standalone nodes.
+   */
   readonly names: readonly (readonly [option: string, name: string])[];
-  /** The same as it is sent. */
+  /** The `peerster-*` request headers, exactly as sent. */
   readonly metadata: readonly (readonly [header: string, value: string])[];
 }
 
-/** How a call is written, by the language. */
+/** Functions that format a call as a code snippet, keyed by language or tool. */
 const FORMS: Readonly<Record<string, (call: ApiCall) => string>> = {
   peerster: ({ path, json, address, names }) =>
     [
@@ -89,15 +95,18 @@ console.log(await server.rpc.${localName}(request));
 await server.close();`,
 };
 
-/** For a shell. */
+/** Quotes a string for a POSIX shell. */
 function quote(text: string): string {
   return `'${text.replaceAll("'", `'\\''`)}'`;
 }
 
-/** A message as it is at run time. */
+/** Runtime representation of a protobuf message. */
 type Fields = Readonly<Record<string, unknown>>;
 
-/** A message in proto3 JSON, without defaults. The library's own way there would take a twentieth of the page. */
+/**
+ * Converts a message to proto3 JSON, omitting default values. The protobuf library's converter is not used because it
+ * would add about 5% to the bundle.
+ */
 function toJson(desc: DescMessage, message: Fields): unknown {
   if (desc.typeName === 'google.protobuf.Duration')
     return `${Number(message['seconds']) + Number(message['nanos']) / 1e9}s`;
@@ -112,7 +121,8 @@ function toJson(desc: DescMessage, message: Fields): unknown {
 }
 
 function isLeftOut({ name, presence }: DescField, value: unknown): boolean {
-  if (name === 'request_id') return true; // by this the server takes a copy of the call for the same one, and does nothing
+  // Omit the request ID, or the server would ignore the copied call as a duplicate.
+  if (name === 'request_id') return true;
   if (value === undefined || presence !== FeatureSet_FieldPresence.IMPLICIT) return value === undefined;
   return !value || (typeof value === 'object' && Object.keys(value).length === 0);
 }
@@ -128,12 +138,16 @@ function fieldToJson(field: DescField, value: unknown): unknown {
   return Object.fromEntries(Object.entries(value as Fields).map(([key, each]) => [key, convert(each)]));
 }
 
-/** Calls that are shown, the last one first. */
+/** Maximum number of calls that the panel displays. */
 const MOST_CALLS = 10;
 const lastCalls = signal<readonly ApiCall[]>([]);
 let begun = 0;
 
-/** Remembers each call that has changed something. `port`: of the server's gRPC API. */
+/**
+ * Returns an interceptor that records every successful unary call that changes state.
+ *
+ * @param port Port of the server's gRPC API, for use in the snippets.
+ */
 export function noteCalls(port: string): Interceptor {
   return (next) => async (request) => {
     const number = begun++;
@@ -150,10 +164,10 @@ export function noteCalls(port: string): Interceptor {
   };
 }
 
-/** The language that the user chose last. */
+/** The selected snippet language, persisted in local storage. */
 const form = storedSignal('peerster.form', (kept) => (typeof kept === 'string' && kept in FORMS ? kept : 'peerster'));
 
-/** What the user just did, once there is something. */
+/** Panel that displays the recorded calls as code snippets, newest first. Hidden until a call is recorded. */
 export function LastCalls() {
   if (lastCalls.value.length === 0) return null;
   return (

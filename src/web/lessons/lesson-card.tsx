@@ -1,3 +1,5 @@
+// Components for lessons: the caption above the graph, the answer buttons, trial results and the lesson navigation.
+
 import { useEffect } from 'preact/hooks';
 import { fromDuration } from '../../../clients/typescript/src/durations.js';
 import { type Api } from '../api/api.js';
@@ -7,19 +9,21 @@ import { CommandButton, Failure, useCommand } from '../ui/controls.js';
 import { LESSONS, nameLesson } from './lessons.js';
 import type { Lesson, Story, TrialResult } from './story.js';
 
-/** Ids of the lessons that were seen to their end in this browser. */
+/** IDs of the lessons that the user has completed, persisted in local storage. */
 const reachedLessons = storedSignal('peerster.lessons', (kept): readonly string[] =>
   Array.isArray(kept) ? kept.filter((id) => typeof id === 'string') : [],
 );
 
-/** The sentence of the moment, and what it needs: one thing at a time. */
+/** Displays the caption, answer buttons and trial results for the current step of a lesson. */
 export function LessonCard({ story }: { readonly story: Story }) {
   const { lesson, model, step, results, isAtEnd } = story;
-  const answering = useCommand(); // of all buttons: a step has one answer
+  const answering = useCommand(); // All buttons share one command so that only one answer is processed at a time.
   useEffect(() => story.look(), [story, model.now, model.version.value]);
-  useEffect(() => void story.begin().catch(() => {}), [story, model.about.value]); // the next report of the standing time tries again
+  // If this fails, the next network status update triggers a retry.
+  useEffect(() => void story.begin().catch(() => {}), [story, model.about.value]);
   const hasPast = fromDuration(model.about.value?.time) >= (lesson.past ?? Number.POSITIVE_INFINITY);
-  useEffect(() => void (hasPast && story.findLies().catch(() => {})), [story, hasPast]); // the view says that the connection is lost
+  // Errors are ignored because the connection banner reports a lost connection.
+  useEffect(() => void (hasPast && story.findLies().catch(() => {})), [story, hasPast]);
   useEffect(() => {
     if (isAtEnd && !reachedLessons.value.includes(lesson.id))
       reachedLessons.value = [...reachedLessons.value, lesson.id];
@@ -41,9 +45,10 @@ export function LessonCard({ story }: { readonly story: Story }) {
   );
 }
 
-/** The way on from the end of a lesson. */
+/** Link to the next lesson, displayed when a lesson is complete. */
 function NextLesson({ story: { lesson, session } }: { readonly story: Story }) {
-  const next = waysFor(session.api)[LESSONS.indexOf(lesson) + 1] as Way; // there is one after the last lesson, too
+  // The last lesson is followed by the strategy editor, so there is always a next link.
+  const next = waysFor(session.api)[LESSONS.indexOf(lesson) + 1] as Way;
   return (
     <a class="main" href={next.href}>
       Next: {next.title}
@@ -57,13 +62,13 @@ interface Way {
   readonly lesson?: Lesson;
 }
 
-/** To all lessons, and to what comes after them: a strategy of one's own. It is played in the page in one file, which servers have, too. */
+/** Returns links to all lessons, followed by a link to the strategy editor. */
 function waysFor({ strategyEditor }: Api): readonly Way[] {
   const ways = LESSONS.map((lesson) => ({ title: lesson.title, href: linkTo(nameLesson(lesson)), lesson }));
   return [...ways, { title: 'Write your own strategy', href: strategyEditor }];
 }
 
-/** What was tried, side by side: how many nodes got the message, and what it cost. */
+/** Displays the trials side by side, with the number of nodes reached and packets sent in each. */
 function Results({ results }: { readonly results: readonly TrialResult[] }) {
   const most = Math.max(...results.map(({ datagrams }) => datagrams));
   return (
@@ -85,7 +90,7 @@ function Results({ results }: { readonly results: readonly TrialResult[] }) {
   );
 }
 
-/** The ways to all lessons. */
+/** Navigation bar with a numbered link to each lesson. */
 export function LessonList({ api, shown }: { readonly api: Api; readonly shown: Lesson | undefined }) {
   return (
     <nav class="lessons" aria-label="Lessons">

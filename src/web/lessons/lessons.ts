@@ -1,10 +1,13 @@
+// The lesson definitions. Each lesson consists of a network file and a sequence of steps, which `LessonRunner`
+// executes. docs/lessons.md describes the lessons for teachers.
+
 import { NodeMemory } from '../../gen/web/peerster/v1alpha/network_pb.js';
 import type { Api } from '../api/api.js';
 import type { NetworkModel } from '../network/model/network-model.js';
 import type { RumorRecord } from '../network/model/rumors.js';
 import type { Lesson } from './story.js';
 
-/** What the page begins with. */
+/** The introductory lesson, which opens if the server has no networks. */
 export const HELLO: Lesson = {
   id: 'hello',
   title: 'Gossip',
@@ -47,7 +50,7 @@ warmUp: 0
   ],
 };
 
-/** How far a rumor gets by chance alone. */
+/** Demonstrates that rumor mongering without anti-entropy usually misses some nodes. */
 const chance: Lesson = {
   id: 'everybody',
   title: 'Spread a rumor at random',
@@ -81,7 +84,7 @@ warmUp: 0
   ],
 };
 
-/** Two halves that go on without one another, and merge again. */
+/** Demonstrates that anti-entropy delivers missed rumors after a partition is healed. */
 const cut: Lesson = {
   id: 'cut',
   title: 'Survive a partition',
@@ -134,7 +137,7 @@ timeline:
   ],
 };
 
-/** A node that forgets everything and gets its own message back. */
+/** Demonstrates that a node that loses its state recovers its own message from its neighbors. */
 const memory: Lesson = {
   id: 'memory',
   title: 'Recover lost data',
@@ -173,7 +176,7 @@ workload: { from: ann, once: 500 ms, text: remember me }
   ],
 };
 
-/** What it costs to be sure. */
+/** Demonstrates the trade-off between reliability and traffic at different anti-entropy intervals. */
 const traffic: Lesson = {
   id: 'traffic',
   title: 'Send fewer packets',
@@ -219,8 +222,9 @@ workload: { from: n1, once: 500 ms, text: hello }
 const NAMES = ['ann', 'bob', 'cem', 'dana', 'eli', 'fay', 'gus', 'hana'];
 
 /**
- * A node that changes what it passes on. Its program is that of all others: a fault flips a bit of each datagram that it sends. It belongs to the
- * links from the beginning on, so that no list of faults names it.
+ * Asks the user to find a node that alters the messages it forwards. The node runs the normal program, and a corruption
+ * fault flips a bit in each packet that it sends. The fault is part of the initial link configuration, so the Faults
+ * panel does not reveal the answer.
  */
 const liar: Lesson = {
   id: 'liar',
@@ -258,27 +262,32 @@ function liarOf(seed: number): string {
   return NAMES[seed % NAMES.length] as string;
 }
 
-/** In the order in which they build on one another. */
+/** The numbered lessons in teaching order. Later lessons build on earlier ones. */
 export const LESSONS: readonly Lesson[] = [chance, cut, memory, traffic, liar];
 
-/** The lesson of a network and its seed, by its name: `lesson-cut-7`. The seed keeps the networks of a whole class apart; undefined: one is to be drawn. */
+/**
+ * Parses a network name such as `lesson-cut-7` into a lesson and a seed. The seed gives each student in a class a
+ * separate network.
+ *
+ * @returns The lesson and the seed, which is undefined if the name has none. Returns undefined for other networks.
+ */
 export function lessonOf(network: string): { readonly lesson: Lesson; readonly seed: number | undefined } | undefined {
   const [, id, seed] = /^lesson-([a-z]+)(?:-(\d+))?$/.exec(network) ?? [];
   const lesson = [HELLO, ...LESSONS].find((one) => one.id === id);
   return lesson && { lesson, seed: seed === undefined ? undefined : Number(seed) };
 }
 
-/** The name of a lesson's network; without a seed that of the lesson, which leads to a new one. */
+/** Returns the network name for a lesson. Opening a name without a seed redirects to a new random seed. */
 export function nameLesson({ id }: Lesson, seed?: number): string {
   return ['lesson', id, ...(seed === undefined ? [] : [seed])].join('-');
 }
 
-/** Of a network of its own for whoever begins a lesson. */
+/** Returns a random seed, so that each user who starts a lesson gets a separate network. */
 export function drawSeed(): number {
   return Math.floor(Math.random() * 1_000_000);
 }
 
-/** Makes the network of a lesson, which is there only for who knows its name; one that is there already stays as it is. */
+/** Creates the temporary, unlisted network of a lesson. Does nothing if the network already exists. */
 export async function openLesson({ networks }: Api, lesson: Lesson, seed: number): Promise<void> {
   const shape = { case: 'networkFile', value: lesson.writeFile(seed) } as const;
   await networks.createNetwork({
@@ -290,7 +299,9 @@ export async function openLesson({ networks }: Api, lesson: Lesson, seed: number
   });
 }
 
-/** The nodes that are up and hold the newest rumor in the picture, which is a little later than the network. */
+/**
+ * Counts the running nodes that have the newest rumor at the displayed time, which lags slightly behind the network.
+ */
 function countHolders({ rumors, changes, now }: NetworkModel): number {
   return rumors.newest[0]?.countHolders(changes.states, now) ?? 0;
 }
@@ -299,7 +310,7 @@ function isEverywhere(rumor: RumorRecord | undefined, { changes: { states }, now
   return rumor !== undefined && states.every((state, node) => state !== 'up' || rumor.isHeldBy(node, now));
 }
 
-/** ms of the network's time without a datagram after which none will come where nothing gets lost. */
+/** Network time without packets after which a rumor is considered to have stopped spreading, in milliseconds. */
 const QUIET = 600;
 
 function isQuiet({ packets, playback, rumors }: NetworkModel): boolean {

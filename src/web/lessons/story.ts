@@ -1,43 +1,50 @@
+// The lesson types and `LessonRunner`, the state machine that steps through a lesson. A step ends when its `isComplete`
+// condition holds for the network model or, if it has no condition, when the user answers.
+
 import { signal } from '@preact/signals';
 import { fromDuration, toDuration } from '../../../clients/typescript/src/durations.js';
 import type { NetworkModel } from '../network/model/network-model.js';
 import type { KnownTexts, NetworkSession } from '../network/session.js';
 
-/** ms of its time that a network is given to show what it costs. */
+/** Duration of each comparison trial in network time, in milliseconds. */
 const TRIAL = 5_000;
 
 /**
- * A small network, told in steps of one or two sentences. Who watches guesses first what will happen: then the network shows it. Its nodes run the real
- * program.
+ * An interactive tutorial on a small network. The user predicts what will happen and then watches the result. The nodes
+ * run the real protocol implementation.
  */
 export interface Lesson {
-  /** Part of the names of its networks. */
+  /** Identifier of the lesson, used in network names. */
   readonly id: string;
   readonly title: string;
-  /** ms of the network's time per ms: slow enough to see each datagram. */
+  /** Ratio of network time to real time. Lessons run slowly enough that individual packets are visible. */
   readonly speed: number;
-  /** The last one stays. */
+  /** The steps in order. The last step remains on screen when the lesson is complete. */
   readonly steps: readonly Step[];
-  /** ms of the network's time that have passed when the lesson begins: what nodes have told one another in them is looked at. Then a press on a node accuses it. */
+  /**
+   * Network time to simulate before the lesson starts, in milliseconds. If set, the lesson displays rumors that were
+   * altered during that time, and clicking a node selects it as the suspect.
+   */
   readonly past?: number;
-  /** The network file. */
+  /** Returns the contents of the lesson's network file. */
   writeFile(seed: number): string;
 }
 
+/** One step of a lesson, consisting of a caption and an optional question. */
 export interface Step {
   readonly say: string | ((story: Story) => string);
-  /** Answers to choose from, as buttons. */
+  /** Possible answers, displayed as buttons. */
   readonly answers?: readonly string[];
-  /** What the page does in the network once an answer was chosen: its number. */
+  /** Called with the index of the chosen answer. Typically sends a command to the network. */
   readonly act?: (story: Story, answer: number) => Promise<unknown>;
-  /** Whether the network has come so far that the next step begins. By default it does with the answer. */
+  /** Reports whether the lesson can advance to the next step. If omitted, the step ends when the user answers. */
   readonly isOver?: (story: Story) => boolean;
 }
 
-/** What a story needs of the network that it is told in. */
+/** The subset of `NetworkSession` that a lesson uses. */
 type StoryNetwork = Pick<NetworkSession, 'api' | 'name' | 'model' | 'shownRumor' | 'texts' | 'chooseRumor'>;
 
-/** A network in which something was tried. */
+/** One of several network configurations that a lesson runs for comparison. */
 interface Trial {
   readonly label: string;
   readonly file: string;
@@ -45,20 +52,20 @@ interface Trial {
 
 export interface TrialResult {
   readonly label: string;
-  /** Nodes that got the message, of so many. */
+  /** Number of nodes that received the message. */
   readonly reached: number;
   readonly nodes: number;
   readonly datagrams: number;
 }
 
-/** How far somebody has come in a lesson: the network decides, not clicks or time. */
+/** Tracks the user's progress through a lesson. Steps advance based on the state of the network, not on timers. */
 export class Story {
-  /** Numbers of the answers, by step. */
+  /** Index of the chosen answer for each step. */
   private readonly answers: number[] = [];
   private readonly place = signal(0);
   private readonly accusedNode = signal<string | undefined>(undefined);
   private lies: KnownTexts[] = [];
-  /** What was tried, side by side. */
+  /** Results of the comparison trials that have finished so far. */
   readonly results = signal<readonly TrialResult[]>([]);
 
   constructor(
@@ -82,24 +89,27 @@ export class Story {
     return this.place.value === this.lesson.steps.length - 1;
   }
 
-  /** Who was accused last. */
+  /** Name of the node that the user most recently selected as the lying node. */
   get accused(): string | undefined {
     return this.accusedNode.value;
   }
 
-  /** The sentence that is shown now. */
+  /** Caption of the current step. */
   get words(): string {
     const { say } = this.step;
     return typeof say === 'string' ? say : say(this);
   }
 
-  /** The answer to a step, as a sentence; empty where somebody else has answered, or before the page was loaded anew. */
+  /**
+   * Returns a sentence that repeats the user's answer to a step. Returns an empty string if no answer is recorded, for
+   * example after a page reload.
+   */
   guess(place: number): string {
     const answer = this.lesson.steps[place]?.answers?.[this.answers[place] ?? -1];
     return answer === undefined ? '' : `Your answer: ${answer}. `;
   }
 
-  /** Goes on as far as the network has come. To be called whenever it has changed. */
+  /** Advances past all completed steps. Call this whenever the network model changes. */
   look(): void {
     while (this.model.isWatched && this.step.isOver?.(this) === true) this.place.value++;
   }
@@ -117,7 +127,10 @@ export class Story {
     this.look();
   }
 
-  /** Lets the network's time begin, once the page sees everything that happens in it. */
+  /**
+   * Starts the network's clock unless it has already been started. Call this after the UI has subscribed to events, so
+   * that no events are missed.
+   */
   async begin(): Promise<void> {
     const { api, name: network, model } = this.session;
     const { speed, past } = this.lesson;
@@ -135,7 +148,7 @@ export class Story {
     return this.session.api.networks.healFaults({ network: this.session.name });
   }
 
-  /** Shows how a message spread that was changed on its way; after the last one the first. */
+  /** Replays the spread of the next altered rumor, wrapping around after the last one. */
   private showLie(): void {
     const { session, lies, model } = this;
     const shown = session.texts.value?.rumor;
@@ -146,7 +159,7 @@ export class Story {
     model.playback.playFrom(lie.rumor.publishedAt, this.lesson.speed);
   }
 
-  /** Plays networks one after the other, as fast as they can, and shows what came of each. */
+  /** Runs the trials sequentially at maximum speed and appends each result to `results`. */
   async compare(trials: readonly Trial[]): Promise<void> {
     this.results.value = [];
     for (const trial of trials) this.results.value = [...this.results.value, await this.play(trial)];
@@ -168,7 +181,9 @@ export class Story {
     return { label, reached: Math.round(upNodeCount * (1 - residue)), nodes: upNodeCount, datagrams };
   }
 
-  /** Asks all nodes for the texts that they hold, and shows the first message of which there are several. */
+  /**
+   * Fetches every node's messages, finds the rumors whose text differs between nodes, and replays one of those rumors.
+   */
   async findLies(): Promise<void> {
     const { api, name: network } = this.session;
     const { nodes, rumors } = this.model;
@@ -186,7 +201,8 @@ export class Story {
     });
     const unevenness = ({ isTrue }: KnownTexts): number =>
       Math.abs([...isTrue.values()].filter(Boolean).length - isTrue.size / 2);
-    this.lies.sort((a, b) => unevenness(a) - unevenness(b)); // most is seen where half of the nodes are misled
+    // The clearest examples come first: those in which about half of the nodes have an altered copy.
+    this.lies.sort((a, b) => unevenness(a) - unevenness(b));
     this.showLie();
   }
 }

@@ -1,3 +1,6 @@
+// User actions that modify a network: publishing rumors, controlling nodes, changing links and injecting faults. Most
+// actions go through `runCommand`, which waits for the model to reflect the change and then updates the status text.
+
 import { fromDuration, toDuration } from '../../../clients/typescript/src/durations.js';
 import { formatPercent } from '../../core/format.js';
 import {
@@ -21,14 +24,17 @@ import {
 import { faultyLinks, linkEnds, type NodeState } from './model/changes.js';
 import type { NetworkSession } from './session.js';
 
-/** ms that the page may need to hear of a change. */
+/** Maximum time to wait for the model to reflect a command, in milliseconds. */
 const PATIENCE = 5_000;
 const PERIOD = 20;
 
-/** What was pressed last: an answer to an earlier command may come after the one to it. */
+/** The most recent command. A slow earlier command must not overwrite the status text of a later command. */
 let lastCommand: unknown;
 
-/** Gives a command, and says what it did once the page knows of the change. */
+/**
+ * Runs a command, waits until the model reflects the change or a timeout expires, and then sets the session's status
+ * text to the result of `describe`.
+ */
 export async function giveCommand(
   session: NetworkSession,
   command: () => Promise<unknown>,
@@ -44,14 +50,14 @@ export async function giveCommand(
   if (lastCommand === command) session.effect.value = effect(session.model);
 }
 
-/** Publishes a text at a node, and shows its way. */
+/** Publishes a rumor from a node and switches the view to the newest rumor in live mode. */
 export async function speak(session: NetworkSession, node: string, text = `hello from ${node}`): Promise<void> {
   await session.api.node({ network: session.name, node }).sendMessage({ text });
   session.chooseRumor(undefined);
   session.model.playback.goLive();
 }
 
-/** A press on a node lets it speak, or brings it back. */
+/** Handles a click on a node. Restarts a crashed node, resumes a paused node, and otherwise publishes a rumor. */
 export function pressNode(session: NetworkSession, node: number): Promise<void> {
   const { nodes, changes } = session.model;
   const state = changes.states[node];
@@ -60,7 +66,7 @@ export function pressNode(session: NetworkSession, node: number): Promise<void> 
   return speak(session, nodes.nameOf(node));
 }
 
-/** A press on a link cuts it; where a fault affects it already, that is healed. */
+/** Handles a click on a link. Heals all faults that affect the link, or cuts the link if there are none. */
 export function pressLink(session: NetworkSession, link: string): Promise<void> {
   const { model } = session;
   const { states, faults } = model.changes;
@@ -72,14 +78,14 @@ export function pressLink(session: NetworkSession, link: string): Promise<void> 
   return cut.then(() => void (session.effect.value += ' Click the link again to heal it.'));
 }
 
-/** A command to nodes, as the page offers it. */
+/** A node lifecycle command that the UI offers as a button. */
 interface NodeCommand {
   readonly name: keyof typeof NODE_EFFECTS;
   readonly label: string;
   readonly about: string;
-  /** States in which a node takes it. */
+  /** Node states in which the command is available. */
   readonly from: readonly NodeState[];
-  /** Asked before what cannot be undone. */
+  /** Confirmation prompt. Set only for commands that cannot be undone. */
   readonly question?: string;
 }
 
@@ -114,7 +120,7 @@ const CALLS: Readonly<Record<NodeCommand['name'], Call>> = {
   remove: (networks, request) => networks.removeNodes(request),
 };
 
-/** Gives a command to those of the nodes that take it as they are. */
+/** Applies a lifecycle command to the given nodes, skipping nodes whose state does not allow the command. */
 export function commandNodes(
   session: NetworkSession,
   command: NodeCommand['name'],
@@ -130,7 +136,7 @@ export function commandNodes(
   );
 }
 
-/** Adds nodes, each with so many random neighbors that are up. */
+/** Adds `count` nodes and links each new node to up to `neighbors` random running nodes. */
 export async function addNodes(session: NetworkSession, count: number, neighbors: number): Promise<void> {
   const { model, api, name: network } = session;
   const nodes = Array.from({ length: count }, () => ({
@@ -161,18 +167,18 @@ export function unlinkNodes(session: NetworkSession, a: string, b: string): Prom
   return giveCommand(session, unlink, afterParting(a, b, `${a} and ${b} are no longer neighbors.`));
 }
 
-/** The names of two neighbors; undefined: all links are meant. */
+/** The names of the two ends of a link, or undefined to select all links. */
 export type Between = readonly [string, string] | undefined;
 
-/** What is added to a link. */
+/** Packet loss and delay that faults add to a link. */
 interface LinkQuality {
-  /** The share of datagrams that it loses, 0 to 1. */
+  /** Probability that a packet is lost, from 0 to 1. */
   readonly loss: number;
-  /** ms that each takes longer. */
+  /** Additional delay for each packet, in milliseconds. */
   readonly delay: number;
 }
 
-/** The faults in force that are about exactly these links. */
+/** Returns the active faults whose selection is exactly the given link, or exactly all links. */
 export function findFaults({ changes, faultsById }: KnownNetwork, between: Between): readonly Fault[] {
   const inForce = [...changes.faults].flatMap((id) => faultsById.get(id) ?? []);
   return inForce.filter(({ selection }) => isAbout(selection, between));
@@ -188,7 +194,7 @@ export function readQuality(network: KnownNetwork, between: Between): LinkQualit
   return { loss, delay };
 }
 
-/** Replaces loss and delay as they were set before. */
+/** Replaces the loss and delay faults of one link or of all links. */
 export function setQuality(session: NetworkSession, between: Between, quality: LinkQuality): Promise<void> {
   const { api, name: network, model } = session;
   const ids = findFaults(model, between).flatMap(({ id, kind }) =>
@@ -202,14 +208,14 @@ export function setQuality(session: NetworkSession, between: Between, quality: L
   return giveCommand(session, replace, () => describeQuality(quality, between));
 }
 
-/** Lets nothing through between two nodes, which stay neighbors. */
+/** Injects a link failure that drops all packets between two nodes. The nodes remain neighbors. */
 export function cutLink(session: NetworkSession, [a, b]: readonly [string, string]): Promise<void> {
   const fault = { kind: { case: 'linkFailure' as const, value: {} }, selection: toSelection([a, b]) };
   const cut = (): Promise<unknown> => session.api.networks.addFaults({ network: session.name, faults: [fault] });
   return giveCommand(session, cut, afterParting(a, b, `${a} and ${b} can no longer reach each other directly.`));
 }
 
-/** No ids: all faults. */
+/** Heals the given faults, or all faults if `ids` is empty. */
 export function healFaults(session: NetworkSession, ids: readonly string[]): Promise<void> {
   return giveCommand(
     session,
@@ -255,7 +261,7 @@ function isNode(selection: NodeSelection | undefined, name: string): boolean {
 
 type Sides = readonly [readonly number[], readonly number[]];
 
-/** Two halves of the nodes, each connected in itself where the links allow it. */
+/** Splits the nodes into two halves, each of which is connected if the topology allows it. */
 export function findHalves({ changes: { states, links } }: KnownNetwork): Sides {
   const present = presentNodes(states);
   const places = new Map(present.map((node, place) => [node, place]));
@@ -264,7 +270,7 @@ export function findHalves({ changes: { states, links } }: KnownNetwork): Sides 
   return [present.filter((_, place) => sides[place] === 0), present.filter((_, place) => sides[place] === 1)];
 }
 
-/** Lets nothing through from one side to the other. */
+/** Injects a partition that drops all packets between two groups of nodes. */
 export function partition(session: NetworkSession, sides: Sides): Promise<void> {
   const names = sides.map((side) => session.model.nodes.namesOf(side));
   const fault = {

@@ -1,15 +1,18 @@
+// Status messages that explain the result of a command, for example which path messages take after a link is cut. Paths
+// and partitions are computed by breadth-first search over the running nodes and working links.
+
 import type { Fault } from '../../gen/web/peerster/v1alpha/network_pb.js';
 import { listNames } from './happenings.js';
 import { faultyLinks, linkEnds } from './model/changes.js';
 import type { NetworkModel } from './model/network-model.js';
 
-/** What a command did and what comes of it, in sentences. To be asked for once the network has changed. */
+/** Describes the result of a command for the user. Called after the model reflects the command. */
 export type Effect = (network: KnownNetwork) => string;
 
-/** Nodes on the way between two that are named. */
+/** Maximum number of intermediate nodes to list before the description of a path is abbreviated. */
 const MOST_BETWEEN = 3;
 
-/** Of commands to nodes, by what is done. */
+/** Result descriptions for the node lifecycle commands, keyed by command name. */
 export const NODE_EFFECTS = {
   crash: (names) => (network) => `${listNames(names)} crashed. ${describeParts(network)}`,
   pause: (names) => (network) => {
@@ -21,7 +24,11 @@ export const NODE_EFFECTS = {
   remove: (names) => (network) => `Removed ${listNames(names)} permanently. ${describeParts(network)}`,
 } as const satisfies Readonly<Record<string, (names: readonly string[]) => Effect>>;
 
-/** `did`: why two nodes do not hear one another any more. */
+/**
+ * Describes how two nodes can reach each other after their link is cut or removed.
+ *
+ * @param summary Opening sentence that states what happened to the link.
+ */
 export function afterParting(a: string, b: string, did: string): Effect {
   return (network) => {
     const way = findWay(findReach(network), network.nodes.find(a) ?? -1, network.nodes.find(b) ?? -1);
@@ -47,7 +54,7 @@ export function afterAdding(names: readonly string[], neighbors: readonly string
   return `${added}. ${listNames(neighbors)} will send the earlier messages.`;
 }
 
-/** Who does not reach whom. */
+/** Describes whether the running nodes are connected and, if not, how the network is partitioned. */
 export function describeParts(network: KnownNetwork): string {
   const [largest, second, ...more] = findParts(findReach(network));
   if (largest === undefined) return 'No nodes are up.';
@@ -62,9 +69,10 @@ function choose(names: readonly string[], one: string, several: string): string 
   return names.length === 1 ? one : several;
 }
 
+/** The part of `NetworkModel` that describes the nodes, links and faults of a network. */
 export type KnownNetwork = Pick<NetworkModel, 'nodes' | 'changes' | 'faultsById'>;
 
-/** The nodes that are up, each with those that hear it: its neighbors on links that are not cut. */
+/** Maps each running node to its running neighbors, excluding links that are cut. */
 type Reach = ReadonlyMap<number, readonly number[]>;
 
 function findReach(network: KnownNetwork): Reach {
@@ -82,7 +90,7 @@ function findReach(network: KnownNetwork): Reach {
   return reach;
 }
 
-/** Nodes that reach one another, by way of others if need be: the largest part first. */
+/** Returns the connected components of the graph, largest first. */
 function findParts(reach: Reach): readonly (readonly number[])[] {
   const seen = new Set<number>();
   const parts: number[][] = [];
@@ -95,7 +103,7 @@ function findParts(reach: Reach): readonly (readonly number[])[] {
   return parts.toSorted((a, b) => b.length - a.length);
 }
 
-/** The nodes between two on a shortest way; undefined: there is no way. */
+/** Returns the intermediate nodes on a shortest path between two nodes, or undefined if there is no path. */
 function findWay(reach: Reach, from: number, to: number): readonly number[] | undefined {
   const before = findWays(reach, from);
   if (!before.has(to)) return undefined;
@@ -105,7 +113,7 @@ function findWay(reach: Reach, from: number, to: number): readonly number[] | un
   return way;
 }
 
-/** All nodes that one reaches, each with the one before it on a shortest way. */
+/** Runs a breadth-first search and maps each reachable node to its predecessor on a shortest path. */
 function findWays(reach: Reach, from: number): ReadonlyMap<number, number> {
   const before = new Map([[from, from]]);
   for (const node of before.keys())
@@ -119,7 +127,7 @@ function cutLinks({ nodes, changes, faultsById }: KnownNetwork): ReadonlySet<str
   return faultyLinks({ nodes, faultsById }, { states, links, faults: cuts });
 }
 
-/** Whether a fault lets nothing through. */
+/** Reports whether a fault drops all packets. */
 export function isCut(fault: Pick<Fault, 'kind'> | undefined): boolean {
   return fault?.kind.case === 'linkFailure' || (fault?.kind.case === 'loss' && fault.kind.value >= 1);
 }

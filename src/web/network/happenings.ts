@@ -1,20 +1,23 @@
+// Builds the entries of the Events panel by merging rumor publications with topology changes. Similar changes that
+// occur close together are grouped, so that crashing 50 nodes produces one entry.
+
 import { formatNames } from '../../testbed/scenario/node-patterns.js';
 import { shorten } from '../ui/text.js';
 import type { Change, NodeChange } from './model/changes.js';
 import type { NetworkModel } from './model/network-model.js';
 import type { RumorRecord } from './model/rumors.js';
 
-/** A publication, or changes of the same kind that came together. `at`: ms of the network's time. */
+/** An entry in the event list: a publication or a group of similar changes. `at` is in milliseconds of network time. */
 export type Happening =
   | { readonly kind: 'publication'; readonly at: number; readonly rumor: RumorRecord }
   | { readonly kind: 'change'; readonly at: number; readonly changes: readonly [Change, ...Change[]] };
 
 type KnownPast = Pick<NetworkModel, 'changes' | 'rumors'>;
 
-/** ms of the network's time within which changes of the same kind are one happening. */
+/** Window within which consecutive changes of the same kind are grouped, in milliseconds of network time. */
 const TOGETHER = 100;
 
-/** Everything that is known to have happened to a network, newest first, one after the other. */
+/** Yields the publications and grouped changes of a network, newest first. */
 export function* happeningsOf({ changes: { changes }, rumors }: KnownPast): Generator<Happening> {
   const published = rumors.newest.values();
   let rumor = published.next().value;
@@ -28,7 +31,7 @@ export function* happeningsOf({ changes: { changes }, rumors }: KnownPast): Gene
   for (; rumor !== undefined; rumor = published.next().value) if (rumor.publishedAt >= 0) yield toPublication(rumor);
 }
 
-/** The times of the last happening before a time and of the next one after it, where there are any. */
+/** Returns the times of the nearest events before and after `time`, defaulting to 0 and Infinity. */
 export function happeningsAround(past: KnownPast, time: number): { before: number; after: number } {
   const times = [...happeningsOf(past)].map(
     (happening) => (happening.kind === 'change' ? (happening.changes.at(-1) as Change) : happening).at,
@@ -40,7 +43,7 @@ function toPublication(rumor: RumorRecord): Happening {
   return { kind: 'publication', at: rumor.publishedAt, rumor };
 }
 
-/** A change and those of its kind just before it, oldest first. */
+/** Returns the change at index `last` and the similar changes that immediately precede it, oldest first. */
 function togetherUntil(changes: readonly Change[], last: number): readonly [Change, ...Change[]] {
   const change = changes[last] as Change;
   let first = last;
@@ -57,10 +60,10 @@ function isAlike(earlier: Change, later: Change): boolean {
 
 type KnownNames = Pick<NetworkModel, 'nodes' | 'faultsById'>;
 
-/** Characters of a message that are quoted. */
+/** Maximum number of characters quoted from a message. */
 const MOST_QUOTED = 80;
 
-/** What became of one node, and of several. */
+/** Singular and plural verb phrases for each kind of node change. */
 const NODE_CHANGES: Readonly<Record<NodeChange, readonly [string, string]>> = {
   added: ['was added', 'were added'],
   crashed: ['crashed', 'crashed'],
@@ -71,14 +74,14 @@ const NODE_CHANGES: Readonly<Record<NodeChange, readonly [string, string]>> = {
   removed: ['was removed', 'were removed'],
 };
 
-/** A happening in a sentence without its full stop. */
+/** Describes an event in one sentence, without a final period. */
 export function describeHappening(happening: Happening, names: KnownNames): string {
   if (happening.kind === 'change') return describeChanges(happening.changes, names);
   const { origin, id, text } = happening.rumor;
   return text === '' ? `${origin} published message ${id}` : `${origin} published “${shorten(text, MOST_QUOTED)}”`;
 }
 
-/** Changes of the same kind. */
+/** Describes a group of changes of the same kind. */
 function describeChanges(changes: readonly [Change, ...Change[]], { nodes, faultsById }: KnownNames): string {
   const [first] = changes;
   const name = (node: number): string => nodes.nameOf(node);
@@ -97,7 +100,7 @@ function describeChanges(changes: readonly [Change, ...Change[]], { nodes, fault
   return `${formatNames(words, 3)} ${first.isInForce ? 'started' : 'ended'}`;
 }
 
-/** Names in a sentence, as `n1, n2 and n3`, or `n1, n2, n3 and 4 more`. */
+/** Formats names for use in a sentence, for example `n1, n2 and n3` or `n1, n2, n3 and 4 more`. */
 export function listNames(names: readonly string[], most = 5): string {
   const [last, ...before] = names.toReversed();
   if (last === undefined) return 'no nodes';

@@ -1,3 +1,5 @@
+// The "Explain missing messages" feature, which uses the Explain RPC to show why a network has not converged.
+
 import { useEffect } from 'preact/hooks';
 import type { ExplainResponse } from '../../gen/web/peerster/v1alpha/network_pb.js';
 import { Failure } from '../ui/controls.js';
@@ -5,7 +7,10 @@ import { usePoll } from '../ui/hooks.js';
 import { linkKey, type NodeTable } from './model/changes.js';
 import type { Marked, NetworkSession } from './session.js';
 
-/** Asks what is missing anywhere in a network, and why: where something is, or was a moment ago. */
+/**
+ * Button that toggles the explanation of missing rumors. Hidden if every running node has every rumor, unless the
+ * explanation is already open.
+ */
 export function ConvergenceQuestion({ session }: { readonly session: NetworkSession }) {
   const { isExplained } = session;
   const { rumors, shownShape, now } = session.model;
@@ -22,10 +27,10 @@ export function ConvergenceQuestion({ session }: { readonly session: NetworkSess
   );
 }
 
-/** ms between two questions while the answer is shown. */
+/** Interval between Explain calls while the explanation is open, in milliseconds. */
 const PERIOD = 1_000;
 
-/** Why rumors are missing, in words and marked in the picture, where a press on what is marked helps. */
+/** Displays why rumors are missing and highlights the affected nodes and links in the graph. */
 function MissingReasons({ session: { api, name: network, model, selection } }: { readonly session: NetworkSession }) {
   const { answer, error } = usePoll((signal) => api.networks.explain({ network }, { signal }), PERIOD, network);
   useEffect(() => {
@@ -40,7 +45,7 @@ function MissingReasons({ session: { api, name: network, model, selection } }: {
   );
 }
 
-/** The nodes that lack something, and the links that the reasons speak of with their ends. */
+/** Returns the nodes that are missing rumors, along with the links that obstruct delivery and their endpoints. */
 export function findMarked({ missing }: ExplainResponse, nodes: NodeTable): Marked {
   const links = missing.flatMap(({ obstacles }) => obstacles.flatMap(({ link }) => link ?? []));
   const ends = links.map(({ a, b }) => [nodes.intern(a), nodes.intern(b)] as const);

@@ -5,7 +5,7 @@ import { linkTo } from '../route.js';
 import { Question } from '../ui/controls.js';
 import { NewNetwork } from './new-network.js';
 
-/** All networks of the server, and a form for another one. */
+/** Lists the server's networks and displays a form for creating a new network. */
 export function NetworkList({ api, networks }: { readonly api: Api; readonly networks: readonly Network[] }) {
   const deleted = useSignal<readonly string[]>([]);
   const remove = async (network: Network): Promise<void> => {
@@ -39,7 +39,7 @@ export function NetworkList({ api, networks }: { readonly api: Api; readonly net
   );
 }
 
-/** Another network may get the name of a deleted one. */
+/** Returns a unique key for a network. The key includes the creation time because names can be reused. */
 function keyOf({ name, createTime }: Network): string {
   return `${createTime?.seconds}.${createTime?.nanos} ${name}`;
 }

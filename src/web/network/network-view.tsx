@@ -1,3 +1,6 @@
+// The top-level view of a network. It owns the `NetworkSession` and creates a new session if another network takes over
+// the name.
+
 import { useSignal } from '@preact/signals';
 import { useCallback, useEffect, useMemo } from 'preact/hooks';
 import { type Api, describeError } from '../api/api.js';
@@ -16,13 +19,13 @@ import { TimeLine } from './time-line.js';
 interface NetworkViewProps {
   readonly api: Api;
   readonly name: string;
-  /** What is told in it. */
+  /** The lesson to run in this network, if any. */
   readonly lesson?: Lesson;
-  /** Called when there is no such network any more. */
+  /** Called if the network no longer exists. */
   readonly onEnded?: () => void;
 }
 
-/** A network: its picture and a sentence; its past, and everything else that can be done to it, where the user asks for that. */
+/** Displays a network's graph with a caption. The timeline and the side panels appear when the user opens the tools. */
 export function NetworkView({ api, name, lesson, onEnded }: NetworkViewProps) {
   const replacements = useSignal(0);
   const session = useMemo(() => new NetworkSession(api, name), [api, name, replacements.value]);
@@ -54,7 +57,7 @@ export function NetworkView({ api, name, lesson, onEnded }: NetworkViewProps) {
   );
 }
 
-/** What the last command did and what comes of it. */
+/** Displays the result of the last command, or a usage hint if there is none. */
 function Caption({ session: { effect } }: { readonly session: NetworkSession }) {
   const advice = areToolsOpen.value
     ? 'Select a node or a link to see the available actions.'
@@ -66,7 +69,10 @@ function Caption({ session: { effect } }: { readonly session: NetworkSession }) 
   );
 }
 
-/** Beside the panels a press selects what they are about; else it acts at once. */
+/**
+ * Returns the graph's click handlers. A click selects a node or link if the tools are open, and otherwise acts on it
+ * immediately.
+ */
 function pressOf(session: NetworkSession, story: Story | undefined): Press {
   const { selection, model, effect } = session;
   if (areToolsOpen.value)

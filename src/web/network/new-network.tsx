@@ -1,3 +1,6 @@
+// The form that creates a network from a network file. The user can type the file or upload it together with the files
+// that it references. Validation errors from the server link to their positions in the text.
+
 import type { MessageInitShape } from '@bufbuild/protobuf';
 import { signal } from '@preact/signals';
 import { useRef } from 'preact/hooks';
@@ -10,24 +13,24 @@ import { openNetwork } from './session.js';
 
 const FIRST_TEXT = `nodes: 20
 topology: regular:4     # or ring, line, star, grid, tree:2, small-world:4, complete
-strategy: mongering    # or tree, which uses the shortest paths
+strategy: mongering     # or tree, which uses the shortest paths
 links: { delay: 100-300 ms, loss: 0% }
 engine: emulated        # runs in virtual time; local uses real sockets on the server
 `;
 
-/** Lines of each node that its page can show. */
+/** Number of output lines that the server retains for each node. */
 const KEPT_LINES = 500;
 
 type NetworkRequest = MessageInitShape<typeof CreateNetworkRequestSchema>;
 
-/** A network file in the making, and the files that it names. */
+/** The network file being edited, together with the files that it references. */
 interface FileDraft {
   readonly text: string;
-  /** By their names, without directories. */
+  /** Contents of the referenced files, keyed by base name. */
   readonly others: ReadonlyMap<string, Uint8Array>;
 }
 
-/** What the form begins with: datagrams are slow enough to be seen. */
+/** Initial contents of the form. The link delays are long enough for packets to be visible. */
 export const FIRST_FILE: FileDraft = { text: FIRST_TEXT, others: new Map() };
 
 interface GivenFile {
@@ -35,7 +38,10 @@ interface GivenFile {
   readonly bytes: Uint8Array;
 }
 
-/** Adds files that were dropped or chosen: YAML is the network file, everything else something that it names. A graph alone gets a network file. */
+/**
+ * Adds uploaded files to a draft. A YAML file replaces the network file, and other files become referenced files. If
+ * the text is empty or still the default, a network file is generated for the uploaded graph.
+ */
 export function addFiles(draft: FileDraft, files: readonly GivenFile[]): FileDraft {
   const isYaml = ({ name }: GivenFile): boolean => /\.ya?ml$/i.test(name);
   const network = files.findLast(isYaml);
@@ -48,13 +54,16 @@ export function addFiles(draft: FileDraft, files: readonly GivenFile[]): FileDra
   };
 }
 
-/** A network file with a graph. One without delays of its own gets some: datagrams are to be seen. */
+/** Generates a network file for a graph file. Adds link delays if the graph has none, so that packets are visible. */
 function writeFileFor({ name, bytes }: GivenFile): string {
   const hasDelays = /delay|latency/i.test(new TextDecoder().decode(bytes));
   return `topology: { file: ${JSON.stringify(name)} }\n${hasDelays ? '' : 'links: { delay: 100-300 ms }\n'}`;
 }
 
-/** Each file goes by the paths by which the text names it. */
+/**
+ * Converts a draft to a CreateNetwork request. Each referenced file is included under every path that the text uses for
+ * it.
+ */
 export function toFileRequest({ text, others }: FileDraft): NetworkRequest {
   const files = [...others].flatMap(([name, bytes]) => pathsTo(text, name).map((path) => [path, bytes] as const));
   return {
@@ -71,14 +80,14 @@ function pathsTo(text: string, name: string): readonly string[] {
   return [...new Set([name, ...paths])];
 }
 
-/** A mistake in a network file; line and column count from 1. */
+/** An error in a network file. Lines and columns start at 1. */
 interface FileMistake {
   readonly line: number;
   readonly column: number;
   readonly message: string;
 }
 
-/** The mistakes that an error of the server names; none: it is about something else. */
+/** Extracts the `file:line:column` errors from a server error message. Returns an empty array if there are none. */
 export function readMistakes(error: string): readonly FileMistake[] {
   return error.split('\n').flatMap((text) => {
     const [, line, column, message] = /^file:(\d+):(\d+): (.*)$/.exec(text) ?? [];
@@ -86,16 +95,16 @@ export function readMistakes(error: string): readonly FileMistake[] {
   });
 }
 
-/** The number of characters before a place in a text. */
+/** Converts a line and column to a character offset in `text`. */
 export function offsetOf(text: string, { line, column }: Pick<FileMistake, 'line' | 'column'>): number {
   const before = text.split('\n').slice(0, line - 1);
   return before.reduce((sum, { length }) => sum + length + 1, column - 1);
 }
 
-/** It outlasts the form: who looks at another page and comes back finds what was typed. */
+/** The form's contents, stored at module level so that they survive navigation to another view. */
 const draft = signal(FIRST_FILE);
 
-/** Makes a network from the text of a network file, or from files, which may be dropped anywhere on it. */
+/** Form that creates a network from typed or uploaded files. Files can be dropped anywhere on the form. */
 export function NewNetwork({ api }: { readonly api: Api }) {
   const drop = useFileDrop<HTMLElement>((files) => void takeFiles(files));
   const command = useCommand();
@@ -145,14 +154,14 @@ function FileChoice() {
   );
 }
 
-/** Adds files that were dropped or chosen. */
+/** Reads the dropped or selected files and adds them to the draft. */
 async function takeFiles(files: readonly File[]): Promise<void> {
   const read = async (file: File) => ({ name: file.name, bytes: new Uint8Array(await file.arrayBuffer()) });
   const given = await Promise.all(files.map(read));
   if (given.length > 0) draft.value = addFiles(draft.value, given);
 }
 
-/** The files besides the network file. */
+/** Lists the referenced files, each with a button that removes it. */
 function NamedFiles() {
   const { others } = draft.value;
   if (others.size === 0) return null;
@@ -174,14 +183,14 @@ function NamedFiles() {
 }
 
 interface FileMistakesProps {
-  /** Empty: there is none. */
+  /** The server's error message, or an empty string if there is no error. */
   readonly error: string;
-  /** Those that the error names. */
+  /** The file positions and messages parsed from `error`. */
   readonly mistakes: readonly FileMistake[];
   readonly onSelect: (mistake: FileMistake) => void;
 }
 
-/** Why no network came of a file, with the ways to the places. */
+/** Displays why the network could not be created, with a button that jumps to each error in the file. */
 function FileMistakes({ error, mistakes, onSelect }: FileMistakesProps) {
   if (error === '') return null;
   return (
@@ -201,7 +210,7 @@ function FileMistakes({ error, mistakes, onSelect }: FileMistakesProps) {
   );
 }
 
-/** Creates a network, lets its time pass, and leads there. */
+/** Creates a network, starts its clock if it is emulated, and navigates to its view. */
 async function createNetwork({ networks }: Api, request: NetworkRequest): Promise<void> {
   const { network, notes } = await networks.createNetwork(request);
   const { name, engine } = network ?? { name: '', engine: NetworkEngine.UNSPECIFIED };

@@ -1,3 +1,6 @@
+// The side panels of the network view. This file contains the panels for messages, faults, nodes and events. The
+// selection, spread and report panels have their own files.
+
 import { useSignal } from '@preact/signals';
 import { LastCalls } from '../calls/calls.js';
 import { ALL_NETWORKS } from '../route.js';
@@ -22,7 +25,7 @@ import { NODE_STATES, QualityForm, SelectionPanel } from './selection-panel.js';
 import { type NetworkSession } from './session.js';
 import { RumorPanel } from './spread-panel.js';
 
-/** Everything that can be seen of a network and done to it besides its picture. */
+/** Renders all side panels of the network view. */
 export function Panels({ session }: { readonly session: NetworkSession }) {
   return (
     <div class="panels">
@@ -41,7 +44,7 @@ export function Panels({ session }: { readonly session: NetworkSession }) {
   );
 }
 
-/** Publishes a text at a node, and lists the rumors with how far each has come. */
+/** Panel for publishing messages and listing rumors with their delivery progress. */
 function MessagePanel({ session }: { readonly session: NetworkSession }) {
   return (
     <section aria-labelledby="messages">
@@ -53,7 +56,9 @@ function MessagePanel({ session }: { readonly session: NetworkSession }) {
   );
 }
 
-/** The selected node speaks; where that is down or there is none, the first one that is up. */
+/**
+ * Form that publishes a message from the selected node, or from the first running node if no running node is selected.
+ */
 function SendForm({ session }: { readonly session: NetworkSession }) {
   const { model, selection } = session;
   const text = useSignal('');
@@ -73,12 +78,12 @@ function SendForm({ session }: { readonly session: NetworkSession }) {
   );
 }
 
-/** Rumors that are listed at first, and that each press on the button adds. */
+/** Number of rumors listed initially and added by each click on "Show more". */
 const PAGE = 50;
-/** With fewer of them nobody needs to search. */
+/** Number of rumors above which the filter field is displayed. */
 const FEW = 10;
 
-/** The rumors of a network, the newest first. The chosen one is shown in the picture, else the newest. */
+/** Lists the rumors, newest first. Selecting a rumor displays its spread in the graph. */
 function RumorList({ session }: { readonly session: NetworkSession }) {
   const { rumors, shownShape, now } = session.model;
   const words = useSignal('');
@@ -114,7 +119,7 @@ interface RumorRowProps {
   readonly session: NetworkSession;
   readonly rumor: RumorRecord;
   readonly text: string;
-  /** Nodes that have it, and that could. */
+  /** Number of running nodes that have the rumor. */
   readonly holders: number;
   readonly up: number;
 }
@@ -141,7 +146,7 @@ function RumorRow({ session, rumor, text, holders, up }: RumorRowProps) {
   );
 }
 
-/** The faults in force, each with its end, and new ones for the whole network. */
+/** Panel that lists the active faults with buttons to heal them, and injects network-wide faults. */
 function FaultPanel({ session }: { readonly session: NetworkSession }) {
   const { model } = session;
   void model.version.value;
@@ -170,10 +175,10 @@ function FaultPanel({ session }: { readonly session: NetworkSession }) {
   );
 }
 
-/** Nodes that are listed at first, and that each press on the button adds. */
+/** Number of nodes listed initially and added by each click on "Show more". */
 const NODE_PAGE = 50;
 
-/** All nodes in words: who cannot use the picture selects them here. */
+/** Panel that lists all nodes. It is also the accessible alternative to selecting nodes in the graph. */
 function NodesPanel({ session }: { readonly session: NetworkSession }) {
   const { model } = session;
   const words = useSignal('');
@@ -204,7 +209,7 @@ function NodesPanel({ session }: { readonly session: NetworkSession }) {
   );
 }
 
-/** By a part of their names, or by their state. */
+/** Returns the nodes whose name or state contains the query, excluding removed nodes. */
 function findNodes({ model: { shownShape, nodes } }: NetworkSession, words: string): readonly number[] {
   return shownShape.states.flatMap((state, node) =>
     state !== 'removed' && isFound(`${nodes.nameOf(node)} ${NODE_STATES[state]}`, words) ? [node] : [],
@@ -233,9 +238,9 @@ function NodeRow({ session: { model, selection }, node, state, links }: NodeRowP
   );
 }
 
-/** Most nodes that are added at once. */
+/** Maximum number of nodes that can be added at once. */
 const MOST = 100;
-/** Adds nodes beside random ones. */
+/** Form that adds nodes and links them to random neighbors. */
 function NewNodes({ session }: { readonly session: NetworkSession }) {
   const [count, choice] = [useSignal('1'), useSignal('2')];
   const add = (): Promise<void> => addNodes(session, Number(count.value), Number(choice.value));
@@ -262,10 +267,10 @@ function NewNodes({ session }: { readonly session: NetworkSession }) {
   );
 }
 
-/** Events that are listed at first, and that each press on the button adds. */
+/** Number of events listed initially and added by each click on "Show more". */
 const EVENT_PAGE = 30;
 
-/** What happened to the network, newest first. A press on an event goes to its time. */
+/** Panel that lists the network's events, newest first. Clicking an event seeks to its time. */
 function EventPanel({ session: { model } }: { readonly session: NetworkSession }) {
   const length = useSignal(EVENT_PAGE);
   void model.version.value;

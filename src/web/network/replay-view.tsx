@@ -1,3 +1,5 @@
+// Components for sharing an emulated run as a link and for opening such a link. See replay.ts for the link format.
+
 import { fromBinary, toBinary } from '@bufbuild/protobuf';
 import { useSignal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
@@ -12,13 +14,13 @@ import { type NetworkSession, openNetwork } from './session.js';
 
 interface ReplayViewProps {
   readonly api: Api;
-  /** Of the address: the replay. */
+  /** The URL fragment that contains the encoded replay. */
   readonly fragment: string;
 }
 
 /**
- * Plays the run of a link again, then shows its network. A server is asked to do so only when its user agrees: any page may lead to such a link. In a
- * page without a server it begins at once.
+ * Replays a shared run and then navigates to its network. On a server, the user must confirm first, because any website
+ * can link to a replay. In the playground, the replay starts immediately.
  */
 export function ReplayView({ api, fragment }: ReplayViewProps) {
   const reading = useCommand();
@@ -91,7 +93,7 @@ interface MadeLink {
   readonly omitted: readonly string[];
 }
 
-/** Makes a link that replays the run of a network in virtual time up to now. */
+/** Panel section that creates a link for replaying an emulated run up to the current time. */
 export function ShareRun({ session: { api, name: network } }: { readonly session: NetworkSession }) {
   const link = useSignal<MadeLink | undefined>(undefined);
   const make = async (): Promise<void> => {

@@ -1,24 +1,32 @@
+// Encodes, decodes and runs replays. A replay consists of a CreateNetwork request and a timeline of actions, which
+// reproduce a run because emulation is deterministic. A link carries the whole replay in its URL fragment, so sharing a
+// run needs no server-side storage.
+
 import { fromDuration, toDuration } from '../../../clients/typescript/src/durations.js';
 import { readAll } from '../../../clients/typescript/src/values.js';
 import { NetworkEngine, type Replay } from '../../gen/web/peerster/v1alpha/network_pb.js';
 import { type Api } from '../api/api.js';
 
-/** Parts in which the run is played, so that its progress can be shown. */
+/** Number of steps into which a replay is divided for progress reporting. */
 const PARTS = 20;
 
-/** A replay that was played. */
+/** The result of running a replay. */
 export interface PlayedReplay {
-  /** The name of its network, whose time stands still now. */
+  /** Name of the created network, which is paused at the end of the replay. */
   readonly network: string;
-  /** Whether its digest is that of the first run; undefined: there is none to compare with. */
+  /** Whether the digest matches the original run. Undefined if the replay has no digest. */
   readonly isSame: boolean | undefined;
-  /** The assertions of its file that do not hold, each with what was measured. */
+  /** Descriptions of the failed assertions, including the measured values. */
   readonly broken: readonly string[];
 }
 
 /**
- * Creates the network of a replay, and plays it as fast as it can. `onProgress`: called with shares from 0 to 1. Only in virtual time, whatever the
- * replay says: any page may lead to its link, which must not start the programs that a server starts for its own user.
+ * Creates the network of a replay and runs it at maximum speed. Deletes the network if the run fails or is canceled.
+ *
+ * The emulated engine is always used, regardless of the request. Any website can link to a replay, so a replay must not
+ * be able to start external programs on the server.
+ *
+ * @param onProgress Called with the completed fraction, from 0 to 1.
  */
 export async function playReplay(
   { networks }: Api,
@@ -37,7 +45,7 @@ export async function playReplay(
   try {
     return await play(networks, name, replay, signal, onProgress);
   } catch (error) {
-    await networks.deleteNetwork({ network: name }); // nobody knows of it yet
+    await networks.deleteNetwork({ network: name }); // The caller never learns the network's name, so clean up here.
     throw error;
   }
 }
@@ -55,7 +63,8 @@ async function play(
   const end = fromDuration(replay.endTime);
   let from = 0;
   for (let part = 1; part <= PARTS; part++) {
-    const to = part < PARTS ? Math.floor((end * part) / PARTS) : end; // which may be no whole ms
+    // The last step uses the exact end time, which may be a fractional number of milliseconds.
+    const to = part < PARTS ? Math.floor((end * part) / PARTS) : end;
     await networks.advance({ network: name, duration: toDuration(to - from) }, { signal });
     from = to;
     onProgress(part / PARTS);
@@ -68,20 +77,23 @@ async function play(
   };
 }
 
-/** A network keeps its events from the first watch on. */
+/** Briefly watches a network, because the server retains events only after the first watch. */
 async function keepEvents(networks: Api['networks'], network: string): Promise<void> {
   for await (const { event } of networks.watchNetwork({ network })) if (event.case === 'subscribed') return;
 }
 
-/** Most bytes of a replay: an address that unpacks to more was not made by this page. */
+/** Maximum decompressed size of a replay, in bytes. The limit protects against decompression bombs. */
 const MOST_BYTES = 5_000_000;
 
-/** How the fragment of an address with a replay begins. */
+/** Prefix of a URL fragment that contains a replay. */
 export const REPLAY_FRAGMENT = '#replay=';
 
 /**
- * A replay as the fragment of an address, `#replay=…`: the message peerster.v1alpha.Replay as bytes, compressed, in base64url. It needs no server, only
- * CompressionStream, which browsers and Node have. `beginning`: of a fragment with something else.
+ * Encodes bytes as a URL fragment by compressing them with raw DEFLATE and applying base64url. Works in both browsers
+ * and Node.js.
+ *
+ * @param replay Usually a serialized peerster.v1alpha.Replay message.
+ * @param prefix Start of the fragment. The strategy editor passes its own prefix.
  */
 export async function encodeReplay(replay: Uint8Array, beginning = REPLAY_FRAGMENT): Promise<string> {
   const packed = await collect(
@@ -92,7 +104,11 @@ export async function encodeReplay(replay: Uint8Array, beginning = REPLAY_FRAGME
   return beginning + btoa(characters).replaceAll('+', '-').replaceAll('/', '_').replace(/=+$/, '');
 }
 
-/** The bytes of such a fragment. Throws an Error that says what to do. */
+/**
+ * Decodes a fragment that was created by `encodeReplay`.
+ *
+ * @throws Error with a user-facing message if the fragment is truncated, malformed or too large.
+ */
 export async function decodeReplay(fragment: string): Promise<Uint8Array> {
   try {
     const characters = atob(

@@ -1,3 +1,5 @@
+// The Report panel, which displays a network's outcome so far and compares its metrics with their lower bounds.
+
 import { fromDuration } from '../../../clients/typescript/src/durations.js';
 import { formatPercent } from '../../core/format.js';
 import { NetworkEngine, type NetworkReport, Outcome } from '../../gen/web/peerster/v1alpha/network_pb.js';
@@ -7,7 +9,7 @@ import { formatTime } from '../ui/text.js';
 import { ShareRun } from './replay-view.js';
 import type { NetworkSession } from './session.js';
 
-/** ms between reports while they are looked at. */
+/** Polling interval while the report is open, in milliseconds. */
 const PERIOD = 2_000;
 
 const OUTCOMES: Readonly<Record<Outcome, string>> = {
@@ -17,7 +19,7 @@ const OUTCOMES: Readonly<Record<Outcome, string>> = {
   [Outcome.INVALID]: 'Invalid: the machine was too overloaded for a reliable result',
 };
 
-/** The report of the network so far, and the way to share its run. It is asked for while it is open. */
+/** Collapsible panel with the network's report and the controls for sharing the run. Polls only while open. */
 export function ReportPanel({ session }: { readonly session: NetworkSession }) {
   return (
     <Details title={<h2>Report</h2>}>
@@ -55,15 +57,15 @@ function Report({ session: { api, name: network } }: { readonly session: Network
   );
 }
 
-/** A figure of a report beside its lower bound: no way to spread messages does better. */
+/** A metric with its theoretical lower bound, which no dissemination strategy can beat. */
 interface ReportRow {
   readonly name: string;
   readonly value: string;
-  /** Empty: there is none. */
+  /** The formatted lower bound, or an empty string if the metric has none. */
   readonly bound: string;
 }
 
-/** The figures that people compare. Without a message there are none. */
+/** Returns the key metrics of a report, or an empty array if no rumor has been published. */
 function toRows(report: NetworkReport): readonly ReportRow[] {
   const { rumorCount, residue, maxHops, lowerBoundHops, lowerBoundTime, lostPacketCount } = report;
   if (rumorCount === 0n) return [];

@@ -1,3 +1,5 @@
+// The panel for the selected node or link, and the form that sets packet loss and delay.
+
 import { useSignal } from '@preact/signals';
 import { useEffect, useRef } from 'preact/hooks';
 import { formatNumber } from '../../core/format.js';
@@ -20,7 +22,7 @@ import type { NodeState } from './model/changes.js';
 import { linkEnds, linkKey, neighborsOf } from './model/changes.js';
 import { type NetworkSession } from './session.js';
 
-/** What the user has selected, with what can be done to it. */
+/** Displays the selected node or link with its available actions. */
 export function SelectionPanel({ session }: { readonly session: NetworkSession }) {
   const { node, link } = session.selection;
   void session.model.version.value;
@@ -34,7 +36,7 @@ interface SelectedNodeProps {
   readonly node: number;
 }
 
-/** A node: its state, its links, and its commands. */
+/** Displays the state, links and commands of the selected node. */
 function SelectedNode({ session, node }: SelectedNodeProps) {
   const { model, selection, name: network } = session;
   const name = model.nodes.nameOf(node);
@@ -68,7 +70,7 @@ function SelectedNode({ session, node }: SelectedNodeProps) {
   );
 }
 
-/** When a node got the shown rumor, and from whom. */
+/** Describes when and from which neighbor a node received the displayed rumor. */
 function describeArrival({ model, shownRumor: rumor }: NetworkSession, node: number): string {
   if (rumor?.isHeldBy(node, model.now) !== true) return '';
   if (node === rumor.source) return 'This node published the selected message.';
@@ -77,7 +79,7 @@ function describeArrival({ model, shownRumor: rumor }: NetworkSession, node: num
 }
 
 interface NewLinkProps extends SelectedNodeProps {
-  /** Of the graph: its nodes are many, and listed anew only when they are others. */
+  /** The graph revision. This prop triggers a re-render of the long node list when nodes or links change. */
   readonly revision: number;
 }
 
@@ -112,7 +114,7 @@ interface SelectedLinkProps {
   readonly ends: readonly [number, number];
 }
 
-/** A link: what it does to datagrams, and how to cut and remove it. */
+/** Displays the selected link with controls to cut, remove or degrade it. */
 function SelectedLink({ session, ends }: SelectedLinkProps) {
   const { model } = session;
   const [a, b] = model.nodes.namesOf(ends) as [string, string];
@@ -180,7 +182,7 @@ function LinkCommands({
   );
 }
 
-/** The commands that the node takes as it is. */
+/** Buttons for the lifecycle commands that are available in the node's current state. */
 function NodeButtons({ session, node }: SelectedNodeProps) {
   const { states } = session.model.shownShape;
   const possible = NODE_COMMANDS.filter(({ from }) => from.includes(states[node] ?? 'removed'));
@@ -207,8 +209,10 @@ function NodeButtons({ session, node }: SelectedNodeProps) {
 }
 
 /**
- * Who pressed a button that is gone after its command goes on with the others. `content`: says which buttons there are. `isPressed`: to be set with each
- * press.
+ * Moves the keyboard focus to the first button of a group if a command removes the focused button. The caller must set
+ * `isPressed` on each click.
+ *
+ * @param content A key that changes whenever the set of buttons changes.
  */
 function useFocusKeeper(content: string): {
   readonly group: { current: HTMLDivElement | null };
@@ -228,7 +232,10 @@ interface QualityFormProps {
   readonly between: Between;
 }
 
-/** Sets loss and delay of a link, or of all. What is typed stays until it is in force. */
+/**
+ * Form that sets the packet loss and delay of one link or of all links. Typed values are kept until they have been
+ * applied.
+ */
 export function QualityForm({ session, between }: QualityFormProps) {
   const typed = useSignal<{ readonly loss?: string; readonly delay?: string }>({});
   const now = readQuality(session.model, between);
@@ -260,7 +267,7 @@ export function QualityForm({ session, between }: QualityFormProps) {
   );
 }
 
-/** The states of nodes in words. */
+/** Display labels for the node states. */
 export const NODE_STATES: Readonly<Record<NodeState, string>> = {
   up: 'Up',
   paused: 'Paused',

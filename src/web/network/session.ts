@@ -1,3 +1,5 @@
+// The state behind an open network view: the model, the watcher that updates the model, and the user's selection.
+
 import { computed, type Signal, signal } from '@preact/signals';
 import type { Api } from '../api/api.js';
 import { isPageSeen, linkTo } from '../route.js';
@@ -6,34 +8,34 @@ import { NetworkFollower } from './model/follow-network.js';
 import { NetworkModel } from './model/network-model.js';
 import type { RumorRecord } from './model/rumors.js';
 
-/** Whether panels, times and forms stand beside the picture. */
+/** Whether the side panels and the timeline are displayed. Persisted in local storage. */
 export const areToolsOpen = storedSignal('peerster.tools', (kept) => kept === true);
 
-/** Of the nodes that hold a rumor: whether each holds what its source has written. */
+/** Records, for each node that has a rumor, whether the node's copy matches the text that the origin published. */
 export interface KnownTexts {
   readonly rumor: RumorRecord;
   readonly isTrue: ReadonlyMap<number, boolean>;
 }
 
-/** A network that the page shows: what is known of it, what the user looks at, and the connection to its server. */
+/** An open network in the web UI, consisting of its model, the user's selection and the connection to the server. */
 export class NetworkSession {
   readonly model = new NetworkModel();
   readonly selection = new Selection();
   readonly follower: NetworkFollower;
-  /** What the last command did, in sentences; at first how the network came about. */
+  /** Description of the last command's result. Initially contains any notes about the network's creation. */
   readonly effect: Signal<string>;
-  /** Whether the page shows what is missing anywhere, and why. */
+  /** Whether the explanation of missing rumors is open. */
   readonly isExplained: Signal<boolean>;
-  /** Undefined where texts cannot differ. */
+  /** Identifies the nodes that have an altered copy of a rumor. Set only by the lesson about a lying node. */
   readonly texts = signal<KnownTexts | undefined>(undefined);
-  /** Whether everything is known that the view shows. Before that it shows nothing; after a lost connection the last that was known. */
+  /** Whether the initial data has loaded. Stays true after a disconnect so that the view keeps the last known state. */
   readonly isKnown = signal(false);
   private readonly stop = new AbortController();
   private readonly rumor = computed(() => this.findRumor());
 
   constructor(
     readonly api: Api,
-    /** Of the network. */
+    /** Name of the network. */
     readonly name: string,
   ) {
     const { words, explains } = takeOpening(name);
@@ -44,12 +46,12 @@ export class NetworkSession {
     void this.follower.follow();
   }
 
-  /** The rumor whose way is shown: the chosen one, or the newest at the shown time. */
+  /** The rumor whose spread is displayed: the selected rumor, or else the newest rumor at the displayed time. */
   get shownRumor(): RumorRecord | undefined {
     return this.rumor.value;
   }
 
-  /** Shows the way of a rumor; of none: that of the newest, whichever it is. */
+  /** Selects the rumor to display. Pass undefined to always display the newest rumor. */
   chooseRumor(key: string | undefined): void {
     this.selection.rumor.value = key;
     this.model.rumors.kept = key;
@@ -61,13 +63,13 @@ export class NetworkSession {
 
   private findRumor(): RumorRecord | undefined {
     const { rumors, playback, version } = this.model;
-    void version.value; // there may be new ones
+    void version.value; // Subscribe to the model so that new rumors are picked up.
     const chosen = this.selection.rumor.value;
     return (chosen === undefined ? undefined : rumors.find(chosen)) ?? rumors.newestAt(playback.shown.value);
   }
 }
 
-/** Nodes by number and links by key. */
+/** The node indexes and link keys to highlight in the graph. */
 export interface Marked {
   readonly nodes: ReadonlySet<number>;
   readonly links: ReadonlySet<string>;
@@ -75,13 +77,13 @@ export interface Marked {
 
 const NOTHING: Marked = { nodes: new Set(), links: new Set() };
 
-/** What the user looks at in a network. Nodes are numbers, links and rumors keys. */
+/** The selected node, link and rumor. Nodes are identified by index, and links and rumors by key. */
 class Selection {
   readonly node = signal<number | undefined>(undefined);
   readonly link = signal<string | undefined>(undefined);
-  /** Undefined: the newest rumor, whichever that is. */
+  /** Key of the selected rumor, or undefined to display the newest rumor. */
   readonly rumor = signal<string | undefined>(undefined);
-  /** Nodes and links that an explanation speaks of. */
+  /** The nodes and links that the explanation of missing rumors highlights. */
   readonly marked = signal(NOTHING);
 
   selectNode(node: number | undefined): void {
@@ -100,24 +102,24 @@ class Selection {
   }
 }
 
-/** How the view of a network begins. */
+/** Initial state for the view of a newly created network. */
 interface Opening {
-  /** How the network came about. */
+  /** Initial status text, for example notes about the network's creation. */
   readonly words: string;
-  /** Whether it shows at once what is missing, and why. */
+  /** Whether to open the explanation of missing rumors immediately. */
   readonly explains: boolean;
 }
 
 const openings = new Map<string, Opening>();
 
-/** Leads to a network that the user has made, where `words` say how it came about. */
+/** Navigates to a newly created network, opens the tools and sets the initial status text. */
 export function openNetwork(name: string, words = '', explains = false): void {
   openings.set(name, { words, explains });
   areToolsOpen.value = true;
   location.hash = linkTo(name);
 }
 
-/** The opening of a network's view, once. */
+/** Returns and removes the initial view state that `openNetwork` stored for a network. */
 function takeOpening(name: string): Opening {
   const opening = openings.get(name) ?? { words: '', explains: false };
   openings.delete(name);

@@ -1,3 +1,6 @@
+// The panel that shows how one rumor spread, with a chart of coverage over time. The strategy editor reuses the chart's
+// dimensions, axes and curves.
+
 import { useEffect, useMemo } from 'preact/hooks';
 import { formatNumber } from '../../core/format.js';
 import { createScale, type Scale, stepPath } from '../ui/chart.js';
@@ -7,12 +10,12 @@ import { rateFor } from './model/playback.js';
 import type { RumorRecord } from './model/rumors.js';
 import type { NetworkSession } from './session.js';
 
-/** ms for which a rumor must be the shown one until its lower bounds are asked for. */
+/** Time for which a rumor must stay displayed before its lower bounds are fetched, in milliseconds. */
 const DELAY = 300;
-/** ms between questions while the network changes. */
+/** Minimum interval between refreshes of the lower bounds while the topology changes, in milliseconds. */
 const PERIOD = 2_000;
 
-/** How the chosen rumor spread: how far, and how quickly. The picture shows the way that it took. */
+/** Panel that shows how far and how quickly the displayed rumor has spread. */
 export function RumorPanel({ session }: { readonly session: NetworkSession }) {
   const { model } = session;
   const rumor = session.shownRumor;
@@ -40,14 +43,18 @@ export function RumorPanel({ session }: { readonly session: NetworkSession }) {
   );
 }
 
-/** Asks for the lower bounds of a rumor's arrivals, which change with the links. A server that was lost may come back without the rumor. */
+/**
+ * Fetches the lower bounds of a rumor's arrival times and refreshes them when the topology changes. Fetches only while
+ * connected, because a restarted server may no longer have the rumor.
+ */
 function useLowerBounds({ model, follower }: NetworkSession, rumor: RumorRecord | undefined): void {
   const version = useSampled(model.version, PERIOD);
   const revision = useMemo(() => model.changes.revision, [model, version]);
   const isLive = follower.state.value.kind === 'live';
   useEffect(() => {
     if (rumor === undefined || !isLive) return undefined;
-    const ask = (): void => void follower.readArrivals(rumor.origin, rumor.id).catch(() => {}); // the watch sees a lost connection, too
+    // Errors are ignored because the watch also detects a lost connection.
+    const ask = (): void => void follower.readArrivals(rumor.origin, rumor.id).catch(() => {});
     const timer = setTimeout(ask, DELAY);
     return () => clearTimeout(timer);
   }, [follower, rumor, revision, isLive]);
@@ -59,13 +66,16 @@ interface ArrivalCurve {
   readonly mean: readonly number[];
 }
 
-/** How a rumor spread among the nodes that are up, beside the quickest way over the links if none had a fault. Times are ms since its publication. */
+/**
+ * The spread of a rumor among the running nodes, compared with the fastest possible spread without faults. Times are in
+ * milliseconds since publication.
+ */
 export interface Coverage {
   readonly nodes: number;
-  /** Nodes that are paused or down. */
+  /** Number of nodes that are paused or crashed. */
   readonly others: number;
   readonly arrivals: ArrivalCurve;
-  /** Undefined until the server was asked for it. */
+  /** The fastest possible spread without faults. Undefined until fetched from the server. */
   readonly bound: ArrivalCurve | undefined;
 }
 
@@ -79,7 +89,7 @@ export function coverageOf({ arrivals, earliest, publishedAt }: RumorRecord, sta
   return { nodes: up.length, others, arrivals: curve(arrivals), bound: earliest && curve(earliest) };
 }
 
-/** How far a rumor has come so many ms after its publication, in words. */
+/** Describes how many nodes a rumor has reached `age` milliseconds after its publication. */
 export function describeCoverage({ nodes, others, arrivals, bound }: Coverage, age: number): string {
   if (age < 0) return 'The message had not been published yet at this point.';
   const all = others === 0 ? `${nodes} nodes` : `${nodes} running nodes`;
@@ -99,21 +109,27 @@ function reachedBy({ times }: ArrivalCurve, age: number): number {
   return times.filter((time) => time <= age).length;
 }
 
-/** Pixels. */
+/** Size of the chart, in SVG user units. */
 export const CHART_SIZE = { width: 380, height: 150 };
 export const CHART_EDGE = { left: 38, right: 14, top: 8, bottom: 20 };
-/** How much longer than the spread itself the chart is, at the least and, while nodes still lack the rumor, at the most. */
+/**
+ * Limits on the length of the time axis, as multiples of the latest arrival time. The axis grows toward the maximum
+ * while some nodes are still missing the rumor.
+ */
 const LENGTH = { least: 1.15, most: 4 };
 
 interface CoverageChartProps {
   readonly coverage: Coverage;
-  /** ms from publication to the shown time. */
+  /** Time from the rumor's publication to the displayed time, in milliseconds. */
   readonly age: number;
-  /** Called with ms since publication. */
+  /** Called with the time to seek to, in milliseconds since publication. */
   readonly onSeek: (age: number) => void;
 }
 
-/** The share of nodes that a rumor has reached over time, beside its upper bound. A press goes to that time, as the time line does for keyboards. */
+/**
+ * Plots the fraction of nodes that have a rumor over time, along with the best case. Clicking the chart seeks to that
+ * time. Keyboard users can seek with the timeline instead.
+ */
 function CoverageChart({ coverage: { nodes, arrivals, bound }, age, onSeek }: CoverageChartProps) {
   const last = Math.max(arrivals.times.at(-1) ?? 0, bound?.times.at(-1) ?? 0, 1);
   const isOver = arrivals.times.length === nodes;
@@ -147,7 +163,7 @@ function CoverageChart({ coverage: { nodes, arrivals, bound }, age, onSeek }: Co
   );
 }
 
-/** A curve that stays where it is from its last step to `end`. */
+/** Returns the SVG path data of a coverage curve, extended horizontally to the time `end`. */
 export function curvePath({ times, mean }: ArrivalCurve, x: Scale, y: Scale, end: number): string {
   return stepPath(x, y, [...times, end], [...mean, mean.at(-1) ?? 0]);
 }
@@ -173,7 +189,7 @@ export function CoverageAxes({ x, y }: { readonly x: Scale; readonly y: Scale })
   );
 }
 
-/** Where on a chart of a given width the pointer is. */
+/** Converts the pointer position to the SVG coordinates of a chart with the given width. */
 function chartPoint(event: MouseEvent, width: number): { readonly x: number; readonly y: number } {
   const box = (event.currentTarget as SVGElement).getBoundingClientRect();
   const scale = width / box.width;

@@ -1,3 +1,6 @@
+// The timeline below the graph. The playback controls change only the displayed time, whereas the virtual time controls
+// change the clock of the emulated network itself.
+
 import { useSignal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
 import { fromDuration, toDuration } from '../../../clients/typescript/src/durations.js';
@@ -9,7 +12,7 @@ import { happeningsAround } from './happenings.js';
 import type { Playback } from './model/playback.js';
 import { type NetworkSession } from './session.js';
 
-/** The network's time, to go back in and forward again. */
+/** Timeline with a position slider, playback controls and keyboard shortcuts. */
 export function TimeLine({ session }: { readonly session: NetworkSession }) {
   const { playback, about } = session.model;
   useKeys(session);
@@ -46,12 +49,14 @@ export function TimeLine({ session }: { readonly session: NetworkSession }) {
   );
 }
 
-/** A component of its own: it changes all the time, the buttons around it do not. */
+/**
+ * Displays the playback time. This is a separate component so that its frequent updates do not re-render the buttons.
+ */
 function ShownTime({ playback }: { readonly playback: Playback }) {
   return <span class="shown-time">{formatTime(useSampled(playback.shown, 50))}</span>;
 }
 
-/** ms between times that screen readers read while the picture plays. */
+/** Interval at which the time is updated for screen readers during playback, in milliseconds. */
 const SPEECH_PERIOD = 5_000;
 
 interface Span {
@@ -59,10 +64,10 @@ interface Span {
   readonly end: number;
 }
 
-/** The time from the first thing known of a network to the present. It shows the time that is drawn, and changes it. */
+/** Slider that displays and changes the playback position, from the earliest known time to the present. */
 function Track({ session }: { readonly session: NetworkSession }) {
   const { playback, begin } = session.model;
-  /** While the pointer moves the time, its scale stays as it is. */
+  /** The slider's range, frozen during a drag so that the scale does not shift under the pointer. */
   const held = useSignal<Span | undefined>(undefined);
   const shown = useSampled(playback.shown, 50);
   const spoken = useSampled(playback.shown, SPEECH_PERIOD);
@@ -90,12 +95,12 @@ function Track({ session }: { readonly session: NetworkSession }) {
   );
 }
 
-/** Real ms of playback by which an arrow moves the shown time. */
+/** Distance that an arrow key seeks, in milliseconds of real time at the current replay speed. */
 const STEP = 100;
 
-/** A key that moves the shown time. */
+/** A keyboard shortcut for playback. */
 interface TimeKey {
-  /** As events name it, with `Shift+` before it where that is held. */
+  /** The `KeyboardEvent.key` value, prefixed with `Shift+` if the shortcut requires Shift. */
   readonly key: string;
   readonly act: (session: NetworkSession) => void;
 }
@@ -110,7 +115,7 @@ const KEYS: readonly TimeKey[] = [
   { key: 'End', act: ({ model }) => model.playback.goLive() },
 ];
 
-/** Lets keys move the shown time, wherever the focus is, unless they have a meaning there. */
+/** Installs the global playback shortcuts. Keys that the focused element handles itself are ignored. */
 function useKeys(session: NetworkSession): void {
   useEffect(() => {
     const onKey = (event: KeyboardEvent): void => {
@@ -133,7 +138,7 @@ function useKeys(session: NetworkSession): void {
   }, [session]);
 }
 
-/** Goes to the last event before the shown time, or to the next one after it. */
+/** Seeks to the previous or next event relative to the displayed time. */
 function goToNeighbor({ model }: NetworkSession, side: 'before' | 'after'): void {
   model.playback.seek(happeningsAround(model, model.playback.shown.value)[side]);
 }
@@ -142,16 +147,16 @@ function move({ model: { playback } }: NetworkSession, by: number): void {
   playback.seek(playback.shown.value + by * playback.rate.value);
 }
 
-/** Speeds that are offered, as multiples of real time. */
+/** Selectable network speeds, as multiples of real time. */
 const SPEEDS = [0, 0.01, 0.1, 1, 10, 100];
-/** Steps in ms, with their labels. */
+/** Step sizes in milliseconds, with their button labels. */
 const STEPS = [
   [10, '10 ms'],
   [100, '100 ms'],
   [1_000, '1 s'],
 ] as const;
 
-/** Lets the time of an emulated network pass: steadily, or a step at a time. */
+/** Controls that set the speed of an emulated network or advance its clock by a fixed step. */
 function VirtualTimeControls({ session }: { readonly session: NetworkSession }) {
   const command = useCommand();
   const speed = session.model.about.value?.speed ?? 0;
@@ -187,7 +192,7 @@ function VirtualTimeControls({ session }: { readonly session: NetworkSession }) 
   );
 }
 
-/** Sets how many times as fast as real time a network's virtual time passes; 0: it stands still between calls. */
+/** Sets the speed of virtual time as a multiple of real time. A speed of 0 pauses the network. */
 async function setSpeed({ api, name, model }: NetworkSession, speed: number): Promise<void> {
   await api.networks.setSpeed({ network: name, speed });
   const { about, playback } = model;
@@ -195,7 +200,7 @@ async function setSpeed({ api, name, model }: NetworkSession, speed: number): Pr
   playback.onTime(playback.end, speed);
 }
 
-/** Lets a network's virtual time pass for so many ms and no longer, and shows what happens. */
+/** Pauses an emulated network, advances its clock by `ms` milliseconds and animates the step. */
 export async function advance(session: NetworkSession, ms: number): Promise<void> {
   const { api, name, model } = session;
   if (model.about.value?.speed !== 0) await setSpeed(session, 0);

@@ -1,3 +1,6 @@
+// The Files panel of the node view, with components for sharing, listing, searching and downloading files. The
+// underlying state is in files.ts.
+
 import { useSignal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
 import { readAll } from '../../../clients/typescript/src/values.js';
@@ -21,10 +24,10 @@ import {
 } from './files.js';
 import type { NodeSession } from './node-session.js';
 
-/** ms between two lists of files. */
+/** Polling interval for the file list, in milliseconds. */
 const PERIOD = 1_000;
 
-/** The files of a node: to share, to get and to find. */
+/** Panel for listing, sharing, searching and downloading a node's files. */
 export function FilesPanel({ session }: { readonly session: NodeSession }) {
   const { client, downloads, uploads } = session;
   const list = usePoll((signal) => readAll((page) => client.listFiles(page, { signal }), 'files'), PERIOD, client);
@@ -47,11 +50,11 @@ export function FilesPanel({ session }: { readonly session: NodeSession }) {
 
 interface SharePanelProps {
   readonly uploads: Uploads;
-  /** Of the files that the node has. */
+  /** Names of the node's existing files. */
   readonly names: ReadonlySet<string>;
 }
 
-/** Takes files to share: chosen, or dropped on it. */
+/** File picker and drop zone for sharing files, with a list of pending uploads. */
 function SharePanel({ uploads, names }: SharePanelProps) {
   const problem = useSignal('');
   const { ref, isOver } = useFileDrop<HTMLDivElement>((files, directories) => {
@@ -101,17 +104,17 @@ function UploadItem({ upload, uploads }: { readonly upload: Upload; readonly upl
   );
 }
 
-/** Files that are shown at most: the newest. */
+/** Maximum number of files to display. The newest files are displayed first. */
 const MOST_FILES = 500;
 
 interface FileTableProps {
   readonly session: NodeSession;
   readonly rows: readonly FileRow[];
-  /** Whether the node has answered. */
+  /** Whether the file list has been loaded. */
   readonly isRead: boolean;
 }
 
-/** What the node has, and what it is getting. */
+/** Table of the node's files, including downloads in progress. */
 function FileTable({ session, rows, isRead }: FileTableProps) {
   if (rows.length === 0) return isRead ? <p class="quiet">This node has no files yet.</p> : null;
   return (
@@ -174,7 +177,7 @@ function FileActions({
   );
 }
 
-/** How far a file is that the node has not got whole, and who sends it. */
+/** Displays the progress and the sources of an incomplete download. */
 function DownloadProgress({ row }: { readonly row: FileRow }) {
   const { download, name } = row;
   const state = download?.state.value;
@@ -210,16 +213,16 @@ function describeSources({ sources }: Progress): string {
   return `from ${sources.map(({ name, unresponsive }) => (unresponsive ? `${name} (not responding)` : name)).join(', ')}`;
 }
 
-/** Nodes that a search reaches which is asked to go further. */
+/** Search budget for the "Search more nodes" button, as a number of nodes. */
 const WIDE = 1_000;
 
 interface SearchPanelProps {
   readonly session: NodeSession;
-  /** What the node has. */
+  /** The node's existing files and downloads. */
   readonly rows: readonly FileRow[];
 }
 
-/** Finds files of other nodes by words in their names. */
+/** Form that searches other nodes for files by keywords in their names. */
 function SearchPanel({ session, rows }: SearchPanelProps) {
   const text = useSignal('');
   const search = useSignal<FileSearch | undefined>(undefined);
@@ -285,7 +288,7 @@ function SearchResults({ session, rows, search, onMore }: SearchResultsProps) {
   );
 }
 
-/** A file that was found. It is saved under a name that no file of the node has: none is replaced. */
+/** Displays a search result. Downloads get an unused name so that no existing file is replaced. */
 function FoundItem({ session: { downloads }, rows, file }: SearchPanelProps & { readonly file: FoundFile }) {
   const row = rows.find(({ metahash }) => metahash === file.metahash);
   const name = row?.name ?? freeName(file.name, new Set(rows.map((other) => other.name)));
@@ -314,11 +317,11 @@ function FoundItem({ session: { downloads }, rows, file }: SearchPanelProps & { 
 
 interface DownloadFormProps {
   readonly session: NodeSession;
-  /** Of the files that the node has: none is replaced. */
+  /** Names of the node's existing files, which a download must not replace. */
   readonly names: ReadonlySet<string>;
 }
 
-/** Gets a file whose metahash somebody has given to the user. */
+/** Form that downloads a file by its metahash. */
 function DownloadForm({ session: { downloads }, names }: DownloadFormProps) {
   const [metahash, name, nodes] = [useSignal(''), useSignal(''), useSignal('')];
   const start = (): void => {
@@ -355,7 +358,7 @@ function DownloadForm({ session: { downloads }, names }: DownloadFormProps) {
   );
 }
 
-/** The name of a file as it is, also one that nobody could see. */
+/** Displays a file name, or a placeholder if the name consists only of whitespace. */
 function FileName({ name }: { readonly name: string }) {
   return name.trim() === '' ? <span class="quiet">(blank)</span> : <bdi>{name}</bdi>;
 }

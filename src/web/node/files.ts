@@ -1,3 +1,6 @@
+// State for the Files panel: download and upload queues, file searches, and the rows of the file table. Downloads and
+// searches run on the node, so the UI can reattach to them after a lost connection.
+
 import type { Client } from '@connectrpc/connect';
 import { type ReadonlySignal, type Signal, signal } from '@preact/signals';
 import { formatBytes } from '../../core/format.js';
@@ -13,19 +16,22 @@ import {
 import { describeError, type FileTransfer, isLost, type NodeName } from '../api/api.js';
 import { wait } from '../ui/browser.js';
 
-/** ms after which a download is asked for again where the connection was lost. */
+/** Delay before reattaching to a download after a lost connection, in milliseconds. */
 const RETRY = 1_000;
 
-/** A file to get. */
+/** The parameters of a file download. */
 interface Download {
   readonly metahash: string;
-  /** To save it under. */
+  /** Name under which the node saves the file. */
   readonly name: string;
-  /** Names of the nodes to ask; none: whoever a search has found. */
+  /** Names of the nodes to download from. If empty, the node uses the sources found by searches. */
   readonly sources: readonly string[];
 }
 
-/** `waiting`: the node is at it, but the page does not follow it yet. */
+/**
+ * State of a download. `waiting` means that the node is downloading the file but the UI is not yet streaming its
+ * progress.
+ */
 type DownloadState =
   | { readonly kind: 'waiting' }
   | { readonly kind: 'running'; readonly progress: DownloadProgress | undefined }
@@ -42,8 +48,8 @@ interface DownloadEntry extends FollowedDownload {
 type FileClient = Pick<Client<typeof NodeService>, 'downloadFile' | 'cancelDownload'>;
 
 /**
- * The downloads that this page follows. The node works at all of them at once, whether somebody follows them or not; the page follows one after
- * another, because a browser has few connections to a server.
+ * The downloads that were started from this page. The node runs all downloads concurrently, but the UI streams the
+ * progress of only one at a time because browsers limit the connections per server.
  */
 export class Downloads {
   private readonly entries = signal<readonly DownloadEntry[]>([]);
@@ -54,12 +60,12 @@ export class Downloads {
     private readonly stop: AbortSignal,
   ) {}
 
-  /** Those that are not done, in the order in which they were asked for. */
+  /** The unfinished downloads, in the order in which they were started. */
   get all(): ReadonlySignal<readonly FollowedDownload[]> {
     return this.entries;
   }
 
-  /** Starts a download, or goes on with one that has stopped. */
+  /** Starts a download or resumes a stopped download. Does nothing if the download is already active. */
   start({ metahash, name, sources }: Download): void {
     const known = this.entries.value.find((entry) => entry.metahash === metahash);
     if (known !== undefined && known.state.value.kind !== 'stopped') return;
@@ -69,19 +75,19 @@ export class Downloads {
     else void this.followAll();
   }
 
-  /** Ends a download. Its chunks are kept, so that it can go on. */
+  /** Cancels a download. The node keeps the downloaded chunks so that the download can be resumed. */
   async cancel({ metahash }: Download): Promise<void> {
     await this.client.cancelDownload({ metahash });
     const entry = this.entries.value.find((other) => other.metahash === metahash);
     if (entry?.state.value.kind === 'waiting') entry.state.value = { kind: 'stopped', why: 'canceled' };
   }
 
-  /** Shows a download that has stopped no longer. */
+  /** Removes a download from the list. */
   forget({ metahash }: Download): void {
     this.entries.value = this.entries.value.filter((entry) => entry.metahash !== metahash);
   }
 
-  /** Starts a download at the node without following it. */
+  /** Starts a download on the node without streaming its progress. */
   private async begin(entry: DownloadEntry): Promise<void> {
     const call = new AbortController();
     try {
@@ -104,7 +110,10 @@ export class Downloads {
     return this.entries.value.find(({ state }) => state.value.kind === 'waiting');
   }
 
-  /** Follows a download to its end, over lost connections too: the same call again goes on with it. */
+  /**
+   * Streams a download's progress until it ends. After a lost connection, repeating the call reattaches to the
+   * download.
+   */
   private async follow(entry: DownloadEntry): Promise<void> {
     entry.state.value = { kind: 'running', progress: undefined };
     while (!this.stop.aborted) {
@@ -130,7 +139,7 @@ type UploadState =
   | { readonly kind: 'running'; readonly share: number }
   | { readonly kind: 'failed'; readonly why: string };
 
-/** A file of the user on its way to the node. */
+/** A local file that is being uploaded to the node. */
 export interface Upload {
   readonly file: File;
   readonly state: ReadonlySignal<UploadState>;
@@ -141,9 +150,9 @@ interface UploadEntry extends Upload {
   readonly stop: AbortController;
 }
 
-/** Files that the user shares, one after another. What was shared is in the node's own list. */
+/** A queue that uploads files one at a time. Finished uploads leave the queue and appear in the node's file list. */
 export class Uploads {
-  /** Files that were shared so far. */
+  /** Number of uploads that have succeeded. */
   readonly shared = signal(0);
   private readonly entries = signal<readonly UploadEntry[]>([]);
   private isRunning = false;
@@ -153,12 +162,16 @@ export class Uploads {
     private readonly node: NodeName | undefined,
   ) {}
 
-  /** Those that are not done. */
+  /** The queued, running and failed uploads. */
   get all(): ReadonlySignal<readonly Upload[]> {
     return this.entries;
   }
 
-  /** `names`: of the files that the node has. None is replaced: another one of the same name is shared as `notes (2).txt`. */
+  /**
+   * Queues files for upload. A file whose name is taken is renamed, for example to `notes (2).txt`.
+   *
+   * @param names Names of the node's existing files.
+   */
   add(files: Iterable<File>, names: ReadonlySet<string>): void {
     const taken = new Set(names);
     const added = Array.from(files, (given) => {
@@ -171,7 +184,7 @@ export class Uploads {
     void this.run();
   }
 
-  /** Ends an upload, or shows one no longer that has failed. */
+  /** Cancels an upload, or dismisses a failed upload. */
   remove(upload: Upload): void {
     this.entries.value.find((entry) => entry === upload)?.stop.abort();
     this.replace(upload, undefined);
@@ -214,20 +227,20 @@ function firstState({ size }: File): UploadState {
   return { kind: 'waiting' };
 }
 
-/** A file of the node, or one that it is getting, as a row of the list. */
+/** A row of the file table, representing a stored file or a download in progress. */
 export interface FileRow {
   readonly name: string;
   readonly metahash: string;
-  /** Bytes; 0: not known yet. */
+  /** File size in bytes, or 0 if not yet known. */
   readonly size: number;
   readonly storedChunkCount: number;
-  /** 0: not known yet. */
+  /** Total number of chunks, or 0 if not yet known. */
   readonly chunkCount: number;
-  /** Of this page; undefined where there is none. */
+  /** The download that this page started for the file, if any. */
   readonly download: FollowedDownload | undefined;
 }
 
-/** Whether the node has all of it. */
+/** Reports whether the node has all chunks of a file. */
 export function isComplete({
   storedChunkCount,
   chunkCount,
@@ -235,7 +248,10 @@ export function isComplete({
   return chunkCount > 0 && storedChunkCount === chunkCount;
 }
 
-/** What the node has, each with its download, and downloads of which nothing has come yet. The newest first. */
+/**
+ * Merges the node's files with this page's downloads. Downloads that the node does not list yet come first, followed by
+ * the files from newest to oldest.
+ */
 export function toFileRows(files: readonly NodeFile[], downloads: readonly FollowedDownload[]): readonly FileRow[] {
   const find = (file: NodeFile): FollowedDownload | undefined =>
     downloads.find(({ metahash, name }) => metahash === file.metahash && name === file.name);
@@ -260,9 +276,9 @@ export function toFileRows(files: readonly NodeFile[], downloads: readonly Follo
   return [...present, ...absent].toReversed();
 }
 
-/** ms after which a search is asked for again where the connection was lost. */
+/** Delay before reattaching to a search after a lost connection, in milliseconds. */
 const SEARCH_RETRY = 1_000;
-/** ms after the end of a search for the answers that come late. */
+/** Time to wait after a search ends before checking for late results, in milliseconds. */
 const LATE = 2_000;
 
 const ENDS: Readonly<Record<SearchEndReason, string>> = {
@@ -272,22 +288,22 @@ const ENDS: Readonly<Record<SearchEndReason, string>> = {
   [SearchEndReason.CANCELED]: 'stopped',
 };
 
-/** A search for files of other nodes, with what it has found so far. */
+/** A search for files on other nodes, with the results found so far. */
 export class FileSearch {
   readonly files: Signal<readonly FoundFile[]> = signal([]);
-  /** How it ended; undefined while it goes on. */
+  /** Description of how the search ended, or undefined while the search is running. */
   readonly end: Signal<string | undefined> = signal(undefined);
   private id = 0;
   private readonly left = new AbortController();
 
-  /** `budget`: how many nodes it may reach; 0: more and more, until enough is found. */
+  /** @param budget Maximum number of nodes to reach. If 0, the search expands until it finds enough files. */
   constructor(
     private readonly client: Pick<Client<typeof NodeService>, 'searchFiles' | 'cancelSearch'>,
     readonly keywords: readonly string[],
     private readonly budget: number,
   ) {}
 
-  /** Follows the search to its end, over lost connections too, and looks once more for late answers. */
+  /** Streams results until the search ends, reconnecting if necessary, and then checks once more for late results. */
   async run(): Promise<void> {
     while (this.end.value === undefined && !this.left.signal.aborted) {
       try {
@@ -298,19 +314,20 @@ export class FileSearch {
       }
     }
     await wait(LATE);
-    if (this.id > 0 && !this.left.signal.aborted) await this.read().catch(() => {}); // what was found stays
+    // If this check fails, the existing results remain valid.
+    if (this.id > 0 && !this.left.signal.aborted) await this.read().catch(() => {});
   }
 
   async cancel(): Promise<void> {
     await this.client.cancelSearch({ searchId: this.id });
   }
 
-  /** Follows it no longer; the node may go on. */
+  /** Stops streaming results. The node may continue the search. */
   leave(): void {
     this.left.abort();
   }
 
-  /** Reads all matches from the first one on. */
+  /** Starts or reattaches to the search and reads all matches from the beginning. */
   private async read(): Promise<void> {
     const request = { keywords: [...this.keywords], budget: BigInt(this.budget), searchId: this.id };
     for await (const { event } of this.client.searchFiles(request, { signal: this.left.signal })) this.take(event);
@@ -323,28 +340,28 @@ export class FileSearch {
   }
 }
 
-/** The keywords in what the user wrote: separated by blanks or commas. */
+/** Splits a search query into keywords at whitespace and commas. */
 export function readKeywords(text: string): readonly string[] {
   return text.split(/[\s,]+/).filter((keyword) => keyword !== '');
 }
 
-/** A node that has a file, or some chunks of it. */
+/** A node that has some or all chunks of a file. */
 interface Holder {
   readonly node: string;
-  /** Numbers, from 1. */
+  /** Indexes of the chunks that the node has, starting at 1. */
   readonly chunks: readonly number[];
 }
 
-/** A file that a search has found, at one node or several. */
+/** A file found by a search, with all nodes that reported it. */
 export interface FoundFile {
   readonly metahash: string;
-  /** As the first node calls it. */
+  /** The file name reported by the first node that responded. */
   readonly name: string;
   readonly chunkCount: number;
   readonly holders: readonly Holder[];
 }
 
-/** The files with a match added. A newer match of a node takes the place of its older one. */
+/** Returns `files` with a search match merged in. A newer match from a node replaces that node's older match. */
 export function addMatch(
   files: readonly FoundFile[],
   { fileName, metahash, node, chunks, chunkCount }: SearchMatch,
@@ -360,7 +377,7 @@ export function addMatch(
   return files.map((file) => (file === known ? { ...known, holders } : file));
 }
 
-/** Who has how much of it. */
+/** Describes which nodes have the complete file and which have only some chunks. */
 export function describeHolders({ holders, chunkCount }: FoundFile): string {
   const whole = holders.filter(({ chunks }) => chunks.length === chunkCount).map(({ node }) => node);
   const parts = holders
@@ -369,12 +386,12 @@ export function describeHolders({ holders, chunkCount }: FoundFile): string {
   return [...(whole.length > 0 ? [`complete on ${whole.join(', ')}`] : []), ...parts].join('; ');
 }
 
-/** Whether the nodes have all of it together. */
+/** Reports whether every chunk of a file is available on at least one node. */
 export function isAvailable({ holders, chunkCount }: FoundFile): boolean {
   return new Set(holders.flatMap(({ chunks }) => chunks)).size >= chunkCount;
 }
 
-/** A name that no other file has: `notes.txt`, or `notes (2).txt`. */
+/** Returns `name` if it is not taken, and otherwise a numbered variant such as `notes (2).txt`. */
 export function freeName(name: string, taken: ReadonlySet<string>): string {
   const [, stem = name, ending = ''] = /^(.+?)(\.[^.]*)?$/s.exec(name) ?? [];
   for (let free = name, number = 2; ; number++) {

@@ -4,12 +4,12 @@ import { Failure, isFound, SearchField } from '../ui/controls.js';
 import { usePoll } from '../ui/hooks.js';
 import type { NodeSession } from './node-session.js';
 
-/** Lines that are shown at most: the last ones. */
+/** Maximum number of output lines to display. */
 const MOST_LINES = 500;
-/** ms between two readings. */
+/** Polling interval for the output, in milliseconds. */
 const PERIOD = 1_000;
 
-/** The last lines that a node of a network has printed, as far as the network keeps them. */
+/** Panel that displays a node's most recent output lines, as retained by its network. */
 export function LinesPanel({
   session: { api },
   name: { network, node },

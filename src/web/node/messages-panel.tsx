@@ -1,3 +1,6 @@
+// The chat interface of the node view: the conversation list, the message history and the compose form. The underlying
+// state is in messages.ts.
+
 import { useSignal } from '@preact/signals';
 import { Component } from 'preact';
 import { useCallback, useEffect, useRef } from 'preact/hooks';
@@ -11,7 +14,7 @@ import { formatMoment, readableText } from '../ui/text.js';
 import type { Conversation } from './messages.js';
 import type { NodeSession } from './node-session.js';
 
-/** The conversations of a node, and one of them to read and to write. */
+/** Displays a node's conversation list and the selected conversation with its compose form. */
 export function MessagesPanel({
   session,
   routes,
@@ -32,12 +35,12 @@ export function MessagesPanel({
   );
 }
 
-/** Partners shown at most; others are found by a part of their names. */
+/** Maximum number of conversation partners to list. The user can find the others with the filter. */
 const MOST_PARTNERS = 100;
-/** Partners from which on there is a filter. */
+/** Number of conversation partners above which the filter field is displayed. */
 const MANY = 12;
 
-/** The conversations of a node: that with everybody, those that have begun, and those that could. */
+/** Lists the public conversation, the existing private conversations and all other nodes that have a route. */
 function ConversationList({ session, routes }: { readonly session: NodeSession; readonly routes: readonly Route[] }) {
   const { inbox } = session;
   void inbox.changes.version.value;
@@ -69,9 +72,9 @@ function ConversationList({ session, routes }: { readonly session: NodeSession; 
 
 interface ConversationItemProps {
   readonly session: NodeSession;
-  /** Undefined: everybody. */
+  /** Name of the other node, or undefined for the public conversation. */
   readonly partner: string | undefined;
-  /** New messages. */
+  /** Number of unread messages. */
   readonly unread: number;
 }
 
@@ -96,7 +99,7 @@ interface MessageListProps {
   readonly conversation: Conversation;
 }
 
-/** The messages of a conversation: the last ones at first, earlier ones as the reader goes up. */
+/** Scrollable message history that starts at the newest messages and loads older messages as the user scrolls up. */
 function MessageList({ session, conversation }: MessageListProps) {
   const { inbox } = session;
   void inbox.changes.version.value;
@@ -114,7 +117,7 @@ function MessageList({ session, conversation }: MessageListProps) {
   };
   return (
     <div class="history">
-      {/* Who has no mouse scrolls by keys, for which the list must have the focus. */}
+      {/* The list must be focusable so that keyboard users can scroll it. */}
       {/* oxlint-disable-next-line jsx-a11y/no-noninteractive-tabindex */}
       <div class="scroll" ref={ref} onScroll={onScroll} tabIndex={0} role="log" aria-live="off" aria-label="Messages">
         {conversation.hasEarlier && (
@@ -132,7 +135,10 @@ function MessageList({ session, conversation }: MessageListProps) {
   );
 }
 
-/** The newest message for screen readers. They would read out earlier ones, too, if the list itself were announced. */
+/**
+ * Announces the newest message to screen readers. The list itself is not a live region, because older messages would
+ * then be announced as they load.
+ */
 function Announcement({ newest }: { readonly newest: NodeMessage | undefined }) {
   const first = useRef(newest);
   const isNew = newest !== undefined && newest !== first.current;
@@ -161,11 +167,11 @@ function Messages({ session: { inbox, names }, conversation: { messages, hasEarl
 }
 
 interface EarlierMessagesProps extends MessageListProps {
-  /** Number of the first message that is drawn: with another one it looks again whether it is in view. */
+  /** Offset of the first loaded message. A change triggers a new check of whether the button is visible. */
   readonly first: bigint | undefined;
 }
 
-/** Reads earlier messages when it comes into view, or when it is pressed. */
+/** Button that loads earlier messages when it is clicked or scrolled into view. */
 function EarlierMessages({ session, conversation, first }: EarlierMessagesProps) {
   const command = useCommand();
   const button = useRef<HTMLButtonElement>(null);
@@ -191,13 +197,13 @@ function EarlierMessages({ session, conversation, first }: EarlierMessagesProps)
 interface MessageRowProps {
   readonly message: NodeMessage;
   readonly isOwn: boolean;
-  /** Who delivered it: the name of a neighbor where it is known, or its address. */
+  /** The neighbor that delivered the message, by name if known and otherwise by address. */
   readonly via: string;
 }
 
-/** A message with who wrote it, when it came, and by which neighbor. Texts are shown as text, whatever is in them. */
+/** Displays a message with its origin, arrival time and sender. The text is never interpreted as HTML. */
 class MessageRow extends Component<MessageRowProps> {
-  /** A message never changes: of a thousand only the new ones are drawn. */
+  /** Skips re-rendering unchanged rows, which matters in long conversations. Messages are immutable. */
   override shouldComponentUpdate(next: MessageRowProps): boolean {
     return next.message !== this.props.message || next.via !== this.props.via || next.isOwn !== this.props.isOwn;
   }
@@ -231,16 +237,18 @@ class MessageRow extends Component<MessageRowProps> {
   }
 }
 
-/** A piece of a text; `isLink`: an address that a browser may open. */
+/** A segment of a message, which is either plain text or a link. */
 interface TextPart {
   readonly text: string;
   readonly isLink: boolean;
 }
 
-/** Only addresses of the web: `javascript:` and others of its kind stay text. A sentence's end is not part of the address. */
+/**
+ * Matches HTTP and HTTPS URLs without trailing punctuation. Other schemes, such as `javascript:`, remain plain text.
+ */
 const LINK = /\bhttps?:\/\/[^\s<>"'`\p{Cc}\p{Cf}]*[^\s<>"'`\p{Cc}\p{Cf}.,;:!?)\]}]/giu;
 
-/** The text in pieces; together they are the whole text. */
+/** Splits a string into plain and link segments. Concatenating the segments yields the original string. */
 export function splitLinks(text: string): readonly TextPart[] {
   const parts: TextPart[] = [];
   let end = 0;
@@ -253,10 +261,10 @@ export function splitLinks(text: string): readonly TextPart[] {
   return parts;
 }
 
-/** Bytes that are left from which on they are shown. */
+/** Number of remaining bytes below which the form displays a counter. */
 const FEW = 500;
 
-/** Writes to everyone or to one node. Enter sends, with Shift it begins a new line. */
+/** Form for sending a message to everyone or to one node. Enter sends, and Shift+Enter inserts a line break. */
 function MessageForm({
   session,
   conversation,
@@ -316,7 +324,7 @@ function Room({ left }: { readonly left: number }) {
   );
 }
 
-/** With it the node takes a message once, also where the answer was lost and it is sent again. */
+/** Generates a request ID, which lets the node deduplicate a message that is resent after a lost response. */
 function randomId(): string {
   return Array.from(crypto.getRandomValues(new Uint32Array(4)), (part) => part.toString(36)).join('-');
 }

@@ -1,3 +1,9 @@
+// State for the chat interface of the node view.
+//
+// `Inbox` groups a node's messages into conversations. Each `Conversation` caches a contiguous window of its messages
+// and loads older pages on demand. `ReadMarkerStore` persists the read positions in local storage, and `MessageWatcher`
+// streams new messages with WatchRumors.
+
 import { type Client, Code, ConnectError } from '@connectrpc/connect';
 import { type ReadonlySignal, type Signal, signal } from '@preact/signals';
 import { toDuration } from '../../../clients/typescript/src/durations.js';
@@ -10,27 +16,29 @@ import {
 import { type ConnectionState, describeError, isFinal, noAnswer } from '../api/api.js';
 import { ChangeSignal, type Release, readStored, wait, writeStored } from '../ui/browser.js';
 
-/** Private messages that are read at first: the last ones of all conversations. Older ones are read with their conversation. */
+/**
+ * Number of private messages to load initially, across all conversations. Older messages are loaded per conversation.
+ */
 const FIRST_PRIVATE = 1_000;
 
 type LogReader = Pick<Client<typeof NodeService>, 'getNode' | 'listMessages'>;
 
-/** The messages of a node: those to everybody, and its private conversations. */
+/** A node's messages, grouped into the public conversation and private conversations. */
 export class Inbox {
-  /** Grows when messages or marks have changed. */
+  /** Signals changes to the messages or the read markers. */
   readonly changes = new ChangeSignal();
-  /** The partner whose conversation is shown; undefined: everybody. */
+  /** The partner of the selected conversation, or undefined for the public conversation. */
   readonly shown = signal<string | undefined>(undefined);
-  /** Of the node; empty until it has answered. */
+  /** Name of the node, or an empty string until the node has responded. */
   ownName = '';
   private readonly byPartner = new Map<string | undefined, Conversation>();
-  /** Undefined until they are read: nothing is new before that. */
+  /** The read markers. Undefined until they are loaded, and no message counts as unread before then. */
   private marks: SeenMarks | undefined;
 
-  /** `key`: names the node in this browser, which keeps what was read. */
+  /** @param key Identifies the node in local storage, where the read markers are persisted. */
   constructor(private readonly key: string) {}
 
-  /** Those with messages or a draft, the newest first. That with everybody is not among them. */
+  /** The private conversations that have messages or a draft, most recent first. */
   get privateConversations(): readonly Conversation[] {
     const begun = [...this.byPartner.values()].filter(
       ({ partner, messages, draft }) => partner !== undefined && (messages.length > 0 || draft.value !== ''),
@@ -47,7 +55,7 @@ export class Inbox {
     return (this.marks && this.byPartner.get(partner)?.unread) ?? 0;
   }
 
-  /** Undefined: with everybody. */
+  /** Returns the conversation with a partner, creating it if necessary. Pass undefined for the public conversation. */
   with(partner: string | undefined): Conversation {
     const known = this.byPartner.get(partner);
     if (known !== undefined) return known;
@@ -56,7 +64,11 @@ export class Inbox {
     return conversation;
   }
 
-  /** Reads the last messages of a node, anew after its restart. Returns after which message to follow its log. */
+  /**
+   * Discards any cached messages and loads the node's most recent messages. Also used after the node restarts.
+   *
+   * @returns The resume token from which to watch for new messages.
+   */
   async open(client: LogReader, signal: AbortSignal): Promise<string> {
     this.marks = undefined;
     const { name = '', incarnation = '' } = (await client.getNode({}, { signal })).node ?? {};
@@ -70,20 +82,20 @@ export class Inbox {
     return next;
   }
 
-  /** Takes messages that the node has accepted now. */
+  /** Adds newly accepted messages to their conversations. */
   onNew(messages: readonly NodeMessage[]): void {
     for (const message of messages) this.with(this.partnerOf(message)).onNew(message);
     this.changes.touch();
   }
 
-  /** Notes where in a conversation the user reads. */
+  /** Records whether the user has scrolled to the end of a conversation. */
   onPlace(conversation: Conversation, isAtEnd: boolean): void {
     if (conversation.isAtEnd === isAtEnd) return;
     conversation.isAtEnd = isAtEnd;
     this.changes.touch();
   }
 
-  /** Notes that the user sees the last message of a conversation. */
+  /** Marks a conversation as read and persists the read markers. */
   see(conversation: Conversation): void {
     if (!conversation.see()) return;
     this.marks?.write(new Map([...this.byPartner].map(([partner, { seenTo }]) => [partner ?? '', seenTo])));
@@ -97,51 +109,56 @@ export class Inbox {
     for (const { partner } of this.privateConversations) this.with(partner).hasEarlier = nextPageToken !== '';
   }
 
-  /** At a first visit the messages to everybody are no news; private ones are. */
+  /**
+   * Loads the read markers. On the first visit, existing public messages count as read and private messages as unread.
+   */
   private readMarks(incarnation: string): void {
     this.marks = new SeenMarks(this.key, incarnation);
     const seen = this.marks.read() ?? new Map([['', (this.with(undefined).messages.at(-1)?.offset ?? 0n) + 1n]]);
     for (const [partner, conversation] of this.byPartner) conversation.seenTo = seen.get(partner ?? '') ?? 0n;
   }
 
-  /** Whom the node talks with; undefined: everybody. */
+  /** Returns the other party of a private message, or undefined for a public message. */
   private partnerOf({ kind, origin, destination }: NodeMessage): string | undefined {
     if (kind !== MessageKind.PRIVATE) return undefined;
     return origin === this.ownName ? destination : origin;
   }
 }
 
-/** Messages from which on the first ones go, while the last one is seen. They can be read again. */
+/**
+ * Maximum number of cached messages per conversation. At the limit, the older half is evicted if the user is at the end
+ * of the list. Evicted messages can be loaded again.
+ */
 const MOST_MESSAGES = 2_000;
 const PAGE = 100;
 
-/** What a node holds of the messages to everybody, or of those between it and one partner. */
+/** A cached window of a node's public messages, or of its private messages with one partner. */
 export class Conversation {
-  /** What the user is writing. */
+  /** The unsent text in the compose form. */
   readonly draft = signal('');
-  /** Whether the node has messages before the first one here. */
+  /** Whether the node may have messages older than the first cached message. */
   hasEarlier = true;
-  /** Whether the user sees the last message: new ones are then read when they come. */
+  /** Whether the list is scrolled to the end, in which case new messages are visible as they arrive. */
   isAtEnd = true;
-  /** Whether there are newer messages than the last one here: they came while the user read older ones, and were too many. */
+  /** Whether newer messages were skipped because the cache filled up while the user was reading older messages. */
   isBehind = false;
-  /** Number after that of the last message that the user has seen. */
+  /** Offset just past the last message that the user has read. */
   seenTo = 0n;
   private list: NodeMessage[] = [];
   private nextPage = '';
 
-  /** `partner`: undefined for the messages to everybody. */
+  /** @param partner Name of the other node, or undefined for the public conversation. */
   constructor(
     readonly partner: string | undefined,
     private readonly owner: { readonly ownName: string },
   ) {}
 
-  /** Oldest first, without a gap. */
+  /** The cached messages, oldest first and without gaps. */
   get messages(): readonly NodeMessage[] {
     return this.list;
   }
 
-  /** Messages of others that the user has not seen. Who has answered has seen what was before. */
+  /** Number of unread messages from other nodes. Messages before this node's latest reply count as read. */
   get unread(): number {
     let count = 0;
     for (let at = this.list.length - 1; at >= 0; at--) {
@@ -152,7 +169,7 @@ export class Conversation {
     return count;
   }
 
-  /** Notes that the user sees the last message. Returns whether that is news. */
+  /** Marks all cached messages as read. Returns true if the read marker moved. */
   see(): boolean {
     const end = (this.list.at(-1)?.offset ?? 0n) + 1n;
     if (this.isBehind || end <= this.seenTo) return false;
@@ -160,7 +177,7 @@ export class Conversation {
     return true;
   }
 
-  /** Takes a message that the node has accepted now. */
+  /** Adds a newly accepted message, subject to the cache limit. */
   onNew(message: NodeMessage): void {
     if (this.isBehind || (!this.isAtEnd && this.list.length >= MOST_MESSAGES)) {
       this.isBehind = true;
@@ -170,10 +187,11 @@ export class Conversation {
     if (!this.isAtEnd || this.list.length < MOST_MESSAGES) return;
     this.list = this.list.slice(-MOST_MESSAGES / 2);
     this.hasEarlier = true;
-    this.nextPage = ''; // pages go on where the last one ended: from here on they begin anew
+    // The page token would skip the evicted messages, so paging must restart from the newest message.
+    this.nextPage = '';
   }
 
-  /** Adds messages in their places. What is there already stays once. */
+  /** Inserts messages in offset order, skipping duplicates. */
   merge(messages: readonly NodeMessage[]): void {
     const last = this.list.at(-1)?.offset ?? 0n;
     if (messages.every(({ offset }) => offset > last)) return void this.list.push(...messages.toSorted(byNumber));
@@ -182,7 +200,11 @@ export class Conversation {
     this.list.sort(byNumber);
   }
 
-  /** Reads messages before the first one, or the last ones if there is none. Returns after which message the log is to be followed. */
+  /**
+   * Loads messages older than the first cached message, or the newest messages if the cache is empty.
+   *
+   * @returns The resume token of the first page, from which new messages can be watched.
+   */
   async readEarlier(client: Pick<Client<typeof NodeService>, 'listMessages'>, signal: AbortSignal): Promise<string> {
     const { list } = this;
     const first = list[0]?.offset;
@@ -192,7 +214,8 @@ export class Conversation {
       const page = { newestFirst: true, pageSize: PAGE, pageToken: this.nextPage, filter };
       const { messages, nextPageToken, resumeToken } = await client.listMessages(page, { signal });
       end ||= resumeToken;
-      if (this.list !== list) return end; // it begins elsewhere now, and the page would leave a gap
+      // The cache was cleared or trimmed during the request, so this page could leave a gap.
+      if (this.list !== list) return end;
       this.merge(this.partner === undefined ? messages.filter(({ kind }) => kind !== MessageKind.PRIVATE) : messages);
       this.nextPage = nextPageToken;
       this.hasEarlier = nextPageToken !== '';
@@ -200,7 +223,7 @@ export class Conversation {
     return end;
   }
 
-  /** Forgets the messages, not what the user is writing. */
+  /** Discards the cached messages but keeps the draft. */
   clear(): void {
     this.list = [];
     this.nextPage = '';
@@ -213,27 +236,29 @@ function byNumber(a: NodeMessage, b: NodeMessage): number {
   return Number(a.offset - b.offset);
 }
 
-/** Nodes of which the marks are kept: those looked at last. */
+/** Maximum number of nodes whose read markers are persisted. The least recently updated entries are dropped. */
 const MOST_NODES = 50;
 const KEY = 'peerster.seen';
 
-/** How far the user has read, as this browser keeps it: numbers of messages by partner, `''` for everybody. */
+/**
+ * The persisted read markers of one node, as offsets by partner. The empty string stands for the public conversation.
+ */
 interface NodeMarks {
   readonly node: string;
-  /** Numbers hold within one. */
+  /** Incarnation of the node's log. Offsets are valid only within one incarnation. */
   readonly incarnation: string;
   readonly seen: readonly (readonly [partner: string, number: string])[];
 }
 
-/** Remembers from one visit to the next how far the conversations of a node were read. */
+/** Persists the read position of each of a node's conversations in local storage. */
 class SeenMarks {
-  /** `node`: names it in this browser. */
+  /** @param node Identifies the node in local storage. */
   constructor(
     private readonly node: string,
     private readonly incarnation: string,
   ) {}
 
-  /** Undefined at the first visit since the node's start. */
+  /** Returns the read markers, or undefined if none are stored for this incarnation of the node. */
   read(): ReadonlyMap<string, bigint> | undefined {
     const marks = this.readAll().find(
       ({ node, incarnation }) => node === this.node && incarnation === this.incarnation,
@@ -257,31 +282,36 @@ class SeenMarks {
   }
 }
 
-/** ms between attempts to connect again, and between visits where no connection can be kept. */
+/** Delay before reconnecting, and polling interval if no stream slot is free, in milliseconds. */
 const RETRY = 1_000;
-/** ms between visits of a page that nobody sees. */
+/** Polling interval while the tab is hidden, in milliseconds. */
 const ABSENCE = 5_000;
-/** ms after which a pause sees whether it is over. */
+/** Interval at which a waiting watcher checks whether the tab has become visible, in milliseconds. */
 const STEP = 250;
-/** ms without a message after which the node says that there is none: on a connection that is kept, and on a short visit. */
+/**
+ * Idle time after which the node sends a progress event, in milliseconds, for long-lived streams and for short polls.
+ */
 const PROGRESS = { kept: 5_000, visit: 100 };
-/** ms of silence after which a connection is taken for lost. */
+/** Time without any response after which the connection is considered lost, in milliseconds. */
 const SILENCE = 15_000;
 
 type MessageClient = Pick<Client<typeof NodeService>, 'getNode' | 'listMessages' | 'watchRumors'>;
 
-/** What the follower needs to know of the browser. */
+/** The browser facilities that `MessageWatcher` depends on. Tests substitute fakes. */
 interface Browser {
-  /** Whether the user sees the page. */
+  /** Whether the browser tab is visible. */
   readonly isPageSeen: ReadonlySignal<boolean>;
-  /** Undefined: no connection can be kept open now. */
+  /** Reserves a long-lived connection. Resolves to undefined if no slot is free. */
   takeStreamSlot(): Promise<Release | undefined>;
 }
 
-/** Keeps an inbox like the log of its node until `stop` is aborted. After a lost connection it goes on where it was: nothing is missed or doubled. */
+/**
+ * Keeps an inbox in sync with a node's log until `stop` is aborted. After a lost connection, the watch resumes without
+ * missing or duplicating messages.
+ */
 export class MessageFollower {
   readonly state: Signal<ConnectionState> = signal({ kind: 'connecting' });
-  /** After which message the log is followed; empty: its last messages are to be read first. */
+  /** Position in the node's log. If empty, the inbox must be reloaded before watching. */
   private resumeToken = '';
 
   constructor(
@@ -307,7 +337,9 @@ export class MessageFollower {
     return this.browser.isPageSeen.value;
   }
 
-  /** Keeps a connection while the page is seen, where there is one; otherwise it only reads what is new. */
+  /**
+   * Opens a long-lived stream if the tab is visible and a stream slot is free. Otherwise polls once for new messages.
+   */
   private async connect(resumeToken: string): Promise<void> {
     const release = this.isSeen ? await this.browser.takeStreamSlot() : undefined;
     const call = new AbortController();
@@ -355,10 +387,11 @@ export class MessageFollower {
     if (this.stop.aborted) return;
     const { code } = ConnectError.from(error);
     this.state.value = { kind: isFinal(error) ? 'ended' : 'lost', why: describeError(error) };
-    if (code === Code.OutOfRange) this.resumeToken = ''; // the log has moved on: its last messages are read anew
+    // The resume position is no longer retained, so reload the newest messages.
+    if (code === Code.OutOfRange) this.resumeToken = '';
   }
 
-  /** Waits, but not longer than until the page is seen again. */
+  /** Waits for `ms` milliseconds, returning early if the tab becomes visible or the watcher is stopped. */
   private async pause(ms: number): Promise<void> {
     const wasSeen = this.isSeen;
     for (let waited = 0; waited < ms && !this.stop.aborted && (wasSeen || !this.isSeen); waited += STEP)

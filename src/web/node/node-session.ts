@@ -1,3 +1,5 @@
+// The state behind an open node view, and the lookup that replaces virtual addresses with node names.
+
 import type { Client } from '@connectrpc/connect';
 import { signal } from '@preact/signals';
 import type { NodeService } from '../../gen/web/peerster/v1/node_pb.js';
@@ -7,22 +9,22 @@ import { takeStreamSlot } from '../ui/browser.js';
 import { Downloads, Uploads } from './files.js';
 import { type Conversation, Inbox, MessageFollower } from './messages.js';
 
-/** A node that the page shows: its messages, the files on their way to it, and the connection to it. */
+/** An open node in the web UI, consisting of its inbox, its file transfers and the connection to the node. */
 export class NodeSession {
   readonly client: Client<typeof NodeService>;
   readonly inbox: Inbox;
   readonly follower: MessageFollower;
   readonly downloads: Downloads;
-  /** Undefined where the user's files cannot be shared. */
+  /** The upload queue. Undefined if the backend does not support file transfers. */
   readonly uploads: Uploads | undefined;
   readonly names: PeerNames;
-  /** Whether its messages were read: before that nothing is said of them. */
+  /** Whether the initial messages have loaded. */
   readonly isKnown = signal(false);
   private readonly stop = new AbortController();
 
   constructor(
     readonly api: Api,
-    /** Undefined where the server is a single node. */
+    /** Identifies the node within its network. Undefined for a standalone node. */
     readonly name: NodeName | undefined,
   ) {
     this.client = api.node(name);
@@ -35,19 +37,19 @@ export class NodeSession {
     void this.follower.follow();
   }
 
-  /** Reads messages before the first one. */
+  /** Loads the next page of older messages into a conversation. */
   async readEarlier(conversation: Conversation): Promise<void> {
     await conversation.readEarlier(this.client, this.stop.signal);
     this.inbox.changes.touch();
   }
 
-  /** Reads the last messages in the place of those that are there. */
+  /** Replaces a conversation's cached messages with the newest messages. */
   async readAnew(conversation: Conversation): Promise<void> {
     conversation.clear();
     await this.readEarlier(conversation);
   }
 
-  /** Ends the node, and with it its page. For a server that is a single node. */
+  /** Shuts down a standalone node, which also stops the server of this page. */
   async shutDown(): Promise<void> {
     await this.client.shutdown({});
     this.close();
@@ -59,14 +61,17 @@ export class NodeSession {
   }
 }
 
-/** Addresses in virtual time, which say nothing to people. */
+/** Matches the addresses of emulated nodes, which are meaningless to users. */
 const VIRTUAL = /^virtual:/;
-/** ms between two attempts: a neighbor that is down has no answer. */
+/**
+ * Minimum interval between name lookups, in milliseconds. Lookups are retried because a crashed neighbor cannot
+ * respond.
+ */
 const RETRY = 5_000;
-/** Neighbors asked for their addresses in one attempt. */
+/** Maximum number of neighbors to query in one lookup. */
 const MOST_ASKED = 50;
 
-/** The names of a node's neighbors by their addresses, in a network in virtual time. */
+/** Resolves the virtual addresses of a node's neighbors to node names in an emulated network. */
 export class PeerNames {
   private readonly names = signal<ReadonlyMap<string, string>>(new Map());
   private askedAt = Number.NEGATIVE_INFINITY;
@@ -76,18 +81,19 @@ export class PeerNames {
     private readonly name: NodeName | undefined,
   ) {}
 
-  /** The address itself where there is no name. */
+  /** Returns the name of the neighbor with the given address, or the address itself if the name is unknown. */
   of(address: string): string {
     return this.names.value.get(address) ?? address;
   }
 
-  /** Asks for the names of neighbors if one of these addresses has none. */
+  /** Starts a background lookup of neighbor names if any of the given virtual addresses is unresolved. */
   learn(addresses: readonly string[]): void {
     const { name } = this;
     const isComplete = addresses.every((address) => !VIRTUAL.test(address) || this.names.value.has(address));
     if (name === undefined || isComplete || performance.now() < this.askedAt + RETRY) return;
     this.askedAt = performance.now();
-    void this.read(name).catch(() => {}); // the addresses stay, and the next list asks again
+    // If the lookup fails, the UI keeps displaying addresses and a later call retries.
+    void this.read(name).catch(() => {});
   }
 
   private async read({ network, node }: NodeName): Promise<void> {

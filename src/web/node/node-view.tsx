@@ -1,3 +1,5 @@
+// The top-level view of a single node, which is either a standalone node or a node in a network.
+
 import { useEffect, useMemo } from 'preact/hooks';
 import { readAll } from '../../../clients/typescript/src/values.js';
 import type { Node, Route } from '../../gen/web/peerster/v1/node_pb.js';
@@ -13,10 +15,10 @@ import { MessagesPanel } from './messages-panel.js';
 import { NodeSession } from './node-session.js';
 import { PeersPanel } from './peers-panel.js';
 
-/** ms between two questions for the node's counters and routes. */
+/** Polling interval for the node's info and routes, in milliseconds. */
 const PERIOD = 2_000;
 
-/** A node: its conversations, files and peers, what it prints, and what it has counted. `name`: undefined where the server is that node. */
+/** Displays a node's conversations, files, peers and output. `name` is undefined for a standalone node. */
 export function NodeView({ api, name }: { readonly api: Api; readonly name: NodeName | undefined }) {
   const session = useMemo(() => new NodeSession(api, name), [api, name?.network, name?.node]);
   useEffect(() => () => session.close(), [session]);
@@ -59,19 +61,19 @@ function Parts({ session, routes }: { readonly session: NodeSession; readonly ro
   );
 }
 
-/** The routing table, of whose neighbors the names are found out, too. */
+/** Fetches the routing table and starts resolving the names of the next hops. */
 async function readRoutes({ client, names }: NodeSession, signal: AbortSignal): Promise<readonly Route[]> {
   const routes = await readAll((page) => client.listRoutes(page, { signal }), 'routes');
   names.learn(routes.map(({ nextHop }) => nextHop));
   return routes;
 }
 
-/** Whether there is room beside the messages. */
+/** Reports whether the window is wide enough to display the panels beside the messages. */
 function isWide(): boolean {
   return matchMedia('(min-width: 60rem)').matches;
 }
 
-/** Names the node in the browser's tab, with the number of unread messages. */
+/** Sets the document title to the node's name and its number of unread messages. */
 function useUnreadTitle({ inbox, name }: NodeSession, ownName = ''): void {
   void inbox.changes.version.value;
   const { unread } = inbox;
@@ -79,7 +81,7 @@ function useUnreadTitle({ inbox, name }: NodeSession, ownName = ''): void {
   useTitle(unread > 0 ? `(${count})` : '', name?.node ?? ownName);
 }
 
-/** Who the node is, and what can be done to it as a whole. `about`: undefined until it has answered. */
+/** Displays the node's name and properties, plus actions for a standalone node. `info` is undefined while loading. */
 function NodeHeader({ session, about }: { readonly session: NodeSession; readonly about: Node | undefined }) {
   const { name } = session;
   return (
@@ -135,7 +137,7 @@ function Address({ label, address }: { readonly label: string; readonly address:
   );
 }
 
-/** The command that starts another node beside this one. */
+/** Displays a shell command that starts another node with this node as its peer. */
 function StartCommand({ peer }: { readonly peer: string }) {
   const command = `peerster node -UIPort=0 -GUIPort=0 -gossipAddr=127.0.0.1:0 -peers=${peer}`;
   return (
@@ -149,10 +151,10 @@ function StartCommand({ peer }: { readonly peer: string }) {
   );
 }
 
-/** ms between two questions for the node's state. */
+/** Polling interval for the state of an unresponsive node, in milliseconds. */
 const STATE_PERIOD = 2_000;
 
-/** Brings a node of a network back that is paused or has crashed. For a node that does not answer. */
+/** Buttons that resume a paused node or restart a crashed node. Displayed when a node in a network stops responding. */
 function RestartButtons({
   api: { networks },
   name: { network, node },

@@ -1,3 +1,5 @@
+// The "Peers and routes" panel of the node view.
+
 import { useSignal } from '@preact/signals';
 import { readAll } from '../../../clients/typescript/src/values.js';
 import { type Peer, PeerDialect, type Route } from '../../gen/web/peerster/v1/node_pb.js';
@@ -6,9 +8,9 @@ import { usePoll } from '../ui/hooks.js';
 import { formatAge } from '../ui/text.js';
 import type { NodeSession } from './node-session.js';
 
-/** ms between two lists of peers. */
+/** Polling interval for the peer list, in milliseconds. */
 const PERIOD = 2_000;
-/** Peers that are shown at most. */
+/** Maximum number of peers to display. */
 const MOST_PEERS = 200;
 
 const DIALECTS: Readonly<Record<PeerDialect, string>> = {
@@ -18,7 +20,7 @@ const DIALECTS: Readonly<Record<PeerDialect, string>> = {
   [PeerDialect.PEERSTER]: 'peerster',
 };
 
-/** Whom a node knows: its peers, to add and to remove, and the next hop to every other node. */
+/** Panel that lists a node's peers and routes, and lets the user add and remove peers. */
 export function PeersPanel({ session, routes }: { readonly session: NodeSession; readonly routes: readonly Route[] }) {
   const { client, names } = session;
   const list = usePoll(
@@ -76,7 +78,7 @@ function PeerRow({
   );
 }
 
-/** Makes the node write to another one by its address. */
+/** Form that adds a peer by its address. */
 function AddPeer({
   session: { client, name },
   onAdded,
@@ -108,10 +110,10 @@ function AddPeer({
   );
 }
 
-/** Routes that are shown at most. */
+/** Maximum number of routes to display. */
 const MOST_ROUTES = 200;
 
-/** The neighbor to which a node gives what is for another one. */
+/** Displays the routing table, with the next hop for each destination. */
 function RouteTable({
   session: { names, inbox },
   routes,

@@ -1,15 +1,20 @@
+// Connects the playground to the emulator, which runs in a web worker. The playground has no HTTP server, so file
+// uploads and downloads use the ShareFile and ReadFile RPCs.
+
 import { type Client, Code, ConnectError } from '@connectrpc/connect';
 import type { NodeService } from '../../gen/web/peerster/v1/node_pb.js';
 import { Api, describeError, type FileTransfer, type NodeName } from '../api/api.js';
 import { WorkerTransport } from './worker-transport.js';
 
-/** Put in by scripts/build/playground.mjs: the program of the worker. */
+/** Source code of the emulator worker, injected by scripts/build/playground.mjs. */
 declare const EMULATOR: string;
 
-/** Named once, for each mention is a copy in the page. */
+/**
+ * Source code of the emulator worker. Use this constant, because the bundler inlines a copy at each use of `EMULATOR`.
+ */
 export const EMULATOR_PROGRAM = EMULATOR;
 
-/** The API of an emulator that runs in this page, in a worker of its own. */
+/** Starts the emulator in a web worker and returns an API client for it. */
 export function createEmulatorApi(): Api {
   const worker = new Worker(URL.createObjectURL(new Blob([EMULATOR_PROGRAM], { type: 'text/javascript' })));
   const broken = new AbortController();
@@ -28,13 +33,16 @@ export function createEmulatorApi(): Api {
 
 type FindNode = (name: NodeName | undefined) => Client<typeof NodeService>;
 
-/** Bytes of a file that go to the emulator at once. */
+/** Maximum payload of one ShareFile request, in bytes. */
 const PIECE_BYTES = 262_144;
 
-/** Links to files of emulated nodes: no server answers them, so a click reads the file from its node and saves it. */
+/**
+ * Prefix of download links for the files of emulated nodes. A click handler intercepts these links and reads the file
+ * through the API.
+ */
 const LINK = '#/files?';
 
-/** Transfers files between the user's disk and emulated nodes, through the API alone. */
+/** Creates a `FileTransfer` that uploads to and downloads from emulated nodes by using only RPCs. */
 function createEmulatorFiles(findNode: FindNode): FileTransfer {
   document.addEventListener('click', (event) => {
     const link = event.target instanceof Element ? event.target.closest('a') : null;

@@ -1,3 +1,5 @@
+// Entry point of the playground, a self-contained build of the web UI that includes the emulator and needs no server.
+
 import { render } from 'preact';
 import type { Api } from '../api/api.js';
 import { App } from '../app.js';
@@ -9,7 +11,7 @@ import { createEmulatorApi } from './emulator-api.js';
 makeTextsReadable();
 followBrowser();
 const api = createEmulatorApi();
-// For whoever wants to do more than the page offers: its console has the whole API.
+// Expose the API client as `peerster` for use in the browser console.
 Object.assign(globalThis, { peerster: api });
 render(<Playground api={api} />, document.body);
 

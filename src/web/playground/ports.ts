@@ -1,26 +1,31 @@
-/** A call of the API, as the page sends it to the emulator in its worker. */
+// The protocol for RPCs between the main thread and the emulator worker.
+//
+// Each stream has its own MessageChannel. The reader sends `next` to request one message or `leave` to close the
+// stream. The writer replies to each `next` with a message, a failure or `end`. This pull model provides backpressure.
+
+/** An RPC as sent from the main thread to the emulator worker. */
 export interface PortCall {
-  /** `/package.Service/Method`. */
+  /** Method path in the form `/package.Service/Method`. */
   readonly path: string;
   readonly headers: readonly (readonly [name: string, value: string])[];
-  /** ms that the caller waits; undefined: for ever. */
+  /** Timeout of the call in milliseconds, or undefined for no timeout. */
   readonly timeout: number | undefined;
-  /** The encoded request, or where a stream of them is read. */
+  /** The encoded request, or the port from which to read a stream of requests. */
   readonly request: Uint8Array | Port;
-  /** Where the encoded responses are read. */
+  /** The port to which the worker writes the encoded responses. */
   readonly responses: Port;
 }
 
-/** Why a call failed, as gRPC has it. */
+/** The gRPC status of a failed call. */
 export interface CallFailure {
-  /** Of gRPC and Connect, which have the same numbers. */
+  /** The status code. gRPC and Connect use the same numeric codes. */
   readonly code: number;
   readonly message: string;
-  /** An encoded google.rpc.Status, which has the message and its details again. */
+  /** An encoded google.rpc.Status that contains the message and the error details. */
   readonly status: Uint8Array | undefined;
 }
 
-/** One end of a channel, as browsers and Node.js have it. */
+/** The subset of MessagePort that browsers and Node.js have in common. */
 export interface Port {
   postMessage(message: unknown): void;
   addEventListener(type: 'message', listener: (event: { readonly data: unknown }) => void): void;
@@ -28,28 +33,31 @@ export interface Port {
   close(): void;
 }
 
-/** What a reader asks the writer for. */
+/** A message from the reader of a stream to the writer. */
 type Question = 'next' | 'leave';
 
-/** `failure`: data that stand for an error. */
+/** The writer's reply to `next`: a message, a serialized error or the end of the stream. */
 type Answer = { readonly message: Uint8Array } | { readonly failure: unknown } | 'end';
 
 interface Source {
   readonly messages: AsyncIterable<Uint8Array>;
-  /** Turns an error of the stream into data that can be sent. */
+  /** Converts a stream error to a value that can be sent through a port. */
   readonly toFailure: (error: unknown) => unknown;
-  /** Called when the reader leaves, before the end or after it. */
+  /** Called when the reader closes the stream, whether or not the stream has ended. */
   readonly onLeave: () => void;
 }
 
-/** Gives a stream to the reader at the other end of a port, a message whenever it asks: a slow reader holds the source back. */
+/**
+ * Serves a stream to the reader at the other end of a port. Sends one message per request, so a slow reader applies
+ * backpressure to the source.
+ */
 export function writePort(port: Port, { messages, toFailure, onLeave }: Source): void {
   const iterator = messages[Symbol.asyncIterator]();
   port.addEventListener('message', ({ data }) => {
     if ((data as Question) === 'next') return void answer(iterator, toFailure).then((reply) => port.postMessage(reply));
     port.close();
     onLeave();
-    iterator.return?.().catch(() => {}); // nobody is left to hear of it
+    iterator.return?.().catch(() => {}); // Errors are ignored because the reader is gone.
   });
   port.start();
 }
@@ -64,8 +72,9 @@ async function answer(iterator: AsyncIterator<Uint8Array>, toFailure: Source['to
 }
 
 /**
- * The stream that is written at the other end of a port. Throws what `toError` makes of a failure there, and the reason of `signal`, which ends the
- * stream.
+ * Reads the stream that `writePort` serves at the other end of a port.
+ *
+ * @throws The result of `toError` if the writer reports a failure, or the abort reason if `signal` is aborted.
  */
 export async function* readPort(
   port: Port,
@@ -96,7 +105,7 @@ class PortReader {
     port.start();
   }
 
-  /** Resolves with undefined if the reader leaves meanwhile. */
+  /** Requests the next message. Resolves to undefined if the reader is closed first. */
   ask(): Promise<Answer | undefined> {
     return new Promise((resolve) => {
       this.take = resolve;

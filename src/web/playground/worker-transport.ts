@@ -1,3 +1,6 @@
+// A Connect transport that sends RPCs to the emulator worker. ports.ts defines the message protocol, and
+// worker/emulator.ts implements the server side.
+
 import {
   type DescMessage,
   type DescMethodStreaming,
@@ -20,14 +23,14 @@ import { createMethodUrl, runStreamingCall, runUnaryCall } from '@connectrpc/con
 import { findTrailerError } from '@connectrpc/connect/protocol-grpc';
 import { type CallFailure, type PortCall, readPort, writePort } from './ports.js';
 
-/** What a worker, or a port to it, takes calls by. */
+/** A worker or message port that accepts calls. */
 interface Caller {
   postMessage(call: PortCall, transfer: MessagePort[]): void;
 }
 
-/** Calls the emulator in a worker as others call a server, streams of requests included. */
+/** Connect transport for the emulator worker. Supports unary calls and streaming in both directions. */
 export class WorkerTransport implements Transport {
-  /** `broken`: aborted with a ConnectError when the worker fails, which ends all calls. */
+  /** @param workerFailed Aborted with a ConnectError if the worker fails, which cancels all calls. */
   constructor(
     private readonly worker: Caller,
     private readonly broken: AbortSignal,
@@ -100,7 +103,7 @@ export class WorkerTransport implements Transport {
     return { stream: true, service, method, header: new Headers(), trailer: new Headers(), message: responses };
   }
 
-  /** The encoded responses of a call. */
+  /** Sends a call to the worker and returns its encoded responses. */
   private call(
     { url, header, signal }: UnaryRequest | StreamRequest,
     request: Uint8Array | MessagePort,
@@ -125,24 +128,29 @@ function describeCall<I extends DescMessage, O extends DescMessage>(
   };
 }
 
-/** Returns the port from which the worker reads the requests. `failed`: is aborted with an error of theirs. */
+/**
+ * Serves a request stream and returns the port from which the worker reads it. Aborts `failed` if the stream throws.
+ */
 function sendStream(requests: AsyncIterable<Uint8Array>, failed: AbortController): MessagePort {
   const { port1, port2 } = new MessageChannel();
   writePort(port1, { messages: requests, toFailure: (error) => failed.abort(error), onLeave: () => {} });
   return port2;
 }
 
-/** Ends with an error where the caller breaks off: a part of a file must not look like a whole one. */
+/**
+ * Throws at the end of the stream if the call was canceled, so that a partial upload is not mistaken for a complete
+ * file.
+ */
 async function* withoutEarlyEnd(requests: AsyncIterable<Uint8Array>, signal: AbortSignal): AsyncGenerator<Uint8Array> {
   yield* requests;
   signal.throwIfAborted();
 }
 
-/** The error as it comes over HTTP, with its code, text and details. */
+/** Converts a failure to the same ConnectError that an HTTP transport would produce, including the error details. */
 function toConnectError({ code, message, status }: CallFailure): ConnectError {
   const trailer = new Headers({ 'grpc-status': String(code), 'grpc-message': encodeURIComponent(message) });
   if (status !== undefined) trailer.set('grpc-status-details-bin', base64Encode(status));
-  return findTrailerError(trailer) as ConnectError; // the status of a failure is never 0
+  return findTrailerError(trailer) as ConnectError; // The result is defined because a failure never has status code 0.
 }
 
 async function* map<In, Out>(items: AsyncIterable<In>, change: (item: In) => Out): AsyncGenerator<Out, void> {

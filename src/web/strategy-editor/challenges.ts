@@ -1,15 +1,17 @@
+// The goals of the strategy editor. All challenges use a network of 25 nodes with four neighbors each.
+
 import type { NetworkReport } from '../../testbed/recording/network-report.js';
 
-/** A goal that a dissemination strategy is to reach among 25 nodes with four neighbors each. */
+/** A goal for a custom dissemination strategy: deliver every message to every node, optionally within limits. */
 export interface Challenge {
   readonly title: string;
-  /** A network file. */
+  /** Contents of the network file in which the strategy runs. */
   readonly file: string;
-  /** Datagrams for each message, and ms from its publication to the last node. */
+  /** Maximum number of packets per message, and maximum time to reach the last node in milliseconds. */
   readonly limits?: { readonly datagrams: number; readonly time: number };
 }
 
-/** Without anti-entropy nothing but the strategy brings a message anywhere. */
+/** Returns a challenge's network file. Anti-entropy is disabled so that only the strategy delivers messages. */
 const networkFile = (loss: string): string => `
 nodes: 25
 topology: regular:4
@@ -29,10 +31,10 @@ export const CHALLENGES: readonly [Challenge, ...Challenge[]] = [
   },
 ];
 
-/** By which nodes acknowledge what they have got: every strategy has these for nothing. */
+/** Packet kinds that carry acknowledgments, which do not count toward a strategy's packet limit. */
 const ACKNOWLEDGMENTS = ['status', 'tree'];
 
-/** The datagrams of a strategy for each message. */
+/** Returns the average number of packets sent per message, excluding acknowledgments. */
 export function datagramsOf({ traffic, rumors }: NetworkReport): number {
   return traffic.reduce((sum, { kind, packets }) => sum + (ACKNOWLEDGMENTS.includes(kind) ? 0 : packets), 0) / rumors;
 }

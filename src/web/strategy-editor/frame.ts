@@ -1,7 +1,8 @@
-// The script of the frame in which strategies run. The frame has no origin and may connect to nothing, and what it starts inherits that.
+// Script of the sandboxed iframe that starts the worker for a custom strategy. The iframe has an opaque origin and no
+// network access, and the worker inherits both restrictions.
 addEventListener('message', ({ data: { program, challenge }, ports: [port] }) => {
   const worker = new Worker(URL.createObjectURL(program as Blob));
-  // Mistakes by which the strategy cannot even be read: only this event knows their line.
+  // Report syntax errors in the strategy. Only this event provides their line number.
   worker.addEventListener('error', (event) => {
     event.preventDefault();
     parent.postMessage({ message: event.message.replace('Uncaught ', ''), line: event.lineno }, '*');

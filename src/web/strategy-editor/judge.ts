@@ -1,4 +1,6 @@
-// Plays a dissemination strategy in the network of a challenge, beside the built-in strategies, and finds its first wrong step. It runs in a worker that reaches nothing.
+// Evaluates a custom dissemination strategy against a challenge. The evaluator runs the strategy and two built-in
+// strategies in the same emulated network. If the strategy misses the goal, the evaluator finds the first forwarding
+// decision that explains why. This code runs in a sandboxed worker (see sandbox.ts).
 
 import { BUILT_IN_STRATEGIES } from '../../core/dissemination/built-in-strategies.js';
 import { checkStrategy, customStrategyFactory } from '../../core/dissemination/custom-strategy.js';
@@ -20,36 +22,41 @@ import type { NamedStrategy } from '../../testbed/scenario/scenario-node.js';
 import { parseNetworkFile } from '../../testbed/scenario/yaml/network-file.js';
 import { type Challenge, datagramsOf } from './challenges.js';
 
-/** What a module with a strategy exports: docs/strategies.md. */
+/** The exports of a custom strategy module, as described in docs/strategies.md. */
 export interface StrategyExports {
   default?: StrategyFactory;
   parameters?: StrategyParameters;
 }
 
+/** The result of evaluating a custom strategy against a challenge. */
 export interface Judgment {
-  /** Of the user's strategy, then of `tree` and `mongering`. */
+  /** Reports for the custom strategy, `tree` and `mongering`, in that order. */
   readonly reports: readonly [NetworkReport, NetworkReport, NetworkReport];
-  /** Undefined: the goal is reached. */
+  /** The first reason why the strategy missed the goal, or undefined if the goal was reached. */
   readonly wrong: WrongStep | undefined;
 }
 
-/** The first step by which a strategy misses its goal, in words, and the datagrams of these nodes that had the same message: a line each. */
+/** Explains why a strategy missed its goal, and lists the packets that carried the message near the nodes involved. */
 interface WrongStep {
   readonly text: string;
   readonly datagrams: readonly string[];
 }
 
-/** Why a strategy could not be played. */
+/** An error that prevented a strategy from running. */
 export interface StrategyMistake {
   readonly message: string;
-  /** From 1; undefined: it belongs to none. */
+  /** Line number in the strategy, starting at 1. Undefined if the error has no location. */
   readonly line?: number | undefined;
 }
 
-/** What the page gets from the worker: signs of life, and then one of the others. */
+/** A message from the worker to the editor: a heartbeat, the final result or an error. */
 export type StrategyAnswer = 'going on' | Judgment | StrategyMistake;
 
-/** Judges the strategy that stands at the beginning of this worker's program, for the page that sends a challenge. `load`: runs its module. */
+/**
+ * Waits for a challenge from the editor, evaluates the strategy and replies with heartbeats and a result.
+ *
+ * @param load Runs the strategy module, which is at the start of this worker's source code.
+ */
 export function serveJudge(load: (exports: StrategyExports) => void): void {
   addEventListener('message', ({ data: challenge, ports: [port] }) => {
     const answer = (message: StrategyAnswer): void => port?.postMessage(message);
@@ -63,7 +70,7 @@ export function serveJudge(load: (exports: StrategyExports) => void): void {
   });
 }
 
-/** `lines`: of the strategy, with which the program begins. */
+/** Converts an exception to a `StrategyError`. The strategy occupies the first `lines` lines of the worker's source. */
 function describeMistake(error: unknown, lines: number): StrategyMistake {
   const places = [...((error as Error | undefined)?.stack ?? '').matchAll(/:(\d+):\d+\)?$/gm)].map(([, line]) =>
     Number(line),
@@ -71,7 +78,12 @@ function describeMistake(error: unknown, lines: number): StrategyMistake {
   return { message: String(error).replace(/^(Peerster)?Error: /, ''), line: places.find((line) => line <= lines) };
 }
 
-/** Throws what the strategy throws. `goOn`: called again and again while calls of the strategy return. */
+/**
+ * Runs a custom strategy and the built-in strategies against a challenge.
+ *
+ * @param heartbeat Called repeatedly during the run, unless a strategy callback blocks.
+ * @throws Any error that the strategy throws.
+ */
 export async function judge(
   module: StrategyExports,
   challenge: Challenge,
@@ -84,7 +96,7 @@ export async function judge(
   return { reports: [own.report(), tree.report(), mongering.report()], wrong: findWrongStep(own, log.sent, challenge) };
 }
 
-/** Plays the network of a challenge to its end. What was recorded can be read afterward. */
+/** Runs a challenge's network to completion and returns the network so that its recordings can be inspected. */
 async function play(
   { file }: Challenge,
   strategy: NamedStrategy,
@@ -112,7 +124,10 @@ function strategyOf({ default: create, parameters = {} }: StrategyExports, log: 
   };
 }
 
-/** A datagram with a rumor. Nodes are numbers, times ms of the network; the delay DROP says that it was lost. */
+/**
+ * One transmission of a rumor. Nodes are indexes, and times are in milliseconds. A delay of DROP means that the packet
+ * was lost.
+ */
 interface Sent {
   readonly rumor: Rumor;
   readonly at: number;
@@ -121,16 +136,18 @@ interface Sent {
   readonly delay: number;
 }
 
-/** Datagrams after which a strategy is ended: one that answers each with several others would never come to rest. */
+/** Maximum number of transmissions before a strategy is aborted. The limit stops forwarding loops. */
 const MOST_SENT = 50_000;
 
-/** Every rumor that the strategy has sent. */
+/** Records every rumor that the custom strategy sends. */
 class SendLog implements NetworkObserver {
   readonly sent: Sent[] = [];
-  /** Their datagrams leave at the end of the node's step, in this order. */
+  /** Rumors that have been queued but not yet sent. Their packets leave in this order at the end of the node's step. */
   private readonly leaving: Rumor[] = [];
 
-  /** Changes the node that a strategy gets, so that its calls are seen. It keeps its neighbors. */
+  /**
+   * Patches a strategy's context to record calls to `send`. Also removes `connect` so that the topology stays fixed.
+   */
   watch(node: StrategyContext): StrategyContext {
     const send = node.send.bind(node);
     const sendNoted: typeof send = (rumor, to) => {
@@ -148,7 +165,10 @@ class SendLog implements NetworkObserver {
   }
 }
 
-/** ms between two neighbors that are more than the way between them takes. */
+/**
+ * Delay between two neighbors' arrival times that counts as late, in milliseconds. It is just above the link delay of
+ * 100 ms.
+ */
 const LATE = 101;
 
 function findWrongStep(network: ScenarioRunner, sent: readonly Sent[], { limits }: Challenge): WrongStep | undefined {
@@ -161,10 +181,13 @@ function findWrongStep(network: ScenarioRunner, sent: readonly Sent[], { limits 
   return datagramsOf(report) > limits.datagrams ? first((way) => way.findNeedless()) : undefined;
 }
 
-/** Datagrams that a wrong step shows. */
+/** Maximum number of packets to list in a diagnosis. */
 const MOST_SHOWN = 8;
 
-/** The way of one message through the network. Ages are ms since its publication; Infinity: never. */
+/**
+ * Analyzes how one message spread. An age is the time since publication in milliseconds, or Infinity if the message
+ * never arrived.
+ */
 class Way {
   private readonly sent: readonly Sent[];
 
@@ -176,7 +199,9 @@ class Way {
     this.sent = sent.filter(({ rumor: { origin, id } }) => origin === message.origin && id === message.id);
   }
 
-  /** The first node whose neighbor got it so many ms later, or never. */
+  /**
+   * Finds the earliest node with a neighbor that received the message at least `minDelay` milliseconds later, or never.
+   */
   findGap(least: number): WrongStep | undefined {
     for (const from of [...this.engine.names.keys()].sort((a, b) => this.ageAt(a) - this.ageAt(b)))
       for (const to of this.engine.neighbors(from))
@@ -196,7 +221,9 @@ class Way {
     );
   }
 
-  /** The first datagram to a node that got the message from another one. */
+  /**
+   * Finds the first redundant packet, which is one sent to a node that received the message from a different neighbor.
+   */
   findNeedless(): WrongStep | undefined {
     const needless = this.sent.find(({ from, to, delay }) => delay !== DROP && this.message.deliveredBy(to) !== from);
     return (

@@ -1,19 +1,22 @@
+// Runs untrusted strategy code in a sandbox. The code runs in a worker inside an iframe that has an opaque origin and a
+// Content Security Policy that blocks connections. A heartbeat from the worker detects infinite loops.
+
 import { EMULATOR_PROGRAM } from '../playground/emulator-api.js';
 import type { Challenge } from './challenges.js';
 import type { Judgment, StrategyAnswer, StrategyMistake } from './judge.js';
 
-/** Put in by scripts/build/page.mjs: the script of the frame. */
+/** Source code of the iframe's script, injected by scripts/build/page.mjs. */
 declare const STRATEGY_FRAME: string;
 
-/** Ms for which the strategy may keep its thread to itself. */
+/** Maximum time between heartbeats from the worker, in milliseconds. */
 const LONGEST_CALL = 3_000;
 
 /**
- * Plays a strategy by its text, in a worker of a frame that has no origin: so it reaches neither the network nor this page, nor what the page has stored. What
- * comes back may be made up by the strategy, and is shown as text only.
+ * Evaluates a strategy's source code in a sandbox that cannot access the network, this page or its storage. The
+ * strategy can forge the result, so callers must display the result only as text.
  */
 export async function playStrategy(source: string, challenge: Challenge): Promise<Judgment | StrategyMistake> {
-  // The strategy comes first, so that errors have the numbers of its lines.
+  // The strategy comes first so that line numbers in errors match the editor.
   const program = new Blob([
     `function peersterStrategy(exports) {"use strict";${toScript(source)}\n}\n`,
     EMULATOR_PROGRAM,
@@ -31,11 +34,11 @@ export async function playStrategy(source: string, challenge: Challenge): Promis
   } finally {
     stop.abort();
     port1.close();
-    frame.remove(); // ends its worker, also within an endless loop
+    frame.remove(); // Removing the iframe terminates its worker, even in an infinite loop.
   }
 }
 
-/** The answer of the worker, or of the frame where the strategy cannot be read. */
+/** Waits for the worker's result, a syntax error reported by the iframe, or a heartbeat timeout. */
 function awaitAnswer(
   port: MessagePort,
   frame: HTMLIFrameElement,
@@ -61,7 +64,7 @@ function awaitAnswer(
   });
 }
 
-/** A module as the body of a function, line by line: what it exports becomes a property of `exports`. */
+/** Converts an ES module to a function body that assigns its exports to `exports`. Line numbers are preserved. */
 function toScript(source: string): string {
   return source
     .replace(/(^|;\s*)export default\b/m, '$1exports.default =')

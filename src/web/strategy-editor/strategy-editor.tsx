@@ -1,4 +1,5 @@
-// The page on which one writes a dissemination strategy of one's own, plays it beside the built-in ones, and hands it on as a link.
+// The strategy editor, in which users write a custom dissemination strategy, compare it with the built-in strategies
+// and share it as a link.
 import { useSignal } from '@preact/signals';
 import type { ComponentChildren, TargetedKeyboardEvent } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
@@ -14,10 +15,10 @@ import { CHALLENGES, type Challenge, datagramsOf } from './challenges.js';
 import type { Judgment, StrategyAnswer } from './judge.js';
 import { playStrategy } from './play-strategy.js';
 
-/** How the address of this page ends; `#strategy=…` has a strategy and its challenge. */
+/** URL fragment of the strategy editor. The form `#strategy=…` also encodes a challenge and a strategy. */
 export const STRATEGY_FRAGMENT = '#strategy';
 
-/** The smallest strategy. It does not reach everybody. */
+/** The initial strategy in the editor. It forwards each rumor to one neighbor and does not reach every node. */
 const FIRST_STRATEGY = `export default (node) => ({
   onRumor(rumor, from) {
     node.send(rumor, node.randomPeer(from));
@@ -76,10 +77,12 @@ export function StrategyEditor({ fragment }: { readonly fragment: string }) {
   );
 }
 
-/** A strategy while it is written and played. That of a link is read first. */
+/**
+ * Manages the editor's state and runs the strategy. Loads the code from the URL fragment if the fragment contains any.
+ */
 function useStrategy(fragment: string) {
   const isGiven = fragment.includes('=');
-  const place = useSignal(0); // of the challenge
+  const place = useSignal(0);
   const source = useSignal(FIRST_STRATEGY);
   const answer = useSignal<StrategyAnswer | undefined>(undefined);
   const field = useRef<HTMLTextAreaElement>(null);
@@ -96,7 +99,8 @@ function useStrategy(fragment: string) {
     answer.value = 'going on';
     const result = await playStrategy(text, CHALLENGES[goal] as Challenge);
     const link = await encodeReplay(new TextEncoder().encode(`${goal}${text}`), `${STRATEGY_FRAGMENT}=`);
-    if (source.value !== text || place.value !== goal) return; // it is about what stands there no more
+    // Discard the result if the code or the goal changed during the run.
+    if (source.value !== text || place.value !== goal) return;
     history.replaceState(null, '', link);
     answer.value = result;
     if ('message' in result && result.line !== undefined) selectLine(field.current, result.line);
@@ -104,7 +108,7 @@ function useStrategy(fragment: string) {
   return { isGiven, place, source, answer, field, play };
 }
 
-/** `line`: from 1. */
+/** Focuses the editor and selects a line. Line numbers start at 1. */
 function selectLine(field: HTMLTextAreaElement | null, line: number): void {
   const before = field?.value.split('\n', line - 1).map((each) => `${each}\n`);
   const start = before?.join('').length ?? 0;
@@ -112,7 +116,7 @@ function selectLine(field: HTMLTextAreaElement | null, line: number): void {
   field?.setSelectionRange(start, field.value.indexOf('\n', start));
 }
 
-/** The text of the strategy. Tab indents, and after Escape it leads on. */
+/** The code editor. Tab indents, and Escape followed by Tab moves the focus out of the editor. */
 function CodeField({ source: text, field }: Pick<ReturnType<typeof useStrategy>, 'source' | 'field'>) {
   const isLeaving = useRef(false);
   const onKeyDown = (event: TargetedKeyboardEvent<HTMLTextAreaElement>): void => {
@@ -120,7 +124,8 @@ function CodeField({ source: text, field }: Pick<ReturnType<typeof useStrategy>,
     if (key === 'Enter' && (ctrlKey || metaKey)) currentTarget.form?.requestSubmit();
     if (key === 'Tab' && !shiftKey && !isLeaving.current) {
       event.preventDefault();
-      document.execCommand('insertText', false, '  '); // the one way that can be undone
+      // execCommand is deprecated, but it is the only way to insert text that supports undo.
+      document.execCommand('insertText', false, '  ');
     }
     isLeaving.current = key === 'Escape';
   };
@@ -147,7 +152,7 @@ function NextGoal({ place: { value: place }, play }: Pick<ReturnType<typeof useS
   );
 }
 
-/** The part of docs/strategies.md that the goals need. */
+/** The entries of the API reference: the subset of docs/strategies.md that the challenges require. */
 const WORDS = {
   'onRumor(rumor, from)': 'Called for each new rumor. The from argument is undefined if this node published the rumor.',
   'onDuplicate(rumor, from)': 'Called when a neighbor sends a rumor that this node already has.',
@@ -159,7 +164,7 @@ const WORDS = {
   rumor: 'An object with the fields origin, id and text.',
 };
 
-/** What the strategy did, beside the built-in strategies and what none can do without. */
+/** Displays an error, or the strategy's results compared with the built-in strategies and the lower bounds. */
 function AnswerView({ answer, next }: { readonly answer: StrategyAnswer; readonly next: ComponentChildren }) {
   if (answer === 'going on') return <p>Running…</p>;
   if ('message' in answer)
@@ -232,7 +237,7 @@ function FigureTable({ reports }: Pick<Judgment, 'reports'>) {
   );
 }
 
-/** The share of deliveries over time, by each strategy. */
+/** Plots delivery coverage over time for each strategy. */
 function Curves({ reports }: Pick<Judgment, 'reports'>) {
   const end = Math.max(...reports.map(({ curve }) => curve.step * curve.fractions.length));
   const x = createScale(end, CHART_EDGE.left, CHART_SIZE.width - CHART_EDGE.right);

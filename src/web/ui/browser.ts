@@ -1,14 +1,22 @@
+// Browser utilities: a limit on streaming connections across tabs, values persisted in local storage, and throttled
+// change notifications.
+
 import { type ReadonlySignal, type Signal, signal } from '@preact/signals';
 
-/** Connections that all pages of this server keep open together. A browser opens six to one server, and calls need some of them. */
+/**
+ * Maximum number of long-lived streams across all tabs. Browsers allow six connections per server, and other calls need
+ * the rest.
+ */
 const MOST_STREAMS = 3;
 
-/** Gives a slot back. */
+/** Releases a stream slot. */
 export type Release = () => void;
 
 /**
- * Takes one of the few connections that pages may keep open; undefined: other tabs and windows have them all. A slot is free again when it is given
- * back, or when its page is closed.
+ * Reserves one of the slots for long-lived streams that all tabs share. The slot is freed when it is released or the
+ * tab is closed.
+ *
+ * @returns A function that releases the slot, or undefined if all slots are in use.
  */
 export async function takeStreamSlot(): Promise<Release | undefined> {
   for (let slot = 0; slot < MOST_STREAMS; slot++) {
@@ -18,7 +26,10 @@ export async function takeStreamSlot(): Promise<Release | undefined> {
   return undefined;
 }
 
-/** Pages of other machines without encryption, and of files, have no locks: they have to do without. */
+/**
+ * Tries to acquire a Web Lock without waiting. Always succeeds if the Web Locks API is unavailable, for example on
+ * insecure origins.
+ */
 function tryLock(name: string): Promise<Release | undefined> {
   return new Promise((resolve) => {
     const hold = (lock: Lock | null): Promise<void> | undefined => {
@@ -32,14 +43,21 @@ function tryLock(name: string): Promise<Release | undefined> {
   });
 }
 
-/** A signal whose value the browser keeps for the next visit, if it keeps anything. `read` checks what was kept; undefined: nothing was. */
+/**
+ * Creates a signal whose value is persisted in local storage, if available.
+ *
+ * @param read Validates the stored value, which is undefined if nothing is stored, and returns the initial value.
+ */
 export function storedSignal<T>(key: string, read: (kept: unknown) => T): Signal<T> {
   const stored = signal(read(readStored(key)));
   stored.subscribe((value) => writeStored(key, value));
   return stored;
 }
 
-/** What the browser has kept under a key since an earlier visit; undefined: nothing. It may be anything: others may have written it. */
+/**
+ * Reads a JSON value from local storage, or returns undefined if it is missing or unreadable. Callers must validate the
+ * value.
+ */
 export function readStored(key: string): unknown {
   try {
     return JSON.parse(localStorage.getItem(key) ?? 'null') ?? undefined;
@@ -48,24 +66,24 @@ export function readStored(key: string): unknown {
   }
 }
 
-/** Keeps a value for the next visit. Where the browser stores nothing, it lasts as long as the page. */
+/** Writes a JSON value to local storage. Does nothing if storage is unavailable. */
 export function writeStored(key: string, value: unknown): void {
   try {
     localStorage.setItem(key, JSON.stringify(value));
   } catch {
-    // The page works without.
+    // Persistence is optional, so storage errors are ignored.
   }
 }
 
-/** ms between two changes that are shown: some 20 a second look like all of them. */
+/** Minimum interval between change notifications, in milliseconds. Twenty updates per second appear continuous. */
 const INTERVAL = 50;
 
-/** Says that something has changed, for components that show it: however fast changes come, they draw only so often. */
+/** A throttled change notification that limits how often subscribed components re-render. */
 export class ChangeSignal {
   private readonly counter = signal(0);
   private isDue = false;
 
-  /** Grows with changes. */
+  /** A counter that is incremented after changes, at most once per throttle interval. */
   get version(): ReadonlySignal<number> {
     return this.counter;
   }
@@ -80,7 +98,7 @@ export class ChangeSignal {
   }
 }
 
-/** Resolves after so many ms. */
+/** Resolves after `ms` milliseconds. */
 export function wait(ms: number): Promise<void> {
   return new Promise((resolve) => void setTimeout(resolve, ms));
 }

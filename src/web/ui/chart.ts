@@ -1,4 +1,5 @@
-// Scales and paths for the live charts of the web UI. Reports use Observable Plot, which is too large for the UI bundle.
+// Scales and paths for the live charts of the web UI. Reports use Observable Plot, which is too large for the UI
+// bundle.
 import { formatCoordinate } from '../../testbed/report/format.js';
 
 /** A linear mapping from values to pixels. */

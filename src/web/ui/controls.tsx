@@ -1,19 +1,22 @@
+// Shared UI components: buttons and forms that run asynchronous commands, input fields, tables and the connection
+// banner.
+
 import { type ReadonlySignal, type Signal, useSignal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
 import { type ConnectionState, describeError } from '../api/api.js';
 import { ALL_NETWORKS } from '../route.js';
 
-/** Something that the user asked for, while it is done and after it failed. */
+/** The state of an asynchronous user action. */
 interface Command {
   readonly isRunning: ReadonlySignal<boolean>;
-  /** Why the last one failed; empty: it did not. */
+  /** Error message from the last run, or an empty string if that run did not fail. */
   readonly error: ReadonlySignal<string>;
-  /** Does it, one at a time. Resolves with whether it succeeded. */
+  /** Runs an action unless another is in progress. Resolves to true if the action ran and succeeded. */
   run(act: () => Promise<unknown>): Promise<boolean>;
 }
 
-/** For a component that sends commands and shows their errors where they happen. */
+/** Returns a `Command` with which a component can run actions and display their errors inline. */
 export function useCommand(): Command {
   const [isRunning, error] = [useSignal(false), useSignal('')];
   const command = useRef<Command | undefined>(undefined);
@@ -38,7 +41,7 @@ export function useCommand(): Command {
   return command.current;
 }
 
-/** Why a command failed, read out by screen readers. */
+/** Displays a command's error, if any, as an alert for screen readers. */
 export function Failure({ of: { error } }: { readonly of: Pick<Command, 'error'> }) {
   return error.value === '' ? null : (
     <p class="failure" role="alert">
@@ -51,15 +54,15 @@ interface CommandButtonProps {
   readonly children: ComponentChildren;
   readonly onCommand: () => Promise<unknown>;
   readonly disabled?: boolean;
-  /** Whether quick presses count one by one, as for steps; else a double click is one. */
+  /** Whether each click of a rapid sequence runs the command. By default, a double-click counts as one click. */
   readonly isRepeatable?: boolean;
-  /** Says more than the label. */
+  /** Tooltip text. */
   readonly title?: string;
 }
 
 /**
- * A button that does something on the server. While it does, a press does nothing, and the button keeps the focus of the keyboard; if it fails, the reason
- * stands beside it.
+ * Button that runs an asynchronous command and displays any error next to itself. While the command is running, the
+ * button ignores clicks but keeps the keyboard focus.
  */
 export function CommandButton({
   children,
@@ -87,17 +90,17 @@ export function CommandButton({
 }
 
 interface CommandFormProps {
-  /** How its fields stand: in a grid, or in a line with the button. */
+  /** CSS class that arranges the fields either in a grid or in one row with the button. */
   readonly class: 'fields' | 'line' | 'send';
-  /** Of its button. */
+  /** Label of the submit button. */
   readonly label: string;
   readonly disabled?: boolean;
   readonly onCommand: () => Promise<unknown>;
-  /** The fields. */
+  /** The form's input fields. */
   readonly children: ComponentChildren;
 }
 
-/** A form that does something on the server when it is sent. If that fails, the reason stands in it. */
+/** Form that runs an asynchronous command on submit and displays any error inline. */
 export function CommandForm({ class: look, label, disabled = false, onCommand, children }: CommandFormProps) {
   const command = useCommand();
   return (
@@ -118,21 +121,22 @@ export function CommandForm({ class: look, label, disabled = false, onCommand, c
 }
 
 interface QuestionProps {
-  /** What is asked before. */
+  /** The confirmation prompt. */
   readonly question: string;
-  /** The answer that does it. */
+  /** Label of the button that confirms the action. */
   readonly answer: string;
   readonly onCommand: () => Promise<unknown>;
-  /** The label of the button. */
+  /** Label of the button that opens the prompt. */
   readonly children: ComponentChildren;
 }
 
-/** A button for what cannot be undone: it asks first. */
+/** Button that asks for confirmation before running an irreversible command. */
 export function Question({ question, answer, onCommand, children }: QuestionProps) {
   const isAsked = useSignal(false);
   const place = useRef<HTMLSpanElement>(null);
   const wasAsked = useRef(false);
-  // The button that was pressed has made room for others: the keyboard goes on there, with the answer that does no harm while Enter is held.
+  // The clicked button has been replaced, so move the focus to the last new button. In the prompt, that is Cancel,
+  // which is harmless if the user is still holding Enter.
   useEffect(() => {
     if (isAsked.value !== wasAsked.current) place.current?.querySelector<HTMLElement>('button:last-of-type')?.focus();
     wasAsked.current = isAsked.value;
@@ -157,21 +161,23 @@ export function Question({ question, answer, onCommand, children }: QuestionProp
 }
 
 /**
- * A click that counts once when it is doubled. Many users double-click everything, and by the second click another button may stand under the pointer:
- * that which undoes the first, or the answer to a question.
+ * Wraps a click handler to ignore the second click of a double-click. By the second click, a different button may be
+ * under the pointer, such as one that undoes or confirms the action.
  */
 function singlePress(onPress: () => void): (event: MouseEvent) => void {
   return (event) => {
     if (event.detail > 1)
-      event.preventDefault(); // a form is not sent again
+      event.preventDefault(); // Prevent a second form submission.
     else onPress();
   };
 }
 
-/** ms for which the button says that it has copied. */
+/** Time for which the button displays "Copied", in milliseconds. */
 const THANKS = 1_500;
 
-/** Copies a text for the user. `what`: names it for screen readers, as `the address`. */
+/**
+ * Button that copies `text` to the clipboard. `what` describes the text for screen readers, for example "the address".
+ */
 export function CopyButton({ text, what }: { readonly text: string; readonly what: string }) {
   const isCopied = useSignal(false);
   useEffect(() => {
@@ -192,7 +198,7 @@ export function CopyButton({ text, what }: { readonly text: string; readonly wha
   );
 }
 
-/** Browsers have a clipboard only for pages of this machine or with encryption; elsewhere a selected text is copied as by hand. */
+/** Copies text to the clipboard. Falls back to `execCommand` because the Clipboard API requires a secure context. */
 async function copy(text: string): Promise<void> {
   if (navigator.clipboard !== undefined) return navigator.clipboard.writeText(text);
   const area = document.createElement('textarea');
@@ -205,16 +211,16 @@ async function copy(text: string): Promise<void> {
 
 interface TextFieldProps {
   readonly label: string;
-  /** What the user has written. */
+  /** The current value of the field. */
   readonly text: Signal<string>;
   readonly placeholder?: string;
   readonly required?: boolean;
-  /** A regular expression that the text must match; `title` says it in words. */
+  /** A regular expression that the value must match. `title` describes the format to the user. */
   readonly pattern?: string;
   readonly title?: string;
 }
 
-/** A line of text to write, with its label. */
+/** Single-line text input with a label. */
 export function TextField({ label, text, ...attributes }: TextFieldProps) {
   return (
     <label>
@@ -226,7 +232,7 @@ export function TextField({ label, text, ...attributes }: TextFieldProps) {
 
 interface NumberFieldProps {
   readonly label: string;
-  /** As it was typed. */
+  /** The unparsed text in the field. */
   readonly value: string;
   readonly min: number;
   readonly max?: number;
@@ -235,7 +241,7 @@ interface NumberFieldProps {
   readonly onValue: (value: string) => void;
 }
 
-/** A number to type. The browser refuses what is none. */
+/** Numeric input with a label. The browser validates the value. */
 export function NumberField({ label, value, onValue, ...bounds }: NumberFieldProps) {
   return (
     <label>
@@ -246,12 +252,12 @@ export function NumberField({ label, value, onValue, ...bounds }: NumberFieldPro
 }
 
 interface SearchFieldProps {
-  /** For screen readers: what it finds. */
+  /** Accessible label that describes what the field filters. */
   readonly label: string;
   readonly text: Signal<string>;
 }
 
-/** A field that leaves only those entries of a list that have a text in them. */
+/** Search input for filtering a list. */
 export function SearchField({ label, text }: SearchFieldProps) {
   return (
     <input
@@ -264,19 +270,21 @@ export function SearchField({ label, text }: SearchFieldProps) {
   );
 }
 
-/** Whether an entry has the text that is looked for, in capitals or not. */
+/** Reports whether a list entry contains the filter text, ignoring case. */
 export function isFound(entry: string, text: string): boolean {
   return entry.toLowerCase().includes(text.trim().toLowerCase());
 }
 
 interface DetailsProps {
   readonly title: ComponentChildren;
-  /** At first. */
+  /** Whether the section is initially expanded. */
   readonly isOpen?: boolean;
   readonly children: ComponentChildren;
 }
 
-/** A part of the page that works, and asks the server, only while it is open. */
+/**
+ * Collapsible section that mounts its children only while expanded, so that collapsed panels do not poll the server.
+ */
 export function Details({ title, isOpen = false, children }: DetailsProps) {
   const isShown = useSignal(isOpen);
   return (
@@ -289,17 +297,17 @@ export function Details({ title, isOpen = false, children }: DetailsProps) {
 
 interface TableProps {
   readonly caption?: string;
-  /** Headings of the columns. */
+  /** The column headings. */
   readonly columns: readonly string[];
-  /** Whether another column follows, with what can be done to a row. */
+  /** Whether to append a column for row actions. */
   readonly hasActions?: boolean;
-  /** Rows that are left out. */
+  /** Number of omitted rows, which is reported below the table. */
   readonly more?: number;
-  /** The rows. */
+  /** The table rows. */
   readonly children: ComponentChildren;
 }
 
-/** Rows below headings; where they are too wide for their place, they scroll there. */
+/** Table with column headings that scrolls horizontally if it is wider than its container. */
 export function Table({ caption, columns, hasActions = false, more = 0, children }: TableProps) {
   return (
     <div class="wide">
@@ -327,14 +335,14 @@ export function Table({ caption, columns, hasActions = false, more = 0, children
 }
 
 interface MoreButtonProps {
-  /** Entries that are shown: the button adds some. */
+  /** Number of entries currently displayed. Each click increases this value by `step`. */
   readonly length: Signal<number>;
-  /** Entries that there are, or some more than are shown. */
+  /** Total number of entries. Any value greater than `length` is sufficient if more entries exist. */
   readonly total: number;
   readonly step: number;
 }
 
-/** Lengthens a list that is shown in part. */
+/** "Show more" button for a partially displayed list. */
 export function MoreButton({ length, total, step }: MoreButtonProps) {
   return total <= length.value ? null : (
     <button type="button" onClick={() => (length.value += step)}>
@@ -343,7 +351,7 @@ export function MoreButton({ length, total, step }: MoreButtonProps) {
   );
 }
 
-/** Shapes on a square of 16 by 16. */
+/** SVG path data for the icons, on a 16 by 16 grid. */
 const SHAPES = {
   play: 'M4 2l9 6-9 6z',
   pause: 'M4 2h3v12H4zM9 2h3v12H9z',
@@ -351,7 +359,7 @@ const SHAPES = {
   forward: 'M11 2h2v12h-2zM3 2l7 6-7 6z',
 } as const;
 
-/** A small picture on a button, which needs a label besides. */
+/** Decorative icon for a button. The button needs its own accessible label. */
 export function Icon({ shape }: { readonly shape: keyof typeof SHAPES }) {
   return (
     <svg class="icon" viewBox="0 0 16 16" width="14" height="14" fill="currentColor" aria-hidden="true">
@@ -362,11 +370,11 @@ export function Icon({ shape }: { readonly shape: keyof typeof SHAPES }) {
 
 interface ConnectionBannerProps {
   readonly of: { readonly state: ReadonlySignal<ConnectionState> };
-  /** Whether the server has networks: one that is a single node has no list of them. */
+  /** Whether to link to the network list. False for a standalone node. */
   readonly hasNetworks?: boolean;
 }
 
-/** Says when the connection is lost, and when there is nothing to connect to. */
+/** Banner that is displayed while the UI is connecting, reconnecting or disconnected. */
 export function ConnectionBanner({ of: { state }, hasNetworks = true }: ConnectionBannerProps) {
   const now = state.value;
   if (now.kind === 'live') return null;

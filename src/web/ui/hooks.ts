@@ -1,20 +1,30 @@
+// Shared Preact hooks for polling, throttling, animation frames, the document title, scroll anchoring and file drops.
+
 import { effect, type ReadonlySignal, useSignal } from '@preact/signals';
 import { useCallback, useEffect, useLayoutEffect, useRef } from 'preact/hooks';
 import { describeError, isLost } from '../api/api.js';
 import { isPageSeen } from '../route.js';
 import { readableText } from './text.js';
 
-/** What the server answered last, asked for again and again. */
+/** The latest result of a periodically repeated request. */
 interface Poll<T> {
-  /** Undefined until the first answer. */
+  /** The latest response, or undefined until the first response arrives. */
   readonly answer: ReadonlySignal<T | undefined>;
-  /** Why the last question was refused; empty: it was not, or nobody answered at all, which the view shows for all its parts. */
+  /**
+   * Error message if the latest request failed, or an empty string. Connection errors are omitted because the
+   * connection banner reports them.
+   */
   readonly error: ReadonlySignal<string>;
-  /** Asks at once, e.g. after a command. */
+  /** Sends a request immediately, for example after a command. */
   refresh(): void;
 }
 
-/** Asks `period` ms after each answer while the component is there and the page is seen. A change of `subject` begins anew. */
+/**
+ * Polls the server while the component is mounted and the tab is visible.
+ *
+ * @param period Delay between a response and the next request, in milliseconds.
+ * @param subject Identifies what is being polled. Polling restarts when this value changes.
+ */
 export function usePoll<T>(ask: (signal: AbortSignal) => Promise<T>, period: number, subject: unknown): Poll<T> {
   const [answer, error] = [useSignal<T | undefined>(undefined), useSignal('')];
   const latestAsk = useRef(ask);
@@ -46,7 +56,10 @@ async function repeat(act: () => Promise<void>, period: number, stop: AbortSigna
   }
 }
 
-/** The value of a signal, read at most every `period` ms: for what is costly to draw, or changes too quickly to be read. */
+/**
+ * Returns a signal's value, updated at most every `period` milliseconds. Use this for values that are expensive to
+ * render or change too quickly to read.
+ */
 export function useSampled<T>(source: ReadonlySignal<T>, period: number): T {
   const sample = useSignal(source.peek());
   useEffect(() => {
@@ -66,7 +79,7 @@ export function useSampled<T>(source: ReadonlySignal<T>, period: number): T {
   return sample.value;
 }
 
-/** Calls `onFrame` with the ms since the call before, whenever the browser draws. */
+/** Calls `onFrame` on every animation frame with the time since the previous frame, in milliseconds. */
 export function useFrames(onFrame: (elapsed: number) => void): void {
   useEffect(() => {
     let last = performance.now();
@@ -82,7 +95,7 @@ export function useFrames(onFrame: (elapsed: number) => void): void {
 
 const PROGRAM = 'Peerster';
 
-/** Names what is shown in the browser's tab. */
+/** Sets the document title while the component is mounted. */
 export function useTitle(...parts: readonly string[]): void {
   const title = readableText([...parts.filter(Boolean), PROGRAM].join(' · '));
   useEffect(() => {
@@ -91,7 +104,7 @@ export function useTitle(...parts: readonly string[]): void {
   }, [title]);
 }
 
-/** Pixels from the end that still count as the end. */
+/** Maximum distance from the bottom at which a list counts as scrolled to the end, in pixels. */
 const TOLERANCE = 24;
 
 interface ScrollPlace<T extends HTMLElement> {
@@ -101,8 +114,10 @@ interface ScrollPlace<T extends HTMLElement> {
 }
 
 /**
- * The place of the reader in a list that grows at both ends: at its end he sees what comes; elsewhere what he reads stays where it is. To be called
- * in the component that draws the list. `onEnd`: whether he is at the end now.
+ * Anchors the scroll position of a list that grows at both ends. A list that is scrolled to the end stays at the end.
+ * Otherwise, the first visible item stays in place. Call this hook in the component that renders the list.
+ *
+ * @param onEnd Called after scrolling, with true if the list is at the end.
  */
 export function useScrollPlace<T extends HTMLElement>(onEnd: (isAtEnd: boolean) => void): ScrollPlace<T> {
   const ref = useRef<T>(null);
@@ -135,7 +150,7 @@ export function useScrollPlace<T extends HTMLElement>(onEnd: (isAtEnd: boolean) 
   return { ref, onScroll, toEnd };
 }
 
-/** The first entry that is in view. */
+/** Returns the first list item that is at least partially visible. */
 function firstSeen(list: HTMLElement): HTMLElement | undefined {
   return [...list.querySelectorAll<HTMLElement>('li')].find(
     ({ offsetTop, offsetHeight }) => offsetTop + offsetHeight > list.scrollTop,
@@ -143,13 +158,17 @@ function firstSeen(list: HTMLElement): HTMLElement | undefined {
 }
 
 interface FileDrop<T extends HTMLElement> {
-  /** The element that takes files. */
+  /** Ref to attach to the drop target. */
   readonly ref: { current: T | null };
-  /** Whether files are held over it. */
+  /** Whether files are being dragged over the drop target. */
   readonly isOver: ReadonlySignal<boolean>;
 }
 
-/** Takes files that are dropped on an element. `onDrop`: with the number of directories among them, which browsers do not read as files. */
+/**
+ * Makes an element a drop target for files.
+ *
+ * @param onDrop Called with the dropped files and the number of dropped directories, which are skipped.
+ */
 export function useFileDrop<T extends HTMLElement>(
   onDrop: (files: readonly File[], directories: number) => void,
 ): FileDrop<T> {
@@ -162,7 +181,7 @@ export function useFileDrop<T extends HTMLElement>(
     const listen = (kind: 'dragover' | 'dragleave' | 'drop', act: (event: DragEvent) => void): void =>
       ref.current?.addEventListener(kind, act, { signal: listening.signal });
     listen('dragover', (event) => {
-      event.preventDefault(); // which allows the drop
+      event.preventDefault(); // Preventing the default action marks the element as a valid drop target.
       isOver.value = true;
     });
     listen('dragleave', () => (isOver.value = false));
@@ -179,7 +198,10 @@ export function useFileDrop<T extends HTMLElement>(
   return { ref, isOver };
 }
 
-/** Whether the element that has the focus needs the key itself: all keys to write, the space bar to press a button. */
+/**
+ * Reports whether the focused element handles a key itself. Text fields handle all keys, and buttons handle the space
+ * bar.
+ */
 export function isKeyTaken({ target, key }: KeyboardEvent): boolean {
   if (!(target instanceof Element)) return false;
   const writes = 'textarea, select, dialog *, input:not([type=range], [type=checkbox], [type=radio])';

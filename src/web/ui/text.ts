@@ -1,15 +1,17 @@
+// Text formatting for the web UI: times, truncation, and escaping of invisible characters in untrusted text.
+
 import { type Timestamp, timestampDate } from '@bufbuild/protobuf/wkt';
 import { options, type VNode } from 'preact';
 import { escapeCharacter, escapeName } from '../../core/protocol/names.js';
 
-/** A time of a network, ms, for people: `3.25 s`, `2:05.3 min`. */
+/** Formats a network time given in milliseconds, for example as `3.25 s` or `2:05.3 min`. */
 export function formatTime(ms: number): string {
   if (ms < 60_000) return `${(ms / 1_000).toFixed(2)} s`;
   const minutes = Math.floor(ms / 60_000);
   return `${minutes}:${((ms - minutes * 60_000) / 1_000).toFixed(1).padStart(4, '0')} min`;
 }
 
-/** Every network in virtual time begins then. A real clock shows no time so near to it. */
+/** Timestamp at which virtual time starts. Timestamps before `VIRTUAL_TIME_END_MS` are assumed to be virtual. */
 const VIRTUAL_BEGINNING = Date.UTC(2000, 0, 1);
 const VIRTUAL_END = Date.UTC(2015, 0, 1);
 
@@ -20,14 +22,20 @@ const TIME_UNITS = [
   { name: 'second', ms: 1_000 },
 ] as const;
 
-/** When something was: the time of the day, with the date before today; in virtual time that of the network. */
+/**
+ * Formats a timestamp as a time of day, adding the date if it is not today. Virtual timestamps are formatted as network
+ * time.
+ */
 export function formatMoment(time: Timestamp, now = new Date()): string {
   const date = timestampDate(time);
   if (isVirtual(date)) return formatVirtual(date);
   return date.toDateString() === now.toDateString() ? date.toLocaleTimeString() : date.toLocaleString();
 }
 
-/** How long ago it was, as `3 minutes ago`; in virtual time when it was, as `at 3.25 s`. */
+/**
+ * Formats a timestamp as an age, such as `3 minutes ago`. Virtual timestamps are formatted as network time, such as
+ * `at 3.25 s`.
+ */
 export function formatAge(time: Timestamp, now = Date.now()): string {
   const date = timestampDate(time);
   if (isVirtual(date)) return `at ${formatVirtual(date)}`;
@@ -46,33 +54,36 @@ function formatVirtual(date: Date): string {
   return formatTime(date.getTime() - VIRTUAL_BEGINNING);
 }
 
-/** A text with its end left out where it has more than so many characters. */
+/** Truncates a string to `maxLength` code points and appends an ellipsis if anything was removed. */
 export function shorten(text: string, most: number): string {
-  const characters = Array.from(text.slice(0, 2 * most + 2)); // a character has at most two units
+  const characters = Array.from(text.slice(0, 2 * most + 2)); // A code point occupies at most two UTF-16 code units.
   return characters.length > most ? `${characters.slice(0, most).join('')}…` : text;
 }
 
 /**
- * Characters that change a text unseen: control characters other than those of lines and tabs, those that turn the direction of what stands beside
- * them, and those without any width. Joiners and marks that scripts and emojis need are none.
+ * Matches invisible characters that can disguise text: control characters other than line breaks and tabs,
+ * bidirectional overrides, and zero-width characters. Joiners and marks that scripts and emoji need are excluded.
  */
 const HIDDEN =
   /[\0-\x08\v\f\x0e-\x1f\x7f-\x9f\xad\u115f\u1160\u180e\u200b\u2028-\u202e\u2060-\u206f\u3164\ufeff\uffa0\ufff9-\ufffb]/g;
 
-/** The text of a stranger as a reader must see it: what would change it unseen is written out, as `\u202e`. */
+/** Replaces invisible characters in untrusted text with escape sequences such as `\u202e`. */
 export function readableText(text: string): string {
   return text.replace(HIDDEN, escapeCharacter);
 }
 
-/** Attributes that people read. */
+/** HTML attributes whose values are displayed or read aloud to the user. */
 const READ = ['title', 'placeholder', 'aria-label', 'aria-valuetext'] as const;
 
-/** A piece of the page before it is drawn; Preact gives texts no type. */
+/** A Preact virtual node. Text nodes have a null type and store their text in `props`. */
 type Piece = VNode<Record<string, unknown>> | { readonly type: null; props: unknown };
 
 /**
- * Makes every text of the page readable, wherever it stands: names of nodes and files, messages and errors come from strangers, and one place cannot be
- * forgotten. A `bdi` has a name, which may look like another one also by its letters. What users write in fields stays as it is. To be called before the page is drawn.
+ * Installs a Preact hook that escapes invisible characters in all rendered text. Call this before the first render.
+ *
+ * Node names, file names, messages and errors are untrusted, and a global hook ensures that no component forgets to
+ * escape them. The contents of `bdi` elements are names, in which look-alike letters are also escaped. The values of
+ * input fields are not changed.
  */
 export function makeTextsReadable(): void {
   const before = options.vnode?.bind(options);

@@ -1,3 +1,5 @@
+// Runs each lesson to completion against a real server with an emulated network, without a browser.
+
 import { readFileSync } from 'node:fs';
 import { createGrpcTransport } from '@connectrpc/connect-node';
 import { signal } from '@preact/signals';
@@ -10,23 +12,23 @@ import { NetworkModel } from '../../../src/web/network/model/network-model.js';
 import type { KnownTexts } from '../../../src/web/network/session.js';
 import { startTestServer } from '../../testbed/server/test-server.js';
 
-test('a network shows by its name which lesson it belongs to', () => {
+test('parseLessonName extracts the lesson and the seed from a network name', () => {
   for (const lesson of LESSONS) expect(lessonOf(nameLesson(lesson, 7))).toEqual({ lesson, seed: 7 });
   expect(lessonOf('lesson-cut')?.seed).toBeUndefined();
   expect(['net1', 'lesson-cuts-7', 'my-lesson-cut-7', 'lesson-cut-7-8'].filter(lessonOf)).toEqual([]);
 });
 
-test('the page for teachers has a section for each lesson, in their order', () => {
+test('docs/lessons.md has one section for each lesson, in order', () => {
   const page = readFileSync(new URL('../../../docs/lessons.md', import.meta.url), 'utf8');
   const headings = [...page.matchAll(/^### \d\. (.*)$/gm)].map(([, heading]) => heading);
   expect(headings).toEqual(LESSONS.map(({ title }) => title));
 });
 
-/** ms of the network's time between two looks at it. */
+/** Network time between checks of the lesson's state, in milliseconds. */
 const LOOK = 500;
 const SEED = 1;
 
-/** A lesson in a real network in virtual time. What it knows of the network is what the page knows. */
+/** Drives a lesson in an emulated network and updates a `NetworkModel` as the web UI would. */
 class LessonPlayer {
   readonly model = new NetworkModel();
   readonly texts = signal<KnownTexts | undefined>(undefined);
@@ -46,7 +48,7 @@ class LessonPlayer {
     const { address } = await startTestServer();
     const player = new LessonPlayer(new Api(createGrpcTransport({ baseUrl: `http://${address}` }), undefined), lesson);
     await openLesson(player.api, lesson, SEED);
-    await player.pass(1); // what is planned for the beginning has happened, and events are kept
+    await player.pass(1); // Run the actions scheduled at time 0 and start retaining events.
     if (lesson.past !== undefined) await player.pass(lesson.past);
     return player;
   }
@@ -55,10 +57,10 @@ class LessonPlayer {
 
   chooseRumor(): void {}
 
-  /** Lets time pass until the story says something. */
+  /** Advances the network until the lesson's caption contains the given text. */
   async until(words: string): Promise<void> {
     for (let waited = 0; !this.story.words.includes(words); waited += LOOK) {
-      if (waited > 10_000) throw new Error(`it says "${this.story.words}", never "${words}"`);
+      if (waited > 10_000) throw new Error(`expected the caption to contain "${words}", got "${this.story.words}"`);
       await this.pass(LOOK);
     }
   }
@@ -83,12 +85,12 @@ class LessonPlayer {
       if (item.value.events.length === 0) break;
     }
     model.setPresent(present);
-    model.pass(2_000); // the picture has come as far, too
+    model.pass(2_000); // Let playback catch up with the network.
     this.story.look();
   }
 }
 
-test('a rumor reaches everybody, also beside a cut link', async () => {
+test('the introductory lesson advances as rumors spread and a link is cut and healed', async () => {
   const player = await LessonPlayer.start(HELLO);
   const { api, name: network } = player;
   const selection = { senders: { names: ['n1'] }, receivers: { names: ['n2'] } };
@@ -105,10 +107,10 @@ test('a rumor reaches everybody, also beside a cut link', async () => {
   expect(player.story.isAtEnd).toBe(true);
 });
 
-test('chance alone leaves some out', async () => {
+test('the random spreading lesson reports that the rumor missed some nodes', async () => {
   const player = await LessonPlayer.start(LESSONS[0] as Lesson);
   await player.answer('All 20');
-  player.model.isWatched = false; // as after a look at another tab
+  player.model.isWatched = false; // Simulate a hidden tab.
   await player.pass(10_000);
   expect(player.story.isAtEnd).toBe(false);
   player.model.isWatched = true;
@@ -116,7 +118,7 @@ test('chance alone leaves some out', async () => {
   expect(player.story.words).toMatch(/1\d of 20 nodes and stopped/);
 });
 
-test('what one side of a cut has said comes to the other side once it is healed', async () => {
+test('the partition lesson ends when the rumor crosses the healed partition', async () => {
   const player = await LessonPlayer.start(LESSONS[1] as Lesson);
   await player.answer('Only the west');
   await player.until('Only the west has the rumor');
@@ -126,14 +128,14 @@ test('what one side of a cut has said comes to the other side once it is healed'
   await player.until('Your answer: No. The rumor reached every node');
 });
 
-test('a lost memory is given back', async () => {
+test('the recovery lesson ends when the restarted node gets its message back', async () => {
   const player = await LessonPlayer.start(LESSONS[2] as Lesson);
   await player.until('What will she recover after she restarts?');
   await player.answer('Nothing');
   await player.until('Her neighbors sent her own message back');
 });
 
-test('the three results stand side by side, and no network is left of them', async () => {
+test('the traffic lesson compares three trials and deletes their networks', async () => {
   const player = await LessonPlayer.start(LESSONS[3] as Lesson);
   await player.until('How often should neighbors compare?');
   const shown = player.model.rumors.newest[0]?.countHolders(player.model.changes.states, player.model.now);
@@ -145,7 +147,7 @@ test('the three results stand side by side, and no network is left of them', asy
   await expect(player.api.networks.getNetwork({ network: 'net1' })).rejects.toThrow('no network exists yet');
 });
 
-test('the node from which on another text is held is the one that lies', async () => {
+test('the lying node lesson ends when the user selects the node that alters messages', async () => {
   const player = await LessonPlayer.start(LESSONS[4] as Lesson);
   await player.story.findLies();
   const { rumor, isTrue } = player.texts.value as KnownTexts;

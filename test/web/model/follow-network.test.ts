@@ -1,3 +1,5 @@
+// Tests `NetworkWatcher` against a fake server that can disconnect, hang, discard events and replace its network.
+
 import type { MessageInitShape } from '@bufbuild/protobuf';
 import { Code, ConnectError, createRouterTransport, type ServiceImpl } from '@connectrpc/connect';
 import { signal } from '@preact/signals';
@@ -21,9 +23,9 @@ import { PACKET_FIELDS } from '../../../src/web/network/model/packet-history.js'
 type Event = MessageInitShape<typeof NetworkEventSchema>;
 type Response = MessageInitShape<typeof WatchNetworkResponseSchema>;
 
-/** Events in a response. */
+/** Maximum number of events per response. */
 const BATCH = 3;
-/** Nodes and links in one. */
+/** Maximum number of nodes or links per response. */
 const LISTED = 2;
 
 function pageAt<T>(items: readonly T[], pageToken: string): T[] {
@@ -35,31 +37,31 @@ function tokenAfter(items: readonly unknown[], pageToken: string): string {
   return next < items.length ? String(next) : '';
 }
 
-/** A network whose events a test writes, one a ms. */
+/** A fake network whose events are added by the test, one per millisecond. */
 export class FakeNetwork {
   readonly events: Event[] = [];
-  /** The number of the oldest event that is kept. */
+  /** Index of the oldest retained event. */
   oldest = 0;
   nodes: MessageInitShape<typeof NetworkNodeSchema>[] = [];
   links: MessageInitShape<typeof NetworkLinkSchema>[] = [];
 
   constructor(readonly incarnation: string) {}
 
-  /** Lets something happen. */
+  /** Appends an event to the network's log. */
   add(node: string, what: Event['payload']): void {
     const position = this.events.length;
     this.events.push({ offset: BigInt(position + 1), time: toDuration(position), node, payload: what as never });
   }
 }
 
-/** A server with the network `net`, as the page sees it: it can lose the network, its connections, and its speech. */
+/** A fake server that hosts the network `net`. Tests can delete the network, drop connections or make calls hang. */
 export class FakeServer {
   network: FakeNetwork | undefined = new FakeNetwork('first');
-  /** Whether calls reach it. */
+  /** If false, all calls fail with UNAVAILABLE. */
   isReachable = true;
-  /** Whether it answers. */
+  /** If true, all calls hang. */
   isSilent = false;
-  /** Watches that were begun. */
+  /** Number of WatchNetwork calls received. */
   watches = 0;
   private wake: () => void = () => {};
   private changed = this.renew();
@@ -69,7 +71,7 @@ export class FakeServer {
     undefined,
   );
 
-  /** To be called when something was changed, for the watches. */
+  /** Wakes up pending calls. Call this after changing the server's state. */
   notify(): void {
     const { wake } = this;
     this.changed = this.renew();
@@ -147,7 +149,7 @@ export class FakeServer {
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
 
-/** A page that follows a server. */
+/** A `NetworkWatcher` and its model, connected to a fake server. */
 class Follower {
   readonly model = new NetworkModel();
   readonly isSeen = signal(true);
@@ -164,7 +166,7 @@ class Follower {
     return this.follower.state.value;
   }
 
-  /** The times of the datagrams that it knows, in their order: in a fake network those are the numbers of the events. */
+  /** Send times of the packets in the model. In a fake network, these equal the event indexes. */
   get datagrams(): number[] {
     const { data, end } = this.model.packets;
     return Array.from({ length: end }, (_, number) => data[number * PACKET_FIELDS + 2] as number);
@@ -200,8 +202,8 @@ function setReachable(server: FakeServer, isReachable: boolean): void {
   server.notify();
 }
 
-describe('a page that follows a network', () => {
-  test('knows each event once, however often its connection is lost', async () => {
+describe('NetworkWatcher', () => {
+  test('NetworkWatcher receives each event exactly once despite repeated disconnects', async () => {
     const steps = fc.array(fc.oneof(fc.constant('lose' as const), fc.nat(8)), { maxLength: 12 });
     await fc.assert(
       fc.asyncProperty(steps, async (script) => {
@@ -221,7 +223,7 @@ describe('a page that follows a network', () => {
     );
   });
 
-  test('shows that the connection is lost, and goes on when the server is there again', async () => {
+  test('NetworkWatcher reports a lost connection and reconnects when the server returns', async () => {
     const server = new FakeServer();
     await following(server, async (page) => {
       await page.settle();
@@ -235,7 +237,7 @@ describe('a page that follows a network', () => {
     });
   });
 
-  test('keeps no connection while it is hidden, and has missed nothing when it is seen again', async () => {
+  test('NetworkWatcher disconnects while the tab is hidden and catches up when it becomes visible', async () => {
     const server = new FakeServer();
     await following(server, async (page) => {
       send(server, 2);
@@ -252,7 +254,7 @@ describe('a page that follows a network', () => {
     });
   });
 
-  test('takes a server that does not answer any more for lost', async () => {
+  test('NetworkWatcher reports a lost connection if the server stops responding', async () => {
     const server = new FakeServer();
     await following(server, async (page) => {
       await page.settle();
@@ -266,7 +268,7 @@ describe('a page that follows a network', () => {
     });
   });
 
-  test('goes on after events that are no longer kept, and shows how many it missed', async () => {
+  test('NetworkWatcher continues after the server discards events and counts the missed events', async () => {
     const server = new FakeServer();
     const network = server.network as FakeNetwork;
     await following(server, async (page) => {
@@ -286,13 +288,13 @@ describe('a page that follows a network', () => {
       expect(page.datagrams).toEqual([5, 6, 7, 8, 9, 10, 11]);
       expect([0, 11].map((time) => page.model.changes.at(time).states)).toEqual([['up'], ['down']]);
       send(server, 5);
-      network.oldest = 15; // before the page has read the others
+      network.oldest = 15; // Discard events before the watcher has read them.
       await page.settle();
       expect([page.datagrams.slice(-2), page.model.missed.value]).toEqual([[15, 16], 3]);
     });
   });
 
-  test('shows that the network was deleted, and that another one has its name', async () => {
+  test('NetworkWatcher reports that the network was deleted and then replaced', async () => {
     const server = new FakeServer();
     await following(server, async (page) => {
       await page.settle();
@@ -307,7 +309,7 @@ describe('a page that follows a network', () => {
     });
   });
 
-  test('knows all nodes and links, however many the server lists at a time', async () => {
+  test('NetworkWatcher loads all pages of nodes and links', async () => {
     const server = new FakeServer();
     const names = Array.from({ length: 7 }, (_, node) => `n${node}`);
     Object.assign(server.network as FakeNetwork, {
@@ -321,7 +323,7 @@ describe('a page that follows a network', () => {
     });
   });
 
-  test('ends with the page', async () => {
+  test('NetworkWatcher stops when its signal is aborted', async () => {
     const page = new Follower(new FakeServer());
     await page.settle();
     expect(page.hasEnded).toBe(false);

@@ -1,3 +1,5 @@
+// Tests `ChangeHistory` against a simple reference model, and tests the `PacketHistory` ring buffer.
+
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import {
@@ -24,7 +26,7 @@ const NEXT: Readonly<Record<NodeState, Readonly<Partial<Record<NodeChange, NodeS
   down: { restarted: 'up', 'restarted-without-state': 'up', removed: 'removed' },
 };
 
-/** A network that only goes forward: the plain meaning of each change. */
+/** A reference model that only applies changes forward. */
 class Replay {
   private shape = {
     states: Array<NodeState>(NODES).fill('removed'),
@@ -36,7 +38,7 @@ class Replay {
     return structuredClone(this.shape);
   }
 
-  /** Does one of the changes that are possible now. */
+  /** Applies and returns a valid change, chosen by a random number. */
   step(at: number, dice: number): Change {
     const { states, links, faults } = this.shape;
     const [node, other] = [dice % NODES, (dice + 1) % NODES];
@@ -54,7 +56,7 @@ class Replay {
   }
 }
 
-/** Whether the key is in it afterward. */
+/** Adds or removes a key. Returns true if the set now contains the key. */
 function toggle(members: Set<string>, key: string): boolean {
   if (members.delete(key)) return false;
   members.add(key);
@@ -63,11 +65,11 @@ function toggle(members: Set<string>, key: string): boolean {
 
 interface Run {
   readonly changes: readonly Change[];
-  /** Before each change, and after the last. */
+  /** The snapshot before each change, followed by the final snapshot. */
   readonly shapes: readonly Shape[];
 }
 
-/** One change each 10 ms. */
+/** Generates random runs with one change every 10 ms. */
 const runs = fc.array(fc.nat(), { maxLength: 60 }).map((dice): Run => {
   const replay = new Replay();
   const shapes = [replay.copy()];
@@ -79,7 +81,7 @@ const runs = fc.array(fc.nat(), { maxLength: 60 }).map((dice): Run => {
   return { changes, shapes };
 });
 
-/** Compares every time at which something was known with the replay from the start. */
+/** Asserts that the history reconstructs each of the reference model's snapshots, except the excluded indexes. */
 function expectShapes(history: ChangeHistory, { shapes }: Run, except: (index: number) => boolean = () => false): void {
   for (const [index, { states, links, faults }] of shapes.entries()) {
     if (except(index)) continue;
@@ -92,8 +94,8 @@ function expectShapes(history: ChangeHistory, { shapes }: Run, except: (index: n
   }
 }
 
-describe('the shape at a time is that of a replay from the start', () => {
-  test('when every change was seen', () => {
+describe('ChangeHistory.at', () => {
+  test('ChangeHistory reconstructs every past snapshot from a complete change log', () => {
     fc.assert(
       fc.property(runs, (run) => {
         const history = new ChangeHistory();
@@ -103,7 +105,7 @@ describe('the shape at a time is that of a replay from the start', () => {
     );
   });
 
-  test('when the server described the present before its past came', () => {
+  test('ChangeHistory reconstructs past snapshots if the current snapshot arrives before older changes', () => {
     fc.assert(
       fc.property(runs, fc.nat(), (run, dice) => {
         const history = new ChangeHistory();
@@ -115,7 +117,7 @@ describe('the shape at a time is that of a replay from the start', () => {
     );
   });
 
-  test('before and after changes that were missed', () => {
+  test('ChangeHistory reconstructs the snapshots before and after a gap in the change log', () => {
     fc.assert(
       fc.property(runs, fc.nat(), fc.nat(), (run, one, other) => {
         const [first, end] = [one % run.shapes.length, other % run.shapes.length].toSorted((a, b) => a - b) as [
@@ -133,7 +135,7 @@ describe('the shape at a time is that of a replay from the start', () => {
   });
 });
 
-test('the present does not change when its past comes', () => {
+test('ChangeHistory does not apply changes that are older than the current snapshot', () => {
   const history = new ChangeHistory();
   history.setPresent(100, { states: ['up'], links: new Set(['0 1']), faults: new Set() });
   history.add({ kind: 'node', at: 10, node: 0, change: 'crashed' });
@@ -141,7 +143,7 @@ test('the present does not change when its past comes', () => {
   expect([history.states, history.links]).toEqual([['up'], new Set(['0 1'])]);
 });
 
-test('the newest changes are kept', () => {
+test('ChangeHistory retains only the newest 20,000 changes', () => {
   const history = new ChangeHistory();
   for (let at = 0; at < 50_000; at++) history.add({ kind: 'link', at, a: 0, b: 1, isUp: at % 2 === 0 });
   expect(history.changes.length).toBeLessThanOrEqual(20_000);
@@ -149,7 +151,7 @@ test('the newest changes are kept', () => {
   expect(history.at(49_997).links.size).toBe(0);
 });
 
-/** More than are kept. */
+/** A packet count that exceeds the capacity of the ring buffer. */
 const MANY = 300_000;
 
 const packet = (at: number, more: Partial<Packet> = {}): Packet => ({
@@ -162,7 +164,7 @@ const packet = (at: number, more: Partial<Packet> = {}): Packet => ({
   ...more,
 });
 
-/** The times of sending in some places. */
+/** Returns the send times of the packets in the given buffer ranges. */
 function timesIn({ data, epoch }: PacketHistory, ranges: readonly Range[]): number[] {
   return ranges.flatMap(({ first, count }) =>
     Array.from({ length: count }, (_, index) => (data[(first + index) * PACKET_FIELDS + 2] as number) + epoch),
@@ -175,12 +177,12 @@ function fill(count: number, period: number, more: Partial<Packet> = {}): Packet
   return history;
 }
 
-describe('the datagrams under way at a time', () => {
-  test('are found, with none that was sent later', () => {
+describe('PacketHistory.inFlight', () => {
+  test('inFlight returns the packets in transit and excludes packets sent later', () => {
     expect(timesIn(fill(100, 1), fill(100, 1).underWay(50, 0))).toEqual([40, 41, 42, 43, 44, 45, 46, 47, 48, 49]);
   });
 
-  test('are found where the ring begins anew between them', () => {
+  test('inFlight returns two ranges if the ring buffer wraps around', () => {
     const history = fill(MANY, 1);
     const [wrap] = [history.data.length / PACKET_FIELDS];
     const begin = Math.floor(MANY / wrap) * wrap;
@@ -190,17 +192,17 @@ describe('the datagrams under way at a time', () => {
     );
   });
 
-  test('are shown for the shortest time at least', () => {
+  test('inFlight includes zero-delay packets for the minimum display duration', () => {
     const history = fill(100, 1, { duration: 0 });
     expect(timesIn(history, history.underWay(50, 3))).toEqual([47, 48, 49]);
   });
 
-  test('are none before the oldest that is kept', () => {
+  test('inFlight returns nothing for a time before the oldest retained packet', () => {
     expect(fill(MANY, 1).underWay(1_000, 0)).toEqual([]);
   });
 });
 
-test('after a day the times of the last half hour are exact to half a ms', () => {
+test('PacketHistory keeps recent send times accurate to 0.5 ms after a day', () => {
   const period = 288;
   const history = fill(MANY, period);
   const late = history.end - 1_800_000 / period;
@@ -210,7 +212,7 @@ test('after a day the times of the last half hour are exact to half a ms', () =>
   expect(Math.max(...errors)).toBeLessThanOrEqual(0.5);
 });
 
-test('a lost datagram and its color are one number for the graphics card', () => {
+test("PacketHistory encodes a packet's color and loss flag in one number", () => {
   const history = new PacketHistory();
   history.add(packet(0, { color: 'file' }));
   history.add(packet(0, { color: 'file', isLost: true }));

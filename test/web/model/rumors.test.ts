@@ -1,3 +1,5 @@
+// Tests the web UI's rumor records and the coverage curves that are computed from them.
+
 import { create } from '@bufbuild/protobuf';
 import { describe, expect, test } from 'vitest';
 import {
@@ -13,7 +15,7 @@ import { coverageOf, describeCoverage } from '../../../src/web/network/spread-pa
 const [A, B, C, D] = [0, 1, 2, 3];
 const UP: readonly NodeState[] = ['up', 'up', 'up', 'up', 'down'];
 
-/** From A to B and C, from B to D; E lacks it. */
+/** Returns a rumor that spread from A to B and C, and from B to D. Node E does not have the rumor. */
 function spread(): RumorRecord {
   const rumor = new RumorRecord('A', 1);
   rumor.arrive(A, 1_000, -1);
@@ -23,14 +25,14 @@ function spread(): RumorRecord {
   return rumor;
 }
 
-describe('how far a rumor has come', () => {
-  test('is the number of nodes that are up and hold it, at any time', () => {
+describe('countHolders', () => {
+  test('countHolders counts the running nodes that have the rumor at a given time', () => {
     const rumor = spread();
     expect([999, 1_000, 1_019, 1_020, 1_040].map((at) => rumor.countHolders(UP, at))).toEqual([0, 1, 2, 3, 4]);
     expect(rumor.countHolders(['up', 'down', 'paused'])).toBe(1);
   });
 
-  test('does not count a node that has lost its memory, until it has the rumor again', () => {
+  test('countHolders excludes a node that lost its state until it receives the rumor again', () => {
     const rumor = spread();
     rumor.forget(B, 2_000);
     expect(rumor.countHolders(UP)).toBe(3);
@@ -45,7 +47,7 @@ describe('how far a rumor has come', () => {
     ]);
   });
 
-  test('does not count a node that was restarted without its memory', () => {
+  test('NetworkModel records that a node loses its rumors when it restarts without state', () => {
     const model = new NetworkModel();
     const happened = [
       { case: 'accepted' as const, value: { origin: 'A', id: 1 } },
@@ -56,7 +58,7 @@ describe('how far a rumor has come', () => {
     expect(model.rumors.newest.map((rumor) => rumor.isHeldBy(0))).toEqual([false]);
   });
 
-  test('is what the server counted where arrivals are not known', () => {
+  test("countHolders returns the server's replica count if the arrival times are unknown", () => {
     const [rumors, nodes] = [new RumorRecords(), new NodeTable()];
     const rumor = rumors.setSummary(toSummary('A', 1, { replicaCount: 7 }), nodes);
     rumors.accept(rumor, 1, 500, 0);
@@ -65,8 +67,8 @@ describe('how far a rumor has come', () => {
   });
 });
 
-describe('the rumors of a network', () => {
-  test('are listed by publication, whatever was heard first', () => {
+describe('RumorRecords', () => {
+  test('RumorRecords sorts rumors by publication time, regardless of the order of events', () => {
     const rumors = new RumorRecords();
     rumors.accept({ origin: 'B', id: 1 }, 1, 300, -1);
     rumors.accept({ origin: 'A', id: 1 }, 0, 100, -1);
@@ -75,7 +77,7 @@ describe('the rumors of a network', () => {
     expect([50, 100, 250].map((time) => rumors.newestAt(time)?.id)).toEqual([undefined, 1, 2]);
   });
 
-  test('are the newest so many, and the chosen one', () => {
+  test('RumorRecords evicts the oldest rumors but keeps the pinned rumor', () => {
     const rumors = new RumorRecords();
     rumors.kept = rumorKey('A', 1);
     for (let id = 1; id <= MOST_RUMORS + 10; id++) rumors.accept({ origin: 'A', id }, 0, id, -1);
@@ -84,7 +86,7 @@ describe('the rumors of a network', () => {
     expect(ids.slice(-2)).toEqual([12, 1]);
   });
 
-  test('keep a text that the server does not know any more', () => {
+  test("RumorRecords keeps a rumor's text if a later summary omits it", () => {
     const [rumors, nodes] = [new RumorRecords(), new NodeTable()];
     rumors.setSummary(toSummary('A', 1, { text: 'hello' }), nodes);
     expect(rumors.setSummary(toSummary('A', 1, {}), nodes).text).toBe('hello');
@@ -95,8 +97,8 @@ function toSummary(origin: string, id: number, more: { readonly replicaCount?: n
   return create(NetworkRumorSchema, { origin, id, node: origin, ...more });
 }
 
-describe('the coverage of a rumor', () => {
-  test('is the share of the nodes that are up, step by step', () => {
+describe('coverageOf and describeCoverage', () => {
+  test('coverageOf returns the fraction of running nodes reached at each arrival time', () => {
     expect(coverageOf(spread(), UP)).toEqual({
       nodes: 4,
       others: 1,
@@ -105,7 +107,7 @@ describe('the coverage of a rumor', () => {
     });
   });
 
-  test('stands beside its bound, which also has nodes that the rumor has not reached', () => {
+  test('the best-case coverage curve includes nodes that the rumor has not reached', () => {
     const rumor = spread();
     rumor.earliest = Float64Array.of(1_000, 1_005, 1_005, 1_010, 1_015);
     const coverage = coverageOf(rumor, ['up', 'up', 'up', 'up', 'up']);
@@ -116,7 +118,7 @@ describe('the coverage of a rumor', () => {
     );
   });
 
-  test('is described at any time, in the past too', () => {
+  test('describeCoverage handles times before publication and after full delivery', () => {
     const rumor = spread();
     rumor.earliest = Float64Array.of(1_000, 1_005, 1_005, 1_010);
     const coverage = coverageOf(rumor, UP);

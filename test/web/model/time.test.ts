@@ -1,3 +1,5 @@
+// Tests the playback clock and the event list of the network view.
+
 import { describe, expect, test } from 'vitest';
 import { describeHappening, happeningsAround, happeningsOf } from '../../../src/web/network/happenings.js';
 import { NetworkModel } from '../../../src/web/network/model/network-model.js';
@@ -5,7 +7,7 @@ import { Playback } from '../../../src/web/network/model/playback.js';
 
 const FRAME = 16;
 
-/** Lets real time pass frame by frame, and returns the shown time after each one. */
+/** Advances playback frame by frame and returns the displayed time after each frame. */
 function play(playback: Playback, ms: number): number[] {
   return Array.from({ length: Math.round(ms / FRAME) }, () => {
     playback.pass(FRAME);
@@ -17,8 +19,8 @@ function stepsOf(times: readonly number[]): number[] {
   return times.slice(1).map((time, at) => time - (times[at] as number));
 }
 
-describe('the shown time of a network', () => {
-  test('passes steadily between reports, also where nothing happens and the reports are late', () => {
+describe('Playback in live mode', () => {
+  test('live playback advances smoothly even if clock reports are delayed', () => {
     const playback = new Playback();
     const delays = [0, 90, 20, 140, 60, 0, 110, 30];
     const times = delays.flatMap((delay, second) => {
@@ -31,7 +33,7 @@ describe('the shown time of a network', () => {
     }
   });
 
-  test('is a little behind the network, so that events come before they are shown', () => {
+  test('live playback lags slightly behind the network so that events arrive before they are displayed', () => {
     const playback = new Playback();
     for (let now = 0; now < 5_000; now += 500) {
       playback.onTime(now, 1);
@@ -41,13 +43,13 @@ describe('the shown time of a network', () => {
     expect(playback.end - playback.shown.value).toBeLessThan(200);
   });
 
-  test('passes at the speed of the network', () => {
+  test('live playback advances at the speed of the network', () => {
     const playback = new Playback();
     playback.onTime(0, 10);
     expect(play(playback, 1_000).at(-1)).toBeGreaterThan(8_000);
   });
 
-  test('stands still where the network is not heard of any more, and goes on with it', () => {
+  test('live playback stops when clock reports stop and catches up when they resume', () => {
     const playback = new Playback();
     playback.onTime(1_000, 1);
     const silent = play(playback, 10_000);
@@ -56,7 +58,7 @@ describe('the shown time of a network', () => {
     expect(play(playback, 100).at(-1)).toBeGreaterThan(59_000);
   });
 
-  test('shows the last step of a network that stands still from its beginning to its end, however short it was', () => {
+  test("live playback animates a manual step over a fixed duration, regardless of the step's length", () => {
     for (const length of [10, 3_600_000]) {
       const playback = new Playback();
       playback.onTime(1_000, 0);
@@ -68,21 +70,21 @@ describe('the shown time of a network', () => {
     }
   });
 
-  test('begins with the present, not with the creation of the network', () => {
+  test("live playback starts at the network's current time", () => {
     const playback = new Playback();
     playback.onTime(100_000, 0);
     expect(playback.shown.value).toBe(100_000);
   });
 });
 
-describe('the past', () => {
+describe('Playback in replay mode', () => {
   function started(): Playback {
     const playback = new Playback();
     playback.onTime(10_000, 0);
     return playback;
   }
 
-  test('a time that is looked for is shown until the picture is let go on', () => {
+  test('seek pauses playback at the requested time until it is resumed', () => {
     const playback = started();
     playback.seek(4_000);
     play(playback, 500);
@@ -92,7 +94,7 @@ describe('the past', () => {
     expect(playback.shown.value).toBe(4_160);
   });
 
-  test('it passes at the chosen speed, and ends in the present', () => {
+  test('a replay advances at the chosen speed and switches to live mode when it catches up', () => {
     const playback = started();
     playback.playFrom(9_000, 0.5);
     play(playback, 160);
@@ -101,7 +103,7 @@ describe('the past', () => {
     expect([playback.isLive.value, playback.shown.value]).toEqual([true, 10_000]);
   });
 
-  test('a time after the present is the present, one before the beginning the beginning', () => {
+  test('seek clamps the time to the range from zero to the present', () => {
     const playback = started();
     playback.seek(-5);
     expect(playback.shown.value).toBe(0);
@@ -109,7 +111,7 @@ describe('the past', () => {
     expect([playback.isLive.value, playback.shown.value]).toEqual([true, 10_000]);
   });
 
-  test('a live picture that is stopped stays where it is while the network goes on', () => {
+  test('pausing live playback freezes the displayed time while the network advances', () => {
     const playback = started();
     playback.toggle();
     playback.onTime(20_000, 0);
@@ -118,7 +120,9 @@ describe('the past', () => {
   });
 });
 
-/** A publishes at 100 ms; n0 to n7 crash from 200 on, n0 comes back at 400; A publishes again at 1000. */
+/**
+ * Returns a model in which A publishes at 100 ms and 1000 ms, n0 to n7 crash from 200 ms, and n0 restarts at 400 ms.
+ */
 function played(): NetworkModel {
   const model = new NetworkModel();
   const nodes = Array.from({ length: 8 }, (_, node) => model.nodes.intern(`n${node}`));
@@ -129,7 +133,7 @@ function played(): NetworkModel {
   return model;
 }
 
-test('nodes are shown as they were at the time that is looked at', () => {
+test('renderedTopology returns the node states at the playback position', () => {
   const model = new NetworkModel();
   model.playback.onTime(1_000, 0);
   model.changes.add({ kind: 'node', at: 100, node: 0, change: 'added' });
@@ -140,8 +144,8 @@ test('nodes are shown as they were at the time that is looked at', () => {
   expect(model.drawnShape.states).toEqual(['down']);
 });
 
-describe('what happened to a network', () => {
-  test('is listed newest first, in sentences, and what came together is one event', () => {
+describe('event list', () => {
+  test('the event list is sorted newest first and groups similar changes that occur together', () => {
     const model = played();
     expect([...happeningsOf(model)].map((happening) => [happening.at, describeHappening(happening, model)])).toEqual([
       [1_000, 'A published message 2'],
@@ -151,14 +155,14 @@ describe('what happened to a network', () => {
     ]);
   });
 
-  test('a long message is quoted in part', () => {
+  test('describeEvent truncates long messages', () => {
     const model = played();
     for (const rumor of model.rumors.newest) rumor.text = 'word '.repeat(100);
     const [newest] = happeningsOf(model);
     expect(newest && describeHappening(newest, model)).toMatch(/^A published “word .{60,80}…”$/);
   });
 
-  test('links and faults are named by what they are', () => {
+  test('describeEvent describes link and fault changes', () => {
     const model = new NetworkModel();
     const [a, b] = [model.nodes.intern('A'), model.nodes.intern('B')];
     model.changes.add({ kind: 'link', at: 1, a, b, isUp: false });
@@ -169,7 +173,7 @@ describe('what happened to a network', () => {
     ]);
   });
 
-  test('its neighbors in time are found from any time, also from its own', () => {
+  test('adjacentEventTimes returns the nearest events strictly before and after a given time', () => {
     const model = played();
     expect(happeningsAround(model, 300)).toEqual({ before: 207, after: 400 });
     expect(happeningsAround(model, 400)).toEqual({ before: 207, after: 1_000 });

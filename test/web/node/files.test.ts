@@ -1,3 +1,5 @@
+// Tests the state behind the Files panel: table rows, uploads, downloads and searches.
+
 import { create, type MessageInitShape } from '@bufbuild/protobuf';
 import { Code, ConnectError } from '@connectrpc/connect';
 import { signal } from '@preact/signals';
@@ -28,7 +30,7 @@ import {
   Uploads,
 } from '../../../src/web/node/files.js';
 
-describe('the files of a node', () => {
+describe('file rows and search results', () => {
   function file(name: string, storedChunkCount: number, chunkCount: number): ApiFile {
     return create(NodeFileSchema, {
       name,
@@ -42,7 +44,7 @@ describe('the files of a node', () => {
     return { name, metahash: `hash of ${name}`, sources: [], state: signal({ kind: 'waiting' as const }) };
   }
 
-  test('the newest file comes first, each with its download, and downloads of which nothing has come before them', () => {
+  test('toFileRows lists new downloads first, followed by the files from newest to oldest', () => {
     const [partial, coming] = [download('partial'), download('coming')];
     const rows = toFileRows([file('whole', 2, 2), file('partial', 1, 2)], [coming, partial]);
     expect(rows.map((row) => [row.name, row.download, isComplete(row)])).toEqual([
@@ -62,7 +64,7 @@ describe('the files of a node', () => {
     });
   }
 
-  test('matches of one file are one result with all who have it; a newer match of a node replaces its older one', () => {
+  test("addMatch merges matches for the same file and keeps only each node's latest match", () => {
     const files = [match('bob', [1]), match('cid', [1, 2, 3]), match('bob', [1, 2])].reduce(
       addMatch,
       [] as readonly FoundFile[],
@@ -72,19 +74,19 @@ describe('the files of a node', () => {
     expect(describeHolders(files[0] as FoundFile)).toBe('complete on cid; 2 of 3 chunks on bob');
   });
 
-  test('a file is available if its holders have all of it together', () => {
+  test('isAvailable returns true only if every chunk exists on some node', () => {
     const [half] = addMatch([], match('bob', [1, 2]));
     const [whole] = addMatch([half as FoundFile], match('cid', [3]));
     expect([isAvailable(half as FoundFile), isAvailable(whole as FoundFile)]).toEqual([false, true]);
   });
 
-  test('keywords are separated by blanks and commas', () => {
+  test('parseKeywords splits a query at whitespace and commas', () => {
     expect(readKeywords(' holiday,photos  *.png,')).toEqual(['holiday', 'photos', '*.png']);
     expect(readKeywords(' , ')).toEqual([]);
   });
 });
 
-describe('uploads', () => {
+describe('Uploads', () => {
   type Send = FileTransfer['upload'];
 
   function uploadsWith(upload: Send): Uploads {
@@ -97,7 +99,7 @@ describe('uploads', () => {
 
   const NONE = new Set<string>();
 
-  test('files are shared one after another, and one that is refused stays with the reason', async () => {
+  test('Uploads sends files sequentially and keeps a rejected file in the list with its error', async () => {
     let running = 0;
     const uploads = uploadsWith(async ({ name }) => {
       expect(++running).toBe(1);
@@ -112,7 +114,7 @@ describe('uploads', () => {
     ]);
   });
 
-  test('a file that is too large is refused before anything is sent', () => {
+  test('Uploads rejects an oversized file without sending it', () => {
     const send = vi.fn<Send>();
     const huge = new File([], 'huge');
     Object.defineProperty(huge, 'size', { value: 3 * 1_024 ** 3 });
@@ -125,7 +127,7 @@ describe('uploads', () => {
     expect(send).not.toHaveBeenCalled();
   });
 
-  test('a file whose name is taken gets a free one: none is replaced', async () => {
+  test('Uploads renames a file whose name is already taken', async () => {
     const sent: string[] = [];
     const uploads = uploadsWith(async ({ name }) => void sent.push(name));
     uploads.add([new File(['a'], 'notes.txt'), new File(['b'], 'notes.txt')], new Set(['notes.txt']));
@@ -133,7 +135,7 @@ describe('uploads', () => {
     expect(sent).toEqual(['notes (2).txt', 'notes (3).txt']);
   });
 
-  test('an upload that is canceled ends, and the next one begins', async () => {
+  test('Uploads starts the next file after an upload is canceled', async () => {
     const sent: string[] = [];
     const uploads = uploadsWith(
       ({ name }, _to, _onProgress, signal) =>
@@ -157,14 +159,14 @@ describe('uploads', () => {
     ['README', 'README (2)'],
     ['.profile', '.profile (2)'],
     ['a.tar.gz', 'a.tar (2).gz'],
-  ])('%s is free as %s', (name, free) => {
+  ])('uniqueName maps %s to %s', (name, free) => {
     expect(freeName(name, new Set(['notes.txt', 'twice.txt', 'twice (2).txt', 'README', '.profile', 'a.tar.gz']))).toBe(
       free,
     );
   });
 });
 
-describe('downloads', () => {
+describe('Downloads', () => {
   type EventInit = NonNullable<
     Exclude<MessageInitShape<typeof DownloadFileResponseSchema>, DownloadFileResponse>['event']
   >;
@@ -205,14 +207,14 @@ describe('downloads', () => {
     return all.value.map(({ name, state }) => `${name} ${state.value.kind}`);
   }
 
-  /** A gate that opens once. */
+  /** Returns a promise together with the function that resolves it. */
   function gate(): { readonly opened: Promise<void>; readonly open: () => void } {
     let open = (): void => {};
     const opened = new Promise<void>((resolve) => (open = resolve));
     return { opened, open };
   }
 
-  test('all downloads start at once; the page follows one after another', async () => {
+  test('Downloads starts all downloads immediately but streams their progress one at a time', async () => {
     const first = gate();
     const { downloads, calls } = downloadsOf(async function* (name) {
       yield STARTED;
@@ -229,17 +231,17 @@ describe('downloads', () => {
     expect(calls).toEqual(['first', 'second', 'second']);
   });
 
-  test('a download that fails stays with the reason, and goes on when it is started again', async () => {
+  test('Downloads keeps a failed download in the list with its error and allows a retry', async () => {
     let isKnown = false;
     const { downloads } = downloadsOf(async function* () {
-      if (!isKnown) throw new ConnectError('nobody is known to have it: search for it first', Code.NotFound);
+      if (!isKnown) throw new ConnectError('no known source for this file', Code.NotFound);
       yield DONE;
     });
     downloads.start(order('notes'));
     await vi.advanceTimersByTimeAsync(0);
     expect(downloads.all.value[0]?.state.value).toEqual({
       kind: 'stopped',
-      why: 'nobody is known to have it: search for it first',
+      why: 'no known source for this file',
     });
     isKnown = true;
     downloads.start(order('notes'));
@@ -247,11 +249,11 @@ describe('downloads', () => {
     expect(downloads.all.value).toEqual([]);
   });
 
-  test('a download is followed again after a lost connection', async () => {
+  test('Downloads reattaches to a download after a lost connection', async () => {
     let attempts = 0;
     const { downloads } = downloadsOf(async function* () {
       yield STARTED;
-      if (++attempts === 1) throw new ConnectError('the server does not answer', Code.Unavailable);
+      if (++attempts === 1) throw new ConnectError('the server is not responding', Code.Unavailable);
       yield DONE;
     });
     downloads.start(order('notes'));
@@ -259,7 +261,7 @@ describe('downloads', () => {
     expect([attempts, downloads.all.value]).toEqual([2, []]);
   });
 
-  test('a download that waits can be canceled', async () => {
+  test('Downloads can cancel a waiting download', async () => {
     const { downloads, canceled } = downloadsOf(async function* (name, signal) {
       yield STARTED;
       if (name === 'first') await new Promise((resolve) => signal.addEventListener('abort', resolve));
@@ -270,7 +272,7 @@ describe('downloads', () => {
   });
 });
 
-describe('a search', () => {
+describe('FileSearch', () => {
   beforeEach(() => void vi.useFakeTimers());
   afterEach(() => void vi.useRealTimers());
 
@@ -288,7 +290,10 @@ describe('a search', () => {
     };
   }
 
-  /** A search whose calls are answered in turn. `ids`: which search each call asked for; 0: a new one. */
+  /**
+   * Creates a search with scripted responses for each call. `ids` records the requested search IDs, with 0 for a new
+   * search.
+   */
   function searchWith(calls: (readonly (EventInit | Error)[])[]): {
     readonly search: FileSearch;
     readonly ids: number[];
@@ -310,8 +315,8 @@ describe('a search', () => {
     return files.value.map(({ name }) => name);
   }
 
-  test('a search goes on after a lost connection, and shows each match once', async () => {
-    const lost = new ConnectError('the server does not answer', Code.Unavailable);
+  test('FileSearch resumes after a lost connection without duplicating matches', async () => {
+    const lost = new ConnectError('the server is not responding', Code.Unavailable);
     const { search, ids } = searchWith([
       [STARTED, found('a'), lost],
       [STARTED, found('a'), found('b'), ENDED],
@@ -322,7 +327,7 @@ describe('a search', () => {
     expect([search.end.value, ids, namesOf(search)]).toEqual(['finished', [0, 7], ['a', 'b']]);
   });
 
-  test('answers that come after the end are shown, too', async () => {
+  test('FileSearch includes results that arrive after the search has ended', async () => {
     const { search, ids } = searchWith([
       [STARTED, found('a'), ENDED],
       [STARTED, found('a'), found('late'), ENDED],
@@ -335,11 +340,11 @@ describe('a search', () => {
     ]);
   });
 
-  test('a search that is refused says why', async () => {
-    const { search } = searchWith([[new ConnectError('64 searches are going on', Code.ResourceExhausted)]]);
+  test('FileSearch reports the error if the node rejects the search', async () => {
+    const { search } = searchWith([[new ConnectError('too many active searches', Code.ResourceExhausted)]]);
     void search.run();
     await vi.advanceTimersByTimeAsync(0);
-    expect(search.end.value).toBe('failed: 64 searches are going on');
+    expect(search.end.value).toBe('failed: too many active searches');
     search.leave();
   });
 });

@@ -1,3 +1,5 @@
+// Tests the state behind the chat interface: conversations, read markers and the watch for new messages.
+
 import { create, type MessageInitShape } from '@bufbuild/protobuf';
 import { Code, ConnectError } from '@connectrpc/connect';
 import { signal } from '@preact/signals';
@@ -17,7 +19,10 @@ import {
 import { Conversation, Inbox, MessageFollower } from '../../../src/web/node/messages.js';
 import { stubStorage } from '../stub-storage.js';
 
-/** The log of the node `ann` with texts `text 0`, `text 1`, …: it answers ListMessages as a node does, from the newest backward. */
+/**
+ * A fake log for the node `ann`, with messages `text 0`, `text 1` and so on. It implements ListMessages in newest-first
+ * order.
+ */
 export class FakeLog {
   readonly messages: NodeMessage[] = [];
   incarnation = 'first-run';
@@ -49,7 +54,7 @@ export class FakeLog {
     request: MessageInitShape<typeof ListMessagesRequestSchema>,
   ): Promise<ListMessagesResponse> => {
     const { pageSize, pageToken, newestFirst, filter } = create(ListMessagesRequestSchema, request);
-    if (!newestFirst) throw new Error('the page reads the newest messages first');
+    if (!newestFirst) throw new Error('expected a request with newestFirst');
     const { conversation = '', kind = MessageKind.UNSPECIFIED } = filter ?? {};
     const end = pageToken === '' ? this.messages.length : Number(pageToken);
     const isWanted = (message: NodeMessage): boolean =>
@@ -68,7 +73,7 @@ export class FakeLog {
   };
 }
 
-describe('a conversation', () => {
+describe('Conversation', () => {
   const OWNER = { ownName: 'ann' };
   const signal = new AbortController().signal;
 
@@ -80,7 +85,7 @@ describe('a conversation', () => {
     return create(NodeMessageSchema, { offset: BigInt(position + 1), origin, text: `text ${position}` });
   }
 
-  test('the last messages are read first, then earlier ones to the beginning', async () => {
+  test('Conversation loads the newest page first and then pages back to the beginning', async () => {
     const log = new FakeLog(250);
     const conversation = new Conversation(undefined, OWNER);
     await conversation.readEarlier(log, signal);
@@ -91,7 +96,7 @@ describe('a conversation', () => {
     expect(conversation.hasEarlier).toBe(false);
   });
 
-  test('what comes while a page is read is there once and in its place', async () => {
+  test('Conversation orders and deduplicates messages that arrive while a page is loading', async () => {
     const log = new FakeLog(10);
     const conversation = new Conversation(undefined, OWNER);
     conversation.onNew(message(9));
@@ -101,7 +106,7 @@ describe('a conversation', () => {
     expect(texts(conversation)).toEqual(Array.from({ length: 11 }, (_, position) => `text ${position}`));
   });
 
-  test('a flood that the reader sees pushes the first messages out, and they can be read again without a gap', async () => {
+  test('Conversation evicts old messages during a flood and can reload them without gaps', async () => {
     const log = new FakeLog(2_500);
     const conversation = new Conversation(undefined, OWNER);
     for (let position = 100; position < 2_500; position++) conversation.onNew(message(position));
@@ -111,7 +116,7 @@ describe('a conversation', () => {
     expect(texts(conversation)).toEqual(log.texts(0, 2_500));
   });
 
-  test('a flood does not push out what the reader reads further up; the newest are read anew', async () => {
+  test('Conversation keeps old messages during a flood if the user has scrolled up', async () => {
     const log = new FakeLog(5_000);
     const conversation = new Conversation(undefined, OWNER);
     conversation.onNew(message(0));
@@ -126,7 +131,7 @@ describe('a conversation', () => {
     expect(texts(conversation)).toEqual(log.texts(4_900, 5_000));
   });
 
-  test('unread are the messages of others after the last one that was seen', () => {
+  test('Conversation counts messages after the read marker as unread', () => {
     const conversation = new Conversation('bob', OWNER);
     for (const position of [1, 2, 3]) conversation.onNew(message(position));
     expect(conversation.unread).toBe(3);
@@ -136,21 +141,21 @@ describe('a conversation', () => {
     expect(conversation.unread).toBe(1);
   });
 
-  test('who has answered has seen what was before', () => {
+  test("Conversation treats messages before the node's own reply as read", () => {
     const conversation = new Conversation('bob', OWNER);
     for (const next of [message(1), message(2, 'ann'), message(3)]) conversation.onNew(next);
     expect(conversation.unread).toBe(1);
   });
 });
 
-describe('the messages of a node', () => {
+describe('Inbox', () => {
   const signal = new AbortController().signal;
   const PRIVATE = { kind: MessageKind.PRIVATE };
 
   beforeEach(() => stubStorage());
   afterEach(() => void vi.unstubAllGlobals());
 
-  /** Two messages to everybody, and private ones: from bob, to cid and from cid. */
+  /** Returns a log with two public messages and three private messages: from bob, to cid and from cid. */
   function someLog(): FakeLog {
     const log = new FakeLog(2);
     log.add({ origin: 'bob', destination: 'ann', ...PRIVATE });
@@ -159,7 +164,7 @@ describe('the messages of a node', () => {
     return log;
   }
 
-  test('private messages are in the conversation with their partner, the newest conversation first', async () => {
+  test('Inbox groups private messages by partner, with the most recent conversation first', async () => {
     const inbox = new Inbox('net/ann');
     await inbox.open(someLog(), signal);
     const conversations = inbox.privateConversations.map(({ partner, messages }) => [
@@ -173,17 +178,17 @@ describe('the messages of a node', () => {
     expect(inbox.with(undefined).messages.map(({ text }) => text)).toEqual(['text 0', 'text 1']);
   });
 
-  test('the log is followed from where its first page ended', async () => {
+  test('Inbox.open returns the resume token of the first page', async () => {
     expect(await new Inbox('net/ann').open(someLog(), signal)).toBe('5');
   });
 
-  test('at the first visit private messages are news, those to everybody are not', async () => {
+  test('Inbox treats only private messages as unread on the first visit', async () => {
     const inbox = new Inbox('net/ann');
     await inbox.open(someLog(), signal);
     expect([undefined, 'bob', 'cid'].map((partner) => inbox.unreadWith(partner))).toEqual([0, 1, 1]);
   });
 
-  test('the next visit knows what was read, and what came since', async () => {
+  test('Inbox restores the read markers on the next visit', async () => {
     const log = someLog();
     const first = new Inbox('net/ann');
     await first.open(log, signal);
@@ -194,7 +199,7 @@ describe('the messages of a node', () => {
     expect([undefined, 'bob', 'cid'].map((partner) => next.unreadWith(partner))).toEqual([1, 0, 1]);
   });
 
-  test('nothing is new before it is known what was read', async () => {
+  test('Inbox reports no unread messages until the read markers are loaded', async () => {
     const inbox = new Inbox('net/ann');
     const opened = inbox.open(someLog(), signal);
     inbox.onNew([someLog().add({ origin: 'bob' })]);
@@ -203,7 +208,7 @@ describe('the messages of a node', () => {
     expect(inbox.unread).toBe(2);
   });
 
-  test('marks of another start of the node, and of other nodes, do not count', async () => {
+  test('Inbox ignores the read markers of other nodes and other incarnations', async () => {
     const log = someLog();
     const first = new Inbox('net/ann');
     await first.open(log, signal);
@@ -216,7 +221,7 @@ describe('the messages of a node', () => {
     expect([other, later].map((inbox) => inbox.unreadWith('bob'))).toEqual([1, 1]);
   });
 
-  test('a browser that stores nothing shows the messages all the same', async () => {
+  test('Inbox works without local storage', async () => {
     vi.stubGlobal('localStorage', undefined);
     const inbox = new Inbox('net/ann');
     await inbox.open(someLog(), signal);
@@ -224,7 +229,7 @@ describe('the messages of a node', () => {
     expect(inbox.unreadWith('bob')).toBe(0);
   });
 
-  test('after a restart of the node its messages are read anew, and what the user writes stays', async () => {
+  test('Inbox reloads the messages but keeps drafts after the node restarts', async () => {
     const inbox = new Inbox('net/ann');
     await inbox.open(someLog(), signal);
     inbox.with('bob').draft.value = 'half a sen';
@@ -234,7 +239,7 @@ describe('the messages of a node', () => {
   });
 });
 
-describe('a page that follows a node', () => {
+describe('MessageWatcher', () => {
   const stops: AbortController[] = [];
   beforeEach(() => void vi.useFakeTimers());
   afterEach(() => {
@@ -247,11 +252,11 @@ describe('a page that follows a node', () => {
   >;
   type Step = Error | { readonly count: number } | 'progress' | 'restarted' | 'hang';
 
-  /** A node whose watches do as they are told: `steps` of each call in turn. */
+  /** A fake node that runs one scripted list of steps for each WatchRumors call. */
   class ScriptedNode extends FakeLog {
-    /** Where the watches began. */
+    /** The start position of each watch. */
     readonly starts: number[] = [];
-    /** Watches that have not ended. */
+    /** Number of watches that are still open. */
     open = 0;
 
     constructor(
@@ -292,7 +297,7 @@ describe('a page that follows a node', () => {
     }
   }
 
-  /** `slots`: connections that the browser may keep. */
+  /** Starts a watcher for a fake node. `slots.free` is the number of available stream slots. */
   function follow(node: ScriptedNode, isPageSeen = signal(true), slots = { free: 1 }) {
     const stop = new AbortController();
     stops.push(stop);
@@ -308,12 +313,12 @@ describe('a page that follows a node', () => {
     return { inbox, follower };
   }
 
-  /** Less than the time after which the page connects again. */
+  /** Advances the fake timers by less than the reconnection delay. */
   function aMoment(): Promise<unknown> {
     return vi.advanceTimersByTimeAsync(500);
   }
 
-  /** Long enough for the page to connect again. */
+  /** Advances the fake timers far enough for the watcher to reconnect. */
   function aWhile(): Promise<unknown> {
     return vi.advanceTimersByTimeAsync(5_000);
   }
@@ -322,23 +327,23 @@ describe('a page that follows a node', () => {
     return inbox.with(undefined).messages.map(({ text }) => text);
   }
 
-  const LOST = new ConnectError('the server does not answer', Code.Unavailable);
+  const LOST = new ConnectError('the server is not responding', Code.Unavailable);
 
-  test('after a lost connection the page goes on where it was: nothing is missed and nothing doubled', async () => {
+  test('MessageWatcher resumes after a lost connection without missing or duplicating messages', async () => {
     const node = new ScriptedNode(3, [
       [{ count: 2 }, LOST],
       [{ count: 1 }, 'hang'],
     ]);
     const { inbox, follower } = follow(node);
     await aMoment();
-    expect(follower.state.value).toMatchObject({ kind: 'lost', why: 'the server does not answer' });
+    expect(follower.state.value).toMatchObject({ kind: 'lost', why: 'the server is not responding' });
     await aWhile();
     expect(textsOf(inbox)).toEqual(['text 0', 'text 1', 'text 2', 'text 3', 'text 4', 'text 5']);
     expect(node.starts).toEqual([3, 5]);
     expect(follower.state.value.kind).toBe('live');
   });
 
-  test('the log of a node that began anew is read anew', async () => {
+  test("MessageWatcher reloads the messages if the node's log was reset", async () => {
     const node = new ScriptedNode(3, [
       ['restarted', 'hang'],
       [{ count: 1 }, 'hang'],
@@ -348,24 +353,27 @@ describe('a page that follows a node', () => {
     expect([node.starts, textsOf(inbox)]).toEqual([[3, 3], node.texts(0, 4)]);
   });
 
-  test('where what follows is no longer kept, the last messages are read anew', async () => {
-    const node = new ScriptedNode(3, [[new ConnectError('what follows is no longer kept', Code.OutOfRange)], ['hang']]);
+  test('MessageWatcher reconnects if its resume position is no longer retained', async () => {
+    const node = new ScriptedNode(3, [
+      [new ConnectError('the resume position is no longer retained', Code.OutOfRange)],
+      ['hang'],
+    ]);
     follow(node);
     await aWhile();
     expect(node.starts).toHaveLength(2);
   });
 
   test.each([
-    ['that nobody sees', signal(false), { free: 1 }],
-    ['for which no connection is left', signal(true), { free: 0 }],
-  ])('a page %s looks in and keeps no connection', async (_which, isPageSeen, slots) => {
+    ['the tab is hidden', signal(false), { free: 1 }],
+    ['no stream slot is free', signal(true), { free: 0 }],
+  ])('MessageWatcher polls instead of streaming if %s', async (_which, isPageSeen, slots) => {
     const node = new ScriptedNode(1, [[{ count: 1 }, 'progress', 'hang']]);
     const { inbox } = follow(node, isPageSeen, slots);
     await aMoment();
     expect([textsOf(inbox), node.open]).toEqual([['text 0', 'text 1'], 0]);
   });
 
-  test('a page that is seen again is up to date at once', async () => {
+  test('MessageWatcher releases its stream while the tab is hidden and catches up as soon as it is visible', async () => {
     const isPageSeen = signal(true);
     const node = new ScriptedNode(1, [
       ['progress', 'hang'],
@@ -383,13 +391,13 @@ describe('a page that follows a node', () => {
     expect(textsOf(inbox)).toEqual(['text 0', 'text 1']);
   });
 
-  test('a node that has said nothing for long is taken for lost', async () => {
+  test('MessageWatcher reports a lost connection after 15 seconds without a response', async () => {
     const { follower } = follow(new ScriptedNode(1, [['hang']]));
     await vi.advanceTimersByTimeAsync(15_500);
     expect(follower.state.value.kind).toBe('lost');
   });
 
-  test('a node that is not there any more is shown as ended', async () => {
+  test('MessageWatcher enters the ended state if the node has been removed', async () => {
     const { follower } = follow(
       new ScriptedNode(1, [[new ConnectError('ann has been removed from the network', Code.NotFound)]]),
     );

@@ -22,7 +22,7 @@ function namesOf(node: string): { readonly names: PeerNames; readonly asked: str
   return { names: new PeerNames(api as unknown as Api, { network: 'net', node }), asked };
 }
 
-test('in virtual time the neighbors have their names', async () => {
+test('PeerNames resolves virtual addresses to the names of neighbors', async () => {
   const { names, asked } = namesOf('n1');
   expect(names.of('virtual:2')).toBe('virtual:2');
   names.learn(['virtual:2', 'virtual:1']);
@@ -31,7 +31,7 @@ test('in virtual time the neighbors have their names', async () => {
   expect([names.of('virtual:1'), asked]).toEqual(['n2', ['n3', 'n2']]);
 });
 
-test('addresses that say something to people stay as they are', () => {
+test('PeerNames leaves IP addresses unchanged and does not look them up', () => {
   const { names, asked } = namesOf('n1');
   names.learn(['127.0.0.1:5000']);
   expect([names.of('127.0.0.1:5000'), asked]).toEqual(['127.0.0.1:5000', []]);

@@ -1,3 +1,5 @@
+// Panning and zooming for the network graph. Positions are in layout units, and screen coordinates are in CSS pixels.
+
 import { signal } from '@preact/signals';
 import { DISTANCE } from './force-layout.js';
 
@@ -6,21 +8,21 @@ export interface Point {
   readonly y: number;
 }
 
-/** Part of the screen that stays free around a network. */
+/** Margin on each side of a fitted network, as a fraction of the viewport. */
 const MARGIN = 0.09;
-/** Pixels per unit of place. */
+/** Zoom limits, in pixels per layout unit. */
 const ZOOM = { least: 0.02, most: 12 };
 
-/** Which part of the network is on the screen. Places are in the units of the layout, pixels those of the page. */
+/** The visible region of the network graph. Converts between layout coordinates and CSS pixels. */
 export class Camera {
-  /** Grows with each change. */
+  /** Incremented whenever the camera changes. */
   readonly version = signal(0);
   private center: Point = { x: 0, y: 0 };
   private scale = 1;
   private size = { width: 1, height: 1 };
-  /** Units between a node and the nearest others. */
+  /** Estimated distance between adjacent nodes, in layout units. */
   private spacing = DISTANCE;
-  /** Until the user moves it, the whole network is shown. */
+  /** Whether the camera automatically fits the whole network. Cleared when the user pans or zooms. */
   private isFitted = true;
 
   resize(width: number, height: number): void {
@@ -33,7 +35,7 @@ export class Camera {
     return { x: (x - center.x) * scale + size.width / 2, y: (y - center.y) * scale + size.height / 2 };
   }
 
-  /** Whether a place is on the screen. */
+  /** Reports whether a layout position is inside the viewport. */
   isShown(place: Point): boolean {
     const { x, y } = this.toPixels(place);
     return x >= 0 && x <= this.size.width && y >= 0 && y <= this.size.height;
@@ -44,25 +46,25 @@ export class Camera {
     return { x: (x - size.width / 2) / scale + center.x, y: (y - size.height / 2) / scale + center.y };
   }
 
-  /** Pixels between a node and the nearest others, about. */
+  /** Estimated distance between adjacent nodes, in pixels. */
   get room(): number {
     return this.spacing * this.scale;
   }
 
-  /** From places to WebGL's square from −1 to 1: factors, then offsets. */
+  /** Transform from layout coordinates to WebGL clip space, as [scaleX, scaleY, offsetX, offsetY]. */
   get matrix(): readonly [number, number, number, number] {
     const { center, scale, size } = this;
     const [x, y] = [(2 * scale) / size.width, (-2 * scale) / size.height];
     return [x, y, -center.x * x, -center.y * y];
   }
 
-  /** Moves by pixels. */
+  /** Moves the graph by the given number of pixels. */
   pan(dx: number, dy: number): void {
     this.center = { x: this.center.x - dx / this.scale, y: this.center.y - dy / this.scale };
     this.onMoved();
   }
 
-  /** Enlarges around a pixel that stays where it is. */
+  /** Zooms by `factor` while keeping the point under the pixel `around` fixed. */
   zoom(factor: number, around: Point = { x: this.size.width / 2, y: this.size.height / 2 }): void {
     const place = this.toPlace(around);
     this.scale = Math.min(ZOOM.most, Math.max(ZOOM.least, this.scale * factor));
@@ -71,13 +73,13 @@ export class Camera {
     this.onMoved();
   }
 
-  /** Shows everything again, and keeps doing so. */
+  /** Re-enables automatic fitting, which takes effect on the next call to `fit`. */
   reset(): void {
     this.isFitted = true;
     this.version.value++;
   }
 
-  /** Takes the places of all nodes, and shows them unless the user has moved the picture. */
+  /** Updates the node spacing and, unless the user has panned or zoomed, fits all positions into the viewport. */
   fit(places: readonly Point[]): void {
     let [left, right, top, bottom] = [Infinity, -Infinity, Infinity, -Infinity];
     for (const { x, y } of places) {

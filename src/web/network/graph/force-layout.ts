@@ -1,3 +1,7 @@
+// Graph layout in two stages. PivotMDS (Brandes and Pich, "Eigensolver Methods for Progressive Multidimensional Scaling
+// of Large Data", 2006) computes the initial positions, and a d3-force simulation refines them. The layout is
+// deterministic and runs in a web worker (layout-worker.ts).
+
 import {
   forceLink,
   forceManyBody,
@@ -10,16 +14,19 @@ import {
 } from 'd3-force';
 import { linkEnds, type Shape } from '../model/changes.js';
 
-/** How much a change stirs up the whole: 1 would be as much as at the beginning of a layout by forces alone. */
+/**
+ * The d3-force alpha to which the simulation is reheated after the graph changes or a node is pinned. An alpha of 1
+ * corresponds to a layout from scratch.
+ */
 const STIR = { graph: 0.3, place: 0.1 };
 
-/** What is to be laid out. */
+/** The input of the layout algorithm. */
 export interface Graph {
-  /** Numbers of nodes end below this. */
+  /** Exclusive upper bound of the node indexes. */
   readonly size: number;
-  /** The nodes that are there, by number. */
+  /** Indexes of the nodes that have not been removed. */
   readonly nodes: Int32Array;
-  /** Ends of links: two numbers for each. */
+  /** Node indexes of the link endpoints, two entries per link. */
   readonly links: Int32Array;
 }
 
@@ -29,8 +36,8 @@ interface PlacedNode extends SimulationNodeDatum {
 }
 
 /**
- * Places of nodes: unfolded at first, then improved by forces until they rest. Links pull, nodes push one another away. A node that the user has moved
- * stays where it was put; one that is gone keeps its place.
+ * Force-directed graph layout in which links attract and nodes repel each other. A node that the user has dragged stays
+ * pinned, and a removed node keeps its last position.
  */
 export class ForceLayout {
   private readonly nodes: (PlacedNode | undefined)[] = [];
@@ -52,7 +59,7 @@ export class ForceLayout {
     return this.simulation.alpha() < this.simulation.alphaMin();
   }
 
-  /** x and y of each node by number. */
+  /** Interleaved x and y coordinates of the nodes, in index order. */
   get places(): Float32Array<ArrayBuffer> {
     return Float32Array.from(this.nodes.flatMap((node) => [node?.x ?? 0, node?.y ?? 0]));
   }
@@ -70,12 +77,12 @@ export class ForceLayout {
     this.stir(STIR.graph);
   }
 
-  /** Goes on for a moment. */
+  /** Advances the simulation by one iteration. */
   tick(): void {
     this.simulation.tick();
   }
 
-  /** Puts a node somewhere, for good. */
+  /** Pins a node at the given position. */
   place(node: number, x: number, y: number): void {
     Object.assign(this.nodes[node] as PlacedNode, { fx: x, fy: y, x, y });
     this.stir(STIR.place);
@@ -85,7 +92,10 @@ export class ForceLayout {
     this.simulation.alpha(Math.max(this.simulation.alpha(), strength));
   }
 
-  /** All at once in a new network; later ones begin beside their neighbors. */
+  /**
+   * Assigns initial positions. The first graph is laid out with PivotMDS, and nodes added later start near their
+   * neighbors.
+   */
   private placeNew(nodes: Int32Array, neighbors: Neighbors): void {
     const isNew = this.nodes.every((node) => node === undefined);
     const places = isNew
@@ -95,7 +105,7 @@ export class ForceLayout {
       this.nodes[nodes[at] as number] ??= { x: x * DISTANCE, y: y * DISTANCE };
   }
 
-  /** In distances. */
+  /** Returns a position near the centroid of the given nodes, in multiples of the link length. */
   private beside(others: readonly number[]): [number, number] {
     const placed = others.flatMap((node) => this.nodes[node] ?? []);
     const average = (read: (node: PlacedNode) => number): number =>
@@ -104,7 +114,7 @@ export class ForceLayout {
   }
 }
 
-/** By places in `nodes`. */
+/** Builds adjacency lists in which each node is identified by its index in `nodes`. */
 function findNeighbors(nodes: Int32Array, pairs: readonly (readonly [number, number])[]): Neighbors {
   const places = new Map(Array.from(nodes, (node, at) => [node, at]));
   const neighbors = Array.from(nodes, (): number[] => []);
@@ -116,7 +126,7 @@ function findNeighbors(nodes: Int32Array, pairs: readonly (readonly [number, num
   return neighbors;
 }
 
-/** The nodes and links of a shape, for the layout. */
+/** Converts a topology snapshot to the input of the layout algorithm. */
 export function toGraph({ states, links }: Shape): Graph {
   return {
     size: states.length,
@@ -125,21 +135,21 @@ export function toGraph({ states, links }: Shape): Graph {
   };
 }
 
-/** Units of place between neighbors at rest. */
+/** Rest length of a link, in layout units. */
 export const DISTANCE = 60;
 
-/** For each node the nodes that it is linked with. */
+/** Adjacency lists, indexed by node. */
 type Neighbors = readonly (readonly number[])[];
 
 type Place = [x: number, y: number];
 
-/** Nodes from which distances are counted: more make hardly a difference. */
+/** Maximum number of PivotMDS pivots. More pivots barely improve the layout. */
 const PIVOTS = 30;
 const ITERATIONS = 60;
 
 /**
- * Places of nodes by their distances in links, one unit for a link on average (PivotMDS, Brandes and Pich 2006): rings, grids and trees lie unfolded, which
- * forces alone hardly manage.
+ * Computes positions from hop distances with PivotMDS (Brandes and Pich, 2006), scaled to an average link length of 1.
+ * This untangles rings, grids and trees, which a force simulation alone rarely achieves.
  */
 function unfold(neighbors: Neighbors): Place[] {
   const columns = center(distancesToPivots(neighbors));
@@ -150,7 +160,10 @@ function unfold(neighbors: Neighbors): Place[] {
   return turnUpright(places.map(([x, y]) => [x / length, y / length]));
 }
 
-/** What is wider than high stays so. What is round, as a ring, is turned: the first node is at the top, the second to the right of it. */
+/**
+ * Rotates and mirrors a roughly circular layout so that the first node is at the top and the second node is to its
+ * right. Wide layouts are returned unchanged.
+ */
 function turnUpright(places: Place[]): Place[] {
   const [width, height] = [0, 1].map((axis) =>
     Math.max(...places.map((place) => Math.abs(place[axis] as number))),
@@ -167,7 +180,9 @@ function turnUpright(places: Place[]): Place[] {
   });
 }
 
-/** By pivot and node. Each pivot is as far from the others as possible. */
+/**
+ * Returns the hop distance from each pivot to every node. Each new pivot is the node farthest from all previous pivots.
+ */
 function distancesToPivots(neighbors: Neighbors): Float64Array[] {
   const nearest = new Float64Array(neighbors.length).fill(Number.POSITIVE_INFINITY);
   const columns: Float64Array[] = [];
@@ -183,7 +198,7 @@ function distancesToPivots(neighbors: Neighbors): Float64Array[] {
   return columns;
 }
 
-/** In links; a node that cannot be reached is a little farther than all others. */
+/** Returns the hop distance from `start` to every node. Unreachable nodes get the largest distance plus 2. */
 function distancesFrom(start: number, neighbors: Neighbors): Float64Array {
   const distances = new Float64Array(neighbors.length).fill(-1);
   distances[start] = 0;
@@ -198,7 +213,7 @@ function distancesFrom(start: number, neighbors: Neighbors): Float64Array {
   return distances.map((distance) => (distance === -1 ? farthest + 2 : distance));
 }
 
-/** Squares the distances and centers them in both directions. */
+/** Squares the distances and double-centers the resulting matrix, as in classical multidimensional scaling. */
 function center(columns: readonly Float64Array[]): Float64Array[] {
   const squares = columns.map((column) => column.map((distance) => distance * distance));
   const ofPivots = squares.map((column) => average(column));
@@ -211,7 +226,7 @@ function center(columns: readonly Float64Array[]): Float64Array[] {
   );
 }
 
-/** The direction in which nodes differ most, at right angles to others: by power iteration. */
+/** Uses power iteration to find the axis of greatest variance that is orthogonal to the axes in `others`. */
 function principalAxis(columns: readonly Float64Array[], others: readonly (readonly number[])[]): number[] {
   let axis = columns.map((_, pivot) => Math.sin(pivot + 1 + others.length));
   for (let iteration = 0; iteration < ITERATIONS; iteration++) {

@@ -1,3 +1,6 @@
+// The interactive network graph. This component owns the canvas and handles pointer and keyboard input. `GraphRenderer`
+// draws the frames.
+
 import { type ReadonlySignal, useSignal } from '@preact/signals';
 import type { RefObject } from 'preact';
 import { useCallback, useEffect, useRef } from 'preact/hooks';
@@ -8,12 +11,15 @@ import { Handles, type Press } from './handles.js';
 import { NetworkDrawing } from './network-drawing.js';
 import { nodeSize } from './scene.js';
 
-/** Part of the picture that a key moves it by, in pixels, and what one enlarges it by. */
+/** Pan distance in pixels and zoom factor for one key press. */
 const STEP = { pan: 60, zoom: 1.25 };
-/** Pixels that a finger may slip in a press. */
+/** Distance that the pointer must move before a click becomes a drag, in pixels. */
 const SLIP = 5;
 
-/** The picture of a network: its nodes and links can be pressed, and moved. The list of nodes says the same in words. */
+/**
+ * Displays the network graph, with clickable nodes and links, draggable nodes, panning and zooming. The node list
+ * provides the same information as text.
+ */
 export function GraphView({ session, press }: { readonly session: NetworkSession; readonly press: Press }) {
   const { canvas, drawing, problem } = useDrawing(session);
   const isMoved = useRef(false);
@@ -57,7 +63,10 @@ function onKey(event: KeyboardEvent, { camera }: NetworkDrawing): void {
   move();
 }
 
-/** Between two nodes that are close together a finger means the link. */
+/**
+ * Dispatches a click to a node or a link. A direct hit on a node takes priority, then a nearby link, then a nearby
+ * node. This order keeps short links selectable on touch screens.
+ */
 function pressAt(pixel: Point, drawing: NetworkDrawing, press: Press): void {
   const hit = drawing.nodeAt(pixel, nodeSize(drawing.camera) / 2);
   const link = hit === undefined ? drawing.linkAt(pixel) : undefined;
@@ -66,7 +75,7 @@ function pressAt(pixel: Point, drawing: NetworkDrawing, press: Press): void {
   else if (node !== undefined) press.onNode(node);
 }
 
-/** Moved on, the pointer takes a node along, or the whole picture. */
+/** Starts a drag that moves the node under the pointer, or pans the graph if there is no node. */
 function onPointerDown(event: PointerEvent, drawing: NetworkDrawing, isMoved: RefObject<boolean>): void {
   isMoved.current = false;
   const [begin, node] = [pixelOf(event), drawing.nodeAt(pixelOf(event))];
@@ -79,7 +88,7 @@ function onPointerDown(event: PointerEvent, drawing: NetworkDrawing, isMoved: Re
   });
 }
 
-/** Calls `onMove` until the pointer is released. */
+/** Captures the pointer and calls `onMove` until the pointer is released. */
 function followPointer(event: PointerEvent, onMove: (event: PointerEvent) => void): void {
   const element = event.currentTarget as HTMLCanvasElement;
   element.setPointerCapture(event.pointerId);
@@ -96,16 +105,16 @@ function pixelOf({ offsetX, offsetY }: MouseEvent): Point {
 interface DrawingInPage {
   readonly canvas: RefObject<HTMLCanvasElement | null>;
   readonly drawing: ReadonlySignal<NetworkDrawing | undefined>;
-  /** Why there is none; empty while there is. */
+  /** Error message if rendering failed, or an empty string. */
   readonly problem: ReadonlySignal<string>;
 }
 
-/** Draws a session's network on a canvas for as long as the component is in the page. */
+/** Renders the session's network on a canvas while the component is mounted. */
 function useDrawing(session: NetworkSession): DrawingInPage {
   const canvas = useRef<HTMLCanvasElement>(null);
   const drawing = useSignal<NetworkDrawing | undefined>(undefined);
   const problem = useSignal('');
-  /** Grows when the graphics card has lost the picture, as it does when a computer sleeps. */
+  /** Incremented when a lost WebGL context is restored, for example after the computer wakes from sleep. */
   const losses = useSignal(0);
   const attempt = useCallback(
     (act: () => void) => {
@@ -126,14 +135,18 @@ function useDrawing(session: NetworkSession): DrawingInPage {
   return { canvas, drawing, problem };
 }
 
-/** Follows the size of the page and its colors, and notices when the picture is lost. Returns the way to stop it. */
+/**
+ * Keeps the renderer in sync with the canvas size and the color scheme, and calls `onRestored` when a lost WebGL
+ * context is restored. Returns a cleanup function that also closes the renderer.
+ */
 function keepUpToDate(element: HTMLCanvasElement, drawing: NetworkDrawing, onLoss: () => void): () => void {
   const end = new AbortController();
   const { signal } = end;
   const observer = new ResizeObserver(() => drawing.resize(element.clientWidth, element.clientHeight));
   observer.observe(element);
   matchMedia('(prefers-color-scheme: dark)').addEventListener('change', () => drawing.readColors(), { signal });
-  element.addEventListener('webglcontextlost', (event) => event.preventDefault(), { signal }); // else it is never restored
+  // The browser restores a lost context only if the default action is prevented.
+  element.addEventListener('webglcontextlost', (event) => event.preventDefault(), { signal });
   element.addEventListener('webglcontextrestored', onLoss, { signal });
   return () => {
     drawing.close();

@@ -1,3 +1,6 @@
+// The HTML overlay on the graph canvas. It displays node labels and makes nodes and links accessible to keyboards and
+// screen readers.
+
 import type { ComponentChildren } from 'preact';
 import { useRef } from 'preact/hooks';
 import { useFrames, useSampled } from '../../ui/hooks.js';
@@ -7,9 +10,14 @@ import type { Point } from './camera.js';
 import { distanceToLine, Memory, type NetworkDrawing } from './network-drawing.js';
 import { nodeSize } from './scene.js';
 
-/** Pixels that a node needs for its name; with less only marked nodes have one. */
+/**
+ * Minimum node spacing for labeling all nodes, in pixels. Below this, only selected and highlighted nodes are labeled.
+ */
 const ROOM = 38;
-/** Links that the keyboard reaches in the picture; where there are more, the panels lead to them. */
+/**
+ * Maximum number of links for which the overlay creates buttons. In larger networks, keyboard users select links in the
+ * panels.
+ */
 const MOST_LINKS = 100;
 
 interface HandlesProps {
@@ -19,8 +27,8 @@ interface HandlesProps {
 }
 
 /**
- * The names of nodes, which are buttons for the keyboard and for screen readers, as the links are: Tab leads to the first one, arrows to the next. A pointer
- * presses the picture itself.
+ * Renders node labels, plus buttons for nodes and links that keyboards and screen readers can use. Tab focuses the
+ * first button, and the arrow keys move between buttons. Pointer events pass through to the canvas.
  */
 export function Handles(props: HandlesProps) {
   const { drawing, session } = props;
@@ -61,7 +69,7 @@ export function Handles(props: HandlesProps) {
 }
 
 interface HandleProps extends HandlesProps {
-  /** The number of a node, or the key of a link. */
+  /** A node index or a link key. */
   readonly at: string;
   readonly isFirst?: boolean;
   readonly children: ComponentChildren;
@@ -96,7 +104,7 @@ function onKeyDown(event: KeyboardEvent): void {
   ((event.currentTarget as HTMLElement)[step] as HTMLElement | null)?.focus();
 }
 
-/** The nodes that have a name in the picture. */
+/** Returns the nodes that should be labeled in the graph. */
 function named(drawing: NetworkDrawing, { model, selection }: NetworkSession): readonly number[] {
   const { marked, node: selected } = selection;
   const isRoomy = drawing.steps > 0 && drawing.camera.room >= ROOM;
@@ -115,18 +123,21 @@ function placeOf(drawing: NetworkDrawing, at: string): string {
   return `translate(${((a.x + b.x) / 2).toFixed(1)}px, ${((a.y + b.y) / 2).toFixed(1)}px)`;
 }
 
-/** A rectangle by its middle and size, in pixels. */
+/** A rectangle given by its center and size, in pixels. */
 interface Area extends Point {
   readonly width: number;
   readonly height: number;
 }
 
-/** Where a name may stand beside its node, the best side first. */
+/** Possible label positions relative to a node, in order of preference. */
 const SIDES = { below: [0, 1], above: [0, -1], right: [1, 0], left: [-1, 0] } as const;
-/** Pixels of a name: for each character, and its height. */
+/** Estimated character width and height of a label, in pixels. */
 const NAME = { character: 7, height: 15 };
 
-/** For each node the side on which its name lies on no node, on no other name, and on the fewest links. */
+/**
+ * Chooses for each label the side that overlaps no node or other label and crosses the fewest links. Nodes without a
+ * free side are omitted from the result.
+ */
 function findSides(
   drawing: NetworkDrawing,
   nodes: readonly number[],
@@ -154,7 +165,10 @@ function findSides(
   return sides;
 }
 
-/** Whether a line crosses the ellipse in an area, which is a circle once it is as wide as high. */
+/**
+ * Reports whether a line segment crosses the ellipse inscribed in `area`. Scaling the x axis turns the ellipse into a
+ * circle.
+ */
 function crosses([a, b]: readonly [Point, Point], area: Area): boolean {
   const squeeze = ({ x, y }: Point): Point => ({ x: (x * area.height) / area.width, y });
   return distanceToLine(squeeze(area), squeeze(a), squeeze(b)) < area.height / 2;
@@ -164,9 +178,9 @@ function overlap(a: Area, b: Area): boolean {
   return Math.abs(a.x - b.x) < (a.width + b.width) / 2 && Math.abs(a.y - b.y) < (a.height + b.height) / 2;
 }
 
-/** What a press on the picture does. */
+/** Callbacks for clicks on the nodes and links of the graph. */
 export interface Press {
   onNode(node: number): void;
-  /** With its key. */
+  /** Called with the key of the clicked link. */
   onLink(link: string): void;
 }

@@ -1,14 +1,16 @@
+// Entry point of the web worker that computes the graph layout off the main thread.
+
 import { ForceLayout, type Graph } from './force-layout.js';
 
-/** What the page asks of the worker that lays out its network. */
+/** A request to the layout worker, which either replaces the graph or pins a node. */
 export type LayoutRequest =
   | { readonly graph: Graph }
   | { readonly node: number; readonly x: number; readonly y: number };
 
-/** ms of calculation between two answers. */
+/** Computation time between position updates to the main thread, in milliseconds. */
 const PIECE = 12;
 
-/** The global object of a worker is its port to the page. */
+/** The worker's global scope, which serves as its message port to the main thread. */
 const page = globalThis as unknown as Pick<Worker, 'postMessage' | 'addEventListener'>;
 const layout = new ForceLayout();
 let isRunning = false;
@@ -21,7 +23,7 @@ page.addEventListener('message', ({ data }: MessageEvent<LayoutRequest>) => {
   run();
 });
 
-/** Goes on until the layout rests, in pieces between which requests are read. */
+/** Runs the simulation in time slices until it settles. New requests are handled between slices. */
 function run(): void {
   const end = performance.now() + PIECE;
   while (!layout.isResting && performance.now() < end) layout.tick();

@@ -1,23 +1,26 @@
+// The main-thread side of the graph layout. A web worker computes target positions, and this module animates the nodes
+// toward them.
+
 import type { Point } from './camera.js';
 import type { Graph } from './force-layout.js';
 import type { LayoutRequest } from './layout-worker.js';
 
-/** Put in by scripts/build/page.mjs: the program of the worker. */
+/** Source code of the layout worker, injected by scripts/build/page.mjs. */
 declare const LAYOUT_WORKER: string;
 
-/** ms in which a node comes most of the way to its new place. */
+/** Time constant of the exponential easing that moves nodes to their targets, in milliseconds. */
 const GLIDE = 90;
-/** Units by which a place may be wrong. */
+/** Distance from the target at which the animation stops, in layout units. */
 const TOLERANCE = 0.05;
 
-/** Places of nodes. A worker finds them; here the nodes glide to where it wants them. */
+/** The displayed node positions, which ease toward the targets that the layout worker computes. */
 export class Layout {
-  /** x and y of each node by number. */
+  /** Interleaved x and y coordinates of the nodes, in index order. */
   places = new Float32Array(0);
   private goals = new Float32Array(0);
   private graph = '';
   private isGliding = false;
-  /** Places that the user chose. */
+  /** Positions of the nodes that the user has dragged. */
   private readonly chosen = new Map<number, Point>();
   private readonly worker = new Worker(URL.createObjectURL(new Blob([LAYOUT_WORKER], { type: 'text/javascript' })));
   private readonly hasNoMotion = matchMedia('(prefers-reduced-motion: reduce)');
@@ -30,14 +33,14 @@ export class Layout {
     return { x: this.places[2 * node] ?? 0, y: this.places[2 * node + 1] ?? 0 };
   }
 
-  /** Takes other nodes or links. The same ones again change nothing. */
+  /** Sends a graph to the worker, unless the graph is unchanged. */
   set(graph: Graph): void {
     const key = `${graph.nodes.join()} ${graph.links.join()}`;
     if (key !== this.graph) this.ask({ graph });
     this.graph = key;
   }
 
-  /** Puts a node somewhere, for good. */
+  /** Pins a node at the given position. */
   place(node: number, { x, y }: Point): void {
     this.chosen.set(node, { x, y });
     for (const places of [this.places, this.goals]) places.set([x, y], 2 * node);
@@ -45,7 +48,7 @@ export class Layout {
     this.ask({ node, x, y });
   }
 
-  /** Lets ms pass. Returns whether anything has moved. */
+  /** Advances the animation by `elapsed` milliseconds. Returns false if the animation had already finished. */
   step(elapsed: number): boolean {
     if (!this.isGliding) return false;
     const { places, goals } = this;
@@ -64,13 +67,14 @@ export class Layout {
     this.worker.terminate();
   }
 
-  /** New nodes appear where they belong. */
+  /** Stores new target positions from the worker. New nodes appear at their targets without animation. */
   private onPlaces(goals: Float32Array<ArrayBuffer>): void {
     const known = this.places;
     this.places = goals.slice();
     this.places.set(known.subarray(0, goals.length));
     this.goals = goals;
-    for (const [node, { x, y }] of this.chosen) goals.set([x, y], 2 * node); // the worker may not know it yet
+    // The worker may not have processed the latest drag yet.
+    for (const [node, { x, y }] of this.chosen) goals.set([x, y], 2 * node);
     this.isGliding = true;
   }
 

@@ -2,7 +2,7 @@ import { PACKET_COLORS } from '../model/packet-history.js';
 import type { NetworkSession } from '../session.js';
 import { MOST_TRACED } from './network-drawing.js';
 
-/** What datagrams are for, by their colors. */
+/** Legend labels for the packet colors. */
 const PACKETS = {
   rumor: 'Rumor packet',
   status: 'Status packet',
@@ -11,7 +11,9 @@ const PACKETS = {
   search: 'Search',
 } as const;
 
-/** Says what each color of the picture stands for: what is in it, in the order in which it came. */
+/**
+ * Explains the colors in the graph. Entries for faults, stopped nodes and uncommon packets appear only when relevant.
+ */
 export function Legend({ session }: { readonly session: NetworkSession }) {
   const { model, shownRumor, texts } = session;
   const time = model.now;

@@ -1,3 +1,6 @@
+// Connects a network session to the WebGL scene. On each frame, the renderer uploads the nodes and links if they have
+// changed, animates the layout and draws the scene. It also performs hit testing.
+
 import { faultyLinks, linkEnds, linkKey, type Shape } from '../model/changes.js';
 import type { NetworkSession } from '../session.js';
 import { Camera, type Point } from './camera.js';
@@ -5,20 +8,20 @@ import { toGraph } from './force-layout.js';
 import { Layout } from './layout.js';
 import { type LinkLook, readTheme, Scene, type Theme } from './scene.js';
 
-/** Pixels around a node, and beside a link, in which the pointer finds them. */
+/** Hit-test radius around nodes and links for a mouse, in pixels. */
 const REACH = { node: 18, link: 7 };
-/** The same for a finger. */
+/** Hit-test radius around nodes and links for touch input, in pixels. */
 const FINGER_REACH = { node: 24, link: 16 };
 
-/** Links up to which those that a rumor took are shown. */
+/** Maximum number of links in a network for which a rumor's delivery path is highlighted. */
 export const MOST_TRACED = 300;
 const NO_LINKS: ReadonlySet<string> = new Set();
 
-/** Draws a session's network frame by frame, and finds what the pointer is at. */
+/** Draws a session's network on each frame and finds the node or link under the pointer. */
 export class NetworkDrawing {
   readonly camera = new Camera();
   readonly layout = new Layout();
-  /** Grows when nodes have moved. 0: they have no places yet. */
+  /** Incremented whenever nodes move. Zero until the first positions are available. */
   steps = 0;
   private readonly scene: Scene;
   private theme: Theme;
@@ -28,7 +31,7 @@ export class NetworkDrawing {
   private readonly linkMemory = new Memory();
   private readonly nodeMemory = new Memory();
 
-  /** Throws an Error where the browser has no WebGL2. */
+  /** @throws Error if the browser does not support WebGL 2. */
   constructor(
     private readonly canvas: HTMLCanvasElement,
     private readonly session: NetworkSession,
@@ -38,7 +41,7 @@ export class NetworkDrawing {
     this.shape = session.model.changes;
   }
 
-  /** To be called when the colors of the page have changed. */
+  /** Reloads the theme colors. Call this when the color scheme changes. */
   readColors(): void {
     this.theme = readTheme(this.canvas);
   }
@@ -49,7 +52,12 @@ export class NetworkDrawing {
     this.fit();
   }
 
-  /** Draws the network again, `elapsed` ms after the last time. Throws an Error where the graphics card cannot. */
+  /**
+   * Draws one frame.
+   *
+   * @param elapsed Time since the previous frame, in milliseconds.
+   * @throws Error if the shaders fail to compile or link.
+   */
   draw(elapsed: number): void {
     const { model } = this.session;
     const { playback } = model;
@@ -63,12 +71,12 @@ export class NetworkDrawing {
       this.scene.draw({ time: playback.shown.value, rate: playback.pace, theme: this.theme, camera: this.camera });
   }
 
-  /** Ends what goes on besides drawing. */
+  /** Terminates the layout worker. */
   close(): void {
     this.layout.close();
   }
 
-  /** The nearest node, if it is as near as that. */
+  /** Returns the nearest node within `radius` pixels, or undefined if there is none. */
   nodeAt(pixel: Point, reach = this.reach.node): number | undefined {
     let [nearest, least]: [number | undefined, number] = [undefined, reach];
     for (const [node, state] of this.shape.states.entries()) {
@@ -79,12 +87,12 @@ export class NetworkDrawing {
     return nearest;
   }
 
-  /** Where a node is on the page. */
+  /** Returns the position of a node on the canvas, in pixels. */
   pixelOf(node: number): Point {
     return this.camera.toPixels(this.layout.placeOf(node));
   }
 
-  /** The key of the link at a pixel. */
+  /** Returns the key of the nearest link within the hit-test radius, or undefined if there is none. */
   linkAt(pixel: Point): string | undefined {
     let [nearest, least]: [string | undefined, number] = [undefined, this.reach.link];
     for (const key of this.shape.links) {
@@ -100,7 +108,7 @@ export class NetworkDrawing {
     this.camera.fit(states.flatMap((state, node) => (state === 'removed' ? [] : this.layout.placeOf(node))));
   }
 
-  /** Hands over what has changed since the last frame. */
+  /** Passes any changes since the previous frame to the layout and the scene. */
   private updatePicture(): void {
     const { model, selection } = this.session;
     const { playback, changes, revision } = model;
@@ -121,7 +129,10 @@ export class NetworkDrawing {
       });
   }
 
-  /** The links that the shown rumor has taken until the shown time: in a small network, where they can be told apart. */
+  /**
+   * Returns the links over which the displayed rumor has been delivered so far. Returns an empty set for large
+   * networks, in which individual links are indistinguishable.
+   */
   private findUsedLinks(): ReadonlySet<string> {
     const { shownRumor: rumor, model } = this.session;
     if (rumor === undefined || this.shape.links.size > MOST_TRACED) return NO_LINKS;
@@ -158,11 +169,11 @@ export function distanceToLine(point: Point, a: Point, b: Point): number {
   return Math.hypot(point.x - a.x - nearest * dx, point.y - a.y - nearest * dy);
 }
 
-/** Remembers of what something was last made, so that it is made anew only when that has changed. */
+/** Detects changes in a list of dependencies, so that derived data is recomputed only when necessary. */
 export class Memory {
   private facts: readonly unknown[] | undefined;
 
-  /** Whether the facts differ from those of the call before. */
+  /** Reports whether any dependency differs from the previous call. The first call returns true. */
   differs(...facts: readonly unknown[]): boolean {
     const isSame = this.facts?.every((fact, at) => Object.is(fact, facts[at])) === true;
     this.facts = facts;

@@ -1,3 +1,9 @@
+// The WebGL 2 scene of the network graph, drawn in three layers: links, nodes and packets.
+//
+// Node positions are stored in a texture, and vertices refer to nodes by index, so a layout change uploads only that
+// texture. The shaders animate packets and rumor arrivals from a time uniform, so the CPU does no work per packet on
+// each frame. Times are relative to an epoch because 32-bit floats cannot represent large times precisely.
+
 import type { NodeState } from '../model/changes.js';
 import type { NetworkModel } from '../model/network-model.js';
 import { PACKET_COLORS, PACKET_FIELDS, type PacketHistory } from '../model/packet-history.js';
@@ -5,21 +11,21 @@ import type { RumorRecord } from '../model/rumors.js';
 import type { KnownTexts } from '../session.js';
 import type { Camera } from './camera.js';
 
-/** Pixels of a node: a part of the room that it has. */
+/** Node diameter as a fraction of the node spacing, with limits in pixels. */
 const SIZE = { share: 0.5, most: 30, least: 5 };
 
 export function nodeSize({ room }: Camera): number {
   return Math.max(SIZE.least, Math.min(SIZE.most, room * SIZE.share));
 }
 
-/** The picture of a network on a canvas, drawn by the graphics card. */
+/** Draws the links, nodes and packets of a network with WebGL. */
 export class Scene {
   private readonly links: LinkLayer;
   private readonly nodes: NodeLayer;
   private readonly datagrams: DatagramLayer;
   private readonly hasNoMotion = matchMedia('(prefers-reduced-motion: reduce)');
 
-  /** Throws an Error where the browser has no WebGL2. */
+  /** Creates a scene on a canvas. Throws an Error if the browser does not support WebGL 2. */
   static create(canvas: HTMLCanvasElement, model: NetworkModel): Scene {
     const gl = canvas.getContext('webgl2', { antialias: true, premultipliedAlpha: false });
     if (gl === null) throw new Error('cannot draw the network: this browser does not support WebGL 2');
@@ -40,7 +46,7 @@ export class Scene {
     gl.blendFuncSeparate(gl.SRC_ALPHA, gl.ONE_MINUS_SRC_ALPHA, gl.ONE, gl.ONE_MINUS_SRC_ALPHA);
   }
 
-  /** Takes x and y of each node. */
+  /** Uploads the interleaved x and y coordinates of the nodes to the position texture. */
   setPlaces(places: Float32Array): void {
     const { gl } = this;
     const rows = Math.max(1, Math.ceil(places.length / 2 / ROW));
@@ -57,7 +63,7 @@ export class Scene {
     this.nodes.set(nodes);
   }
 
-  /** Whether the graphics card has compiled everything. Throws an Error where it cannot. */
+  /** Whether all shader programs are ready. Throws an Error if a program failed to link. */
   get isReady(): boolean {
     return [this.links, this.nodes, this.datagrams].every(({ program }) => program.isReady);
   }
@@ -84,12 +90,15 @@ export class Scene {
 
 const STATES: readonly NodeState[] = ['up', 'paused', 'down', 'removed'];
 const NODE_FIELDS = 4;
-/** An arrival that never comes. */
+/** Arrival time for nodes that do not have the rumor. The value is close to the largest 32-bit float. */
 const NEVER = 3e38;
-/** Real ms for which a node that a rumor has just reached is larger. */
+/** Duration of the pulse that enlarges a node when a rumor arrives, in milliseconds of real time. */
 const PULSE = 400;
 
-/** A node fills when the rumor that is looked at reaches it, in another color at its source; one that is down is a ring with a gap. */
+/**
+ * Vertex shader for nodes. A node is filled once the displayed rumor reaches it, and the origin has a distinct color.
+ * Paused and crashed nodes are translucent, and crashed nodes also have a red rim.
+ */
 const NODE_VERTEX = `
 layout(location=0) in float node; layout(location=1) in float state; layout(location=2) in float reachedAt; layout(location=3) in float look;
 uniform float time; uniform float pulse; uniform float size; uniform float pixelRatio;
@@ -124,19 +133,19 @@ const NODE_COLORS = ['empty', 'reached', 'source', 'misled', 'down', 'outline', 
 interface ShownNodes {
   readonly states: readonly NodeState[];
   readonly rumor: RumorRecord | undefined;
-  /** Undefined: all hold the same text. */
+  /** Identifies the nodes that have an altered copy of a rumor. Undefined if no comparison was made. */
   readonly texts: KnownTexts | undefined;
-  /** ms of the network's time that is shown. */
+  /** Displayed network time, in milliseconds. */
   readonly time: number;
   readonly marked: ReadonlySet<number>;
 }
 
-/** The nodes, as discs. */
+/** Draws the nodes as circles. */
 class NodeLayer {
   readonly program: Program;
   private readonly attributes: Attributes;
   private count = 0;
-  /** ms of the network's time from which arrivals count. */
+  /** Network time to which the uploaded arrival times are relative, in milliseconds. */
   private epoch = 0;
 
   constructor(private readonly gl: WebGL2RenderingContext) {
@@ -172,18 +181,24 @@ class NodeLayer {
   }
 }
 
-/** `used`: the shown rumor took it. `faulty`: a fault affects it. `marked`: the user looks at it. */
+/**
+ * Visual style of a link.
+ *
+ * - `used`: the displayed rumor was delivered over the link.
+ * - `faulty`: an active fault affects the link.
+ * - `marked`: the link is selected or highlighted.
+ */
 export type LinkLook = 'plain' | 'used' | 'faulty' | 'marked';
 
 const LOOKS: readonly LinkLook[] = ['plain', 'used', 'faulty', 'marked'];
 const LINK_FIELDS = 3;
-/** Pixels of the page, by look. */
+/** Line width for each link style, in CSS pixels. */
 const WIDTHS = Float32Array.of(1.5, 3, 3, 5);
 
-/** Opacity of links at the least. */
+/** Minimum opacity of plain links. */
 const PALEST = 0.15;
 
-/** A line is a thin rectangle of two triangles. */
+/** Vertex shader for links. Each link is a thin rectangle made of two triangles. */
 const LINK_VERTEX = `
 layout(location=0) in float from; layout(location=1) in float to; layout(location=2) in float look;
 uniform float widths[4]; uniform vec4 colors[4];
@@ -204,7 +219,7 @@ interface ShownLink {
   readonly look: LinkLook;
 }
 
-/** The links, as lines between nodes. */
+/** Draws the links as lines between nodes. */
 class LinkLayer {
   readonly program: Program;
   private readonly attributes: Attributes;
@@ -220,7 +235,11 @@ class LinkLayer {
     this.attributes.set(Float32Array.from(links.flatMap(({ a, b, look }) => [a, b, LOOKS.indexOf(look)])));
   }
 
-  /** `room`: pixels between nodes. Many links in little room are pale, so that the nodes stay in sight. */
+  /**
+   * Draws the links. Plain links fade in dense graphs so that the nodes remain visible.
+   *
+   * @param spacing Distance between adjacent nodes, in pixels.
+   */
   draw({ pixelRatio, theme, setCamera }: Frame, room: number): void {
     const { gl, program } = this;
     program.use();
@@ -240,10 +259,16 @@ class LinkLayer {
   }
 }
 
-/** Real ms for which a datagram is shown at the least: many links take none. */
+/**
+ * Minimum duration of a packet's animation, in milliseconds of real time. Without a minimum, packets on links with no
+ * delay would be invisible.
+ */
 const SHORTEST = 250;
 
-/** A datagram is where its time has brought it; a lost one turns back into nothing half way. It keeps to the right of its link. */
+/**
+ * Vertex shader for packets. A packet moves along its link, offset to one side so that opposite directions do not
+ * overlap. A lost packet fades out halfway.
+ */
 const DATAGRAM_VERTEX = `
 layout(location=0) in float from; layout(location=1) in float to;
 layout(location=2) in float at; layout(location=3) in float duration; layout(location=4) in float look;
@@ -267,7 +292,7 @@ void main() {
   shown = vec4(color.rgb, color.a * edge);
 }`;
 
-/** The datagrams under way, as points that the graphics card moves. */
+/** Draws the packets in flight as points, which the vertex shader animates. */
 class DatagramLayer {
   readonly program: Program;
   private readonly attributes: Attributes;
@@ -308,27 +333,27 @@ class DatagramLayer {
   }
 }
 
-/** What the layers need to draw the network once. */
+/** The parameters that the layers need to draw one frame. */
 interface Frame {
-  /** ms of the network's time that is shown. */
+  /** Displayed network time, in milliseconds. */
   readonly time: number;
-  /** ms of the network's time per ms. */
+  /** Playback speed, as the ratio of network time to real time. */
   readonly rate: number;
-  /** Pixels of the screen per pixel of the page. */
+  /** Number of device pixels per CSS pixel. */
   readonly pixelRatio: number;
   readonly theme: Theme;
-  /** Says to a program where places are on the screen. */
+  /** Sets a program's camera and screen size uniforms. */
   readonly setCamera: (program: Program) => void;
 }
 
-/** Places of nodes in one row of the texture that has them all. */
+/** Width of the position texture, in nodes per row. */
 const ROW = 1_024;
 
-/** What all vertex shaders begin with: where a node is, and where a place is on the screen. */
+/** Prelude of all vertex shaders, with functions that look up a node's position and convert it to clip space. */
 const HEAD = `#version 300 es
 uniform sampler2D places;
-uniform vec4 camera; // from places to the screen: factors, then offsets
-uniform vec2 screen; // its size in pixels
+uniform vec4 camera; // Scale (xy) and offset (zw) from layout to clip space.
+uniform vec2 screen; // Canvas size in device pixels.
 vec2 placeOf(float node) { int n = int(node); return texelFetch(places, ivec2(n % ${ROW}, n / ${ROW}), 0).xy; }
 vec4 toScreen(vec2 place, vec2 pixels) { return vec4(place * camera.xy + camera.zw + pixels * 2.0 / screen, 0, 1); }
 `;
@@ -339,13 +364,13 @@ in vec4 color;
 out vec4 shown;
 `;
 
-/** A pair of shaders with the places of their uniforms. */
+/** A WebGL program with a cache of its uniform locations. */
 class Program {
   private readonly program: WebGLProgram;
   private isLinked = false;
   private readonly uniforms = new Map<string, WebGLUniformLocation | null>();
 
-  /** Begins to compile, which takes a while. */
+  /** Starts compiling the shaders. Compilation may finish asynchronously, so check `isReady` before drawing. */
   constructor(
     private readonly gl: WebGL2RenderingContext,
     vertex: string,
@@ -357,7 +382,7 @@ class Program {
     gl.linkProgram(this.program);
   }
 
-  /** Whether it can be used without a wait. Throws an Error with the compiler's words. */
+  /** Whether the program has finished linking. Throws an Error with the linker's log if linking failed. */
   get isReady(): boolean {
     const { gl, program } = this;
     if (this.isLinked) return true;
@@ -387,12 +412,12 @@ class Program {
   }
 }
 
-/** An array of numbers on the graphics card: so many for each point or line. */
+/** A GPU buffer of interleaved float attributes, with `fields` values per vertex or instance. */
 class Attributes {
   private readonly array: WebGLVertexArrayObject;
   private readonly buffer: WebGLBuffer;
 
-  /** `perInstance`: for each line or quad, not for each of its corners. */
+  /** @param perInstance Whether the attributes advance once per instance instead of once per vertex. */
   constructor(
     private readonly gl: WebGL2RenderingContext,
     private readonly fields: number,
@@ -413,13 +438,13 @@ class Attributes {
     this.gl.bindBuffer(this.gl.ARRAY_BUFFER, this.buffer);
   }
 
-  /** Replaces everything. */
+  /** Replaces the entire contents of the buffer. */
   set(data: Float32Array): void {
     this.bind();
     this.gl.bufferData(this.gl.ARRAY_BUFFER, data, this.gl.DYNAMIC_DRAW);
   }
 
-  /** Replaces `count` entries from `first` on by those of `data` at the same places. */
+  /** Copies `count` entries of `data`, starting at index `first`, to the same position in the buffer. */
   update(data: Float32Array, first: number, count: number): void {
     this.bind();
     this.gl.bufferSubData(
@@ -432,9 +457,9 @@ class Attributes {
   }
 }
 
-/** The colors of the page, as the graphics card takes them: red, green, blue and opacity from 0 to 1 each. */
+/** The graph's colors as RGBA components from 0 to 1. */
 export interface Theme {
-  /** By `PACKET_COLORS`. */
+  /** Concatenated packet colors, in the order of `PACKET_COLORS`. */
   readonly packets: Float32Array;
   readonly lost: Float32Array;
   readonly link: Float32Array;
@@ -448,7 +473,7 @@ export interface Theme {
   readonly outline: Float32Array;
 }
 
-/** Reads the colors from the custom properties of the style sheet. */
+/** Reads the theme colors from the CSS custom properties of an element. */
 export function readTheme(element: Element): Theme {
   const style = getComputedStyle(element);
   const color = (name: string): Float32Array => toNumbers(style.getPropertyValue(`--${name}`));
@@ -467,7 +492,7 @@ export function readTheme(element: Element): Theme {
   };
 }
 
-/** Of `#rrggbb` or `#rrggbbaa`. */
+/** Parses a `#rrggbb` or `#rrggbbaa` color into RGBA components from 0 to 1. */
 function toNumbers(text: string): Float32Array {
   const digits = text.trim().slice(1).padEnd(8, 'f');
   return Float32Array.from([0, 2, 4, 6], (at) => Number.parseInt(digits.slice(at, at + 2), 16) / 255);

@@ -1,8 +1,18 @@
+// The topology of a network over time. `ChangeHistory` stores the current snapshot and a log of changes, and
+// reconstructs an earlier snapshot by undoing changes.
+//
+// The server sends the current snapshot first and replays older events afterward. Changes older than the snapshot are
+// therefore logged but not applied. If events were missed, the history saves the last snapshot before the gap and
+// reconstructs earlier times from there.
+
 import { lowerBound } from '../../../core/collections.js';
 import type { Fault, LinkSelection, NodeSelection } from '../../../gen/web/peerster/v1alpha/network_pb.js';
 import { matchesPatterns } from '../../../testbed/scenario/node-patterns.js';
 
-/** What happens to nodes, with the states before and after. A crashed node may have been paused, a removed one in any state. */
+/**
+ * Node states before and after each kind of change. `before` is only the default: a paused node can also crash, and a
+ * node can be removed in any state.
+ */
 const TRANSITIONS = {
   added: { before: 'removed', after: 'up' },
   restarted: { before: 'down', after: 'up' },
@@ -15,31 +25,31 @@ const TRANSITIONS = {
 
 export type NodeChange = keyof typeof TRANSITIONS;
 
-/** A change of a network. Times are ms of its time, nodes numbers. */
+/** A change to a node, link or fault. Times are in milliseconds of network time, and nodes are indexes. */
 export type Change =
   | { readonly kind: 'node'; readonly at: number; readonly node: number; readonly change: NodeChange }
   | { readonly kind: 'link'; readonly at: number; readonly a: number; readonly b: number; readonly isUp: boolean }
   | { readonly kind: 'fault'; readonly at: number; readonly id: string; readonly isInForce: boolean };
 
-/** Changes that are kept: the newest so many. */
+/** Maximum number of changes to retain. The oldest tenth is discarded when the limit is exceeded. */
 const MOST_CHANGES = 20_000;
 
-/** The state of nodes, links and faults at one time. */
+/** The nodes, links and faults of a network at one point in time. */
 export interface Shape {
-  /** By number. */
+  /** State of each node, by node index. */
   readonly states: readonly NodeState[];
-  /** Keys of links. */
+  /** Keys of the existing links, as returned by `linkKey`. */
   readonly links: ReadonlySet<string>;
-  /** Ids. */
+  /** IDs of the active faults. */
   readonly faults: ReadonlySet<string>;
 }
 
-/** The last known shape before changes that were missed. */
+/** The last known snapshot before a period in which changes were missed. */
 interface Gap extends Shape {
   readonly at: number;
 }
 
-/** A shape of the past: that before the changes from number `later` on. */
+/** Cached snapshot of the state just before the change at index `nextIndex`. */
 interface Past {
   readonly later: number;
   readonly gap: Gap | undefined;
@@ -47,7 +57,7 @@ interface Past {
   readonly shape: Shape;
 }
 
-/** The key of a link: its ends by number, the lower one first. */
+/** Returns a key that identifies the undirected link between two nodes. */
 export function linkKey(a: number, b: number): string {
   return a < b ? `${a} ${b}` : `${b} ${a}`;
 }
@@ -59,28 +69,28 @@ export function linkEnds(key: string): readonly [number, number] {
 
 type NodeStep = Extract<Change, { readonly kind: 'node' }>;
 
-/** How nodes, links and faults came and went: the present shape, and the changes that lead back from it. */
+/** The current topology of a network, with the change log needed to reconstruct earlier snapshots. */
 export class ChangeHistory implements Shape {
   states: NodeState[] = [];
   links = new Set<string>();
   faults = new Set<string>();
-  /** Oldest first. */
+  /** The retained changes, oldest first. */
   readonly changes: Change[] = [];
-  /** Grows with each change of the present shape. */
+  /** Incremented whenever the history changes. */
   revision = 0;
-  /** Grows when a node or a link may have come or gone. */
+  /** Incremented whenever a node or link may have been added or removed. */
   graphRevision = 0;
-  /** When the server described the present: it knew of earlier changes. */
+  /** Network time of the server's latest snapshot, which already includes all earlier changes. */
   private describedAt = Number.NEGATIVE_INFINITY;
-  /** The last known shape before each gap, oldest first. */
+  /** The last known snapshot before each gap in the event stream, oldest first. */
   private readonly gaps: Gap[] = [];
-  /** The state of a node before each of its changes. */
+  /** Maps each node change to the state of the node before that change. */
   private readonly statesBefore = new WeakMap<Change, NodeState>();
-  /** The state of each node after its last change. */
+  /** The state of each node after its most recently added change. */
   private lastStates: NodeState[] = [];
   private past: Past | undefined;
 
-  /** Takes the shape at a time as the server describes it. Changes that led to it may still come. */
+  /** Replaces the current topology with a snapshot from the server. Older changes may still be added afterward. */
   setPresent(at: number, shape: Shape): void {
     Object.assign(this, copy(shape));
     this.describedAt = at;
@@ -88,7 +98,7 @@ export class ChangeHistory implements Shape {
     this.graphRevision++;
   }
 
-  /** Changes after this time were missed. */
+  /** Records that changes after the given time were missed. */
   addGap(at: number): void {
     this.gaps.push({ at, ...copy(this) });
     this.lastStates = [];
@@ -104,7 +114,10 @@ export class ChangeHistory implements Shape {
     else if (!isKnown) setMember(this, change, true);
   }
 
-  /** The shape at a time, as far back as the changes go. It is the same object for all times without a change between them. */
+  /**
+   * Returns the topology at the given time, limited by the oldest retained change. Consecutive calls return the same
+   * object if no change lies between their times.
+   */
   at(time: number): Shape {
     const { revision, past } = this;
     const later = lowerBound(0, this.changes.length, (index) => (this.changes[index] as Change).at <= time);
@@ -114,7 +127,10 @@ export class ChangeHistory implements Shape {
     return (this.past as Past).shape;
   }
 
-  /** The shape before all changes from number `later` on, which follows from that at the gap, or from the present one. */
+  /**
+   * Undoes all changes from `nextIndex` onward, starting from the gap's snapshot or, without a gap, from the current
+   * topology.
+   */
   private undo(later: number, gap: Gap | undefined): Shape {
     const shape = copy(gap ?? this);
     const last = gap === undefined ? this.changes.length - 1 : this.changes.findLastIndex(({ at }) => at <= gap.at);
@@ -144,14 +160,17 @@ export class ChangeHistory implements Shape {
   }
 }
 
-/** Whether a node or a link comes or goes. */
+/** Reports whether a change adds or removes a node or a link. */
 function isOfGraph(change: Change): boolean {
   return (
     change.kind === 'link' || (change.kind === 'node' && (change.change === 'added' || change.change === 'removed'))
   );
 }
 
-/** `last`: the last state that is known of the node. Where none is, a crashed or removed node is taken for one that was up. */
+/**
+ * Infers a node's state before a change from its last known state. If `last` is undefined, a crashed or removed node is
+ * assumed to have been up.
+ */
 function stateBefore(change: NodeChange, last: NodeState | undefined): NodeState {
   const isPossible = (change === 'crashed' && last === 'paused') || (change === 'removed' && last !== 'removed');
   return isPossible && last !== undefined ? last : TRANSITIONS[change].before;
@@ -167,7 +186,7 @@ function copy({ states, links, faults }: Shape): MutableShape {
   return { states: [...states], links: new Set(links), faults: new Set(faults) };
 }
 
-/** Does a change of a link or a fault to a shape, or undoes it. */
+/** Applies a link or fault change to a snapshot, or undoes the change if `isForward` is false. */
 function setMember({ links, faults }: MutableShape, change: Exclude<Change, NodeStep>, isDone: boolean): void {
   const [members, key, isIn] =
     change.kind === 'link' ? [links, linkKey(change.a, change.b), change.isUp] : [faults, change.id, change.isInForce];
@@ -175,10 +194,10 @@ function setMember({ links, faults }: MutableShape, change: Exclude<Change, Node
   else members.delete(key);
 }
 
-/** The state of a node: `removed` is one that was removed. */
+/** Lifecycle state of a node. `removed` also stands for a node that has not been added yet. */
 export type NodeState = 'up' | 'paused' | 'down' | 'removed';
 
-/** The nodes of a network, by name and by number. A number stays that of its node. */
+/** Maps between node names and indexes. An index is never reassigned. */
 export class NodeTable {
   readonly names: string[] = [];
   private readonly numbers = new Map<string, number>();
@@ -187,12 +206,12 @@ export class NodeTable {
     return this.names.length;
   }
 
-  /** Undefined for an unknown name. */
+  /** Returns the index of a node, or undefined if the name is unknown. */
   find(name: string): number | undefined {
     return this.numbers.get(name);
   }
 
-  /** The number of a name, which is new if need be. */
+  /** Returns the index of a node, assigning a new index if the name is unknown. */
   intern(name: string): number {
     const known = this.numbers.get(name);
     if (known !== undefined) return known;
@@ -209,7 +228,7 @@ export class NodeTable {
   }
 }
 
-/** The nodes that one is linked with, by number. */
+/** Returns the indexes of a node's neighbors in ascending order. */
 export function neighborsOf({ links }: Pick<Shape, 'links'>, node: number): readonly number[] {
   const neighbors: number[] = [];
   for (const link of links) {
@@ -220,7 +239,7 @@ export function neighborsOf({ links }: Pick<Shape, 'links'>, node: number): read
   return neighbors.toSorted((a, b) => a - b);
 }
 
-/** By node, those that it is linked with; none for a node without links. */
+/** Maps each node to its neighbors. Nodes without links have no entry. */
 export function neighborLists({ links }: Pick<Shape, 'links'>): ReadonlyMap<number, readonly number[]> {
   const neighbors = new Map<number, number[]>();
   const add = (node: number, other: number): void => {
@@ -241,7 +260,7 @@ interface KnownFaults {
   readonly faultsById: ReadonlyMap<string, Fault>;
 }
 
-/** The keys of the links of a shape that its faults affect, in one direction at least. */
+/** Returns the keys of the links that an active fault affects in at least one direction. */
 export function faultyLinks({ nodes, faultsById }: KnownFaults, { links, faults }: Shape): Set<string> {
   const inForce = [...faults].flatMap((id) => faultsById.get(id) ?? []);
   if (inForce.length === 0) return new Set();
@@ -252,7 +271,7 @@ export function faultyLinks({ nodes, faultsById }: KnownFaults, { links, faults 
   return new Set([...links].filter(isFaulty));
 }
 
-/** Whether a fault affects datagrams from one node to another. */
+/** Reports whether a fault affects the packets that `from` sends to `to`. */
 function affects({ selection }: Fault, from: string, to: string): boolean {
   if (selection === undefined) return true;
   if (selection.groups.length > 0) return areApart(selection.groups, from, to);
@@ -265,10 +284,10 @@ function leads(selection: LinkSelection, from: string, to: string): boolean {
 
 function areApart(groups: readonly NodeSelection[], from: string, to: string): boolean {
   const [a, b] = [from, to].map((name) => groups.findIndex((group) => isSelected(group, name))) as [number, number];
-  return a >= 0 && b >= 0 && a !== b; // a node in no group is left alone
+  return a >= 0 && b >= 0 && a !== b; // A node that belongs to no group is unaffected.
 }
 
-/** A selection that is not there selects all. */
+/** Reports whether a selection includes a node. An undefined selection includes all nodes. */
 function isSelected(selection: NodeSelection | undefined, name: string): boolean {
   return selection === undefined || selection.all || matchesPatterns(selection.names, name);
 }

@@ -1,3 +1,10 @@
+// Keeps a `NetworkModel` in sync with a network on the server.
+//
+// `NetworkWatcher` calls WatchNetwork, fetches a snapshot and then applies the retained events followed by live events.
+// An empty batch marks the end of the backlog. After a disconnect, the watch resumes from the last resume token. A
+// separate polling loop tracks the network's clock and detects an unresponsive server. `RumorLoader` fetches the rumor
+// details that events do not include.
+
 import { Code, ConnectError } from '@connectrpc/connect';
 import { type ReadonlySignal, type Signal, signal } from '@preact/signals';
 import { readAll } from '../../../../clients/typescript/src/values.js';
@@ -12,25 +19,34 @@ import { wait } from '../../ui/browser.js';
 import type { NetworkModel } from './network-model.js';
 import { MOST_RUMORS, type RumorRecord, rumorKey } from './rumors.js';
 
-/** ms between questions for the network's time and speed, and between attempts to connect again. */
+/** Interval between polls of the network's clock and between reconnection attempts, in milliseconds. */
 const PERIOD = 500;
-/** ms for which events are read before the page can do something else. */
+/** Time spent processing events before yielding to the browser's event loop, in milliseconds. */
 const PIECE = 10;
-/** ms after which a server that does not answer is taken for lost. */
+/** Timeout after which an unanswered poll counts as a lost connection, in milliseconds. */
 const PATIENCE = 10_000;
 
-/** ms between signs of a hidden page that it is still there. */
+/**
+ * Polling interval while the tab is hidden, in milliseconds. These polls show the server that the network is still in
+ * use.
+ */
 const ABSENCE = 50_000;
 
-/** Why a connection ends whose page is hidden: a browser opens only six to a server, for all pages together. */
+/**
+ * Abort reason for a watch that is closed because the tab is hidden. Browsers allow only six connections per server
+ * across all tabs.
+ */
 const HIDDEN = new Error('the page is hidden');
 
-/** Keeps a model like its network until `signal` is aborted, or the network is replaced. After a lost connection it goes on where it was. */
+/**
+ * Keeps a model in sync with a network until `stop` is aborted or the network is replaced. Resumes automatically after
+ * a lost connection.
+ */
 export class NetworkFollower {
   readonly state: Signal<ConnectionState> = signal({ kind: 'connecting' });
-  /** Empty: the oldest event kept comes first. */
+  /** Position in the event stream. If empty, the next watch starts at the oldest retained event. */
   private resumeToken = '';
-  /** Ends the present connection. */
+  /** Aborts the current watch. */
   private connection = new AbortController();
   private readonly rumors: RumorReader;
 
@@ -39,7 +55,7 @@ export class NetworkFollower {
     private readonly network: string,
     private readonly model: NetworkModel,
     private readonly stop: AbortSignal,
-    /** Whether the user sees the page. */
+    /** Whether the browser tab is visible. */
     private readonly isSeen: ReadonlySignal<boolean> = signal(true),
   ) {
     this.rumors = new RumorReader(api, network, model, stop);
@@ -49,17 +65,17 @@ export class NetworkFollower {
     return this.stop.aborted || this.state.value.kind === 'replaced';
   }
 
-  /** Resolves when it has ended, and nothing of it goes on. */
+  /** Runs the watch and polling loops. Resolves after both have stopped. */
   async follow(): Promise<void> {
     await Promise.all([this.keepWatching(), this.poll()]);
   }
 
-  /** Asks for a rumor's arrivals and their lower bounds. */
+  /** Fetches a rumor's arrival times and their lower bounds. */
   readArrivals(origin: string, id: number): Promise<void> {
     return this.rumors.readArrivals(origin, id);
   }
 
-  /** Watches until it is over, connecting again where the connection is lost. */
+  /** Watches the network until the watcher is stopped, reconnecting after each failure. */
   private async keepWatching(): Promise<void> {
     while (!this.isOver) {
       const connection = (this.connection = new AbortController());
@@ -76,7 +92,7 @@ export class NetworkFollower {
     }
   }
 
-  /** Reads events until the connection is lost. Those that were kept come first, so that the past can be shown. */
+  /** Reads events until the stream ends. Retained events are read first so that the user can replay the past. */
   private async watch(signal: AbortSignal): Promise<void> {
     let rest = performance.now() + PIECE;
     for await (const response of this.api.networks.watchNetwork(
@@ -87,7 +103,7 @@ export class NetworkFollower {
       await this.take(response);
       if (this.isOver) return this.connection.abort();
       if (performance.now() < rest) continue;
-      await wait(0); // a long past comes at once, and the page must draw meanwhile
+      await wait(0); // Yield so that the browser can render while a long backlog is processed.
       rest = performance.now() + PIECE;
     }
   }
@@ -101,7 +117,10 @@ export class NetworkFollower {
     } else if (event.case === 'batch') await this.takeEvents(event.value.events);
   }
 
-  /** None: the past is over, and with the rumors everything is known that the view shows. */
+  /**
+   * Applies a batch of events. An empty batch marks the end of the backlog, after which the rumors are loaded and the
+   * state becomes `live`.
+   */
   private async takeEvents(events: readonly NetworkEvent[]): Promise<void> {
     const { model } = this;
     if (events.some(({ payload }) => payload.case === 'fault' && !model.faultsById.has(payload.value.id))) {
@@ -109,7 +128,8 @@ export class NetworkFollower {
       void model.change(() => model.setFaults(faults));
     }
     const isPacket = ({ payload }: NetworkEvent): boolean => payload.case === 'packet';
-    for (const event of events.filter(isPacket)) model.add(event); // they are drawn as they come
+    // Packets bypass the update queue so that they are drawn immediately.
+    for (const event of events.filter(isPacket)) model.add(event);
     if (!events.every(isPacket))
       void model.change(() => {
         for (const event of events) if (!isPacket(event)) model.add(event);
@@ -128,14 +148,17 @@ export class NetworkFollower {
     return readAll((page) => api.networks.listFaults({ network, ...page }, { signal: stop }), 'faults');
   }
 
-  /** What events before the subscription have made. */
+  /** Fetches the current snapshot of the network and stores it in the model. */
   private async readPresent(): Promise<void> {
     const { api, network, model, stop } = this;
     const present = await readPresent(api, network, stop);
     await model.change(() => model.setPresent(present));
   }
 
-  /** The time passes without events, too; and a server that has stopped without a word is noticed. */
+  /**
+   * Polls the network's clock, which advances even without events. Polling also detects a server that has stopped
+   * responding without closing the connection.
+   */
   private async poll(): Promise<void> {
     let polledAt = 0;
     while (!this.isOver) {
@@ -146,7 +169,8 @@ export class NetworkFollower {
       try {
         const options = { signal: this.stop, timeoutMs: PATIENCE };
         const [about] = (await this.api.networks.listNetworks({ network: this.network }, options)).networks;
-        if (about !== undefined && before === this.model.about.value) this.model.setAbout(about); // else a command has changed it meanwhile
+        // Discard the response if a command updated the network info while the request was in flight.
+        if (about !== undefined && before === this.model.about.value) this.model.setAbout(about);
       } catch (error) {
         this.connection.abort(error);
       }
@@ -155,21 +179,22 @@ export class NetworkFollower {
 
   private onError(error: unknown): void {
     if (this.isOver) return;
-    if (!(error instanceof ConnectError)) console.error(error); // a mistake of this page
+    // Any other kind of error indicates a bug in the web UI.
+    if (!(error instanceof ConnectError)) console.error(error);
     const { code } = ConnectError.from(error);
     if (code === Code.NotFound) this.state.value = { kind: 'ended', why: `network "${this.network}" does not exist` };
     else this.state.value = { kind: isFinal(error) ? 'ended' : 'lost', why: describeError(error) };
-    // What followed is kept no more: the next watch begins with the oldest event that is.
+    // OUT_OF_RANGE means that the resume position is no longer retained, so restart from the oldest retained event.
     if (code !== Code.OutOfRange) return;
     this.resumeToken = '';
     this.model.onMissed(0);
   }
 }
 
-/** Nodes or links in an answer. */
+/** Page size for listing nodes and links. */
 const MOST_LISTED = 10_000;
 
-/** A network as the server describes it, with all its nodes and links: GetNetwork alone has the first of them. */
+/** Fetches a network with all of its nodes and links. GetNetwork alone returns truncated lists for large networks. */
 async function readPresent({ networks }: Api, network: string, signal: AbortSignal): Promise<GetNetworkResponse> {
   const present = await networks.getNetwork({ network }, { signal });
   const { nodeCount = 0, linkCount = 0n } = present.network ?? {};
@@ -186,17 +211,17 @@ async function readPresent({ networks }: Api, network: string, signal: AbortSign
   return present;
 }
 
-/** ms after news of rumors until the server is asked for them: of many at once. */
+/** Delay before fetching new rumors, in milliseconds. The delay combines many updates into one request. */
 const DELAY = 100;
-/** Rumors that are asked for then. */
+/** Minimum number of rumors to request in an incremental update. */
 const NEWS_SIZE = 100;
-/** Rumors whose arrivals are asked for when the page opens: those that can be seen at once. */
+/** Number of rumors whose arrival times are fetched on connecting, which is enough to fill the visible list. */
 const FIRST_RUMORS = 20;
 
-/** Asks the server for what events do not say of rumors: their texts, and what became of them before the page was opened. */
+/** Fetches the rumor details that events do not include: texts, and arrivals from before the UI connected. */
 class RumorReader {
   private isWaiting = false;
-  /** Rumors whose texts were looked for at their sources. */
+  /** Rumors whose text has already been requested from the origin node. */
   private readonly sought = new WeakSet<RumorRecord>();
 
   constructor(
@@ -206,22 +231,26 @@ class RumorReader {
     private readonly stop: AbortSignal,
   ) {}
 
-  /** Reads all that the page has room for, and the arrivals of the newest one, which is shown first. Those of some others follow. */
+  /**
+   * Loads as many rumors as the model retains, then the arrival times of the newest rumor. Arrival times for the next
+   * few rumors load in the background.
+   */
   async readAll(): Promise<void> {
     await this.read(MOST_RUMORS);
     const [shown, ...others] = this.model.rumors.newest.slice(0, FIRST_RUMORS);
     if (shown !== undefined) await this.readArrivals(shown.origin, shown.id);
-    Promise.all(others.map(({ origin, id }) => this.readArrivals(origin, id))).catch(() => {}); // the watch sees a lost connection, too
+    // Errors are ignored because the watch also detects a lost connection.
+    Promise.all(others.map(({ origin, id }) => this.readArrivals(origin, id))).catch(() => {});
   }
 
-  /** Reads, a little later, the newest ones and all whose arrivals are not known. */
+  /** Schedules a fetch of the newest rumors and of all rumors whose arrival times are incomplete. */
   readSoon(): void {
     if (this.isWaiting) return;
     this.isWaiting = true;
     setTimeout(() => {
       const last = this.model.rumors.newest.findLastIndex(({ isComplete }) => !isComplete);
       this.read(Math.max(NEWS_SIZE, last + 1))
-        .catch(() => {}) // the watch sees a lost connection, too
+        .catch(() => {}) // Errors are ignored because the watch also detects a lost connection.
         .finally(() => {
           this.isWaiting = false;
           if (this.model.rumors.hasUnread && !this.stop.aborted) this.readSoon();
@@ -229,7 +258,7 @@ class RumorReader {
     }, DELAY);
   }
 
-  /** Reads a rumor's arrivals and their lower bounds. */
+  /** Fetches a rumor's arrival times and their lower bounds. */
   async readArrivals(origin: string, id: number): Promise<void> {
     const { api, network, model, stop } = this;
     const rumor = await api.networks.getRumor({ network, origin, id }, { signal: stop });
@@ -246,7 +275,10 @@ class RumorReader {
     await this.readTexts();
   }
 
-  /** The server does not know what nodes in other processes say: their logs have it. */
+  /**
+   * Fetches missing texts from the logs of the origin nodes. The server does not have the texts of nodes that run in
+   * other processes.
+   */
   private async readTexts(): Promise<void> {
     const { rumors, changes } = this.model;
     const unread = rumors.newest.filter(

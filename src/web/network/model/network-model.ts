@@ -1,3 +1,9 @@
+// The client-side model of a network: topology, rumors, packets and playback position.
+//
+// The model is read at two rates. The WebGL graph reads it on every frame. Preact components subscribe to `version`,
+// which changes at most every 100 ms. Updates are queued by `enqueueUpdate` and applied together with a version change,
+// so all components render the same state.
+
 import { batch, signal } from '@preact/signals';
 import { fromDuration } from '../../../../clients/typescript/src/durations.js';
 import {
@@ -31,7 +37,7 @@ const CHANGES: Readonly<Partial<Record<ApiChange, NodeChange>>> = {
   [ApiChange.REMOVED]: 'removed',
 };
 
-/** What a datagram is for, by the kind that counters name. */
+/** Maps each packet kind in the API to its display color. */
 const COLORS: Readonly<Record<string, PacketColor>> = {
   rumor: 'rumor',
   bundle: 'rumor',
@@ -44,63 +50,74 @@ const COLORS: Readonly<Record<string, PacketColor>> = {
   search_reply: 'search',
 };
 
-/** Real ms between two versions: at the least, and for each node. All parts of the page are drawn anew with the same one. */
+/**
+ * Minimum interval between version changes, in milliseconds of real time: the larger of a fixed minimum and a cost per
+ * node.
+ */
 const VERSION_PERIOD = { least: 100, perNode: 1 };
 
-/** A network as the page knows it: its present, and its past as far as it is kept. What is shown of it is drawn from here. */
+/** The current state and retained history of a network, from which all network views are rendered. */
 export class NetworkModel {
   readonly nodes = new NodeTable();
   readonly packets = new PacketHistory();
   readonly changes = new ChangeHistory();
   readonly rumors = new RumorRecords();
   readonly playback = new Playback();
-  /** Facts about the network as a whole; undefined until they came. */
+  /** Network-wide properties such as the engine, time and speed. Undefined until first received. */
   readonly about = signal<Network | undefined>(undefined);
-  /** Faults as the server describes them, also those that have ended. */
+  /** Descriptions of all known faults, including healed faults. */
   readonly faultsById = new Map<string, Fault>();
-  /** Grows with each change of nodes, links, faults or rumors. */
+  /** Incremented whenever nodes, links, faults or rumors change. */
   revision = 0;
-  /** The same for components: it follows so slowly that people can read what changes. */
+  /** A throttled copy of `revision` that components subscribe to. Throttling keeps changing text readable. */
   readonly version = signal(0);
-  /** Whether events come as they happen: while a lost connection is made anew, their absence means nothing. */
+  /**
+   * Whether live events are being received. While this is false, a lack of events does not mean that the network is
+   * idle.
+   */
   isWatched = true;
-  /** Events that came too fast to be seen. */
+  /** Number of events that the server discarded before the UI could read them. */
   readonly missed = signal(0);
-  /** What components show. It changes with `version`, so that all parts of the page are drawn of one moment. */
+  /**
+   * Playback position for components. It is updated together with `version` so that all components display the same
+   * instant.
+   */
   private readonly moment = signal({ time: 0, isLive: true });
-  /** Whether `pass` is called. */
+  /** Whether `tick` has been called, which means that a render loop is running. */
   private isDrawn = false;
   private readonly due: (() => void)[] = [];
-  /** ms since `version` changed. */
+  /** Real time since `version` was last updated, in milliseconds. */
   private sinceVersion = 0;
   private lastEventAt = 0;
 
-  /** The oldest time of which something is known. */
+  /** The earliest network time for which data is available, in milliseconds. */
   get begin(): number {
     const first = this.rumors.newest.findLast(({ publishedAt }) => publishedAt >= 0);
     return Math.min(this.playback.begin, first?.publishedAt ?? Number.POSITIVE_INFINITY);
   }
 
-  /** Nodes, links and faults in the picture. */
+  /** The topology at the exact playback position, for the WebGL graph. */
   get drawnShape(): Shape {
     const { isLive, shown } = this.playback;
     return isLive.value ? this.changes : this.changes.at(shown.value);
   }
 
-  /** The same for components. */
+  /** The topology at the throttled playback position. Reading this subscribes a component to `version`. */
   get shownShape(): Shape {
     void this.version.value;
     const { time, isLive } = this.moment.value;
     return isLive ? this.changes : this.changes.at(time);
   }
 
-  /** The shown time for components, ms of the network's time. */
+  /**
+   * The throttled playback position, in milliseconds of network time. Reading this subscribes a component to `version`.
+   */
   get now(): number {
     void this.version.value;
     return this.moment.value.time;
   }
 
-  /** Takes the present as the server describes it. Events that led to it may still come. */
+  /** Stores a snapshot from the server. Events older than the snapshot may still be added afterward. */
   setPresent({ network, nodes, links, faults }: GetNetworkResponse): void {
     if (network !== undefined) this.setAbout(network);
     const states: NodeState[] = [];
@@ -120,18 +137,18 @@ export class NetworkModel {
 
   setFaults(faults: readonly Fault[]): void {
     for (const fault of faults) this.faultsById.set(fault.id, fault);
-    this.changes.revision++; // only now it is known which links they affect
+    this.changes.revision++; // The set of faulty links depends on the fault descriptions, so it must be recomputed.
     this.revision++;
   }
 
-  /** Some events will never be known; 0: nobody knows how many. */
+  /** Records that `count` events were missed. A count of 0 means that the number is unknown. */
   onMissed(count: number): void {
     this.missed.value += count;
     this.changes.addGap(this.lastEventAt);
     this.rumors.onMissed();
   }
 
-  /** Takes an event. Of one about a fault the description must be known. */
+  /** Applies an event. For a fault event, call `setFaults` with the fault's description first. */
   add({ time, node: name, payload }: NetworkEvent): void {
     const at = fromDuration(time);
     this.lastEventAt = at;
@@ -162,8 +179,10 @@ export class NetworkModel {
   }
 
   /**
-   * Does a change of what is known, once the page draws the next version: what is known between two versions stays as it is. Resolves when it is
-   * done: at once where nothing is drawn.
+   * Queues an update to run with the next version change, so that the state stays constant between versions. The update
+   * runs immediately if no render loop is running.
+   *
+   * @returns A promise that resolves after the update has run.
    */
   change(act: () => void): Promise<void> {
     return new Promise((resolve) => {
@@ -180,7 +199,9 @@ export class NetworkModel {
     for (const act of this.due.splice(0)) act();
   }
 
-  /** Lets real time pass, and says to the page what has changed: to be called for each frame. */
+  /**
+   * Advances playback by `elapsed` milliseconds and publishes a new version when one is due. Call this on every frame.
+   */
   pass(elapsed: number): void {
     this.isDrawn = true;
     this.playback.pass(elapsed);

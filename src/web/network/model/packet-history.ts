@@ -1,39 +1,42 @@
-/** Datagrams that are kept: the newest so many. */
+// A ring buffer of recent packets. The packets are stored as 32-bit floats so that the buffer can be uploaded directly
+// to the GPU. Packets are added in order of send time, which allows binary search.
+
+/** Maximum number of packets to retain. New packets overwrite the oldest. */
 const CAPACITY = 131_072;
-/** Numbers of each datagram: sender, receiver, time of sending, ms under way, color. */
+/** Number of floats per packet: sender, receiver, send time, transit time and color. */
 export const PACKET_FIELDS = 5;
-/** ms after which times are counted from a later epoch: a 32-bit float is exact to half a ms until then. */
+/** Maximum offset from the epoch, in milliseconds. Up to this value, a 32-bit float is accurate to 0.5 ms. */
 const EPOCH_LENGTH = 4_194_304;
 
-/** The colors of datagrams: by what they are for. */
+/** Packet categories, each of which is drawn in its own color. */
 export const PACKET_COLORS = ['rumor', 'status', 'private', 'file', 'search'] as const;
 export type PacketColor = (typeof PACKET_COLORS)[number];
 
 export interface Packet {
   readonly from: number;
   readonly to: number;
-  /** ms of the network's time. */
+  /** Send time, in milliseconds of network time. */
   readonly at: number;
-  /** ms under way. */
+  /** Transit time, in milliseconds. */
   readonly duration: number;
   readonly color: PacketColor;
   readonly isLost: boolean;
 }
 
-/** A range of places in the ring buffer. */
+/** A contiguous range of slots in the ring buffer. */
 export interface Range {
   readonly first: number;
   readonly count: number;
 }
 
-/** The last datagrams of a network in the order in which they were sent, as numbers for the graphics card. Its size never changes. */
+/** Fixed-size ring buffer of a network's most recent packets, ordered by send time. */
 export class PacketHistory {
   readonly data = new Float32Array(CAPACITY * PACKET_FIELDS);
-  /** ms of the network's time from which the times in `data` count. */
+  /** Network time to which the send times in `data` are relative, in milliseconds. */
   epoch = 0;
-  /** Datagrams ever added. */
+  /** Total number of packets added so far. */
   end = 0;
-  /** What datagrams there have been. */
+  /** The packet categories that have occurred so far. */
   readonly seen = new Set<PacketColor>();
   private longest = 0;
 
@@ -49,18 +52,22 @@ export class PacketHistory {
     this.data.set([from, to, at - this.epoch, duration, look], (this.end++ % CAPACITY) * PACKET_FIELDS);
   }
 
-  /** Where the datagrams are that were under way at a time, and some others. `shortest`: the least ms for which one is shown. */
+  /**
+   * Returns buffer ranges that contain all packets in flight at time `at`, and possibly some that have already arrived.
+   *
+   * @param minDuration Minimum time for which a packet is displayed, in milliseconds of network time.
+   */
   underWay(at: number, shortest: number): Range[] {
     const first = this.firstSince(at - Math.max(this.longest, shortest));
     return this.toRanges(first, this.firstSince(at));
   }
 
-  /** Datagrams sent from one time to another, both included, as far as they are kept. */
+  /** Counts the retained packets that were sent between two times, inclusive. */
   countBetween(from: number, until: number): number {
     return this.firstSince(until + 1) - this.firstSince(from);
   }
 
-  /** The places of datagrams from number `first` up to `end`: two ranges where the ring begins anew between them. */
+  /** Converts the sequence numbers [first, end) to buffer ranges. Returns two ranges if the buffer wraps around. */
   toRanges(first: number, end: number): Range[] {
     const [start, count] = [first % CAPACITY, Math.max(0, end - first)];
     const before = Math.min(count, CAPACITY - start);
@@ -70,7 +77,7 @@ export class PacketHistory {
     ].filter((range) => range.count > 0);
   }
 
-  /** The number of the first datagram sent at a time or later. */
+  /** Returns the sequence number of the first retained packet that was sent at or after the given time. */
   private firstSince(at: number): number {
     let [low, high] = [this.oldest, this.end];
     while (low < high) {

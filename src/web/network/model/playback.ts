@@ -1,91 +1,102 @@
+// The playback clock, which determines the network time that the UI displays.
+//
+// In live mode, the displayed time trails the network slightly and adjusts its speed to absorb jitter in the server's
+// reports. In replay mode, the displayed time is paused or advances at a chosen rate until it catches up with the
+// network and returns to live mode.
+
 import { signal } from '@preact/signals';
 
-/** Real ms by which the shown time follows the network's, so that events come before they are shown. */
+/**
+ * Delay of live playback behind the network, in milliseconds of real time. The delay lets events arrive before they are
+ * displayed.
+ */
 const LAG = 150;
-/** Real ms that a live picture may be behind before it jumps. */
+/** Maximum additional lag before live playback jumps forward, in milliseconds of real time. */
 const MOST_BEHIND = 1_500;
-/** Real ms in which a live picture makes up for being early or late. */
+/** Time constant with which live playback corrects drift, in milliseconds of real time. */
 const CORRECTION = 1_000;
-/** Real ms in which a step is shown of a network whose time stands still otherwise. */
+/** Duration of the animation for one manual step of a paused network, in milliseconds of real time. */
 const STEP_LENGTH = 1_500;
 
-/** Speeds of the past, in ms of the network's time per ms. */
+/** Available replay speeds, as ratios of network time to real time. */
 export const RATES = [0.01, 0.02, 0.05, 0.1, 0.2, 0.5, 1, 2, 5, 10, 100] as const;
-/** Real ms for which something is shown again that may have been too quick to be seen. */
+/** Target duration of a slow-motion replay, in milliseconds of real time. */
 const REPLAY_LENGTH = 5_000;
 
-/** The speed at which so many ms of the network's time can be followed by eye. */
+/** Returns a replay speed at which `length` milliseconds of network time are slow enough to follow. */
 export function rateFor(length: number): number {
   return RATES.findLast((rate) => rate * REPLAY_LENGTH <= length) ?? RATES[0];
 }
 
-/**
- * The time that the page shows: that of the network, or one in the past to which the user went. It passes at the speed of the network, or at one of
- * the user's choice.
- */
+/** Controls the displayed time, which either follows the network live or replays the past at a chosen speed. */
 export class Playback {
-  /** ms of the network's time. */
+  /** Displayed network time, in milliseconds. */
   readonly shown = signal(0);
-  /** Whether the shown time follows the network. */
+  /** Whether the displayed time follows the network's current time. */
   readonly isLive = signal(true);
   readonly isPlaying = signal(true);
-  /** ms of the network's time per ms, in the past. */
+  /** Replay speed, as the ratio of network time to real time. Ignored in live mode. */
   readonly rate = signal(1);
   private readonly clock = new NetworkClock();
   private oldest = Number.POSITIVE_INFINITY;
   private livePace = 1;
-  /** The end of the last step of a network whose time stands still. */
+  /** Network time at the end of the latest manual step of a paused network. */
   private stepEnd = 0;
 
-  /** The time of the oldest event, or of the first report. */
+  /** Network time of the oldest event or clock report, in milliseconds. */
   get begin(): number {
     return Math.min(this.oldest, this.end);
   }
 
-  /** The newest time that can be shown. */
+  /** The latest network time that can be displayed, in milliseconds. */
   get end(): number {
     return this.clock.now;
   }
 
-  /** ms of the network's time that pass in the picture per ms, or would if it were not stopped. */
+  /** Current playback speed, as the ratio of network time to real time. Pausing does not set this value to zero. */
   get pace(): number {
     return this.isLive.value ? this.livePace : this.rate.value;
   }
 
-  /** Takes the network's time as the server reports it. `speed`: network ms per ms; 0: it stands still between calls. */
+  /**
+   * Handles a clock report from the server.
+   *
+   * @param now Current network time, in milliseconds.
+   * @param speed Ratio of network time to real time, or 0 if the network is paused.
+   */
   onTime(now: number, speed: number): void {
     this.clock.onReport(now, speed);
     if (this.oldest === Number.POSITIVE_INFINITY) this.goLive();
     this.oldest = Math.min(this.oldest, now);
   }
 
-  /** Takes the time of an event: the network's time is not earlier. */
+  /** Handles the timestamp of an event, which is a lower bound on the current network time. */
   onEvent(at: number): void {
     this.clock.onEvent(at);
     this.oldest = Math.min(this.oldest, at);
   }
 
-  /** Lets real time pass: to be called for each frame. */
+  /** Advances playback by `elapsed` milliseconds of real time. Call this on every frame. */
   pass(elapsed: number): void {
     this.clock.pass(elapsed);
     if (this.isLive.value) this.follow(elapsed);
     else if (this.isPlaying.value) this.show(this.shown.value + elapsed * this.rate.value);
   }
 
-  /** Goes to a time in the past and stays there, or to the present. */
+  /** Pauses playback at the given time. Switches to live mode if the time is not in the past. */
   seek(time: number): void {
     this.isPlaying.value = false;
     this.show(time);
   }
 
-  /** Shows the past from a time on. */
+  /** Starts replaying from the given time at the given speed. */
   playFrom(time: number, rate: number): void {
     this.rate.value = rate;
     this.isPlaying.value = true;
     this.show(time);
   }
 
-  /** Stops the picture, or lets it go on from the time that it shows. */
+  /** Pauses playback, or resumes playback from the displayed time. */
   toggle(): void {
     this.isPlaying.value = !this.isPlaying.value;
     if (!this.isPlaying.value) this.isLive.value = false;
@@ -112,7 +123,10 @@ export class Playback {
     shown.value = Math.max(shown.value, Math.min(end, shown.value + elapsed * this.livePace));
   }
 
-  /** A step of 10 ms is shown slowly, one of an hour quickly. It stays the same until the next step. */
+  /**
+   * Returns the speed at which the latest manual step takes `STEP_ANIMATION_MS`, regardless of the step's length. The
+   * speed stays constant until the next step.
+   */
   private paceOfStep(): number {
     const { end, stepEnd, livePace } = this;
     this.stepEnd = end;
@@ -120,24 +134,31 @@ export class Playback {
   }
 }
 
-/** The speed of the network, a little more where the picture is late, less where it is early. `behind`: ms of the network's time. */
+/**
+ * Returns the network's speed, adjusted so that playback catches up if it is late and slows down if it is early.
+ *
+ * @param behind Amount by which playback is late, in milliseconds of network time.
+ */
 function paceToward(behind: number, speed: number): number {
   return speed * Math.max(0.1, 1 + behind / (speed * CORRECTION));
 }
 
-/** Real ms without a report after which the time is no longer taken to pass: the connection may be lost. */
+/**
+ * Maximum time to extrapolate the clock without a report, in milliseconds of real time. A longer silence may mean that
+ * the connection is lost.
+ */
 const LONGEST_SILENCE = 2_000;
 
-/** The present time of a network, which passes steadily between the server's reports of it. */
+/** Estimates a network's current time by extrapolating from the server's latest report. */
 class NetworkClock {
-  /** ms of the network's time per ms; 0: it stands still between calls. */
+  /** Ratio of network time to real time, or 0 if the network is paused. */
   speed = 0;
   private time = 0;
-  /** Of the newest event: a report may have been made before it. */
+  /** Timestamp of the newest event, which may be later than the latest report. */
   private newestEvent = 0;
   private silence = 0;
 
-  /** ms of the network's time. */
+  /** Estimated network time, in milliseconds. */
   get now(): number {
     return Math.max(this.time, this.newestEvent);
   }
@@ -152,7 +173,7 @@ class NetworkClock {
     this.newestEvent = Math.max(this.newestEvent, at);
   }
 
-  /** Lets real time pass. */
+  /** Advances the estimate by `elapsed` milliseconds of real time. */
   pass(elapsed: number): void {
     const heard = Math.max(0, Math.min(elapsed, LONGEST_SILENCE - this.silence));
     this.silence += elapsed;

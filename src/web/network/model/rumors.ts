@@ -1,31 +1,37 @@
+// Tracks the rumors of a network and when each rumor arrived at each node. The data comes from events. For rumors whose
+// events the UI did not see, the data comes from ListRumors and GetRumor.
+
 import { fromDuration } from '../../../../clients/typescript/src/durations.js';
 import type { GetRumorResponse, NetworkRumor } from '../../../gen/web/peerster/v1alpha/network_pb.js';
 import type { NodeState, NodeTable } from './changes.js';
 
-/** A time for which a node held a rumor, until it lost its memory. */
+/** An interval during which a node had a rumor, ending when the node lost its state. */
 interface PastHolding {
   readonly arrival: number;
   readonly until: number;
 }
 
-/** A rumor and its arrival at each node. Times are ms of the network's time; NaN: never so far. */
+/**
+ * A rumor and its arrival time at each node. Times are in milliseconds of network time, and NaN means that the rumor
+ * has not arrived.
+ */
 export class RumorRecord {
   text = '';
-  /** The node that published it. */
+  /** Index of the node that published the rumor. */
   source: number | undefined;
   publishedAt = Number.NaN;
-  /** Whether all arrivals are known, also those from before the page was opened. */
+  /** Whether all arrivals are known, including those from before the UI connected. */
   isComplete = false;
-  /** Nodes that are up and hold it, as the server counted them last. */
+  /** Number of running nodes that have the rumor, as last reported by the server. */
   reportedHolders = 0;
   arrivals = new Float64Array(0);
-  /** The node that delivered it; −1: none. */
+  /** For each node, the index of the neighbor that delivered the rumor, or -1 if there is none. */
   deliverers = new Int32Array(0);
-  /** Lower bounds of the arrivals, once they were asked for. */
+  /** Lower bound on the arrival time at each node. Undefined until fetched from the server. */
   earliest: Float64Array | undefined;
-  /** Grows with each arrival and each loss. */
+  /** Incremented whenever a node receives or loses the rumor. */
   revision = 0;
-  /** By node, oldest first. */
+  /** Earlier intervals during which each node had the rumor, oldest first. */
   private readonly pastHoldings = new Map<number, PastHolding[]>();
 
   constructor(
@@ -37,7 +43,7 @@ export class RumorRecord {
     return rumorKey(this.origin, this.id);
   }
 
-  /** `from`: −1 at the node that publishes it. */
+  /** Records that a node received the rumor. `from` is the sender, or -1 if the node published the rumor. */
   arrive(node: number, at: number, from: number): void {
     this.reserve(node + 1);
     if (!Number.isNaN(this.arrivals[node])) return;
@@ -50,7 +56,7 @@ export class RumorRecord {
     this.isComplete = true;
   }
 
-  /** A node lost its memory. */
+  /** Records that a node lost the rumor because it restarted without state. */
   forget(node: number, at: number): void {
     const arrival = this.arrivals[node] ?? Number.NaN;
     if (Number.isNaN(arrival)) return;
@@ -59,25 +65,31 @@ export class RumorRecord {
     this.pastHoldings.set(node, [...(this.pastHoldings.get(node) ?? []), { arrival, until: at }]);
   }
 
-  /** When a node got it. A node that has lost it since may have got it twice: `at` says which arrival is meant, by default the last. */
+  /**
+   * Returns the time at which a node received the rumor, or NaN. A node that lost its state may have received the rumor
+   * several times, and `at` selects the arrival that applies at that time (by default, the latest).
+   */
   arrivalAt(node: number, at = Number.POSITIVE_INFINITY): number {
     const past =
       this.pastHoldings.size === 0 ? undefined : this.pastHoldings.get(node)?.find(({ until }) => at < until);
     return past?.arrival ?? this.arrivals[node] ?? Number.NaN;
   }
 
-  /** Whether a node had it at a time; by default now. */
+  /** Reports whether a node had the rumor at the given time, which defaults to the present. */
   isHeldBy(node: number, at = Number.POSITIVE_INFINITY): boolean {
     return this.arrivalAt(node, at) <= at;
   }
 
-  /** How many of the nodes that are up hold it at a time; by default now. */
+  /**
+   * Counts the running nodes that had the rumor at the given time, which defaults to the present. Returns the server's
+   * latest count if the arrivals are incomplete.
+   */
   countHolders(states: readonly NodeState[], at = Number.POSITIVE_INFINITY): number {
     if (!this.isComplete) return this.reportedHolders;
     return states.reduce((count, state, node) => (state === 'up' && this.isHeldBy(node, at) ? count + 1 : count), 0);
   }
 
-  /** Makes room for so many nodes. */
+  /** Grows the per-node arrays to fit at least the given number of nodes. */
   private reserve(nodes: number): void {
     if (nodes <= this.arrivals.length) return;
     const size = Math.max(nodes, Math.ceil(this.arrivals.length * 1.5), 16);
@@ -92,19 +104,19 @@ export function rumorKey(origin: string, id: number): string {
   return `${origin}\n${id}`;
 }
 
-/** Rumors that are kept: the newest so many. */
+/** Maximum number of rumors to retain. */
 export const MOST_RUMORS = 500;
 
-/** The rumors of a network, in the order in which the page heard of them. Private messages are none. */
+/** The most recent rumors of a network. Private messages are not included. */
 export class RumorRecords {
-  /** Whether the server knows more of some rumors than the page. */
+  /** Whether the server has rumor details that have not been fetched yet. */
   hasUnread = false;
-  /** The key of a rumor that is kept however old it is. */
+  /** Key of a rumor that is exempt from eviction because the user has selected it. */
   kept: string | undefined;
   private readonly byKey = new Map<string, RumorRecord>();
   private sorted: readonly RumorRecord[] | undefined;
 
-  /** Newest first. */
+  /** All retained rumors, sorted by publication time with the newest first. */
   get newest(): readonly RumorRecord[] {
     this.sorted ??= [...this.byKey.values()].toSorted((a, b) => (b.publishedAt || 0) - (a.publishedAt || 0));
     return this.sorted;
@@ -114,21 +126,21 @@ export class RumorRecords {
     return this.byKey.get(key);
   }
 
-  /** The last rumor published until a time. */
+  /** Returns the newest rumor that was published at or before the given time. */
   newestAt(time: number): RumorRecord | undefined {
     return this.newest.find(({ publishedAt }) => publishedAt <= time);
   }
 
-  /** A node got a rumor. `from`: −1 at the node that publishes it. */
+  /** Records that a node accepted a rumor. `from` is the sender, or -1 if the node published the rumor. */
   accept(rumor: Pick<RumorRecord, 'origin' | 'id'>, node: number, at: number, from: number): void {
     const record = from < 0 ? this.intern(rumor.origin, rumor.id) : this.find(rumorKey(rumor.origin, rumor.id));
     record?.arrive(node, at, from);
     if (from < 0) this.sorted = undefined;
-    // One that is not known is older than those that are kept, or its publication was missed.
+    // An unknown or incomplete rumor was evicted or its publication event was missed, so its details must be fetched.
     if (record?.isComplete !== true) this.hasUnread = true;
   }
 
-  /** Takes what the server says of a rumor. Where its arrivals are not known, its number of holders is all that there is. */
+  /** Stores the server's summary of a rumor. The summary includes a replica count but no arrival times. */
   setSummary({ origin, id, text, node, publishTime, replicaCount }: NetworkRumor, nodes: NodeTable): RumorRecord {
     const record = this.intern(origin, id);
     record.text = text || record.text;
@@ -139,7 +151,7 @@ export class RumorRecords {
     return record;
   }
 
-  /** Takes all arrivals of a rumor, with their lower bounds. */
+  /** Stores a rumor's complete arrival times and their lower bounds. */
   setArrivals({ rumor, arrivals }: GetRumorResponse, nodes: NodeTable): void {
     if (rumor === undefined) return;
     const record = this.setSummary(rumor, nodes);
@@ -152,22 +164,22 @@ export class RumorRecords {
     record.isComplete = true;
   }
 
-  /** A node came or went: what the server counted is out of date. */
+  /** Handles a node state change, which invalidates the replica counts reported by the server. */
   onNodeChange(): void {
     this.hasUnread ||= this.newest.some(({ isComplete }) => !isComplete);
   }
 
-  /** A node lost its memory. */
+  /** Records that a node lost all rumors because it restarted without state. */
   forget(node: number, at: number): void {
     for (const record of this.byKey.values()) record.forget(node, at);
   }
 
-  /** Events were missed: the server must be asked again how far each rumor has come. */
+  /** Marks all arrival data as incomplete after events were missed. */
   onMissed(): void {
     for (const record of this.byKey.values()) record.isComplete = false;
   }
 
-  /** The record of a rumor, which is new if need be. */
+  /** Returns the record for a rumor, creating the record if necessary. */
   private intern(origin: string, id: number): RumorRecord {
     const key = rumorKey(origin, id);
     const known = this.byKey.get(key);

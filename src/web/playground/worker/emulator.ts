@@ -1,3 +1,6 @@
+// The server side of the playground. It runs the testbed's API handlers in a web worker and receives calls through
+// message ports (see ../ports.ts).
+
 import { type CallContext, ServerError, Status } from 'nice-grpc-common';
 import { createCallContext } from '../../../api/call-context.js';
 import type { Method } from '../../../api/method.js';
@@ -5,13 +8,13 @@ import { localApiOf } from '../../../testbed/server/network-service.js';
 import { Networks } from '../../../testbed/server/networks.js';
 import { type CallFailure, type Port, type PortCall, readPort, writePort } from '../ports.js';
 
-/** The API of emulated networks and their nodes for a page without a server. Runs in a web worker. */
+/** Starts serving the API for emulated networks and their nodes. Call this in a web worker. */
 export function startEmulator(page: Pick<Port, 'addEventListener'>): void {
   const networks = new Networks({ allowsPrograms: false, advice: 'run the file with "peerster network run"' });
   serveCalls(page, localApiOf(networks, { onInternalError: (message, error) => console.error(message, error) }));
 }
 
-/** Answers calls that come as messages, each with a port of its own: the API where there is no network between it and its client. */
+/** Dispatches each `PortCall` that arrives on `page` to its method and writes the responses to the call's port. */
 export function serveCalls(page: Pick<Port, 'addEventListener'>, methods: ReadonlyMap<string, Method>): void {
   page.addEventListener('message', ({ data }) => {
     const call = data as PortCall;

@@ -1,9 +1,11 @@
+// Entry point of the playground's worker, which either hosts the emulator or evaluates a custom strategy.
+
 import { type StrategyExports, serveJudge } from '../../strategy-editor/judge.js';
 import { startEmulator } from './emulator.js';
 
-/** Stands before this program where it is to judge a strategy: strategy-editor/play-strategy.ts. */
+/** The user's strategy module. Defined only if strategy-editor/sandbox.ts has prepended it to this bundle. */
 declare const peersterStrategy: ((exports: StrategyExports) => void) | undefined;
 
-// The global object of a worker is its port to the page.
+// The worker's global scope serves as its message port to the main thread.
 if (typeof peersterStrategy === 'undefined') startEmulator(globalThis);
 else serveJudge(peersterStrategy);

@@ -1,9 +1,12 @@
-/** What of `node:crypto` the emulator uses. Not `crypto.randomUUID`, which pages from http://host lack. */
+/**
+ * Returns a random 128-bit hex ID as a substitute for `randomUUID` from `node:crypto`. The browser's
+ * `crypto.randomUUID` is unavailable on plain HTTP origins.
+ */
 export function randomUUID(): string {
   return Array.from(crypto.getRandomValues(new Uint8Array(16)), (byte) => byte.toString(16).padStart(2, '0')).join('');
 }
 
-/** A random whole number from 0 to `end`, exclusive; at most 2 ** 48. */
+/** Returns a random integer in [0, end). `end` must be at most 2 ** 48. */
 export function randomInt(end: number): number {
   const [high = 0, low = 0] = crypto.getRandomValues(new Uint32Array(2));
   return ((high & 0xffff) * 2 ** 32 + low) % end;

@@ -1,4 +1,4 @@
-/** What of `node:events` the emulator uses, by the browser's own events. */
+/** Minimal browser replacement for the EventEmitter of `node:events`, built on EventTarget. */
 export class EventEmitter extends EventTarget {
   emit(name: string): boolean {
     return this.dispatchEvent(new Event(name));
@@ -7,5 +7,5 @@ export class EventEmitter extends EventTarget {
   setMaxListeners(): void {}
 }
 
-/** A browser allows any number. */
+/** Does nothing, because browsers do not limit the number of listeners. */
 export function setMaxListeners(): void {}

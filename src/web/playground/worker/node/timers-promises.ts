@@ -1,6 +1,6 @@
 import { setImmediate as callSoon } from './timers.js';
 
-/** What of `node:timers/promises` the emulator uses. */
+/** Browser replacement for `setImmediate` from `node:timers/promises`. */
 export function setImmediate(): Promise<void> {
   return new Promise(callSoon);
 }

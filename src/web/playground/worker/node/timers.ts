@@ -3,7 +3,10 @@ const due: (() => void)[] = [];
 port1.addEventListener('message', () => due.shift()?.());
 port1.start();
 
-/** Calls `act` after the events that wait already. A browser's own timers wait 4 ms, which virtual time would stand still for. */
+/**
+ * Browser replacement for `setImmediate`. Uses a MessageChannel because browsers delay nested timers by at least 4 ms,
+ * which would slow down the emulator.
+ */
 export function setImmediate(act: () => void): void {
   due.push(act);
   port2.postMessage(undefined);
