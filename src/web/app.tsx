@@ -5,35 +5,35 @@ import { type ReadonlySignal, signal, useSignal } from '@preact/signals';
 import { useCallback, useEffect, useMemo } from 'preact/hooks';
 import { readAll } from '../../clients/typescript/src/values.js';
 import type { Network } from '../gen/web/peerster/v1alpha/network_pb.js';
-import { type Api, describeError, isFinal, isLost } from './api/api.js';
+import { type Api, describeError, isConnectionError, isPermanentError } from './api/api.js';
 import { LessonList } from './lessons/lesson-card.js';
-import { drawSeed, HELLO, lessonOf, nameLesson, openLesson } from './lessons/lessons.js';
+import { INTRO_LESSON, lessonNetworkName, openLesson, parseLessonName, randomSeed } from './lessons/lessons.js';
 import { NetworkList } from './network/network-list.js';
 import { NetworkView } from './network/network-view.js';
 import { REPLAY_FRAGMENT } from './network/replay.js';
 import { ReplayView } from './network/replay-view.js';
 import { areToolsOpen } from './network/session.js';
 import { NodeView } from './node/node-view.js';
-import { linkTo, type Route, route } from './route.js';
+import { linkTo, type PageRoute, route } from './route.js';
 import { wait } from './ui/browser.js';
-import { Failure, useCommand } from './ui/controls.js';
+import { CommandError, useCommand } from './ui/controls.js';
 
 /** Root component. Displays a node, a network, a lesson, a replay or the list of networks. */
 export function App({ api }: { readonly api: Api }) {
   const server = useServer(api).value;
-  const place = server.kind === 'node' ? { network: undefined, node: undefined, page: undefined } : route.value;
-  const isHome = place.network === undefined && place.page === undefined;
-  const home = isHome && server.kind === 'networks' ? findHome(server.networks) : undefined;
+  const currentRoute = server.kind === 'node' ? { network: undefined, node: undefined, page: undefined } : route.value;
+  const isHome = currentRoute.network === undefined && currentRoute.page === undefined;
+  const home = isHome && server.kind === 'networks' ? findHomeRedirect(server.networks) : undefined;
   // Redirect to the network's own URL, so that the view stays open if more networks are created.
   useEffect(() => {
     if (home !== undefined) location.replace(home);
   }, [home]);
   return (
     <>
-      <Header api={api} place={place} />
+      <Header api={api} currentRoute={currentRoute} />
       {/* The key recreates the element for each route, which resets the scroll position. */}
-      <main key={JSON.stringify(place)}>
-        {home === undefined && <Content api={api} server={server} place={place} />}
+      <main key={JSON.stringify(currentRoute)}>
+        {home === undefined && <Content api={api} server={server} currentRoute={currentRoute} />}
       </main>
     </>
   );
@@ -43,24 +43,24 @@ export function App({ api }: { readonly api: Api }) {
  * Returns the URL that the home page redirects to: the introductory lesson if there are no networks, or the network
  * itself if there is exactly one. Returns undefined if the network list should be displayed.
  */
-function findHome([first, second]: readonly Network[]): string | undefined {
-  if (first === undefined) return linkTo(nameLesson(HELLO));
+function findHomeRedirect([first, second]: readonly Network[]): string | undefined {
+  if (first === undefined) return linkTo(lessonNetworkName(INTRO_LESSON));
   return second === undefined ? linkTo(first.name) : undefined;
 }
 
 function Content({
   api,
   server,
-  place: { network, node, page },
+  currentRoute: { network, node, page },
 }: {
   readonly api: Api;
-  readonly server: Server;
-  readonly place: Route;
+  readonly server: ServerState;
+  readonly currentRoute: PageRoute;
 }) {
   if (server.kind === 'node') return <NodeView api={api} name={undefined} />;
   if (network !== undefined && node !== undefined) return <NodeView api={api} name={{ network, node }} />;
   if (network !== undefined)
-    return lessonOf(network) === undefined ? (
+    return parseLessonName(network) === undefined ? (
       <NetworkView api={api} name={network} />
     ) : (
       <LessonView api={api} name={network} />
@@ -68,39 +68,39 @@ function Content({
   if (server.kind === 'networks' && `#${page}`.startsWith(REPLAY_FRAGMENT))
     return <ReplayView api={api} fragment={`#${page}`} />;
   if (server.kind === 'networks') return <NetworkList api={api} networks={server.networks} />;
-  return <FirstCall server={server} />;
+  return <ConnectingPlaceholder server={server} />;
 }
 
 /** Creates and displays the network of a lesson. Recreates the network if the server has deleted it. */
 function LessonView({ api, name }: { readonly api: Api; readonly name: string }) {
-  const { lesson, seed } = lessonOf(name) as NonNullable<ReturnType<typeof lessonOf>>;
+  const { lesson, seed } = parseLessonName(name) as NonNullable<ReturnType<typeof parseLessonName>>;
   const command = useCommand();
   const isOpen = useSignal(false);
   const open = useCallback(() => {
     // Connection errors are ignored here. The network view reports them, and calls `open` again if it finds no network
     // after reconnecting.
-    const make = () =>
+    const create = () =>
       openLesson(api, lesson, seed as number).catch((error: unknown) => {
-        if (!isLost(error)) throw error;
+        if (!isConnectionError(error)) throw error;
       });
-    return command.run(make);
+    return command.run(create);
   }, [api, command, lesson, seed]);
   useEffect(() => {
-    if (seed === undefined) location.replace(linkTo(nameLesson(lesson, drawSeed())));
-    else void open().then((isMade) => (isOpen.value = isMade));
+    if (seed === undefined) location.replace(linkTo(lessonNetworkName(lesson, randomSeed())));
+    else void open().then((isCreated) => (isOpen.value = isCreated));
   }, [isOpen, lesson, open, seed]);
   return isOpen.value ? (
     <NetworkView api={api} name={name} lesson={lesson} onEnded={() => void open()} />
   ) : (
-    <Failure of={command} />
+    <CommandError of={command} />
   );
 }
 
 /** Placeholder that is displayed until the first successful response from the server. */
-function FirstCall({ server }: { readonly server: Server }) {
+function ConnectingPlaceholder({ server }: { readonly server: ServerState }) {
   return server.kind === 'failed' ? (
     <p class="start failure" role="alert">
-      Cannot load the page: {server.why}.
+      Cannot load the page: {server.reason}.
     </p>
   ) : (
     <p class="start" role="status">
@@ -110,58 +110,61 @@ function FirstCall({ server }: { readonly server: Server }) {
 }
 
 /** Polling interval while no network is open or the server is unreachable, in milliseconds. */
-const PERIOD = 1_000;
+const POLL_INTERVAL_MS = 1_000;
 
 /** The kind of backend (a standalone node or a host of networks), or the state of the attempt to reach it. */
-type Server =
+type ServerState =
   | { readonly kind: 'connecting' | 'node' }
   | { readonly kind: 'networks'; readonly networks: readonly Network[] }
-  | { readonly kind: 'failed'; readonly why: string };
+  | { readonly kind: 'failed'; readonly reason: string };
 
 /**
  * Fetches the server's networks after each route change. Keeps polling while no network is open, because another client
  * may create one.
  */
-function useServer(api: Api): ReadonlySignal<Server> {
-  const { value: place } = route;
+function useServer(api: Api): ReadonlySignal<ServerState> {
+  const { value: currentRoute } = route;
   // Reset the state on each route change, because the previous result may be stale.
-  const server = useMemo(() => signal<Server>({ kind: api.hasNetworks ? 'connecting' : 'node' }), [api, place]);
+  const server = useMemo(
+    () => signal<ServerState>({ kind: api.hasNetworks ? 'connecting' : 'node' }),
+    [api, currentRoute],
+  );
   useEffect(() => {
     if (!api.hasNetworks) return undefined;
     const stop = new AbortController();
-    const find = async (): Promise<void> => {
+    const poll = async (): Promise<void> => {
       while (!stop.signal.aborted) {
-        const found = await describeServer(api, stop.signal);
+        const found = await fetchServerState(api, stop.signal);
         if (stop.signal.aborted) return;
         // Keep the current view after a failed poll instead of replacing it with an error page.
         if (found.kind !== 'failed' || server.value.kind === 'connecting' || server.value.kind === 'failed')
           server.value = found;
-        if (found.kind === 'networks' && place.network !== undefined) return;
-        await wait(PERIOD);
+        if (found.kind === 'networks' && currentRoute.network !== undefined) return;
+        await wait(POLL_INTERVAL_MS);
       }
     };
-    void find();
+    void poll();
     return () => stop.abort();
-  }, [api, server, place]);
+  }, [api, server, currentRoute]);
   return server;
 }
 
-async function describeServer(api: Api, signal: AbortSignal): Promise<Server> {
+async function fetchServerState(api: Api, signal: AbortSignal): Promise<ServerState> {
   try {
     const networks = await readAll((page) => api.networks.listNetworks(page, { signal }), 'networks');
     return { kind: 'networks', networks };
   } catch (error) {
-    return { kind: 'failed', why: `${describeError(error)}${isFinal(error) ? '' : '. Retrying'}` };
+    return { kind: 'failed', reason: `${describeError(error)}${isPermanentError(error) ? '' : '. Retrying'}` };
   }
 }
 
 /** Page header with links to the home page, the lessons and the current network. */
-function Header({ api, place: { network, node } }: { readonly api: Api; readonly place: Route }) {
-  const lesson = network === undefined ? undefined : lessonOf(network)?.lesson;
+function Header({ api, currentRoute: { network, node } }: { readonly api: Api; readonly currentRoute: PageRoute }) {
+  const lesson = network === undefined ? undefined : parseLessonName(network)?.lesson;
   return (
     <header>
       <a href="#/">Peerster</a>
-      {api.hasNetworks && <LessonList api={api} shown={lesson} />}
+      {api.hasNetworks && <LessonList api={api} current={lesson} />}
       {network !== undefined && lesson === undefined && (
         <a class="place" href={linkTo(network)}>
           {network}

@@ -3,9 +3,9 @@
 import { render } from 'preact';
 import { createHttpApi } from './api/http-api.js';
 import { App } from './app.js';
-import { followBrowser } from './route.js';
-import { makeTextsReadable } from './ui/text.js';
+import { trackBrowserState } from './route.js';
+import { installTextEscaping } from './ui/text.js';
 
-makeTextsReadable();
-followBrowser();
+installTextEscaping();
+trackBrowserState();
 render(<App api={createHttpApi()} />, document.body);

@@ -3,7 +3,7 @@
 import { signal } from '@preact/signals';
 
 /** The parsed URL fragment, which determines the current view. */
-export interface Route {
+export interface PageRoute {
   /** Network name from a fragment of the form `#/NETWORK` or `#/NETWORK/NODE`. */
   readonly network: string | undefined;
   readonly node: string | undefined;
@@ -11,20 +11,20 @@ export interface Route {
   readonly page: string | undefined;
 }
 
-export const ALL_NETWORKS = '#networks';
+export const NETWORK_LIST_FRAGMENT = '#networks';
 
-export const route = signal(readRoute(''));
+export const route = signal(parseRoute(''));
 
 /**
  * Whether the browser tab is visible. Hidden tabs should close their streams, because browsers allow only six
  * connections per server across all tabs.
  */
-export const isPageSeen = signal(true);
+export const isPageVisible = signal(true);
 
 /** Keeps `route` and `isPageVisible` in sync with the browser. Call this before the first render. */
-export function followBrowser(): void {
-  const readAddress = (): void => void (route.value = readRoute(location.hash));
-  const readVisibility = (): void => void (isPageSeen.value = !document.hidden);
+export function trackBrowserState(): void {
+  const readAddress = (): void => void (route.value = parseRoute(location.hash));
+  const readVisibility = (): void => void (isPageVisible.value = !document.hidden);
   addEventListener('hashchange', readAddress);
   document.addEventListener('visibilitychange', readVisibility);
   readAddress();
@@ -37,7 +37,7 @@ export function linkTo(network: string, node?: string): string {
 }
 
 /** Parses a URL fragment. Malformed percent-encoding is kept as is instead of causing an error. */
-export function readRoute(hash: string): Route {
+export function parseRoute(hash: string): PageRoute {
   if (/^#[^/]/.test(hash)) return { network: undefined, node: undefined, page: hash.slice(1) };
   const [network, node] = hash.slice(2).split('/').map(decode);
   return { network: network || undefined, node: node || undefined, page: undefined };

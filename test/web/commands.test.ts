@@ -5,35 +5,35 @@ import { signal } from '@preact/signals';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { ExplainResponseSchema, FaultSchema } from '../../src/gen/web/peerster/v1alpha/network_pb.js';
 import {
-  commandNodes,
   findFaults,
   findHalves,
-  giveCommand,
   readQuality,
+  runCommand,
+  runNodeCommand,
   setQuality,
 } from '../../src/web/network/commands.js';
-import { afterParting, describeParts, NODE_EFFECTS } from '../../src/web/network/effects.js';
-import { findMarked } from '../../src/web/network/missing-reasons.js';
-import { linkKey, type NodeState } from '../../src/web/network/model/changes.js';
+import { describeConnectivity, describeDisconnect, NODE_COMMAND_RESULTS } from '../../src/web/network/effects.js';
+import { findHighlights } from '../../src/web/network/missing-reasons.js';
+import { linkKey, type NodeLifecycleState } from '../../src/web/network/model/changes.js';
 import { NetworkModel } from '../../src/web/network/model/network-model.js';
 import type { NetworkSession } from '../../src/web/network/session.js';
 
 interface Network {
   /** Links in the form `A-B`. */
   readonly links: readonly string[];
-  readonly states?: Readonly<Record<string, NodeState>>;
+  readonly states?: Readonly<Record<string, NodeLifecycleState>>;
   readonly faults?: readonly MessageInitShape<typeof FaultSchema>[];
 }
 
 /** Builds a network model whose nodes have single-letter names. */
-export function knownNetwork({ links, states = {}, faults = [] }: Network): NetworkModel {
+export function buildModel({ links, states = {}, faults = [] }: Network): NetworkModel {
   const model = new NetworkModel();
   const names = [...new Set([...links.flatMap((link) => link.split('-')), ...Object.keys(states)])].toSorted();
   for (const name of names) model.nodes.intern(name);
   const known = faults.map((fault, at) => create(FaultSchema, { id: `fault-${at}`, ...fault }));
   const key = (link: string): string =>
     linkKey(...(link.split('-').map((name) => model.nodes.intern(name)) as [number, number]));
-  model.changes.setPresent(0, {
+  model.changes.setSnapshot(0, {
     states: names.map((name) => states[name] ?? 'up'),
     links: new Set(links.map(key)),
     faults: new Set(known.map(({ id }) => id)),
@@ -50,52 +50,58 @@ export function cutBetween(a: string, b: string): MessageInitShape<typeof FaultS
 }
 
 const RING = ['A-B', 'B-C', 'C-D', 'D-E', 'E-A'];
-const STAYS = 'Messages cannot cross the partition until the nodes are reconnected.';
+const PARTITION_NOTICE = 'Messages cannot cross the partition until the nodes are reconnected.';
 
 describe('command result descriptions', () => {
   test('the status message lists the detour that messages take around a cut link', () => {
-    const network = knownNetwork({ links: RING, faults: [cutBetween('A', 'B')] });
-    expect(afterParting('A', 'B', 'They are apart.')(network)).toBe(
+    const network = buildModel({ links: RING, faults: [cutBetween('A', 'B')] });
+    expect(describeDisconnect('A', 'B', 'They are apart.')(network)).toBe(
       'They are apart. Messages now travel via E, D and C.',
     );
   });
 
   test('the status message names the isolated nodes if a cut link has no detour', () => {
-    const network = knownNetwork({ links: ['A-B', 'B-C'], faults: [cutBetween('B', 'A')] });
-    expect(afterParting('A', 'B', 'They are apart.')(network)).toBe(
-      `They are apart. There is no path from A to the other nodes. ${STAYS}`,
+    const network = buildModel({ links: ['A-B', 'B-C'], faults: [cutBetween('B', 'A')] });
+    expect(describeDisconnect('A', 'B', 'They are apart.')(network)).toBe(
+      `They are apart. There is no path from A to the other nodes. ${PARTITION_NOTICE}`,
     );
   });
 
   test('the status message reports the number of groups if there are more than two', () => {
-    const network = knownNetwork({ links: ['A-B', 'B-C'], states: { B: 'down', D: 'up' } });
-    expect(NODE_EFFECTS.crash(['B'])(network)).toBe(`B crashed. The network is split into 3 groups. ${STAYS}`);
+    const network = buildModel({ links: ['A-B', 'B-C'], states: { B: 'down', D: 'up' } });
+    expect(NODE_COMMAND_RESULTS.crash(['B'])(network)).toBe(
+      `B crashed. The network is split into 3 groups. ${PARTITION_NOTICE}`,
+    );
   });
 
   test('describeConnectivity ignores paths through paused nodes', () => {
-    const network = knownNetwork({ links: ['A-B', 'B-C', 'C-D'], states: { B: 'paused' } });
-    expect(describeParts(network)).toBe(`There is no path from A to the other nodes. ${STAYS}`);
+    const network = buildModel({ links: ['A-B', 'B-C', 'C-D'], states: { B: 'paused' } });
+    expect(describeConnectivity(network)).toBe(`There is no path from A to the other nodes. ${PARTITION_NOTICE}`);
   });
 
   test('describeConnectivity reports no partition if the running nodes are connected', () => {
-    expect(describeParts(knownNetwork({ links: RING, states: { A: 'down' } }))).toBe(
+    expect(describeConnectivity(buildModel({ links: RING, states: { A: 'down' } }))).toBe(
       'The remaining nodes are still connected.',
     );
-    expect(describeParts(knownNetwork({ links: ['A-B'], states: { A: 'down' } }))).toBe('Only one node is up.');
-    expect(describeParts(knownNetwork({ links: ['A-B'], states: { A: 'down', B: 'down' } }))).toBe('No nodes are up.');
+    expect(describeConnectivity(buildModel({ links: ['A-B'], states: { A: 'down' } }))).toBe('Only one node is up.');
+    expect(describeConnectivity(buildModel({ links: ['A-B'], states: { A: 'down', B: 'down' } }))).toBe(
+      'No nodes are up.',
+    );
   });
 
   test('describeConnectivity treats a link as cut only if its packet loss is 100%', () => {
     const lossy = (value: number) =>
-      knownNetwork({ links: ['A-B'], faults: [{ ...cutBetween('A', 'B'), kind: { case: 'loss', value } }] });
-    expect(describeParts(lossy(0.9))).toBe('The remaining nodes are still connected.');
-    expect(describeParts(lossy(1))).toContain('There is no path from B');
+      buildModel({ links: ['A-B'], faults: [{ ...cutBetween('A', 'B'), kind: { case: 'loss', value } }] });
+    expect(describeConnectivity(lossy(0.9))).toBe('The remaining nodes are still connected.');
+    expect(describeConnectivity(lossy(1))).toContain('There is no path from B');
   });
 
   test('a partition between groups does not affect nodes outside those groups', () => {
     const groups = [{ names: ['A'] }, { names: ['B'] }];
     expect(
-      describeParts(knownNetwork({ links: ['A-B', 'B-C', 'C-A'], faults: [{ kind: CUT, selection: { groups } }] })),
+      describeConnectivity(
+        buildModel({ links: ['A-B', 'B-C', 'C-A'], faults: [{ kind: CUT, selection: { groups } }] }),
+      ),
     ).toBe('The remaining nodes are still connected.');
   });
 });
@@ -105,7 +111,7 @@ const between = { senders: { names: ['A'] }, receivers: { names: ['B'] } };
 
 describe('readQuality and findFaults', () => {
   test('readQuality returns the loss and delay set for exactly that link, in either endpoint order', () => {
-    const network = knownNetwork({
+    const network = buildModel({
       links: LINKS,
       faults: [
         { kind: { case: 'loss', value: 0.3 }, selection: between },
@@ -123,17 +129,17 @@ describe('readQuality and findFaults', () => {
   });
 
   test('findFaults ignores healed faults', () => {
-    const network = knownNetwork({ links: LINKS, faults: [cutBetween('A', 'B')] });
+    const network = buildModel({ links: LINKS, faults: [cutBetween('A', 'B')] });
     expect(findFaults(network, ['A', 'B'])).toHaveLength(1);
-    network.changes.add({ kind: 'fault', at: 1, id: 'fault-0', isInForce: false });
+    network.changes.add({ kind: 'fault', at: 1, id: 'fault-0', isActive: false });
     expect(findFaults(network, ['A', 'B'])).toEqual([]);
   });
 });
 
 test('findHighlights returns the nodes that are missing rumors and the obstructing links', () => {
-  const { nodes } = knownNetwork({ links: LINKS });
+  const { nodes } = buildModel({ links: LINKS });
   const missing = [{ node: 'D', obstacles: [{ link: { a: 'B', b: 'C' } }] }];
-  expect(findMarked(create(ExplainResponseSchema, { missing }), nodes)).toEqual({
+  expect(findHighlights(create(ExplainResponseSchema, { missing }), nodes)).toEqual({
     nodes: new Set([3, 1, 2]),
     links: new Set([linkKey(1, 2)]),
   });
@@ -141,14 +147,14 @@ test('findHighlights returns the nodes that are missing rumors and the obstructi
 
 describe('findHalves', () => {
   test('findHalves splits a line into two connected halves', () => {
-    expect(findHalves(knownNetwork({ links: LINKS }))).toEqual([
+    expect(findHalves(buildModel({ links: LINKS }))).toEqual([
       [0, 1],
       [2, 3],
     ]);
   });
 
   test('findHalves excludes removed nodes', () => {
-    const network = knownNetwork({ links: ['B-C', 'C-D', 'D-E'], states: { A: 'removed' } });
+    const network = buildModel({ links: ['B-C', 'C-D', 'D-E'], states: { A: 'removed' } });
     expect(findHalves(network)).toEqual([
       [1, 2],
       [3, 4],
@@ -156,14 +162,14 @@ describe('findHalves', () => {
   });
 
   test('findHalves includes nodes that have no links', () => {
-    const sides = findHalves(knownNetwork({ links: ['A-B'], states: { C: 'up', D: 'up' } }));
+    const sides = findHalves(buildModel({ links: ['A-B'], states: { C: 'up', D: 'up' } }));
     expect(new Set(sides.flat())).toEqual(new Set([0, 1, 2, 3]));
   });
 });
 
 describe('network commands', () => {
   /** Returns a fake session that records each API call in `calls` and increments the model's revision. */
-  function pageOf(model: NetworkModel) {
+  function fakeSession(model: NetworkModel) {
     const calls: [string, unknown][] = [];
     const call = (name: string) => (request: unknown) => {
       calls.push([name, request]);
@@ -172,20 +178,20 @@ describe('network commands', () => {
     };
     const networks = new Proxy({}, { get: (_, name) => call(String(name)) });
     return {
-      session: { name: 'net', model, api: { networks }, effect: signal('') } as unknown as NetworkSession,
+      session: { name: 'net', model, api: { networks }, statusText: signal('') } as unknown as NetworkSession,
       calls,
     };
   }
 
   test('runNodeCommand skips nodes whose state does not allow the command', async () => {
-    const { session, calls } = pageOf(knownNetwork({ links: ['A-B', 'B-C'], states: { B: 'paused', C: 'down' } }));
-    await commandNodes(session, 'crash', [0, 1, 2]);
+    const { session, calls } = fakeSession(buildModel({ links: ['A-B', 'B-C'], states: { B: 'paused', C: 'down' } }));
+    await runNodeCommand(session, 'crash', [0, 1, 2]);
     expect(calls).toEqual([['crashNodes', { network: 'net', nodes: { names: ['A', 'B'] } }]]);
   });
 
   test("setQuality replaces the link's previous loss fault", async () => {
     const loss = { kind: { case: 'loss' as const, value: 0.3 }, selection: between };
-    const { session, calls } = pageOf(knownNetwork({ links: LINKS, faults: [loss, cutBetween('A', 'B')] }));
+    const { session, calls } = fakeSession(buildModel({ links: LINKS, faults: [loss, cutBetween('A', 'B')] }));
     await setQuality(session, ['A', 'B'], { loss: 0.5, delay: 0 });
     const added = { kind: { case: 'loss', value: 0.5 }, selection: between };
     expect(calls).toEqual([
@@ -197,14 +203,14 @@ describe('network commands', () => {
   test('runCommand sets the status text only after the model reflects the change', async () => {
     vi.useFakeTimers();
     onTestFinished(() => void vi.useRealTimers());
-    const model = knownNetwork({ links: ['A-B'] });
-    const { session } = pageOf(model);
-    const given = giveCommand(session, () => Promise.resolve(), describeParts);
+    const model = buildModel({ links: ['A-B'] });
+    const { session } = fakeSession(model);
+    const pending = runCommand(session, () => Promise.resolve(), describeConnectivity);
     await vi.advanceTimersByTimeAsync(100);
-    expect(session.effect.value).toBe('');
+    expect(session.statusText.value).toBe('');
     model.changes.add({ kind: 'node', at: 1, node: 0, change: 'crashed' });
     await vi.advanceTimersByTimeAsync(100);
-    await given;
-    expect(session.effect.value).toBe('Only one node is up.');
+    await pending;
+    expect(session.statusText.value).toBe('Only one node is up.');
   });
 });

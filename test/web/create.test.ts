@@ -2,21 +2,27 @@
 
 import { describe, expect, test } from 'vitest';
 import { parseNetworkFile } from '../../src/testbed/scenario/yaml/network-file.js';
-import { addFiles, FIRST_FILE, offsetOf, readMistakes, toFileRequest } from '../../src/web/network/new-network.js';
+import {
+  addFiles,
+  DEFAULT_DRAFT,
+  offsetOf,
+  parseFileErrors,
+  toFileRequest,
+} from '../../src/web/network/new-network.js';
 
 const file = (name: string, text: string) => ({ name, bytes: new TextEncoder().encode(text) });
 const NETWORK = file('net.yaml', 'topology: { file: graphs/ring.csv }\n');
 const GRAPH = file('ring.csv', 'a,b\nb,c\nc,a\n');
 
 /** Parses a draft into a scenario in the same way as the server. */
-function parse(draft: typeof FIRST_FILE) {
+function parse(draft: typeof DEFAULT_DRAFT) {
   const { shape, files = {} } = toFileRequest(draft);
   return parseNetworkFile(shape?.value as string, 'file', (path) => new TextDecoder().decode(files[path]));
 }
 
 describe('network file draft', () => {
   test('the default draft is a valid network file', () => {
-    expect(parse(FIRST_FILE)).toMatchObject({ engine: 'emulated', strategy: 'mongering', nodes: { length: 20 } });
+    expect(parse(DEFAULT_DRAFT)).toMatchObject({ engine: 'emulated', strategy: 'mongering', nodes: { length: 20 } });
   });
 
   test('addFiles accepts files in any order and resolves them at the paths that the network file uses', () => {
@@ -24,15 +30,15 @@ describe('network file draft', () => {
       [NETWORK, GRAPH],
       [GRAPH, NETWORK],
     ])
-      expect(parse(addFiles(FIRST_FILE, files)).nodes.map(({ name }) => name)).toEqual(['a', 'b', 'c']);
+      expect(parse(addFiles(DEFAULT_DRAFT, files)).nodes.map(({ name }) => name)).toEqual(['a', 'b', 'c']);
   });
 
   test('addFiles combines files from separate uploads', () => {
-    expect(parse(addFiles(addFiles(FIRST_FILE, [NETWORK]), [GRAPH])).nodes).toHaveLength(3);
+    expect(parse(addFiles(addFiles(DEFAULT_DRAFT, [NETWORK]), [GRAPH])).nodes).toHaveLength(3);
   });
 
   test('addFiles generates a network file for a graph and adds delays only if the graph has none', () => {
-    expect(parse(addFiles(FIRST_FILE, [GRAPH]))).toMatchObject({
+    expect(parse(addFiles(DEFAULT_DRAFT, [GRAPH]))).toMatchObject({
       topology: [
         ['a', 'b'],
         ['b', 'c'],
@@ -40,13 +46,13 @@ describe('network file draft', () => {
       ],
       links: [{ fault: { kind: 'delay' } }],
     });
-    expect(addFiles(FIRST_FILE, [file('x "y".csv', 'source,target,delay\na,b,5 ms\n')]).text).toBe(
+    expect(addFiles(DEFAULT_DRAFT, [file('x "y".csv', 'source,target,delay\na,b,5 ms\n')]).text).toBe(
       'topology: { file: "x \\"y\\".csv" }\n',
     );
   });
 
   test('uploading a graph does not overwrite text that the user typed', () => {
-    expect(addFiles({ ...FIRST_FILE, text: 'nodes: 3' }, [GRAPH]).text).toBe('nodes: 3');
+    expect(addFiles({ ...DEFAULT_DRAFT, text: 'nodes: 3' }, [GRAPH]).text).toBe('nodes: 3');
   });
 });
 
@@ -59,11 +65,14 @@ describe('parseFileErrors', () => {
     } catch (thrown) {
       error = (thrown as Error).message;
     }
-    const mistakes = readMistakes(error);
-    expect(mistakes.map((mistake) => text.slice(offsetOf(text, mistake)).split('\n')[0])).toEqual(['five', 'loss: 1']);
+    const errors = parseFileErrors(error);
+    expect(errors.map((fileError) => text.slice(offsetOf(text, fileError)).split('\n')[0])).toEqual([
+      'five',
+      'loss: 1',
+    ]);
   });
 
   test('parseFileErrors returns no errors for a message without file positions', () => {
-    expect(readMistakes('there is a network "x" already')).toEqual([]);
+    expect(parseFileErrors('there is a network "x" already')).toEqual([]);
   });
 });

@@ -3,9 +3,9 @@
 import { expect, test } from 'vitest';
 import type { StrategyFactory } from '../../src/core/dissemination/strategy.js';
 import { CHALLENGES, type Challenge } from '../../src/web/strategy-editor/challenges.js';
-import { judge } from '../../src/web/strategy-editor/judge.js';
+import { evaluateStrategy } from '../../src/web/strategy-editor/judge.js';
 
-const [everybody, lossy, frugal] = CHALLENGES as readonly [Challenge, Challenge, Challenge];
+const [lossless, lossy, efficient] = CHALLENGES as readonly [Challenge, Challenge, Challenge];
 
 /** A strategy that forwards each new rumor to every neighbor except the sender. */
 const flood: StrategyFactory = (node) => ({
@@ -18,53 +18,53 @@ test('evaluateStrategy diagnoses a skipped neighbor, a lost packet and a redunda
   const toOne: StrategyFactory = (node) => ({
     onRumor: (rumor, from) => void node.send(rumor, node.randomPeer(from)!),
   });
-  const wrong = async (strategy: StrategyFactory, challenge: Challenge) =>
-    (await judge({ default: strategy }, challenge)).wrong;
-  expect((await wrong(toOne, everybody))?.text).toMatch(
+  const diagnose = async (strategy: StrategyFactory, challenge: Challenge) =>
+    (await evaluateStrategy({ default: strategy }, challenge)).diagnosis;
+  expect((await diagnose(toOne, lossless))?.text).toMatch(
     /^n\d+ never received message 1 from n1\. Its neighbor n1 had the message but did not forward it\.$/,
   );
-  const lost = await wrong(flood, lossy);
+  const lost = await diagnose(flood, lossy);
   const isLost =
     /^(n\d+) never received message \d+ from n\d+\. Its neighbor (n\d+) had the message but did not retransmit it after it was lost/;
   const [, node, neighbor] = isLost.exec(lost?.text as string) as unknown as [string, string, string];
   expect(lost?.datagrams).toContainEqual(expect.stringMatching(new RegExp(`^\\d+ ms: ${neighbor} → ${node}, lost$`)));
-  expect((await wrong(flood, frugal))?.text).toMatch(
+  expect((await diagnose(flood, efficient))?.text).toMatch(
     /^n\d+ sent message 1 from n1 to n\d+, which received it from another node/,
   );
 });
 
 test('a strategy that sends every rumor three times passes the 20% packet loss challenge', async () => {
-  const stubborn: StrategyFactory = (node) => ({
+  const sendThreeTimes: StrategyFactory = (node) => ({
     onRumor: (...rumor) => [0, 100, 200].forEach((ms) => node.after(ms, () => flood(node).onRumor?.(...rumor))),
   });
-  expect((await judge({ default: stubborn }, lossy)).wrong).toBeUndefined();
+  expect((await evaluateStrategy({ default: sendThreeTimes }, lossy)).diagnosis).toBeUndefined();
 });
 
 test('a strategy that learns a spanning tree per origin passes the 32-packet challenge', async () => {
   const tree: StrategyFactory = (node) => {
-    const needless = new Set<string>();
+    const pruned = new Set<string>();
     const key = (origin: string, peer: Parameters<typeof node.addressOf>[0]) => `${origin} ${node.addressOf(peer)}`;
     return {
       onRumor(rumor, from) {
         for (const peer of node.peers)
-          if (peer !== from && !needless.has(key(rumor.origin, peer))) node.send(rumor, peer);
+          if (peer !== from && !pruned.has(key(rumor.origin, peer))) node.send(rumor, peer);
       },
       onDuplicate: ({ origin }, from) => void node.sendMessage(new TextEncoder().encode(origin), from),
-      onMessage: (content, from) => void needless.add(key(new TextDecoder().decode(content), from)),
+      onMessage: (content, from) => void pruned.add(key(new TextDecoder().decode(content), from)),
     };
   };
-  expect((await judge({ default: tree }, frugal)).wrong).toBeUndefined();
+  expect((await evaluateStrategy({ default: tree }, efficient)).diagnosis).toBeUndefined();
 });
 
 test('evaluateStrategy rejects forwarding loops, async callbacks and calls to connect', async () => {
-  const play = (strategy: StrategyFactory) => judge({ default: strategy }, everybody);
+  const evaluate = (strategy: StrategyFactory) => evaluateStrategy({ default: strategy }, lossless);
   const echo: StrategyFactory = (node) => ({
     ...flood(node),
     onDuplicate: (rumor, from) => flood(node).onRumor?.(rumor, from),
   });
-  await expect(play(echo)).rejects.toThrow('check for a forwarding loop');
-  await expect(play(() => ({ onRumor: () => Promise.resolve() as unknown as undefined }))).rejects.toThrow('async');
-  await expect(play((node) => ({ onRumor: () => void node.connect('n7') }))).rejects.toThrow(
+  await expect(evaluate(echo)).rejects.toThrow('check for a forwarding loop');
+  await expect(evaluate(() => ({ onRumor: () => Promise.resolve() as unknown as undefined }))).rejects.toThrow('async');
+  await expect(evaluate((node) => ({ onRumor: () => void node.connect('n7') }))).rejects.toThrow(
     'connect is not a function',
   );
 });

@@ -11,7 +11,7 @@ import {
   ReplaySchema,
 } from '../../src/gen/web/peerster/v1alpha/network_pb.js';
 import { Api } from '../../src/web/api/api.js';
-import { decodeReplay, encodeReplay, playReplay } from '../../src/web/network/replay.js';
+import { decodeReplay, encodeReplay, runReplay } from '../../src/web/network/replay.js';
 import { startTestServer } from '../testbed/server/test-server.js';
 
 const bytes = Uint8Array.from({ length: 3_000 }, (_, at) => (at * at) % 251);
@@ -43,7 +43,7 @@ const PAIR = { case: 'topology' as const, value: { name: 'line', nodes: 2 } };
 const PROGRAM = { node: '/bin/false {ui} {gossip} {name} {peers}' };
 
 /** Runs a replay on a server that allows external programs. */
-async function play(
+async function startReplay(
   network: MessageInitShape<typeof CreateNetworkRequestSchema>,
   stop = new AbortController(),
   onProgress = () => {},
@@ -51,7 +51,7 @@ async function play(
   const { address } = await startTestServer({ programs: { allowsPrograms: true } });
   const api = new Api(createGrpcTransport({ baseUrl: `http://${address}` }), undefined);
   const replay = create(ReplaySchema, { network, endTime: toDuration(1_000) });
-  return { api, played: playReplay(api, replay, stop.signal, onProgress) };
+  return { api, played: runReplay(api, replay, stop.signal, onProgress) };
 }
 
 describe('runReplay', () => {
@@ -63,20 +63,20 @@ describe('runReplay', () => {
       { shape: { case: 'networkFile', value: `nodes: 2\ntopology: line\nprograms: {node: "${PROGRAM.node}"}` } },
     ],
   ])('runReplay refuses to start a program configured %s, even if the server allows programs', async (_, network) => {
-    const { api, played } = await play({ ...network, engine: NetworkEngine.PROCESSES });
+    const { api, played } = await startReplay({ ...network, engine: NetworkEngine.PROCESSES });
     await expect(played).rejects.toThrow('external programs run as processes');
     expect((await api.networks.listNetworks({})).networks).toEqual([]);
   });
 
   test('runReplay deletes its network if it is canceled', async () => {
     const stop = new AbortController();
-    const { api, played } = await play({ shape: PAIR }, stop, () => stop.abort());
+    const { api, played } = await startReplay({ shape: PAIR }, stop, () => stop.abort());
     await expect(played).rejects.toMatchObject({ code: Code.Canceled });
     expect((await api.networks.listNetworks({})).networks).toEqual([]);
   });
 
   test('runReplay uses the emulated engine even if the replay requests another engine', async () => {
-    const { api, played } = await play({ shape: PAIR, engine: NetworkEngine.LOCAL });
+    const { api, played } = await startReplay({ shape: PAIR, engine: NetworkEngine.LOCAL });
     const { network } = await api.networks.getNetwork({ network: (await played).network });
     expect(network?.engine).toBe(NetworkEngine.EMULATED);
   });

@@ -5,9 +5,9 @@ import { timestampFromMs } from '@bufbuild/protobuf/wkt';
 import fc from 'fast-check';
 import { afterEach, describe, expect, test, vi } from 'vitest';
 import { splitLinks } from '../../src/web/node/messages-panel.js';
-import { linkTo, readRoute } from '../../src/web/route.js';
+import { linkTo, parseRoute } from '../../src/web/route.js';
 import { storedSignal } from '../../src/web/ui/browser.js';
-import { formatAge, formatMoment, readableText, shorten } from '../../src/web/ui/text.js';
+import { escapeInvisible, formatAge, formatTimestamp, truncate } from '../../src/web/ui/text.js';
 import { stubStorage } from './stub-storage.js';
 
 function links(text: string): readonly string[] {
@@ -40,13 +40,13 @@ test('splitLinks preserves the entire text and marks only HTTP and HTTPS URLs as
 });
 
 test('escapeInvisible escapes invisible characters but keeps line breaks, tabs and joined emoji', () => {
-  expect(readableText('a\u202eb\u0007\x1b[2J')).toBe('a\\u202eb\\u0007\\u001b[2J');
-  expect(readableText('n\u200b1\ufeff')).toBe('n\\u200b1\\ufeff');
-  expect(readableText('two\n\tlines 👩‍🔬\r\n')).toBe('two\n\tlines 👩‍🔬\r\n');
+  expect(escapeInvisible('a\u202eb\u0007\x1b[2J')).toBe('a\\u202eb\\u0007\\u001b[2J');
+  expect(escapeInvisible('n\u200b1\ufeff')).toBe('n\\u200b1\\ufeff');
+  expect(escapeInvisible('two\n\tlines 👩‍🔬\r\n')).toBe('two\n\tlines 👩‍🔬\r\n');
 });
 
 test('truncate shortens only overlong strings and never splits a code point', () => {
-  expect([shorten('👩👩👩', 3), shorten('👩👩👩👩', 3), shorten('abcd', 3), shorten('', 3)]).toEqual([
+  expect([truncate('👩👩👩', 3), truncate('👩👩👩👩', 3), truncate('abcd', 3), truncate('', 3)]).toEqual([
     '👩👩👩',
     '👩👩👩…',
     'abc…',
@@ -69,20 +69,20 @@ test.each([
 
 test('virtual timestamps are formatted as network time', () => {
   const time = timestampFromMs(Date.UTC(2000, 0, 1) + 65_300);
-  expect([formatAge(time), formatMoment(time)]).toEqual(['at 1:05.3 min', '1:05.3 min']);
+  expect([formatAge(time), formatTimestamp(time)]).toEqual(['at 1:05.3 min', '1:05.3 min']);
 });
 
 test('formatTimestamp includes the date only if it is not today', () => {
   const now = new Date(2026, 5, 1, 12);
   const [today, yesterday] = [new Date(2026, 5, 1, 9), new Date(2026, 4, 31, 9)].map((date) =>
-    formatMoment(timestampFromMs(date.getTime()), now),
+    formatTimestamp(timestampFromMs(date.getTime()), now),
   );
   expect(today).toBe(new Date(2026, 5, 1, 9).toLocaleTimeString());
   expect(yesterday).toContain(new Date(2026, 4, 31, 9).toLocaleDateString());
 });
 
 describe('storedSignal', () => {
-  const readNumber = (kept: unknown): number => (typeof kept === 'number' ? kept : 0);
+  const readNumber = (stored: unknown): number => (typeof stored === 'number' ? stored : 0);
 
   afterEach(() => void vi.unstubAllGlobals());
 
@@ -117,13 +117,13 @@ describe('routing', () => {
     ['#/net1/n%2F3', { ...NONE, network: 'net1', node: 'n/3' }],
     ['#/100%/n3', { ...NONE, network: '100%', node: 'n3' }],
     ['#networks', { ...NONE, page: 'networks' }],
-  ])('parseRoute parses the fragment "%s"', (hash, place) => {
-    expect(readRoute(hash)).toEqual(place);
+  ])('parseRoute parses the fragment "%s"', (hash, expected) => {
+    expect(parseRoute(hash)).toEqual(expected);
   });
 
   test('linkTo and parseRoute round-trip names that contain special characters', () => {
     for (const name of ['n1', 'a/b', '#?%', 'ü 語'])
-      expect([readRoute(linkTo(name)), readRoute(linkTo('net', name))]).toEqual([
+      expect([parseRoute(linkTo(name)), parseRoute(linkTo('net', name))]).toEqual([
         { ...NONE, network: name },
         { ...NONE, network: 'net', node: name },
       ]);
@@ -162,8 +162,8 @@ const SHAPES = [
 /** Returns the relative luminance of a color, as defined by WCAG 2.2. */
 function luminance(color: string): number {
   const [red, green, blue] = [1, 3, 5].map((at) => {
-    const share = Number.parseInt(color.slice(at, at + 2), 16) / 255;
-    return share <= 0.04045 ? share / 12.92 : ((share + 0.055) / 1.055) ** 2.4;
+    const channel = Number.parseInt(color.slice(at, at + 2), 16) / 255;
+    return channel <= 0.04045 ? channel / 12.92 : ((channel + 0.055) / 1.055) ** 2.4;
   }) as [number, number, number];
   return 0.2126 * red + 0.7152 * green + 0.0722 * blue;
 }

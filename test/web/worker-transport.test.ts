@@ -14,12 +14,12 @@ const ports: MessagePort[] = [];
 afterEach(() => ports.splice(0).forEach((port) => port.close()));
 
 /** Returns a transport that is connected to `serve`, which stands in for the worker. */
-function connect(serve: (port: MessagePort) => void, broken = new AbortController().signal): WorkerTransport {
+function connect(serve: (port: MessagePort) => void, workerFailed = new AbortController().signal): WorkerTransport {
   const { port1, port2 } = new MessageChannel();
   ports.push(port1, port2);
   serve(port2);
   port2.start();
-  return new WorkerTransport(port1, broken);
+  return new WorkerTransport(port1, workerFailed);
 }
 
 function openApi(): Api {
@@ -113,16 +113,16 @@ function clientOf(served: Method): Client<typeof NodeService> {
 
 describe('streams over WorkerTransport', () => {
   test('a slow reader applies backpressure to the response stream', async () => {
-    let made = 0;
+    let produced = 0;
     const read = method('ReadFile', {
       responseStream: true,
       call: async function* () {
-        for (; made < 100; made++) yield ReadFileResponse.encode({ data: Uint8Array.of(made) }).finish();
+        for (; produced < 100; produced++) yield ReadFileResponse.encode({ data: Uint8Array.of(produced) }).finish();
       },
     });
     const client = clientOf(read);
-    for await (const { data } of client.readFile({})) expect(made).toBeLessThanOrEqual((data[0] as number) + 1);
-    expect(made).toBe(100);
+    for await (const { data } of client.readFile({})) expect(produced).toBeLessThanOrEqual((data[0] as number) + 1);
+    expect(produced).toBe(100);
   });
 
   test('canceling a call aborts the handler and runs its cleanup', async () => {
@@ -138,10 +138,10 @@ describe('streams over WorkerTransport', () => {
       },
     });
     const client = clientOf(read);
-    const leaving = new AbortController();
+    const canceling = new AbortController();
     const reading = (async () => {
-      for await (const { data } of client.readFile({}, { signal: leaving.signal }))
-        if (data.length === 0) leaving.abort();
+      for await (const { data } of client.readFile({}, { signal: canceling.signal }))
+        if (data.length === 0) canceling.abort();
     })();
     await expect(reading).rejects.toMatchObject({ code: Code.Canceled });
     await expect.poll(() => ended).toEqual([true]);
@@ -177,16 +177,16 @@ describe('streams over WorkerTransport', () => {
   });
 
   test('a worker failure rejects pending calls and all later calls', async () => {
-    const broken = new AbortController();
+    const workerFailed = new AbortController();
     const client = createClient(
       NodeService,
-      connect(() => {}, broken.signal),
+      connect(() => {}, workerFailed.signal),
     );
     const [waiting, reason] = [
       client.getVersionVector({}),
       new ConnectError('the emulator has stopped', Code.Internal),
     ];
-    broken.abort(reason);
+    workerFailed.abort(reason);
     await expect(waiting).rejects.toBe(reason);
     await expect(client.getVersionVector({})).rejects.toBe(reason);
   });

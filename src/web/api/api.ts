@@ -6,7 +6,7 @@ import { NodeService } from '../../gen/web/peerster/v1/node_pb.js';
 import { NetworkService } from '../../gen/web/peerster/v1alpha/network_pb.js';
 
 /** Identifies a node within a network. Callers pass undefined instead if the server is a standalone node. */
-export interface NodeName {
+export interface NodeRef {
   readonly network: string;
   readonly node: string;
 }
@@ -31,12 +31,12 @@ export class Api {
   }
 
   /** URL of the strategy editor. The editor is part of the playground, which servers provide as playground.html. */
-  get strategyEditor(): string {
+  get strategyEditorUrl(): string {
     return this.hasSockets ? 'playground.html#strategy' : '#strategy';
   }
 
   /** Returns a client for a node of a network, or for the standalone node if `name` is undefined. */
-  node(name: NodeName | undefined): Client<typeof NodeService> {
+  node(name: NodeRef | undefined): Client<typeof NodeService> {
     return createClient(NodeService, name === undefined ? this.transport : withNode(this.transport, name));
   }
 }
@@ -52,17 +52,17 @@ export interface FileTransfer {
    */
   upload(
     file: File,
-    to: NodeName | undefined,
-    onProgress: (share: number) => void,
+    to: NodeRef | undefined,
+    onProgress: (fraction: number) => void,
     signal?: AbortSignal,
   ): Promise<void>;
   /** Returns a URL from which the browser can download a node's file. */
-  linkTo(metahash: string, name: string, at: NodeName | undefined): string;
+  downloadUrl(metahash: string, name: string, at: NodeRef | undefined): string;
 }
 
 /** Wraps a transport so that every call carries the headers that route it to the given node. */
-function withNode(transport: Transport, { network, node }: NodeName): Transport {
-  const named = (headers: ConstructorParameters<typeof Headers>[0]): Headers => {
+function withNode(transport: Transport, { network, node }: NodeRef): Transport {
+  const addNodeHeaders = (headers: ConstructorParameters<typeof Headers>[0]): Headers => {
     const all = new Headers(headers);
     all.set('peerster-network', encodeURIComponent(network)); // Header values must be ASCII.
     all.set('peerster-node', encodeURIComponent(node));
@@ -70,9 +70,9 @@ function withNode(transport: Transport, { network, node }: NodeName): Transport 
   };
   return {
     unary: (method, signal, timeout, headers, ...rest) =>
-      transport.unary(method, signal, timeout, named(headers), ...rest),
+      transport.unary(method, signal, timeout, addNodeHeaders(headers), ...rest),
     stream: (method, signal, timeout, headers, ...rest) =>
-      transport.stream(method, signal, timeout, named(headers), ...rest),
+      transport.stream(method, signal, timeout, addNodeHeaders(headers), ...rest),
   };
 }
 
@@ -85,27 +85,27 @@ function withNode(transport: Transport, { network, node }: NodeName): Transport 
  */
 export type ConnectionState =
   | { readonly kind: 'connecting' | 'live' | 'replaced' }
-  | { readonly kind: 'lost' | 'ended'; readonly why: string };
+  | { readonly kind: 'lost' | 'ended'; readonly reason: string };
 
 /** Returns a user-facing message for an error. Uses the server's own message if the server responded. */
 export function describeError(error: unknown): string {
   const { rawMessage, code } = ConnectError.from(error);
-  return isLost(error) && code !== Code.Unavailable ? noAnswer().rawMessage : rawMessage;
+  return isConnectionError(error) && code !== Code.Unavailable ? noResponseError().rawMessage : rawMessage;
 }
 
 /** Reports whether an error indicates a connection failure, in which case a retry may succeed. */
-export function isLost(error: unknown): boolean {
+export function isConnectionError(error: unknown): boolean {
   const { code, cause } = ConnectError.from(error);
   return code === Code.Unavailable || cause instanceof TypeError;
 }
 
 /** Reports whether retrying is pointless because the resource does not exist or access is denied. */
-export function isFinal(error: unknown): boolean {
+export function isPermanentError(error: unknown): boolean {
   const { code } = ConnectError.from(error);
   return code === Code.NotFound || code === Code.PermissionDenied;
 }
 
 /** Creates the error that is reported when the server does not respond. */
-export function noAnswer(): ConnectError {
+export function noResponseError(): ConnectError {
   return new ConnectError('the server is not responding', Code.Unavailable);
 }

@@ -30,19 +30,19 @@ interface ApiCall {
 }
 
 /** Functions that format a call as a code snippet, keyed by language or tool. */
-const FORMS: Readonly<Record<string, (call: ApiCall) => string>> = {
+const FORMATTERS: Readonly<Record<string, (call: ApiCall) => string>> = {
   peerster: ({ path, json, address, names }) =>
     [
       'peerster call --address',
       address,
-      ...names.map(([option, name]) => `--${option} ${quote(name)}`),
+      ...names.map(([option, name]) => `--${option} ${shellQuote(name)}`),
       path,
       `'${json}'`,
     ].join(' '),
   grpcurl: ({ path, json, address, metadata }) =>
     [
       'grpcurl -plaintext',
-      ...metadata.map((each) => `-H ${quote(each.join(': '))}`),
+      ...metadata.map((each) => `-H ${shellQuote(each.join(': '))}`),
       `-d '${json}'`,
       address,
       path,
@@ -96,7 +96,7 @@ await server.close();`,
 };
 
 /** Quotes a string for a POSIX shell. */
-function quote(text: string): string {
+function shellQuote(text: string): string {
   return `'${text.replaceAll("'", `'\\''`)}'`;
 }
 
@@ -115,12 +115,12 @@ function toJson(desc: DescMessage, message: Fields): unknown {
       field.oneof && (message[field.oneof.localName] as { readonly case?: string; readonly value?: unknown });
     const value =
       chosen === undefined ? message[field.localName] : chosen.case === field.localName ? chosen.value : undefined;
-    return [field.jsonName, isLeftOut(field, value) ? undefined : fieldToJson(field, value)];
+    return [field.jsonName, isOmitted(field, value) ? undefined : fieldToJson(field, value)];
   });
   return Object.fromEntries(entries.filter(([, value]) => value !== undefined));
 }
 
-function isLeftOut({ name, presence }: DescField, value: unknown): boolean {
+function isOmitted({ name, presence }: DescField, value: unknown): boolean {
   // Omit the request ID, or the server would ignore the copied call as a duplicate.
   if (name === 'request_id') return true;
   if (value === undefined || presence !== FeatureSet_FieldPresence.IMPLICIT) return value === undefined;
@@ -139,46 +139,52 @@ function fieldToJson(field: DescField, value: unknown): unknown {
 }
 
 /** Maximum number of calls that the panel displays. */
-const MOST_CALLS = 10;
-const lastCalls = signal<readonly ApiCall[]>([]);
-let begun = 0;
+const MAX_RECENT_CALLS = 10;
+const recentCalls = signal<readonly ApiCall[]>([]);
+let nextSequence = 0;
 
 /**
  * Returns an interceptor that records every successful unary call that changes state.
  *
  * @param port Port of the server's gRPC API, for use in the snippets.
  */
-export function noteCalls(port: string): Interceptor {
+export function recordCalls(port: string): Interceptor {
   return (next) => async (request) => {
-    const number = begun++;
-    const answer = await next(request);
-    if (request.stream || /^(Get|List|Explain|Await)/.test(request.method.name)) return answer;
+    const number = nextSequence++;
+    const response = await next(request);
+    if (request.stream || /^(Get|List|Explain|Await)/.test(request.method.name)) return response;
     const { method, message, header } = request;
     const json = JSON.stringify(toJson(method.input, message)).replaceAll("'", '\\u0027').replaceAll('`', '\\u0060');
     const metadata = [...header].filter(([name]) => name.startsWith('peerster-'));
     const names = metadata.map(([name, value]) => [name.slice(9), decodeURIComponent(value)] as const);
     const [path, address] = [`${method.parent.typeName}/${method.name}`, `${location.hostname}:${port}`];
-    const calls = [{ number, method, path, json, address, names, metadata }, ...lastCalls.value];
-    lastCalls.value = calls.toSorted((one, other) => other.number - one.number).slice(0, MOST_CALLS);
-    return answer;
+    const calls = [{ number, method, path, json, address, names, metadata }, ...recentCalls.value];
+    recentCalls.value = calls.toSorted((one, other) => other.number - one.number).slice(0, MAX_RECENT_CALLS);
+    return response;
   };
 }
 
 /** The selected snippet language, persisted in local storage. */
-const form = storedSignal('peerster.form', (kept) => (typeof kept === 'string' && kept in FORMS ? kept : 'peerster'));
+const language = storedSignal('peerster.form', (stored) =>
+  typeof stored === 'string' && stored in FORMATTERS ? stored : 'peerster',
+);
 
 /** Panel that displays the recorded calls as code snippets, newest first. Hidden until a call is recorded. */
-export function LastCalls() {
-  if (lastCalls.value.length === 0) return null;
+export function RecentCalls() {
+  if (recentCalls.value.length === 0) return null;
   return (
     <Details title={<h2>Recent API calls</h2>}>
-      <select aria-label="Language" value={form} onChange={({ currentTarget }) => (form.value = currentTarget.value)}>
-        {Object.keys(FORMS).map((name) => (
+      <select
+        aria-label="Language"
+        value={language}
+        onChange={({ currentTarget }) => (language.value = currentTarget.value)}
+      >
+        {Object.keys(FORMATTERS).map((name) => (
           <option key={name}>{name}</option>
         ))}
       </select>
-      {lastCalls.value.map((call) => {
-        const text = FORMS[form.value]?.(call) ?? '';
+      {recentCalls.value.map((call) => {
+        const text = FORMATTERS[language.value]?.(call) ?? '';
         return (
           <div key={call} class="calls">
             <h3>

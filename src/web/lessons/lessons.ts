@@ -4,15 +4,15 @@
 import { NodeMemory } from '../../gen/web/peerster/v1alpha/network_pb.js';
 import type { Api } from '../api/api.js';
 import type { NetworkModel } from '../network/model/network-model.js';
-import type { RumorRecord } from '../network/model/rumors.js';
+import type { TrackedRumor } from '../network/model/rumors.js';
 import type { Lesson } from './story.js';
 
 /** The introductory lesson, which opens if the server has no networks. */
-export const HELLO: Lesson = {
+export const INTRO_LESSON: Lesson = {
   id: 'hello',
   title: 'Gossip',
   speed: 0.3,
-  writeFile: () => `
+  networkFile: () => `
 nodes: 24
 topology: regular:3
 strategy: mongering
@@ -21,41 +21,41 @@ warmUp: 0
 `,
   steps: [
     {
-      say: 'Each node knows only its neighbors. Click a node to start a rumor.',
-      isOver: ({ model }) => model.rumors.newest.length > 0,
+      caption: 'Each node knows only its neighbors. Click a node to start a rumor.',
+      isComplete: ({ model }) => model.rumors.newest.length > 0,
     },
     {
-      say: 'The node sent the rumor to one neighbor. Each node that receives it passes it on.',
-      isOver: ({ model }) => model.rumors.newest.some((rumor) => isEverywhere(rumor, model)),
+      caption: 'The node sent the rumor to one neighbor. Each node that receives it passes it on.',
+      isComplete: ({ model }) => model.rumors.newest.some((rumor) => isFullyDelivered(rumor, model)),
     },
     {
-      say: ({ model }) =>
-        isEverywhere(model.rumors.newest[0], model)
+      caption: ({ model }) =>
+        isFullyDelivered(model.rumors.newest[0], model)
           ? 'The rumor reached every node, even though no node has a list of all the others. Click a link to cut it.'
           : 'Each rumor takes a different path. Click a link to cut it.',
-      isOver: ({ model }) => model.changes.faults.size > 0,
+      isComplete: ({ model }) => model.changes.faults.size > 0,
     },
     {
-      say: 'A red link drops all packets. Click a node to see whether its rumor still reaches every node.',
-      isOver: ({ model }) =>
+      caption: 'A red link drops all packets. Click a node to see whether its rumor still reaches every node.',
+      isComplete: ({ model }) =>
         model.rumors.newest.some(
-          (rumor) => model.changes.at(rumor.publishedAt).faults.size > 0 && isEverywhere(rumor, model),
+          (rumor) => model.changes.at(rumor.publishedAt).faults.size > 0 && isFullyDelivered(rumor, model),
         ),
     },
     {
-      say: 'The rumor took a different path. Click the red link to heal it.',
-      isOver: ({ model }) => model.changes.faults.size === 0,
+      caption: 'The rumor took a different path. Click the red link to heal it.',
+      isComplete: ({ model }) => model.changes.faults.size === 0,
     },
-    { say: 'That is gossip: it needs no coordinator or membership list, and it is hard to stop.' },
+    { caption: 'That is gossip: it needs no coordinator or membership list, and it is hard to stop.' },
   ],
 };
 
 /** Demonstrates that rumor mongering without anti-entropy usually misses some nodes. */
-const chance: Lesson = {
+const randomSpreadLesson: Lesson = {
   id: 'everybody',
   title: 'Spread a rumor at random',
   speed: 0.3,
-  writeFile: () => `
+  networkFile: () => `
 nodes: 20
 topology: regular:4
 strategy: mongering
@@ -65,31 +65,32 @@ warmUp: 0
 `,
   steps: [
     {
-      say: 'Each node forwards a rumor, then flips a coin and repeats on heads. How many nodes will a rumor from n1 reach?',
+      caption:
+        'Each node forwards a rumor, then flips a coin and repeats on heads. How many nodes will a rumor from n1 reach?',
       answers: ['All 20', 'Most of them', 'Only a few'],
-      act: (story) => story.speak('n1'),
-      isOver: ({ model }) => model.rumors.newest.length > 0,
+      onAnswer: (runner) => runner.publishFrom('n1'),
+      isComplete: ({ model }) => model.rumors.newest.length > 0,
     },
-    { say: 'Wait until the rumor stops spreading.', isOver: ({ model }) => isQuiet(model) },
+    { caption: 'Wait until the rumor stops spreading.', isComplete: ({ model }) => isQuiet(model) },
     {
-      say: (story) => {
-        const known = countHolders(story.model);
+      caption: (runner) => {
+        const known = countHolders(runner.model);
         const result =
           known === 20
             ? 'By luck, the rumor reached all 20 nodes'
             : `The rumor reached ${known} of 20 nodes and stopped`;
-        return `${story.guess(0)}${result}. Random forwarding is cheap but unreliable.`;
+        return `${runner.describeAnswer(0)}${result}. Random forwarding is cheap but unreliable.`;
       },
     },
   ],
 };
 
 /** Demonstrates that anti-entropy delivers missed rumors after a partition is healed. */
-const cut: Lesson = {
+const partitionLesson: Lesson = {
   id: 'cut',
   title: 'Survive a partition',
   speed: 0.4,
-  writeFile: () => `
+  networkFile: () => `
 nodes: [west1, west2, west3, west4, west5, east1, east2, east3, east4, east5]
 topology:
   - [west1, west2]
@@ -114,35 +115,36 @@ timeline:
 `,
   steps: [
     {
-      say: 'The red links drop all packets. Which nodes will receive a rumor from west2?',
+      caption: 'The red links drop all packets. Which nodes will receive a rumor from west2?',
       answers: ['All nodes', 'Only the west', 'None'],
-      act: (story) => story.speak('west2'),
-      isOver: ({ model }) => model.rumors.newest.length > 0,
+      onAnswer: (runner) => runner.publishFrom('west2'),
+      isComplete: ({ model }) => model.rumors.newest.length > 0,
     },
-    { say: 'The rumor spreads from neighbor to neighbor.', isOver: ({ model }) => countHolders(model) >= 5 },
+    { caption: 'The rumor spreads from neighbor to neighbor.', isComplete: ({ model }) => countHolders(model) >= 5 },
     {
-      say: 'Only the west has the rumor. If the links are healed and the rumor is not published again, will it reach the east?',
+      caption:
+        'Only the west has the rumor. If the links are healed and the rumor is not published again, will it reach the east?',
       answers: ['Yes', 'No'],
-      act: (story) => story.heal(),
-      isOver: ({ model }) => model.changes.faults.size === 0,
+      onAnswer: (runner) => runner.heal(),
+      isComplete: ({ model }) => model.changes.faults.size === 0,
     },
     {
-      say: 'The links are healed. Neighbors now compare which messages they have.',
-      isOver: ({ model }) => isEverywhere(model.rumors.newest[0], model),
+      caption: 'The links are healed. Neighbors now compare which messages they have.',
+      isComplete: ({ model }) => isFullyDelivered(model.rumors.newest[0], model),
     },
     {
-      say: (story) =>
-        `${story.guess(2)}The rumor reached every node because neighbors compare messages and fill in the gaps.`,
+      caption: (runner) =>
+        `${runner.describeAnswer(2)}The rumor reached every node because neighbors compare messages and fill in the gaps.`,
     },
   ],
 };
 
 /** Demonstrates that a node that loses its state recovers its own message from its neighbors. */
-const memory: Lesson = {
+const recoveryLesson: Lesson = {
   id: 'memory',
   title: 'Recover lost data',
   speed: 0.4,
-  writeFile: () => `
+  networkFile: () => `
 nodes: [ann, bob, cem, dana, eli, fay, gus, hana]
 topology: regular:3
 strategy: mongering
@@ -152,56 +154,58 @@ workload: { from: ann, once: 500 ms, text: remember me }
 `,
   steps: [
     {
-      say: 'Node ann publishes one message.',
-      isOver: ({ model }) => isEverywhere(model.rumors.newest[0], model),
+      caption: 'Node ann publishes one message.',
+      isComplete: ({ model }) => isFullyDelivered(model.rumors.newest[0], model),
     },
     {
-      say: 'Next, ann will crash and lose all her data. What will she recover after she restarts?',
+      caption: 'Next, ann will crash and lose all her data. What will she recover after she restarts?',
       answers: ['Nothing', 'Her own message'],
-      act: async ({ session: { api, name: network } }) => {
+      onAnswer: async ({ session: { api, name: network } }) => {
         const nodes = { names: ['ann'] };
         await api.networks.crashNodes({ network, nodes });
         await api.networks.restartNodes({ network, nodes, memory: NodeMemory.LOST });
       },
-      isOver: ({ model }) =>
+      isComplete: ({ model }) =>
         model.changes.changes.some((change) => change.kind === 'node' && change.change === 'restarted-without-state'),
     },
     {
-      say: 'Node ann has restarted with no data and is syncing with her neighbors.',
-      isOver: ({ model }) => isEverywhere(model.rumors.newest[0], model),
+      caption: 'Node ann has restarted with no data and is syncing with her neighbors.',
+      isComplete: ({ model }) => isFullyDelivered(model.rumors.newest[0], model),
     },
     {
-      say: (story) => `${story.guess(1)}Her neighbors sent her own message back. Replicated data survives a crash.`,
+      caption: (runner) =>
+        `${runner.describeAnswer(1)}Her neighbors sent her own message back. Replicated data survives a crash.`,
     },
   ],
 };
 
 /** Demonstrates the trade-off between reliability and traffic at different anti-entropy intervals. */
-const traffic: Lesson = {
+const trafficLesson: Lesson = {
   id: 'traffic',
   title: 'Send fewer packets',
   speed: 0.4,
-  writeFile: () => trafficFile(0),
+  networkFile: () => trafficFile(0),
   steps: [
     {
-      say: 'Node n1 publishes one message. In this network, neighbors never compare which messages they have.',
-      isOver: ({ model }) => isQuiet(model),
+      caption: 'Node n1 publishes one message. In this network, neighbors never compare which messages they have.',
+      isComplete: ({ model }) => isQuiet(model),
     },
     {
-      say: 'Comparing finds missing messages, but every comparison costs packets. How often should neighbors compare?',
+      caption:
+        'Comparing finds missing messages, but every comparison costs packets. How often should neighbors compare?',
       answers: ['Never', 'Once a second', '20 times a second'],
-      act: (story) =>
-        story.compare([
+      onAnswer: (runner) =>
+        runner.compare([
           { label: 'Never', file: trafficFile(0) },
           { label: 'Once a second', file: trafficFile(1_000) },
           { label: '20 times a second', file: trafficFile(50) },
         ]),
     },
     {
-      say: (story) => {
-        const [never] = story.results.value;
+      caption: (runner) => {
+        const [never] = runner.results.value;
         const isLucky = never !== undefined && never.reached === never.nodes;
-        return `${story.guess(1)}${isLucky ? 'By luck, no comparison was needed' : 'Never comparing leaves gaps, as shown below'}. Comparing too often wastes packets.`;
+        return `${runner.describeAnswer(1)}${isLucky ? 'By luck, no comparison was needed' : 'Never comparing leaves gaps, as shown below'}. Comparing too often wastes packets.`;
       },
     },
   ],
@@ -226,44 +230,50 @@ const NAMES = ['ann', 'bob', 'cem', 'dana', 'eli', 'fay', 'gus', 'hana'];
  * fault flips a bit in each packet that it sends. The fault is part of the initial link configuration, so the Faults
  * panel does not reveal the answer.
  */
-const liar: Lesson = {
+const lyingNodeLesson: Lesson = {
   id: 'liar',
   title: 'Find the lying node',
   speed: 0.4,
-  past: 8_000,
-  writeFile: (seed) => `
+  historyMs: 8_000,
+  networkFile: (seed) => `
 nodes: [${NAMES.join(', ')}]
 topology: ring
 strategy: mongering
 links:
   - { delay: 80-120 ms }
-  - { corruption: 100%, on: { outOf: [${liarOf(seed)}] } }
+  - { corruption: 100%, on: { outOf: [${lyingNodeFor(seed)}] } }
 warmUp: 0
 workload: { every: 500 ms, messages: 12, start: 100 ms, text: "Train {n} leaves from platform four at noon, please tell all passengers" }
 `,
   steps: [
     {
-      say: ({ accused, seed }) =>
-        accused === undefined || accused === liarOf(seed)
+      caption: ({ suspect, seed }) =>
+        suspect === undefined || suspect === lyingNodeFor(seed)
           ? 'One node alters the messages that it forwards. Purple nodes received an altered copy. Click the lying node.'
-          : `${accused} forwards messages unchanged. Look for the place where blue turns purple.`,
+          : `${suspect} forwards messages unchanged. Look for the place where blue turns purple.`,
       answers: ['Show another message'],
-      act: (story) => story.findLies(),
-      isOver: ({ accused, seed }) => accused === liarOf(seed),
+      onAnswer: (runner) => runner.findAlteredRumors(),
+      isComplete: ({ suspect, seed }) => suspect === lyingNodeFor(seed),
     },
     {
-      say: ({ accused }) =>
-        `Correct: ${accused} received the original but forwarded an altered copy. Only a signature would let receivers detect this.`,
+      caption: ({ suspect }) =>
+        `Correct: ${suspect} received the original but forwarded an altered copy. Only a signature would let receivers detect this.`,
     },
   ],
 };
 
-function liarOf(seed: number): string {
+function lyingNodeFor(seed: number): string {
   return NAMES[seed % NAMES.length] as string;
 }
 
 /** The numbered lessons in teaching order. Later lessons build on earlier ones. */
-export const LESSONS: readonly Lesson[] = [chance, cut, memory, traffic, liar];
+export const LESSONS: readonly Lesson[] = [
+  randomSpreadLesson,
+  partitionLesson,
+  recoveryLesson,
+  trafficLesson,
+  lyingNodeLesson,
+];
 
 /**
  * Parses a network name such as `lesson-cut-7` into a lesson and a seed. The seed gives each student in a class a
@@ -271,27 +281,29 @@ export const LESSONS: readonly Lesson[] = [chance, cut, memory, traffic, liar];
  *
  * @returns The lesson and the seed, which is undefined if the name has none. Returns undefined for other networks.
  */
-export function lessonOf(network: string): { readonly lesson: Lesson; readonly seed: number | undefined } | undefined {
+export function parseLessonName(
+  network: string,
+): { readonly lesson: Lesson; readonly seed: number | undefined } | undefined {
   const [, id, seed] = /^lesson-([a-z]+)(?:-(\d+))?$/.exec(network) ?? [];
-  const lesson = [HELLO, ...LESSONS].find((one) => one.id === id);
+  const lesson = [INTRO_LESSON, ...LESSONS].find((one) => one.id === id);
   return lesson && { lesson, seed: seed === undefined ? undefined : Number(seed) };
 }
 
 /** Returns the network name for a lesson. Opening a name without a seed redirects to a new random seed. */
-export function nameLesson({ id }: Lesson, seed?: number): string {
+export function lessonNetworkName({ id }: Lesson, seed?: number): string {
   return ['lesson', id, ...(seed === undefined ? [] : [seed])].join('-');
 }
 
 /** Returns a random seed, so that each user who starts a lesson gets a separate network. */
-export function drawSeed(): number {
+export function randomSeed(): number {
   return Math.floor(Math.random() * 1_000_000);
 }
 
 /** Creates the temporary, unlisted network of a lesson. Does nothing if the network already exists. */
 export async function openLesson({ networks }: Api, lesson: Lesson, seed: number): Promise<void> {
-  const shape = { case: 'networkFile', value: lesson.writeFile(seed) } as const;
+  const shape = { case: 'networkFile', value: lesson.networkFile(seed) } as const;
   await networks.createNetwork({
-    name: nameLesson(lesson, seed),
+    name: lessonNetworkName(lesson, seed),
     seed: BigInt(seed),
     shape,
     temporary: true,
@@ -303,18 +315,18 @@ export async function openLesson({ networks }: Api, lesson: Lesson, seed: number
  * Counts the running nodes that have the newest rumor at the displayed time, which lags slightly behind the network.
  */
 function countHolders({ rumors, changes, now }: NetworkModel): number {
-  return rumors.newest[0]?.countHolders(changes.states, now) ?? 0;
+  return rumors.newest[0]?.countReplicas(changes.states, now) ?? 0;
 }
 
-function isEverywhere(rumor: RumorRecord | undefined, { changes: { states }, now }: NetworkModel): boolean {
-  return rumor !== undefined && states.every((state, node) => state !== 'up' || rumor.isHeldBy(node, now));
+function isFullyDelivered(rumor: TrackedRumor | undefined, { changes: { states }, now }: NetworkModel): boolean {
+  return rumor !== undefined && states.every((state, node) => state !== 'up' || rumor.isStoredAt(node, now));
 }
 
 /** Network time without packets after which a rumor is considered to have stopped spreading, in milliseconds. */
-const QUIET = 600;
+const QUIET_PERIOD_MS = 600;
 
 function isQuiet({ packets, playback, rumors }: NetworkModel): boolean {
-  const since = playback.end - QUIET;
+  const since = playback.endTime - QUIET_PERIOD_MS;
   return (
     (rumors.newest[0]?.publishedAt ?? since) < since && packets.countBetween(since, Number.POSITIVE_INFINITY) === 0
   );

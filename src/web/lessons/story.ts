@@ -4,10 +4,10 @@
 import { signal } from '@preact/signals';
 import { fromDuration, toDuration } from '../../../clients/typescript/src/durations.js';
 import type { NetworkModel } from '../network/model/network-model.js';
-import type { KnownTexts, NetworkSession } from '../network/session.js';
+import type { NetworkSession, TextComparison } from '../network/session.js';
 
 /** Duration of each comparison trial in network time, in milliseconds. */
-const TRIAL = 5_000;
+const TRIAL_DURATION_MS = 5_000;
 
 /**
  * An interactive tutorial on a small network. The user predicts what will happen and then watches the result. The nodes
@@ -20,29 +20,32 @@ export interface Lesson {
   /** Ratio of network time to real time. Lessons run slowly enough that individual packets are visible. */
   readonly speed: number;
   /** The steps in order. The last step remains on screen when the lesson is complete. */
-  readonly steps: readonly Step[];
+  readonly steps: readonly LessonStep[];
   /**
    * Network time to simulate before the lesson starts, in milliseconds. If set, the lesson displays rumors that were
    * altered during that time, and clicking a node selects it as the suspect.
    */
-  readonly past?: number;
+  readonly historyMs?: number;
   /** Returns the contents of the lesson's network file. */
-  writeFile(seed: number): string;
+  networkFile(seed: number): string;
 }
 
 /** One step of a lesson, consisting of a caption and an optional question. */
-export interface Step {
-  readonly say: string | ((story: Story) => string);
+export interface LessonStep {
+  readonly caption: string | ((runner: LessonRunner) => string);
   /** Possible answers, displayed as buttons. */
   readonly answers?: readonly string[];
   /** Called with the index of the chosen answer. Typically sends a command to the network. */
-  readonly act?: (story: Story, answer: number) => Promise<unknown>;
+  readonly onAnswer?: (runner: LessonRunner, answer: number) => Promise<unknown>;
   /** Reports whether the lesson can advance to the next step. If omitted, the step ends when the user answers. */
-  readonly isOver?: (story: Story) => boolean;
+  readonly isComplete?: (runner: LessonRunner) => boolean;
 }
 
 /** The subset of `NetworkSession` that a lesson uses. */
-type StoryNetwork = Pick<NetworkSession, 'api' | 'name' | 'model' | 'shownRumor' | 'texts' | 'chooseRumor'>;
+type LessonSession = Pick<
+  NetworkSession,
+  'api' | 'name' | 'model' | 'displayedRumor' | 'textComparison' | 'selectRumor'
+>;
 
 /** One of several network configurations that a lesson runs for comparison. */
 interface Trial {
@@ -55,91 +58,91 @@ export interface TrialResult {
   /** Number of nodes that received the message. */
   readonly reached: number;
   readonly nodes: number;
-  readonly datagrams: number;
+  readonly packetCount: number;
 }
 
 /** Tracks the user's progress through a lesson. Steps advance based on the state of the network, not on timers. */
-export class Story {
+export class LessonRunner {
   /** Index of the chosen answer for each step. */
   private readonly answers: number[] = [];
-  private readonly place = signal(0);
-  private readonly accusedNode = signal<string | undefined>(undefined);
-  private lies: KnownTexts[] = [];
+  private readonly stepIndex = signal(0);
+  private readonly suspectNode = signal<string | undefined>(undefined);
+  private alteredRumors: TextComparison[] = [];
   /** Results of the comparison trials that have finished so far. */
   readonly results = signal<readonly TrialResult[]>([]);
 
   constructor(
     readonly lesson: Lesson,
-    readonly session: StoryNetwork,
+    readonly session: LessonSession,
   ) {}
 
   get seed(): number {
-    return Number(this.model.about.value?.seed);
+    return Number(this.model.info.value?.seed);
   }
 
   get model(): NetworkModel {
     return this.session.model;
   }
 
-  get step(): Step {
-    return this.lesson.steps[this.place.value] as Step;
+  get step(): LessonStep {
+    return this.lesson.steps[this.stepIndex.value] as LessonStep;
   }
 
-  get isAtEnd(): boolean {
-    return this.place.value === this.lesson.steps.length - 1;
+  get isFinished(): boolean {
+    return this.stepIndex.value === this.lesson.steps.length - 1;
   }
 
   /** Name of the node that the user most recently selected as the lying node. */
-  get accused(): string | undefined {
-    return this.accusedNode.value;
+  get suspect(): string | undefined {
+    return this.suspectNode.value;
   }
 
   /** Caption of the current step. */
-  get words(): string {
-    const { say } = this.step;
-    return typeof say === 'string' ? say : say(this);
+  get caption(): string {
+    const { caption } = this.step;
+    return typeof caption === 'string' ? caption : caption(this);
   }
 
   /**
    * Returns a sentence that repeats the user's answer to a step. Returns an empty string if no answer is recorded, for
    * example after a page reload.
    */
-  guess(place: number): string {
-    const answer = this.lesson.steps[place]?.answers?.[this.answers[place] ?? -1];
+  describeAnswer(index: number): string {
+    const answer = this.lesson.steps[index]?.answers?.[this.answers[index] ?? -1];
     return answer === undefined ? '' : `Your answer: ${answer}. `;
   }
 
   /** Advances past all completed steps. Call this whenever the network model changes. */
-  look(): void {
-    while (this.model.isWatched && this.step.isOver?.(this) === true) this.place.value++;
+  update(): void {
+    while (this.model.isWatched && this.step.isComplete?.(this) === true) this.stepIndex.value++;
   }
 
   async answer(number: number): Promise<void> {
-    const { step, place } = this;
-    this.answers[place.value] = number;
-    await step.act?.(this, number);
-    if (step.isOver === undefined) place.value++;
-    this.look();
+    const { step, stepIndex } = this;
+    this.answers[stepIndex.value] = number;
+    await step.onAnswer?.(this, number);
+    if (step.isComplete === undefined) stepIndex.value++;
+    this.update();
   }
 
-  accuse(node: string): void {
-    this.accusedNode.value = node;
-    this.look();
+  selectSuspect(node: string): void {
+    this.suspectNode.value = node;
+    this.update();
   }
 
   /**
    * Starts the network's clock unless it has already been started. Call this after the UI has subscribed to events, so
    * that no events are missed.
    */
-  async begin(): Promise<void> {
+  async start(): Promise<void> {
     const { api, name: network, model } = this.session;
-    const { speed, past } = this.lesson;
-    if (model.about.value?.speed !== 0 || fromDuration(model.about.value.time) !== 0) return;
-    if (past !== undefined) await api.networks.advance({ network, duration: toDuration(past) });
+    const { speed, historyMs } = this.lesson;
+    if (model.info.value?.speed !== 0 || fromDuration(model.info.value.time) !== 0) return;
+    if (historyMs !== undefined) await api.networks.advance({ network, duration: toDuration(historyMs) });
     await api.networks.setSpeed({ network, speed });
   }
 
-  speak(node: string): Promise<unknown> {
+  publishFrom(node: string): Promise<unknown> {
     const { api, name: network } = this.session;
     return api.node({ network, node }).sendMessage({ text: `hello from ${node}` });
   }
@@ -149,60 +152,60 @@ export class Story {
   }
 
   /** Replays the spread of the next altered rumor, wrapping around after the last one. */
-  private showLie(): void {
-    const { session, lies, model } = this;
-    const shown = session.texts.value?.rumor;
-    const lie = lies[(lies.findIndex(({ rumor }) => rumor === shown) + 1) % lies.length];
-    if (lie === undefined) return;
-    session.texts.value = lie;
-    session.chooseRumor(lie.rumor.key);
-    model.playback.playFrom(lie.rumor.publishedAt, this.lesson.speed);
+  private showNextAlteredRumor(): void {
+    const { session, alteredRumors, model } = this;
+    const shown = session.textComparison.value?.rumor;
+    const altered = alteredRumors[(alteredRumors.findIndex(({ rumor }) => rumor === shown) + 1) % alteredRumors.length];
+    if (altered === undefined) return;
+    session.textComparison.value = altered;
+    session.selectRumor(altered.rumor.key);
+    model.playback.playFrom(altered.rumor.publishedAt, this.lesson.speed);
   }
 
   /** Runs the trials sequentially at maximum speed and appends each result to `results`. */
   async compare(trials: readonly Trial[]): Promise<void> {
     this.results.value = [];
-    for (const trial of trials) this.results.value = [...this.results.value, await this.play(trial)];
+    for (const trial of trials) this.results.value = [...this.results.value, await this.runTrial(trial)];
   }
 
-  private async play({ label, file }: Trial): Promise<TrialResult> {
+  private async runTrial({ label, file }: Trial): Promise<TrialResult> {
     const { networks } = this.session.api;
-    const made = await networks.createNetwork({
+    const created = await networks.createNetwork({
       seed: BigInt(this.seed),
       temporary: true,
       shape: { case: 'networkFile', value: file },
     });
-    const network = made.network?.name ?? '';
-    await networks.advance({ network, duration: toDuration(TRIAL) });
+    const network = created.network?.name ?? '';
+    await networks.advance({ network, duration: toDuration(TRIAL_DURATION_MS) });
     const { report } = await networks.getReport({ network });
     await networks.deleteNetwork({ network });
     const { upNodeCount = 0, residue = 1, packets = [] } = report ?? {};
     const datagrams = packets.reduce((sum, kind) => sum + Number(kind.packetCount), 0);
-    return { label, reached: Math.round(upNodeCount * (1 - residue)), nodes: upNodeCount, datagrams };
+    return { label, reached: Math.round(upNodeCount * (1 - residue)), nodes: upNodeCount, packetCount: datagrams };
   }
 
   /**
    * Fetches every node's messages, finds the rumors whose text differs between nodes, and replays one of those rumors.
    */
-  async findLies(): Promise<void> {
+  async findAlteredRumors(): Promise<void> {
     const { api, name: network } = this.session;
     const { nodes, rumors } = this.model;
     const lists = await Promise.all(nodes.names.map((node) => api.node({ network, node }).listMessages({})));
-    this.lies = rumors.newest.flatMap((rumor) => {
+    this.alteredRumors = rumors.newest.flatMap((rumor) => {
       const texts = lists.map(
         ({ messages }) => messages.find(({ origin, id }) => origin === rumor.origin && id === rumor.id)?.text,
       );
-      const isTrue = new Map(
+      const isOriginal = new Map(
         texts.flatMap((text, node) =>
           text === undefined ? [] : [[node, text === texts[rumor.source ?? -1]] as const],
         ),
       );
-      return rumor.source !== undefined && [...isTrue.values()].includes(false) ? [{ rumor, isTrue }] : [];
+      return rumor.source !== undefined && [...isOriginal.values()].includes(false) ? [{ rumor, isOriginal }] : [];
     });
-    const unevenness = ({ isTrue }: KnownTexts): number =>
-      Math.abs([...isTrue.values()].filter(Boolean).length - isTrue.size / 2);
+    const unevenness = ({ isOriginal }: TextComparison): number =>
+      Math.abs([...isOriginal.values()].filter(Boolean).length - isOriginal.size / 2);
     // The clearest examples come first: those in which about half of the nodes have an altered copy.
-    this.lies.sort((a, b) => unevenness(a) - unevenness(b));
-    this.showLie();
+    this.alteredRumors.sort((a, b) => unevenness(a) - unevenness(b));
+    this.showNextAlteredRumor();
   }
 }

@@ -13,20 +13,20 @@ import { bisect } from '../../testbed/scenario/topology/measures.js';
 import { type Api } from '../api/api.js';
 import { wait } from '../ui/browser.js';
 import {
-  afterAdding,
-  afterHealing,
-  afterParting,
-  afterPartition,
-  type Effect,
-  type KnownNetwork,
-  NODE_EFFECTS,
+  describeAddedNodes,
+  describeDisconnect,
+  describeHealResult,
+  describePartitionResult,
+  NODE_COMMAND_RESULTS,
+  type ResultDescriber,
+  type TopologyModel,
 } from './effects.js';
-import { faultyLinks, linkEnds, type NodeState } from './model/changes.js';
+import { faultyLinks, linkEnds, type NodeLifecycleState } from './model/changes.js';
 import type { NetworkSession } from './session.js';
 
 /** Maximum time to wait for the model to reflect a command, in milliseconds. */
-const PATIENCE = 5_000;
-const PERIOD = 20;
+const MODEL_UPDATE_TIMEOUT_MS = 5_000;
+const MODEL_POLL_INTERVAL_MS = 20;
 
 /** The most recent command. A slow earlier command must not overwrite the status text of a later command. */
 let lastCommand: unknown;
@@ -35,79 +35,91 @@ let lastCommand: unknown;
  * Runs a command, waits until the model reflects the change or a timeout expires, and then sets the session's status
  * text to the result of `describe`.
  */
-export async function giveCommand(
+export async function runCommand(
   session: NetworkSession,
   command: () => Promise<unknown>,
-  effect: Effect,
+  describe: ResultDescriber,
 ): Promise<void> {
   const { changes, faultsById, playback } = session.model;
   const { revision } = changes;
-  const isKnown = (): boolean => changes.revision !== revision && [...changes.faults].every((id) => faultsById.has(id));
+  const isApplied = (): boolean =>
+    changes.revision !== revision && [...changes.faults].every((id) => faultsById.has(id));
   lastCommand = command;
   await command();
   playback.goLive();
-  for (let waited = 0; waited < PATIENCE && !isKnown(); waited += PERIOD) await wait(PERIOD);
-  if (lastCommand === command) session.effect.value = effect(session.model);
+  for (let waited = 0; waited < MODEL_UPDATE_TIMEOUT_MS && !isApplied(); waited += MODEL_POLL_INTERVAL_MS)
+    await wait(MODEL_POLL_INTERVAL_MS);
+  if (lastCommand === command) session.statusText.value = describe(session.model);
 }
 
 /** Publishes a rumor from a node and switches the view to the newest rumor in live mode. */
-export async function speak(session: NetworkSession, node: string, text = `hello from ${node}`): Promise<void> {
+export async function publishRumor(session: NetworkSession, node: string, text = `hello from ${node}`): Promise<void> {
   await session.api.node({ network: session.name, node }).sendMessage({ text });
-  session.chooseRumor(undefined);
+  session.selectRumor(undefined);
   session.model.playback.goLive();
 }
 
 /** Handles a click on a node. Restarts a crashed node, resumes a paused node, and otherwise publishes a rumor. */
-export function pressNode(session: NetworkSession, node: number): Promise<void> {
+export function handleNodeClick(session: NetworkSession, node: number): Promise<void> {
   const { nodes, changes } = session.model;
   const state = changes.states[node];
   if (state === 'down' || state === 'paused')
-    return commandNodes(session, state === 'down' ? 'restart' : 'resume', [node]);
-  return speak(session, nodes.nameOf(node));
+    return runNodeCommand(session, state === 'down' ? 'restart' : 'resume', [node]);
+  return publishRumor(session, nodes.nameOf(node));
 }
 
 /** Handles a click on a link. Heals all faults that affect the link, or cuts the link if there are none. */
-export function pressLink(session: NetworkSession, link: string): Promise<void> {
+export function handleLinkClick(session: NetworkSession, link: string): Promise<void> {
   const { model } = session;
   const { states, faults } = model.changes;
-  const own = [...faults].filter(
+  const affecting = [...faults].filter(
     (id) => faultyLinks(model, { states, links: new Set([link]), faults: new Set([id]) }).size > 0,
   );
-  if (own.length > 0) return healFaults(session, own);
+  if (affecting.length > 0) return healFaults(session, affecting);
   const cut = cutLink(session, model.nodes.namesOf(linkEnds(link)) as [string, string]);
-  return cut.then(() => void (session.effect.value += ' Click the link again to heal it.'));
+  return cut.then(() => void (session.statusText.value += ' Click the link again to heal it.'));
 }
 
 /** A node lifecycle command that the UI offers as a button. */
 interface NodeCommand {
-  readonly name: keyof typeof NODE_EFFECTS;
+  readonly name: keyof typeof NODE_COMMAND_RESULTS;
   readonly label: string;
-  readonly about: string;
+  readonly description: string;
   /** Node states in which the command is available. */
-  readonly from: readonly NodeState[];
+  readonly allowedStates: readonly NodeLifecycleState[];
   /** Confirmation prompt. Set only for commands that cannot be undone. */
-  readonly question?: string;
+  readonly confirmation?: string;
 }
 
 type Call = (networks: Api['networks'], request: { network: string; nodes: { names: string[] } }) => Promise<unknown>;
 
 export const NODE_COMMANDS: readonly NodeCommand[] = [
-  { name: 'crash', label: 'Crash', about: 'Kill the node immediately', from: ['up', 'paused'] },
-  { name: 'pause', label: 'Pause', about: 'Suspend the node until you resume it', from: ['up'] },
-  { name: 'resume', label: 'Resume', about: 'Resume the node and process its queued packets', from: ['paused'] },
-  { name: 'restart', label: 'Restart', about: 'Restart the node with its stored messages', from: ['down'] },
+  { name: 'crash', label: 'Crash', description: 'Kill the node immediately', allowedStates: ['up', 'paused'] },
+  { name: 'pause', label: 'Pause', description: 'Suspend the node until you resume it', allowedStates: ['up'] },
+  {
+    name: 'resume',
+    label: 'Resume',
+    description: 'Resume the node and process its queued packets',
+    allowedStates: ['paused'],
+  },
+  {
+    name: 'restart',
+    label: 'Restart',
+    description: 'Restart the node with its stored messages',
+    allowedStates: ['down'],
+  },
   {
     name: 'forget',
     label: 'Restart without state',
-    about: 'Restart the node under the same name with no stored messages',
-    from: ['down'],
+    description: 'Restart the node under the same name with no stored messages',
+    allowedStates: ['down'],
   },
   {
     name: 'remove',
     label: 'Remove',
-    about: 'Remove the node permanently',
-    from: ['up', 'paused', 'down'],
-    question: 'Remove this node? Its name cannot be reused.',
+    description: 'Remove the node permanently',
+    allowedStates: ['up', 'paused', 'down'],
+    confirmation: 'Remove this node? Its name cannot be reused.',
   },
 ];
 
@@ -121,18 +133,18 @@ const CALLS: Readonly<Record<NodeCommand['name'], Call>> = {
 };
 
 /** Applies a lifecycle command to the given nodes, skipping nodes whose state does not allow the command. */
-export function commandNodes(
+export function runNodeCommand(
   session: NetworkSession,
   command: NodeCommand['name'],
   nodes: readonly number[],
 ): Promise<void> {
   const { api, model, name: network } = session;
-  const from = NODE_COMMANDS.find(({ name }) => name === command)?.from ?? [];
+  const from = NODE_COMMANDS.find(({ name }) => name === command)?.allowedStates ?? [];
   const names = model.nodes.namesOf(nodes.filter((node) => from.includes(model.changes.states[node] ?? 'removed')));
-  return giveCommand(
+  return runCommand(
     session,
     () => CALLS[command](api.networks, { network, nodes: { names } }),
-    NODE_EFFECTS[command](names),
+    NODE_COMMAND_RESULTS[command](names),
   );
 }
 
@@ -140,16 +152,18 @@ export function commandNodes(
 export async function addNodes(session: NetworkSession, count: number, neighbors: number): Promise<void> {
   const { model, api, name: network } = session;
   const nodes = Array.from({ length: count }, () => ({
-    neighbors: model.nodes.namesOf(drawNodes(session, neighbors)),
+    neighbors: model.nodes.namesOf(pickRandomNodes(session, neighbors)),
   }));
   let added: string[] = [];
   const add = async (): Promise<void> => {
     added = (await api.networks.addNodes({ network, nodes })).nodes.map(({ name }) => name);
   };
-  await giveCommand(session, add, () => afterAdding(added, [...new Set(nodes.flatMap((node) => node.neighbors))]));
+  await runCommand(session, add, () =>
+    describeAddedNodes(added, [...new Set(nodes.flatMap((node) => node.neighbors))]),
+  );
 }
 
-function drawNodes({ model }: NetworkSession, count: number): readonly number[] {
+function pickRandomNodes({ model }: NetworkSession, count: number): readonly number[] {
   const free = model.changes.states.flatMap((state, node) => (state === 'up' ? [node] : []));
   return Array.from(
     { length: Math.min(count, free.length) },
@@ -159,16 +173,16 @@ function drawNodes({ model }: NetworkSession, count: number): readonly number[] 
 
 export function linkNodes(session: NetworkSession, a: string, b: string): Promise<void> {
   const link = (): Promise<unknown> => session.api.networks.addLinks({ network: session.name, links: [{ a, b }] });
-  return giveCommand(session, link, () => `${a} and ${b} are now neighbors and will sync their messages.`);
+  return runCommand(session, link, () => `${a} and ${b} are now neighbors and will sync their messages.`);
 }
 
 export function unlinkNodes(session: NetworkSession, a: string, b: string): Promise<void> {
   const unlink = (): Promise<unknown> => session.api.networks.removeLinks({ network: session.name, links: [{ a, b }] });
-  return giveCommand(session, unlink, afterParting(a, b, `${a} and ${b} are no longer neighbors.`));
+  return runCommand(session, unlink, describeDisconnect(a, b, `${a} and ${b} are no longer neighbors.`));
 }
 
 /** The names of the two ends of a link, or undefined to select all links. */
-export type Between = readonly [string, string] | undefined;
+export type LinkScope = readonly [string, string] | undefined;
 
 /** Packet loss and delay that faults add to a link. */
 interface LinkQuality {
@@ -179,12 +193,12 @@ interface LinkQuality {
 }
 
 /** Returns the active faults whose selection is exactly the given link, or exactly all links. */
-export function findFaults({ changes, faultsById }: KnownNetwork, between: Between): readonly Fault[] {
-  const inForce = [...changes.faults].flatMap((id) => faultsById.get(id) ?? []);
-  return inForce.filter(({ selection }) => isAbout(selection, between));
+export function findFaults({ changes, faultsById }: TopologyModel, between: LinkScope): readonly Fault[] {
+  const active = [...changes.faults].flatMap((id) => faultsById.get(id) ?? []);
+  return active.filter(({ selection }) => matchesScope(selection, between));
 }
 
-export function readQuality(network: KnownNetwork, between: Between): LinkQuality {
+export function readQuality(network: TopologyModel, between: LinkScope): LinkQuality {
   let [loss, delay] = [0, 0];
   for (const { kind } of findFaults(network, between)) {
     if (kind.case === 'loss') loss = kind.value;
@@ -195,7 +209,7 @@ export function readQuality(network: KnownNetwork, between: Between): LinkQualit
 }
 
 /** Replaces the loss and delay faults of one link or of all links. */
-export function setQuality(session: NetworkSession, between: Between, quality: LinkQuality): Promise<void> {
+export function setQuality(session: NetworkSession, between: LinkScope, quality: LinkQuality): Promise<void> {
   const { api, name: network, model } = session;
   const ids = findFaults(model, between).flatMap(({ id, kind }) =>
     kind.case === 'loss' || kind.case === 'delay' ? [id] : [],
@@ -205,22 +219,22 @@ export function setQuality(session: NetworkSession, between: Between, quality: L
     if (faults.length > 0) await api.networks.addFaults({ network, faults });
     if (ids.length > 0) await api.networks.healFaults({ network, ids });
   };
-  return giveCommand(session, replace, () => describeQuality(quality, between));
+  return runCommand(session, replace, () => describeQuality(quality, between));
 }
 
 /** Injects a link failure that drops all packets between two nodes. The nodes remain neighbors. */
 export function cutLink(session: NetworkSession, [a, b]: readonly [string, string]): Promise<void> {
   const fault = { kind: { case: 'linkFailure' as const, value: {} }, selection: toSelection([a, b]) };
   const cut = (): Promise<unknown> => session.api.networks.addFaults({ network: session.name, faults: [fault] });
-  return giveCommand(session, cut, afterParting(a, b, `${a} and ${b} can no longer reach each other directly.`));
+  return runCommand(session, cut, describeDisconnect(a, b, `${a} and ${b} can no longer reach each other directly.`));
 }
 
 /** Heals the given faults, or all faults if `ids` is empty. */
 export function healFaults(session: NetworkSession, ids: readonly string[]): Promise<void> {
-  return giveCommand(
+  return runCommand(
     session,
     () => session.api.networks.healFaults({ network: session.name, ids: [...ids] }),
-    afterHealing,
+    describeHealResult,
   );
 }
 
@@ -232,7 +246,7 @@ function toFaults({ loss, delay }: LinkQuality) {
   ];
 }
 
-function describeQuality({ loss, delay }: LinkQuality, between: Between): string {
+function describeQuality({ loss, delay }: LinkQuality, between: LinkScope): string {
   const where = between === undefined ? 'on all links' : `between ${between.join(' and ')}`;
   const lost = `Packet loss ${where} is now ${formatPercent(loss)}. Nodes retransmit lost messages, so delivery takes longer.`;
   const late = `Packets ${where} are delayed by an extra ${delay} ms.`;
@@ -240,13 +254,13 @@ function describeQuality({ loss, delay }: LinkQuality, between: Between): string
   return [...(loss === 0 ? [] : [lost]), ...(delay === 0 ? [] : [late])].join(' ');
 }
 
-function toSelection(between: Between) {
+function toSelection(between: LinkScope) {
   if (between === undefined) return {};
   const [a, b] = between;
   return { senders: { names: [a] }, receivers: { names: [b] } };
 }
 
-function isAbout(selection: LinkSelection | undefined, between: Between): boolean {
+function matchesScope(selection: LinkSelection | undefined, between: LinkScope): boolean {
   if (selection === undefined) return between === undefined;
   const { senders, receivers, oneWay, groups } = selection;
   if (oneWay || groups.length > 0) return false;
@@ -262,12 +276,12 @@ function isNode(selection: NodeSelection | undefined, name: string): boolean {
 type Sides = readonly [readonly number[], readonly number[]];
 
 /** Splits the nodes into two halves, each of which is connected if the topology allows it. */
-export function findHalves({ changes: { states, links } }: KnownNetwork): Sides {
+export function findHalves({ changes: { states, links } }: TopologyModel): Sides {
   const present = presentNodes(states);
-  const places = new Map(present.map((node, place) => [node, place]));
-  const edges = [...links].map((link) => linkEnds(link).map((node) => places.get(node) as number) as [number, number]);
+  const indexes = new Map(present.map((node, index) => [node, index]));
+  const edges = [...links].map((link) => linkEnds(link).map((node) => indexes.get(node) as number) as [number, number]);
   const sides = bisect({ nodes: present.length, edges });
-  return [present.filter((_, place) => sides[place] === 0), present.filter((_, place) => sides[place] === 1)];
+  return [present.filter((_, index) => sides[index] === 0), present.filter((_, index) => sides[index] === 1)];
 }
 
 /** Injects a partition that drops all packets between two groups of nodes. */
@@ -277,13 +291,13 @@ export function partition(session: NetworkSession, sides: Sides): Promise<void> 
     kind: { case: 'linkFailure' as const, value: {} },
     selection: { groups: names.map((group) => ({ names: group })) },
   };
-  return giveCommand(
+  return runCommand(
     session,
     () => session.api.networks.addFaults({ network: session.name, faults: [fault] }),
-    afterPartition(names),
+    describePartitionResult(names),
   );
 }
 
-function presentNodes(states: KnownNetwork['changes']['states']): number[] {
+function presentNodes(states: TopologyModel['changes']['states']): number[] {
   return states.flatMap((state, node) => (state === 'removed' ? [] : [node]));
 }

@@ -7,121 +7,121 @@ import { faultyLinks, linkEnds } from './model/changes.js';
 import type { NetworkModel } from './model/network-model.js';
 
 /** Describes the result of a command for the user. Called after the model reflects the command. */
-export type Effect = (network: KnownNetwork) => string;
+export type ResultDescriber = (network: TopologyModel) => string;
 
 /** Maximum number of intermediate nodes to list before the description of a path is abbreviated. */
-const MOST_BETWEEN = 3;
+const MAX_LISTED_HOPS = 3;
 
 /** Result descriptions for the node lifecycle commands, keyed by command name. */
-export const NODE_EFFECTS = {
-  crash: (names) => (network) => `${listNames(names)} crashed. ${describeParts(network)}`,
+export const NODE_COMMAND_RESULTS = {
+  crash: (names) => (network) => `${listNames(names)} crashed. ${describeConnectivity(network)}`,
   pause: (names) => (network) => {
-    return `Paused ${listNames(names)}. Incoming packets are queued until you resume ${choose(names, 'it', 'them')}. ${describeParts(network)}`;
+    return `Paused ${listNames(names)}. Incoming packets are queued until you resume ${pluralize(names, 'it', 'them')}. ${describeConnectivity(network)}`;
   },
   resume: (names) => () => `Resumed ${listNames(names)}. Queued packets are now being processed.`,
   restart: (names) => () => `Restarted ${listNames(names)} with saved state. Neighbors will send any missed messages.`,
   forget: (names) => () => `Restarted ${listNames(names)} without state. Neighbors will resend all messages.`,
-  remove: (names) => (network) => `Removed ${listNames(names)} permanently. ${describeParts(network)}`,
-} as const satisfies Readonly<Record<string, (names: readonly string[]) => Effect>>;
+  remove: (names) => (network) => `Removed ${listNames(names)} permanently. ${describeConnectivity(network)}`,
+} as const satisfies Readonly<Record<string, (names: readonly string[]) => ResultDescriber>>;
 
 /**
  * Describes how two nodes can reach each other after their link is cut or removed.
  *
  * @param summary Opening sentence that states what happened to the link.
  */
-export function afterParting(a: string, b: string, did: string): Effect {
+export function describeDisconnect(a: string, b: string, summary: string): ResultDescriber {
   return (network) => {
-    const way = findWay(findReach(network), network.nodes.find(a) ?? -1, network.nodes.find(b) ?? -1);
-    if (way === undefined) return `${did} ${describeParts(network)}`;
-    return `${did} Messages now travel via ${listNames(network.nodes.namesOf(way), MOST_BETWEEN)}.`;
+    const path = findShortestPath(buildAdjacency(network), network.nodes.find(a) ?? -1, network.nodes.find(b) ?? -1);
+    if (path === undefined) return `${summary} ${describeConnectivity(network)}`;
+    return `${summary} Messages now travel via ${listNames(network.nodes.namesOf(path), MAX_LISTED_HOPS)}.`;
   };
 }
 
-export function afterPartition(sides: readonly (readonly string[])[]): Effect {
+export function describePartitionResult(sides: readonly (readonly string[])[]): ResultDescriber {
   const [first, second] = sides.map((names) => listNames(names, 3));
   return () =>
     `${first} can no longer reach ${second}. Messages stay on their own side until you heal the partition, and then both sides catch up.`;
 }
 
-export function afterHealing(): string {
+export function describeHealResult(): string {
   return 'Healed. Reconnected nodes will exchange any missing messages.';
 }
 
-export function afterAdding(names: readonly string[], neighbors: readonly string[]): string {
+export function describeAddedNodes(names: readonly string[], neighbors: readonly string[]): string {
   const added = `Added ${listNames(names)}`;
   if (neighbors.length === 0)
-    return `${added} with no neighbors. Add a link to connect ${choose(names, 'it', 'them')} to the network.`;
+    return `${added} with no neighbors. Add a link to connect ${pluralize(names, 'it', 'them')} to the network.`;
   return `${added}. ${listNames(neighbors)} will send the earlier messages.`;
 }
 
 /** Describes whether the running nodes are connected and, if not, how the network is partitioned. */
-export function describeParts(network: KnownNetwork): string {
-  const [largest, second, ...more] = findParts(findReach(network));
+export function describeConnectivity(network: TopologyModel): string {
+  const [largest, second, ...more] = findComponents(buildAdjacency(network));
   if (largest === undefined) return 'No nodes are up.';
   if (second === undefined)
     return largest.length === 1 ? 'Only one node is up.' : 'The remaining nodes are still connected.';
-  const stays = 'Messages cannot cross the partition until the nodes are reconnected.';
-  if (more.length > 0) return `The network is split into ${more.length + 2} groups. ${stays}`;
-  return `There is no path from ${listNames(network.nodes.namesOf(second))} to the other nodes. ${stays}`;
+  const consequence = 'Messages cannot cross the partition until the nodes are reconnected.';
+  if (more.length > 0) return `The network is split into ${more.length + 2} groups. ${consequence}`;
+  return `There is no path from ${listNames(network.nodes.namesOf(second))} to the other nodes. ${consequence}`;
 }
 
-function choose(names: readonly string[], one: string, several: string): string {
+function pluralize(names: readonly string[], one: string, several: string): string {
   return names.length === 1 ? one : several;
 }
 
 /** The part of `NetworkModel` that describes the nodes, links and faults of a network. */
-export type KnownNetwork = Pick<NetworkModel, 'nodes' | 'changes' | 'faultsById'>;
+export type TopologyModel = Pick<NetworkModel, 'nodes' | 'changes' | 'faultsById'>;
 
 /** Maps each running node to its running neighbors, excluding links that are cut. */
-type Reach = ReadonlyMap<number, readonly number[]>;
+type Adjacency = ReadonlyMap<number, readonly number[]>;
 
-function findReach(network: KnownNetwork): Reach {
+function buildAdjacency(network: TopologyModel): Adjacency {
   const { states, links } = network.changes;
-  const cut = cutLinks(network);
-  const reach = new Map<number, number[]>();
-  states.forEach((state, node) => state === 'up' && reach.set(node, []));
+  const cut = findCutLinks(network);
+  const adjacency = new Map<number, number[]>();
+  states.forEach((state, node) => state === 'up' && adjacency.set(node, []));
   for (const link of links) {
     const [a, b] = linkEnds(link);
-    const [ofA, ofB] = [reach.get(a), reach.get(b)];
+    const [ofA, ofB] = [adjacency.get(a), adjacency.get(b)];
     if (ofA === undefined || ofB === undefined || cut.has(link)) continue;
     ofA.push(b);
     ofB.push(a);
   }
-  return reach;
+  return adjacency;
 }
 
 /** Returns the connected components of the graph, largest first. */
-function findParts(reach: Reach): readonly (readonly number[])[] {
+function findComponents(adjacency: Adjacency): readonly (readonly number[])[] {
   const seen = new Set<number>();
-  const parts: number[][] = [];
-  for (const node of reach.keys()) {
+  const components: number[][] = [];
+  for (const node of adjacency.keys()) {
     if (seen.has(node)) continue;
-    const part = [...findWays(reach, node).keys()];
-    for (const member of part) seen.add(member);
-    parts.push(part);
+    const component = [...findPredecessors(adjacency, node).keys()];
+    for (const member of component) seen.add(member);
+    components.push(component);
   }
-  return parts.toSorted((a, b) => b.length - a.length);
+  return components.toSorted((a, b) => b.length - a.length);
 }
 
 /** Returns the intermediate nodes on a shortest path between two nodes, or undefined if there is no path. */
-function findWay(reach: Reach, from: number, to: number): readonly number[] | undefined {
-  const before = findWays(reach, from);
-  if (!before.has(to)) return undefined;
-  const way: number[] = [];
-  for (let node = before.get(to) as number; node !== from && node !== to; node = before.get(node) as number)
-    way.unshift(node);
-  return way;
+function findShortestPath(adjacency: Adjacency, from: number, to: number): readonly number[] | undefined {
+  const predecessors = findPredecessors(adjacency, from);
+  if (!predecessors.has(to)) return undefined;
+  const path: number[] = [];
+  for (let node = predecessors.get(to) as number; node !== from && node !== to; node = predecessors.get(node) as number)
+    path.unshift(node);
+  return path;
 }
 
 /** Runs a breadth-first search and maps each reachable node to its predecessor on a shortest path. */
-function findWays(reach: Reach, from: number): ReadonlyMap<number, number> {
-  const before = new Map([[from, from]]);
-  for (const node of before.keys())
-    for (const next of reach.get(node) ?? []) if (!before.has(next)) before.set(next, node);
-  return before;
+function findPredecessors(adjacency: Adjacency, from: number): ReadonlyMap<number, number> {
+  const predecessors = new Map([[from, from]]);
+  for (const node of predecessors.keys())
+    for (const next of adjacency.get(node) ?? []) if (!predecessors.has(next)) predecessors.set(next, node);
+  return predecessors;
 }
 
-function cutLinks({ nodes, changes, faultsById }: KnownNetwork): ReadonlySet<string> {
+function findCutLinks({ nodes, changes, faultsById }: TopologyModel): ReadonlySet<string> {
   const { states, links, faults } = changes;
   const cuts = new Set([...faults].filter((id) => isCut(faultsById.get(id))));
   return faultyLinks({ nodes, faultsById }, { states, links, faults: cuts });

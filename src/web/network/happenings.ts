@@ -2,66 +2,69 @@
 // occur close together are grouped, so that crashing 50 nodes produces one entry.
 
 import { formatNames } from '../../testbed/scenario/node-patterns.js';
-import { shorten } from '../ui/text.js';
-import type { Change, NodeChange } from './model/changes.js';
+import { truncate } from '../ui/text.js';
+import type { NodeChange, TopologyChange } from './model/changes.js';
 import type { NetworkModel } from './model/network-model.js';
-import type { RumorRecord } from './model/rumors.js';
+import type { TrackedRumor } from './model/rumors.js';
 
 /** An entry in the event list: a publication or a group of similar changes. `at` is in milliseconds of network time. */
-export type Happening =
-  | { readonly kind: 'publication'; readonly at: number; readonly rumor: RumorRecord }
-  | { readonly kind: 'change'; readonly at: number; readonly changes: readonly [Change, ...Change[]] };
+export type EventListEntry =
+  | { readonly kind: 'publication'; readonly at: number; readonly rumor: TrackedRumor }
+  | { readonly kind: 'change'; readonly at: number; readonly changes: readonly [TopologyChange, ...TopologyChange[]] };
 
-type KnownPast = Pick<NetworkModel, 'changes' | 'rumors'>;
+type EventSources = Pick<NetworkModel, 'changes' | 'rumors'>;
 
 /** Window within which consecutive changes of the same kind are grouped, in milliseconds of network time. */
-const TOGETHER = 100;
+const GROUPING_WINDOW_MS = 100;
 
 /** Yields the publications and grouped changes of a network, newest first. */
-export function* happeningsOf({ changes: { changes }, rumors }: KnownPast): Generator<Happening> {
+export function* listEvents({ changes: { changes }, rumors }: EventSources): Generator<EventListEntry> {
   const published = rumors.newest.values();
   let rumor = published.next().value;
   for (let index = changes.length - 1; index >= 0; ) {
-    const together = togetherUntil(changes, index);
-    const { at } = together[0];
+    const group = groupEndingAt(changes, index);
+    const { at } = group[0];
     for (; rumor !== undefined && rumor.publishedAt > at; rumor = published.next().value) yield toPublication(rumor);
-    yield { kind: 'change', at, changes: together };
-    index -= together.length;
+    yield { kind: 'change', at, changes: group };
+    index -= group.length;
   }
   for (; rumor !== undefined; rumor = published.next().value) if (rumor.publishedAt >= 0) yield toPublication(rumor);
 }
 
 /** Returns the times of the nearest events before and after `time`, defaulting to 0 and Infinity. */
-export function happeningsAround(past: KnownPast, time: number): { before: number; after: number } {
-  const times = [...happeningsOf(past)].map(
-    (happening) => (happening.kind === 'change' ? (happening.changes.at(-1) as Change) : happening).at,
+export function adjacentEventTimes(past: EventSources, time: number): { before: number; after: number } {
+  const times = [...listEvents(past)].map(
+    (entry) => (entry.kind === 'change' ? (entry.changes.at(-1) as TopologyChange) : entry).at,
   );
   return { before: times.find((at) => at < time) ?? 0, after: times.findLast((at) => at > time) ?? Infinity };
 }
 
-function toPublication(rumor: RumorRecord): Happening {
+function toPublication(rumor: TrackedRumor): EventListEntry {
   return { kind: 'publication', at: rumor.publishedAt, rumor };
 }
 
 /** Returns the change at index `last` and the similar changes that immediately precede it, oldest first. */
-function togetherUntil(changes: readonly Change[], last: number): readonly [Change, ...Change[]] {
-  const change = changes[last] as Change;
+function groupEndingAt(
+  changes: readonly TopologyChange[],
+  last: number,
+): readonly [TopologyChange, ...TopologyChange[]] {
+  const change = changes[last] as TopologyChange;
   let first = last;
-  while (first > 0 && isAlike(changes[first - 1] as Change, change)) first--;
-  return changes.slice(first, last + 1) as [Change, ...Change[]];
+  while (first > 0 && isSimilar(changes[first - 1] as TopologyChange, change)) first--;
+  return changes.slice(first, last + 1) as [TopologyChange, ...TopologyChange[]];
 }
 
-function isAlike(earlier: Change, later: Change): boolean {
-  if (later.at - earlier.at > TOGETHER) return false;
+function isSimilar(earlier: TopologyChange, later: TopologyChange): boolean {
+  if (later.at - earlier.at > GROUPING_WINDOW_MS) return false;
   if (earlier.kind === 'node') return later.kind === 'node' && earlier.change === later.change;
   if (earlier.kind === 'link') return later.kind === 'link' && earlier.isUp === later.isUp;
-  return later.kind === 'fault' && earlier.isInForce === later.isInForce;
+  return later.kind === 'fault' && earlier.isActive === later.isActive;
 }
 
-type KnownNames = Pick<NetworkModel, 'nodes' | 'faultsById'>;
+type NameSources = Pick<NetworkModel, 'nodes' | 'faultsById'>;
 
 /** Maximum number of characters quoted from a message. */
-const MOST_QUOTED = 80;
+const MAX_QUOTED_CHARACTERS = 80;
 
 /** Singular and plural verb phrases for each kind of node change. */
 const NODE_CHANGES: Readonly<Record<NodeChange, readonly [string, string]>> = {
@@ -75,14 +78,19 @@ const NODE_CHANGES: Readonly<Record<NodeChange, readonly [string, string]>> = {
 };
 
 /** Describes an event in one sentence, without a final period. */
-export function describeHappening(happening: Happening, names: KnownNames): string {
-  if (happening.kind === 'change') return describeChanges(happening.changes, names);
-  const { origin, id, text } = happening.rumor;
-  return text === '' ? `${origin} published message ${id}` : `${origin} published “${shorten(text, MOST_QUOTED)}”`;
+export function describeEvent(entry: EventListEntry, names: NameSources): string {
+  if (entry.kind === 'change') return describeChanges(entry.changes, names);
+  const { origin, id, text } = entry.rumor;
+  return text === ''
+    ? `${origin} published message ${id}`
+    : `${origin} published “${truncate(text, MAX_QUOTED_CHARACTERS)}”`;
 }
 
 /** Describes a group of changes of the same kind. */
-function describeChanges(changes: readonly [Change, ...Change[]], { nodes, faultsById }: KnownNames): string {
+function describeChanges(
+  changes: readonly [TopologyChange, ...TopologyChange[]],
+  { nodes, faultsById }: NameSources,
+): string {
   const [first] = changes;
   const name = (node: number): string => nodes.nameOf(node);
   if (first.kind === 'node') {
@@ -96,14 +104,14 @@ function describeChanges(changes: readonly [Change, ...Change[]], { nodes, fault
     return `${formatNames(pairs, 3)} ${first.isUp ? 'were linked' : 'were unlinked'}`;
   }
   const faults = changes.flatMap((change) => (change.kind === 'fault' ? [faultsById.get(change.id)] : []));
-  const words = faults.map((fault) => (fault === undefined ? 'a fault' : `the ${fault.description}`));
-  return `${formatNames(words, 3)} ${first.isInForce ? 'started' : 'ended'}`;
+  const descriptions = faults.map((fault) => (fault === undefined ? 'a fault' : `the ${fault.description}`));
+  return `${formatNames(descriptions, 3)} ${first.isActive ? 'started' : 'ended'}`;
 }
 
 /** Formats names for use in a sentence, for example `n1, n2 and n3` or `n1, n2, n3 and 4 more`. */
-export function listNames(names: readonly string[], most = 5): string {
+export function listNames(names: readonly string[], maxListed = 5): string {
   const [last, ...before] = names.toReversed();
   if (last === undefined) return 'no nodes';
-  if (names.length > most + 1) return formatNames(names, most);
+  if (names.length > maxListed + 1) return formatNames(names, maxListed);
   return before.length === 0 ? last : `${before.toReversed().join(', ')} and ${last}`;
 }

@@ -2,7 +2,7 @@ import { useSignal } from '@preact/signals';
 import type { Network } from '../../gen/web/peerster/v1alpha/network_pb.js';
 import type { Api } from '../api/api.js';
 import { linkTo } from '../route.js';
-import { Question } from '../ui/controls.js';
+import { ConfirmButton } from '../ui/controls.js';
 import { NewNetwork } from './new-network.js';
 
 /** Lists the server's networks and displays a form for creating a new network. */
@@ -24,13 +24,13 @@ export function NetworkList({ api, networks }: { readonly api: Api; readonly net
             <span class="quiet">
               {network.nodeCount} nodes, {network.linkCount.toLocaleString('en')} links
             </span>{' '}
-            <Question
+            <ConfirmButton
               question={`Delete ${network.name} and all its data?`}
-              answer="Delete"
+              confirmLabel="Delete"
               onCommand={() => remove(network)}
             >
               Delete…
-            </Question>
+            </ConfirmButton>
           </li>
         ))}
       </ul>

@@ -5,16 +5,16 @@ import { useSignal } from '@preact/signals';
 import { useCallback, useEffect, useMemo } from 'preact/hooks';
 import { type Api, describeError } from '../api/api.js';
 import { LessonCard } from '../lessons/lesson-card.js';
-import { type Lesson, Story } from '../lessons/story.js';
+import { type Lesson, LessonRunner } from '../lessons/story.js';
 import { ConnectionBanner } from '../ui/controls.js';
-import { useFrames, useTitle } from '../ui/hooks.js';
-import { pressLink, pressNode } from './commands.js';
+import { useAnimationFrame, useTitle } from '../ui/hooks.js';
+import { handleLinkClick, handleNodeClick } from './commands.js';
 import { GraphView } from './graph/graph-view.js';
-import type { Press } from './graph/handles.js';
+import type { GraphClickHandlers } from './graph/handles.js';
 import { Legend } from './graph/legend.js';
 import { Panels } from './panels.js';
 import { areToolsOpen, NetworkSession } from './session.js';
-import { TimeLine } from './time-line.js';
+import { Timeline } from './time-line.js';
 
 interface NetworkViewProps {
   readonly api: Api;
@@ -29,10 +29,10 @@ interface NetworkViewProps {
 export function NetworkView({ api, name, lesson, onEnded }: NetworkViewProps) {
   const replacements = useSignal(0);
   const session = useMemo(() => new NetworkSession(api, name), [api, name, replacements.value]);
-  const story = useMemo(() => lesson && new Story(lesson, session), [lesson, session]);
+  const runner = useMemo(() => lesson && new LessonRunner(lesson, session), [lesson, session]);
   useEffect(
     () =>
-      session.follower.state.subscribe(({ kind }) => {
+      session.watcher.state.subscribe(({ kind }) => {
         if (kind === 'replaced') replacements.value++;
         else if (kind === 'ended') onEnded?.();
       }),
@@ -40,16 +40,16 @@ export function NetworkView({ api, name, lesson, onEnded }: NetworkViewProps) {
   );
   useEffect(() => () => session.close(), [session]);
   useTitle(lesson?.title ?? name);
-  useFrames(useCallback((elapsed) => session.model.pass(elapsed), [session]));
+  useAnimationFrame(useCallback((elapsed) => session.model.tick(elapsed), [session]));
   return (
     <div class={`network ${areToolsOpen.value ? 'with-tools' : ''} ${lesson?.id ?? ''}`} key={replacements.value}>
-      <ConnectionBanner of={session.follower} />
-      {session.isKnown.value && (
+      <ConnectionBanner of={session.watcher} />
+      {session.isLoaded.value && (
         <>
-          {story === undefined ? <Caption session={session} /> : <LessonCard story={story} />}
-          <GraphView session={session} press={pressOf(session, story)} />
+          {runner === undefined ? <Caption session={session} /> : <LessonCard runner={runner} />}
+          <GraphView session={session} handlers={createClickHandlers(session, runner)} />
           <Legend session={session} />
-          {areToolsOpen.value && <TimeLine session={session} />}
+          {areToolsOpen.value && <Timeline session={session} />}
           {areToolsOpen.value && <Panels session={session} />}
         </>
       )}
@@ -58,13 +58,13 @@ export function NetworkView({ api, name, lesson, onEnded }: NetworkViewProps) {
 }
 
 /** Displays the result of the last command, or a usage hint if there is none. */
-function Caption({ session: { effect } }: { readonly session: NetworkSession }) {
-  const advice = areToolsOpen.value
+function Caption({ session: { statusText } }: { readonly session: NetworkSession }) {
+  const hint = areToolsOpen.value
     ? 'Select a node or a link to see the available actions.'
     : 'Click a node to start a rumor, or click a link to cut it.';
   return (
     <section class="caption" aria-label="Network status">
-      <p role="status">{effect.value || advice}</p>
+      <p role="status">{statusText.value || hint}</p>
     </section>
   );
 }
@@ -73,15 +73,17 @@ function Caption({ session: { effect } }: { readonly session: NetworkSession }) 
  * Returns the graph's click handlers. A click selects a node or link if the tools are open, and otherwise acts on it
  * immediately.
  */
-function pressOf(session: NetworkSession, story: Story | undefined): Press {
-  const { selection, model, effect } = session;
+function createClickHandlers(session: NetworkSession, runner: LessonRunner | undefined): GraphClickHandlers {
+  const { selection, model, statusText } = session;
   if (areToolsOpen.value)
     return { onNode: (node) => selection.selectNode(node), onLink: (link) => selection.selectLink(link) };
   const act = (command: Promise<void>): void =>
-    void command.catch((error: unknown) => (effect.value = describeError(error)));
+    void command.catch((error: unknown) => (statusText.value = describeError(error)));
   return {
     onNode: (node) =>
-      story?.lesson.past !== undefined ? story.accuse(model.nodes.nameOf(node)) : act(pressNode(session, node)),
-    onLink: (link) => act(pressLink(session, link)),
+      runner?.lesson.historyMs !== undefined
+        ? runner.selectSuspect(model.nodes.nameOf(node))
+        : act(handleNodeClick(session, node)),
+    onLink: (link) => act(handleLinkClick(session, link)),
   };
 }

@@ -11,7 +11,7 @@ import { useCommand } from '../ui/controls.js';
 import { useFileDrop } from '../ui/hooks.js';
 import { openNetwork } from './session.js';
 
-const FIRST_TEXT = `nodes: 20
+const DEFAULT_NETWORK_FILE = `nodes: 20
 topology: regular:4     # or ring, line, star, grid, tree:2, small-world:4, complete
 strategy: mongering     # or tree, which uses the shortest paths
 links: { delay: 100-300 ms, loss: 0% }
@@ -19,7 +19,7 @@ engine: emulated        # runs in virtual time; local uses real sockets on the s
 `;
 
 /** Number of output lines that the server retains for each node. */
-const KEPT_LINES = 500;
+const MAX_OUTPUT_LINES = 500;
 
 type NetworkRequest = MessageInitShape<typeof CreateNetworkRequestSchema>;
 
@@ -27,13 +27,13 @@ type NetworkRequest = MessageInitShape<typeof CreateNetworkRequestSchema>;
 interface FileDraft {
   readonly text: string;
   /** Contents of the referenced files, keyed by base name. */
-  readonly others: ReadonlyMap<string, Uint8Array>;
+  readonly referencedFiles: ReadonlyMap<string, Uint8Array>;
 }
 
 /** Initial contents of the form. The link delays are long enough for packets to be visible. */
-export const FIRST_FILE: FileDraft = { text: FIRST_TEXT, others: new Map() };
+export const DEFAULT_DRAFT: FileDraft = { text: DEFAULT_NETWORK_FILE, referencedFiles: new Map() };
 
-interface GivenFile {
+interface UploadedFile {
   readonly name: string;
   readonly bytes: Uint8Array;
 }
@@ -42,20 +42,24 @@ interface GivenFile {
  * Adds uploaded files to a draft. A YAML file replaces the network file, and other files become referenced files. If
  * the text is empty or still the default, a network file is generated for the uploaded graph.
  */
-export function addFiles(draft: FileDraft, files: readonly GivenFile[]): FileDraft {
-  const isYaml = ({ name }: GivenFile): boolean => /\.ya?ml$/i.test(name);
+export function addFiles(draft: FileDraft, files: readonly UploadedFile[]): FileDraft {
+  const isYaml = ({ name }: UploadedFile): boolean => /\.ya?ml$/i.test(name);
   const network = files.findLast(isYaml);
-  const others = files.filter((file) => !isYaml(file));
+  const referencedFiles = files.filter((file) => !isYaml(file));
   const text = network === undefined ? draft.text : new TextDecoder().decode(network.bytes);
-  const [graph] = others;
+  const [graph] = referencedFiles;
   return {
-    text: (text.trim() === '' || text === FIRST_TEXT) && graph !== undefined ? writeFileFor(graph) : text,
-    others: new Map([...draft.others, ...others.map(({ name, bytes }) => [name, bytes] as const)]),
+    text:
+      (text.trim() === '' || text === DEFAULT_NETWORK_FILE) && graph !== undefined ? networkFileForGraph(graph) : text,
+    referencedFiles: new Map([
+      ...draft.referencedFiles,
+      ...referencedFiles.map(({ name, bytes }) => [name, bytes] as const),
+    ]),
   };
 }
 
 /** Generates a network file for a graph file. Adds link delays if the graph has none, so that packets are visible. */
-function writeFileFor({ name, bytes }: GivenFile): string {
+function networkFileForGraph({ name, bytes }: UploadedFile): string {
   const hasDelays = /delay|latency/i.test(new TextDecoder().decode(bytes));
   return `topology: { file: ${JSON.stringify(name)} }\n${hasDelays ? '' : 'links: { delay: 100-300 ms }\n'}`;
 }
@@ -64,13 +68,15 @@ function writeFileFor({ name, bytes }: GivenFile): string {
  * Converts a draft to a CreateNetwork request. Each referenced file is included under every path that the text uses for
  * it.
  */
-export function toFileRequest({ text, others }: FileDraft): NetworkRequest {
-  const files = [...others].flatMap(([name, bytes]) => pathsTo(text, name).map((path) => [path, bytes] as const));
+export function toFileRequest({ text, referencedFiles }: FileDraft): NetworkRequest {
+  const files = [...referencedFiles].flatMap(([name, bytes]) =>
+    pathsTo(text, name).map((path) => [path, bytes] as const),
+  );
   return {
     shape: { case: 'networkFile', value: text },
     files: Object.fromEntries(files),
     digest: true,
-    maxOutputLines: KEPT_LINES,
+    maxOutputLines: MAX_OUTPUT_LINES,
   };
 }
 
@@ -81,14 +87,14 @@ function pathsTo(text: string, name: string): readonly string[] {
 }
 
 /** An error in a network file. Lines and columns start at 1. */
-interface FileMistake {
+interface FileError {
   readonly line: number;
   readonly column: number;
   readonly message: string;
 }
 
 /** Extracts the `file:line:column` errors from a server error message. Returns an empty array if there are none. */
-export function readMistakes(error: string): readonly FileMistake[] {
+export function parseFileErrors(error: string): readonly FileError[] {
   return error.split('\n').flatMap((text) => {
     const [, line, column, message] = /^file:(\d+):(\d+): (.*)$/.exec(text) ?? [];
     return message === undefined ? [] : [{ line: Number(line), column: Number(column), message }];
@@ -96,22 +102,22 @@ export function readMistakes(error: string): readonly FileMistake[] {
 }
 
 /** Converts a line and column to a character offset in `text`. */
-export function offsetOf(text: string, { line, column }: Pick<FileMistake, 'line' | 'column'>): number {
+export function offsetOf(text: string, { line, column }: Pick<FileError, 'line' | 'column'>): number {
   const before = text.split('\n').slice(0, line - 1);
   return before.reduce((sum, { length }) => sum + length + 1, column - 1);
 }
 
 /** The form's contents, stored at module level so that they survive navigation to another view. */
-const draft = signal(FIRST_FILE);
+const draft = signal(DEFAULT_DRAFT);
 
 /** Form that creates a network from typed or uploaded files. Files can be dropped anywhere on the form. */
 export function NewNetwork({ api }: { readonly api: Api }) {
-  const drop = useFileDrop<HTMLElement>((files) => void takeFiles(files));
+  const drop = useFileDrop<HTMLElement>((files) => void loadFiles(files));
   const command = useCommand();
   const editor = useRef<HTMLTextAreaElement>(null);
   const { text } = draft.value;
-  const select = (mistake: FileMistake): void => {
-    const offset = offsetOf(text, mistake);
+  const select = (fileError: FileError): void => {
+    const offset = offsetOf(text, fileError);
     editor.current?.focus();
     editor.current?.setSelectionRange(offset, offset + 1);
   };
@@ -125,7 +131,7 @@ export function NewNetwork({ api }: { readonly api: Api }) {
           void command.run(() => createNetwork(api, toFileRequest(draft.value)));
         }}
       >
-        <FileChoice />
+        <FilePicker />
         <label>
           Network file contents
           <textarea
@@ -137,43 +143,50 @@ export function NewNetwork({ api }: { readonly api: Api }) {
             onInput={({ currentTarget }) => (draft.value = { ...draft.value, text: currentTarget.value })}
           />
         </label>
-        <NamedFiles />
+        <ReferencedFiles />
         <button disabled={command.isRunning.value}>Create</button>
-        <FileMistakes error={command.error.value} mistakes={readMistakes(command.error.value)} onSelect={select} />
+        <FileErrorList
+          error={command.error.value}
+          fileErrors={parseFileErrors(command.error.value)}
+          onSelect={select}
+        />
       </form>
     </section>
   );
 }
 
-function FileChoice() {
+function FilePicker() {
   return (
     <label>
       Upload a network file and the files it references, or a graph (GraphML, GML or CSV)
-      <input type="file" multiple onChange={({ currentTarget }) => void takeFiles([...(currentTarget.files ?? [])])} />
+      <input type="file" multiple onChange={({ currentTarget }) => void loadFiles([...(currentTarget.files ?? [])])} />
     </label>
   );
 }
 
 /** Reads the dropped or selected files and adds them to the draft. */
-async function takeFiles(files: readonly File[]): Promise<void> {
+async function loadFiles(files: readonly File[]): Promise<void> {
   const read = async (file: File) => ({ name: file.name, bytes: new Uint8Array(await file.arrayBuffer()) });
-  const given = await Promise.all(files.map(read));
-  if (given.length > 0) draft.value = addFiles(draft.value, given);
+  const uploaded = await Promise.all(files.map(read));
+  if (uploaded.length > 0) draft.value = addFiles(draft.value, uploaded);
 }
 
 /** Lists the referenced files, each with a button that removes it. */
-function NamedFiles() {
-  const { others } = draft.value;
-  if (others.size === 0) return null;
-  const leaveOut = (left: string): void => {
-    draft.value = { ...draft.value, others: new Map([...others].filter(([name]) => name !== left)) };
+function ReferencedFiles() {
+  const { referencedFiles } = draft.value;
+  if (referencedFiles.size === 0) return null;
+  const remove = (removed: string): void => {
+    draft.value = {
+      ...draft.value,
+      referencedFiles: new Map([...referencedFiles].filter(([name]) => name !== removed)),
+    };
   };
   return (
     <ul aria-label="Referenced files">
-      {[...others].map(([name, { length }]) => (
+      {[...referencedFiles].map(([name, { length }]) => (
         <li key={name}>
           <bdi>{name}</bdi>, {formatBytes(length)}{' '}
-          <button type="button" aria-label={`Remove ${name}`} onClick={() => leaveOut(name)}>
+          <button type="button" aria-label={`Remove ${name}`} onClick={() => remove(name)}>
             ×
           </button>
         </li>
@@ -182,27 +195,27 @@ function NamedFiles() {
   );
 }
 
-interface FileMistakesProps {
+interface FileErrorListProps {
   /** The server's error message, or an empty string if there is no error. */
   readonly error: string;
   /** The file positions and messages parsed from `error`. */
-  readonly mistakes: readonly FileMistake[];
-  readonly onSelect: (mistake: FileMistake) => void;
+  readonly fileErrors: readonly FileError[];
+  readonly onSelect: (fileError: FileError) => void;
 }
 
 /** Displays why the network could not be created, with a button that jumps to each error in the file. */
-function FileMistakes({ error, mistakes, onSelect }: FileMistakesProps) {
+function FileErrorList({ error, fileErrors, onSelect }: FileErrorListProps) {
   if (error === '') return null;
   return (
     <div class="failure" role="alert">
-      {mistakes.length === 0 && error}
+      {fileErrors.length === 0 && error}
       <ul>
-        {mistakes.map((mistake) => (
-          <li key={`${mistake.line}:${mistake.column} ${mistake.message}`}>
-            <button type="button" onClick={() => onSelect(mistake)}>
-              Line {mistake.line}, column {mistake.column}
+        {fileErrors.map((fileError) => (
+          <li key={`${fileError.line}:${fileError.column} ${fileError.message}`}>
+            <button type="button" onClick={() => onSelect(fileError)}>
+              Line {fileError.line}, column {fileError.column}
             </button>{' '}
-            {mistake.message}
+            {fileError.message}
           </li>
         ))}
       </ul>

@@ -2,26 +2,26 @@
 // selection, spread and report panels have their own files.
 
 import { useSignal } from '@preact/signals';
-import { LastCalls } from '../calls/calls.js';
-import { ALL_NETWORKS } from '../route.js';
+import { RecentCalls } from '../calls/calls.js';
+import { NETWORK_LIST_FRAGMENT } from '../route.js';
 import {
   CommandButton,
   CommandForm,
-  isFound,
   MoreButton,
+  matchesFilter,
   NumberField,
   SearchField,
   Table,
   TextField,
 } from '../ui/controls.js';
 import { formatTime } from '../ui/text.js';
-import { addNodes, findHalves, healFaults, partition, speak } from './commands.js';
-import { describeHappening, type Happening, happeningsOf } from './happenings.js';
-import { ConvergenceQuestion } from './missing-reasons.js';
-import { type NodeState, neighborLists } from './model/changes.js';
-import type { RumorRecord } from './model/rumors.js';
+import { addNodes, findHalves, healFaults, partition, publishRumor } from './commands.js';
+import { describeEvent, type EventListEntry, listEvents } from './happenings.js';
+import { ExplainMissingButton } from './missing-reasons.js';
+import { type NodeLifecycleState, neighborLists } from './model/changes.js';
+import type { TrackedRumor } from './model/rumors.js';
 import { ReportPanel } from './report-panel.js';
-import { NODE_STATES, QualityForm, SelectionPanel } from './selection-panel.js';
+import { NODE_STATE_LABELS, QualityForm, SelectionPanel } from './selection-panel.js';
 import { type NetworkSession } from './session.js';
 import { RumorPanel } from './spread-panel.js';
 
@@ -30,7 +30,8 @@ export function Panels({ session }: { readonly session: NetworkSession }) {
   return (
     <div class="panels">
       <p>
-        <a href={ALL_NETWORKS}>All networks</a> · <a href={session.api.strategyEditor}>Write your own strategy</a>
+        <a href={NETWORK_LIST_FRAGMENT}>All networks</a> ·{' '}
+        <a href={session.api.strategyEditorUrl}>Write your own strategy</a>
       </p>
       <SelectionPanel session={session} />
       <MessagePanel session={session} />
@@ -39,7 +40,7 @@ export function Panels({ session }: { readonly session: NetworkSession }) {
       <NodesPanel session={session} />
       <EventPanel session={session} />
       <ReportPanel session={session} />
-      <LastCalls />
+      <RecentCalls />
     </div>
   );
 }
@@ -51,7 +52,7 @@ function MessagePanel({ session }: { readonly session: NetworkSession }) {
       <h2 id="messages">Messages</h2>
       <SendForm session={session} />
       <RumorList session={session} />
-      <ConvergenceQuestion session={session} />
+      <ExplainMissingButton session={session} />
     </section>
   );
 }
@@ -63,12 +64,12 @@ function SendForm({ session }: { readonly session: NetworkSession }) {
   const { model, selection } = session;
   const text = useSignal('');
   void model.version.value;
-  const { states } = model.shownShape;
+  const { states } = model.displayedTopology;
   const selected = selection.node.value ?? -1;
   const node = states[selected] === 'up' ? selected : states.indexOf('up');
   const sender = node < 0 ? undefined : model.nodes.nameOf(node);
   const send = async (): Promise<void> => {
-    await speak(session, sender as string, text.value);
+    await publishRumor(session, sender as string, text.value);
     text.value = '';
   };
   return (
@@ -79,25 +80,27 @@ function SendForm({ session }: { readonly session: NetworkSession }) {
 }
 
 /** Number of rumors listed initially and added by each click on "Show more". */
-const PAGE = 50;
+const RUMOR_PAGE_SIZE = 50;
 /** Number of rumors above which the filter field is displayed. */
-const FEW = 10;
+const FILTER_THRESHOLD = 10;
 
 /** Lists the rumors, newest first. Selecting a rumor displays its spread in the graph. */
 function RumorList({ session }: { readonly session: NetworkSession }) {
-  const { rumors, shownShape, now } = session.model;
-  const words = useSignal('');
-  const length = useSignal(PAGE);
+  const { rumors, displayedTopology, now } = session.model;
+  const query = useSignal('');
+  const length = useSignal(RUMOR_PAGE_SIZE);
   void session.model.version.value;
   if (rumors.newest.length === 0) return <p class="quiet">No messages yet.</p>;
   const found =
-    words.value === ''
+    query.value === ''
       ? rumors.newest
-      : rumors.newest.filter(({ origin, id, text }) => isFound(`${origin} ${id} ${text}`, words.value));
-  const up = shownShape.states.filter((state) => state === 'up').length;
+      : rumors.newest.filter(({ origin, id, text }) => matchesFilter(`${origin} ${id} ${text}`, query.value));
+  const up = displayedTopology.states.filter((state) => state === 'up').length;
   return (
     <>
-      {rumors.newest.length > FEW && <SearchField label="Filter messages by origin, ID or text" text={words} />}
+      {rumors.newest.length > FILTER_THRESHOLD && (
+        <SearchField label="Filter messages by origin, ID or text" text={query} />
+      )}
       <ol class="rumors rows">
         {found.slice(0, length.value).map((rumor) => (
           <RumorRow
@@ -105,41 +108,41 @@ function RumorList({ session }: { readonly session: NetworkSession }) {
             session={session}
             rumor={rumor}
             text={rumor.text}
-            holders={rumor.countHolders(shownShape.states, now)}
+            replicas={rumor.countReplicas(displayedTopology.states, now)}
             up={up}
           />
         ))}
       </ol>
-      <MoreButton length={length} total={found.length} step={PAGE} />
+      <MoreButton length={length} total={found.length} step={RUMOR_PAGE_SIZE} />
     </>
   );
 }
 
 interface RumorRowProps {
   readonly session: NetworkSession;
-  readonly rumor: RumorRecord;
+  readonly rumor: TrackedRumor;
   readonly text: string;
   /** Number of running nodes that have the rumor. */
-  readonly holders: number;
+  readonly replicas: number;
   readonly up: number;
 }
 
-function RumorRow({ session, rumor, text, holders, up }: RumorRowProps) {
-  const isChosen = session.selection.rumor.value === rumor.key;
+function RumorRow({ session, rumor, text, replicas, up }: RumorRowProps) {
+  const isSelected = session.selection.rumor.value === rumor.key;
   return (
     <li>
       <button
         type="button"
-        aria-pressed={rumor === session.shownRumor}
-        onClick={() => session.chooseRumor(isChosen ? undefined : rumor.key)}
+        aria-pressed={rumor === session.displayedRumor}
+        onClick={() => session.selectRumor(isSelected ? undefined : rumor.key)}
       >
         <b>
           <bdi>{rumor.origin}</bdi> {rumor.id}
         </b>
         <span class="text">{text}</span>
-        <meter min={0} max={up || 1} value={holders} aria-hidden="true" />
+        <meter min={0} max={up || 1} value={replicas} aria-hidden="true" />
         <span class="quiet">
-          {holders} of {up}
+          {replicas} of {up}
         </span>
       </button>
     </li>
@@ -150,8 +153,8 @@ function RumorRow({ session, rumor, text, holders, up }: RumorRowProps) {
 function FaultPanel({ session }: { readonly session: NetworkSession }) {
   const { model } = session;
   void model.version.value;
-  const faults = [...model.shownShape.faults].flatMap((id) => model.faultsById.get(id) ?? []);
-  const present = model.shownShape.states.filter((state) => state !== 'removed').length;
+  const faults = [...model.displayedTopology.faults].flatMap((id) => model.faultsById.get(id) ?? []);
+  const present = model.displayedTopology.states.filter((state) => state !== 'removed').length;
   return (
     <section aria-labelledby="faults">
       <h2 id="faults">Faults</h2>
@@ -176,20 +179,20 @@ function FaultPanel({ session }: { readonly session: NetworkSession }) {
 }
 
 /** Number of nodes listed initially and added by each click on "Show more". */
-const NODE_PAGE = 50;
+const NODE_PAGE_SIZE = 50;
 
 /** Panel that lists all nodes. It is also the accessible alternative to selecting nodes in the graph. */
 function NodesPanel({ session }: { readonly session: NetworkSession }) {
   const { model } = session;
-  const words = useSignal('');
-  const length = useSignal(NODE_PAGE);
+  const query = useSignal('');
+  const length = useSignal(NODE_PAGE_SIZE);
   void model.version.value;
-  const found = findNodes(session, words.value);
-  const neighbors = neighborLists(model.shownShape);
+  const found = findNodes(session, query.value);
+  const neighbors = neighborLists(model.displayedTopology);
   return (
     <section aria-labelledby="nodes">
       <h2 id="nodes">Nodes</h2>
-      <SearchField label="Filter nodes by name or state" text={words} />
+      <SearchField label="Filter nodes by name or state" text={query} />
       <div class="node-list">
         <Table columns={['Node', 'State', 'Links']}>
           {found.slice(0, length.value).map((node) => (
@@ -197,29 +200,29 @@ function NodesPanel({ session }: { readonly session: NetworkSession }) {
               key={node}
               session={session}
               node={node}
-              state={model.shownShape.states[node] as NodeState}
+              state={model.displayedTopology.states[node] as NodeLifecycleState}
               links={neighbors.get(node)?.length ?? 0}
             />
           ))}
         </Table>
-        <MoreButton length={length} total={found.length} step={NODE_PAGE} />
+        <MoreButton length={length} total={found.length} step={NODE_PAGE_SIZE} />
       </div>
-      <NewNodes session={session} />
+      <AddNodesForm session={session} />
     </section>
   );
 }
 
 /** Returns the nodes whose name or state contains the query, excluding removed nodes. */
-function findNodes({ model: { shownShape, nodes } }: NetworkSession, words: string): readonly number[] {
-  return shownShape.states.flatMap((state, node) =>
-    state !== 'removed' && isFound(`${nodes.nameOf(node)} ${NODE_STATES[state]}`, words) ? [node] : [],
+function findNodes({ model: { displayedTopology, nodes } }: NetworkSession, query: string): readonly number[] {
+  return displayedTopology.states.flatMap((state, node) =>
+    state !== 'removed' && matchesFilter(`${nodes.nameOf(node)} ${NODE_STATE_LABELS[state]}`, query) ? [node] : [],
   );
 }
 
 interface NodeRowProps {
   readonly session: NetworkSession;
   readonly node: number;
-  readonly state: NodeState;
+  readonly state: NodeLifecycleState;
   readonly links: number;
 }
 
@@ -232,16 +235,16 @@ function NodeRow({ session: { model, selection }, node, state, links }: NodeRowP
           {name}
         </button>
       </th>
-      <td>{NODE_STATES[state]}</td>
+      <td>{NODE_STATE_LABELS[state]}</td>
       <td>{links}</td>
     </tr>
   );
 }
 
 /** Maximum number of nodes that can be added at once. */
-const MOST = 100;
+const MAX_NEW_NODES = 100;
 /** Form that adds nodes and links them to random neighbors. */
-function NewNodes({ session }: { readonly session: NetworkSession }) {
+function AddNodesForm({ session }: { readonly session: NetworkSession }) {
   const [count, choice] = [useSignal('1'), useSignal('2')];
   const add = (): Promise<void> => addNodes(session, Number(count.value), Number(choice.value));
   return (
@@ -250,7 +253,7 @@ function NewNodes({ session }: { readonly session: NetworkSession }) {
         label="New nodes"
         value={count.value}
         min={1}
-        max={MOST}
+        max={MAX_NEW_NODES}
         required
         onValue={(value) => (count.value = value)}
       />
@@ -268,37 +271,37 @@ function NewNodes({ session }: { readonly session: NetworkSession }) {
 }
 
 /** Number of events listed initially and added by each click on "Show more". */
-const EVENT_PAGE = 30;
+const EVENT_PAGE_SIZE = 30;
 
 /** Panel that lists the network's events, newest first. Clicking an event seeks to its time. */
 function EventPanel({ session: { model } }: { readonly session: NetworkSession }) {
-  const length = useSignal(EVENT_PAGE);
+  const length = useSignal(EVENT_PAGE_SIZE);
   void model.version.value;
-  const found = take(happeningsOf(model), length.value + 1);
+  const found = take(listEvents(model), length.value + 1);
   return (
     <section aria-labelledby="events">
       <h2 id="events">Events</h2>
       <ol class="events rows">
-        {found.slice(0, length.value).map((happening) => (
-          <li key={keyOf(happening)}>
-            <button type="button" title="Jump to this event" onClick={() => model.playback.seek(happening.at)}>
-              <time>{formatTime(happening.at)}</time>
-              <span>{describeHappening(happening, model)}</span>
+        {found.slice(0, length.value).map((entry) => (
+          <li key={keyOf(entry)}>
+            <button type="button" title="Jump to this event" onClick={() => model.playback.seek(entry.at)}>
+              <time>{formatTime(entry.at)}</time>
+              <span>{describeEvent(entry, model)}</span>
             </button>
           </li>
         ))}
       </ol>
-      <MoreButton length={length} total={found.length} step={EVENT_PAGE} />
+      <MoreButton length={length} total={found.length} step={EVENT_PAGE_SIZE} />
     </section>
   );
 }
 
-function take<T>(items: Iterable<T>, most: number): T[] {
+function take<T>(items: Iterable<T>, limit: number): T[] {
   const taken: T[] = [];
-  for (const item of items) if (taken.push(item) === most) break;
+  for (const item of items) if (taken.push(item) === limit) break;
   return taken;
 }
 
-function keyOf(happening: Happening): string {
-  return happening.kind === 'publication' ? happening.rumor.key : JSON.stringify(happening.changes[0]);
+function keyOf(entry: EventListEntry): string {
+  return entry.kind === 'publication' ? entry.rumor.key : JSON.stringify(entry.changes[0]);
 }

@@ -6,10 +6,10 @@ import { useEffect } from 'preact/hooks';
 import { fromDuration } from '../../../clients/typescript/src/durations.js';
 import { type Replay, ReplaySchema } from '../../gen/web/peerster/v1alpha/network_pb.js';
 import { type Api } from '../api/api.js';
-import { ALL_NETWORKS } from '../route.js';
-import { CommandButton, CopyButton, Failure, useCommand } from '../ui/controls.js';
+import { NETWORK_LIST_FRAGMENT } from '../route.js';
+import { CommandButton, CommandError, CopyButton, useCommand } from '../ui/controls.js';
 import { formatTime } from '../ui/text.js';
-import { decodeReplay, encodeReplay, type PlayedReplay, playReplay } from './replay.js';
+import { decodeReplay, encodeReplay, type ReplayResult, runReplay } from './replay.js';
 import { type NetworkSession, openNetwork } from './session.js';
 
 interface ReplayViewProps {
@@ -25,7 +25,7 @@ interface ReplayViewProps {
 export function ReplayView({ api, fragment }: ReplayViewProps) {
   const reading = useCommand();
   const replay = useSignal<Replay | undefined>(undefined);
-  const isAgreed = useSignal(!api.hasSockets);
+  const isConfirmed = useSignal(!api.hasSockets);
   useEffect(
     () => void reading.run(async () => (replay.value = fromBinary(ReplaySchema, await decodeReplay(fragment)))),
     [fragment, reading, replay],
@@ -33,61 +33,61 @@ export function ReplayView({ api, fragment }: ReplayViewProps) {
   return (
     <section class="start" aria-labelledby="replay">
       <h1 id="replay">Replay a run</h1>
-      <Failure of={reading} />
-      {replay.value !== undefined && !isAgreed.value && (
-        <Question replay={replay.value} onAgreed={() => (isAgreed.value = true)} />
+      <CommandError of={reading} />
+      {replay.value !== undefined && !isConfirmed.value && (
+        <ReplayConfirmation replay={replay.value} onConfirm={() => (isConfirmed.value = true)} />
       )}
-      {replay.value !== undefined && isAgreed.value && <PlayingReplay api={api} replay={replay.value} />}
+      {replay.value !== undefined && isConfirmed.value && <ReplayProgress api={api} replay={replay.value} />}
       <p>
-        <a href={ALL_NETWORKS}>All networks</a>
+        <a href={NETWORK_LIST_FRAGMENT}>All networks</a>
       </p>
     </section>
   );
 }
 
-function Question({ replay, onAgreed }: { readonly replay: Replay; readonly onAgreed: () => void }) {
+function ReplayConfirmation({ replay, onConfirm }: { readonly replay: Replay; readonly onConfirm: () => void }) {
   return (
     <>
       <p>
         This link creates an emulated network on {location.host} and replays {formatTime(fromDuration(replay.endTime))}{' '}
         of a run, including {replay.actions.filter(({ action }) => action.case !== 'settle').length} commands.
       </p>
-      <button type="button" onClick={onAgreed}>
+      <button type="button" onClick={onConfirm}>
         Start replay
       </button>
     </>
   );
 }
 
-function PlayingReplay({ api, replay }: { readonly api: Api; readonly replay: Replay }) {
+function ReplayProgress({ api, replay }: { readonly api: Api; readonly replay: Replay }) {
   const command = useCommand();
-  const share = useSignal(0);
+  const progress = useSignal(0);
   useEffect(() => {
     const stop = new AbortController();
     void command.run(async () => {
-      const played = await playReplay(api, replay, stop.signal, (done) => (share.value = done));
-      const { missingCount } = await api.networks.explain({ network: played.network });
-      if (!stop.signal.aborted) openNetwork(played.network, describeReplay(played, replay), missingCount > 0n);
+      const result = await runReplay(api, replay, stop.signal, (done) => (progress.value = done));
+      const { missingCount } = await api.networks.explain({ network: result.network });
+      if (!stop.signal.aborted) openNetwork(result.network, describeReplay(result, replay), missingCount > 0n);
     });
     return () => stop.abort();
-  }, [api, replay, command, share]);
+  }, [api, replay, command, progress]);
   return (
     <>
-      {command.error.value === '' && <progress aria-label="Replay progress" value={share.value} />}
-      <Failure of={command} />
+      {command.error.value === '' && <progress aria-label="Replay progress" value={progress.value} />}
+      <CommandError of={command} />
     </>
   );
 }
 
-function describeReplay({ isSame, broken }: PlayedReplay, { endTime, digest }: Replay): string {
-  const failure = broken.length === 0 ? '' : ` Failures: ${broken.join('; ')}.`;
+function describeReplay({ digestMatches, failures }: ReplayResult, { endTime, digest }: Replay): string {
+  const failure = failures.length === 0 ? '' : ` Failures: ${failures.join('; ')}.`;
   const what = `The shared run was replayed up to ${formatTime(fromDuration(endTime))} and is now paused.${failure}`;
-  if (isSame === undefined) return what;
-  if (isSame) return `${what} The replay matches the original run (digest ${digest.slice(0, 12)}…).`;
+  if (digestMatches === undefined) return what;
+  if (digestMatches) return `${what} The replay matches the original run (digest ${digest.slice(0, 12)}…).`;
   return `${what} The replay does not match the digest of the original run. The link may have been created by a different version of Peerster.`;
 }
 
-interface MadeLink {
+interface ReplayLink {
   readonly address: string;
   readonly replay: Replay;
   readonly omitted: readonly string[];
@@ -95,8 +95,8 @@ interface MadeLink {
 
 /** Panel section that creates a link for replaying an emulated run up to the current time. */
 export function ShareRun({ session: { api, name: network } }: { readonly session: NetworkSession }) {
-  const link = useSignal<MadeLink | undefined>(undefined);
-  const make = async (): Promise<void> => {
+  const link = useSignal<ReplayLink | undefined>(undefined);
+  const createLink = async (): Promise<void> => {
     const { replay, omitted } = await api.networks.getReplay({ network });
     if (replay === undefined) return;
     const address = new URL(await encodeReplay(toBinary(ReplaySchema, replay)), location.href).href;
@@ -109,13 +109,13 @@ export function ShareRun({ session: { api, name: network } }: { readonly session
         Create a link that replays this run up to the current time in any Peerster web UI. All the data is stored in the
         URL fragment.
       </p>
-      <CommandButton onCommand={make}>Create link</CommandButton>
-      {link.value !== undefined && <LinkFacts link={link.value} />}
+      <CommandButton onCommand={createLink}>Create link</CommandButton>
+      {link.value !== undefined && <LinkDetails link={link.value} />}
     </div>
   );
 }
 
-function LinkFacts({ link: { address, replay, omitted } }: { readonly link: MadeLink }) {
+function LinkDetails({ link: { address, replay, omitted } }: { readonly link: ReplayLink }) {
   return (
     <>
       <p>

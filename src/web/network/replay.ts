@@ -8,16 +8,16 @@ import { NetworkEngine, type Replay } from '../../gen/web/peerster/v1alpha/netwo
 import { type Api } from '../api/api.js';
 
 /** Number of steps into which a replay is divided for progress reporting. */
-const PARTS = 20;
+const PROGRESS_STEPS = 20;
 
 /** The result of running a replay. */
-export interface PlayedReplay {
+export interface ReplayResult {
   /** Name of the created network, which is paused at the end of the replay. */
   readonly network: string;
   /** Whether the digest matches the original run. Undefined if the replay has no digest. */
-  readonly isSame: boolean | undefined;
+  readonly digestMatches: boolean | undefined;
   /** Descriptions of the failed assertions, including the measured values. */
-  readonly broken: readonly string[];
+  readonly failures: readonly string[];
 }
 
 /**
@@ -28,12 +28,12 @@ export interface PlayedReplay {
  *
  * @param onProgress Called with the completed fraction, from 0 to 1.
  */
-export async function playReplay(
+export async function runReplay(
   { networks }: Api,
   replay: Replay,
   signal: AbortSignal,
-  onProgress: (share: number) => void,
-): Promise<PlayedReplay> {
+  onProgress: (fraction: number) => void,
+): Promise<ReplayResult> {
   const taken = new Set((await readAll((page) => networks.listNetworks(page), 'networks')).map(({ name }) => name));
   const request = replay.network ?? {};
   const wanted = replay.network?.name ?? '';
@@ -43,47 +43,47 @@ export async function playReplay(
   );
   const name = network?.name ?? '';
   try {
-    return await play(networks, name, replay, signal, onProgress);
+    return await runToEnd(networks, name, replay, signal, onProgress);
   } catch (error) {
     await networks.deleteNetwork({ network: name }); // The caller never learns the network's name, so clean up here.
     throw error;
   }
 }
 
-async function play(
+async function runToEnd(
   networks: Api['networks'],
   name: string,
   replay: Replay,
   signal: AbortSignal,
-  onProgress: (share: number) => void,
-): Promise<PlayedReplay> {
-  await keepEvents(networks, name);
+  onProgress: (fraction: number) => void,
+): Promise<ReplayResult> {
+  await enableEventRetention(networks, name);
   if (replay.actions.length > 0)
     await networks.runTimeline({ network: name, entries: replay.actions, deferValidation: true });
   const end = fromDuration(replay.endTime);
   let from = 0;
-  for (let part = 1; part <= PARTS; part++) {
+  for (let step = 1; step <= PROGRESS_STEPS; step++) {
     // The last step uses the exact end time, which may be a fractional number of milliseconds.
-    const to = part < PARTS ? Math.floor((end * part) / PARTS) : end;
+    const to = step < PROGRESS_STEPS ? Math.floor((end * step) / PROGRESS_STEPS) : end;
     await networks.advance({ network: name, duration: toDuration(to - from) }, { signal });
     from = to;
-    onProgress(part / PARTS);
+    onProgress(step / PROGRESS_STEPS);
   }
   const { digest, result } = await networks.getReport({ network: name });
   return {
     network: name,
-    isSame: replay.digest === '' ? undefined : digest === replay.digest,
-    broken: result?.reasons ?? [],
+    digestMatches: replay.digest === '' ? undefined : digest === replay.digest,
+    failures: result?.reasons ?? [],
   };
 }
 
 /** Briefly watches a network, because the server retains events only after the first watch. */
-async function keepEvents(networks: Api['networks'], network: string): Promise<void> {
+async function enableEventRetention(networks: Api['networks'], network: string): Promise<void> {
   for await (const { event } of networks.watchNetwork({ network })) if (event.case === 'subscribed') return;
 }
 
 /** Maximum decompressed size of a replay, in bytes. The limit protects against decompression bombs. */
-const MOST_BYTES = 5_000_000;
+const MAX_REPLAY_BYTES = 5_000_000;
 
 /** Prefix of a URL fragment that contains a replay. */
 export const REPLAY_FRAGMENT = '#replay=';
@@ -95,13 +95,13 @@ export const REPLAY_FRAGMENT = '#replay=';
  * @param replay Usually a serialized peerster.v1alpha.Replay message.
  * @param prefix Start of the fragment. The strategy editor passes its own prefix.
  */
-export async function encodeReplay(replay: Uint8Array, beginning = REPLAY_FRAGMENT): Promise<string> {
+export async function encodeReplay(replay: Uint8Array, prefix = REPLAY_FRAGMENT): Promise<string> {
   const packed = await collect(
     toStream(replay).pipeThrough(new CompressionStream('deflate-raw')),
     Number.POSITIVE_INFINITY,
   );
   const characters = Array.from(packed, (byte) => String.fromCharCode(byte)).join('');
-  return beginning + btoa(characters).replaceAll('+', '-').replaceAll('/', '_').replace(/=+$/, '');
+  return prefix + btoa(characters).replaceAll('+', '-').replaceAll('/', '_').replace(/=+$/, '');
 }
 
 /**
@@ -118,7 +118,7 @@ export async function decodeReplay(fragment: string): Promise<Uint8Array> {
         .replaceAll('_', '/'),
     );
     const packed = Uint8Array.from(characters, (character) => character.charCodeAt(0));
-    return await collect(toStream(packed).pipeThrough(new DecompressionStream('deflate-raw')), MOST_BYTES);
+    return await collect(toStream(packed).pipeThrough(new DecompressionStream('deflate-raw')), MAX_REPLAY_BYTES);
   } catch (cause) {
     throw new Error('this link is incomplete; copy the entire URL', { cause });
   }
@@ -133,13 +133,13 @@ function toStream(bytes: Uint8Array): ReadableStream<Uint8Array<ArrayBuffer>> {
   });
 }
 
-async function collect(stream: ReadableStream<Uint8Array>, most: number): Promise<Uint8Array> {
+async function collect(stream: ReadableStream<Uint8Array>, maxBytes: number): Promise<Uint8Array> {
   const chunks: Uint8Array[] = [];
   let size = 0;
   const reader = stream.getReader();
   for (let next = await reader.read(); !next.done; next = await reader.read()) {
     size += next.value.length;
-    if (size > most) throw new Error(`the decompressed data exceeds ${most} bytes`);
+    if (size > maxBytes) throw new Error(`the decompressed data exceeds ${maxBytes} bytes`);
     chunks.push(next.value);
   }
   const all = new Uint8Array(size);

@@ -3,14 +3,14 @@
 import { fromDuration } from '../../../clients/typescript/src/durations.js';
 import { formatPercent } from '../../core/format.js';
 import { NetworkEngine, type NetworkReport, Outcome } from '../../gen/web/peerster/v1alpha/network_pb.js';
-import { Details, Failure, Table } from '../ui/controls.js';
+import { CommandError, Details, Table } from '../ui/controls.js';
 import { usePoll } from '../ui/hooks.js';
 import { formatTime } from '../ui/text.js';
 import { ShareRun } from './replay-view.js';
 import type { NetworkSession } from './session.js';
 
 /** Polling interval while the report is open, in milliseconds. */
-const PERIOD = 2_000;
+const POLL_INTERVAL_MS = 2_000;
 
 const OUTCOMES: Readonly<Record<Outcome, string>> = {
   [Outcome.UNSPECIFIED]: 'Unknown',
@@ -24,18 +24,22 @@ export function ReportPanel({ session }: { readonly session: NetworkSession }) {
   return (
     <Details title={<h2>Report</h2>}>
       <Report session={session} />
-      {session.model.about.value?.engine === NetworkEngine.EMULATED && <ShareRun session={session} />}
+      {session.model.info.value?.engine === NetworkEngine.EMULATED && <ShareRun session={session} />}
     </Details>
   );
 }
 
 function Report({ session: { api, name: network } }: { readonly session: NetworkSession }) {
-  const { answer, error } = usePoll((signal) => api.networks.getReport({ network }, { signal }), PERIOD, network);
-  const { report, result } = answer.value ?? {};
+  const { response, error } = usePoll(
+    (signal) => api.networks.getReport({ network }, { signal }),
+    POLL_INTERVAL_MS,
+    network,
+  );
+  const { report, result } = response.value ?? {};
   const rows = report === undefined ? [] : toRows(report);
   return (
     <>
-      <Failure of={{ error }} />
+      <CommandError of={{ error }} />
       {result !== undefined && <p>{OUTCOMES[result.outcome]}.</p>}
       <ul>
         {result?.reasons.map((reason) => (
@@ -83,8 +87,8 @@ function toRows(report: NetworkReport): readonly ReportRow[] {
   ];
 }
 
-function timeRow({ coverage }: NetworkReport, share: number, name: string): ReportRow {
-  const reached = coverage.find((time) => time.fraction === share)?.time;
+function timeRow({ coverage }: NetworkReport, fraction: number, name: string): ReportRow {
+  const reached = coverage.find((time) => time.fraction === fraction)?.time;
   const ms = reached && fromDuration(reached);
   return { name, value: ms === undefined ? 'not yet' : formatTime(ms), bound: '' };
 }

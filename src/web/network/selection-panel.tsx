@@ -4,21 +4,21 @@ import { useSignal } from '@preact/signals';
 import { useEffect, useRef } from 'preact/hooks';
 import { formatNumber } from '../../core/format.js';
 import { linkTo } from '../route.js';
-import { CommandButton, CommandForm, NumberField, Question } from '../ui/controls.js';
+import { CommandButton, CommandForm, ConfirmButton, NumberField } from '../ui/controls.js';
 import {
-  type Between,
-  commandNodes,
   cutLink,
   findFaults,
   healFaults,
+  type LinkScope,
   linkNodes,
   NODE_COMMANDS,
   readQuality,
+  runNodeCommand,
   setQuality,
   unlinkNodes,
 } from './commands.js';
 import { isCut } from './effects.js';
-import type { NodeState } from './model/changes.js';
+import type { NodeLifecycleState } from './model/changes.js';
 import { linkEnds, linkKey, neighborsOf } from './model/changes.js';
 import { type NetworkSession } from './session.js';
 
@@ -40,13 +40,13 @@ interface SelectedNodeProps {
 function SelectedNode({ session, node }: SelectedNodeProps) {
   const { model, selection, name: network } = session;
   const name = model.nodes.nameOf(node);
-  const state = model.shownShape.states[node] ?? 'removed';
-  const neighbors = neighborsOf(model.shownShape, node);
+  const state = model.displayedTopology.states[node] ?? 'removed';
+  const neighbors = neighborsOf(model.displayedTopology, node);
   return (
     <section class="selection" aria-labelledby="selection">
       <h2 id="selection">{name}</h2>
       <p>
-        {NODE_STATES[state]}. {describeArrival(session, node)}{' '}
+        {NODE_STATE_LABELS[state]}. {describeArrival(session, node)}{' '}
         {state === 'up' && <a href={linkTo(network, name)}>View messages, peers and files</a>}
       </p>
       {neighbors.length > 0 && (
@@ -65,25 +65,25 @@ function SelectedNode({ session, node }: SelectedNodeProps) {
         </p>
       )}
       <NodeButtons session={session} node={node} />
-      {state !== 'removed' && <NewLink session={session} node={node} revision={model.changes.graphRevision} />}
+      {state !== 'removed' && <AddLinkForm session={session} node={node} revision={model.changes.graphRevision} />}
     </section>
   );
 }
 
 /** Describes when and from which neighbor a node received the displayed rumor. */
-function describeArrival({ model, shownRumor: rumor }: NetworkSession, node: number): string {
-  if (rumor?.isHeldBy(node, model.now) !== true) return '';
+function describeArrival({ model, displayedRumor: rumor }: NetworkSession, node: number): string {
+  if (rumor?.isStoredAt(node, model.now) !== true) return '';
   if (node === rumor.source) return 'This node published the selected message.';
-  const from = rumor.deliverers[node] ?? -1;
+  const from = rumor.senders[node] ?? -1;
   return `This node received the selected message ${from < 0 ? '' : `from ${model.nodes.nameOf(from)} `}after ${formatNumber(rumor.arrivalAt(node) - rumor.publishedAt)} ms.`;
 }
 
-interface NewLinkProps extends SelectedNodeProps {
+interface AddLinkFormProps extends SelectedNodeProps {
   /** The graph revision. This prop triggers a re-render of the long node list when nodes or links change. */
   readonly revision: number;
 }
 
-function NewLink({ session, node }: NewLinkProps) {
+function AddLinkForm({ session, node }: AddLinkFormProps) {
   const { nodes, changes } = session.model;
   const chosen = useSignal('');
   const known = new Set([node, ...neighborsOf(changes, node)]);
@@ -118,7 +118,7 @@ interface SelectedLinkProps {
 function SelectedLink({ session, ends }: SelectedLinkProps) {
   const { model } = session;
   const [a, b] = model.nodes.namesOf(ends) as [string, string];
-  const isLinked = model.shownShape.links.has(linkKey(...ends));
+  const isLinked = model.displayedTopology.links.has(linkKey(...ends));
   return (
     <section class="selection" aria-labelledby="selection">
       <h2 id="selection">
@@ -184,24 +184,24 @@ function LinkCommands({
 
 /** Buttons for the lifecycle commands that are available in the node's current state. */
 function NodeButtons({ session, node }: SelectedNodeProps) {
-  const { states } = session.model.shownShape;
-  const possible = NODE_COMMANDS.filter(({ from }) => from.includes(states[node] ?? 'removed'));
-  const { group, isPressed } = useFocusKeeper(possible.map(({ name }) => name).join());
+  const { states } = session.model.displayedTopology;
+  const possible = NODE_COMMANDS.filter(({ allowedStates }) => allowedStates.includes(states[node] ?? 'removed'));
+  const { group, isPressed } = useFocusRestore(possible.map(({ name }) => name).join());
   return (
     <div class="buttons" ref={group}>
-      {possible.map(({ name, label, about, question }) => {
-        const give = (): Promise<void> => {
+      {possible.map(({ name, label, description, confirmation }) => {
+        const run = (): Promise<void> => {
           isPressed.current = true;
-          return commandNodes(session, name, [node]);
+          return runNodeCommand(session, name, [node]);
         };
-        return question === undefined ? (
-          <CommandButton key={name} title={about} onCommand={give}>
+        return confirmation === undefined ? (
+          <CommandButton key={name} title={description} onCommand={run}>
             {label}
           </CommandButton>
         ) : (
-          <Question key={name} question={question} answer={label} onCommand={give}>
+          <ConfirmButton key={name} question={confirmation} confirmLabel={label} onCommand={run}>
             {label}…
-          </Question>
+          </ConfirmButton>
         );
       })}
     </div>
@@ -214,7 +214,7 @@ function NodeButtons({ session, node }: SelectedNodeProps) {
  *
  * @param content A key that changes whenever the set of buttons changes.
  */
-function useFocusKeeper(content: string): {
+function useFocusRestore(content: string): {
   readonly group: { current: HTMLDivElement | null };
   readonly isPressed: { current: boolean };
 } {
@@ -229,7 +229,7 @@ function useFocusKeeper(content: string): {
 
 interface QualityFormProps {
   readonly session: NetworkSession;
-  readonly between: Between;
+  readonly between: LinkScope;
 }
 
 /**
@@ -268,7 +268,7 @@ export function QualityForm({ session, between }: QualityFormProps) {
 }
 
 /** Display labels for the node states. */
-export const NODE_STATES: Readonly<Record<NodeState, string>> = {
+export const NODE_STATE_LABELS: Readonly<Record<NodeLifecycleState, string>> = {
   up: 'Up',
   paused: 'Paused',
   down: 'Crashed',

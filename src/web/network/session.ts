@@ -2,34 +2,34 @@
 
 import { computed, type Signal, signal } from '@preact/signals';
 import type { Api } from '../api/api.js';
-import { isPageSeen, linkTo } from '../route.js';
+import { isPageVisible, linkTo } from '../route.js';
 import { storedSignal } from '../ui/browser.js';
-import { NetworkFollower } from './model/follow-network.js';
+import { NetworkWatcher } from './model/follow-network.js';
 import { NetworkModel } from './model/network-model.js';
-import type { RumorRecord } from './model/rumors.js';
+import type { TrackedRumor } from './model/rumors.js';
 
 /** Whether the side panels and the timeline are displayed. Persisted in local storage. */
-export const areToolsOpen = storedSignal('peerster.tools', (kept) => kept === true);
+export const areToolsOpen = storedSignal('peerster.tools', (stored) => stored === true);
 
 /** Records, for each node that has a rumor, whether the node's copy matches the text that the origin published. */
-export interface KnownTexts {
-  readonly rumor: RumorRecord;
-  readonly isTrue: ReadonlyMap<number, boolean>;
+export interface TextComparison {
+  readonly rumor: TrackedRumor;
+  readonly isOriginal: ReadonlyMap<number, boolean>;
 }
 
 /** An open network in the web UI, consisting of its model, the user's selection and the connection to the server. */
 export class NetworkSession {
   readonly model = new NetworkModel();
   readonly selection = new Selection();
-  readonly follower: NetworkFollower;
+  readonly watcher: NetworkWatcher;
   /** Description of the last command's result. Initially contains any notes about the network's creation. */
-  readonly effect: Signal<string>;
+  readonly statusText: Signal<string>;
   /** Whether the explanation of missing rumors is open. */
-  readonly isExplained: Signal<boolean>;
+  readonly isExplanationOpen: Signal<boolean>;
   /** Identifies the nodes that have an altered copy of a rumor. Set only by the lesson about a lying node. */
-  readonly texts = signal<KnownTexts | undefined>(undefined);
+  readonly textComparison = signal<TextComparison | undefined>(undefined);
   /** Whether the initial data has loaded. Stays true after a disconnect so that the view keeps the last known state. */
-  readonly isKnown = signal(false);
+  readonly isLoaded = signal(false);
   private readonly stop = new AbortController();
   private readonly rumor = computed(() => this.findRumor());
 
@@ -38,44 +38,44 @@ export class NetworkSession {
     /** Name of the network. */
     readonly name: string,
   ) {
-    const { words, explains } = takeOpening(name);
-    this.effect = signal(words);
-    this.isExplained = signal(explains);
-    this.follower = new NetworkFollower(api, name, this.model, this.stop.signal, isPageSeen);
-    this.follower.state.subscribe(({ kind }) => void (this.isKnown.value ||= kind === 'live'));
-    void this.follower.follow();
+    const { statusText, showsExplanation } = takeInitialView(name);
+    this.statusText = signal(statusText);
+    this.isExplanationOpen = signal(showsExplanation);
+    this.watcher = new NetworkWatcher(api, name, this.model, this.stop.signal, isPageVisible);
+    this.watcher.state.subscribe(({ kind }) => void (this.isLoaded.value ||= kind === 'live'));
+    void this.watcher.run();
   }
 
   /** The rumor whose spread is displayed: the selected rumor, or else the newest rumor at the displayed time. */
-  get shownRumor(): RumorRecord | undefined {
+  get displayedRumor(): TrackedRumor | undefined {
     return this.rumor.value;
   }
 
   /** Selects the rumor to display. Pass undefined to always display the newest rumor. */
-  chooseRumor(key: string | undefined): void {
+  selectRumor(key: string | undefined): void {
     this.selection.rumor.value = key;
-    this.model.rumors.kept = key;
+    this.model.rumors.pinnedKey = key;
   }
 
   close(): void {
     this.stop.abort();
   }
 
-  private findRumor(): RumorRecord | undefined {
+  private findRumor(): TrackedRumor | undefined {
     const { rumors, playback, version } = this.model;
     void version.value; // Subscribe to the model so that new rumors are picked up.
     const chosen = this.selection.rumor.value;
-    return (chosen === undefined ? undefined : rumors.find(chosen)) ?? rumors.newestAt(playback.shown.value);
+    return (chosen === undefined ? undefined : rumors.find(chosen)) ?? rumors.newestAt(playback.displayedTime.value);
   }
 }
 
 /** The node indexes and link keys to highlight in the graph. */
-export interface Marked {
+export interface Highlights {
   readonly nodes: ReadonlySet<number>;
   readonly links: ReadonlySet<string>;
 }
 
-const NOTHING: Marked = { nodes: new Set(), links: new Set() };
+const NO_HIGHLIGHTS: Highlights = { nodes: new Set(), links: new Set() };
 
 /** The selected node, link and rumor. Nodes are identified by index, and links and rumors by key. */
 class Selection {
@@ -84,12 +84,12 @@ class Selection {
   /** Key of the selected rumor, or undefined to display the newest rumor. */
   readonly rumor = signal<string | undefined>(undefined);
   /** The nodes and links that the explanation of missing rumors highlights. */
-  readonly marked = signal(NOTHING);
+  readonly highlights = signal(NO_HIGHLIGHTS);
 
   selectNode(node: number | undefined): void {
     this.node.value = node;
     this.link.value = undefined;
-    this.unmark();
+    this.clearHighlights();
   }
 
   selectLink(link: string | undefined): void {
@@ -97,31 +97,31 @@ class Selection {
     this.link.value = link;
   }
 
-  unmark(): void {
-    this.marked.value = NOTHING;
+  clearHighlights(): void {
+    this.highlights.value = NO_HIGHLIGHTS;
   }
 }
 
 /** Initial state for the view of a newly created network. */
-interface Opening {
+interface InitialView {
   /** Initial status text, for example notes about the network's creation. */
-  readonly words: string;
+  readonly statusText: string;
   /** Whether to open the explanation of missing rumors immediately. */
-  readonly explains: boolean;
+  readonly showsExplanation: boolean;
 }
 
-const openings = new Map<string, Opening>();
+const initialViews = new Map<string, InitialView>();
 
 /** Navigates to a newly created network, opens the tools and sets the initial status text. */
-export function openNetwork(name: string, words = '', explains = false): void {
-  openings.set(name, { words, explains });
+export function openNetwork(name: string, statusText = '', showsExplanation = false): void {
+  initialViews.set(name, { statusText, showsExplanation });
   areToolsOpen.value = true;
   location.hash = linkTo(name);
 }
 
 /** Returns and removes the initial view state that `openNetwork` stored for a network. */
-function takeOpening(name: string): Opening {
-  const opening = openings.get(name) ?? { words: '', explains: false };
-  openings.delete(name);
-  return opening;
+function takeInitialView(name: string): InitialView {
+  const initialView = initialViews.get(name) ?? { statusText: '', showsExplanation: false };
+  initialViews.delete(name);
+  return initialView;
 }

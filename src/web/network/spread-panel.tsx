@@ -5,28 +5,28 @@ import { useEffect, useMemo } from 'preact/hooks';
 import { formatNumber } from '../../core/format.js';
 import { createScale, type Scale, stepPath } from '../ui/chart.js';
 import { useSampled } from '../ui/hooks.js';
-import type { NodeState } from './model/changes.js';
-import { rateFor } from './model/playback.js';
-import type { RumorRecord } from './model/rumors.js';
+import type { NodeLifecycleState } from './model/changes.js';
+import { replayRateFor } from './model/playback.js';
+import type { TrackedRumor } from './model/rumors.js';
 import type { NetworkSession } from './session.js';
 
 /** Time for which a rumor must stay displayed before its lower bounds are fetched, in milliseconds. */
-const DELAY = 300;
+const FETCH_DELAY_MS = 300;
 /** Minimum interval between refreshes of the lower bounds while the topology changes, in milliseconds. */
-const PERIOD = 2_000;
+const REFRESH_INTERVAL_MS = 2_000;
 
 /** Panel that shows how far and how quickly the displayed rumor has spread. */
 export function RumorPanel({ session }: { readonly session: NetworkSession }) {
   const { model } = session;
-  const rumor = session.shownRumor;
+  const rumor = session.displayedRumor;
   const time = model.now;
   useLowerBounds(session, rumor);
   if (rumor === undefined) return null;
-  const coverage = coverageOf(rumor, model.shownShape.states);
+  const coverage = coverageOf(rumor, model.displayedTopology.states);
   const age = time - rumor.publishedAt;
   const replay = (): void => {
-    session.chooseRumor(rumor.key);
-    model.playback.playFrom(rumor.publishedAt, rateFor(coverage.arrivals.times.at(-1) ?? 0));
+    session.selectRumor(rumor.key);
+    model.playback.playFrom(rumor.publishedAt, replayRateFor(coverage.arrivals.times.at(-1) ?? 0));
   };
   return (
     <section aria-labelledby="spread">
@@ -47,17 +47,17 @@ export function RumorPanel({ session }: { readonly session: NetworkSession }) {
  * Fetches the lower bounds of a rumor's arrival times and refreshes them when the topology changes. Fetches only while
  * connected, because a restarted server may no longer have the rumor.
  */
-function useLowerBounds({ model, follower }: NetworkSession, rumor: RumorRecord | undefined): void {
-  const version = useSampled(model.version, PERIOD);
+function useLowerBounds({ model, watcher }: NetworkSession, rumor: TrackedRumor | undefined): void {
+  const version = useSampled(model.version, REFRESH_INTERVAL_MS);
   const revision = useMemo(() => model.changes.revision, [model, version]);
-  const isLive = follower.state.value.kind === 'live';
+  const isLive = watcher.state.value.kind === 'live';
   useEffect(() => {
     if (rumor === undefined || !isLive) return undefined;
     // Errors are ignored because the watch also detects a lost connection.
-    const ask = (): void => void follower.readArrivals(rumor.origin, rumor.id).catch(() => {});
-    const timer = setTimeout(ask, DELAY);
+    const fetchBounds = (): void => void watcher.readArrivals(rumor.origin, rumor.id).catch(() => {});
+    const timer = setTimeout(fetchBounds, FETCH_DELAY_MS);
     return () => clearTimeout(timer);
-  }, [follower, rumor, revision, isLive]);
+  }, [watcher, rumor, revision, isLive]);
 }
 
 /** The fraction of nodes that have a rumor at each time, in milliseconds since publication. */
@@ -70,7 +70,7 @@ interface ArrivalCurve {
  * The spread of a rumor among the running nodes, compared with the fastest possible spread without faults. Times are in
  * milliseconds since publication.
  */
-export interface Coverage {
+export interface RumorCoverage {
   readonly nodes: number;
   /** Number of nodes that are paused or crashed. */
   readonly others: number;
@@ -79,7 +79,10 @@ export interface Coverage {
   readonly bound: ArrivalCurve | undefined;
 }
 
-export function coverageOf({ arrivals, earliest, publishedAt }: RumorRecord, states: readonly NodeState[]): Coverage {
+export function coverageOf(
+  { arrivals, earliest, publishedAt }: TrackedRumor,
+  states: readonly NodeLifecycleState[],
+): RumorCoverage {
   const up = states.flatMap((state, node) => (state === 'up' ? [node] : []));
   const curve = (times: Float64Array): ArrivalCurve => {
     const ages = up.map((node) => (times[node] ?? Number.NaN) - publishedAt).filter((age) => !Number.isNaN(age));
@@ -90,7 +93,7 @@ export function coverageOf({ arrivals, earliest, publishedAt }: RumorRecord, sta
 }
 
 /** Describes how many nodes a rumor has reached `age` milliseconds after its publication. */
-export function describeCoverage({ nodes, others, arrivals, bound }: Coverage, age: number): string {
+export function describeCoverage({ nodes, others, arrivals, bound }: RumorCoverage, age: number): string {
   if (age < 0) return 'The message had not been published yet at this point.';
   const all = others === 0 ? `${nodes} nodes` : `${nodes} running nodes`;
   const reached = reachedBy(arrivals, age);
@@ -111,15 +114,15 @@ function reachedBy({ times }: ArrivalCurve, age: number): number {
 
 /** Size of the chart, in SVG user units. */
 export const CHART_SIZE = { width: 380, height: 150 };
-export const CHART_EDGE = { left: 38, right: 14, top: 8, bottom: 20 };
+export const CHART_MARGIN = { left: 38, right: 14, top: 8, bottom: 20 };
 /**
  * Limits on the length of the time axis, as multiples of the latest arrival time. The axis grows toward the maximum
  * while some nodes are still missing the rumor.
  */
-const LENGTH = { least: 1.15, most: 4 };
+const TIME_AXIS_FACTOR = { min: 1.15, max: 4 };
 
 interface CoverageChartProps {
-  readonly coverage: Coverage;
+  readonly coverage: RumorCoverage;
   /** Time from the rumor's publication to the displayed time, in milliseconds. */
   readonly age: number;
   /** Called with the time to seek to, in milliseconds since publication. */
@@ -132,10 +135,12 @@ interface CoverageChartProps {
  */
 function CoverageChart({ coverage: { nodes, arrivals, bound }, age, onSeek }: CoverageChartProps) {
   const last = Math.max(arrivals.times.at(-1) ?? 0, bound?.times.at(-1) ?? 0, 1);
-  const isOver = arrivals.times.length === nodes;
-  const end = isOver ? last * LENGTH.least : Math.min(Math.max(age, last * LENGTH.least), last * LENGTH.most);
-  const x = createScale(end, CHART_EDGE.left, CHART_SIZE.width - CHART_EDGE.right);
-  const y = createScale(1, CHART_SIZE.height - CHART_EDGE.bottom, CHART_EDGE.top);
+  const isComplete = arrivals.times.length === nodes;
+  const end = isComplete
+    ? last * TIME_AXIS_FACTOR.min
+    : Math.min(Math.max(age, last * TIME_AXIS_FACTOR.min), last * TIME_AXIS_FACTOR.max);
+  const x = createScale(end, CHART_MARGIN.left, CHART_SIZE.width - CHART_MARGIN.right);
+  const y = createScale(1, CHART_SIZE.height - CHART_MARGIN.bottom, CHART_MARGIN.top);
   const seek = (event: MouseEvent): void => {
     if (event.buttons === 1)
       onSeek((Math.max(0, chartPoint(event, CHART_SIZE.width).x - x(0)) / (x(end) - x(0))) * end);
@@ -171,11 +176,11 @@ export function curvePath({ times, mean }: ArrivalCurve, x: Scale, y: Scale, end
 export function CoverageAxes({ x, y }: { readonly x: Scale; readonly y: Scale }) {
   return (
     <>
-      {y.ticks(2).map((share) => (
-        <g key={share}>
-          <path class="grid" d={`M${CHART_EDGE.left},${y(share)}H${CHART_SIZE.width - CHART_EDGE.right}`} />
-          <text text-anchor="end" x={CHART_EDGE.left - 5} y={y(share) + 4}>
-            {share * 100}%
+      {y.ticks(2).map((fraction) => (
+        <g key={fraction}>
+          <path class="grid" d={`M${CHART_MARGIN.left},${y(fraction)}H${CHART_SIZE.width - CHART_MARGIN.right}`} />
+          <text text-anchor="end" x={CHART_MARGIN.left - 5} y={y(fraction) + 4}>
+            {fraction * 100}%
           </text>
         </g>
       ))}

@@ -5,22 +5,26 @@ import { useSignal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
 import { fromDuration, toDuration } from '../../../clients/typescript/src/durations.js';
 import { NetworkEngine } from '../../gen/web/peerster/v1alpha/network_pb.js';
-import { CommandButton, Failure, Icon, useCommand } from '../ui/controls.js';
-import { isKeyTaken, useSampled } from '../ui/hooks.js';
+import { CommandButton, CommandError, Icon, useCommand } from '../ui/controls.js';
+import { isKeyHandledByTarget, useSampled } from '../ui/hooks.js';
 import { formatTime } from '../ui/text.js';
-import { happeningsAround } from './happenings.js';
+import { adjacentEventTimes } from './happenings.js';
 import type { Playback } from './model/playback.js';
 import { type NetworkSession } from './session.js';
 
 /** Timeline with a position slider, playback controls and keyboard shortcuts. */
-export function TimeLine({ session }: { readonly session: NetworkSession }) {
-  const { playback, about } = session.model;
-  useKeys(session);
+export function Timeline({ session }: { readonly session: NetworkSession }) {
+  const { playback, info } = session.model;
+  useShortcuts(session);
   return (
     <div class="time-line">
       <Track session={session} />
       <div class="time-controls">
-        <button type="button" aria-label="Go to the previous event" onClick={() => goToNeighbor(session, 'before')}>
+        <button
+          type="button"
+          aria-label="Go to the previous event"
+          onClick={() => seekToAdjacentEvent(session, 'before')}
+        >
           <Icon shape="back" />
         </button>
         <button
@@ -30,14 +34,14 @@ export function TimeLine({ session }: { readonly session: NetworkSession }) {
         >
           <Icon shape={playback.isPlaying.value ? 'pause' : 'play'} />
         </button>
-        <button type="button" aria-label="Go to the next event" onClick={() => goToNeighbor(session, 'after')}>
+        <button type="button" aria-label="Go to the next event" onClick={() => seekToAdjacentEvent(session, 'after')}>
           <Icon shape="forward" />
         </button>
-        <ShownTime playback={playback} />
+        <PlaybackTime playback={playback} />
         <button type="button" aria-pressed={playback.isLive.value} onClick={() => playback.goLive()}>
           Live
         </button>
-        {about.value?.engine === NetworkEngine.EMULATED && <VirtualTimeControls session={session} />}
+        {info.value?.engine === NetworkEngine.EMULATED && <VirtualTimeControls session={session} />}
         <details>
           <summary>Keyboard shortcuts</summary>
           Space pauses or resumes playback. The left and right arrow keys step backward and forward; hold Shift to jump
@@ -52,12 +56,12 @@ export function TimeLine({ session }: { readonly session: NetworkSession }) {
 /**
  * Displays the playback time. This is a separate component so that its frequent updates do not re-render the buttons.
  */
-function ShownTime({ playback }: { readonly playback: Playback }) {
-  return <span class="shown-time">{formatTime(useSampled(playback.shown, 50))}</span>;
+function PlaybackTime({ playback }: { readonly playback: Playback }) {
+  return <span class="shown-time">{formatTime(useSampled(playback.displayedTime, 50))}</span>;
 }
 
 /** Interval at which the time is updated for screen readers during playback, in milliseconds. */
-const SPEECH_PERIOD = 5_000;
+const ANNOUNCE_INTERVAL_MS = 5_000;
 
 interface Span {
   readonly begin: number;
@@ -66,14 +70,14 @@ interface Span {
 
 /** Slider that displays and changes the playback position, from the earliest known time to the present. */
 function Track({ session }: { readonly session: NetworkSession }) {
-  const { playback, begin } = session.model;
+  const { playback, startTime } = session.model;
   /** The slider's range, frozen during a drag so that the scale does not shift under the pointer. */
-  const held = useSignal<Span | undefined>(undefined);
-  const shown = useSampled(playback.shown, 50);
-  const spoken = useSampled(playback.shown, SPEECH_PERIOD);
+  const frozenSpan = useSignal<Span | undefined>(undefined);
+  const shown = useSampled(playback.displayedTime, 50);
+  const spoken = useSampled(playback.displayedTime, ANNOUNCE_INTERVAL_MS);
   void session.model.version.value;
-  const span = held.value ?? { begin, end: Math.max(playback.end, begin + 1) };
-  const release = (): void => void (held.value = undefined);
+  const span = frozenSpan.value ?? { begin: startTime, end: Math.max(playback.endTime, startTime + 1) };
+  const release = (): void => void (frozenSpan.value = undefined);
   return (
     <div class="track">
       <input
@@ -84,7 +88,7 @@ function Track({ session }: { readonly session: NetworkSession }) {
         max={span.end}
         step="any"
         value={playback.isLive.value ? span.end : shown}
-        onPointerDown={() => (held.value = span)}
+        onPointerDown={() => (frozenSpan.value = span)}
         onPointerUp={release}
         onPointerCancel={release}
         onInput={({ currentTarget: { valueAsNumber } }) =>
@@ -96,42 +100,42 @@ function Track({ session }: { readonly session: NetworkSession }) {
 }
 
 /** Distance that an arrow key seeks, in milliseconds of real time at the current replay speed. */
-const STEP = 100;
+const SEEK_STEP_MS = 100;
 
 /** A keyboard shortcut for playback. */
-interface TimeKey {
+interface Shortcut {
   /** The `KeyboardEvent.key` value, prefixed with `Shift+` if the shortcut requires Shift. */
   readonly key: string;
-  readonly act: (session: NetworkSession) => void;
+  readonly run: (session: NetworkSession) => void;
 }
 
-const KEYS: readonly TimeKey[] = [
-  { key: ' ', act: ({ model }) => model.playback.toggle() },
-  { key: 'ArrowLeft', act: (session) => move(session, -STEP) },
-  { key: 'ArrowRight', act: (session) => move(session, STEP) },
-  { key: 'Shift+ArrowLeft', act: (session) => goToNeighbor(session, 'before') },
-  { key: 'Shift+ArrowRight', act: (session) => goToNeighbor(session, 'after') },
-  { key: 'Home', act: ({ model }) => model.playback.seek(model.begin) },
-  { key: 'End', act: ({ model }) => model.playback.goLive() },
+const SHORTCUTS: readonly Shortcut[] = [
+  { key: ' ', run: ({ model }) => model.playback.toggle() },
+  { key: 'ArrowLeft', run: (session) => seekBy(session, -SEEK_STEP_MS) },
+  { key: 'ArrowRight', run: (session) => seekBy(session, SEEK_STEP_MS) },
+  { key: 'Shift+ArrowLeft', run: (session) => seekToAdjacentEvent(session, 'before') },
+  { key: 'Shift+ArrowRight', run: (session) => seekToAdjacentEvent(session, 'after') },
+  { key: 'Home', run: ({ model }) => model.playback.seek(model.startTime) },
+  { key: 'End', run: ({ model }) => model.playback.goLive() },
 ];
 
 /** Installs the global playback shortcuts. Keys that the focused element handles itself are ignored. */
-function useKeys(session: NetworkSession): void {
+function useShortcuts(session: NetworkSession): void {
   useEffect(() => {
     const onKey = (event: KeyboardEvent): void => {
       const name = `${event.shiftKey ? 'Shift+' : ''}${event.key}`;
-      const found = KEYS.find(({ key }) => key === name);
+      const found = SHORTCUTS.find(({ key }) => key === name);
       if (
         found === undefined ||
         event.defaultPrevented ||
         event.ctrlKey ||
         event.altKey ||
         event.metaKey ||
-        isKeyTaken(event)
+        isKeyHandledByTarget(event)
       )
         return;
       event.preventDefault();
-      found.act(session);
+      found.run(session);
     };
     addEventListener('keydown', onKey);
     return () => removeEventListener('keydown', onKey);
@@ -139,12 +143,12 @@ function useKeys(session: NetworkSession): void {
 }
 
 /** Seeks to the previous or next event relative to the displayed time. */
-function goToNeighbor({ model }: NetworkSession, side: 'before' | 'after'): void {
-  model.playback.seek(happeningsAround(model, model.playback.shown.value)[side]);
+function seekToAdjacentEvent({ model }: NetworkSession, side: 'before' | 'after'): void {
+  model.playback.seek(adjacentEventTimes(model, model.playback.displayedTime.value)[side]);
 }
 
-function move({ model: { playback } }: NetworkSession, by: number): void {
-  playback.seek(playback.shown.value + by * playback.rate.value);
+function seekBy({ model: { playback } }: NetworkSession, by: number): void {
+  playback.seek(playback.displayedTime.value + by * playback.rate.value);
 }
 
 /** Selectable network speeds, as multiples of real time. */
@@ -159,7 +163,7 @@ const STEPS = [
 /** Controls that set the speed of an emulated network or advance its clock by a fixed step. */
 function VirtualTimeControls({ session }: { readonly session: NetworkSession }) {
   const command = useCommand();
-  const speed = session.model.about.value?.speed ?? 0;
+  const speed = session.model.info.value?.speed ?? 0;
   return (
     <fieldset class="virtual-time" aria-label="Virtual time">
       <label>
@@ -177,7 +181,7 @@ function VirtualTimeControls({ session }: { readonly session: NetworkSession }) 
             ))}
         </select>
       </label>
-      <Failure of={command} />
+      <CommandError of={command} />
       {STEPS.map(([ms, label]) => (
         <CommandButton
           key={ms}
@@ -195,15 +199,15 @@ function VirtualTimeControls({ session }: { readonly session: NetworkSession }) 
 /** Sets the speed of virtual time as a multiple of real time. A speed of 0 pauses the network. */
 async function setSpeed({ api, name, model }: NetworkSession, speed: number): Promise<void> {
   await api.networks.setSpeed({ network: name, speed });
-  const { about, playback } = model;
-  if (about.value !== undefined) about.value = { ...about.value, speed };
-  playback.onTime(playback.end, speed);
+  const { info, playback } = model;
+  if (info.value !== undefined) info.value = { ...info.value, speed };
+  playback.onTime(playback.endTime, speed);
 }
 
 /** Pauses an emulated network, advances its clock by `ms` milliseconds and animates the step. */
 export async function advance(session: NetworkSession, ms: number): Promise<void> {
   const { api, name, model } = session;
-  if (model.about.value?.speed !== 0) await setSpeed(session, 0);
+  if (model.info.value?.speed !== 0) await setSpeed(session, 0);
   model.playback.goLive();
   const { time } = await api.networks.advance({ network: name, duration: toDuration(ms) });
   model.playback.onTime(fromDuration(time), 0);

@@ -7,41 +7,45 @@ import { readAll } from '../../../clients/typescript/src/values.js';
 import { CHUNK_BYTES } from '../../core/files/blocks.js';
 import { formatBytes } from '../../core/format.js';
 import type { DownloadProgress as Progress } from '../../gen/web/peerster/v1/node_pb.js';
-import { CommandButton, CopyButton, Failure, Table, TextField } from '../ui/controls.js';
+import { CommandButton, CommandError, CopyButton, Table, TextField } from '../ui/controls.js';
 import { useFileDrop, usePoll } from '../ui/hooks.js';
 import {
-  describeHolders,
+  describeAvailability,
   type FileRow,
   FileSearch,
   type FoundFile,
-  freeName,
   isAvailable,
   isComplete,
-  readKeywords,
+  parseKeywords,
   toFileRows,
   type Upload,
   type Uploads,
+  uniqueName,
 } from './files.js';
 import type { NodeSession } from './node-session.js';
 
 /** Polling interval for the file list, in milliseconds. */
-const PERIOD = 1_000;
+const POLL_INTERVAL_MS = 1_000;
 
 /** Panel for listing, sharing, searching and downloading a node's files. */
 export function FilesPanel({ session }: { readonly session: NodeSession }) {
   const { client, downloads, uploads } = session;
-  const list = usePoll((signal) => readAll((page) => client.listFiles(page, { signal }), 'files'), PERIOD, client);
-  const shared = uploads?.shared.value ?? 0;
+  const list = usePoll(
+    (signal) => readAll((page) => client.listFiles(page, { signal }), 'files'),
+    POLL_INTERVAL_MS,
+    client,
+  );
+  const shared = uploads?.completedCount.value ?? 0;
   useEffect(() => {
     if (shared > 0) list.refresh();
   }, [shared]);
-  const files = list.answer.value ?? [];
+  const files = list.response.value ?? [];
   const rows = toFileRows(files, downloads.all.value);
   const names = new Set(files.map((file) => file.name));
   return (
     <>
       {uploads && <SharePanel uploads={uploads} names={names} />}
-      <FileTable session={session} rows={rows} isRead={list.answer.value !== undefined} />
+      <FileTable session={session} rows={rows} isLoaded={list.response.value !== undefined} />
       <SearchPanel session={session} rows={rows} />
       <DownloadForm session={session} names={names} />
     </>
@@ -74,10 +78,10 @@ function SharePanel({ uploads, names }: SharePanelProps) {
           }}
         />
       </label>
-      <Failure of={{ error: problem }} />
+      <CommandError of={{ error: problem }} />
       <ul>
-        {uploads.all.value.map((upload, place) => (
-          <UploadItem key={place} upload={upload} uploads={uploads} />
+        {uploads.all.value.map((upload, index) => (
+          <UploadItem key={index} upload={upload} uploads={uploads} />
         ))}
       </ul>
     </div>
@@ -90,11 +94,11 @@ function UploadItem({ upload, uploads }: { readonly upload: Upload; readonly upl
   return (
     <li>
       <FileName name={file.name} /> <span class="quiet">{formatBytes(file.size)}</span>{' '}
-      {state.kind === 'running' && <progress aria-label={`Uploading ${file.name}`} value={state.share} />}
+      {state.kind === 'running' && <progress aria-label={`Uploading ${file.name}`} value={state.fraction} />}
       {state.kind === 'waiting' && <span class="quiet">Queued</span>}
       {state.kind === 'failed' && (
         <span class="failure" role="alert">
-          Upload failed: {state.why}
+          Upload failed: {state.reason}
         </span>
       )}{' '}
       <button type="button" onClick={() => uploads.remove(upload)}>
@@ -105,21 +109,21 @@ function UploadItem({ upload, uploads }: { readonly upload: Upload; readonly upl
 }
 
 /** Maximum number of files to display. The newest files are displayed first. */
-const MOST_FILES = 500;
+const MAX_DISPLAYED_FILES = 500;
 
 interface FileTableProps {
   readonly session: NodeSession;
   readonly rows: readonly FileRow[];
   /** Whether the file list has been loaded. */
-  readonly isRead: boolean;
+  readonly isLoaded: boolean;
 }
 
 /** Table of the node's files, including downloads in progress. */
-function FileTable({ session, rows, isRead }: FileTableProps) {
-  if (rows.length === 0) return isRead ? <p class="quiet">This node has no files yet.</p> : null;
+function FileTable({ session, rows, isLoaded }: FileTableProps) {
+  if (rows.length === 0) return isLoaded ? <p class="quiet">This node has no files yet.</p> : null;
   return (
-    <Table columns={['File', 'Size', 'Metahash']} hasActions more={rows.length - MOST_FILES}>
-      {rows.slice(0, MOST_FILES).map((row) => (
+    <Table columns={['File', 'Size', 'Metahash']} hasActions more={rows.length - MAX_DISPLAYED_FILES}>
+      {rows.slice(0, MAX_DISPLAYED_FILES).map((row) => (
         <FileTableRow key={`${row.metahash} ${row.name}`} session={session} row={row} />
       ))}
     </Table>
@@ -156,7 +160,7 @@ function FileActions({
   if (isComplete(row))
     return (
       api.files && (
-        <a href={api.files.linkTo(metahash, name, node)} download={name}>
+        <a href={api.files.downloadUrl(metahash, name, node)} download={name}>
           Save
         </a>
       )
@@ -169,7 +173,7 @@ function FileActions({
         {download === undefined ? 'Resume' : 'Retry'}
       </button>{' '}
       {download !== undefined && (
-        <button type="button" onClick={() => downloads.forget(download)}>
+        <button type="button" onClick={() => downloads.dismiss(download)}>
           Dismiss
         </button>
       )}
@@ -182,19 +186,19 @@ function DownloadProgress({ row }: { readonly row: FileRow }) {
   const { download, name } = row;
   const state = download?.state.value;
   const progress = state?.kind === 'running' ? state.progress : undefined;
-  const held = Math.max(row.storedChunkCount, Number(progress?.storedChunkCount ?? 0));
+  const stored = Math.max(row.storedChunkCount, Number(progress?.storedChunkCount ?? 0));
   const count = row.chunkCount || Number(progress?.chunkCount ?? 0);
   return (
     <div class="download">
-      <progress aria-label={`Download progress for ${name}`} {...(count > 0 && { value: held, max: count })} />
+      <progress aria-label={`Download progress for ${name}`} {...(count > 0 && { value: stored, max: count })} />
       <p class="quiet">
-        {count > 0 ? `${held} of ${count} chunks` : 'waiting for the metafile'}
-        {progress !== undefined && describeRate(progress, count - held)}
+        {count > 0 ? `${stored} of ${count} chunks` : 'waiting for the metafile'}
+        {progress !== undefined && describeRate(progress, count - stored)}
       </p>
       {progress !== undefined && <p class="quiet">{describeSources(progress)}</p>}
       {state?.kind === 'stopped' && (
         <p class="failure" role="alert">
-          {state.why}
+          {state.reason}
         </p>
       )}
     </div>
@@ -214,7 +218,7 @@ function describeSources({ sources }: Progress): string {
 }
 
 /** Search budget for the "Search more nodes" button, as a number of nodes. */
-const WIDE = 1_000;
+const WIDE_SEARCH_BUDGET = 1_000;
 
 interface SearchPanelProps {
   readonly session: NodeSession;
@@ -228,11 +232,11 @@ function SearchPanel({ session, rows }: SearchPanelProps) {
   const search = useSignal<FileSearch | undefined>(undefined);
   const start = (keywords: readonly string[], budget: number): void => {
     if (keywords.length === 0) return;
-    search.value?.leave();
+    search.value?.detach();
     search.value = new FileSearch(session.client, keywords, budget);
     void search.value.run();
   };
-  useEffect(() => () => search.value?.leave(), [search]);
+  useEffect(() => () => search.value?.detach(), [search]);
   return (
     <>
       <form
@@ -240,18 +244,18 @@ function SearchPanel({ session, rows }: SearchPanelProps) {
         role="search"
         onSubmit={(event) => {
           event.preventDefault();
-          start(readKeywords(text.value), 0);
+          start(parseKeywords(text.value), 0);
         }}
       >
         <TextField label="Search for files on other nodes" text={text} placeholder="Keywords, or * for all files" />
-        <button disabled={readKeywords(text.value).length === 0}>Search</button>
+        <button disabled={parseKeywords(text.value).length === 0}>Search</button>
       </form>
       {search.value && (
         <SearchResults
           session={session}
           rows={rows}
           search={search.value}
-          onMore={(keywords) => start(keywords, WIDE)}
+          onMore={(keywords) => start(keywords, WIDE_SEARCH_BUDGET)}
         />
       )}
     </>
@@ -281,7 +285,7 @@ function SearchResults({ session, rows, search, onMore }: SearchResultsProps) {
       </p>
       <ul>
         {files.map((file) => (
-          <FoundItem key={file.metahash} session={session} rows={rows} file={file} />
+          <SearchResultItem key={file.metahash} session={session} rows={rows} file={file} />
         ))}
       </ul>
     </div>
@@ -289,10 +293,10 @@ function SearchResults({ session, rows, search, onMore }: SearchResultsProps) {
 }
 
 /** Displays a search result. Downloads get an unused name so that no existing file is replaced. */
-function FoundItem({ session: { downloads }, rows, file }: SearchPanelProps & { readonly file: FoundFile }) {
+function SearchResultItem({ session: { downloads }, rows, file }: SearchPanelProps & { readonly file: FoundFile }) {
   const row = rows.find(({ metahash }) => metahash === file.metahash);
-  const name = row?.name ?? freeName(file.name, new Set(rows.map((other) => other.name)));
-  const isComing = row?.download !== undefined && row.download.state.value.kind !== 'stopped';
+  const name = row?.name ?? uniqueName(file.name, new Set(rows.map((other) => other.name)));
+  const isDownloading = row?.download !== undefined && row.download.state.value.kind !== 'stopped';
   return (
     <li>
       <FileName name={file.name} />{' '}
@@ -301,14 +305,14 @@ function FoundItem({ session: { downloads }, rows, file }: SearchPanelProps & { 
       ) : (
         <button
           type="button"
-          disabled={isComing}
+          disabled={isDownloading}
           onClick={() => downloads.start({ metahash: file.metahash, name, sources: [] })}
         >
-          {isComing ? 'Downloading' : 'Download'}
+          {isDownloading ? 'Downloading' : 'Download'}
         </button>
       )}
       <p class="quiet">
-        {describeHolders(file)}
+        {describeAvailability(file)}
         {!isAvailable(file) && ' (some chunks have not been found yet)'}
       </p>
     </li>
@@ -328,7 +332,7 @@ function DownloadForm({ session: { downloads }, names }: DownloadFormProps) {
     const sources = nodes.value.split(',').flatMap((node) => node.trim() || []);
     downloads.start({
       metahash: metahash.value.trim().toLowerCase(),
-      name: freeName(name.value.trim(), names),
+      name: uniqueName(name.value.trim(), names),
       sources,
     });
     metahash.value = name.value = '';

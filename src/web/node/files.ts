@@ -13,11 +13,11 @@ import {
   type SearchFilesResponse,
   type SearchMatch,
 } from '../../gen/web/peerster/v1/node_pb.js';
-import { describeError, type FileTransfer, isLost, type NodeName } from '../api/api.js';
+import { describeError, type FileTransfer, isConnectionError, type NodeRef } from '../api/api.js';
 import { wait } from '../ui/browser.js';
 
 /** Delay before reattaching to a download after a lost connection, in milliseconds. */
-const RETRY = 1_000;
+const DOWNLOAD_RETRY_DELAY_MS = 1_000;
 
 /** The parameters of a file download. */
 interface Download {
@@ -35,13 +35,13 @@ interface Download {
 type DownloadState =
   | { readonly kind: 'waiting' }
   | { readonly kind: 'running'; readonly progress: DownloadProgress | undefined }
-  | { readonly kind: 'stopped'; readonly why: string };
+  | { readonly kind: 'stopped'; readonly reason: string };
 
-export interface FollowedDownload extends Download {
+export interface TrackedDownload extends Download {
   readonly state: ReadonlySignal<DownloadState>;
 }
 
-interface DownloadEntry extends FollowedDownload {
+interface DownloadEntry extends TrackedDownload {
   readonly state: Signal<DownloadState>;
 }
 
@@ -53,7 +53,7 @@ type FileClient = Pick<Client<typeof NodeService>, 'downloadFile' | 'cancelDownl
  */
 export class Downloads {
   private readonly entries = signal<readonly DownloadEntry[]>([]);
-  private isFollowing = false;
+  private isWatching = false;
 
   constructor(
     private readonly client: FileClient,
@@ -61,7 +61,7 @@ export class Downloads {
   ) {}
 
   /** The unfinished downloads, in the order in which they were started. */
-  get all(): ReadonlySignal<readonly FollowedDownload[]> {
+  get all(): ReadonlySignal<readonly TrackedDownload[]> {
     return this.entries;
   }
 
@@ -71,39 +71,39 @@ export class Downloads {
     if (known !== undefined && known.state.value.kind !== 'stopped') return;
     const entry = { metahash, name, sources, state: signal<DownloadState>({ kind: 'waiting' }) };
     this.entries.value = [...this.entries.value.filter((other) => other !== known), entry];
-    if (this.isFollowing) void this.begin(entry);
-    else void this.followAll();
+    if (this.isWatching) void this.startInBackground(entry);
+    else void this.watchAll();
   }
 
   /** Cancels a download. The node keeps the downloaded chunks so that the download can be resumed. */
   async cancel({ metahash }: Download): Promise<void> {
     await this.client.cancelDownload({ metahash });
     const entry = this.entries.value.find((other) => other.metahash === metahash);
-    if (entry?.state.value.kind === 'waiting') entry.state.value = { kind: 'stopped', why: 'canceled' };
+    if (entry?.state.value.kind === 'waiting') entry.state.value = { kind: 'stopped', reason: 'canceled' };
   }
 
   /** Removes a download from the list. */
-  forget({ metahash }: Download): void {
+  dismiss({ metahash }: Download): void {
     this.entries.value = this.entries.value.filter((entry) => entry.metahash !== metahash);
   }
 
   /** Starts a download on the node without streaming its progress. */
-  private async begin(entry: DownloadEntry): Promise<void> {
+  private async startInBackground(entry: DownloadEntry): Promise<void> {
     const call = new AbortController();
     try {
       for await (const _started of this.client.downloadFile(toRequest(entry), { signal: call.signal })) break;
     } catch (error) {
-      if (!isLost(error)) entry.state.value = { kind: 'stopped', why: describeError(error) };
+      if (!isConnectionError(error)) entry.state.value = { kind: 'stopped', reason: describeError(error) };
     } finally {
       call.abort();
     }
   }
 
-  private async followAll(): Promise<void> {
-    this.isFollowing = true;
+  private async watchAll(): Promise<void> {
+    this.isWatching = true;
     for (let next = this.nextWaiting; next !== undefined && !this.stop.aborted; next = this.nextWaiting)
-      await this.follow(next);
-    this.isFollowing = false;
+      await this.watch(next);
+    this.isWatching = false;
   }
 
   private get nextWaiting(): DownloadEntry | undefined {
@@ -114,18 +114,19 @@ export class Downloads {
    * Streams a download's progress until it ends. After a lost connection, repeating the call reattaches to the
    * download.
    */
-  private async follow(entry: DownloadEntry): Promise<void> {
+  private async watch(entry: DownloadEntry): Promise<void> {
     entry.state.value = { kind: 'running', progress: undefined };
     while (!this.stop.aborted) {
       try {
         for await (const { event } of this.client.downloadFile(toRequest(entry), { signal: this.stop })) {
           if (event.case === 'progress') entry.state.value = { kind: 'running', progress: event.value };
-          if (event.case === 'file') return this.forget(entry);
+          if (event.case === 'file') return this.dismiss(entry);
         }
       } catch (error) {
-        if (!isLost(error)) return void (entry.state.value = { kind: 'stopped', why: describeError(error) });
+        if (!isConnectionError(error))
+          return void (entry.state.value = { kind: 'stopped', reason: describeError(error) });
       }
-      await wait(RETRY);
+      await wait(DOWNLOAD_RETRY_DELAY_MS);
     }
   }
 }
@@ -136,8 +137,8 @@ function toRequest({ metahash, name, sources }: Download) {
 
 type UploadState =
   | { readonly kind: 'waiting' }
-  | { readonly kind: 'running'; readonly share: number }
-  | { readonly kind: 'failed'; readonly why: string };
+  | { readonly kind: 'running'; readonly fraction: number }
+  | { readonly kind: 'failed'; readonly reason: string };
 
 /** A local file that is being uploaded to the node. */
 export interface Upload {
@@ -153,13 +154,13 @@ interface UploadEntry extends Upload {
 /** A queue that uploads files one at a time. Finished uploads leave the queue and appear in the node's file list. */
 export class Uploads {
   /** Number of uploads that have succeeded. */
-  readonly shared = signal(0);
+  readonly completedCount = signal(0);
   private readonly entries = signal<readonly UploadEntry[]>([]);
   private isRunning = false;
 
   constructor(
     private readonly files: Pick<FileTransfer, 'upload'>,
-    private readonly node: NodeName | undefined,
+    private readonly node: NodeRef | undefined,
   ) {}
 
   /** The queued, running and failed uploads. */
@@ -174,11 +175,11 @@ export class Uploads {
    */
   add(files: Iterable<File>, names: ReadonlySet<string>): void {
     const taken = new Set(names);
-    const added = Array.from(files, (given) => {
-      const name = freeName(given.name, taken);
+    const added = Array.from(files, (original) => {
+      const name = uniqueName(original.name, taken);
       taken.add(name);
-      const file = name === given.name ? given : new File([given], name, { type: given.type });
-      return { file, state: signal(firstState(file)), stop: new AbortController() };
+      const file = name === original.name ? original : new File([original], name, { type: original.type });
+      return { file, state: signal(initialUploadState(file)), stop: new AbortController() };
     });
     this.entries.value = [...this.entries.value, ...added];
     void this.run();
@@ -202,14 +203,14 @@ export class Uploads {
   }
 
   private async send(entry: UploadEntry): Promise<void> {
-    const onProgress = (share: number): void => void (entry.state.value = { kind: 'running', share });
+    const onProgress = (fraction: number): void => void (entry.state.value = { kind: 'running', fraction });
     onProgress(0);
     try {
       await this.files.upload(entry.file, this.node, onProgress, entry.stop.signal);
       this.replace(entry, undefined);
-      this.shared.value++;
+      this.completedCount.value++;
     } catch (error) {
-      entry.state.value = { kind: 'failed', why: describeError(error) };
+      entry.state.value = { kind: 'failed', reason: describeError(error) };
     }
   }
 
@@ -218,11 +219,11 @@ export class Uploads {
   }
 }
 
-function firstState({ size }: File): UploadState {
+function initialUploadState({ size }: File): UploadState {
   if (size > LIMITS.fileBytes)
     return {
       kind: 'failed',
-      why: `file size ${formatBytes(size)} exceeds the limit of ${formatBytes(LIMITS.fileBytes)}; split it into smaller files`,
+      reason: `file size ${formatBytes(size)} exceeds the limit of ${formatBytes(LIMITS.fileBytes)}; split it into smaller files`,
     };
   return { kind: 'waiting' };
 }
@@ -237,7 +238,7 @@ export interface FileRow {
   /** Total number of chunks, or 0 if not yet known. */
   readonly chunkCount: number;
   /** The download that this page started for the file, if any. */
-  readonly download: FollowedDownload | undefined;
+  readonly download: TrackedDownload | undefined;
 }
 
 /** Reports whether the node has all chunks of a file. */
@@ -252,8 +253,8 @@ export function isComplete({
  * Merges the node's files with this page's downloads. Downloads that the node does not list yet come first, followed by
  * the files from newest to oldest.
  */
-export function toFileRows(files: readonly NodeFile[], downloads: readonly FollowedDownload[]): readonly FileRow[] {
-  const find = (file: NodeFile): FollowedDownload | undefined =>
+export function toFileRows(files: readonly NodeFile[], downloads: readonly TrackedDownload[]): readonly FileRow[] {
+  const find = (file: NodeFile): TrackedDownload | undefined =>
     downloads.find(({ metahash, name }) => metahash === file.metahash && name === file.name);
   const present = files.map((file) => ({
     name: file.name,
@@ -264,8 +265,8 @@ export function toFileRows(files: readonly NodeFile[], downloads: readonly Follo
     download: find(file),
   }));
   const shown = new Set(present.map(({ download }) => download));
-  const coming = downloads.filter((download) => !shown.has(download));
-  const absent = coming.map((download) => ({
+  const unlisted = downloads.filter((download) => !shown.has(download));
+  const absent = unlisted.map((download) => ({
     name: download.name,
     metahash: download.metahash,
     size: 0,
@@ -277,11 +278,11 @@ export function toFileRows(files: readonly NodeFile[], downloads: readonly Follo
 }
 
 /** Delay before reattaching to a search after a lost connection, in milliseconds. */
-const SEARCH_RETRY = 1_000;
+const SEARCH_RETRY_DELAY_MS = 1_000;
 /** Time to wait after a search ends before checking for late results, in milliseconds. */
-const LATE = 2_000;
+const LATE_RESULTS_DELAY_MS = 2_000;
 
-const ENDS: Readonly<Record<SearchEndReason, string>> = {
+const END_REASON_LABELS: Readonly<Record<SearchEndReason, string>> = {
   [SearchEndReason.UNSPECIFIED]: 'ended',
   [SearchEndReason.FOUND]: 'finished',
   [SearchEndReason.EXHAUSTED]: 'ended: no more nodes responded',
@@ -294,7 +295,7 @@ export class FileSearch {
   /** Description of how the search ended, or undefined while the search is running. */
   readonly end: Signal<string | undefined> = signal(undefined);
   private id = 0;
-  private readonly left = new AbortController();
+  private readonly detached = new AbortController();
 
   /** @param budget Maximum number of nodes to reach. If 0, the search expands until it finds enough files. */
   constructor(
@@ -305,17 +306,17 @@ export class FileSearch {
 
   /** Streams results until the search ends, reconnecting if necessary, and then checks once more for late results. */
   async run(): Promise<void> {
-    while (this.end.value === undefined && !this.left.signal.aborted) {
+    while (this.end.value === undefined && !this.detached.signal.aborted) {
       try {
         await this.read();
       } catch (error) {
-        if (!isLost(error)) this.end.value = `failed: ${describeError(error)}`;
-        else await wait(SEARCH_RETRY);
+        if (!isConnectionError(error)) this.end.value = `failed: ${describeError(error)}`;
+        else await wait(SEARCH_RETRY_DELAY_MS);
       }
     }
-    await wait(LATE);
+    await wait(LATE_RESULTS_DELAY_MS);
     // If this check fails, the existing results remain valid.
-    if (this.id > 0 && !this.left.signal.aborted) await this.read().catch(() => {});
+    if (this.id > 0 && !this.detached.signal.aborted) await this.read().catch(() => {});
   }
 
   async cancel(): Promise<void> {
@@ -323,30 +324,31 @@ export class FileSearch {
   }
 
   /** Stops streaming results. The node may continue the search. */
-  leave(): void {
-    this.left.abort();
+  detach(): void {
+    this.detached.abort();
   }
 
   /** Starts or reattaches to the search and reads all matches from the beginning. */
   private async read(): Promise<void> {
     const request = { keywords: [...this.keywords], budget: BigInt(this.budget), searchId: this.id };
-    for await (const { event } of this.client.searchFiles(request, { signal: this.left.signal })) this.take(event);
+    for await (const { event } of this.client.searchFiles(request, { signal: this.detached.signal }))
+      this.handleEvent(event);
   }
 
-  private take(event: SearchFilesResponse['event']): void {
+  private handleEvent(event: SearchFilesResponse['event']): void {
     if (event.case === 'started') this.id = event.value.searchId;
     else if (event.case === 'found') this.files.value = addMatch(this.files.value, event.value);
-    else if (event.case === 'ended') this.end.value = ENDS[event.value.reason];
+    else if (event.case === 'ended') this.end.value = END_REASON_LABELS[event.value.reason];
   }
 }
 
 /** Splits a search query into keywords at whitespace and commas. */
-export function readKeywords(text: string): readonly string[] {
+export function parseKeywords(text: string): readonly string[] {
   return text.split(/[\s,]+/).filter((keyword) => keyword !== '');
 }
 
 /** A node that has some or all chunks of a file. */
-interface Holder {
+interface FileSource {
   readonly node: string;
   /** Indexes of the chunks that the node has, starting at 1. */
   readonly chunks: readonly number[];
@@ -358,7 +360,7 @@ export interface FoundFile {
   /** The file name reported by the first node that responded. */
   readonly name: string;
   readonly chunkCount: number;
-  readonly holders: readonly Holder[];
+  readonly sources: readonly FileSource[];
 }
 
 /** Returns `files` with a search match merged in. A newer match from a node replaces that node's older match. */
@@ -366,36 +368,36 @@ export function addMatch(
   files: readonly FoundFile[],
   { fileName, metahash, node, chunks, chunkCount }: SearchMatch,
 ): readonly FoundFile[] {
-  const holder = { node, chunks };
+  const source = { node, chunks };
   const known = files.find((file) => file.metahash === metahash);
   if (known === undefined)
-    return [...files, { metahash, name: fileName, chunkCount: Number(chunkCount), holders: [holder] }];
-  const isKnown = known.holders.some((other) => other.node === node);
-  const holders = isKnown
-    ? known.holders.map((other) => (other.node === node ? holder : other))
-    : [...known.holders, holder];
-  return files.map((file) => (file === known ? { ...known, holders } : file));
+    return [...files, { metahash, name: fileName, chunkCount: Number(chunkCount), sources: [source] }];
+  const isKnown = known.sources.some((other) => other.node === node);
+  const sources = isKnown
+    ? known.sources.map((other) => (other.node === node ? source : other))
+    : [...known.sources, source];
+  return files.map((file) => (file === known ? { ...known, sources } : file));
 }
 
 /** Describes which nodes have the complete file and which have only some chunks. */
-export function describeHolders({ holders, chunkCount }: FoundFile): string {
-  const whole = holders.filter(({ chunks }) => chunks.length === chunkCount).map(({ node }) => node);
-  const parts = holders
+export function describeAvailability({ sources, chunkCount }: FoundFile): string {
+  const whole = sources.filter(({ chunks }) => chunks.length === chunkCount).map(({ node }) => node);
+  const parts = sources
     .filter(({ chunks }) => chunks.length < chunkCount)
     .map(({ node, chunks }) => `${chunks.length} of ${chunkCount} chunks on ${node}`);
   return [...(whole.length > 0 ? [`complete on ${whole.join(', ')}`] : []), ...parts].join('; ');
 }
 
 /** Reports whether every chunk of a file is available on at least one node. */
-export function isAvailable({ holders, chunkCount }: FoundFile): boolean {
-  return new Set(holders.flatMap(({ chunks }) => chunks)).size >= chunkCount;
+export function isAvailable({ sources, chunkCount }: FoundFile): boolean {
+  return new Set(sources.flatMap(({ chunks }) => chunks)).size >= chunkCount;
 }
 
 /** Returns `name` if it is not taken, and otherwise a numbered variant such as `notes (2).txt`. */
-export function freeName(name: string, taken: ReadonlySet<string>): string {
-  const [, stem = name, ending = ''] = /^(.+?)(\.[^.]*)?$/s.exec(name) ?? [];
-  for (let free = name, number = 2; ; number++) {
-    if (!taken.has(free)) return free;
-    free = `${stem} (${number})${ending}`;
+export function uniqueName(name: string, taken: ReadonlySet<string>): string {
+  const [, stem = name, extension = ''] = /^(.+?)(\.[^.]*)?$/s.exec(name) ?? [];
+  for (let candidate = name, number = 2; ; number++) {
+    if (!taken.has(candidate)) return candidate;
+    candidate = `${stem} (${number})${extension}`;
   }
 }

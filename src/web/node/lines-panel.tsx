@@ -1,36 +1,36 @@
 import { useSignal } from '@preact/signals';
-import type { NodeName } from '../api/api.js';
-import { Failure, isFound, SearchField } from '../ui/controls.js';
+import type { NodeRef } from '../api/api.js';
+import { CommandError, matchesFilter, SearchField } from '../ui/controls.js';
 import { usePoll } from '../ui/hooks.js';
 import type { NodeSession } from './node-session.js';
 
 /** Maximum number of output lines to display. */
-const MOST_LINES = 500;
+const MAX_DISPLAYED_LINES = 500;
 /** Polling interval for the output, in milliseconds. */
-const PERIOD = 1_000;
+const POLL_INTERVAL_MS = 1_000;
 
 /** Panel that displays a node's most recent output lines, as retained by its network. */
-export function LinesPanel({
+export function OutputPanel({
   session: { api },
   name: { network, node },
 }: {
   readonly session: NodeSession;
-  readonly name: NodeName;
+  readonly name: NodeRef;
 }) {
-  const { answer, error } = usePoll(
-    (signal) => api.networks.listOutputLines({ network, node, limit: MOST_LINES }, { signal }),
-    PERIOD,
+  const { response, error } = usePoll(
+    (signal) => api.networks.listOutputLines({ network, node, limit: MAX_DISPLAYED_LINES }, { signal }),
+    POLL_INTERVAL_MS,
     node,
   );
-  const words = useSignal('');
-  const found = answer.value?.lines.filter((line) => isFound(line, words.value)).toReversed();
+  const query = useSignal('');
+  const found = response.value?.lines.filter((line) => matchesFilter(line, query.value)).toReversed();
   return (
     <>
-      <SearchField label="Filter output lines" text={words} />
-      <Failure of={{ error }} />
+      <SearchField label="Filter output lines" text={query} />
+      <CommandError of={{ error }} />
       <ol class="lines" aria-label="Output lines, newest first">
-        {found?.map((line, place) => (
-          <li key={place}>{line}</li>
+        {found?.map((line, index) => (
+          <li key={index}>{line}</li>
         ))}
       </ol>
     </>

@@ -7,10 +7,10 @@ import { useCallback, useEffect, useRef } from 'preact/hooks';
 import { LIMITS } from '../../core/protocol/limits.js';
 import { utf8Length } from '../../core/protocol/utf8.js';
 import { MessageKind, type NodeMessage, type Route } from '../../gen/web/peerster/v1/node_pb.js';
-import { isPageSeen } from '../route.js';
-import { Failure, isFound, SearchField, useCommand } from '../ui/controls.js';
-import { useScrollPlace } from '../ui/hooks.js';
-import { formatMoment, readableText } from '../ui/text.js';
+import { isPageVisible } from '../route.js';
+import { CommandError, matchesFilter, SearchField, useCommand } from '../ui/controls.js';
+import { useScrollAnchor } from '../ui/hooks.js';
+import { escapeInvisible, formatTimestamp } from '../ui/text.js';
 import type { Conversation } from './messages.js';
 import type { NodeSession } from './node-session.js';
 
@@ -23,8 +23,8 @@ export function MessagesPanel({
   readonly routes: readonly Route[];
 }) {
   const { inbox } = session;
-  const partner = inbox.shown.value;
-  const conversation = inbox.with(partner);
+  const partner = inbox.selectedPartner.value;
+  const conversation = inbox.conversationWith(partner);
   return (
     <section class="messages" aria-labelledby="conversation">
       <ConversationList session={session} routes={routes} />
@@ -36,35 +36,35 @@ export function MessagesPanel({
 }
 
 /** Maximum number of conversation partners to list. The user can find the others with the filter. */
-const MOST_PARTNERS = 100;
+const MAX_LISTED_PARTNERS = 100;
 /** Number of conversation partners above which the filter field is displayed. */
-const MANY = 12;
+const FILTER_THRESHOLD = 12;
 
 /** Lists the public conversation, the existing private conversations and all other nodes that have a route. */
 function ConversationList({ session, routes }: { readonly session: NodeSession; readonly routes: readonly Route[] }) {
   const { inbox } = session;
   void inbox.changes.version.value;
   const filter = useSignal('');
-  const begun = inbox.privateConversations.map(({ partner }) => partner as string);
+  const existing = inbox.privateConversations.map(({ partner }) => partner as string);
   const others = routes
     .map(({ destination }) => destination)
     .sort((a, b) => a.localeCompare(b, undefined, { numeric: true }));
-  const partners = [...new Set([...begun, ...others])];
-  const found = partners.filter((partner) => isFound(partner, filter.value));
+  const partners = [...new Set([...existing, ...others])];
+  const found = partners.filter((partner) => matchesFilter(partner, filter.value));
   return (
     <nav class="conversations rows" aria-label="Conversations">
-      {partners.length > MANY && <SearchField label="Filter nodes" text={filter} />}
+      {partners.length > FILTER_THRESHOLD && <SearchField label="Filter nodes" text={filter} />}
       <ul>
         <ConversationItem session={session} partner={undefined} unread={inbox.unreadWith(undefined)} />
-        {found.slice(0, MOST_PARTNERS).map((partner) => (
+        {found.slice(0, MAX_LISTED_PARTNERS).map((partner) => (
           <ConversationItem key={partner} session={session} partner={partner} unread={inbox.unreadWith(partner)} />
         ))}
       </ul>
       {partners.length === 0 && (
         <p class="quiet">Other nodes appear here after this node receives a message from them.</p>
       )}
-      {found.length > MOST_PARTNERS && (
-        <p class="quiet">{found.length - MOST_PARTNERS} more. Type part of a name to filter.</p>
+      {found.length > MAX_LISTED_PARTNERS && (
+        <p class="quiet">{found.length - MAX_LISTED_PARTNERS} more. Type part of a name to filter.</p>
       )}
     </nav>
   );
@@ -81,7 +81,11 @@ interface ConversationItemProps {
 function ConversationItem({ session: { inbox }, partner, unread }: ConversationItemProps) {
   return (
     <li>
-      <button type="button" aria-current={inbox.shown.value === partner} onClick={() => (inbox.shown.value = partner)}>
+      <button
+        type="button"
+        aria-current={inbox.selectedPartner.value === partner}
+        onClick={() => (inbox.selectedPartner.value = partner)}
+      >
         {partner === undefined ? 'Everyone' : <bdi>{partner}</bdi>}
         {unread > 0 && (
           <b class="unread">
@@ -103,16 +107,16 @@ interface MessageListProps {
 function MessageList({ session, conversation }: MessageListProps) {
   const { inbox } = session;
   void inbox.changes.version.value;
-  const { ref, onScroll, toEnd } = useScrollPlace<HTMLDivElement>(
-    useCallback((isAtEnd) => inbox.onPlace(conversation, isAtEnd), [conversation, inbox]),
+  const { ref, onScroll, toEnd } = useScrollAnchor<HTMLDivElement>(
+    useCallback((isAtEnd) => inbox.setAtEnd(conversation, isAtEnd), [conversation, inbox]),
   );
-  const isSeen = isPageSeen.value;
+  const isVisible = isPageVisible.value;
   useEffect(() => {
-    if (isSeen && conversation.isAtEnd) inbox.see(conversation);
+    if (isVisible && conversation.isAtEnd) inbox.markRead(conversation);
   });
   const { isAtEnd, isBehind, unread } = conversation;
   const showNewest = async (): Promise<void> => {
-    if (isBehind) await session.readAnew(conversation);
+    if (isBehind) await session.reload(conversation);
     toEnd();
   };
   return (
@@ -159,7 +163,7 @@ function Messages({ session: { inbox, names }, conversation: { messages, hasEarl
           key={message.offset}
           message={message}
           isOwn={message.origin === inbox.ownName}
-          via={names.of(message.receivedFrom)}
+          via={names.nameOf(message.receivedFrom)}
         />
       ))}
     </ol>
@@ -189,7 +193,7 @@ function EarlierMessages({ session, conversation, first }: EarlierMessagesProps)
       <button type="button" ref={button} class="earlier" onClick={read} disabled={command.isRunning.value}>
         Load earlier messages
       </button>
-      <Failure of={command} />
+      <CommandError of={command} />
     </>
   );
 }
@@ -214,7 +218,7 @@ class MessageRow extends Component<MessageRowProps> {
         <p class="about">
           <bdi class="author">{origin}</bdi>{' '}
           {kind === MessageKind.RUMOR && <span title={`Message ${id} from ${origin}`}>#{id}</span>}{' '}
-          {acceptTime && <time>{formatMoment(acceptTime)}</time>}{' '}
+          {acceptTime && <time>{formatTimestamp(acceptTime)}</time>}{' '}
           {via !== '' && (
             <span>
               via <bdi>{via}</bdi>
@@ -222,7 +226,7 @@ class MessageRow extends Component<MessageRowProps> {
           )}
         </p>
         <p class="text" dir="auto">
-          {splitLinks(readableText(text)).map((part) =>
+          {splitLinks(escapeInvisible(text)).map((part) =>
             part.isLink ? (
               <a href={part.text} target="_blank" rel="noopener noreferrer nofollow">
                 {part.text}
@@ -246,13 +250,13 @@ interface TextPart {
 /**
  * Matches HTTP and HTTPS URLs without trailing punctuation. Other schemes, such as `javascript:`, remain plain text.
  */
-const LINK = /\bhttps?:\/\/[^\s<>"'`\p{Cc}\p{Cf}]*[^\s<>"'`\p{Cc}\p{Cf}.,;:!?)\]}]/giu;
+const URL_PATTERN = /\bhttps?:\/\/[^\s<>"'`\p{Cc}\p{Cf}]*[^\s<>"'`\p{Cc}\p{Cf}.,;:!?)\]}]/giu;
 
 /** Splits a string into plain and link segments. Concatenating the segments yields the original string. */
 export function splitLinks(text: string): readonly TextPart[] {
   const parts: TextPart[] = [];
   let end = 0;
-  for (const { 0: link, index } of text.matchAll(LINK)) {
+  for (const { 0: link, index } of text.matchAll(URL_PATTERN)) {
     if (index > end) parts.push({ text: text.slice(end, index), isLink: false });
     parts.push({ text: link, isLink: true });
     end = index + link.length;
@@ -262,7 +266,7 @@ export function splitLinks(text: string): readonly TextPart[] {
 }
 
 /** Number of remaining bytes below which the form displays a counter. */
-const FEW = 500;
+const BYTE_COUNTER_THRESHOLD = 500;
 
 /** Form for sending a message to everyone or to one node. Enter sends, and Shift+Enter inserts a line break. */
 function MessageForm({
@@ -306,13 +310,13 @@ function MessageForm({
         }}
       />
       <button disabled={command.isRunning.value || draft.value === '' || left < 0}>Send</button>
-      {left < FEW && <Room left={left} />}
-      <Failure of={command} />
+      {left < BYTE_COUNTER_THRESHOLD && <ByteCounter left={left} />}
+      <CommandError of={command} />
     </form>
   );
 }
 
-function Room({ left }: { readonly left: number }) {
+function ByteCounter({ left }: { readonly left: number }) {
   const limit = LIMITS.messageBytes.toLocaleString('en');
   return left >= 0 ? (
     <p class="quiet">{left} bytes left</p>

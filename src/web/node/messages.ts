@@ -13,13 +13,13 @@ import {
   type NodeService,
   type WatchRumorsResponse,
 } from '../../gen/web/peerster/v1/node_pb.js';
-import { type ConnectionState, describeError, isFinal, noAnswer } from '../api/api.js';
-import { ChangeSignal, type Release, readStored, wait, writeStored } from '../ui/browser.js';
+import { type ConnectionState, describeError, isPermanentError, noResponseError } from '../api/api.js';
+import { ChangeSignal, type ReleaseSlot, readStored, wait, writeStored } from '../ui/browser.js';
 
 /**
  * Number of private messages to load initially, across all conversations. Older messages are loaded per conversation.
  */
-const FIRST_PRIVATE = 1_000;
+const INITIAL_PRIVATE_MESSAGE_COUNT = 1_000;
 
 type LogReader = Pick<Client<typeof NodeService>, 'getNode' | 'listMessages'>;
 
@@ -28,23 +28,23 @@ export class Inbox {
   /** Signals changes to the messages or the read markers. */
   readonly changes = new ChangeSignal();
   /** The partner of the selected conversation, or undefined for the public conversation. */
-  readonly shown = signal<string | undefined>(undefined);
+  readonly selectedPartner = signal<string | undefined>(undefined);
   /** Name of the node, or an empty string until the node has responded. */
   ownName = '';
   private readonly byPartner = new Map<string | undefined, Conversation>();
   /** The read markers. Undefined until they are loaded, and no message counts as unread before then. */
-  private marks: SeenMarks | undefined;
+  private readMarkers: ReadMarkerStore | undefined;
 
   /** @param key Identifies the node in local storage, where the read markers are persisted. */
   constructor(private readonly key: string) {}
 
   /** The private conversations that have messages or a draft, most recent first. */
   get privateConversations(): readonly Conversation[] {
-    const begun = [...this.byPartner.values()].filter(
+    const existing = [...this.byPartner.values()].filter(
       ({ partner, messages, draft }) => partner !== undefined && (messages.length > 0 || draft.value !== ''),
     );
     const newest = ({ messages }: Conversation): number => Number(messages.at(-1)?.offset ?? 0n);
-    return begun.sort((a, b) => newest(b) - newest(a));
+    return existing.sort((a, b) => newest(b) - newest(a));
   }
 
   get unread(): number {
@@ -52,11 +52,11 @@ export class Inbox {
   }
 
   unreadWith(partner: string | undefined): number {
-    return (this.marks && this.byPartner.get(partner)?.unread) ?? 0;
+    return (this.readMarkers && this.byPartner.get(partner)?.unread) ?? 0;
   }
 
   /** Returns the conversation with a partner, creating it if necessary. Pass undefined for the public conversation. */
-  with(partner: string | undefined): Conversation {
+  conversationWith(partner: string | undefined): Conversation {
     const known = this.byPartner.get(partner);
     if (known !== undefined) return known;
     const conversation = new Conversation(partner, this);
@@ -70,52 +70,60 @@ export class Inbox {
    * @returns The resume token from which to watch for new messages.
    */
   async open(client: LogReader, signal: AbortSignal): Promise<string> {
-    this.marks = undefined;
+    this.readMarkers = undefined;
     const { name = '', incarnation = '' } = (await client.getNode({}, { signal })).node ?? {};
     this.ownName = name;
     for (const conversation of this.byPartner.values()) conversation.clear();
-    const everybody = this.with(undefined);
-    const next = await everybody.readEarlier(client, signal);
+    const publicConversation = this.conversationWith(undefined);
+    const next = await publicConversation.readEarlier(client, signal);
     await this.readPrivate(client, signal);
-    this.readMarks(incarnation);
-    this.changes.touch();
+    this.loadReadMarkers(incarnation);
+    this.changes.notify();
     return next;
   }
 
   /** Adds newly accepted messages to their conversations. */
   onNew(messages: readonly NodeMessage[]): void {
-    for (const message of messages) this.with(this.partnerOf(message)).onNew(message);
-    this.changes.touch();
+    for (const message of messages) this.conversationWith(this.partnerOf(message)).onNew(message);
+    this.changes.notify();
   }
 
   /** Records whether the user has scrolled to the end of a conversation. */
-  onPlace(conversation: Conversation, isAtEnd: boolean): void {
+  setAtEnd(conversation: Conversation, isAtEnd: boolean): void {
     if (conversation.isAtEnd === isAtEnd) return;
     conversation.isAtEnd = isAtEnd;
-    this.changes.touch();
+    this.changes.notify();
   }
 
   /** Marks a conversation as read and persists the read markers. */
-  see(conversation: Conversation): void {
-    if (!conversation.see()) return;
-    this.marks?.write(new Map([...this.byPartner].map(([partner, { seenTo }]) => [partner ?? '', seenTo])));
-    this.changes.touch();
+  markRead(conversation: Conversation): void {
+    if (!conversation.markRead()) return;
+    this.readMarkers?.write(
+      new Map([...this.byPartner].map(([partner, { readMarker }]) => [partner ?? '', readMarker])),
+    );
+    this.changes.notify();
   }
 
   private async readPrivate(client: LogReader, signal: AbortSignal): Promise<void> {
-    const request = { newestFirst: true, pageSize: FIRST_PRIVATE, filter: { kind: MessageKind.PRIVATE } };
+    const request = {
+      newestFirst: true,
+      pageSize: INITIAL_PRIVATE_MESSAGE_COUNT,
+      filter: { kind: MessageKind.PRIVATE },
+    };
     const { messages, nextPageToken } = await client.listMessages(request, { signal });
-    for (const message of messages.toReversed()) this.with(this.partnerOf(message)).merge([message]);
-    for (const { partner } of this.privateConversations) this.with(partner).hasEarlier = nextPageToken !== '';
+    for (const message of messages.toReversed()) this.conversationWith(this.partnerOf(message)).merge([message]);
+    for (const { partner } of this.privateConversations)
+      this.conversationWith(partner).hasEarlier = nextPageToken !== '';
   }
 
   /**
    * Loads the read markers. On the first visit, existing public messages count as read and private messages as unread.
    */
-  private readMarks(incarnation: string): void {
-    this.marks = new SeenMarks(this.key, incarnation);
-    const seen = this.marks.read() ?? new Map([['', (this.with(undefined).messages.at(-1)?.offset ?? 0n) + 1n]]);
-    for (const [partner, conversation] of this.byPartner) conversation.seenTo = seen.get(partner ?? '') ?? 0n;
+  private loadReadMarkers(incarnation: string): void {
+    this.readMarkers = new ReadMarkerStore(this.key, incarnation);
+    const seen =
+      this.readMarkers.read() ?? new Map([['', (this.conversationWith(undefined).messages.at(-1)?.offset ?? 0n) + 1n]]);
+    for (const [partner, conversation] of this.byPartner) conversation.readMarker = seen.get(partner ?? '') ?? 0n;
   }
 
   /** Returns the other party of a private message, or undefined for a public message. */
@@ -129,8 +137,8 @@ export class Inbox {
  * Maximum number of cached messages per conversation. At the limit, the older half is evicted if the user is at the end
  * of the list. Evicted messages can be loaded again.
  */
-const MOST_MESSAGES = 2_000;
-const PAGE = 100;
+const MAX_CACHED_MESSAGES = 2_000;
+const PAGE_SIZE = 100;
 
 /** A cached window of a node's public messages, or of its private messages with one partner. */
 export class Conversation {
@@ -143,7 +151,7 @@ export class Conversation {
   /** Whether newer messages were skipped because the cache filled up while the user was reading older messages. */
   isBehind = false;
   /** Offset just past the last message that the user has read. */
-  seenTo = 0n;
+  readMarker = 0n;
   private list: NodeMessage[] = [];
   private nextPage = '';
 
@@ -163,29 +171,29 @@ export class Conversation {
     let count = 0;
     for (let at = this.list.length - 1; at >= 0; at--) {
       const { offset, origin } = this.list[at] as NodeMessage;
-      if (offset < this.seenTo || origin === this.owner.ownName) break;
+      if (offset < this.readMarker || origin === this.owner.ownName) break;
       count++;
     }
     return count;
   }
 
   /** Marks all cached messages as read. Returns true if the read marker moved. */
-  see(): boolean {
+  markRead(): boolean {
     const end = (this.list.at(-1)?.offset ?? 0n) + 1n;
-    if (this.isBehind || end <= this.seenTo) return false;
-    this.seenTo = end;
+    if (this.isBehind || end <= this.readMarker) return false;
+    this.readMarker = end;
     return true;
   }
 
   /** Adds a newly accepted message, subject to the cache limit. */
   onNew(message: NodeMessage): void {
-    if (this.isBehind || (!this.isAtEnd && this.list.length >= MOST_MESSAGES)) {
+    if (this.isBehind || (!this.isAtEnd && this.list.length >= MAX_CACHED_MESSAGES)) {
       this.isBehind = true;
       return;
     }
     this.merge([message]);
-    if (!this.isAtEnd || this.list.length < MOST_MESSAGES) return;
-    this.list = this.list.slice(-MOST_MESSAGES / 2);
+    if (!this.isAtEnd || this.list.length < MAX_CACHED_MESSAGES) return;
+    this.list = this.list.slice(-MAX_CACHED_MESSAGES / 2);
     this.hasEarlier = true;
     // The page token would skip the evicted messages, so paging must restart from the newest message.
     this.nextPage = '';
@@ -194,10 +202,10 @@ export class Conversation {
   /** Inserts messages in offset order, skipping duplicates. */
   merge(messages: readonly NodeMessage[]): void {
     const last = this.list.at(-1)?.offset ?? 0n;
-    if (messages.every(({ offset }) => offset > last)) return void this.list.push(...messages.toSorted(byNumber));
+    if (messages.every(({ offset }) => offset > last)) return void this.list.push(...messages.toSorted(byOffset));
     const known = new Set(this.list.map(({ offset }) => offset));
     this.list.push(...messages.filter(({ offset }) => !known.has(offset)));
-    this.list.sort(byNumber);
+    this.list.sort(byOffset);
   }
 
   /**
@@ -211,7 +219,7 @@ export class Conversation {
     const filter = { conversation: this.partner ?? '' };
     let end = '';
     do {
-      const page = { newestFirst: true, pageSize: PAGE, pageToken: this.nextPage, filter };
+      const page = { newestFirst: true, pageSize: PAGE_SIZE, pageToken: this.nextPage, filter };
       const { messages, nextPageToken, resumeToken } = await client.listMessages(page, { signal });
       end ||= resumeToken;
       // The cache was cleared or trimmed during the request, so this page could leave a gap.
@@ -232,18 +240,18 @@ export class Conversation {
   }
 }
 
-function byNumber(a: NodeMessage, b: NodeMessage): number {
+function byOffset(a: NodeMessage, b: NodeMessage): number {
   return Number(a.offset - b.offset);
 }
 
 /** Maximum number of nodes whose read markers are persisted. The least recently updated entries are dropped. */
-const MOST_NODES = 50;
-const KEY = 'peerster.seen';
+const MAX_STORED_NODES = 50;
+const STORAGE_KEY = 'peerster.seen';
 
 /**
  * The persisted read markers of one node, as offsets by partner. The empty string stands for the public conversation.
  */
-interface NodeMarks {
+interface StoredReadMarkers {
   readonly node: string;
   /** Incarnation of the node's log. Offsets are valid only within one incarnation. */
   readonly incarnation: string;
@@ -251,7 +259,7 @@ interface NodeMarks {
 }
 
 /** Persists the read position of each of a node's conversations in local storage. */
-class SeenMarks {
+class ReadMarkerStore {
   /** @param node Identifies the node in local storage. */
   constructor(
     private readonly node: string,
@@ -268,48 +276,48 @@ class SeenMarks {
 
   write(seen: ReadonlyMap<string, bigint>): void {
     const { node, incarnation } = this;
-    const marks: NodeMarks = {
+    const marks: StoredReadMarkers = {
       node,
       incarnation,
       seen: [...seen].map(([partner, number]) => [partner, String(number)]),
     };
     const others = this.readAll().filter((other) => other.node !== node);
-    writeStored(KEY, [marks, ...others].slice(0, MOST_NODES));
+    writeStored(STORAGE_KEY, [marks, ...others].slice(0, MAX_STORED_NODES));
   }
 
-  private readAll(): readonly NodeMarks[] {
-    return (readStored(KEY) ?? []) as readonly NodeMarks[];
+  private readAll(): readonly StoredReadMarkers[] {
+    return (readStored(STORAGE_KEY) ?? []) as readonly StoredReadMarkers[];
   }
 }
 
 /** Delay before reconnecting, and polling interval if no stream slot is free, in milliseconds. */
-const RETRY = 1_000;
+const RETRY_DELAY_MS = 1_000;
 /** Polling interval while the tab is hidden, in milliseconds. */
-const ABSENCE = 5_000;
+const HIDDEN_POLL_INTERVAL_MS = 5_000;
 /** Interval at which a waiting watcher checks whether the tab has become visible, in milliseconds. */
-const STEP = 250;
+const VISIBILITY_CHECK_INTERVAL_MS = 250;
 /**
  * Idle time after which the node sends a progress event, in milliseconds, for long-lived streams and for short polls.
  */
-const PROGRESS = { kept: 5_000, visit: 100 };
+const PROGRESS_INTERVAL_MS = { stream: 5_000, poll: 100 };
 /** Time without any response after which the connection is considered lost, in milliseconds. */
-const SILENCE = 15_000;
+const IDLE_TIMEOUT_MS = 15_000;
 
 type MessageClient = Pick<Client<typeof NodeService>, 'getNode' | 'listMessages' | 'watchRumors'>;
 
 /** The browser facilities that `MessageWatcher` depends on. Tests substitute fakes. */
 interface Browser {
   /** Whether the browser tab is visible. */
-  readonly isPageSeen: ReadonlySignal<boolean>;
+  readonly isPageVisible: ReadonlySignal<boolean>;
   /** Reserves a long-lived connection. Resolves to undefined if no slot is free. */
-  takeStreamSlot(): Promise<Release | undefined>;
+  acquireStreamSlot(): Promise<ReleaseSlot | undefined>;
 }
 
 /**
  * Keeps an inbox in sync with a node's log until `stop` is aborted. After a lost connection, the watch resumes without
  * missing or duplicating messages.
  */
-export class MessageFollower {
+export class MessageWatcher {
   readonly state: Signal<ConnectionState> = signal({ kind: 'connecting' });
   /** Position in the node's log. If empty, the inbox must be reloaded before watching. */
   private resumeToken = '';
@@ -321,7 +329,7 @@ export class MessageFollower {
     private readonly stop: AbortSignal,
   ) {}
 
-  async follow(): Promise<void> {
+  async run(): Promise<void> {
     while (!this.stop.aborted) {
       try {
         this.resumeToken ||= await this.inbox.open(this.client, this.stop);
@@ -329,22 +337,22 @@ export class MessageFollower {
       } catch (error) {
         this.onError(error);
       }
-      await this.pause(this.isSeen ? RETRY : ABSENCE);
+      await this.pause(this.isVisible ? RETRY_DELAY_MS : HIDDEN_POLL_INTERVAL_MS);
     }
   }
 
-  private get isSeen(): boolean {
-    return this.browser.isPageSeen.value;
+  private get isVisible(): boolean {
+    return this.browser.isPageVisible.value;
   }
 
   /**
    * Opens a long-lived stream if the tab is visible and a stream slot is free. Otherwise polls once for new messages.
    */
   private async connect(resumeToken: string): Promise<void> {
-    const release = this.isSeen ? await this.browser.takeStreamSlot() : undefined;
+    const release = this.isVisible ? await this.browser.acquireStreamSlot() : undefined;
     const call = new AbortController();
-    const unsubscribe = this.browser.isPageSeen.subscribe((isSeen) =>
-      isSeen || release === undefined ? undefined : call.abort(),
+    const unsubscribe = this.browser.isPageVisible.subscribe((isVisible) =>
+      isVisible || release === undefined ? undefined : call.abort(),
     );
     try {
       await this.watch(resumeToken, release !== undefined, call);
@@ -358,43 +366,50 @@ export class MessageFollower {
     }
   }
 
-  private async watch(resumeToken: string, isKept: boolean, call: AbortController): Promise<void> {
-    const request = { resumeToken, progressInterval: toDuration(isKept ? PROGRESS.kept : PROGRESS.visit) };
-    const hangUp = (): void => call.abort(noAnswer());
-    let silence = setTimeout(hangUp, SILENCE);
+  private async watch(resumeToken: string, isStreaming: boolean, call: AbortController): Promise<void> {
+    const request = {
+      resumeToken,
+      progressInterval: toDuration(isStreaming ? PROGRESS_INTERVAL_MS.stream : PROGRESS_INTERVAL_MS.poll),
+    };
+    const hangUp = (): void => call.abort(noResponseError());
+    let idleTimer = setTimeout(hangUp, IDLE_TIMEOUT_MS);
     try {
       for await (const response of this.client.watchRumors(request, {
         signal: AbortSignal.any([this.stop, call.signal]),
       })) {
-        clearTimeout(silence);
-        silence = setTimeout(hangUp, SILENCE);
-        this.take(response);
-        if (this.resumeToken === '' || (!isKept && response.event.case === 'progress')) return;
+        clearTimeout(idleTimer);
+        idleTimer = setTimeout(hangUp, IDLE_TIMEOUT_MS);
+        this.handleResponse(response);
+        if (this.resumeToken === '' || (!isStreaming && response.event.case === 'progress')) return;
       }
     } finally {
-      clearTimeout(silence);
+      clearTimeout(idleTimer);
     }
   }
 
-  private take({ event, resumeToken }: WatchRumorsResponse): void {
+  private handleResponse({ event, resumeToken }: WatchRumorsResponse): void {
     this.state.value = { kind: 'live' };
     if (event.case === 'batch') this.inbox.onNew(event.value.messages);
-    const isOtherLog = event.case === 'subscribed' && event.value.logReset;
-    this.resumeToken = isOtherLog ? '' : resumeToken;
+    const isLogReset = event.case === 'subscribed' && event.value.logReset;
+    this.resumeToken = isLogReset ? '' : resumeToken;
   }
 
   private onError(error: unknown): void {
     if (this.stop.aborted) return;
     const { code } = ConnectError.from(error);
-    this.state.value = { kind: isFinal(error) ? 'ended' : 'lost', why: describeError(error) };
+    this.state.value = { kind: isPermanentError(error) ? 'ended' : 'lost', reason: describeError(error) };
     // The resume position is no longer retained, so reload the newest messages.
     if (code === Code.OutOfRange) this.resumeToken = '';
   }
 
   /** Waits for `ms` milliseconds, returning early if the tab becomes visible or the watcher is stopped. */
   private async pause(ms: number): Promise<void> {
-    const wasSeen = this.isSeen;
-    for (let waited = 0; waited < ms && !this.stop.aborted && (wasSeen || !this.isSeen); waited += STEP)
-      await wait(STEP);
+    const wasVisible = this.isVisible;
+    for (
+      let waited = 0;
+      waited < ms && !this.stop.aborted && (wasVisible || !this.isVisible);
+      waited += VISIBILITY_CHECK_INTERVAL_MS
+    )
+      await wait(VISIBILITY_CHECK_INTERVAL_MS);
   }
 }

@@ -3,48 +3,48 @@
 import type { Client } from '@connectrpc/connect';
 import { signal } from '@preact/signals';
 import type { NodeService } from '../../gen/web/peerster/v1/node_pb.js';
-import type { Api, NodeName } from '../api/api.js';
-import { isPageSeen } from '../route.js';
-import { takeStreamSlot } from '../ui/browser.js';
+import type { Api, NodeRef } from '../api/api.js';
+import { isPageVisible } from '../route.js';
+import { acquireStreamSlot } from '../ui/browser.js';
 import { Downloads, Uploads } from './files.js';
-import { type Conversation, Inbox, MessageFollower } from './messages.js';
+import { type Conversation, Inbox, MessageWatcher } from './messages.js';
 
 /** An open node in the web UI, consisting of its inbox, its file transfers and the connection to the node. */
 export class NodeSession {
   readonly client: Client<typeof NodeService>;
   readonly inbox: Inbox;
-  readonly follower: MessageFollower;
+  readonly watcher: MessageWatcher;
   readonly downloads: Downloads;
   /** The upload queue. Undefined if the backend does not support file transfers. */
   readonly uploads: Uploads | undefined;
   readonly names: PeerNames;
   /** Whether the initial messages have loaded. */
-  readonly isKnown = signal(false);
+  readonly isLoaded = signal(false);
   private readonly stop = new AbortController();
 
   constructor(
     readonly api: Api,
     /** Identifies the node within its network. Undefined for a standalone node. */
-    readonly name: NodeName | undefined,
+    readonly name: NodeRef | undefined,
   ) {
     this.client = api.node(name);
     this.inbox = new Inbox(name === undefined ? '' : `${name.network}/${name.node}`);
-    this.follower = new MessageFollower(this.client, this.inbox, { isPageSeen, takeStreamSlot }, this.stop.signal);
+    this.watcher = new MessageWatcher(this.client, this.inbox, { isPageVisible, acquireStreamSlot }, this.stop.signal);
     this.downloads = new Downloads(this.client, this.stop.signal);
     this.uploads = api.files && new Uploads(api.files, name);
     this.names = new PeerNames(api, name);
-    this.follower.state.subscribe(({ kind }) => void (this.isKnown.value ||= kind === 'live'));
-    void this.follower.follow();
+    this.watcher.state.subscribe(({ kind }) => void (this.isLoaded.value ||= kind === 'live'));
+    void this.watcher.run();
   }
 
   /** Loads the next page of older messages into a conversation. */
   async readEarlier(conversation: Conversation): Promise<void> {
     await conversation.readEarlier(this.client, this.stop.signal);
-    this.inbox.changes.touch();
+    this.inbox.changes.notify();
   }
 
   /** Replaces a conversation's cached messages with the newest messages. */
-  async readAnew(conversation: Conversation): Promise<void> {
+  async reload(conversation: Conversation): Promise<void> {
     conversation.clear();
     await this.readEarlier(conversation);
   }
@@ -53,7 +53,7 @@ export class NodeSession {
   async shutDown(): Promise<void> {
     await this.client.shutdown({});
     this.close();
-    this.follower.state.value = { kind: 'ended', why: 'this node was shut down' };
+    this.watcher.state.value = { kind: 'ended', reason: 'this node was shut down' };
   }
 
   close(): void {
@@ -62,51 +62,53 @@ export class NodeSession {
 }
 
 /** Matches the addresses of emulated nodes, which are meaningless to users. */
-const VIRTUAL = /^virtual:/;
+const VIRTUAL_ADDRESS_PATTERN = /^virtual:/;
 /**
  * Minimum interval between name lookups, in milliseconds. Lookups are retried because a crashed neighbor cannot
  * respond.
  */
-const RETRY = 5_000;
+const LOOKUP_INTERVAL_MS = 5_000;
 /** Maximum number of neighbors to query in one lookup. */
-const MOST_ASKED = 50;
+const MAX_LOOKUP_NODES = 50;
 
 /** Resolves the virtual addresses of a node's neighbors to node names in an emulated network. */
 export class PeerNames {
   private readonly names = signal<ReadonlyMap<string, string>>(new Map());
-  private askedAt = Number.NEGATIVE_INFINITY;
+  private lastLookupAt = Number.NEGATIVE_INFINITY;
 
   constructor(
     private readonly api: Api,
-    private readonly name: NodeName | undefined,
+    private readonly name: NodeRef | undefined,
   ) {}
 
   /** Returns the name of the neighbor with the given address, or the address itself if the name is unknown. */
-  of(address: string): string {
+  nameOf(address: string): string {
     return this.names.value.get(address) ?? address;
   }
 
   /** Starts a background lookup of neighbor names if any of the given virtual addresses is unresolved. */
-  learn(addresses: readonly string[]): void {
+  resolve(addresses: readonly string[]): void {
     const { name } = this;
-    const isComplete = addresses.every((address) => !VIRTUAL.test(address) || this.names.value.has(address));
-    if (name === undefined || isComplete || performance.now() < this.askedAt + RETRY) return;
-    this.askedAt = performance.now();
+    const isComplete = addresses.every(
+      (address) => !VIRTUAL_ADDRESS_PATTERN.test(address) || this.names.value.has(address),
+    );
+    if (name === undefined || isComplete || performance.now() < this.lastLookupAt + LOOKUP_INTERVAL_MS) return;
+    this.lastLookupAt = performance.now();
     // If the lookup fails, the UI keeps displaying addresses and a later call retries.
     void this.read(name).catch(() => {});
   }
 
-  private async read({ network, node }: NodeName): Promise<void> {
+  private async read({ network, node }: NodeRef): Promise<void> {
     const { links } = await this.api.networks.getNetwork({ network });
     const known = new Set(this.names.value.values());
     const neighbors = links
       .flatMap(({ a, b }) => (a === node ? [b] : b === node ? [a] : []))
       .filter((name) => !known.has(name));
-    const answers = await Promise.allSettled(
-      neighbors.slice(0, MOST_ASKED).map((name) => this.api.node({ network, node: name }).getNode({})),
+    const results = await Promise.allSettled(
+      neighbors.slice(0, MAX_LOOKUP_NODES).map((name) => this.api.node({ network, node: name }).getNode({})),
     );
-    const found = answers.flatMap((answer) =>
-      answer.status === 'fulfilled' && answer.value.node ? [answer.value.node] : [],
+    const found = results.flatMap((result) =>
+      result.status === 'fulfilled' && result.value.node ? [result.value.node] : [],
     );
     this.names.value = new Map([
       ...this.names.value,

@@ -4,41 +4,41 @@ import { useEffect, useMemo } from 'preact/hooks';
 import { readAll } from '../../../clients/typescript/src/values.js';
 import type { Node, Route } from '../../gen/web/peerster/v1/node_pb.js';
 import { NodeMemory, NodeState } from '../../gen/web/peerster/v1alpha/network_pb.js';
-import type { Api, NodeName } from '../api/api.js';
-import { LastCalls } from '../calls/calls.js';
-import { CommandButton, ConnectionBanner, CopyButton, Details, Question } from '../ui/controls.js';
+import type { Api, NodeRef } from '../api/api.js';
+import { RecentCalls } from '../calls/calls.js';
+import { CommandButton, ConfirmButton, ConnectionBanner, CopyButton, Details } from '../ui/controls.js';
 import { usePoll, useTitle } from '../ui/hooks.js';
 import { formatAge } from '../ui/text.js';
 import { FilesPanel } from './files-panel.js';
-import { LinesPanel } from './lines-panel.js';
+import { OutputPanel } from './lines-panel.js';
 import { MessagesPanel } from './messages-panel.js';
 import { NodeSession } from './node-session.js';
 import { PeersPanel } from './peers-panel.js';
 
 /** Polling interval for the node's info and routes, in milliseconds. */
-const PERIOD = 2_000;
+const POLL_INTERVAL_MS = 2_000;
 
 /** Displays a node's conversations, files, peers and output. `name` is undefined for a standalone node. */
-export function NodeView({ api, name }: { readonly api: Api; readonly name: NodeName | undefined }) {
+export function NodeView({ api, name }: { readonly api: Api; readonly name: NodeRef | undefined }) {
   const session = useMemo(() => new NodeSession(api, name), [api, name?.network, name?.node]);
   useEffect(() => () => session.close(), [session]);
-  const { client, follower } = session;
-  const about = usePoll((signal) => client.getNode({}, { signal }), PERIOD, client).answer.value?.node;
-  const routes = usePoll((signal) => readRoutes(session, signal), PERIOD, client).answer.value;
-  useUnreadTitle(session, about?.name);
+  const { client, watcher } = session;
+  const info = usePoll((signal) => client.getNode({}, { signal }), POLL_INTERVAL_MS, client).response.value?.node;
+  const routes = usePoll((signal) => readRoutes(session, signal), POLL_INTERVAL_MS, client).response.value;
+  useUnreadTitle(session, info?.name);
   return (
     <div class="node">
       <div class="node-top">
-        <ConnectionBanner of={follower} hasNetworks={name !== undefined} />
-        {name !== undefined && follower.state.value.kind === 'lost' && <RestartButtons api={api} name={name} />}
-        <NodeHeader session={session} about={about} />
+        <ConnectionBanner of={watcher} hasNetworks={name !== undefined} />
+        {name !== undefined && watcher.state.value.kind === 'lost' && <RestartButtons api={api} name={name} />}
+        <NodeHeader session={session} info={info} />
       </div>
-      {session.isKnown.value && routes !== undefined && <Parts session={session} routes={routes} />}
+      {session.isLoaded.value && routes !== undefined && <NodePanels session={session} routes={routes} />}
     </div>
   );
 }
 
-function Parts({ session, routes }: { readonly session: NodeSession; readonly routes: readonly Route[] }) {
+function NodePanels({ session, routes }: { readonly session: NodeSession; readonly routes: readonly Route[] }) {
   const { name } = session;
   return (
     <>
@@ -52,10 +52,10 @@ function Parts({ session, routes }: { readonly session: NodeSession; readonly ro
         </Details>
         {name !== undefined && (
           <Details title={<h2>Output</h2>}>
-            <LinesPanel session={session} name={name} />
+            <OutputPanel session={session} name={name} />
           </Details>
         )}
-        <LastCalls />
+        <RecentCalls />
       </div>
     </>
   );
@@ -64,7 +64,7 @@ function Parts({ session, routes }: { readonly session: NodeSession; readonly ro
 /** Fetches the routing table and starts resolving the names of the next hops. */
 async function readRoutes({ client, names }: NodeSession, signal: AbortSignal): Promise<readonly Route[]> {
   const routes = await readAll((page) => client.listRoutes(page, { signal }), 'routes');
-  names.learn(routes.map(({ nextHop }) => nextHop));
+  names.resolve(routes.map(({ nextHop }) => nextHop));
   return routes;
 }
 
@@ -82,29 +82,29 @@ function useUnreadTitle({ inbox, name }: NodeSession, ownName = ''): void {
 }
 
 /** Displays the node's name and properties, plus actions for a standalone node. `info` is undefined while loading. */
-function NodeHeader({ session, about }: { readonly session: NodeSession; readonly about: Node | undefined }) {
+function NodeHeader({ session, info }: { readonly session: NodeSession; readonly info: Node | undefined }) {
   const { name } = session;
   return (
     <div class="node-header">
       <h1>
-        <bdi>{name?.node ?? about?.name ?? 'Node'}</bdi>
+        <bdi>{name?.node ?? info?.name ?? 'Node'}</bdi>
       </h1>
-      {about && <Facts about={about} />}
-      {name === undefined && about && <StartCommand peer={about.gossipAddress} />}
+      {info && <NodeProperties info={info} />}
+      {name === undefined && info && <StartCommand peer={info.gossipAddress} />}
       {name === undefined && (
-        <Question
+        <ConfirmButton
           question="Shut down this node? This page will stop working."
-          answer="Shut down"
+          confirmLabel="Shut down"
           onCommand={() => session.shutDown()}
         >
           Shut down
-        </Question>
+        </ConfirmButton>
       )}
     </div>
   );
 }
 
-function Facts({ about: { gossipAddress, uiAddress, startTime, strategy, version } }: { readonly about: Node }) {
+function NodeProperties({ info: { gossipAddress, uiAddress, startTime, strategy, version } }: { readonly info: Node }) {
   return (
     <dl class="facts">
       {!gossipAddress.startsWith('virtual:') && <Address label="Gossip address" address={gossipAddress} />}
@@ -152,22 +152,16 @@ function StartCommand({ peer }: { readonly peer: string }) {
 }
 
 /** Polling interval for the state of an unresponsive node, in milliseconds. */
-const STATE_PERIOD = 2_000;
+const STATE_POLL_INTERVAL_MS = 2_000;
 
 /** Buttons that resume a paused node or restart a crashed node. Displayed when a node in a network stops responding. */
-function RestartButtons({
-  api: { networks },
-  name: { network, node },
-}: {
-  readonly api: Api;
-  readonly name: NodeName;
-}) {
-  const { answer } = usePoll(
+function RestartButtons({ api: { networks }, name: { network, node } }: { readonly api: Api; readonly name: NodeRef }) {
+  const { response } = usePoll(
     (signal) => networks.getNetwork({ network }, { signal }),
-    STATE_PERIOD,
+    STATE_POLL_INTERVAL_MS,
     `${network}/${node}`,
   );
-  const state = answer.value?.nodes.find(({ name }) => name === node)?.state;
+  const state = response.value?.nodes.find(({ name }) => name === node)?.state;
   const request = { network, nodes: { names: [node] } };
   if (state === NodeState.PAUSED)
     return (

@@ -3,15 +3,15 @@
 import { useSignal } from '@preact/signals';
 import { readAll } from '../../../clients/typescript/src/values.js';
 import { type Peer, PeerDialect, type Route } from '../../gen/web/peerster/v1/node_pb.js';
-import { CommandButton, CommandForm, Failure, Table, TextField } from '../ui/controls.js';
+import { CommandButton, CommandError, CommandForm, Table, TextField } from '../ui/controls.js';
 import { usePoll } from '../ui/hooks.js';
 import { formatAge } from '../ui/text.js';
 import type { NodeSession } from './node-session.js';
 
 /** Polling interval for the peer list, in milliseconds. */
-const PERIOD = 2_000;
+const POLL_INTERVAL_MS = 2_000;
 /** Maximum number of peers to display. */
-const MOST_PEERS = 200;
+const MAX_DISPLAYED_PEERS = 200;
 
 const DIALECTS: Readonly<Record<PeerDialect, string>> = {
   [PeerDialect.UNSPECIFIED]: '',
@@ -26,23 +26,23 @@ export function PeersPanel({ session, routes }: { readonly session: NodeSession;
   const list = usePoll(
     async (signal) => {
       const peers = await readAll((page) => client.listPeers(page, { signal }), 'peers');
-      names.learn(peers.map(({ address }) => address));
+      names.resolve(peers.map(({ address }) => address));
       return peers;
     },
-    PERIOD,
+    POLL_INTERVAL_MS,
     client,
   );
-  const peers = list.answer.value;
+  const peers = list.response.value;
   return (
     <>
       <AddPeer session={session} onAdded={() => list.refresh()} />
-      <Failure of={list} />
+      <CommandError of={list} />
       {peers?.length === 0 && (
         <p class="quiet">No peers yet. Add a peer, or wait for another node to contact this one.</p>
       )}
       {peers !== undefined && peers.length > 0 && (
-        <Table columns={['Peer', 'Type', 'Last seen', 'Dialect']} hasActions more={peers.length - MOST_PEERS}>
-          {peers.slice(0, MOST_PEERS).map((peer) => (
+        <Table columns={['Peer', 'Type', 'Last seen', 'Dialect']} hasActions more={peers.length - MAX_DISPLAYED_PEERS}>
+          {peers.slice(0, MAX_DISPLAYED_PEERS).map((peer) => (
             <PeerRow key={peer.address} session={session} peer={peer} onRemoved={() => list.refresh()} />
           ))}
         </Table>
@@ -65,7 +65,7 @@ function PeerRow({
   const remove = (): Promise<void> => session.client.removePeer({ address }).then(onRemoved);
   return (
     <tr>
-      <th scope="row">{session.names.of(address)}</th>
+      <th scope="row">{session.names.nameOf(address)}</th>
       <td>{configured ? 'configured' : 'discovered'}</td>
       <td>{lastHeardTime === undefined ? 'never' : formatAge(lastHeardTime)}</td>
       <td>{DIALECTS[dialect]}</td>
@@ -111,7 +111,7 @@ function AddPeer({
 }
 
 /** Maximum number of routes to display. */
-const MOST_ROUTES = 200;
+const MAX_DISPLAYED_ROUTES = 200;
 
 /** Displays the routing table, with the next hop for each destination. */
 function RouteTable({
@@ -123,8 +123,12 @@ function RouteTable({
 }) {
   if (routes.length === 0) return <p class="quiet">No routes yet. Routes are learned from incoming messages.</p>;
   return (
-    <Table caption="Routes" columns={['Destination', 'Next hop', 'Latest message']} more={routes.length - MOST_ROUTES}>
-      {routes.slice(0, MOST_ROUTES).map(({ destination, nextHop, rumorId }) => (
+    <Table
+      caption="Routes"
+      columns={['Destination', 'Next hop', 'Latest message']}
+      more={routes.length - MAX_DISPLAYED_ROUTES}
+    >
+      {routes.slice(0, MAX_DISPLAYED_ROUTES).map(({ destination, nextHop, rumorId }) => (
         <tr key={destination}>
           <td>
             <button
@@ -132,12 +136,12 @@ function RouteTable({
               class="plain"
               dir="auto"
               title={`Write to ${destination}`}
-              onClick={() => (inbox.shown.value = destination)}
+              onClick={() => (inbox.selectedPartner.value = destination)}
             >
               {destination}
             </button>
           </td>
-          <td>{names.of(nextHop)}</td>
+          <td>{names.nameOf(nextHop)}</td>
           <td>{rumorId > 0 ? `#${rumorId}` : ''}</td>
         </tr>
       ))}

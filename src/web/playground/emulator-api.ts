@@ -3,7 +3,7 @@
 
 import { type Client, Code, ConnectError } from '@connectrpc/connect';
 import type { NodeService } from '../../gen/web/peerster/v1/node_pb.js';
-import { Api, describeError, type FileTransfer, type NodeName } from '../api/api.js';
+import { Api, describeError, type FileTransfer, type NodeRef } from '../api/api.js';
 import { WorkerTransport } from './worker-transport.js';
 
 /** Source code of the emulator worker, injected by scripts/build/playground.mjs. */
@@ -12,48 +12,48 @@ declare const EMULATOR: string;
 /**
  * Source code of the emulator worker. Use this constant, because the bundler inlines a copy at each use of `EMULATOR`.
  */
-export const EMULATOR_PROGRAM = EMULATOR;
+export const EMULATOR_SOURCE = EMULATOR;
 
 /** Starts the emulator in a web worker and returns an API client for it. */
 export function createEmulatorApi(): Api {
-  const worker = new Worker(URL.createObjectURL(new Blob([EMULATOR_PROGRAM], { type: 'text/javascript' })));
-  const broken = new AbortController();
+  const worker = new Worker(URL.createObjectURL(new Blob([EMULATOR_SOURCE], { type: 'text/javascript' })));
+  const workerFailed = new AbortController();
   worker.addEventListener('error', ({ message }) =>
-    broken.abort(
+    workerFailed.abort(
       new ConnectError(`the in-browser emulator stopped: ${message}. Reload the page to restart it`, Code.Internal),
     ),
   );
   const api: Api = new Api(
-    new WorkerTransport(worker, broken.signal),
+    new WorkerTransport(worker, workerFailed.signal),
     createEmulatorFiles((name) => api.node(name)),
     { hasSockets: false },
   );
   return api;
 }
 
-type FindNode = (name: NodeName | undefined) => Client<typeof NodeService>;
+type FindNode = (name: NodeRef | undefined) => Client<typeof NodeService>;
 
 /** Maximum payload of one ShareFile request, in bytes. */
-const PIECE_BYTES = 262_144;
+const UPLOAD_CHUNK_BYTES = 262_144;
 
 /**
  * Prefix of download links for the files of emulated nodes. A click handler intercepts these links and reads the file
  * through the API.
  */
-const LINK = '#/files?';
+const FILE_LINK_PREFIX = '#/files?';
 
 /** Creates a `FileTransfer` that uploads to and downloads from emulated nodes by using only RPCs. */
 function createEmulatorFiles(findNode: FindNode): FileTransfer {
   document.addEventListener('click', (event) => {
     const link = event.target instanceof Element ? event.target.closest('a') : null;
-    if (link?.hash.startsWith(LINK) !== true) return;
+    if (link?.hash.startsWith(FILE_LINK_PREFIX) !== true) return;
     event.preventDefault();
     const {
       network = '',
       node = '',
       metahash = '',
       name = '',
-    } = Object.fromEntries(new URLSearchParams(link.hash.slice(LINK.length)));
+    } = Object.fromEntries(new URLSearchParams(link.hash.slice(FILE_LINK_PREFIX.length)));
     save(findNode({ network, node }), metahash, name).catch((error: unknown) =>
       alert(`${name}: ${describeError(error)}`),
     );
@@ -61,24 +61,28 @@ function createEmulatorFiles(findNode: FindNode): FileTransfer {
   return {
     upload: async (file, to, onProgress, signal) =>
       void (await findNode(to).shareFile(toRequests(file, onProgress), signal && { signal })),
-    linkTo: (metahash, name, at) => `${LINK}${new URLSearchParams({ ...at, metahash, name }).toString()}`,
+    downloadUrl: (metahash, name, at) =>
+      `${FILE_LINK_PREFIX}${new URLSearchParams({ ...at, metahash, name }).toString()}`,
   };
 }
 
-async function* toRequests(file: File, onProgress: (share: number) => void) {
+async function* toRequests(file: File, onProgress: (fraction: number) => void) {
   yield { content: { case: 'name' as const, value: file.name } };
-  for (let at = 0; at < file.size; at += PIECE_BYTES) {
+  for (let at = 0; at < file.size; at += UPLOAD_CHUNK_BYTES) {
     yield {
-      content: { case: 'data' as const, value: new Uint8Array(await file.slice(at, at + PIECE_BYTES).arrayBuffer()) },
+      content: {
+        case: 'data' as const,
+        value: new Uint8Array(await file.slice(at, at + UPLOAD_CHUNK_BYTES).arrayBuffer()),
+      },
     };
-    onProgress(Math.min(1, (at + PIECE_BYTES) / file.size));
+    onProgress(Math.min(1, (at + UPLOAD_CHUNK_BYTES) / file.size));
   }
 }
 
 async function save(node: Client<typeof NodeService>, metahash: string, name: string): Promise<void> {
-  const pieces: BlobPart[] = [];
-  for await (const { data } of node.readFile({ metahash })) pieces.push(data as Uint8Array<ArrayBuffer>);
-  const url = URL.createObjectURL(new Blob(pieces));
+  const chunks: BlobPart[] = [];
+  for await (const { data } of node.readFile({ metahash })) chunks.push(data as Uint8Array<ArrayBuffer>);
+  const url = URL.createObjectURL(new Blob(chunks));
   const link = Object.assign(document.createElement('a'), { href: url, download: name });
   link.click();
   URL.revokeObjectURL(url);

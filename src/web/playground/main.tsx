@@ -3,13 +3,13 @@
 import { render } from 'preact';
 import type { Api } from '../api/api.js';
 import { App } from '../app.js';
-import { followBrowser, route } from '../route.js';
+import { route, trackBrowserState } from '../route.js';
 import { STRATEGY_FRAGMENT, StrategyEditor } from '../strategy-editor/strategy-editor.js';
-import { makeTextsReadable } from '../ui/text.js';
+import { installTextEscaping } from '../ui/text.js';
 import { createEmulatorApi } from './emulator-api.js';
 
-makeTextsReadable();
-followBrowser();
+installTextEscaping();
+trackBrowserState();
 const api = createEmulatorApi();
 // Expose the API client as `peerster` for use in the browser console.
 Object.assign(globalThis, { peerster: api });

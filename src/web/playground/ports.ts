@@ -34,10 +34,10 @@ export interface Port {
 }
 
 /** A message from the reader of a stream to the writer. */
-type Question = 'next' | 'leave';
+type ReaderRequest = 'next' | 'leave';
 
 /** The writer's reply to `next`: a message, a serialized error or the end of the stream. */
-type Answer = { readonly message: Uint8Array } | { readonly failure: unknown } | 'end';
+type WriterReply = { readonly message: Uint8Array } | { readonly failure: unknown } | 'end';
 
 interface Source {
   readonly messages: AsyncIterable<Uint8Array>;
@@ -54,7 +54,8 @@ interface Source {
 export function writePort(port: Port, { messages, toFailure, onLeave }: Source): void {
   const iterator = messages[Symbol.asyncIterator]();
   port.addEventListener('message', ({ data }) => {
-    if ((data as Question) === 'next') return void answer(iterator, toFailure).then((reply) => port.postMessage(reply));
+    if ((data as ReaderRequest) === 'next')
+      return void nextReply(iterator, toFailure).then((reply) => port.postMessage(reply));
     port.close();
     onLeave();
     iterator.return?.().catch(() => {}); // Errors are ignored because the reader is gone.
@@ -62,7 +63,7 @@ export function writePort(port: Port, { messages, toFailure, onLeave }: Source):
   port.start();
 }
 
-async function answer(iterator: AsyncIterator<Uint8Array>, toFailure: Source['toFailure']): Promise<Answer> {
+async function nextReply(iterator: AsyncIterator<Uint8Array>, toFailure: Source['toFailure']): Promise<WriterReply> {
   try {
     const next = await iterator.next();
     return next.done === true ? 'end' : { message: next.value };
@@ -86,7 +87,7 @@ export async function* readPort(
   try {
     for (;;) {
       signal.throwIfAborted();
-      const next = await reader.ask();
+      const next = await reader.requestNext();
       if (next === 'end') return;
       if (next !== undefined && 'failure' in next) throw toError(next.failure);
       if (next !== undefined) yield next.message;
@@ -98,24 +99,24 @@ export async function* readPort(
 }
 
 class PortReader {
-  private take: (next?: Answer) => void = () => {};
+  private deliver: (next?: WriterReply) => void = () => {};
 
   constructor(private readonly port: Port) {
-    port.addEventListener('message', ({ data }) => this.take(data as Answer));
+    port.addEventListener('message', ({ data }) => this.deliver(data as WriterReply));
     port.start();
   }
 
   /** Requests the next message. Resolves to undefined if the reader is closed first. */
-  ask(): Promise<Answer | undefined> {
+  requestNext(): Promise<WriterReply | undefined> {
     return new Promise((resolve) => {
-      this.take = resolve;
-      this.port.postMessage('next' satisfies Question);
+      this.deliver = resolve;
+      this.port.postMessage('next' satisfies ReaderRequest);
     });
   }
 
   readonly leave = (): void => {
-    this.port.postMessage('leave' satisfies Question);
+    this.port.postMessage('leave' satisfies ReaderRequest);
     this.port.close();
-    this.take();
+    this.deliver();
   };
 }

@@ -24,7 +24,7 @@ import { findTrailerError } from '@connectrpc/connect/protocol-grpc';
 import { type CallFailure, type PortCall, readPort, writePort } from './ports.js';
 
 /** A worker or message port that accepts calls. */
-interface Caller {
+interface CallReceiver {
   postMessage(call: PortCall, transfer: MessagePort[]): void;
 }
 
@@ -32,8 +32,8 @@ interface Caller {
 export class WorkerTransport implements Transport {
   /** @param workerFailed Aborted with a ConnectError if the worker fails, which cancels all calls. */
   constructor(
-    private readonly worker: Caller,
-    private readonly broken: AbortSignal,
+    private readonly worker: CallReceiver,
+    private readonly workerFailed: AbortSignal,
   ) {}
 
   unary: Transport['unary'] = (method, signal, timeout, headers, message, contextValues) =>
@@ -66,7 +66,7 @@ export class WorkerTransport implements Transport {
     signal: AbortSignal | undefined,
     timeout: number | undefined,
   ): { signal: AbortSignal; timeoutMs?: number } {
-    const ending = signal === undefined ? this.broken : AbortSignal.any([signal, this.broken]);
+    const ending = signal === undefined ? this.workerFailed : AbortSignal.any([signal, this.workerFailed]);
     return { signal: ending, ...(timeout !== undefined && timeout > 0 && { timeoutMs: timeout }) };
   }
 
@@ -97,7 +97,7 @@ export class WorkerTransport implements Transport {
     const sent =
       method.methodKind === 'server_streaming'
         ? ((await requests.next()).value as Uint8Array)
-        : sendStream(withoutEarlyEnd(requests, request.signal), failed);
+        : sendStream(failIfAborted(requests, request.signal), failed);
     const ending = { ...request, signal: AbortSignal.any([request.signal, failed.signal]) };
     const responses = map(this.call(ending, sent, timeout), (response) => fromBinary(method.output, response));
     return { stream: true, service, method, header: new Headers(), trailer: new Headers(), message: responses };
@@ -141,7 +141,7 @@ function sendStream(requests: AsyncIterable<Uint8Array>, failed: AbortController
  * Throws at the end of the stream if the call was canceled, so that a partial upload is not mistaken for a complete
  * file.
  */
-async function* withoutEarlyEnd(requests: AsyncIterable<Uint8Array>, signal: AbortSignal): AsyncGenerator<Uint8Array> {
+async function* failIfAborted(requests: AsyncIterable<Uint8Array>, signal: AbortSignal): AsyncGenerator<Uint8Array> {
   yield* requests;
   signal.throwIfAborted();
 }
@@ -153,6 +153,6 @@ function toConnectError({ code, message, status }: CallFailure): ConnectError {
   return findTrailerError(trailer) as ConnectError; // The result is defined because a failure never has status code 0.
 }
 
-async function* map<In, Out>(items: AsyncIterable<In>, change: (item: In) => Out): AsyncGenerator<Out, void> {
-  for await (const item of items) yield change(item);
+async function* map<In, Out>(items: AsyncIterable<In>, transform: (item: In) => Out): AsyncGenerator<Out, void> {
+  for await (const item of items) yield transform(item);
 }

@@ -32,9 +32,11 @@ export const CHALLENGES: readonly [Challenge, ...Challenge[]] = [
 ];
 
 /** Packet kinds that carry acknowledgments, which do not count toward a strategy's packet limit. */
-const ACKNOWLEDGMENTS = ['status', 'tree'];
+const ACKNOWLEDGMENT_KINDS = ['status', 'tree'];
 
 /** Returns the average number of packets sent per message, excluding acknowledgments. */
-export function datagramsOf({ traffic, rumors }: NetworkReport): number {
-  return traffic.reduce((sum, { kind, packets }) => sum + (ACKNOWLEDGMENTS.includes(kind) ? 0 : packets), 0) / rumors;
+export function packetsPerMessage({ traffic, rumors }: NetworkReport): number {
+  return (
+    traffic.reduce((sum, { kind, packets }) => sum + (ACKNOWLEDGMENT_KINDS.includes(kind) ? 0 : packets), 0) / rumors
+  );
 }

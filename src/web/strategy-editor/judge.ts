@@ -20,7 +20,7 @@ import type { ScenarioRunner } from '../../testbed/runner/scenario-runner.js';
 import { DROP } from '../../testbed/scenario/links/link-rule.js';
 import type { NamedStrategy } from '../../testbed/scenario/scenario-node.js';
 import { parseNetworkFile } from '../../testbed/scenario/yaml/network-file.js';
-import { type Challenge, datagramsOf } from './challenges.js';
+import { type Challenge, packetsPerMessage } from './challenges.js';
 
 /** The exports of a custom strategy module, as described in docs/strategies.md. */
 export interface StrategyExports {
@@ -29,53 +29,53 @@ export interface StrategyExports {
 }
 
 /** The result of evaluating a custom strategy against a challenge. */
-export interface Judgment {
+export interface StrategyEvaluation {
   /** Reports for the custom strategy, `tree` and `mongering`, in that order. */
   readonly reports: readonly [NetworkReport, NetworkReport, NetworkReport];
   /** The first reason why the strategy missed the goal, or undefined if the goal was reached. */
-  readonly wrong: WrongStep | undefined;
+  readonly diagnosis: Diagnosis | undefined;
 }
 
 /** Explains why a strategy missed its goal, and lists the packets that carried the message near the nodes involved. */
-interface WrongStep {
+interface Diagnosis {
   readonly text: string;
   readonly datagrams: readonly string[];
 }
 
 /** An error that prevented a strategy from running. */
-export interface StrategyMistake {
+export interface StrategyError {
   readonly message: string;
   /** Line number in the strategy, starting at 1. Undefined if the error has no location. */
   readonly line?: number | undefined;
 }
 
 /** A message from the worker to the editor: a heartbeat, the final result or an error. */
-export type StrategyAnswer = 'going on' | Judgment | StrategyMistake;
+export type EvaluationMessage = 'running' | StrategyEvaluation | StrategyError;
 
 /**
  * Waits for a challenge from the editor, evaluates the strategy and replies with heartbeats and a result.
  *
  * @param load Runs the strategy module, which is at the start of this worker's source code.
  */
-export function serveJudge(load: (exports: StrategyExports) => void): void {
+export function serveEvaluation(load: (exports: StrategyExports) => void): void {
   addEventListener('message', ({ data: challenge, ports: [port] }) => {
-    const answer = (message: StrategyAnswer): void => port?.postMessage(message);
-    const run = async (): Promise<Judgment> => {
-      answer('going on');
+    const reply = (message: EvaluationMessage): void => port?.postMessage(message);
+    const run = async (): Promise<StrategyEvaluation> => {
+      reply('running');
       const module: StrategyExports = {};
       load(module);
-      return judge(module, challenge, () => answer('going on'));
+      return evaluateStrategy(module, challenge, () => reply('running'));
     };
-    run().then(answer, (error) => answer(describeMistake(error, load.toString().split('\n').length)));
+    run().then(reply, (error) => reply(toStrategyError(error, load.toString().split('\n').length)));
   });
 }
 
 /** Converts an exception to a `StrategyError`. The strategy occupies the first `lines` lines of the worker's source. */
-function describeMistake(error: unknown, lines: number): StrategyMistake {
-  const places = [...((error as Error | undefined)?.stack ?? '').matchAll(/:(\d+):\d+\)?$/gm)].map(([, line]) =>
+function toStrategyError(error: unknown, lines: number): StrategyError {
+  const stackLines = [...((error as Error | undefined)?.stack ?? '').matchAll(/:(\d+):\d+\)?$/gm)].map(([, line]) =>
     Number(line),
   );
-  return { message: String(error).replace(/^(Peerster)?Error: /, ''), line: places.find((line) => line <= lines) };
+  return { message: String(error).replace(/^(Peerster)?Error: /, ''), line: stackLines.find((line) => line <= lines) };
 }
 
 /**
@@ -84,28 +84,31 @@ function describeMistake(error: unknown, lines: number): StrategyMistake {
  * @param heartbeat Called repeatedly during the run, unless a strategy callback blocks.
  * @throws Any error that the strategy throws.
  */
-export async function judge(
+export async function evaluateStrategy(
   module: StrategyExports,
   challenge: Challenge,
-  goOn: () => void = () => {},
-): Promise<Judgment> {
+  heartbeat: () => void = () => {},
+): Promise<StrategyEvaluation> {
   const log = new SendLog();
-  const own = await play(challenge, strategyOf(module, log), goOn, log);
-  const tree = await play(challenge, BUILT_IN_STRATEGIES.tree, goOn);
-  const mongering = await play(challenge, BUILT_IN_STRATEGIES.mongering, goOn);
-  return { reports: [own.report(), tree.report(), mongering.report()], wrong: findWrongStep(own, log.sent, challenge) };
+  const custom = await runChallenge(challenge, strategyOf(module, log), heartbeat, log);
+  const tree = await runChallenge(challenge, BUILT_IN_STRATEGIES.tree, heartbeat);
+  const mongering = await runChallenge(challenge, BUILT_IN_STRATEGIES.mongering, heartbeat);
+  return {
+    reports: [custom.report(), tree.report(), mongering.report()],
+    diagnosis: diagnose(custom, log.sent, challenge),
+  };
 }
 
 /** Runs a challenge's network to completion and returns the network so that its recordings can be inspected. */
-async function play(
+async function runChallenge(
   { file }: Challenge,
   strategy: NamedStrategy,
-  goOn: () => void,
+  heartbeat: () => void,
   observer: NetworkObserver = {},
 ): Promise<ScenarioRunner> {
   const network = await openNetwork(parseNetworkFile(file, 'challenge'), { strategy });
   network.engine.observe(observer);
-  await network.execute(() => goOn() === undefined && false);
+  await network.execute(() => heartbeat() === undefined && false);
   if (network.failure !== undefined) throw network.failure;
   return network;
 }
@@ -117,10 +120,11 @@ function strategyOf({ default: create, parameters = {} }: StrategyExports, log: 
     if (act() instanceof Promise)
       throw new Error('strategy callbacks must not be async; use node.after to schedule work for later');
   };
-  const createWatched = (node: StrategyContext): Strategy => checkStrategy(create(log.watch(node)), 'the strategy');
+  const createInstrumented = (node: StrategyContext): Strategy =>
+    checkStrategy(create(log.instrument(node)), 'the strategy');
   return {
     name: 'yours',
-    ...customStrategyFactory({ create: createWatched, hash: 1, parameters, takesAnyOrder: true, run }),
+    ...customStrategyFactory({ create: createInstrumented, hash: 1, parameters, takesAnyOrder: true, run }),
   };
 }
 
@@ -128,7 +132,7 @@ function strategyOf({ default: create, parameters = {} }: StrategyExports, log: 
  * One transmission of a rumor. Nodes are indexes, and times are in milliseconds. A delay of DROP means that the packet
  * was lost.
  */
-interface Sent {
+interface Transmission {
   readonly rumor: Rumor;
   readonly at: number;
   readonly from: number;
@@ -137,31 +141,33 @@ interface Sent {
 }
 
 /** Maximum number of transmissions before a strategy is aborted. The limit stops forwarding loops. */
-const MOST_SENT = 50_000;
+const MAX_TRANSMISSIONS = 50_000;
 
 /** Records every rumor that the custom strategy sends. */
 class SendLog implements NetworkObserver {
-  readonly sent: Sent[] = [];
+  readonly sent: Transmission[] = [];
   /** Rumors that have been queued but not yet sent. Their packets leave in this order at the end of the node's step. */
-  private readonly leaving: Rumor[] = [];
+  private readonly queued: Rumor[] = [];
 
   /**
    * Patches a strategy's context to record calls to `send`. Also removes `connect` so that the topology stays fixed.
    */
-  watch(node: StrategyContext): StrategyContext {
+  instrument(node: StrategyContext): StrategyContext {
     const send = node.send.bind(node);
-    const sendNoted: typeof send = (rumor, to) => {
-      if (this.sent.length >= MOST_SENT)
-        throw new Error(`the strategy sent more than ${MOST_SENT / 1_000},000 packets; check for a forwarding loop`);
+    const recordingSend: typeof send = (rumor, to) => {
+      if (this.sent.length >= MAX_TRANSMISSIONS)
+        throw new Error(
+          `the strategy sent more than ${MAX_TRANSMISSIONS / 1_000},000 packets; check for a forwarding loop`,
+        );
       const isSent = send(rumor, to);
-      if (isSent) this.leaving.push(rumor);
+      if (isSent) this.queued.push(rumor);
       return isSent;
     };
-    return Object.assign(node, { send: sendNoted, connect: undefined });
+    return Object.assign(node, { send: recordingSend, connect: undefined });
   }
 
   onPacket(at: number, from: number, to: number, _kind: string, _bytes: number, delay: number, rumors: number): void {
-    for (const rumor of this.leaving.splice(0, rumors)) this.sent.push({ rumor, at, from, to, delay });
+    for (const rumor of this.queued.splice(0, rumors)) this.sent.push({ rumor, at, from, to, delay });
   }
 }
 
@@ -169,32 +175,39 @@ class SendLog implements NetworkObserver {
  * Delay between two neighbors' arrival times that counts as late, in milliseconds. It is just above the link delay of
  * 100 ms.
  */
-const LATE = 101;
+const LATE_THRESHOLD_MS = 101;
 
-function findWrongStep(network: ScenarioRunner, sent: readonly Sent[], { limits }: Challenge): WrongStep | undefined {
-  const ways = network.recorder.deliveryTable.published.map((rumor) => new Way(network.engine, rumor, sent));
-  const first = (find: (way: Way) => WrongStep | undefined) => ways.flatMap((way) => find(way) ?? [])[0];
+function diagnose(
+  network: ScenarioRunner,
+  sent: readonly Transmission[],
+  { limits }: Challenge,
+): Diagnosis | undefined {
+  const spreads = network.recorder.deliveryTable.published.map(
+    (rumor) => new MessageSpread(network.engine, rumor, sent),
+  );
+  const first = (find: (spread: MessageSpread) => Diagnosis | undefined) =>
+    spreads.flatMap((spread) => find(spread) ?? [])[0];
   const report = network.report();
-  if (report.residue > 0) return first((way) => way.findGap(Number.POSITIVE_INFINITY));
+  if (report.residue > 0) return first((spread) => spread.findGap(Number.POSITIVE_INFINITY));
   if (limits === undefined) return undefined;
-  if ((report.coverage.at(-1)?.ms ?? 0) > limits.time) return first((way) => way.findGap(LATE));
-  return datagramsOf(report) > limits.datagrams ? first((way) => way.findNeedless()) : undefined;
+  if ((report.coverage.at(-1)?.ms ?? 0) > limits.time) return first((spread) => spread.findGap(LATE_THRESHOLD_MS));
+  return packetsPerMessage(report) > limits.datagrams ? first((spread) => spread.findRedundantPacket()) : undefined;
 }
 
 /** Maximum number of packets to list in a diagnosis. */
-const MOST_SHOWN = 8;
+const MAX_LISTED_PACKETS = 8;
 
 /**
  * Analyzes how one message spread. An age is the time since publication in milliseconds, or Infinity if the message
  * never arrived.
  */
-class Way {
-  private readonly sent: readonly Sent[];
+class MessageSpread {
+  private readonly sent: readonly Transmission[];
 
   constructor(
     private readonly engine: Engine,
     private readonly message: RumorRecord,
-    sent: readonly Sent[],
+    sent: readonly Transmission[],
   ) {
     this.sent = sent.filter(({ rumor: { origin, id } }) => origin === message.origin && id === message.id);
   }
@@ -202,33 +215,36 @@ class Way {
   /**
    * Finds the earliest node with a neighbor that received the message at least `minDelay` milliseconds later, or never.
    */
-  findGap(least: number): WrongStep | undefined {
+  findGap(minDelay: number): Diagnosis | undefined {
     for (const from of [...this.engine.names.keys()].sort((a, b) => this.ageAt(a) - this.ageAt(b)))
       for (const to of this.engine.neighbors(from))
-        if (this.ageAt(to) - this.ageAt(from) >= least) return this.describeGap(from, to);
+        if (this.ageAt(to) - this.ageAt(from) >= minDelay) return this.describeGap(from, to);
     return undefined;
   }
 
-  private describeGap(from: number, to: number): WrongStep {
+  private describeGap(from: number, to: number): Diagnosis {
     const tries = this.sent.filter((each) => each.from === from && each.to === to);
     const arrived = tries.find(({ delay }) => delay !== DROP);
     const late = arrived && `did not forward it until ${this.age(arrived.at)} ms after publication`;
-    const did = late ?? (tries.length === 0 ? 'did not forward it' : 'did not retransmit it after it was lost');
-    const got = this.message.isStoredAt(to) ? `received ${this.title} too late` : `never received ${this.title}`;
-    return this.step(
+    const cause = late ?? (tries.length === 0 ? 'did not forward it' : 'did not retransmit it after it was lost');
+    const symptom = this.message.isStoredAt(to) ? `received ${this.title} too late` : `never received ${this.title}`;
+    return this.toDiagnosis(
       { from, to },
-      (neighbor, node) => `${node} ${got}. Its neighbor ${neighbor} had the message but ${did}.`,
+      (neighbor, node) => `${node} ${symptom}. Its neighbor ${neighbor} had the message but ${cause}.`,
     );
   }
 
   /**
    * Finds the first redundant packet, which is one sent to a node that received the message from a different neighbor.
    */
-  findNeedless(): WrongStep | undefined {
-    const needless = this.sent.find(({ from, to, delay }) => delay !== DROP && this.message.deliveredBy(to) !== from);
+  findRedundantPacket(): Diagnosis | undefined {
+    const redundant = this.sent.find(({ from, to, delay }) => delay !== DROP && this.message.deliveredBy(to) !== from);
     return (
-      needless &&
-      this.step(needless, (from, to) => `${from} sent ${this.title} to ${to}, which received it from another node.`)
+      redundant &&
+      this.toDiagnosis(
+        redundant,
+        (from, to) => `${from} sent ${this.title} to ${to}, which received it from another node.`,
+      )
     );
   }
 
@@ -236,11 +252,14 @@ class Way {
     return `message ${this.message.id} from ${this.message.origin}`;
   }
 
-  private step({ from, to }: Pick<Sent, 'from' | 'to'>, describe: (from?: string, to?: string) => string): WrongStep {
+  private toDiagnosis(
+    { from, to }: Pick<Transmission, 'from' | 'to'>,
+    describe: (from?: string, to?: string) => string,
+  ): Diagnosis {
     const { names } = this.engine;
     const near = this.sent
       .filter((each) => each.to === from || each.from === from || each.to === to)
-      .slice(0, MOST_SHOWN);
+      .slice(0, MAX_LISTED_PACKETS);
     const datagrams = near.map(
       (each) =>
         `${this.age(each.at)} ms: ${names[each.from]} → ${names[each.to]}${each.delay === DROP ? ', lost' : ''}`,

@@ -1,25 +1,28 @@
 // Runs untrusted strategy code in a sandbox. The code runs in a worker inside an iframe that has an opaque origin and a
 // Content Security Policy that blocks connections. A heartbeat from the worker detects infinite loops.
 
-import { EMULATOR_PROGRAM } from '../playground/emulator-api.js';
+import { EMULATOR_SOURCE } from '../playground/emulator-api.js';
 import type { Challenge } from './challenges.js';
-import type { Judgment, StrategyAnswer, StrategyMistake } from './judge.js';
+import type { EvaluationMessage, StrategyError, StrategyEvaluation } from './judge.js';
 
 /** Source code of the iframe's script, injected by scripts/build/page.mjs. */
 declare const STRATEGY_FRAME: string;
 
 /** Maximum time between heartbeats from the worker, in milliseconds. */
-const LONGEST_CALL = 3_000;
+const HEARTBEAT_TIMEOUT_MS = 3_000;
 
 /**
  * Evaluates a strategy's source code in a sandbox that cannot access the network, this page or its storage. The
  * strategy can forge the result, so callers must display the result only as text.
  */
-export async function playStrategy(source: string, challenge: Challenge): Promise<Judgment | StrategyMistake> {
+export async function evaluateInSandbox(
+  source: string,
+  challenge: Challenge,
+): Promise<StrategyEvaluation | StrategyError> {
   // The strategy comes first so that line numbers in errors match the editor.
   const program = new Blob([
     `function peersterStrategy(exports) {"use strict";${toScript(source)}\n}\n`,
-    EMULATOR_PROGRAM,
+    EMULATOR_SOURCE,
   ]);
   const frame = document.createElement('iframe');
   frame.hidden = true;
@@ -30,7 +33,7 @@ export async function playStrategy(source: string, challenge: Challenge): Promis
   document.body.append(frame);
   const stop = new AbortController();
   try {
-    return await awaitAnswer(port1, frame, stop);
+    return await awaitResult(port1, frame, stop);
   } finally {
     stop.abort();
     port1.close();
@@ -39,24 +42,26 @@ export async function playStrategy(source: string, challenge: Challenge): Promis
 }
 
 /** Waits for the worker's result, a syntax error reported by the iframe, or a heartbeat timeout. */
-function awaitAnswer(
+function awaitResult(
   port: MessagePort,
   frame: HTMLIFrameElement,
   { signal }: AbortController,
-): Promise<Judgment | StrategyMistake> {
+): Promise<StrategyEvaluation | StrategyError> {
   return new Promise((resolve) => {
     let timer: ReturnType<typeof setTimeout>;
-    const tooLong = (): void =>
-      resolve({ message: `timed out after ${LONGEST_CALL / 1_000} s waiting for a strategy callback to return` });
-    port.addEventListener('message', ({ data }: MessageEvent<StrategyAnswer>) => {
+    const onTimeout = (): void =>
+      resolve({
+        message: `timed out after ${HEARTBEAT_TIMEOUT_MS / 1_000} s waiting for a strategy callback to return`,
+      });
+    port.addEventListener('message', ({ data }: MessageEvent<EvaluationMessage>) => {
       clearTimeout(timer);
-      if (data === 'going on') timer = setTimeout(tooLong, LONGEST_CALL);
+      if (data === 'running') timer = setTimeout(onTimeout, HEARTBEAT_TIMEOUT_MS);
       else resolve(data);
     });
     port.start();
     addEventListener(
       'message',
-      ({ source, data }) => source === frame.contentWindow && resolve(data as StrategyMistake),
+      ({ source, data }) => source === frame.contentWindow && resolve(data as StrategyError),
       {
         signal,
       },

@@ -7,19 +7,19 @@ import { formatNumber, formatPercent } from '../../core/format.js';
 import type { NetworkReport } from '../../testbed/recording/network-report.js';
 import { formatValue } from '../../testbed/report/format.js';
 import { decodeReplay, encodeReplay } from '../network/replay.js';
-import { CHART_EDGE, CHART_SIZE, CoverageAxes, curvePath } from '../network/spread-panel.js';
+import { CHART_MARGIN, CHART_SIZE, CoverageAxes, curvePath } from '../network/spread-panel.js';
 import { createScale } from '../ui/chart.js';
 import { CommandForm, CopyButton, Details, Table } from '../ui/controls.js';
 import { useTitle } from '../ui/hooks.js';
-import { CHALLENGES, type Challenge, datagramsOf } from './challenges.js';
-import type { Judgment, StrategyAnswer } from './judge.js';
-import { playStrategy } from './play-strategy.js';
+import { CHALLENGES, type Challenge, packetsPerMessage } from './challenges.js';
+import type { EvaluationMessage, StrategyEvaluation } from './judge.js';
+import { evaluateInSandbox } from './play-strategy.js';
 
 /** URL fragment of the strategy editor. The form `#strategy=…` also encodes a challenge and a strategy. */
 export const STRATEGY_FRAGMENT = '#strategy';
 
 /** The initial strategy in the editor. It forwards each rumor to one neighbor and does not reach every node. */
-const FIRST_STRATEGY = `export default (node) => ({
+const DEFAULT_STRATEGY = `export default (node) => ({
   onRumor(rumor, from) {
     node.send(rumor, node.randomPeer(from));
   },
@@ -28,7 +28,7 @@ const FIRST_STRATEGY = `export default (node) => ({
 
 export function StrategyEditor({ fragment }: { readonly fragment: string }) {
   useTitle('Strategy editor');
-  const { isGiven, place, source, answer, field, play } = useStrategy(fragment);
+  const { isShared, challengeIndex, source, outcome, field, run } = useStrategy(fragment);
   return (
     <>
       <header>
@@ -37,21 +37,21 @@ export function StrategyEditor({ fragment }: { readonly fragment: string }) {
         </a>
       </header>
       <main class="strategy">
-        <div onInput={() => (answer.value = undefined)}>
+        <div onInput={() => (outcome.value = undefined)}>
           <h1>Strategy editor</h1>
           <p>
             The network has 25 nodes with four neighbors each. This strategy runs on every node and decides where to
             forward each message.{' '}
-            {isGiven
+            {isShared
               ? 'The code was loaded from a shared link. It runs only in this page, and only after you click Run.'
               : 'Edit the code, then click Run.'}
           </p>
-          <CommandForm class="fields" label="Run" onCommand={play}>
+          <CommandForm class="fields" label="Run" onCommand={run}>
             <label>
               Goal
               <select
-                value={CHALLENGES[place.value]?.title}
-                onChange={({ currentTarget }) => (place.value = currentTarget.selectedIndex)}
+                value={CHALLENGES[challengeIndex.value]?.title}
+                onChange={({ currentTarget }) => (challengeIndex.value = currentTarget.selectedIndex)}
               >
                 {CHALLENGES.map(({ title }) => (
                   <option key={title}>{title}</option>
@@ -62,15 +62,17 @@ export function StrategyEditor({ fragment }: { readonly fragment: string }) {
           </CommandForm>
           <Details title="API reference">
             <dl>
-              {Object.entries(WORDS).map(([word, meaning]) => [
-                <dt key={word}>{word}</dt>,
+              {Object.entries(API_REFERENCE).map(([signature, meaning]) => [
+                <dt key={signature}>{signature}</dt>,
                 <dd key={meaning}>{meaning}</dd>,
               ])}
             </dl>
           </Details>
         </div>
         <section aria-live="polite">
-          {answer.value && <AnswerView answer={answer.value} next={<NextGoal place={place} play={play} />} />}
+          {outcome.value && (
+            <ResultView outcome={outcome.value} next={<NextGoal challengeIndex={challengeIndex} run={run} />} />
+          )}
         </section>
       </main>
     </>
@@ -81,31 +83,31 @@ export function StrategyEditor({ fragment }: { readonly fragment: string }) {
  * Manages the editor's state and runs the strategy. Loads the code from the URL fragment if the fragment contains any.
  */
 function useStrategy(fragment: string) {
-  const isGiven = fragment.includes('=');
-  const place = useSignal(0);
-  const source = useSignal(FIRST_STRATEGY);
-  const answer = useSignal<StrategyAnswer | undefined>(undefined);
+  const isShared = fragment.includes('=');
+  const challengeIndex = useSignal(0);
+  const source = useSignal(DEFAULT_STRATEGY);
+  const outcome = useSignal<EvaluationMessage | undefined>(undefined);
   const field = useRef<HTMLTextAreaElement>(null);
   useEffect(() => {
     const show = (bytes: Uint8Array): void => {
       const text = new TextDecoder().decode(bytes);
-      [place.value, source.value] = [Math.min(Number(text[0]) || 0, CHALLENGES.length - 1), text.slice(1)];
+      [challengeIndex.value, source.value] = [Math.min(Number(text[0]) || 0, CHALLENGES.length - 1), text.slice(1)];
     };
-    if (isGiven) decodeReplay(fragment).then(show, ({ message }: Error) => (answer.value = { message }));
+    if (isShared) decodeReplay(fragment).then(show, ({ message }: Error) => (outcome.value = { message }));
   }, [fragment]);
-  const play = async (goal = place.value): Promise<void> => {
+  const run = async (goal = challengeIndex.value): Promise<void> => {
     const { value: text } = source;
-    place.value = goal;
-    answer.value = 'going on';
-    const result = await playStrategy(text, CHALLENGES[goal] as Challenge);
+    challengeIndex.value = goal;
+    outcome.value = 'running';
+    const result = await evaluateInSandbox(text, CHALLENGES[goal] as Challenge);
     const link = await encodeReplay(new TextEncoder().encode(`${goal}${text}`), `${STRATEGY_FRAGMENT}=`);
     // Discard the result if the code or the goal changed during the run.
-    if (source.value !== text || place.value !== goal) return;
+    if (source.value !== text || challengeIndex.value !== goal) return;
     history.replaceState(null, '', link);
-    answer.value = result;
+    outcome.value = result;
     if ('message' in result && result.line !== undefined) selectLine(field.current, result.line);
   };
-  return { isGiven, place, source, answer, field, play };
+  return { isShared, challengeIndex, source, outcome, field, run };
 }
 
 /** Focuses the editor and selects a line. Line numbers start at 1. */
@@ -143,17 +145,20 @@ function CodeField({ source: text, field }: Pick<ReturnType<typeof useStrategy>,
   );
 }
 
-function NextGoal({ place: { value: place }, play }: Pick<ReturnType<typeof useStrategy>, 'place' | 'play'>) {
-  const next = CHALLENGES[place + 1];
+function NextGoal({
+  challengeIndex: { value: challengeIndex },
+  run,
+}: Pick<ReturnType<typeof useStrategy>, 'challengeIndex' | 'run'>) {
+  const next = CHALLENGES[challengeIndex + 1];
   return next === undefined ? null : (
-    <button type="button" onClick={() => void play(place + 1)}>
+    <button type="button" onClick={() => void run(challengeIndex + 1)}>
       Try the next goal: {next.title}
     </button>
   );
 }
 
 /** The entries of the API reference: the subset of docs/strategies.md that the challenges require. */
-const WORDS = {
+const API_REFERENCE = {
   'onRumor(rumor, from)': 'Called for each new rumor. The from argument is undefined if this node published the rumor.',
   'onDuplicate(rumor, from)': 'Called when a neighbor sends a rumor that this node already has.',
   'onMessage(bytes, from)': 'Called when a neighbor sends data with node.sendMessage.',
@@ -165,39 +170,41 @@ const WORDS = {
 };
 
 /** Displays an error, or the strategy's results compared with the built-in strategies and the lower bounds. */
-function AnswerView({ answer, next }: { readonly answer: StrategyAnswer; readonly next: ComponentChildren }) {
-  if (answer === 'going on') return <p>Running…</p>;
-  if ('message' in answer)
+function ResultView({ outcome, next }: { readonly outcome: EvaluationMessage; readonly next: ComponentChildren }) {
+  if (outcome === 'running') return <p>Running…</p>;
+  if ('message' in outcome)
     return (
       <>
         <h2 class="failure">
-          {answer.line === undefined ? 'The strategy failed to run' : `Error on line ${answer.line}`}
+          {outcome.line === undefined ? 'The strategy failed to run' : `Error on line ${outcome.line}`}
         </h2>
-        <p>{answer.message}</p>
-        {/SyntaxError/.test(answer.message) && (
+        <p>{outcome.message}</p>
+        {/SyntaxError/.test(outcome.message) && (
           <p>The editor accepts only plain JavaScript. Remove any imports and type annotations.</p>
         )}
       </>
     );
-  const { reports, wrong } = answer;
+  const { reports, diagnosis } = outcome;
   return (
     <>
-      <h2 class={wrong === undefined ? 'done' : ''}>{wrong === undefined ? '✓ Goal reached' : 'Goal not reached'}</h2>
-      <Curves reports={reports} />
-      <FigureTable reports={reports} />
+      <h2 class={diagnosis === undefined ? 'done' : ''}>
+        {diagnosis === undefined ? '✓ Goal reached' : 'Goal not reached'}
+      </h2>
+      <CoverageCurves reports={reports} />
+      <ResultTable reports={reports} />
       <p class="quiet">
         The built-in tree and mongering strategies are shown for comparison. The dashed line marks the lower bound on
         delivery time.
       </p>
-      {wrong === undefined && next}
-      {wrong !== undefined && (
+      {diagnosis === undefined && next}
+      {diagnosis !== undefined && (
         <>
           <h3>First problem</h3>
           <p>
-            {wrong.text} {wrong.datagrams.length > 0 && 'These packets carried the message near the two nodes:'}
+            {diagnosis.text} {diagnosis.datagrams.length > 0 && 'These packets carried the message near the two nodes:'}
           </p>
           <ol>
-            {wrong.datagrams.map((datagram) => (
+            {diagnosis.datagrams.map((datagram) => (
               <li key={datagram}>{datagram}</li>
             ))}
           </ol>
@@ -211,21 +218,25 @@ function AnswerView({ answer, next }: { readonly answer: StrategyAnswer; readonl
   );
 }
 
-function FigureTable({ reports }: Pick<Judgment, 'reports'>) {
-  const rows = reports.map((report, place) => {
+function ResultTable({ reports }: Pick<StrategyEvaluation, 'reports'>) {
+  const rows = reports.map((report, index) => {
     const arrived =
       report.residue > 0
         ? `never (${formatPercent(1 - report.residue)} delivered)`
         : formatValue(report.coverage.at(-1)?.ms ?? 0, ' ms');
-    return [['yours', 'tree', 'mongering'][place], arrived, formatNumber(datagramsOf(report))];
+    return [['yours', 'tree', 'mongering'][index], arrived, formatNumber(packetsPerMessage(report))];
   });
   const [{ lowerBounds, rumors }] = reports;
-  const least = ['lower bound', formatValue(lowerBounds.ms, ' ms'), formatNumber(lowerBounds.payloads / rumors)];
+  const lowerBoundRow = [
+    'lower bound',
+    formatValue(lowerBounds.ms, ' ms'),
+    formatNumber(lowerBounds.payloads / rumors),
+  ];
   return (
     <Table columns={['Strategy', 'Time to reach all nodes', 'Packets per message']}>
-      {[...rows, least].map(([name, ...figures], place) => (
+      {[...rows, lowerBoundRow].map(([name, ...figures], index) => (
         <tr key={name}>
-          <th scope="row" class={`strategy-${place}`}>
+          <th scope="row" class={`strategy-${index}`}>
             {name}
           </th>
           {figures.map((figure, column) => (
@@ -238,10 +249,10 @@ function FigureTable({ reports }: Pick<Judgment, 'reports'>) {
 }
 
 /** Plots delivery coverage over time for each strategy. */
-function Curves({ reports }: Pick<Judgment, 'reports'>) {
+function CoverageCurves({ reports }: Pick<StrategyEvaluation, 'reports'>) {
   const end = Math.max(...reports.map(({ curve }) => curve.step * curve.fractions.length));
-  const x = createScale(end, CHART_EDGE.left, CHART_SIZE.width - CHART_EDGE.right);
-  const y = createScale(1, CHART_SIZE.height - CHART_EDGE.bottom, CHART_EDGE.top);
+  const x = createScale(end, CHART_MARGIN.left, CHART_SIZE.width - CHART_MARGIN.right);
+  const y = createScale(1, CHART_SIZE.height - CHART_MARGIN.bottom, CHART_MARGIN.top);
   const pathOf = ({ step, fractions }: NetworkReport['curve']): string =>
     curvePath({ times: fractions.map((_, at) => (at + 1) * step), mean: fractions }, x, y, end);
   return (
@@ -253,8 +264,8 @@ function Curves({ reports }: Pick<Judgment, 'reports'>) {
     >
       <CoverageAxes x={x} y={y} />
       <path class="bound" d={`M${x(reports[0].lowerBounds.ms)},${y(0)}V${y(1)}`} />
-      {reports.map(({ curve }, place) => (
-        <path key={place} class={`curve strategy-${place}`} d={pathOf(curve)} />
+      {reports.map(({ curve }, index) => (
+        <path key={index} class={`curve strategy-${index}`} d={pathOf(curve)} />
       ))}
     </svg>
   );

@@ -7,10 +7,10 @@ import { type ReadonlySignal, type Signal, signal } from '@preact/signals';
  * Maximum number of long-lived streams across all tabs. Browsers allow six connections per server, and other calls need
  * the rest.
  */
-const MOST_STREAMS = 3;
+const MAX_STREAMS = 3;
 
 /** Releases a stream slot. */
-export type Release = () => void;
+export type ReleaseSlot = () => void;
 
 /**
  * Reserves one of the slots for long-lived streams that all tabs share. The slot is freed when it is released or the
@@ -18,8 +18,8 @@ export type Release = () => void;
  *
  * @returns A function that releases the slot, or undefined if all slots are in use.
  */
-export async function takeStreamSlot(): Promise<Release | undefined> {
-  for (let slot = 0; slot < MOST_STREAMS; slot++) {
+export async function acquireStreamSlot(): Promise<ReleaseSlot | undefined> {
+  for (let slot = 0; slot < MAX_STREAMS; slot++) {
     const release = await tryLock(`peerster.stream.${slot}`);
     if (release !== undefined) return release;
   }
@@ -30,7 +30,7 @@ export async function takeStreamSlot(): Promise<Release | undefined> {
  * Tries to acquire a Web Lock without waiting. Always succeeds if the Web Locks API is unavailable, for example on
  * insecure origins.
  */
-function tryLock(name: string): Promise<Release | undefined> {
+function tryLock(name: string): Promise<ReleaseSlot | undefined> {
   return new Promise((resolve) => {
     const hold = (lock: Lock | null): Promise<void> | undefined => {
       if (lock !== null) return new Promise((release) => resolve(release));
@@ -48,10 +48,10 @@ function tryLock(name: string): Promise<Release | undefined> {
  *
  * @param read Validates the stored value, which is undefined if nothing is stored, and returns the initial value.
  */
-export function storedSignal<T>(key: string, read: (kept: unknown) => T): Signal<T> {
-  const stored = signal(read(readStored(key)));
-  stored.subscribe((value) => writeStored(key, value));
-  return stored;
+export function storedSignal<T>(key: string, read: (stored: unknown) => T): Signal<T> {
+  const persisted = signal(read(readStored(key)));
+  persisted.subscribe((value) => writeStored(key, value));
+  return persisted;
 }
 
 /**
@@ -76,25 +76,25 @@ export function writeStored(key: string, value: unknown): void {
 }
 
 /** Minimum interval between change notifications, in milliseconds. Twenty updates per second appear continuous. */
-const INTERVAL = 50;
+const THROTTLE_INTERVAL_MS = 50;
 
 /** A throttled change notification that limits how often subscribed components re-render. */
 export class ChangeSignal {
   private readonly counter = signal(0);
-  private isDue = false;
+  private isScheduled = false;
 
   /** A counter that is incremented after changes, at most once per throttle interval. */
   get version(): ReadonlySignal<number> {
     return this.counter;
   }
 
-  touch(): void {
-    if (this.isDue) return;
-    this.isDue = true;
+  notify(): void {
+    if (this.isScheduled) return;
+    this.isScheduled = true;
     setTimeout(() => {
-      this.isDue = false;
+      this.isScheduled = false;
       this.counter.value++;
-    }, INTERVAL);
+    }, THROTTLE_INTERVAL_MS);
   }
 }
 

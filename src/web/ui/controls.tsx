@@ -5,7 +5,7 @@ import { type ReadonlySignal, type Signal, useSignal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
 import { type ConnectionState, describeError } from '../api/api.js';
-import { ALL_NETWORKS } from '../route.js';
+import { NETWORK_LIST_FRAGMENT } from '../route.js';
 
 /** The state of an asynchronous user action. */
 interface Command {
@@ -13,7 +13,7 @@ interface Command {
   /** Error message from the last run, or an empty string if that run did not fail. */
   readonly error: ReadonlySignal<string>;
   /** Runs an action unless another is in progress. Resolves to true if the action ran and succeeded. */
-  run(act: () => Promise<unknown>): Promise<boolean>;
+  run(action: () => Promise<unknown>): Promise<boolean>;
 }
 
 /** Returns a `Command` with which a component can run actions and display their errors inline. */
@@ -23,12 +23,12 @@ export function useCommand(): Command {
   command.current ??= {
     isRunning,
     error,
-    run: async (act) => {
+    run: async (action) => {
       if (isRunning.value) return false;
       isRunning.value = true;
       error.value = '';
       try {
-        await act();
+        await action();
         return true;
       } catch (failure) {
         error.value = describeError(failure);
@@ -42,7 +42,7 @@ export function useCommand(): Command {
 }
 
 /** Displays a command's error, if any, as an alert for screen readers. */
-export function Failure({ of: { error } }: { readonly of: Pick<Command, 'error'> }) {
+export function CommandError({ of: { error } }: { readonly of: Pick<Command, 'error'> }) {
   return error.value === '' ? null : (
     <p class="failure" role="alert">
       {error.value}
@@ -80,11 +80,11 @@ export function CommandButton({
         title={title}
         disabled={disabled}
         aria-disabled={command.isRunning.value}
-        onClick={isRepeatable ? press : singlePress(press)}
+        onClick={isRepeatable ? press : ignoreDoubleClick(press)}
       >
         {children}
       </button>
-      <Failure of={command} />
+      <CommandError of={command} />
     </>
   );
 }
@@ -101,59 +101,62 @@ interface CommandFormProps {
 }
 
 /** Form that runs an asynchronous command on submit and displays any error inline. */
-export function CommandForm({ class: look, label, disabled = false, onCommand, children }: CommandFormProps) {
+export function CommandForm({ class: className, label, disabled = false, onCommand, children }: CommandFormProps) {
   const command = useCommand();
   return (
     <form
-      class={look}
+      class={className}
       onSubmit={(event) => {
         event.preventDefault();
         void command.run(onCommand);
       }}
     >
       {children}
-      <button disabled={disabled || command.isRunning.value} onClick={singlePress(() => {})}>
+      <button disabled={disabled || command.isRunning.value} onClick={ignoreDoubleClick(() => {})}>
         {label}
       </button>
-      <Failure of={command} />
+      <CommandError of={command} />
     </form>
   );
 }
 
-interface QuestionProps {
+interface ConfirmButtonProps {
   /** The confirmation prompt. */
   readonly question: string;
   /** Label of the button that confirms the action. */
-  readonly answer: string;
+  readonly confirmLabel: string;
   readonly onCommand: () => Promise<unknown>;
   /** Label of the button that opens the prompt. */
   readonly children: ComponentChildren;
 }
 
 /** Button that asks for confirmation before running an irreversible command. */
-export function Question({ question, answer, onCommand, children }: QuestionProps) {
-  const isAsked = useSignal(false);
-  const place = useRef<HTMLSpanElement>(null);
-  const wasAsked = useRef(false);
+export function ConfirmButton({ question, confirmLabel, onCommand, children }: ConfirmButtonProps) {
+  const isConfirming = useSignal(false);
+  const container = useRef<HTMLSpanElement>(null);
+  const wasConfirming = useRef(false);
   // The clicked button has been replaced, so move the focus to the last new button. In the prompt, that is Cancel,
   // which is harmless if the user is still holding Enter.
   useEffect(() => {
-    if (isAsked.value !== wasAsked.current) place.current?.querySelector<HTMLElement>('button:last-of-type')?.focus();
-    wasAsked.current = isAsked.value;
-  }, [isAsked.value]);
-  if (!isAsked.value)
+    if (isConfirming.value !== wasConfirming.current)
+      container.current?.querySelector<HTMLElement>('button:last-of-type')?.focus();
+    wasConfirming.current = isConfirming.value;
+  }, [isConfirming.value]);
+  if (!isConfirming.value)
     return (
-      <span ref={place}>
-        <button type="button" onClick={() => (isAsked.value = true)}>
+      <span ref={container}>
+        <button type="button" onClick={() => (isConfirming.value = true)}>
           {children}
         </button>
       </span>
     );
   return (
-    <span ref={place} class="question" role="alertdialog" aria-label={question}>
+    <span ref={container} class="question" role="alertdialog" aria-label={question}>
       {question}{' '}
-      <CommandButton onCommand={() => onCommand().then(() => (isAsked.value = false))}>{answer}</CommandButton>{' '}
-      <button type="button" onClick={singlePress(() => (isAsked.value = false))}>
+      <CommandButton onCommand={() => onCommand().then(() => (isConfirming.value = false))}>
+        {confirmLabel}
+      </CommandButton>{' '}
+      <button type="button" onClick={ignoreDoubleClick(() => (isConfirming.value = false))}>
         Cancel
       </button>
     </span>
@@ -164,7 +167,7 @@ export function Question({ question, answer, onCommand, children }: QuestionProp
  * Wraps a click handler to ignore the second click of a double-click. By the second click, a different button may be
  * under the pointer, such as one that undoes or confirms the action.
  */
-function singlePress(onPress: () => void): (event: MouseEvent) => void {
+function ignoreDoubleClick(onPress: () => void): (event: MouseEvent) => void {
   return (event) => {
     if (event.detail > 1)
       event.preventDefault(); // Prevent a second form submission.
@@ -173,7 +176,7 @@ function singlePress(onPress: () => void): (event: MouseEvent) => void {
 }
 
 /** Time for which the button displays "Copied", in milliseconds. */
-const THANKS = 1_500;
+const COPIED_FEEDBACK_MS = 1_500;
 
 /**
  * Button that copies `text` to the clipboard. `what` describes the text for screen readers, for example "the address".
@@ -182,7 +185,7 @@ export function CopyButton({ text, what }: { readonly text: string; readonly wha
   const isCopied = useSignal(false);
   useEffect(() => {
     if (!isCopied.value) return undefined;
-    const timer = setTimeout(() => (isCopied.value = false), THANKS);
+    const timer = setTimeout(() => (isCopied.value = false), COPIED_FEEDBACK_MS);
     return () => clearTimeout(timer);
   }, [isCopied, isCopied.value]);
   return (
@@ -271,7 +274,7 @@ export function SearchField({ label, text }: SearchFieldProps) {
 }
 
 /** Reports whether a list entry contains the filter text, ignoring case. */
-export function isFound(entry: string, text: string): boolean {
+export function matchesFilter(entry: string, text: string): boolean {
   return entry.toLowerCase().includes(text.trim().toLowerCase());
 }
 
@@ -352,7 +355,7 @@ export function MoreButton({ length, total, step }: MoreButtonProps) {
 }
 
 /** SVG path data for the icons, on a 16 by 16 grid. */
-const SHAPES = {
+const ICON_PATHS = {
   play: 'M4 2l9 6-9 6z',
   pause: 'M4 2h3v12H4zM9 2h3v12H9z',
   back: 'M3 2h2v12H3zM13 2L6 8l7 6z',
@@ -360,10 +363,10 @@ const SHAPES = {
 } as const;
 
 /** Decorative icon for a button. The button needs its own accessible label. */
-export function Icon({ shape }: { readonly shape: keyof typeof SHAPES }) {
+export function Icon({ shape }: { readonly shape: keyof typeof ICON_PATHS }) {
   return (
     <svg class="icon" viewBox="0 0 16 16" width="14" height="14" fill="currentColor" aria-hidden="true">
-      <path d={SHAPES[shape]} />
+      <path d={ICON_PATHS[shape]} />
     </svg>
   );
 }
@@ -380,12 +383,12 @@ export function ConnectionBanner({ of: { state }, hasNetworks = true }: Connecti
   if (now.kind === 'live') return null;
   return (
     <p class="banner" role="status">
-      {describeState(now)} {now.kind === 'ended' && hasNetworks && <a href={ALL_NETWORKS}>All networks</a>}
+      {describeState(now)} {now.kind === 'ended' && hasNetworks && <a href={NETWORK_LIST_FRAGMENT}>All networks</a>}
     </p>
   );
 }
 
 function describeState(state: ConnectionState): string {
-  if (state.kind === 'lost') return `Connection lost: ${state.why}. Reconnecting; no updates will be lost.`;
-  return state.kind === 'ended' ? `Disconnected: ${state.why}.` : 'Connecting…';
+  if (state.kind === 'lost') return `Connection lost: ${state.reason}. Reconnecting; no updates will be lost.`;
+  return state.kind === 'ended' ? `Disconnected: ${state.reason}.` : 'Connecting…';
 }

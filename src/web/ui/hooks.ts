@@ -2,14 +2,14 @@
 
 import { effect, type ReadonlySignal, useSignal } from '@preact/signals';
 import { useCallback, useEffect, useLayoutEffect, useRef } from 'preact/hooks';
-import { describeError, isLost } from '../api/api.js';
-import { isPageSeen } from '../route.js';
-import { readableText } from './text.js';
+import { describeError, isConnectionError } from '../api/api.js';
+import { isPageVisible } from '../route.js';
+import { escapeInvisible } from './text.js';
 
 /** The latest result of a periodically repeated request. */
 interface Poll<T> {
   /** The latest response, or undefined until the first response arrives. */
-  readonly answer: ReadonlySignal<T | undefined>;
+  readonly response: ReadonlySignal<T | undefined>;
   /**
    * Error message if the latest request failed, or an empty string. Connection errors are omitted because the
    * connection banner reports them.
@@ -25,33 +25,33 @@ interface Poll<T> {
  * @param period Delay between a response and the next request, in milliseconds.
  * @param subject Identifies what is being polled. Polling restarts when this value changes.
  */
-export function usePoll<T>(ask: (signal: AbortSignal) => Promise<T>, period: number, subject: unknown): Poll<T> {
-  const [answer, error] = [useSignal<T | undefined>(undefined), useSignal('')];
-  const latestAsk = useRef(ask);
-  latestAsk.current = ask;
+export function usePoll<T>(request: (signal: AbortSignal) => Promise<T>, period: number, subject: unknown): Poll<T> {
+  const [response, error] = [useSignal<T | undefined>(undefined), useSignal('')];
+  const latestRequest = useRef(request);
+  latestRequest.current = request;
   const refresh = useRef(() => {});
   useEffect(() => {
     const stop = new AbortController();
-    const question = async (): Promise<void> => {
+    const poll = async (): Promise<void> => {
       try {
-        const value = await latestAsk.current(stop.signal);
+        const value = await latestRequest.current(stop.signal);
         if (stop.signal.aborted) return;
-        answer.value = value;
+        response.value = value;
         error.value = '';
       } catch (failure) {
-        if (!stop.signal.aborted) error.value = isLost(failure) ? '' : describeError(failure);
+        if (!stop.signal.aborted) error.value = isConnectionError(failure) ? '' : describeError(failure);
       }
     };
-    refresh.current = () => void question();
-    void repeat(question, period, stop.signal);
+    refresh.current = () => void poll();
+    void repeat(poll, period, stop.signal);
     return () => stop.abort();
-  }, [subject, period, answer, error]);
-  return { answer, error, refresh: () => refresh.current() };
+  }, [subject, period, response, error]);
+  return { response, error, refresh: () => refresh.current() };
 }
 
-async function repeat(act: () => Promise<void>, period: number, stop: AbortSignal): Promise<void> {
+async function repeat(action: () => Promise<void>, period: number, stop: AbortSignal): Promise<void> {
   while (!stop.aborted) {
-    if (isPageSeen.value) await act();
+    if (isPageVisible.value) await action();
     await new Promise((resolve) => void setTimeout(resolve, period));
   }
 }
@@ -80,7 +80,7 @@ export function useSampled<T>(source: ReadonlySignal<T>, period: number): T {
 }
 
 /** Calls `onFrame` on every animation frame with the time since the previous frame, in milliseconds. */
-export function useFrames(onFrame: (elapsed: number) => void): void {
+export function useAnimationFrame(onFrame: (elapsed: number) => void): void {
   useEffect(() => {
     let last = performance.now();
     const next = (now: number): void => {
@@ -93,21 +93,21 @@ export function useFrames(onFrame: (elapsed: number) => void): void {
   }, [onFrame]);
 }
 
-const PROGRAM = 'Peerster';
+const APP_NAME = 'Peerster';
 
 /** Sets the document title while the component is mounted. */
 export function useTitle(...parts: readonly string[]): void {
-  const title = readableText([...parts.filter(Boolean), PROGRAM].join(' · '));
+  const title = escapeInvisible([...parts.filter(Boolean), APP_NAME].join(' · '));
   useEffect(() => {
     document.title = title;
-    return () => void (document.title = PROGRAM);
+    return () => void (document.title = APP_NAME);
   }, [title]);
 }
 
 /** Maximum distance from the bottom at which a list counts as scrolled to the end, in pixels. */
-const TOLERANCE = 24;
+const SCROLL_END_TOLERANCE_PX = 24;
 
-interface ScrollPlace<T extends HTMLElement> {
+interface ScrollAnchor<T extends HTMLElement> {
   readonly ref: { current: T | null };
   readonly onScroll: () => void;
   readonly toEnd: () => void;
@@ -119,31 +119,31 @@ interface ScrollPlace<T extends HTMLElement> {
  *
  * @param onEnd Called after scrolling, with true if the list is at the end.
  */
-export function useScrollPlace<T extends HTMLElement>(onEnd: (isAtEnd: boolean) => void): ScrollPlace<T> {
+export function useScrollAnchor<T extends HTMLElement>(onEnd: (isAtEnd: boolean) => void): ScrollAnchor<T> {
   const ref = useRef<T>(null);
-  const place = useRef<{ readonly isAtEnd: boolean; readonly element?: HTMLElement; readonly top?: number }>({
+  const anchor = useRef<{ readonly isAtEnd: boolean; readonly element?: HTMLElement; readonly top?: number }>({
     isAtEnd: true,
   });
   const onScroll = useCallback(() => {
     const list = ref.current;
     if (list === null) return;
-    const isAtEnd = list.scrollHeight - list.scrollTop - list.clientHeight < TOLERANCE;
-    const element = isAtEnd ? undefined : firstSeen(list);
-    place.current = element === undefined ? { isAtEnd } : { isAtEnd, element, top: element.offsetTop };
+    const isAtEnd = list.scrollHeight - list.scrollTop - list.clientHeight < SCROLL_END_TOLERANCE_PX;
+    const element = isAtEnd ? undefined : firstVisibleItem(list);
+    anchor.current = element === undefined ? { isAtEnd } : { isAtEnd, element, top: element.offsetTop };
     onEnd(isAtEnd);
   }, [onEnd]);
   useLayoutEffect(() => {
     const list = ref.current;
-    const { isAtEnd, element, top = 0 } = place.current;
+    const { isAtEnd, element, top = 0 } = anchor.current;
     if (list === null) return;
     if (isAtEnd) list.scrollTop = list.scrollHeight;
     else if (element?.isConnected === true && element.offsetTop !== top) {
       list.scrollTop += element.offsetTop - top;
-      place.current = { isAtEnd, element, top: element.offsetTop };
+      anchor.current = { isAtEnd, element, top: element.offsetTop };
     }
   });
   const toEnd = useCallback(() => {
-    place.current = { isAtEnd: true };
+    anchor.current = { isAtEnd: true };
     if (ref.current !== null) ref.current.scrollTop = ref.current.scrollHeight;
     onEnd(true);
   }, [onEnd]);
@@ -151,7 +151,7 @@ export function useScrollPlace<T extends HTMLElement>(onEnd: (isAtEnd: boolean) 
 }
 
 /** Returns the first list item that is at least partially visible. */
-function firstSeen(list: HTMLElement): HTMLElement | undefined {
+function firstVisibleItem(list: HTMLElement): HTMLElement | undefined {
   return [...list.querySelectorAll<HTMLElement>('li')].find(
     ({ offsetTop, offsetHeight }) => offsetTop + offsetHeight > list.scrollTop,
   );
@@ -178,8 +178,8 @@ export function useFileDrop<T extends HTMLElement>(
   latest.current = onDrop;
   useEffect(() => {
     const listening = new AbortController();
-    const listen = (kind: 'dragover' | 'dragleave' | 'drop', act: (event: DragEvent) => void): void =>
-      ref.current?.addEventListener(kind, act, { signal: listening.signal });
+    const listen = (kind: 'dragover' | 'dragleave' | 'drop', action: (event: DragEvent) => void): void =>
+      ref.current?.addEventListener(kind, action, { signal: listening.signal });
     listen('dragover', (event) => {
       event.preventDefault(); // Preventing the default action marks the element as a valid drop target.
       isOver.value = true;
@@ -202,8 +202,8 @@ export function useFileDrop<T extends HTMLElement>(
  * Reports whether the focused element handles a key itself. Text fields handle all keys, and buttons handle the space
  * bar.
  */
-export function isKeyTaken({ target, key }: KeyboardEvent): boolean {
+export function isKeyHandledByTarget({ target, key }: KeyboardEvent): boolean {
   if (!(target instanceof Element)) return false;
-  const writes = 'textarea, select, dialog *, input:not([type=range], [type=checkbox], [type=radio])';
-  return target.matches(writes) || (key === ' ' && target.matches('button, summary, a, input:not([type=range])'));
+  const textInputs = 'textarea, select, dialog *, input:not([type=range], [type=checkbox], [type=radio])';
+  return target.matches(textInputs) || (key === ' ' && target.matches('button, summary, a, input:not([type=range])'));
 }

@@ -12,8 +12,8 @@ export function formatTime(ms: number): string {
 }
 
 /** Timestamp at which virtual time starts. Timestamps before `VIRTUAL_TIME_END_MS` are assumed to be virtual. */
-const VIRTUAL_BEGINNING = Date.UTC(2000, 0, 1);
-const VIRTUAL_END = Date.UTC(2015, 0, 1);
+const VIRTUAL_TIME_START_MS = Date.UTC(2000, 0, 1);
+const VIRTUAL_TIME_END_MS = Date.UTC(2015, 0, 1);
 
 const TIME_UNITS = [
   { name: 'day', ms: 86_400_000 },
@@ -26,7 +26,7 @@ const TIME_UNITS = [
  * Formats a timestamp as a time of day, adding the date if it is not today. Virtual timestamps are formatted as network
  * time.
  */
-export function formatMoment(time: Timestamp, now = new Date()): string {
+export function formatTimestamp(time: Timestamp, now = new Date()): string {
   const date = timestampDate(time);
   if (isVirtual(date)) return formatVirtual(date);
   return date.toDateString() === now.toDateString() ? date.toLocaleTimeString() : date.toLocaleString();
@@ -47,36 +47,36 @@ export function formatAge(time: Timestamp, now = Date.now()): string {
 }
 
 function isVirtual(date: Date): boolean {
-  return date.getTime() < VIRTUAL_END;
+  return date.getTime() < VIRTUAL_TIME_END_MS;
 }
 
 function formatVirtual(date: Date): string {
-  return formatTime(date.getTime() - VIRTUAL_BEGINNING);
+  return formatTime(date.getTime() - VIRTUAL_TIME_START_MS);
 }
 
 /** Truncates a string to `maxLength` code points and appends an ellipsis if anything was removed. */
-export function shorten(text: string, most: number): string {
-  const characters = Array.from(text.slice(0, 2 * most + 2)); // A code point occupies at most two UTF-16 code units.
-  return characters.length > most ? `${characters.slice(0, most).join('')}…` : text;
+export function truncate(text: string, maxLength: number): string {
+  const characters = Array.from(text.slice(0, 2 * maxLength + 2)); // A code point occupies at most two UTF-16 code units.
+  return characters.length > maxLength ? `${characters.slice(0, maxLength).join('')}…` : text;
 }
 
 /**
  * Matches invisible characters that can disguise text: control characters other than line breaks and tabs,
  * bidirectional overrides, and zero-width characters. Joiners and marks that scripts and emoji need are excluded.
  */
-const HIDDEN =
+const INVISIBLE_CHARACTERS =
   /[\0-\x08\v\f\x0e-\x1f\x7f-\x9f\xad\u115f\u1160\u180e\u200b\u2028-\u202e\u2060-\u206f\u3164\ufeff\uffa0\ufff9-\ufffb]/g;
 
 /** Replaces invisible characters in untrusted text with escape sequences such as `\u202e`. */
-export function readableText(text: string): string {
-  return text.replace(HIDDEN, escapeCharacter);
+export function escapeInvisible(text: string): string {
+  return text.replace(INVISIBLE_CHARACTERS, escapeCharacter);
 }
 
 /** HTML attributes whose values are displayed or read aloud to the user. */
-const READ = ['title', 'placeholder', 'aria-label', 'aria-valuetext'] as const;
+const VISIBLE_ATTRIBUTES = ['title', 'placeholder', 'aria-label', 'aria-valuetext'] as const;
 
 /** A Preact virtual node. Text nodes have a null type and store their text in `props`. */
-type Piece = VNode<Record<string, unknown>> | { readonly type: null; props: unknown };
+type RawVNode = VNode<Record<string, unknown>> | { readonly type: null; props: unknown };
 
 /**
  * Installs a Preact hook that escapes invisible characters in all rendered text. Call this before the first render.
@@ -85,20 +85,20 @@ type Piece = VNode<Record<string, unknown>> | { readonly type: null; props: unkn
  * escape them. The contents of `bdi` elements are names, in which look-alike letters are also escaped. The values of
  * input fields are not changed.
  */
-export function makeTextsReadable(): void {
+export function installTextEscaping(): void {
   const before = options.vnode?.bind(options);
   options.vnode = (vnode) => {
     before?.(vnode);
-    const piece = vnode as Piece;
-    if (piece.type === null) piece.props = toReadable(piece.props);
-    else if (typeof piece.type === 'string') {
-      for (const name of READ) if (name in piece.props) piece.props[name] = toReadable(piece.props[name]);
-      const { children } = piece.props;
-      if (piece.type === 'bdi' && typeof children === 'string') piece.props['children'] = escapeName(children);
+    const raw = vnode as RawVNode;
+    if (raw.type === null) raw.props = escapeIfString(raw.props);
+    else if (typeof raw.type === 'string') {
+      for (const name of VISIBLE_ATTRIBUTES) if (name in raw.props) raw.props[name] = escapeIfString(raw.props[name]);
+      const { children } = raw.props;
+      if (raw.type === 'bdi' && typeof children === 'string') raw.props['children'] = escapeName(children);
     }
   };
 }
 
-function toReadable(value: unknown): unknown {
-  return typeof value === 'string' ? readableText(value) : value;
+function escapeIfString(value: unknown): unknown {
+  return typeof value === 'string' ? escapeInvisible(value) : value;
 }

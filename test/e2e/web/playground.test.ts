@@ -41,7 +41,7 @@ test('the playground opens from a file with a network in which messages spread; 
     );
     const shared = (await peerster.node(at).listFiles({})).files[0];
     const link = Object.assign(document.createElement('a'), {
-      href: files?.linkTo(shared?.metahash ?? '', 'poem.txt', at),
+      href: files?.downloadUrl(shared?.metahash ?? '', 'poem.txt', at),
       textContent: 'the poem',
     });
     document.body.prepend(link);

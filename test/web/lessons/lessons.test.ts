@@ -6,16 +6,22 @@ import { signal } from '@preact/signals';
 import { expect, test } from 'vitest';
 import { toDuration } from '../../../clients/typescript/src/durations.js';
 import { Api } from '../../../src/web/api/api.js';
-import { HELLO, LESSONS, lessonOf, nameLesson, openLesson } from '../../../src/web/lessons/lessons.js';
-import { type Lesson, Story } from '../../../src/web/lessons/story.js';
+import {
+  INTRO_LESSON,
+  LESSONS,
+  lessonNetworkName,
+  openLesson,
+  parseLessonName,
+} from '../../../src/web/lessons/lessons.js';
+import { type Lesson, LessonRunner } from '../../../src/web/lessons/story.js';
 import { NetworkModel } from '../../../src/web/network/model/network-model.js';
-import type { KnownTexts } from '../../../src/web/network/session.js';
+import type { TextComparison } from '../../../src/web/network/session.js';
 import { startTestServer } from '../../testbed/server/test-server.js';
 
 test('parseLessonName extracts the lesson and the seed from a network name', () => {
-  for (const lesson of LESSONS) expect(lessonOf(nameLesson(lesson, 7))).toEqual({ lesson, seed: 7 });
-  expect(lessonOf('lesson-cut')?.seed).toBeUndefined();
-  expect(['net1', 'lesson-cuts-7', 'my-lesson-cut-7', 'lesson-cut-7-8'].filter(lessonOf)).toEqual([]);
+  for (const lesson of LESSONS) expect(parseLessonName(lessonNetworkName(lesson, 7))).toEqual({ lesson, seed: 7 });
+  expect(parseLessonName('lesson-cut')?.seed).toBeUndefined();
+  expect(['net1', 'lesson-cuts-7', 'my-lesson-cut-7', 'lesson-cut-7-8'].filter(parseLessonName)).toEqual([]);
 });
 
 test('docs/lessons.md has one section for each lesson, in order', () => {
@@ -25,14 +31,14 @@ test('docs/lessons.md has one section for each lesson, in order', () => {
 });
 
 /** Network time between checks of the lesson's state, in milliseconds. */
-const LOOK = 500;
+const STEP_MS = 500;
 const SEED = 1;
 
 /** Drives a lesson in an emulated network and updates a `NetworkModel` as the web UI would. */
-class LessonPlayer {
+class LessonDriver {
   readonly model = new NetworkModel();
-  readonly texts = signal<KnownTexts | undefined>(undefined);
-  readonly story: Story;
+  readonly textComparison = signal<TextComparison | undefined>(undefined);
+  readonly runner: LessonRunner;
   readonly name: string;
   private resumeToken = '';
 
@@ -40,40 +46,41 @@ class LessonPlayer {
     readonly api: Api,
     lesson: Lesson,
   ) {
-    this.name = nameLesson(lesson, SEED);
-    this.story = new Story(lesson, this);
+    this.name = lessonNetworkName(lesson, SEED);
+    this.runner = new LessonRunner(lesson, this);
   }
 
-  static async start(lesson: Lesson): Promise<LessonPlayer> {
+  static async start(lesson: Lesson): Promise<LessonDriver> {
     const { address } = await startTestServer();
-    const player = new LessonPlayer(new Api(createGrpcTransport({ baseUrl: `http://${address}` }), undefined), lesson);
-    await openLesson(player.api, lesson, SEED);
-    await player.pass(1); // Run the actions scheduled at time 0 and start retaining events.
-    if (lesson.past !== undefined) await player.pass(lesson.past);
-    return player;
+    const driver = new LessonDriver(new Api(createGrpcTransport({ baseUrl: `http://${address}` }), undefined), lesson);
+    await openLesson(driver.api, lesson, SEED);
+    await driver.advance(1); // Run the actions scheduled at time 0 and start retaining events.
+    if (lesson.historyMs !== undefined) await driver.advance(lesson.historyMs);
+    return driver;
   }
 
-  readonly shownRumor = undefined;
+  readonly displayedRumor = undefined;
 
-  chooseRumor(): void {}
+  selectRumor(): void {}
 
   /** Advances the network until the lesson's caption contains the given text. */
-  async until(words: string): Promise<void> {
-    for (let waited = 0; !this.story.words.includes(words); waited += LOOK) {
-      if (waited > 10_000) throw new Error(`expected the caption to contain "${words}", got "${this.story.words}"`);
-      await this.pass(LOOK);
+  async advanceUntil(caption: string): Promise<void> {
+    for (let waited = 0; !this.runner.caption.includes(caption); waited += STEP_MS) {
+      if (waited > 10_000)
+        throw new Error(`expected the caption to contain "${caption}", got "${this.runner.caption}"`);
+      await this.advance(STEP_MS);
     }
   }
 
   async answer(answer: string): Promise<void> {
-    await this.story.answer((this.story.step.answers ?? []).indexOf(answer));
-    await this.pass(1);
+    await this.runner.answer((this.runner.step.answers ?? []).indexOf(answer));
+    await this.advance(1);
   }
 
-  async pass(ms: number): Promise<void> {
+  async advance(ms: number): Promise<void> {
     const { api, name: network, model } = this;
     await api.networks.advance({ network, duration: toDuration(ms) });
-    const present = await api.networks.getNetwork({ network });
+    const snapshot = await api.networks.getNetwork({ network });
     for await (const { event: item, resumeToken } of api.networks.watchNetwork({
       network,
       resumeToken: this.resumeToken,
@@ -84,82 +91,82 @@ class LessonPlayer {
       for (const event of item.value.events) model.add(event);
       if (item.value.events.length === 0) break;
     }
-    model.setPresent(present);
-    model.pass(2_000); // Let playback catch up with the network.
-    this.story.look();
+    model.setSnapshot(snapshot);
+    model.tick(2_000); // Let playback catch up with the network.
+    this.runner.update();
   }
 }
 
 test('the introductory lesson advances as rumors spread and a link is cut and healed', async () => {
-  const player = await LessonPlayer.start(HELLO);
-  const { api, name: network } = player;
+  const driver = await LessonDriver.start(INTRO_LESSON);
+  const { api, name: network } = driver;
   const selection = { senders: { names: ['n1'] }, receivers: { names: ['n2'] } };
-  await player.pass(3_000);
-  expect(player.story.words).toContain('Click a node to start a rumor');
-  await player.story.speak('n2');
-  await player.until('Click a link to cut it');
+  await driver.advance(3_000);
+  expect(driver.runner.caption).toContain('Click a node to start a rumor');
+  await driver.runner.publishFrom('n2');
+  await driver.advanceUntil('Click a link to cut it');
   await api.networks.addFaults({ network, faults: [{ selection, kind: { case: 'linkFailure', value: {} } }] });
-  await player.until('Click a node to see whether its rumor still reaches every node');
-  await player.story.speak('n1');
-  await player.until('Click the red link to heal it');
-  await player.story.heal();
-  await player.until('That is gossip');
-  expect(player.story.isAtEnd).toBe(true);
+  await driver.advanceUntil('Click a node to see whether its rumor still reaches every node');
+  await driver.runner.publishFrom('n1');
+  await driver.advanceUntil('Click the red link to heal it');
+  await driver.runner.heal();
+  await driver.advanceUntil('That is gossip');
+  expect(driver.runner.isFinished).toBe(true);
 });
 
 test('the random spreading lesson reports that the rumor missed some nodes', async () => {
-  const player = await LessonPlayer.start(LESSONS[0] as Lesson);
-  await player.answer('All 20');
-  player.model.isWatched = false; // Simulate a hidden tab.
-  await player.pass(10_000);
-  expect(player.story.isAtEnd).toBe(false);
-  player.model.isWatched = true;
-  await player.until('Your answer: All 20. The rumor reached 1');
-  expect(player.story.words).toMatch(/1\d of 20 nodes and stopped/);
+  const driver = await LessonDriver.start(LESSONS[0] as Lesson);
+  await driver.answer('All 20');
+  driver.model.isWatched = false; // Simulate a hidden tab.
+  await driver.advance(10_000);
+  expect(driver.runner.isFinished).toBe(false);
+  driver.model.isWatched = true;
+  await driver.advanceUntil('Your answer: All 20. The rumor reached 1');
+  expect(driver.runner.caption).toMatch(/1\d of 20 nodes and stopped/);
 });
 
 test('the partition lesson ends when the rumor crosses the healed partition', async () => {
-  const player = await LessonPlayer.start(LESSONS[1] as Lesson);
-  await player.answer('Only the west');
-  await player.until('Only the west has the rumor');
-  await player.pass(5_000);
-  expect(player.story.isAtEnd).toBe(false);
-  await player.answer('No');
-  await player.until('Your answer: No. The rumor reached every node');
+  const driver = await LessonDriver.start(LESSONS[1] as Lesson);
+  await driver.answer('Only the west');
+  await driver.advanceUntil('Only the west has the rumor');
+  await driver.advance(5_000);
+  expect(driver.runner.isFinished).toBe(false);
+  await driver.answer('No');
+  await driver.advanceUntil('Your answer: No. The rumor reached every node');
 });
 
 test('the recovery lesson ends when the restarted node gets its message back', async () => {
-  const player = await LessonPlayer.start(LESSONS[2] as Lesson);
-  await player.until('What will she recover after she restarts?');
-  await player.answer('Nothing');
-  await player.until('Her neighbors sent her own message back');
+  const driver = await LessonDriver.start(LESSONS[2] as Lesson);
+  await driver.advanceUntil('What will she recover after she restarts?');
+  await driver.answer('Nothing');
+  await driver.advanceUntil('Her neighbors sent her own message back');
 });
 
 test('the traffic lesson compares three trials and deletes their networks', async () => {
-  const player = await LessonPlayer.start(LESSONS[3] as Lesson);
-  await player.until('How often should neighbors compare?');
-  const shown = player.model.rumors.newest[0]?.countHolders(player.model.changes.states, player.model.now);
-  await player.answer('Never');
-  const [never, sometimes, often] = player.story.results.value;
+  const driver = await LessonDriver.start(LESSONS[3] as Lesson);
+  await driver.advanceUntil('How often should neighbors compare?');
+  const shown = driver.model.rumors.newest[0]?.countReplicas(driver.model.changes.states, driver.model.now);
+  await driver.answer('Never');
+  const [never, sometimes, often] = driver.runner.results.value;
   expect([never?.reached, sometimes?.reached, often?.reached]).toEqual([shown, 20, 20]);
   expect(never?.reached).toBeLessThan(20);
-  expect(sometimes?.datagrams).toBeLessThan((often?.datagrams ?? 0) / 4);
-  await expect(player.api.networks.getNetwork({ network: 'net1' })).rejects.toThrow('no network exists yet');
+  expect(sometimes?.packetCount).toBeLessThan((often?.packetCount ?? 0) / 4);
+  await expect(driver.api.networks.getNetwork({ network: 'net1' })).rejects.toThrow('no network exists yet');
 });
 
 test('the lying node lesson ends when the user selects the node that alters messages', async () => {
-  const player = await LessonPlayer.start(LESSONS[4] as Lesson);
-  await player.story.findLies();
-  const { rumor, isTrue } = player.texts.value as KnownTexts;
-  const { nodes } = player.model;
-  const misled = nodes.names.filter((_, node) => isTrue.get(node) === false);
-  expect(misled.length).toBeGreaterThan(0);
-  const changedBy = misled
-    .map((name) => rumor.deliverers[nodes.find(name) as number] as number)
-    .filter((from) => isTrue.get(from) === true);
+  const driver = await LessonDriver.start(LESSONS[4] as Lesson);
+  await driver.runner.findAlteredRumors();
+  const { rumor, isOriginal } = driver.textComparison.value as TextComparison;
+  const { nodes } = driver.model;
+  const altered = nodes.names.filter((_, node) => isOriginal.get(node) === false);
+  expect(altered.length).toBeGreaterThan(0);
+  const changedBy = altered
+    .map((name) => rumor.senders[nodes.find(name) as number] as number)
+    .filter((from) => isOriginal.get(from) === true);
   expect(new Set(nodes.namesOf(changedBy))).toEqual(new Set(['bob']));
-  player.story.accuse('ann');
-  expect(player.story.words).toContain('ann forwards messages unchanged');
-  player.story.accuse('bob');
-  expect(player.story.isAtEnd).toBe(true);
+  driver.runner.selectSuspect('ann');
+  expect(driver.runner.caption).toContain('ann forwards messages unchanged');
+  driver.runner.selectSuspect('bob');
+  expect(driver.runner.isFinished).toBe(true);
 });

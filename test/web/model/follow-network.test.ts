@@ -16,7 +16,7 @@ import {
   type WatchNetworkResponseSchema,
 } from '../../../src/gen/web/peerster/v1alpha/network_pb.js';
 import { Api } from '../../../src/web/api/api.js';
-import { NetworkFollower } from '../../../src/web/network/model/follow-network.js';
+import { NetworkWatcher } from '../../../src/web/network/model/follow-network.js';
 import { NetworkModel } from '../../../src/web/network/model/network-model.js';
 import { PACKET_FIELDS } from '../../../src/web/network/model/packet-history.js';
 
@@ -24,16 +24,16 @@ type Event = MessageInitShape<typeof NetworkEventSchema>;
 type Response = MessageInitShape<typeof WatchNetworkResponseSchema>;
 
 /** Maximum number of events per response. */
-const BATCH = 3;
+const BATCH_SIZE = 3;
 /** Maximum number of nodes or links per response. */
-const LISTED = 2;
+const PAGE_SIZE = 2;
 
 function pageAt<T>(items: readonly T[], pageToken: string): T[] {
-  return items.slice(Number(pageToken), Number(pageToken) + LISTED);
+  return items.slice(Number(pageToken), Number(pageToken) + PAGE_SIZE);
 }
 
 function tokenAfter(items: readonly unknown[], pageToken: string): string {
-  const next = Number(pageToken) + LISTED;
+  const next = Number(pageToken) + PAGE_SIZE;
   return next < items.length ? String(next) : '';
 }
 
@@ -82,14 +82,14 @@ export class FakeServer {
     return {
       getNetwork: async () => {
         const { nodes, links, events } = await this.find();
-        const about = {
+        const info = {
           name: 'net',
           speed: 1,
           time: toDuration(events.length),
           nodeCount: nodes.length,
           linkCount: BigInt(links.length),
         };
-        return { network: about, nodes: nodes.slice(0, LISTED), links: links.slice(0, LISTED) };
+        return { network: info, nodes: nodes.slice(0, PAGE_SIZE), links: links.slice(0, PAGE_SIZE) };
       },
       listNodes: async ({ pageToken }) => {
         const { nodes } = await this.find();
@@ -125,7 +125,7 @@ export class FakeServer {
       const missed = network.oldest - position;
       if (missed > 0) position = network.oldest;
       if (missed > 0) yield respond({ case: 'missedEventCount', value: BigInt(missed) });
-      const events = network.events.slice(position, position + BATCH);
+      const events = network.events.slice(position, position + BATCH_SIZE);
       position += events.length;
       if (events.length > 0 || isInPast) yield respond({ case: 'batch', value: { events } });
       else await this.changed;
@@ -150,20 +150,20 @@ beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
 
 /** A `NetworkWatcher` and its model, connected to a fake server. */
-class Follower {
+class TestWatcher {
   readonly model = new NetworkModel();
-  readonly isSeen = signal(true);
+  readonly isVisible = signal(true);
   hasEnded = false;
   private readonly end = new AbortController();
-  private readonly follower: NetworkFollower;
+  private readonly watcher: NetworkWatcher;
 
   constructor(readonly server: FakeServer) {
-    this.follower = new NetworkFollower(server.api, 'net', this.model, this.end.signal, this.isSeen);
-    void this.follower.follow().then(() => (this.hasEnded = true));
+    this.watcher = new NetworkWatcher(server.api, 'net', this.model, this.end.signal, this.isVisible);
+    void this.watcher.run().then(() => (this.hasEnded = true));
   }
 
   get state(): unknown {
-    return this.follower.state.value;
+    return this.watcher.state.value;
   }
 
   /** Send times of the packets in the model. In a fake network, these equal the event indexes. */
@@ -182,8 +182,8 @@ class Follower {
   }
 }
 
-const following = async (server: FakeServer, act: (page: Follower) => Promise<void>): Promise<void> => {
-  const page = new Follower(server);
+const withWatcher = async (server: FakeServer, act: (page: TestWatcher) => Promise<void>): Promise<void> => {
+  const page = new TestWatcher(server);
   try {
     await act(page);
   } finally {
@@ -208,7 +208,7 @@ describe('NetworkWatcher', () => {
     await fc.assert(
       fc.asyncProperty(steps, async (script) => {
         const server = new FakeServer();
-        await following(server, async (page) => {
+        await withWatcher(server, async (page) => {
           for (const step of script) {
             if (step === 'lose') setReachable(server, false);
             else send(server, step);
@@ -225,12 +225,12 @@ describe('NetworkWatcher', () => {
 
   test('NetworkWatcher reports a lost connection and reconnects when the server returns', async () => {
     const server = new FakeServer();
-    await following(server, async (page) => {
+    await withWatcher(server, async (page) => {
       await page.settle();
       expect(page.state).toEqual({ kind: 'live' });
       setReachable(server, false);
       await page.settle();
-      expect(page.state).toEqual({ kind: 'lost', why: 'refused' });
+      expect(page.state).toEqual({ kind: 'lost', reason: 'refused' });
       setReachable(server, true);
       await page.settle();
       expect(page.state).toEqual({ kind: 'live' });
@@ -239,16 +239,16 @@ describe('NetworkWatcher', () => {
 
   test('NetworkWatcher disconnects while the tab is hidden and catches up when it becomes visible', async () => {
     const server = new FakeServer();
-    await following(server, async (page) => {
+    await withWatcher(server, async (page) => {
       send(server, 2);
       await page.settle();
-      page.isSeen.value = false;
+      page.isVisible.value = false;
       const { watches } = server;
       send(server, 3);
       await page.settle();
       expect([server.watches, page.datagrams.length, page.state]).toEqual([watches, 2, { kind: 'live' }]);
       expect(page.model.isWatched).toBe(false);
-      page.isSeen.value = true;
+      page.isVisible.value = true;
       await page.settle();
       expect([page.datagrams, page.model.isWatched]).toEqual([[0, 1, 2, 3, 4], true]);
     });
@@ -256,7 +256,7 @@ describe('NetworkWatcher', () => {
 
   test('NetworkWatcher reports a lost connection if the server stops responding', async () => {
     const server = new FakeServer();
-    await following(server, async (page) => {
+    await withWatcher(server, async (page) => {
       await page.settle();
       server.isSilent = true;
       await vi.advanceTimersByTimeAsync(15_000);
@@ -271,7 +271,7 @@ describe('NetworkWatcher', () => {
   test('NetworkWatcher continues after the server discards events and counts the missed events', async () => {
     const server = new FakeServer();
     const network = server.network as FakeNetwork;
-    await following(server, async (page) => {
+    await withWatcher(server, async (page) => {
       await page.settle();
       network.nodes = [{ name: 'a', state: NodeState.UP }];
       network.add('a', { case: 'change', value: NodeChange.ADDED });
@@ -296,12 +296,12 @@ describe('NetworkWatcher', () => {
 
   test('NetworkWatcher reports that the network was deleted and then replaced', async () => {
     const server = new FakeServer();
-    await following(server, async (page) => {
+    await withWatcher(server, async (page) => {
       await page.settle();
       server.network = undefined;
       server.notify();
       await page.settle();
-      expect(page.state).toEqual({ kind: 'ended', why: 'network "net" does not exist' });
+      expect(page.state).toEqual({ kind: 'ended', reason: 'network "net" does not exist' });
       server.network = new FakeNetwork('second');
       send(server, 3);
       await page.settle();
@@ -316,7 +316,7 @@ describe('NetworkWatcher', () => {
       nodes: names.map((name) => ({ name, state: NodeState.UP })),
       links: names.map((a, node) => ({ a, b: names[(node + 1) % names.length] })),
     });
-    await following(server, async (page) => {
+    await withWatcher(server, async (page) => {
       await page.settle();
       const { states, links } = page.model.changes;
       expect([states, links.size]).toEqual([names.map(() => 'up'), names.length]);
@@ -324,7 +324,7 @@ describe('NetworkWatcher', () => {
   });
 
   test('NetworkWatcher stops when its signal is aborted', async () => {
-    const page = new Follower(new FakeServer());
+    const page = new TestWatcher(new FakeServer());
     await page.settle();
     expect(page.hasEnded).toBe(false);
     await page.close();

@@ -3,23 +3,23 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import {
-  type Change,
   ChangeHistory,
   linkKey,
   type NodeChange,
-  type NodeState,
-  type Shape,
+  type NodeLifecycleState,
+  type TopologyChange,
+  type TopologySnapshot,
 } from '../../../src/web/network/model/changes.js';
 import {
+  type BufferRange,
+  type DisplayedPacket,
   PACKET_COLORS,
   PACKET_FIELDS,
-  type Packet,
   PacketHistory,
-  type Range,
 } from '../../../src/web/network/model/packet-history.js';
 
 const NODES = 4;
-const NEXT: Readonly<Record<NodeState, Readonly<Partial<Record<NodeChange, NodeState>>>>> = {
+const NEXT: Readonly<Record<NodeLifecycleState, Readonly<Partial<Record<NodeChange, NodeLifecycleState>>>>> = {
   removed: { added: 'up' },
   up: { paused: 'paused', crashed: 'down', removed: 'removed' },
   paused: { resumed: 'up', crashed: 'down', removed: 'removed' },
@@ -27,30 +27,30 @@ const NEXT: Readonly<Record<NodeState, Readonly<Partial<Record<NodeChange, NodeS
 };
 
 /** A reference model that only applies changes forward. */
-class Replay {
+class ReferenceModel {
   private shape = {
-    states: Array<NodeState>(NODES).fill('removed'),
+    states: Array<NodeLifecycleState>(NODES).fill('removed'),
     links: new Set<string>(),
     faults: new Set<string>(),
   };
 
-  copy(): Shape {
+  copy(): TopologySnapshot {
     return structuredClone(this.shape);
   }
 
   /** Applies and returns a valid change, chosen by a random number. */
-  step(at: number, dice: number): Change {
+  step(at: number, choice: number): TopologyChange {
     const { states, links, faults } = this.shape;
-    const [node, other] = [dice % NODES, (dice + 1) % NODES];
-    if (dice % 3 === 0) {
+    const [node, other] = [choice % NODES, (choice + 1) % NODES];
+    if (choice % 3 === 0) {
       const isUp = toggle(links, linkKey(node, other));
-      return dice % 2 === 0
+      return choice % 2 === 0
         ? { kind: 'link', at, a: node, b: other, isUp }
         : { kind: 'link', at, a: other, b: node, isUp };
     }
-    if (dice % 3 === 1) return { kind: 'fault', at, id: `f${node}`, isInForce: toggle(faults, `f${node}`) };
-    const possible = Object.entries(NEXT[states[node] as NodeState]) as [NodeChange, NodeState][];
-    const [change, after] = possible[dice % possible.length] as [NodeChange, NodeState];
+    if (choice % 3 === 1) return { kind: 'fault', at, id: `f${node}`, isActive: toggle(faults, `f${node}`) };
+    const possible = Object.entries(NEXT[states[node] as NodeLifecycleState]) as [NodeChange, NodeLifecycleState][];
+    const [change, after] = possible[choice % possible.length] as [NodeChange, NodeLifecycleState];
     states[node] = after;
     return { kind: 'node', at, node, change };
   }
@@ -64,26 +64,30 @@ function toggle(members: Set<string>, key: string): boolean {
 }
 
 interface Run {
-  readonly changes: readonly Change[];
+  readonly changes: readonly TopologyChange[];
   /** The snapshot before each change, followed by the final snapshot. */
-  readonly shapes: readonly Shape[];
+  readonly snapshots: readonly TopologySnapshot[];
 }
 
 /** Generates random runs with one change every 10 ms. */
-const runs = fc.array(fc.nat(), { maxLength: 60 }).map((dice): Run => {
-  const replay = new Replay();
-  const shapes = [replay.copy()];
-  const changes = dice.map((number, index) => {
-    const change = replay.step(index * 10, number);
-    shapes.push(replay.copy());
+const runs = fc.array(fc.nat(), { maxLength: 60 }).map((choice): Run => {
+  const reference = new ReferenceModel();
+  const snapshots = [reference.copy()];
+  const changes = choice.map((number, index) => {
+    const change = reference.step(index * 10, number);
+    snapshots.push(reference.copy());
     return change;
   });
-  return { changes, shapes };
+  return { changes, snapshots };
 });
 
 /** Asserts that the history reconstructs each of the reference model's snapshots, except the excluded indexes. */
-function expectShapes(history: ChangeHistory, { shapes }: Run, except: (index: number) => boolean = () => false): void {
-  for (const [index, { states, links, faults }] of shapes.entries()) {
+function expectSnapshots(
+  history: ChangeHistory,
+  { snapshots }: Run,
+  except: (index: number) => boolean = () => false,
+): void {
+  for (const [index, { states, links, faults }] of snapshots.entries()) {
     if (except(index)) continue;
     const shown = history.at(index * 10 - 5);
     expect({ ...shown, states: Array.from({ length: NODES }, (_, node) => shown.states[node] ?? 'removed') }).toEqual({
@@ -100,19 +104,19 @@ describe('ChangeHistory.at', () => {
       fc.property(runs, (run) => {
         const history = new ChangeHistory();
         for (const change of run.changes) history.add(change);
-        expectShapes(history, run);
+        expectSnapshots(history, run);
       }),
     );
   });
 
   test('ChangeHistory reconstructs past snapshots if the current snapshot arrives before older changes', () => {
     fc.assert(
-      fc.property(runs, fc.nat(), (run, dice) => {
+      fc.property(runs, fc.nat(), (run, choice) => {
         const history = new ChangeHistory();
-        const described = dice % run.shapes.length;
-        history.setPresent(described * 10 - 5, run.shapes[described] as Shape);
+        const described = choice % run.snapshots.length;
+        history.setSnapshot(described * 10 - 5, run.snapshots[described] as TopologySnapshot);
         for (const change of run.changes) history.add(change);
-        expectShapes(history, run);
+        expectSnapshots(history, run);
       }),
     );
   });
@@ -120,16 +124,16 @@ describe('ChangeHistory.at', () => {
   test('ChangeHistory reconstructs the snapshots before and after a gap in the change log', () => {
     fc.assert(
       fc.property(runs, fc.nat(), fc.nat(), (run, one, other) => {
-        const [first, end] = [one % run.shapes.length, other % run.shapes.length].toSorted((a, b) => a - b) as [
+        const [first, end] = [one % run.snapshots.length, other % run.snapshots.length].toSorted((a, b) => a - b) as [
           number,
           number,
         ];
         const history = new ChangeHistory();
         for (const change of run.changes.slice(0, first)) history.add(change);
         history.addGap(first * 10 - 5);
-        history.setPresent(end * 10 - 5, run.shapes[end] as Shape);
+        history.setSnapshot(end * 10 - 5, run.snapshots[end] as TopologySnapshot);
         for (const change of run.changes.slice(end)) history.add(change);
-        expectShapes(history, run, (index) => index > first && index < end);
+        expectSnapshots(history, run, (index) => index > first && index < end);
       }),
     );
   });
@@ -137,7 +141,7 @@ describe('ChangeHistory.at', () => {
 
 test('ChangeHistory does not apply changes that are older than the current snapshot', () => {
   const history = new ChangeHistory();
-  history.setPresent(100, { states: ['up'], links: new Set(['0 1']), faults: new Set() });
+  history.setSnapshot(100, { states: ['up'], links: new Set(['0 1']), faults: new Set() });
   history.add({ kind: 'node', at: 10, node: 0, change: 'crashed' });
   history.add({ kind: 'link', at: 20, a: 0, b: 1, isUp: false });
   expect([history.states, history.links]).toEqual([['up'], new Set(['0 1'])]);
@@ -152,9 +156,9 @@ test('ChangeHistory retains only the newest 20,000 changes', () => {
 });
 
 /** A packet count that exceeds the capacity of the ring buffer. */
-const MANY = 300_000;
+const OVERFLOW_COUNT = 300_000;
 
-const packet = (at: number, more: Partial<Packet> = {}): Packet => ({
+const packet = (at: number, more: Partial<DisplayedPacket> = {}): DisplayedPacket => ({
   from: 0,
   to: 1,
   at,
@@ -165,13 +169,13 @@ const packet = (at: number, more: Partial<Packet> = {}): Packet => ({
 });
 
 /** Returns the send times of the packets in the given buffer ranges. */
-function timesIn({ data, epoch }: PacketHistory, ranges: readonly Range[]): number[] {
+function timesIn({ data, epoch }: PacketHistory, ranges: readonly BufferRange[]): number[] {
   return ranges.flatMap(({ first, count }) =>
     Array.from({ length: count }, (_, index) => (data[(first + index) * PACKET_FIELDS + 2] as number) + epoch),
   );
 }
 
-function fill(count: number, period: number, more: Partial<Packet> = {}): PacketHistory {
+function fill(count: number, period: number, more: Partial<DisplayedPacket> = {}): PacketHistory {
   const history = new PacketHistory();
   for (let number = 0; number < count; number++) history.add(packet(number * period, more));
   return history;
@@ -179,32 +183,32 @@ function fill(count: number, period: number, more: Partial<Packet> = {}): Packet
 
 describe('PacketHistory.inFlight', () => {
   test('inFlight returns the packets in transit and excludes packets sent later', () => {
-    expect(timesIn(fill(100, 1), fill(100, 1).underWay(50, 0))).toEqual([40, 41, 42, 43, 44, 45, 46, 47, 48, 49]);
+    expect(timesIn(fill(100, 1), fill(100, 1).inFlight(50, 0))).toEqual([40, 41, 42, 43, 44, 45, 46, 47, 48, 49]);
   });
 
   test('inFlight returns two ranges if the ring buffer wraps around', () => {
-    const history = fill(MANY, 1);
+    const history = fill(OVERFLOW_COUNT, 1);
     const [wrap] = [history.data.length / PACKET_FIELDS];
-    const begin = Math.floor(MANY / wrap) * wrap;
-    expect(history.underWay(begin + 5, 0)).toHaveLength(2);
-    expect(timesIn(history, history.underWay(begin + 5, 0))).toEqual(
+    const begin = Math.floor(OVERFLOW_COUNT / wrap) * wrap;
+    expect(history.inFlight(begin + 5, 0)).toHaveLength(2);
+    expect(timesIn(history, history.inFlight(begin + 5, 0))).toEqual(
       Array.from({ length: 10 }, (_, index) => begin - 5 + index),
     );
   });
 
   test('inFlight includes zero-delay packets for the minimum display duration', () => {
     const history = fill(100, 1, { duration: 0 });
-    expect(timesIn(history, history.underWay(50, 3))).toEqual([47, 48, 49]);
+    expect(timesIn(history, history.inFlight(50, 3))).toEqual([47, 48, 49]);
   });
 
   test('inFlight returns nothing for a time before the oldest retained packet', () => {
-    expect(fill(MANY, 1).underWay(1_000, 0)).toEqual([]);
+    expect(fill(OVERFLOW_COUNT, 1).inFlight(1_000, 0)).toEqual([]);
   });
 });
 
 test('PacketHistory keeps recent send times accurate to 0.5 ms after a day', () => {
   const period = 288;
-  const history = fill(MANY, period);
+  const history = fill(OVERFLOW_COUNT, period);
   const late = history.end - 1_800_000 / period;
   const errors = timesIn(history, history.toRanges(late, history.end)).map((time, index) =>
     Math.abs(time - (late + index) * period),

@@ -7,38 +7,38 @@ import {
   NetworkRumorSchema,
   NodeChange,
 } from '../../../src/gen/web/peerster/v1alpha/network_pb.js';
-import { type NodeState, NodeTable } from '../../../src/web/network/model/changes.js';
+import { type NodeLifecycleState, NodeTable } from '../../../src/web/network/model/changes.js';
 import { NetworkModel } from '../../../src/web/network/model/network-model.js';
-import { MOST_RUMORS, RumorRecord, RumorRecords, rumorKey } from '../../../src/web/network/model/rumors.js';
+import { MAX_RETAINED_RUMORS, RumorTracker, rumorKey, TrackedRumor } from '../../../src/web/network/model/rumors.js';
 import { coverageOf, describeCoverage } from '../../../src/web/network/spread-panel.js';
 
 const [A, B, C, D] = [0, 1, 2, 3];
-const UP: readonly NodeState[] = ['up', 'up', 'up', 'up', 'down'];
+const UP: readonly NodeLifecycleState[] = ['up', 'up', 'up', 'up', 'down'];
 
 /** Returns a rumor that spread from A to B and C, and from B to D. Node E does not have the rumor. */
-function spread(): RumorRecord {
-  const rumor = new RumorRecord('A', 1);
-  rumor.arrive(A, 1_000, -1);
-  rumor.arrive(B, 1_010, A);
-  rumor.arrive(C, 1_040, A);
-  rumor.arrive(D, 1_020, B);
+function spread(): TrackedRumor {
+  const rumor = new TrackedRumor('A', 1);
+  rumor.recordArrival(A, 1_000, -1);
+  rumor.recordArrival(B, 1_010, A);
+  rumor.recordArrival(C, 1_040, A);
+  rumor.recordArrival(D, 1_020, B);
   return rumor;
 }
 
 describe('countHolders', () => {
   test('countHolders counts the running nodes that have the rumor at a given time', () => {
     const rumor = spread();
-    expect([999, 1_000, 1_019, 1_020, 1_040].map((at) => rumor.countHolders(UP, at))).toEqual([0, 1, 2, 3, 4]);
-    expect(rumor.countHolders(['up', 'down', 'paused'])).toBe(1);
+    expect([999, 1_000, 1_019, 1_020, 1_040].map((at) => rumor.countReplicas(UP, at))).toEqual([0, 1, 2, 3, 4]);
+    expect(rumor.countReplicas(['up', 'down', 'paused'])).toBe(1);
   });
 
   test('countHolders excludes a node that lost its state until it receives the rumor again', () => {
     const rumor = spread();
-    rumor.forget(B, 2_000);
-    expect(rumor.countHolders(UP)).toBe(3);
-    rumor.arrive(B, 2_050, C);
-    expect(rumor.countHolders(UP)).toBe(4);
-    expect([1_020, 1_999, 2_000, 2_049, 2_050].map((at) => rumor.isHeldBy(B, at))).toEqual([
+    rumor.recordStateLoss(B, 2_000);
+    expect(rumor.countReplicas(UP)).toBe(3);
+    rumor.recordArrival(B, 2_050, C);
+    expect(rumor.countReplicas(UP)).toBe(4);
+    expect([1_020, 1_999, 2_000, 2_049, 2_050].map((at) => rumor.isStoredAt(B, at))).toEqual([
       true,
       true,
       false,
@@ -55,21 +55,21 @@ describe('countHolders', () => {
       { case: 'change' as const, value: NodeChange.RESTARTED_WITHOUT_STATE },
     ];
     for (const payload of happened) model.add(create(NetworkEventSchema, { node: 'A', payload }));
-    expect(model.rumors.newest.map((rumor) => rumor.isHeldBy(0))).toEqual([false]);
+    expect(model.rumors.newest.map((rumor) => rumor.isStoredAt(0))).toEqual([false]);
   });
 
   test("countHolders returns the server's replica count if the arrival times are unknown", () => {
-    const [rumors, nodes] = [new RumorRecords(), new NodeTable()];
+    const [rumors, nodes] = [new RumorTracker(), new NodeTable()];
     const rumor = rumors.setSummary(toSummary('A', 1, { replicaCount: 7 }), nodes);
     rumors.accept(rumor, 1, 500, 0);
-    expect(rumor.countHolders(UP)).toBe(7);
-    expect(rumors.hasUnread).toBe(true);
+    expect(rumor.countReplicas(UP)).toBe(7);
+    expect(rumors.needsFetch).toBe(true);
   });
 });
 
 describe('RumorRecords', () => {
   test('RumorRecords sorts rumors by publication time, regardless of the order of events', () => {
-    const rumors = new RumorRecords();
+    const rumors = new RumorTracker();
     rumors.accept({ origin: 'B', id: 1 }, 1, 300, -1);
     rumors.accept({ origin: 'A', id: 1 }, 0, 100, -1);
     rumors.accept({ origin: 'A', id: 2 }, 0, 200, -1);
@@ -78,16 +78,16 @@ describe('RumorRecords', () => {
   });
 
   test('RumorRecords evicts the oldest rumors but keeps the pinned rumor', () => {
-    const rumors = new RumorRecords();
-    rumors.kept = rumorKey('A', 1);
-    for (let id = 1; id <= MOST_RUMORS + 10; id++) rumors.accept({ origin: 'A', id }, 0, id, -1);
+    const rumors = new RumorTracker();
+    rumors.pinnedKey = rumorKey('A', 1);
+    for (let id = 1; id <= MAX_RETAINED_RUMORS + 10; id++) rumors.accept({ origin: 'A', id }, 0, id, -1);
     const ids = rumors.newest.map(({ id }) => id);
-    expect(ids).toHaveLength(MOST_RUMORS);
+    expect(ids).toHaveLength(MAX_RETAINED_RUMORS);
     expect(ids.slice(-2)).toEqual([12, 1]);
   });
 
   test("RumorRecords keeps a rumor's text if a later summary omits it", () => {
-    const [rumors, nodes] = [new RumorRecords(), new NodeTable()];
+    const [rumors, nodes] = [new RumorTracker(), new NodeTable()];
     rumors.setSummary(toSummary('A', 1, { text: 'hello' }), nodes);
     expect(rumors.setSummary(toSummary('A', 1, {}), nodes).text).toBe('hello');
   });

@@ -18,16 +18,16 @@ import type { FileTransfer } from '../../../src/web/api/api.js';
 import {
   addMatch,
   Downloads,
-  describeHolders,
+  describeAvailability,
   FileSearch,
-  type FollowedDownload,
   type FoundFile,
-  freeName,
   isAvailable,
   isComplete,
-  readKeywords,
+  parseKeywords,
+  type TrackedDownload,
   toFileRows,
   Uploads,
+  uniqueName,
 } from '../../../src/web/node/files.js';
 
 describe('file rows and search results', () => {
@@ -40,15 +40,15 @@ describe('file rows and search results', () => {
     });
   }
 
-  function download(name: string): FollowedDownload {
+  function download(name: string): TrackedDownload {
     return { name, metahash: `hash of ${name}`, sources: [], state: signal({ kind: 'waiting' as const }) };
   }
 
   test('toFileRows lists new downloads first, followed by the files from newest to oldest', () => {
-    const [partial, coming] = [download('partial'), download('coming')];
-    const rows = toFileRows([file('whole', 2, 2), file('partial', 1, 2)], [coming, partial]);
+    const [partial, unlisted] = [download('partial'), download('coming')];
+    const rows = toFileRows([file('whole', 2, 2), file('partial', 1, 2)], [unlisted, partial]);
     expect(rows.map((row) => [row.name, row.download, isComplete(row)])).toEqual([
-      ['coming', coming, false],
+      ['coming', unlisted, false],
       ['partial', partial, false],
       ['whole', undefined, true],
     ]);
@@ -71,7 +71,7 @@ describe('file rows and search results', () => {
     );
     expect(files).toHaveLength(1);
     expect(files[0]).toMatchObject({ name: 'bob.txt', chunkCount: 3 });
-    expect(describeHolders(files[0] as FoundFile)).toBe('complete on cid; 2 of 3 chunks on bob');
+    expect(describeAvailability(files[0] as FoundFile)).toBe('complete on cid; 2 of 3 chunks on bob');
   });
 
   test('isAvailable returns true only if every chunk exists on some node', () => {
@@ -81,8 +81,8 @@ describe('file rows and search results', () => {
   });
 
   test('parseKeywords splits a query at whitespace and commas', () => {
-    expect(readKeywords(' holiday,photos  *.png,')).toEqual(['holiday', 'photos', '*.png']);
-    expect(readKeywords(' , ')).toEqual([]);
+    expect(parseKeywords(' holiday,photos  *.png,')).toEqual(['holiday', 'photos', '*.png']);
+    expect(parseKeywords(' , ')).toEqual([]);
   });
 });
 
@@ -108,9 +108,9 @@ describe('Uploads', () => {
       if (name === 'empty') throw new ConnectError('cannot share empty: the file is empty', Code.InvalidArgument);
     });
     uploads.add([new File(['1'], 'one'), new File([], 'empty'), new File(['2'], 'two')], NONE);
-    await expect.poll(() => uploads.shared.value).toBe(2);
+    await expect.poll(() => uploads.completedCount.value).toBe(2);
     expect(uploads.all.value.map(({ state }) => state.value)).toEqual([
-      { kind: 'failed', why: 'cannot share empty: the file is empty' },
+      { kind: 'failed', reason: 'cannot share empty: the file is empty' },
     ]);
   });
 
@@ -122,7 +122,7 @@ describe('Uploads', () => {
     uploads.add([huge], NONE);
     expect(uploads.all.value[0]?.state.value).toMatchObject({
       kind: 'failed',
-      why: expect.stringContaining('exceeds the limit of 1.0 GiB') as string,
+      reason: expect.stringContaining('exceeds the limit of 1.0 GiB') as string,
     });
     expect(send).not.toHaveBeenCalled();
   });
@@ -131,7 +131,7 @@ describe('Uploads', () => {
     const sent: string[] = [];
     const uploads = uploadsWith(async ({ name }) => void sent.push(name));
     uploads.add([new File(['a'], 'notes.txt'), new File(['b'], 'notes.txt')], new Set(['notes.txt']));
-    await expect.poll(() => uploads.shared.value).toBe(2);
+    await expect.poll(() => uploads.completedCount.value).toBe(2);
     expect(sent).toEqual(['notes (2).txt', 'notes (3).txt']);
   });
 
@@ -148,7 +148,7 @@ describe('Uploads', () => {
     uploads.add([new File(['1'], 'first'), new File(['2'], 'second')], NONE);
     const [first] = uploads.all.value;
     if (first !== undefined) uploads.remove(first);
-    await expect.poll(() => uploads.shared.value).toBe(1);
+    await expect.poll(() => uploads.completedCount.value).toBe(1);
     expect([sent, states(uploads)]).toEqual([['first', 'second'], []]);
   });
 
@@ -160,9 +160,9 @@ describe('Uploads', () => {
     ['.profile', '.profile (2)'],
     ['a.tar.gz', 'a.tar (2).gz'],
   ])('uniqueName maps %s to %s', (name, free) => {
-    expect(freeName(name, new Set(['notes.txt', 'twice.txt', 'twice (2).txt', 'README', '.profile', 'a.tar.gz']))).toBe(
-      free,
-    );
+    expect(
+      uniqueName(name, new Set(['notes.txt', 'twice.txt', 'twice (2).txt', 'README', '.profile', 'a.tar.gz'])),
+    ).toBe(free);
   });
 });
 
@@ -199,7 +199,7 @@ describe('Downloads', () => {
     return { downloads: new Downloads(client as never, stop.signal), calls, canceled };
   }
 
-  function order(name: string) {
+  function downloadRequest(name: string) {
     return { name, metahash: `hash of ${name}`, sources: [] };
   }
 
@@ -221,7 +221,7 @@ describe('Downloads', () => {
       if (name === 'first') await first.opened;
       yield DONE;
     });
-    for (const name of ['first', 'second']) downloads.start(order(name));
+    for (const name of ['first', 'second']) downloads.start(downloadRequest(name));
     await vi.advanceTimersByTimeAsync(0);
     expect(calls).toEqual(['first', 'second']);
     expect(states(downloads)).toEqual(['first running', 'second waiting']);
@@ -237,14 +237,14 @@ describe('Downloads', () => {
       if (!isKnown) throw new ConnectError('no known source for this file', Code.NotFound);
       yield DONE;
     });
-    downloads.start(order('notes'));
+    downloads.start(downloadRequest('notes'));
     await vi.advanceTimersByTimeAsync(0);
     expect(downloads.all.value[0]?.state.value).toEqual({
       kind: 'stopped',
-      why: 'no known source for this file',
+      reason: 'no known source for this file',
     });
     isKnown = true;
-    downloads.start(order('notes'));
+    downloads.start(downloadRequest('notes'));
     await vi.advanceTimersByTimeAsync(0);
     expect(downloads.all.value).toEqual([]);
   });
@@ -256,7 +256,7 @@ describe('Downloads', () => {
       if (++attempts === 1) throw new ConnectError('the server is not responding', Code.Unavailable);
       yield DONE;
     });
-    downloads.start(order('notes'));
+    downloads.start(downloadRequest('notes'));
     await vi.advanceTimersByTimeAsync(5_000);
     expect([attempts, downloads.all.value]).toEqual([2, []]);
   });
@@ -266,8 +266,8 @@ describe('Downloads', () => {
       yield STARTED;
       if (name === 'first') await new Promise((resolve) => signal.addEventListener('abort', resolve));
     });
-    for (const name of ['first', 'second']) downloads.start(order(name));
-    await downloads.cancel(order('second'));
+    for (const name of ['first', 'second']) downloads.start(downloadRequest(name));
+    await downloads.cancel(downloadRequest('second'));
     expect([canceled, states(downloads)]).toEqual([['hash of second'], ['first running', 'second stopped']]);
   });
 });
@@ -323,7 +323,7 @@ describe('FileSearch', () => {
     ]);
     void search.run();
     await vi.advanceTimersByTimeAsync(1_500);
-    search.leave();
+    search.detach();
     expect([search.end.value, ids, namesOf(search)]).toEqual(['finished', [0, 7], ['a', 'b']]);
   });
 
@@ -345,6 +345,6 @@ describe('FileSearch', () => {
     void search.run();
     await vi.advanceTimersByTimeAsync(0);
     expect(search.end.value).toBe('failed: too many active searches');
-    search.leave();
+    search.detach();
   });
 });

@@ -16,7 +16,7 @@ import {
   type WatchRumorsResponse,
   WatchRumorsResponseSchema,
 } from '../../../src/gen/web/peerster/v1/node_pb.js';
-import { Conversation, Inbox, MessageFollower } from '../../../src/web/node/messages.js';
+import { Conversation, Inbox, MessageWatcher } from '../../../src/web/node/messages.js';
 import { stubStorage } from '../stub-storage.js';
 
 /**
@@ -135,8 +135,8 @@ describe('Conversation', () => {
     const conversation = new Conversation('bob', OWNER);
     for (const position of [1, 2, 3]) conversation.onNew(message(position));
     expect(conversation.unread).toBe(3);
-    expect(conversation.see()).toBe(true);
-    expect(conversation.see()).toBe(false);
+    expect(conversation.markRead()).toBe(true);
+    expect(conversation.markRead()).toBe(false);
     conversation.onNew(message(7));
     expect(conversation.unread).toBe(1);
   });
@@ -156,7 +156,7 @@ describe('Inbox', () => {
   afterEach(() => void vi.unstubAllGlobals());
 
   /** Returns a log with two public messages and three private messages: from bob, to cid and from cid. */
-  function someLog(): FakeLog {
+  function sampleLog(): FakeLog {
     const log = new FakeLog(2);
     log.add({ origin: 'bob', destination: 'ann', ...PRIVATE });
     log.add({ origin: 'ann', destination: 'cid', ...PRIVATE });
@@ -166,7 +166,7 @@ describe('Inbox', () => {
 
   test('Inbox groups private messages by partner, with the most recent conversation first', async () => {
     const inbox = new Inbox('net/ann');
-    await inbox.open(someLog(), signal);
+    await inbox.open(sampleLog(), signal);
     const conversations = inbox.privateConversations.map(({ partner, messages }) => [
       partner,
       messages.map(({ text }) => text),
@@ -175,24 +175,24 @@ describe('Inbox', () => {
       ['cid', ['text 3', 'text 4']],
       ['bob', ['text 2']],
     ]);
-    expect(inbox.with(undefined).messages.map(({ text }) => text)).toEqual(['text 0', 'text 1']);
+    expect(inbox.conversationWith(undefined).messages.map(({ text }) => text)).toEqual(['text 0', 'text 1']);
   });
 
   test('Inbox.open returns the resume token of the first page', async () => {
-    expect(await new Inbox('net/ann').open(someLog(), signal)).toBe('5');
+    expect(await new Inbox('net/ann').open(sampleLog(), signal)).toBe('5');
   });
 
   test('Inbox treats only private messages as unread on the first visit', async () => {
     const inbox = new Inbox('net/ann');
-    await inbox.open(someLog(), signal);
+    await inbox.open(sampleLog(), signal);
     expect([undefined, 'bob', 'cid'].map((partner) => inbox.unreadWith(partner))).toEqual([0, 1, 1]);
   });
 
   test('Inbox restores the read markers on the next visit', async () => {
-    const log = someLog();
+    const log = sampleLog();
     const first = new Inbox('net/ann');
     await first.open(log, signal);
-    first.see(first.with('bob'));
+    first.markRead(first.conversationWith('bob'));
     log.add({ origin: 'bob' });
     const next = new Inbox('net/ann');
     await next.open(log, signal);
@@ -201,18 +201,18 @@ describe('Inbox', () => {
 
   test('Inbox reports no unread messages until the read markers are loaded', async () => {
     const inbox = new Inbox('net/ann');
-    const opened = inbox.open(someLog(), signal);
-    inbox.onNew([someLog().add({ origin: 'bob' })]);
+    const opened = inbox.open(sampleLog(), signal);
+    inbox.onNew([sampleLog().add({ origin: 'bob' })]);
     expect([inbox.unread, inbox.unreadWith(undefined)]).toEqual([0, 0]);
     await opened;
     expect(inbox.unread).toBe(2);
   });
 
   test('Inbox ignores the read markers of other nodes and other incarnations', async () => {
-    const log = someLog();
+    const log = sampleLog();
     const first = new Inbox('net/ann');
     await first.open(log, signal);
-    first.see(first.with('bob'));
+    first.markRead(first.conversationWith('bob'));
     const other = new Inbox('net/bob');
     await other.open(log, signal);
     log.incarnation = 'second-run';
@@ -224,18 +224,18 @@ describe('Inbox', () => {
   test('Inbox works without local storage', async () => {
     vi.stubGlobal('localStorage', undefined);
     const inbox = new Inbox('net/ann');
-    await inbox.open(someLog(), signal);
-    inbox.see(inbox.with('bob'));
+    await inbox.open(sampleLog(), signal);
+    inbox.markRead(inbox.conversationWith('bob'));
     expect(inbox.unreadWith('bob')).toBe(0);
   });
 
   test('Inbox reloads the messages but keeps drafts after the node restarts', async () => {
     const inbox = new Inbox('net/ann');
-    await inbox.open(someLog(), signal);
-    inbox.with('bob').draft.value = 'half a sen';
+    await inbox.open(sampleLog(), signal);
+    inbox.conversationWith('bob').draft.value = 'half a sen';
     await inbox.open(new FakeLog(1), signal);
-    expect(inbox.with(undefined).messages).toHaveLength(1);
-    expect(inbox.with('bob')).toMatchObject({ messages: [], draft: { value: 'half a sen' } });
+    expect(inbox.conversationWith(undefined).messages).toHaveLength(1);
+    expect(inbox.conversationWith('bob')).toMatchObject({ messages: [], draft: { value: 'half a sen' } });
   });
 });
 
@@ -298,33 +298,33 @@ describe('MessageWatcher', () => {
   }
 
   /** Starts a watcher for a fake node. `slots.free` is the number of available stream slots. */
-  function follow(node: ScriptedNode, isPageSeen = signal(true), slots = { free: 1 }) {
+  function startWatcher(node: ScriptedNode, isPageVisible = signal(true), slots = { free: 1 }) {
     const stop = new AbortController();
     stops.push(stop);
     const inbox = new Inbox('ann');
-    const takeStreamSlot = async (): Promise<(() => void) | undefined> => {
+    const acquireStreamSlot = async (): Promise<(() => void) | undefined> => {
       if (slots.free === 0) return undefined;
       slots.free--;
       return () => void slots.free++;
     };
     const client = { getNode: node.getNode, listMessages: node.listMessages, watchRumors: node.watchRumors.bind(node) };
-    const follower = new MessageFollower(client as never, inbox, { isPageSeen, takeStreamSlot }, stop.signal);
-    void follower.follow();
-    return { inbox, follower };
+    const watcher = new MessageWatcher(client as never, inbox, { isPageVisible, acquireStreamSlot }, stop.signal);
+    void watcher.run();
+    return { inbox, watcher };
   }
 
   /** Advances the fake timers by less than the reconnection delay. */
-  function aMoment(): Promise<unknown> {
+  function advanceBriefly(): Promise<unknown> {
     return vi.advanceTimersByTimeAsync(500);
   }
 
   /** Advances the fake timers far enough for the watcher to reconnect. */
-  function aWhile(): Promise<unknown> {
+  function advancePastRetry(): Promise<unknown> {
     return vi.advanceTimersByTimeAsync(5_000);
   }
 
   function textsOf(inbox: Inbox): readonly string[] {
-    return inbox.with(undefined).messages.map(({ text }) => text);
+    return inbox.conversationWith(undefined).messages.map(({ text }) => text);
   }
 
   const LOST = new ConnectError('the server is not responding', Code.Unavailable);
@@ -334,13 +334,13 @@ describe('MessageWatcher', () => {
       [{ count: 2 }, LOST],
       [{ count: 1 }, 'hang'],
     ]);
-    const { inbox, follower } = follow(node);
-    await aMoment();
-    expect(follower.state.value).toMatchObject({ kind: 'lost', why: 'the server is not responding' });
-    await aWhile();
+    const { inbox, watcher } = startWatcher(node);
+    await advanceBriefly();
+    expect(watcher.state.value).toMatchObject({ kind: 'lost', reason: 'the server is not responding' });
+    await advancePastRetry();
     expect(textsOf(inbox)).toEqual(['text 0', 'text 1', 'text 2', 'text 3', 'text 4', 'text 5']);
     expect(node.starts).toEqual([3, 5]);
-    expect(follower.state.value.kind).toBe('live');
+    expect(watcher.state.value.kind).toBe('live');
   });
 
   test("MessageWatcher reloads the messages if the node's log was reset", async () => {
@@ -348,8 +348,8 @@ describe('MessageWatcher', () => {
       ['restarted', 'hang'],
       [{ count: 1 }, 'hang'],
     ]);
-    const { inbox } = follow(node);
-    await aWhile();
+    const { inbox } = startWatcher(node);
+    await advancePastRetry();
     expect([node.starts, textsOf(inbox)]).toEqual([[3, 3], node.texts(0, 4)]);
   });
 
@@ -358,50 +358,50 @@ describe('MessageWatcher', () => {
       [new ConnectError('the resume position is no longer retained', Code.OutOfRange)],
       ['hang'],
     ]);
-    follow(node);
-    await aWhile();
+    startWatcher(node);
+    await advancePastRetry();
     expect(node.starts).toHaveLength(2);
   });
 
   test.each([
     ['the tab is hidden', signal(false), { free: 1 }],
     ['no stream slot is free', signal(true), { free: 0 }],
-  ])('MessageWatcher polls instead of streaming if %s', async (_which, isPageSeen, slots) => {
+  ])('MessageWatcher polls instead of streaming if %s', async (_which, isPageVisible, slots) => {
     const node = new ScriptedNode(1, [[{ count: 1 }, 'progress', 'hang']]);
-    const { inbox } = follow(node, isPageSeen, slots);
-    await aMoment();
+    const { inbox } = startWatcher(node, isPageVisible, slots);
+    await advanceBriefly();
     expect([textsOf(inbox), node.open]).toEqual([['text 0', 'text 1'], 0]);
   });
 
   test('MessageWatcher releases its stream while the tab is hidden and catches up as soon as it is visible', async () => {
-    const isPageSeen = signal(true);
+    const isPageVisible = signal(true);
     const node = new ScriptedNode(1, [
       ['progress', 'hang'],
       [{ count: 1 }, 'hang'],
     ]);
     const slots = { free: 1 };
-    const { inbox } = follow(node, isPageSeen, slots);
-    await aMoment();
+    const { inbox } = startWatcher(node, isPageVisible, slots);
+    await advanceBriefly();
     expect([node.open, slots.free]).toEqual([1, 0]);
-    isPageSeen.value = false;
-    await aMoment();
+    isPageVisible.value = false;
+    await advanceBriefly();
     expect([node.open, slots.free]).toEqual([0, 1]);
-    isPageSeen.value = true;
-    await aMoment();
+    isPageVisible.value = true;
+    await advanceBriefly();
     expect(textsOf(inbox)).toEqual(['text 0', 'text 1']);
   });
 
   test('MessageWatcher reports a lost connection after 15 seconds without a response', async () => {
-    const { follower } = follow(new ScriptedNode(1, [['hang']]));
+    const { watcher } = startWatcher(new ScriptedNode(1, [['hang']]));
     await vi.advanceTimersByTimeAsync(15_500);
-    expect(follower.state.value.kind).toBe('lost');
+    expect(watcher.state.value.kind).toBe('lost');
   });
 
   test('MessageWatcher enters the ended state if the node has been removed', async () => {
-    const { follower } = follow(
+    const { watcher } = startWatcher(
       new ScriptedNode(1, [[new ConnectError('ann has been removed from the network', Code.NotFound)]]),
     );
-    await aMoment();
-    expect(follower.state.value).toEqual({ kind: 'ended', why: 'ann has been removed from the network' });
+    await advanceBriefly();
+    expect(watcher.state.value).toEqual({ kind: 'ended', reason: 'ann has been removed from the network' });
   });
 });

@@ -24,15 +24,15 @@ function namesOf(node: string): { readonly names: PeerNames; readonly asked: str
 
 test('PeerNames resolves virtual addresses to the names of neighbors', async () => {
   const { names, asked } = namesOf('n1');
-  expect(names.of('virtual:2')).toBe('virtual:2');
-  names.learn(['virtual:2', 'virtual:1']);
-  await expect.poll(() => names.of('virtual:2')).toBe('n3');
-  names.learn(['virtual:2']);
-  expect([names.of('virtual:1'), asked]).toEqual(['n2', ['n3', 'n2']]);
+  expect(names.nameOf('virtual:2')).toBe('virtual:2');
+  names.resolve(['virtual:2', 'virtual:1']);
+  await expect.poll(() => names.nameOf('virtual:2')).toBe('n3');
+  names.resolve(['virtual:2']);
+  expect([names.nameOf('virtual:1'), asked]).toEqual(['n2', ['n3', 'n2']]);
 });
 
 test('PeerNames leaves IP addresses unchanged and does not look them up', () => {
   const { names, asked } = namesOf('n1');
-  names.learn(['127.0.0.1:5000']);
-  expect([names.of('127.0.0.1:5000'), asked]).toEqual(['127.0.0.1:5000', []]);
+  names.resolve(['127.0.0.1:5000']);
+  expect([names.nameOf('127.0.0.1:5000'), asked]).toEqual(['127.0.0.1:5000', []]);
 });

@@ -1,7 +1,7 @@
 // Panning and zooming for the network graph. Positions are in layout units, and screen coordinates are in CSS pixels.
 
 import { signal } from '@preact/signals';
-import { DISTANCE } from './force-layout.js';
+import { LINK_LENGTH } from './force-layout.js';
 
 export interface Point {
   readonly x: number;
@@ -9,9 +9,9 @@ export interface Point {
 }
 
 /** Margin on each side of a fitted network, as a fraction of the viewport. */
-const MARGIN = 0.09;
+const MARGIN_FRACTION = 0.09;
 /** Zoom limits, in pixels per layout unit. */
-const ZOOM = { least: 0.02, most: 12 };
+const ZOOM_LIMITS = { min: 0.02, max: 12 };
 
 /** The visible region of the network graph. Converts between layout coordinates and CSS pixels. */
 export class Camera {
@@ -21,9 +21,9 @@ export class Camera {
   private scale = 1;
   private size = { width: 1, height: 1 };
   /** Estimated distance between adjacent nodes, in layout units. */
-  private spacing = DISTANCE;
+  private spacing = LINK_LENGTH;
   /** Whether the camera automatically fits the whole network. Cleared when the user pans or zooms. */
-  private isFitted = true;
+  private isAutoFit = true;
 
   resize(width: number, height: number): void {
     this.size = { width, height };
@@ -36,18 +36,18 @@ export class Camera {
   }
 
   /** Reports whether a layout position is inside the viewport. */
-  isShown(place: Point): boolean {
-    const { x, y } = this.toPixels(place);
+  isInViewport(position: Point): boolean {
+    const { x, y } = this.toPixels(position);
     return x >= 0 && x <= this.size.width && y >= 0 && y <= this.size.height;
   }
 
-  toPlace({ x, y }: Point): Point {
+  toLayoutPosition({ x, y }: Point): Point {
     const { center, scale, size } = this;
     return { x: (x - size.width / 2) / scale + center.x, y: (y - size.height / 2) / scale + center.y };
   }
 
   /** Estimated distance between adjacent nodes, in pixels. */
-  get room(): number {
+  get spacingPixels(): number {
     return this.spacing * this.scale;
   }
 
@@ -66,45 +66,45 @@ export class Camera {
 
   /** Zooms by `factor` while keeping the point under the pixel `around` fixed. */
   zoom(factor: number, around: Point = { x: this.size.width / 2, y: this.size.height / 2 }): void {
-    const place = this.toPlace(around);
-    this.scale = Math.min(ZOOM.most, Math.max(ZOOM.least, this.scale * factor));
-    const moved = this.toPlace(around);
-    this.center = { x: this.center.x + place.x - moved.x, y: this.center.y + place.y - moved.y };
+    const position = this.toLayoutPosition(around);
+    this.scale = Math.min(ZOOM_LIMITS.max, Math.max(ZOOM_LIMITS.min, this.scale * factor));
+    const moved = this.toLayoutPosition(around);
+    this.center = { x: this.center.x + position.x - moved.x, y: this.center.y + position.y - moved.y };
     this.onMoved();
   }
 
   /** Re-enables automatic fitting, which takes effect on the next call to `fit`. */
   reset(): void {
-    this.isFitted = true;
+    this.isAutoFit = true;
     this.version.value++;
   }
 
   /** Updates the node spacing and, unless the user has panned or zoomed, fits all positions into the viewport. */
-  fit(places: readonly Point[]): void {
+  fit(positions: readonly Point[]): void {
     let [left, right, top, bottom] = [Infinity, -Infinity, Infinity, -Infinity];
-    for (const { x, y } of places) {
+    for (const { x, y } of positions) {
       [left, right] = [Math.min(left, x), Math.max(right, x)];
       [top, bottom] = [Math.min(top, y), Math.max(bottom, y)];
     }
     if (left > right) return;
     this.spacing = Math.min(
-      DISTANCE,
-      Math.sqrt(((right - left + DISTANCE) * (bottom - top + DISTANCE)) / places.length),
+      LINK_LENGTH,
+      Math.sqrt(((right - left + LINK_LENGTH) * (bottom - top + LINK_LENGTH)) / positions.length),
     );
-    if (!this.isFitted) return;
+    if (!this.isAutoFit) return;
     const { width, height } = this.size;
     this.center = { x: (left + right) / 2, y: (top + bottom) / 2 };
-    const room = 1 - 2 * MARGIN;
+    const usableFraction = 1 - 2 * MARGIN_FRACTION;
     this.scale = Math.min(
-      ZOOM.most,
-      (width * room) / Math.max(right - left, 40),
-      (height * room) / Math.max(bottom - top, 40),
+      ZOOM_LIMITS.max,
+      (width * usableFraction) / Math.max(right - left, 40),
+      (height * usableFraction) / Math.max(bottom - top, 40),
     );
     this.version.value++;
   }
 
   private onMoved(): void {
-    this.isFitted = false;
+    this.isAutoFit = false;
     this.version.value++;
   }
 }

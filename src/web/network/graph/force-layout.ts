@@ -12,16 +12,16 @@ import {
   type SimulationLinkDatum,
   type SimulationNodeDatum,
 } from 'd3-force';
-import { linkEnds, type Shape } from '../model/changes.js';
+import { linkEnds, type TopologySnapshot } from '../model/changes.js';
 
 /**
  * The d3-force alpha to which the simulation is reheated after the graph changes or a node is pinned. An alpha of 1
  * corresponds to a layout from scratch.
  */
-const STIR = { graph: 0.3, place: 0.1 };
+const REHEAT_ALPHA = { graph: 0.3, place: 0.1 };
 
 /** The input of the layout algorithm. */
-export interface Graph {
+export interface LayoutGraph {
   /** Exclusive upper bound of the node indexes. */
   readonly size: number;
   /** Indexes of the nodes that have not been removed. */
@@ -42,29 +42,29 @@ interface PlacedNode extends SimulationNodeDatum {
 export class ForceLayout {
   private readonly nodes: (PlacedNode | undefined)[] = [];
   private readonly simulation: Simulation<PlacedNode, SimulationLinkDatum<PlacedNode>>;
-  private readonly pull = forceLink<PlacedNode, SimulationLinkDatum<PlacedNode>>().distance(DISTANCE);
+  private readonly linkForce = forceLink<PlacedNode, SimulationLinkDatum<PlacedNode>>().distance(LINK_LENGTH);
 
   constructor() {
     this.simulation = forceSimulation<PlacedNode>([])
       .alpha(0)
       .alphaDecay(0.04)
       .force('push', forceManyBody().strength(-160).distanceMax(1_500))
-      .force('pull', this.pull)
+      .force('pull', this.linkForce)
       .force('x', forceX(0).strength(0.02))
       .force('y', forceY(0).strength(0.02))
       .stop();
   }
 
-  get isResting(): boolean {
+  get isSettled(): boolean {
     return this.simulation.alpha() < this.simulation.alphaMin();
   }
 
   /** Interleaved x and y coordinates of the nodes, in index order. */
-  get places(): Float32Array<ArrayBuffer> {
+  get positions(): Float32Array<ArrayBuffer> {
     return Float32Array.from(this.nodes.flatMap((node) => [node?.x ?? 0, node?.y ?? 0]));
   }
 
-  set({ size, nodes, links }: Graph): void {
+  set({ size, nodes, links }: LayoutGraph): void {
     this.nodes.length = size;
     const pairs = Array.from(
       { length: links.length / 2 },
@@ -73,8 +73,8 @@ export class ForceLayout {
     this.placeNew(nodes, findNeighbors(nodes, pairs));
     const placed = (node: number): PlacedNode => this.nodes[node] as PlacedNode;
     this.simulation.nodes(Array.from(nodes, placed));
-    this.pull.links(pairs.map(([a, b]) => ({ source: placed(a), target: placed(b) })));
-    this.stir(STIR.graph);
+    this.linkForce.links(pairs.map(([a, b]) => ({ source: placed(a), target: placed(b) })));
+    this.reheat(REHEAT_ALPHA.graph);
   }
 
   /** Advances the simulation by one iteration. */
@@ -83,12 +83,12 @@ export class ForceLayout {
   }
 
   /** Pins a node at the given position. */
-  place(node: number, x: number, y: number): void {
+  pin(node: number, x: number, y: number): void {
     Object.assign(this.nodes[node] as PlacedNode, { fx: x, fy: y, x, y });
-    this.stir(STIR.place);
+    this.reheat(REHEAT_ALPHA.place);
   }
 
-  private stir(strength: number): void {
+  private reheat(strength: number): void {
     this.simulation.alpha(Math.max(this.simulation.alpha(), strength));
   }
 
@@ -98,28 +98,28 @@ export class ForceLayout {
    */
   private placeNew(nodes: Int32Array, neighbors: Neighbors): void {
     const isNew = this.nodes.every((node) => node === undefined);
-    const places = isNew
-      ? unfold(neighbors)
-      : neighbors.map((others) => this.beside(others.map((at) => nodes[at] as number)));
-    for (const [at, [x, y]] of places.entries())
-      this.nodes[nodes[at] as number] ??= { x: x * DISTANCE, y: y * DISTANCE };
+    const positions = isNew
+      ? pivotMds(neighbors)
+      : neighbors.map((others) => this.positionNear(others.map((at) => nodes[at] as number)));
+    for (const [at, [x, y]] of positions.entries())
+      this.nodes[nodes[at] as number] ??= { x: x * LINK_LENGTH, y: y * LINK_LENGTH };
   }
 
   /** Returns a position near the centroid of the given nodes, in multiples of the link length. */
-  private beside(others: readonly number[]): [number, number] {
+  private positionNear(others: readonly number[]): [number, number] {
     const placed = others.flatMap((node) => this.nodes[node] ?? []);
     const average = (read: (node: PlacedNode) => number): number =>
       placed.reduce((sum, node) => sum + read(node), 0) / (placed.length || 1);
-    return [average(({ x }) => x) / DISTANCE + 0.5, average(({ y }) => y) / DISTANCE + 0.5];
+    return [average(({ x }) => x) / LINK_LENGTH + 0.5, average(({ y }) => y) / LINK_LENGTH + 0.5];
   }
 }
 
 /** Builds adjacency lists in which each node is identified by its index in `nodes`. */
 function findNeighbors(nodes: Int32Array, pairs: readonly (readonly [number, number])[]): Neighbors {
-  const places = new Map(Array.from(nodes, (node, at) => [node, at]));
+  const indexes = new Map(Array.from(nodes, (node, at) => [node, at]));
   const neighbors = Array.from(nodes, (): number[] => []);
   for (const [one, other] of pairs) {
-    const [a, b] = [places.get(one) as number, places.get(other) as number];
+    const [a, b] = [indexes.get(one) as number, indexes.get(other) as number];
     neighbors[a]?.push(b);
     neighbors[b]?.push(a);
   }
@@ -127,7 +127,7 @@ function findNeighbors(nodes: Int32Array, pairs: readonly (readonly [number, num
 }
 
 /** Converts a topology snapshot to the input of the layout algorithm. */
-export function toGraph({ states, links }: Shape): Graph {
+export function toLayoutGraph({ states, links }: TopologySnapshot): LayoutGraph {
   return {
     size: states.length,
     nodes: Int32Array.from(states.flatMap((state, node) => (state === 'removed' ? [] : node))),
@@ -136,46 +136,48 @@ export function toGraph({ states, links }: Shape): Graph {
 }
 
 /** Rest length of a link, in layout units. */
-export const DISTANCE = 60;
+export const LINK_LENGTH = 60;
 
 /** Adjacency lists, indexed by node. */
 type Neighbors = readonly (readonly number[])[];
 
-type Place = [x: number, y: number];
+type Position = [x: number, y: number];
 
 /** Maximum number of PivotMDS pivots. More pivots barely improve the layout. */
-const PIVOTS = 30;
-const ITERATIONS = 60;
+const MAX_PIVOTS = 30;
+const POWER_ITERATIONS = 60;
 
 /**
  * Computes positions from hop distances with PivotMDS (Brandes and Pich, 2006), scaled to an average link length of 1.
  * This untangles rings, grids and trees, which a force simulation alone rarely achieves.
  */
-function unfold(neighbors: Neighbors): Place[] {
-  const columns = center(distancesToPivots(neighbors));
+function pivotMds(neighbors: Neighbors): Position[] {
+  const columns = doubleCenter(distancesToPivots(neighbors));
   const first = principalAxis(columns, []);
   const second = principalAxis(columns, [first]);
-  const places = neighbors.map((_, node): Place => [project(columns, first, node), project(columns, second, node)]);
-  const length = averageLength(places, neighbors);
-  return turnUpright(places.map(([x, y]) => [x / length, y / length]));
+  const positions = neighbors.map(
+    (_, node): Position => [project(columns, first, node), project(columns, second, node)],
+  );
+  const length = averageLength(positions, neighbors);
+  return orientLayout(positions.map(([x, y]) => [x / length, y / length]));
 }
 
 /**
  * Rotates and mirrors a roughly circular layout so that the first node is at the top and the second node is to its
  * right. Wide layouts are returned unchanged.
  */
-function turnUpright(places: Place[]): Place[] {
+function orientLayout(positions: Position[]): Position[] {
   const [width, height] = [0, 1].map((axis) =>
-    Math.max(...places.map((place) => Math.abs(place[axis] as number))),
-  ) as Place;
-  const [[x, y] = [0, 0], second = [0, 0]] = places;
+    Math.max(...positions.map((position) => Math.abs(position[axis] as number))),
+  ) as Position;
+  const [[x, y] = [0, 0], second = [0, 0]] = positions;
   const distance = Math.hypot(x, y);
-  if (height < 0.9 * width || distance === 0) return places;
+  if (height < 0.9 * width || distance === 0) return positions;
   const [cos, sin] = [-y / distance, -x / distance];
-  const turn = ([x, y]: Place): Place => [x * cos - y * sin, x * sin + y * cos];
-  const side = turn(second)[0] < 0 ? -1 : 1;
-  return places.map((place) => {
-    const [x, y] = turn(place);
+  const rotate = ([x, y]: Position): Position => [x * cos - y * sin, x * sin + y * cos];
+  const side = rotate(second)[0] < 0 ? -1 : 1;
+  return positions.map((position) => {
+    const [x, y] = rotate(position);
     return [side * x, y];
   });
 }
@@ -188,7 +190,7 @@ function distancesToPivots(neighbors: Neighbors): Float64Array[] {
   const columns: Float64Array[] = [];
   for (
     let pivot = 0;
-    columns.length < Math.min(PIVOTS, neighbors.length);
+    columns.length < Math.min(MAX_PIVOTS, neighbors.length);
     pivot = nearest.indexOf(Math.max(...nearest))
   ) {
     const distances = distancesFrom(pivot, neighbors);
@@ -214,24 +216,24 @@ function distancesFrom(start: number, neighbors: Neighbors): Float64Array {
 }
 
 /** Squares the distances and double-centers the resulting matrix, as in classical multidimensional scaling. */
-function center(columns: readonly Float64Array[]): Float64Array[] {
+function doubleCenter(columns: readonly Float64Array[]): Float64Array[] {
   const squares = columns.map((column) => column.map((distance) => distance * distance));
-  const ofPivots = squares.map((column) => average(column));
-  const ofNodes = Float64Array.from(squares[0] ?? [], (_, node) =>
+  const pivotMeans = squares.map((column) => average(column));
+  const nodeMeans = Float64Array.from(squares[0] ?? [], (_, node) =>
     average(squares.map((column) => column[node] as number)),
   );
-  const all = average(ofPivots);
+  const all = average(pivotMeans);
   return squares.map((column, pivot) =>
-    column.map((square, node) => -(square - (ofPivots[pivot] as number) - (ofNodes[node] as number) + all) / 2),
+    column.map((square, node) => -(square - (pivotMeans[pivot] as number) - (nodeMeans[node] as number) + all) / 2),
   );
 }
 
 /** Uses power iteration to find the axis of greatest variance that is orthogonal to the axes in `others`. */
 function principalAxis(columns: readonly Float64Array[], others: readonly (readonly number[])[]): number[] {
   let axis = columns.map((_, pivot) => Math.sin(pivot + 1 + others.length));
-  for (let iteration = 0; iteration < ITERATIONS; iteration++) {
-    const places = Float64Array.from(columns[0] ?? [], (_, node) => project(columns, axis, node));
-    axis = columns.map((column) => column.reduce((sum, value, node) => sum + value * (places[node] as number), 0));
+  for (let iteration = 0; iteration < POWER_ITERATIONS; iteration++) {
+    const projections = Float64Array.from(columns[0] ?? [], (_, node) => project(columns, axis, node));
+    axis = columns.map((column) => column.reduce((sum, value, node) => sum + value * (projections[node] as number), 0));
     for (const other of others) {
       const shared = dot(axis, other);
       axis = axis.map((value, pivot) => value - shared * (other[pivot] as number));
@@ -246,10 +248,10 @@ function project(columns: readonly Float64Array[], axis: readonly number[], node
   return columns.reduce((sum, column, pivot) => sum + (column[node] as number) * (axis[pivot] as number), 0);
 }
 
-function averageLength(places: readonly Place[], neighbors: Neighbors): number {
+function averageLength(positions: readonly Position[], neighbors: Neighbors): number {
   const lengths = neighbors.flatMap((others, node) =>
     others.map((other) => {
-      const [[x, y], [otherX, otherY]] = [places[node] as Place, places[other] as Place];
+      const [[x, y], [otherX, otherY]] = [positions[node] as Position, positions[other] as Position];
       return Math.hypot(x - otherX, y - otherY);
     }),
   );

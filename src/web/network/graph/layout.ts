@@ -2,64 +2,66 @@
 // toward them.
 
 import type { Point } from './camera.js';
-import type { Graph } from './force-layout.js';
+import type { LayoutGraph } from './force-layout.js';
 import type { LayoutRequest } from './layout-worker.js';
 
 /** Source code of the layout worker, injected by scripts/build/page.mjs. */
 declare const LAYOUT_WORKER: string;
 
 /** Time constant of the exponential easing that moves nodes to their targets, in milliseconds. */
-const GLIDE = 90;
+const EASING_TIME_MS = 90;
 /** Distance from the target at which the animation stops, in layout units. */
 const TOLERANCE = 0.05;
 
 /** The displayed node positions, which ease toward the targets that the layout worker computes. */
-export class Layout {
+export class AnimatedLayout {
   /** Interleaved x and y coordinates of the nodes, in index order. */
-  places = new Float32Array(0);
-  private goals = new Float32Array(0);
-  private graph = '';
-  private isGliding = false;
+  positions = new Float32Array(0);
+  private targets = new Float32Array(0);
+  private graphKey = '';
+  private isAnimating = false;
   /** Positions of the nodes that the user has dragged. */
-  private readonly chosen = new Map<number, Point>();
+  private readonly pinned = new Map<number, Point>();
   private readonly worker = new Worker(URL.createObjectURL(new Blob([LAYOUT_WORKER], { type: 'text/javascript' })));
-  private readonly hasNoMotion = matchMedia('(prefers-reduced-motion: reduce)');
+  private readonly reducedMotion = matchMedia('(prefers-reduced-motion: reduce)');
 
   constructor() {
-    this.worker.addEventListener('message', ({ data }: MessageEvent<Float32Array<ArrayBuffer>>) => this.onPlaces(data));
+    this.worker.addEventListener('message', ({ data }: MessageEvent<Float32Array<ArrayBuffer>>) =>
+      this.onPositions(data),
+    );
   }
 
-  placeOf(node: number): Point {
-    return { x: this.places[2 * node] ?? 0, y: this.places[2 * node + 1] ?? 0 };
+  positionOf(node: number): Point {
+    return { x: this.positions[2 * node] ?? 0, y: this.positions[2 * node + 1] ?? 0 };
   }
 
   /** Sends a graph to the worker, unless the graph is unchanged. */
-  set(graph: Graph): void {
+  set(graph: LayoutGraph): void {
     const key = `${graph.nodes.join()} ${graph.links.join()}`;
-    if (key !== this.graph) this.ask({ graph });
-    this.graph = key;
+    if (key !== this.graphKey) this.send({ graph });
+    this.graphKey = key;
   }
 
   /** Pins a node at the given position. */
-  place(node: number, { x, y }: Point): void {
-    this.chosen.set(node, { x, y });
-    for (const places of [this.places, this.goals]) places.set([x, y], 2 * node);
-    this.isGliding = true;
-    this.ask({ node, x, y });
+  pin(node: number, { x, y }: Point): void {
+    this.pinned.set(node, { x, y });
+    for (const positions of [this.positions, this.targets]) positions.set([x, y], 2 * node);
+    this.isAnimating = true;
+    this.send({ node, x, y });
   }
 
   /** Advances the animation by `elapsed` milliseconds. Returns false if the animation had already finished. */
   step(elapsed: number): boolean {
-    if (!this.isGliding) return false;
-    const { places, goals } = this;
-    const share = this.hasNoMotion.matches ? 1 : 1 - Math.exp(-elapsed / GLIDE);
+    if (!this.isAnimating) return false;
+    const { positions, targets } = this;
+    const fraction = this.reducedMotion.matches ? 1 : 1 - Math.exp(-elapsed / EASING_TIME_MS);
     let farthest = 0;
-    for (let at = 0; at < places.length; at++) {
-      const way = (goals[at] as number) - (places[at] as number);
-      farthest = Math.max(farthest, Math.abs(way));
-      places[at] = (places[at] as number) + way * share;
+    for (let at = 0; at < positions.length; at++) {
+      const remaining = (targets[at] as number) - (positions[at] as number);
+      farthest = Math.max(farthest, Math.abs(remaining));
+      positions[at] = (positions[at] as number) + remaining * fraction;
     }
-    this.isGliding = farthest > TOLERANCE;
+    this.isAnimating = farthest > TOLERANCE;
     return true;
   }
 
@@ -68,17 +70,17 @@ export class Layout {
   }
 
   /** Stores new target positions from the worker. New nodes appear at their targets without animation. */
-  private onPlaces(goals: Float32Array<ArrayBuffer>): void {
-    const known = this.places;
-    this.places = goals.slice();
-    this.places.set(known.subarray(0, goals.length));
-    this.goals = goals;
+  private onPositions(targets: Float32Array<ArrayBuffer>): void {
+    const known = this.positions;
+    this.positions = targets.slice();
+    this.positions.set(known.subarray(0, targets.length));
+    this.targets = targets;
     // The worker may not have processed the latest drag yet.
-    for (const [node, { x, y }] of this.chosen) goals.set([x, y], 2 * node);
-    this.isGliding = true;
+    for (const [node, { x, y }] of this.pinned) targets.set([x, y], 2 * node);
+    this.isAnimating = true;
   }
 
-  private ask(request: LayoutRequest): void {
+  private send(request: LayoutRequest): void {
     this.worker.postMessage(request);
   }
 }

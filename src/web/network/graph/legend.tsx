@@ -1,9 +1,9 @@
 import { PACKET_COLORS } from '../model/packet-history.js';
 import type { NetworkSession } from '../session.js';
-import { MOST_TRACED } from './network-drawing.js';
+import { MAX_TRACED_LINKS } from './network-drawing.js';
 
 /** Legend labels for the packet colors. */
-const PACKETS = {
+const PACKET_LABELS = {
   rumor: 'Rumor packet',
   status: 'Status packet',
   private: 'Private message',
@@ -15,32 +15,32 @@ const PACKETS = {
  * Explains the colors in the graph. Entries for faults, stopped nodes and uncommon packets appear only when relevant.
  */
 export function Legend({ session }: { readonly session: NetworkSession }) {
-  const { model, shownRumor, texts } = session;
+  const { model, displayedRumor, textComparison } = session;
   const time = model.now;
-  const { states, faults } = model.shownShape;
-  const known = shownRumor?.countHolders(states, time) ?? 0;
+  const { states, faults } = model.displayedTopology;
+  const delivered = displayedRumor?.countReplicas(states, time) ?? 0;
   const up = states.filter((state) => state === 'up').length;
-  const hasOff = states.some((state) => state === 'down' || state === 'paused');
+  const hasStoppedNodes = states.some((state) => state === 'down' || state === 'paused');
   return (
     <ul class="legend" aria-label="Legend">
       <li class="source">Origin</li>
       <li class="reached">
-        {texts.value !== undefined
+        {textComparison.value !== undefined
           ? 'Original message'
-          : shownRumor === undefined
+          : displayedRumor === undefined
             ? 'Delivered'
-            : `Delivered (${known} of ${up})`}
+            : `Delivered (${delivered} of ${up})`}
       </li>
       <li class="empty">Not yet delivered</li>
-      {model.shownShape.links.size <= MOST_TRACED && <li class="way">Delivery path</li>}
-      {texts.value !== undefined && <li class="misled">Altered message</li>}
-      {PACKET_COLORS.filter((color, place) => place < 2 || model.packets.seen.has(color)).map((color) => (
+      {model.displayedTopology.links.size <= MAX_TRACED_LINKS && <li class="way">Delivery path</li>}
+      {textComparison.value !== undefined && <li class="misled">Altered message</li>}
+      {PACKET_COLORS.filter((color, index) => index < 2 || model.packets.seenColors.has(color)).map((color) => (
         <li key={color} class={`packet ${color}`}>
-          {PACKETS[color]}
+          {PACKET_LABELS[color]}
         </li>
       ))}
       {faults.size > 0 && <li class="fault">Cut or faulty link</li>}
-      {hasOff && <li class="off">Crashed or paused</li>}
+      {hasStoppedNodes && <li class="off">Crashed or paused</li>}
     </ul>
   );
 }

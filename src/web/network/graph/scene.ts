@@ -4,18 +4,18 @@
 // texture. The shaders animate packets and rumor arrivals from a time uniform, so the CPU does no work per packet on
 // each frame. Times are relative to an epoch because 32-bit floats cannot represent large times precisely.
 
-import type { NodeState } from '../model/changes.js';
+import type { NodeLifecycleState } from '../model/changes.js';
 import type { NetworkModel } from '../model/network-model.js';
 import { PACKET_COLORS, PACKET_FIELDS, type PacketHistory } from '../model/packet-history.js';
-import type { RumorRecord } from '../model/rumors.js';
-import type { KnownTexts } from '../session.js';
+import type { TrackedRumor } from '../model/rumors.js';
+import type { TextComparison } from '../session.js';
 import type { Camera } from './camera.js';
 
 /** Node diameter as a fraction of the node spacing, with limits in pixels. */
-const SIZE = { share: 0.5, most: 30, least: 5 };
+const NODE_SIZE = { fraction: 0.5, max: 30, min: 5 };
 
-export function nodeSize({ room }: Camera): number {
-  return Math.max(SIZE.least, Math.min(SIZE.most, room * SIZE.share));
+export function nodeSize({ spacingPixels }: Camera): number {
+  return Math.max(NODE_SIZE.min, Math.min(NODE_SIZE.max, spacingPixels * NODE_SIZE.fraction));
 }
 
 /** Draws the links, nodes and packets of a network with WebGL. */
@@ -23,7 +23,7 @@ export class Scene {
   private readonly links: LinkLayer;
   private readonly nodes: NodeLayer;
   private readonly datagrams: DatagramLayer;
-  private readonly hasNoMotion = matchMedia('(prefers-reduced-motion: reduce)');
+  private readonly reducedMotion = matchMedia('(prefers-reduced-motion: reduce)');
 
   /** Creates a scene on a canvas. Throws an Error if the browser does not support WebGL 2. */
   static create(canvas: HTMLCanvasElement, model: NetworkModel): Scene {
@@ -47,19 +47,19 @@ export class Scene {
   }
 
   /** Uploads the interleaved x and y coordinates of the nodes to the position texture. */
-  setPlaces(places: Float32Array): void {
+  setPositions(positions: Float32Array): void {
     const { gl } = this;
-    const rows = Math.max(1, Math.ceil(places.length / 2 / ROW));
-    const data = new Float32Array(rows * ROW * 2);
-    data.set(places);
-    gl.texImage2D(gl.TEXTURE_2D, 0, gl.RG32F, ROW, rows, 0, gl.RG, gl.FLOAT, data);
+    const rows = Math.max(1, Math.ceil(positions.length / 2 / TEXTURE_WIDTH));
+    const data = new Float32Array(rows * TEXTURE_WIDTH * 2);
+    data.set(positions);
+    gl.texImage2D(gl.TEXTURE_2D, 0, gl.RG32F, TEXTURE_WIDTH, rows, 0, gl.RG, gl.FLOAT, data);
   }
 
-  setLinks(links: readonly ShownLink[]): void {
+  setLinks(links: readonly LinkLayerEntry[]): void {
     this.links.set(links);
   }
 
-  setNodes(nodes: ShownNodes): void {
+  setNodes(nodes: NodeLayerData): void {
     this.nodes.set(nodes);
   }
 
@@ -78,22 +78,22 @@ export class Scene {
       ...view,
       pixelRatio: devicePixelRatio,
       setCamera: (program) => {
-        gl.uniform4f(program.at('camera'), ...view.camera.matrix);
-        gl.uniform2f(program.at('screen'), width, height);
+        gl.uniform4f(program.uniform('camera'), ...view.camera.matrix);
+        gl.uniform2f(program.uniform('screen'), width, height);
       },
     };
-    this.links.draw(frame, view.camera.room);
+    this.links.draw(frame, view.camera.spacingPixels);
     this.nodes.draw(frame, nodeSize(view.camera));
-    if (!this.hasNoMotion.matches) this.datagrams.draw(frame);
+    if (!this.reducedMotion.matches) this.datagrams.draw(frame);
   }
 }
 
-const STATES: readonly NodeState[] = ['up', 'paused', 'down', 'removed'];
+const STATES: readonly NodeLifecycleState[] = ['up', 'paused', 'down', 'removed'];
 const NODE_FIELDS = 4;
 /** Arrival time for nodes that do not have the rumor. The value is close to the largest 32-bit float. */
 const NEVER = 3e38;
 /** Duration of the pulse that enlarges a node when a rumor arrives, in milliseconds of real time. */
-const PULSE = 400;
+const PULSE_DURATION_MS = 400;
 
 /**
  * Vertex shader for nodes. A node is filled once the displayed rumor reaches it, and the origin has a distinct color.
@@ -130,11 +130,11 @@ void main() {
 
 const NODE_COLORS = ['empty', 'reached', 'source', 'misled', 'down', 'outline', 'marked'] as const;
 
-interface ShownNodes {
-  readonly states: readonly NodeState[];
-  readonly rumor: RumorRecord | undefined;
+interface NodeLayerData {
+  readonly states: readonly NodeLifecycleState[];
+  readonly rumor: TrackedRumor | undefined;
   /** Identifies the nodes that have an altered copy of a rumor. Undefined if no comparison was made. */
-  readonly texts: KnownTexts | undefined;
+  readonly textComparison: TextComparison | undefined;
   /** Displayed network time, in milliseconds. */
   readonly time: number;
   readonly marked: ReadonlySet<number>;
@@ -153,15 +153,17 @@ class NodeLayer {
     this.attributes = new Attributes(gl, NODE_FIELDS, false);
   }
 
-  set({ states, rumor, texts, time, marked }: ShownNodes): void {
+  set({ states, rumor, textComparison, time, marked }: NodeLayerData): void {
     this.count = states.length;
     this.epoch = rumor?.publishedAt || 0;
     const data = new Float32Array(this.count * NODE_FIELDS);
     states.forEach((state, node) => {
       const arrival = rumor?.arrivalAt(node, time) ?? Number.NaN;
-      const isTrue = texts === undefined || (texts.rumor === rumor ? texts.isTrue.get(node) : undefined);
-      const reachedAt = Number.isNaN(arrival) || isTrue === undefined ? NEVER : arrival - this.epoch;
-      const kind = node === rumor?.source ? 1 : isTrue === false ? 2 : 0;
+      const isOriginal =
+        textComparison === undefined ||
+        (textComparison.rumor === rumor ? textComparison.isOriginal.get(node) : undefined);
+      const reachedAt = Number.isNaN(arrival) || isOriginal === undefined ? NEVER : arrival - this.epoch;
+      const kind = node === rumor?.source ? 1 : isOriginal === false ? 2 : 0;
       data.set([node, STATES.indexOf(state), reachedAt, 2 * kind + (marked.has(node) ? 1 : 0)], node * NODE_FIELDS);
     });
     this.attributes.set(data);
@@ -171,11 +173,11 @@ class NodeLayer {
     const { gl, program } = this;
     program.use();
     setCamera(program);
-    gl.uniform1f(program.at('time'), time - this.epoch);
-    gl.uniform1f(program.at('pulse'), PULSE * rate);
-    gl.uniform1f(program.at('size'), size * pixelRatio);
-    gl.uniform1f(program.at('pixelRatio'), pixelRatio);
-    for (const name of NODE_COLORS) gl.uniform4fv(program.at(name), theme[name]);
+    gl.uniform1f(program.uniform('time'), time - this.epoch);
+    gl.uniform1f(program.uniform('pulse'), PULSE_DURATION_MS * rate);
+    gl.uniform1f(program.uniform('size'), size * pixelRatio);
+    gl.uniform1f(program.uniform('pixelRatio'), pixelRatio);
+    for (const name of NODE_COLORS) gl.uniform4fv(program.uniform(name), theme[name]);
     this.attributes.bind();
     gl.drawArrays(gl.POINTS, 0, this.count);
   }
@@ -188,15 +190,15 @@ class NodeLayer {
  * - `faulty`: an active fault affects the link.
  * - `marked`: the link is selected or highlighted.
  */
-export type LinkLook = 'plain' | 'used' | 'faulty' | 'marked';
+export type LinkStyle = 'plain' | 'used' | 'faulty' | 'marked';
 
-const LOOKS: readonly LinkLook[] = ['plain', 'used', 'faulty', 'marked'];
+const LINK_STYLES: readonly LinkStyle[] = ['plain', 'used', 'faulty', 'marked'];
 const LINK_FIELDS = 3;
 /** Line width for each link style, in CSS pixels. */
-const WIDTHS = Float32Array.of(1.5, 3, 3, 5);
+const LINK_WIDTHS_PX = Float32Array.of(1.5, 3, 3, 5);
 
 /** Minimum opacity of plain links. */
-const PALEST = 0.15;
+const MIN_LINK_OPACITY = 0.15;
 
 /** Vertex shader for links. Each link is a thin rectangle made of two triangles. */
 const LINK_VERTEX = `
@@ -213,10 +215,10 @@ void main() {
 
 const LINK_FRAGMENT = 'void main() { shown = color; }';
 
-interface ShownLink {
+interface LinkLayerEntry {
   readonly a: number;
   readonly b: number;
-  readonly look: LinkLook;
+  readonly style: LinkStyle;
 }
 
 /** Draws the links as lines between nodes. */
@@ -230,9 +232,9 @@ class LinkLayer {
     this.attributes = new Attributes(gl, LINK_FIELDS, true);
   }
 
-  set(links: readonly ShownLink[]): void {
+  set(links: readonly LinkLayerEntry[]): void {
     this.count = links.length;
-    this.attributes.set(Float32Array.from(links.flatMap(({ a, b, look }) => [a, b, LOOKS.indexOf(look)])));
+    this.attributes.set(Float32Array.from(links.flatMap(({ a, b, style }) => [a, b, LINK_STYLES.indexOf(style)])));
   }
 
   /**
@@ -240,18 +242,18 @@ class LinkLayer {
    *
    * @param spacing Distance between adjacent nodes, in pixels.
    */
-  draw({ pixelRatio, theme, setCamera }: Frame, room: number): void {
+  draw({ pixelRatio, theme, setCamera }: Frame, spacing: number): void {
     const { gl, program } = this;
     program.use();
     setCamera(program);
     gl.uniform1fv(
-      program.at('widths'),
-      WIDTHS.map((width) => width * pixelRatio),
+      program.uniform('widths'),
+      LINK_WIDTHS_PX.map((width) => width * pixelRatio),
     );
-    const opacity = Math.max(PALEST, Math.min(1, (room * room) / this.count));
+    const opacity = Math.max(MIN_LINK_OPACITY, Math.min(1, (spacing * spacing) / this.count));
     const { link, reached, faulty, marked } = theme;
     gl.uniform4fv(
-      program.at('colors'),
+      program.uniform('colors'),
       Float32Array.of(...link.subarray(0, 3), opacity, ...reached, ...faulty, ...marked),
     );
     this.attributes.bind();
@@ -263,7 +265,7 @@ class LinkLayer {
  * Minimum duration of a packet's animation, in milliseconds of real time. Without a minimum, packets on links with no
  * delay would be invisible.
  */
-const SHORTEST = 250;
+const MIN_PACKET_ANIMATION_MS = 250;
 
 /**
  * Vertex shader for packets. A packet moves along its link, offset to one side so that opposite directions do not
@@ -312,14 +314,14 @@ class DatagramLayer {
     this.upload();
     program.use();
     setCamera(program);
-    const shortest = SHORTEST * rate;
-    gl.uniform1f(program.at('time'), time - packets.epoch);
-    gl.uniform1f(program.at('shortest'), shortest);
-    gl.uniform1f(program.at('size'), 7 * pixelRatio);
-    gl.uniform4fv(program.at('colors'), theme.packets);
-    gl.uniform4fv(program.at('lost'), theme.lost);
+    const minDuration = MIN_PACKET_ANIMATION_MS * rate;
+    gl.uniform1f(program.uniform('time'), time - packets.epoch);
+    gl.uniform1f(program.uniform('shortest'), minDuration);
+    gl.uniform1f(program.uniform('size'), 7 * pixelRatio);
+    gl.uniform4fv(program.uniform('colors'), theme.packets);
+    gl.uniform4fv(program.uniform('lost'), theme.lost);
     this.attributes.bind();
-    for (const { first, count } of packets.underWay(time, shortest)) gl.drawArrays(gl.POINTS, first, count);
+    for (const { first, count } of packets.inFlight(time, minDuration)) gl.drawArrays(gl.POINTS, first, count);
   }
 
   private upload(): void {
@@ -347,18 +349,18 @@ interface Frame {
 }
 
 /** Width of the position texture, in nodes per row. */
-const ROW = 1_024;
+const TEXTURE_WIDTH = 1_024;
 
 /** Prelude of all vertex shaders, with functions that look up a node's position and convert it to clip space. */
-const HEAD = `#version 300 es
+const VERTEX_PRELUDE = `#version 300 es
 uniform sampler2D places;
 uniform vec4 camera; // Scale (xy) and offset (zw) from layout to clip space.
 uniform vec2 screen; // Canvas size in device pixels.
-vec2 placeOf(float node) { int n = int(node); return texelFetch(places, ivec2(n % ${ROW}, n / ${ROW}), 0).xy; }
+vec2 placeOf(float node) { int n = int(node); return texelFetch(places, ivec2(n % ${TEXTURE_WIDTH}, n / ${TEXTURE_WIDTH}), 0).xy; }
 vec4 toScreen(vec2 place, vec2 pixels) { return vec4(place * camera.xy + camera.zw + pixels * 2.0 / screen, 0, 1); }
 `;
 
-const FRAGMENT_HEAD = `#version 300 es
+const FRAGMENT_PRELUDE = `#version 300 es
 precision mediump float;
 in vec4 color;
 out vec4 shown;
@@ -377,8 +379,8 @@ class Program {
     fragment: string,
   ) {
     this.program = gl.createProgram();
-    this.attach(gl.VERTEX_SHADER, HEAD + vertex);
-    this.attach(gl.FRAGMENT_SHADER, FRAGMENT_HEAD + fragment);
+    this.attach(gl.VERTEX_SHADER, VERTEX_PRELUDE + vertex);
+    this.attach(gl.FRAGMENT_SHADER, FRAGMENT_PRELUDE + fragment);
     gl.linkProgram(this.program);
   }
 
@@ -398,7 +400,7 @@ class Program {
     this.gl.useProgram(this.program);
   }
 
-  at(name: string): WebGLUniformLocation | null {
+  uniform(name: string): WebGLUniformLocation | null {
     let location = this.uniforms.get(name);
     if (location === undefined) this.uniforms.set(name, (location = this.gl.getUniformLocation(this.program, name)));
     return location;
@@ -476,7 +478,7 @@ export interface Theme {
 /** Reads the theme colors from the CSS custom properties of an element. */
 export function readTheme(element: Element): Theme {
   const style = getComputedStyle(element);
-  const color = (name: string): Float32Array => toNumbers(style.getPropertyValue(`--${name}`));
+  const color = (name: string): Float32Array => parseColor(style.getPropertyValue(`--${name}`));
   return {
     packets: Float32Array.from(PACKET_COLORS.flatMap((name) => [...color(`packet-${name}`)])),
     lost: color('bad'),
@@ -493,7 +495,7 @@ export function readTheme(element: Element): Theme {
 }
 
 /** Parses a `#rrggbb` or `#rrggbbaa` color into RGBA components from 0 to 1. */
-function toNumbers(text: string): Float32Array {
+function parseColor(text: string): Float32Array {
   const digits = text.trim().slice(1).padEnd(8, 'f');
   return Float32Array.from([0, 2, 4, 6], (at) => Number.parseInt(digits.slice(at, at + 2), 16) / 255);
 }

@@ -21,23 +21,23 @@ const TRANSITIONS = {
   resumed: { before: 'paused', after: 'up' },
   crashed: { before: 'up', after: 'down' },
   removed: { before: 'up', after: 'removed' },
-} as const satisfies Record<string, { readonly before: NodeState; readonly after: NodeState }>;
+} as const satisfies Record<string, { readonly before: NodeLifecycleState; readonly after: NodeLifecycleState }>;
 
 export type NodeChange = keyof typeof TRANSITIONS;
 
 /** A change to a node, link or fault. Times are in milliseconds of network time, and nodes are indexes. */
-export type Change =
+export type TopologyChange =
   | { readonly kind: 'node'; readonly at: number; readonly node: number; readonly change: NodeChange }
   | { readonly kind: 'link'; readonly at: number; readonly a: number; readonly b: number; readonly isUp: boolean }
-  | { readonly kind: 'fault'; readonly at: number; readonly id: string; readonly isInForce: boolean };
+  | { readonly kind: 'fault'; readonly at: number; readonly id: string; readonly isActive: boolean };
 
 /** Maximum number of changes to retain. The oldest tenth is discarded when the limit is exceeded. */
-const MOST_CHANGES = 20_000;
+const MAX_RETAINED_CHANGES = 20_000;
 
 /** The nodes, links and faults of a network at one point in time. */
-export interface Shape {
+export interface TopologySnapshot {
   /** State of each node, by node index. */
-  readonly states: readonly NodeState[];
+  readonly states: readonly NodeLifecycleState[];
   /** Keys of the existing links, as returned by `linkKey`. */
   readonly links: ReadonlySet<string>;
   /** IDs of the active faults. */
@@ -45,16 +45,16 @@ export interface Shape {
 }
 
 /** The last known snapshot before a period in which changes were missed. */
-interface Gap extends Shape {
+interface Gap extends TopologySnapshot {
   readonly at: number;
 }
 
 /** Cached snapshot of the state just before the change at index `nextIndex`. */
-interface Past {
-  readonly later: number;
+interface CachedSnapshot {
+  readonly nextIndex: number;
   readonly gap: Gap | undefined;
   readonly revision: number;
-  readonly shape: Shape;
+  readonly snapshot: TopologySnapshot;
 }
 
 /** Returns a key that identifies the undirected link between two nodes. */
@@ -67,33 +67,33 @@ export function linkEnds(key: string): readonly [number, number] {
   return [a as number, b as number];
 }
 
-type NodeStep = Extract<Change, { readonly kind: 'node' }>;
+type NodeStep = Extract<TopologyChange, { readonly kind: 'node' }>;
 
 /** The current topology of a network, with the change log needed to reconstruct earlier snapshots. */
-export class ChangeHistory implements Shape {
-  states: NodeState[] = [];
+export class ChangeHistory implements TopologySnapshot {
+  states: NodeLifecycleState[] = [];
   links = new Set<string>();
   faults = new Set<string>();
   /** The retained changes, oldest first. */
-  readonly changes: Change[] = [];
+  readonly changes: TopologyChange[] = [];
   /** Incremented whenever the history changes. */
   revision = 0;
   /** Incremented whenever a node or link may have been added or removed. */
   graphRevision = 0;
   /** Network time of the server's latest snapshot, which already includes all earlier changes. */
-  private describedAt = Number.NEGATIVE_INFINITY;
+  private snapshotTime = Number.NEGATIVE_INFINITY;
   /** The last known snapshot before each gap in the event stream, oldest first. */
   private readonly gaps: Gap[] = [];
   /** Maps each node change to the state of the node before that change. */
-  private readonly statesBefore = new WeakMap<Change, NodeState>();
+  private readonly statesBefore = new WeakMap<TopologyChange, NodeLifecycleState>();
   /** The state of each node after its most recently added change. */
-  private lastStates: NodeState[] = [];
-  private past: Past | undefined;
+  private lastStates: NodeLifecycleState[] = [];
+  private cached: CachedSnapshot | undefined;
 
   /** Replaces the current topology with a snapshot from the server. Older changes may still be added afterward. */
-  setPresent(at: number, shape: Shape): void {
-    Object.assign(this, copy(shape));
-    this.describedAt = at;
+  setSnapshot(at: number, snapshot: TopologySnapshot): void {
+    Object.assign(this, copy(snapshot));
+    this.snapshotTime = at;
     this.revision++;
     this.graphRevision++;
   }
@@ -104,64 +104,64 @@ export class ChangeHistory implements Shape {
     this.lastStates = [];
   }
 
-  add(change: Change): void {
+  add(change: TopologyChange): void {
     this.revision++;
     this.changes.splice(this.changes.findLastIndex(({ at }) => at <= change.at) + 1, 0, change);
-    if (this.changes.length > MOST_CHANGES) this.dropOldest();
-    if (isOfGraph(change)) this.graphRevision++;
-    const isKnown = change.at < this.describedAt;
-    if (change.kind === 'node') this.addNodeStep(change, isKnown);
-    else if (!isKnown) setMember(this, change, true);
+    if (this.changes.length > MAX_RETAINED_CHANGES) this.dropOldest();
+    if (changesGraph(change)) this.graphRevision++;
+    const isInSnapshot = change.at < this.snapshotTime;
+    if (change.kind === 'node') this.addNodeStep(change, isInSnapshot);
+    else if (!isInSnapshot) applyChange(this, change, true);
   }
 
   /**
    * Returns the topology at the given time, limited by the oldest retained change. Consecutive calls return the same
    * object if no change lies between their times.
    */
-  at(time: number): Shape {
-    const { revision, past } = this;
-    const later = lowerBound(0, this.changes.length, (index) => (this.changes[index] as Change).at <= time);
+  at(time: number): TopologySnapshot {
+    const { revision, cached } = this;
+    const nextIndex = lowerBound(0, this.changes.length, (index) => (this.changes[index] as TopologyChange).at <= time);
     const gap = this.gaps.find(({ at }) => at >= time);
-    if (past?.later !== later || past.gap !== gap || past.revision !== revision)
-      this.past = { later, gap, revision, shape: this.undo(later, gap) };
-    return (this.past as Past).shape;
+    if (cached?.nextIndex !== nextIndex || cached.gap !== gap || cached.revision !== revision)
+      this.cached = { nextIndex, gap, revision, snapshot: this.undo(nextIndex, gap) };
+    return (this.cached as CachedSnapshot).snapshot;
   }
 
   /**
    * Undoes all changes from `nextIndex` onward, starting from the gap's snapshot or, without a gap, from the current
    * topology.
    */
-  private undo(later: number, gap: Gap | undefined): Shape {
-    const shape = copy(gap ?? this);
+  private undo(nextIndex: number, gap: Gap | undefined): TopologySnapshot {
+    const snapshot = copy(gap ?? this);
     const last = gap === undefined ? this.changes.length - 1 : this.changes.findLastIndex(({ at }) => at <= gap.at);
-    for (let index = last; index >= later; index--) {
-      const change = this.changes[index] as Change;
-      if (change.kind === 'node') shape.states[change.node] = this.statesBefore.get(change) as NodeState;
-      else setMember(shape, change, false);
+    for (let index = last; index >= nextIndex; index--) {
+      const change = this.changes[index] as TopologyChange;
+      if (change.kind === 'node') snapshot.states[change.node] = this.statesBefore.get(change) as NodeLifecycleState;
+      else applyChange(snapshot, change, false);
     }
-    return shape;
+    return snapshot;
   }
 
-  private addNodeStep(step: NodeStep, isKnown: boolean): void {
+  private addNodeStep(step: NodeStep, isInSnapshot: boolean): void {
     const { node, change } = step;
     while (this.states.length <= node) this.states.push('removed');
     this.statesBefore.set(
       step,
-      stateBefore(change, this.lastStates[node] ?? (isKnown ? undefined : this.states[node])),
+      stateBefore(change, this.lastStates[node] ?? (isInSnapshot ? undefined : this.states[node])),
     );
     this.lastStates[node] = TRANSITIONS[change].after;
-    if (!isKnown) this.states[node] = TRANSITIONS[change].after;
+    if (!isInSnapshot) this.states[node] = TRANSITIONS[change].after;
   }
 
   private dropOldest(): void {
-    this.changes.splice(0, MOST_CHANGES / 10);
+    this.changes.splice(0, MAX_RETAINED_CHANGES / 10);
     const oldest = this.changes[0]?.at ?? 0;
     while ((this.gaps[0]?.at ?? Number.POSITIVE_INFINITY) < oldest) this.gaps.shift();
   }
 }
 
 /** Reports whether a change adds or removes a node or a link. */
-function isOfGraph(change: Change): boolean {
+function changesGraph(change: TopologyChange): boolean {
   return (
     change.kind === 'link' || (change.kind === 'node' && (change.change === 'added' || change.change === 'removed'))
   );
@@ -171,31 +171,35 @@ function isOfGraph(change: Change): boolean {
  * Infers a node's state before a change from its last known state. If `last` is undefined, a crashed or removed node is
  * assumed to have been up.
  */
-function stateBefore(change: NodeChange, last: NodeState | undefined): NodeState {
+function stateBefore(change: NodeChange, last: NodeLifecycleState | undefined): NodeLifecycleState {
   const isPossible = (change === 'crashed' && last === 'paused') || (change === 'removed' && last !== 'removed');
   return isPossible && last !== undefined ? last : TRANSITIONS[change].before;
 }
 
-interface MutableShape {
-  readonly states: NodeState[];
+interface MutableSnapshot {
+  readonly states: NodeLifecycleState[];
   readonly links: Set<string>;
   readonly faults: Set<string>;
 }
 
-function copy({ states, links, faults }: Shape): MutableShape {
+function copy({ states, links, faults }: TopologySnapshot): MutableSnapshot {
   return { states: [...states], links: new Set(links), faults: new Set(faults) };
 }
 
 /** Applies a link or fault change to a snapshot, or undoes the change if `isForward` is false. */
-function setMember({ links, faults }: MutableShape, change: Exclude<Change, NodeStep>, isDone: boolean): void {
+function applyChange(
+  { links, faults }: MutableSnapshot,
+  change: Exclude<TopologyChange, NodeStep>,
+  isForward: boolean,
+): void {
   const [members, key, isIn] =
-    change.kind === 'link' ? [links, linkKey(change.a, change.b), change.isUp] : [faults, change.id, change.isInForce];
-  if (isIn === isDone) members.add(key);
+    change.kind === 'link' ? [links, linkKey(change.a, change.b), change.isUp] : [faults, change.id, change.isActive];
+  if (isIn === isForward) members.add(key);
   else members.delete(key);
 }
 
 /** Lifecycle state of a node. `removed` also stands for a node that has not been added yet. */
-export type NodeState = 'up' | 'paused' | 'down' | 'removed';
+export type NodeLifecycleState = 'up' | 'paused' | 'down' | 'removed';
 
 /** Maps between node names and indexes. An index is never reassigned. */
 export class NodeTable {
@@ -229,7 +233,7 @@ export class NodeTable {
 }
 
 /** Returns the indexes of a node's neighbors in ascending order. */
-export function neighborsOf({ links }: Pick<Shape, 'links'>, node: number): readonly number[] {
+export function neighborsOf({ links }: Pick<TopologySnapshot, 'links'>, node: number): readonly number[] {
   const neighbors: number[] = [];
   for (const link of links) {
     const [a, b] = linkEnds(link);
@@ -240,7 +244,7 @@ export function neighborsOf({ links }: Pick<Shape, 'links'>, node: number): read
 }
 
 /** Maps each node to its neighbors. Nodes without links have no entry. */
-export function neighborLists({ links }: Pick<Shape, 'links'>): ReadonlyMap<number, readonly number[]> {
+export function neighborLists({ links }: Pick<TopologySnapshot, 'links'>): ReadonlyMap<number, readonly number[]> {
   const neighbors = new Map<number, number[]>();
   const add = (node: number, other: number): void => {
     const known = neighbors.get(node);
@@ -255,18 +259,18 @@ export function neighborLists({ links }: Pick<Shape, 'links'>): ReadonlyMap<numb
   return neighbors;
 }
 
-interface KnownFaults {
+interface FaultSources {
   readonly nodes: NodeTable;
   readonly faultsById: ReadonlyMap<string, Fault>;
 }
 
 /** Returns the keys of the links that an active fault affects in at least one direction. */
-export function faultyLinks({ nodes, faultsById }: KnownFaults, { links, faults }: Shape): Set<string> {
-  const inForce = [...faults].flatMap((id) => faultsById.get(id) ?? []);
-  if (inForce.length === 0) return new Set();
+export function faultyLinks({ nodes, faultsById }: FaultSources, { links, faults }: TopologySnapshot): Set<string> {
+  const active = [...faults].flatMap((id) => faultsById.get(id) ?? []);
+  if (active.length === 0) return new Set();
   const isFaulty = (key: string): boolean => {
     const [a, b] = nodes.namesOf(linkEnds(key)) as [string, string];
-    return inForce.some((fault) => affects(fault, a, b) || affects(fault, b, a));
+    return active.some((fault) => affects(fault, a, b) || affects(fault, b, a));
   };
   return new Set([...links].filter(isFaulty));
 }
@@ -274,15 +278,15 @@ export function faultyLinks({ nodes, faultsById }: KnownFaults, { links, faults 
 /** Reports whether a fault affects the packets that `from` sends to `to`. */
 function affects({ selection }: Fault, from: string, to: string): boolean {
   if (selection === undefined) return true;
-  if (selection.groups.length > 0) return areApart(selection.groups, from, to);
-  return leads(selection, from, to) || (!selection.oneWay && leads(selection, to, from));
+  if (selection.groups.length > 0) return areInDifferentGroups(selection.groups, from, to);
+  return matchesDirection(selection, from, to) || (!selection.oneWay && matchesDirection(selection, to, from));
 }
 
-function leads(selection: LinkSelection, from: string, to: string): boolean {
+function matchesDirection(selection: LinkSelection, from: string, to: string): boolean {
   return isSelected(selection.senders, from) && isSelected(selection.receivers, to);
 }
 
-function areApart(groups: readonly NodeSelection[], from: string, to: string): boolean {
+function areInDifferentGroups(groups: readonly NodeSelection[], from: string, to: string): boolean {
   const [a, b] = [from, to].map((name) => groups.findIndex((group) => isSelected(group, name))) as [number, number];
   return a >= 0 && b >= 0 && a !== b; // A node that belongs to no group is unaffected.
 }

@@ -14,41 +14,41 @@ import type {
   NetworkEvent,
   WatchNetworkResponse,
 } from '../../../gen/web/peerster/v1alpha/network_pb.js';
-import { type Api, type ConnectionState, describeError, isFinal } from '../../api/api.js';
+import { type Api, type ConnectionState, describeError, isPermanentError } from '../../api/api.js';
 import { wait } from '../../ui/browser.js';
 import type { NetworkModel } from './network-model.js';
-import { MOST_RUMORS, type RumorRecord, rumorKey } from './rumors.js';
+import { MAX_RETAINED_RUMORS, rumorKey, type TrackedRumor } from './rumors.js';
 
 /** Interval between polls of the network's clock and between reconnection attempts, in milliseconds. */
-const PERIOD = 500;
+const POLL_INTERVAL_MS = 500;
 /** Time spent processing events before yielding to the browser's event loop, in milliseconds. */
-const PIECE = 10;
+const TIME_SLICE_MS = 10;
 /** Timeout after which an unanswered poll counts as a lost connection, in milliseconds. */
-const PATIENCE = 10_000;
+const POLL_TIMEOUT_MS = 10_000;
 
 /**
  * Polling interval while the tab is hidden, in milliseconds. These polls show the server that the network is still in
  * use.
  */
-const ABSENCE = 50_000;
+const HIDDEN_POLL_INTERVAL_MS = 50_000;
 
 /**
  * Abort reason for a watch that is closed because the tab is hidden. Browsers allow only six connections per server
  * across all tabs.
  */
-const HIDDEN = new Error('the page is hidden');
+const TAB_HIDDEN = new Error('the page is hidden');
 
 /**
  * Keeps a model in sync with a network until `stop` is aborted or the network is replaced. Resumes automatically after
  * a lost connection.
  */
-export class NetworkFollower {
+export class NetworkWatcher {
   readonly state: Signal<ConnectionState> = signal({ kind: 'connecting' });
   /** Position in the event stream. If empty, the next watch starts at the oldest retained event. */
   private resumeToken = '';
   /** Aborts the current watch. */
   private connection = new AbortController();
-  private readonly rumors: RumorReader;
+  private readonly rumors: RumorLoader;
 
   constructor(
     private readonly api: Api,
@@ -56,17 +56,17 @@ export class NetworkFollower {
     private readonly model: NetworkModel,
     private readonly stop: AbortSignal,
     /** Whether the browser tab is visible. */
-    private readonly isSeen: ReadonlySignal<boolean> = signal(true),
+    private readonly isVisible: ReadonlySignal<boolean> = signal(true),
   ) {
-    this.rumors = new RumorReader(api, network, model, stop);
+    this.rumors = new RumorLoader(api, network, model, stop);
   }
 
-  private get isOver(): boolean {
+  private get isStopped(): boolean {
     return this.stop.aborted || this.state.value.kind === 'replaced';
   }
 
   /** Runs the watch and polling loops. Resolves after both have stopped. */
-  async follow(): Promise<void> {
+  async run(): Promise<void> {
     await Promise.all([this.keepWatching(), this.poll()]);
   }
 
@@ -77,67 +77,69 @@ export class NetworkFollower {
 
   /** Watches the network until the watcher is stopped, reconnecting after each failure. */
   private async keepWatching(): Promise<void> {
-    while (!this.isOver) {
+    while (!this.isStopped) {
       const connection = (this.connection = new AbortController());
-      const unsubscribe = this.isSeen.subscribe((isSeen) => (isSeen ? undefined : connection.abort(HIDDEN)));
+      const unsubscribe = this.isVisible.subscribe((isVisible) =>
+        isVisible ? undefined : connection.abort(TAB_HIDDEN),
+      );
       try {
-        if (this.isSeen.value) await this.watch(AbortSignal.any([this.stop, connection.signal]));
+        if (this.isVisible.value) await this.watch(AbortSignal.any([this.stop, connection.signal]));
       } catch (error) {
-        if (connection.signal.reason !== HIDDEN) this.onError(error);
+        if (connection.signal.reason !== TAB_HIDDEN) this.onError(error);
       } finally {
         unsubscribe();
         this.model.isWatched = false;
       }
-      if (!this.isOver) await wait(PERIOD);
+      if (!this.isStopped) await wait(POLL_INTERVAL_MS);
     }
   }
 
   /** Reads events until the stream ends. Retained events are read first so that the user can replay the past. */
   private async watch(signal: AbortSignal): Promise<void> {
-    let rest = performance.now() + PIECE;
+    let yieldAt = performance.now() + TIME_SLICE_MS;
     for await (const response of this.api.networks.watchNetwork(
       { network: this.network, resumeToken: this.resumeToken, fromBeginning: true },
       { signal },
     )) {
       this.resumeToken = response.resumeToken;
-      await this.take(response);
-      if (this.isOver) return this.connection.abort();
-      if (performance.now() < rest) continue;
+      await this.handleResponse(response);
+      if (this.isStopped) return this.connection.abort();
+      if (performance.now() < yieldAt) continue;
       await wait(0); // Yield so that the browser can render while a long backlog is processed.
-      rest = performance.now() + PIECE;
+      yieldAt = performance.now() + TIME_SLICE_MS;
     }
   }
 
-  private async take({ event }: WatchNetworkResponse): Promise<void> {
+  private async handleResponse({ event }: WatchNetworkResponse): Promise<void> {
     if (event.case === 'subscribed' && event.value.logReset) this.state.value = { kind: 'replaced' };
-    else if (event.case === 'subscribed') await this.readPresent();
+    else if (event.case === 'subscribed') await this.loadSnapshot();
     else if (event.case === 'missedEventCount') {
-      await this.model.change(() => this.model.onMissed(Number(event.value)));
-      await this.readPresent();
-    } else if (event.case === 'batch') await this.takeEvents(event.value.events);
+      await this.model.enqueueUpdate(() => this.model.onMissed(Number(event.value)));
+      await this.loadSnapshot();
+    } else if (event.case === 'batch') await this.handleEvents(event.value.events);
   }
 
   /**
    * Applies a batch of events. An empty batch marks the end of the backlog, after which the rumors are loaded and the
    * state becomes `live`.
    */
-  private async takeEvents(events: readonly NetworkEvent[]): Promise<void> {
+  private async handleEvents(events: readonly NetworkEvent[]): Promise<void> {
     const { model } = this;
     if (events.some(({ payload }) => payload.case === 'fault' && !model.faultsById.has(payload.value.id))) {
       const faults = await this.readFaults();
-      void model.change(() => model.setFaults(faults));
+      void model.enqueueUpdate(() => model.setFaults(faults));
     }
     const isPacket = ({ payload }: NetworkEvent): boolean => payload.case === 'packet';
     // Packets bypass the update queue so that they are drawn immediately.
     for (const event of events.filter(isPacket)) model.add(event);
     if (!events.every(isPacket))
-      void model.change(() => {
+      void model.enqueueUpdate(() => {
         for (const event of events) if (!isPacket(event)) model.add(event);
-        if (model.rumors.hasUnread && this.state.value.kind === 'live') this.rumors.readSoon();
+        if (model.rumors.needsFetch && this.state.value.kind === 'live') this.rumors.readSoon();
       });
     if (events.length > 0) return;
     await this.rumors.readAll();
-    await model.change(() => {
+    await model.enqueueUpdate(() => {
       model.isWatched = true;
       this.state.value = { kind: 'live' };
     });
@@ -149,10 +151,10 @@ export class NetworkFollower {
   }
 
   /** Fetches the current snapshot of the network and stores it in the model. */
-  private async readPresent(): Promise<void> {
+  private async loadSnapshot(): Promise<void> {
     const { api, network, model, stop } = this;
-    const present = await readPresent(api, network, stop);
-    await model.change(() => model.setPresent(present));
+    const snapshot = await fetchSnapshot(api, network, stop);
+    await model.enqueueUpdate(() => model.setSnapshot(snapshot));
   }
 
   /**
@@ -161,16 +163,20 @@ export class NetworkFollower {
    */
   private async poll(): Promise<void> {
     let polledAt = 0;
-    while (!this.isOver) {
-      await wait(PERIOD);
-      if (this.state.value.kind !== 'live' || (!this.isSeen.value && performance.now() < polledAt + ABSENCE)) continue;
+    while (!this.isStopped) {
+      await wait(POLL_INTERVAL_MS);
+      if (
+        this.state.value.kind !== 'live' ||
+        (!this.isVisible.value && performance.now() < polledAt + HIDDEN_POLL_INTERVAL_MS)
+      )
+        continue;
       polledAt = performance.now();
-      const { value: before } = this.model.about;
+      const { value: before } = this.model.info;
       try {
-        const options = { signal: this.stop, timeoutMs: PATIENCE };
-        const [about] = (await this.api.networks.listNetworks({ network: this.network }, options)).networks;
+        const options = { signal: this.stop, timeoutMs: POLL_TIMEOUT_MS };
+        const [info] = (await this.api.networks.listNetworks({ network: this.network }, options)).networks;
         // Discard the response if a command updated the network info while the request was in flight.
-        if (about !== undefined && before === this.model.about.value) this.model.setAbout(about);
+        if (info !== undefined && before === this.model.info.value) this.model.setInfo(info);
       } catch (error) {
         this.connection.abort(error);
       }
@@ -178,12 +184,13 @@ export class NetworkFollower {
   }
 
   private onError(error: unknown): void {
-    if (this.isOver) return;
+    if (this.isStopped) return;
     // Any other kind of error indicates a bug in the web UI.
     if (!(error instanceof ConnectError)) console.error(error);
     const { code } = ConnectError.from(error);
-    if (code === Code.NotFound) this.state.value = { kind: 'ended', why: `network "${this.network}" does not exist` };
-    else this.state.value = { kind: isFinal(error) ? 'ended' : 'lost', why: describeError(error) };
+    if (code === Code.NotFound)
+      this.state.value = { kind: 'ended', reason: `network "${this.network}" does not exist` };
+    else this.state.value = { kind: isPermanentError(error) ? 'ended' : 'lost', reason: describeError(error) };
     // OUT_OF_RANGE means that the resume position is no longer retained, so restart from the oldest retained event.
     if (code !== Code.OutOfRange) return;
     this.resumeToken = '';
@@ -192,37 +199,37 @@ export class NetworkFollower {
 }
 
 /** Page size for listing nodes and links. */
-const MOST_LISTED = 10_000;
+const LIST_PAGE_SIZE = 10_000;
 
 /** Fetches a network with all of its nodes and links. GetNetwork alone returns truncated lists for large networks. */
-async function readPresent({ networks }: Api, network: string, signal: AbortSignal): Promise<GetNetworkResponse> {
-  const present = await networks.getNetwork({ network }, { signal });
-  const { nodeCount = 0, linkCount = 0n } = present.network ?? {};
-  if (nodeCount > present.nodes.length)
-    present.nodes = await readAll(
-      (page) => networks.listNodes({ network, pageSize: MOST_LISTED, ...page }, { signal }),
+async function fetchSnapshot({ networks }: Api, network: string, signal: AbortSignal): Promise<GetNetworkResponse> {
+  const snapshot = await networks.getNetwork({ network }, { signal });
+  const { nodeCount = 0, linkCount = 0n } = snapshot.network ?? {};
+  if (nodeCount > snapshot.nodes.length)
+    snapshot.nodes = await readAll(
+      (page) => networks.listNodes({ network, pageSize: LIST_PAGE_SIZE, ...page }, { signal }),
       'nodes',
     );
-  if (linkCount > present.links.length)
-    present.links = await readAll(
-      (page) => networks.listLinks({ network, pageSize: MOST_LISTED, ...page }, { signal }),
+  if (linkCount > snapshot.links.length)
+    snapshot.links = await readAll(
+      (page) => networks.listLinks({ network, pageSize: LIST_PAGE_SIZE, ...page }, { signal }),
       'links',
     );
-  return present;
+  return snapshot;
 }
 
 /** Delay before fetching new rumors, in milliseconds. The delay combines many updates into one request. */
-const DELAY = 100;
+const RUMOR_FETCH_DELAY_MS = 100;
 /** Minimum number of rumors to request in an incremental update. */
-const NEWS_SIZE = 100;
+const MIN_RUMOR_PAGE_SIZE = 100;
 /** Number of rumors whose arrival times are fetched on connecting, which is enough to fill the visible list. */
-const FIRST_RUMORS = 20;
+const PREFETCHED_RUMOR_COUNT = 20;
 
 /** Fetches the rumor details that events do not include: texts, and arrivals from before the UI connected. */
-class RumorReader {
+class RumorLoader {
   private isWaiting = false;
   /** Rumors whose text has already been requested from the origin node. */
-  private readonly sought = new WeakSet<RumorRecord>();
+  private readonly requested = new WeakSet<TrackedRumor>();
 
   constructor(
     private readonly api: Api,
@@ -236,8 +243,8 @@ class RumorReader {
    * few rumors load in the background.
    */
   async readAll(): Promise<void> {
-    await this.read(MOST_RUMORS);
-    const [shown, ...others] = this.model.rumors.newest.slice(0, FIRST_RUMORS);
+    await this.read(MAX_RETAINED_RUMORS);
+    const [shown, ...others] = this.model.rumors.newest.slice(0, PREFETCHED_RUMOR_COUNT);
     if (shown !== undefined) await this.readArrivals(shown.origin, shown.id);
     // Errors are ignored because the watch also detects a lost connection.
     Promise.all(others.map(({ origin, id }) => this.readArrivals(origin, id))).catch(() => {});
@@ -249,27 +256,27 @@ class RumorReader {
     this.isWaiting = true;
     setTimeout(() => {
       const last = this.model.rumors.newest.findLastIndex(({ isComplete }) => !isComplete);
-      this.read(Math.max(NEWS_SIZE, last + 1))
+      this.read(Math.max(MIN_RUMOR_PAGE_SIZE, last + 1))
         .catch(() => {}) // Errors are ignored because the watch also detects a lost connection.
         .finally(() => {
           this.isWaiting = false;
-          if (this.model.rumors.hasUnread && !this.stop.aborted) this.readSoon();
+          if (this.model.rumors.needsFetch && !this.stop.aborted) this.readSoon();
         });
-    }, DELAY);
+    }, RUMOR_FETCH_DELAY_MS);
   }
 
   /** Fetches a rumor's arrival times and their lower bounds. */
   async readArrivals(origin: string, id: number): Promise<void> {
     const { api, network, model, stop } = this;
     const rumor = await api.networks.getRumor({ network, origin, id }, { signal: stop });
-    await model.change(() => model.rumors.setArrivals(rumor, model.nodes));
+    await model.enqueueUpdate(() => model.rumors.setArrivals(rumor, model.nodes));
   }
 
   private async read(pageSize: number): Promise<void> {
     const { api, network, model, stop } = this;
-    model.rumors.hasUnread = false;
+    model.rumors.needsFetch = false;
     const { rumors } = await api.networks.listRumors({ network, pageSize }, { signal: stop });
-    await model.change(() => {
+    await model.enqueueUpdate(() => {
       for (const rumor of rumors.toReversed()) model.rumors.setSummary(rumor, model.nodes);
     });
     await this.readTexts();
@@ -282,21 +289,21 @@ class RumorReader {
   private async readTexts(): Promise<void> {
     const { rumors, changes } = this.model;
     const unread = rumors.newest.filter(
-      (rumor) => rumor.text === '' && !this.sought.has(rumor) && changes.states[rumor.source ?? -1] === 'up',
+      (rumor) => rumor.text === '' && !this.requested.has(rumor) && changes.states[rumor.source ?? -1] === 'up',
     );
-    for (const rumor of unread) this.sought.add(rumor);
+    for (const rumor of unread) this.requested.add(rumor);
     const firstOfEach = new Map(unread.map((rumor) => [rumor.origin, rumor]));
     await Promise.all([...firstOfEach.values()].map((rumor) => this.readTextsOf(rumor)));
   }
 
-  private async readTextsOf({ origin, source }: RumorRecord): Promise<void> {
+  private async readTextsOf({ origin, source }: TrackedRumor): Promise<void> {
     const { api, network, model, stop } = this;
     const node = api.node({ network, node: model.nodes.nameOf(source as number) });
     const { messages } = await node.listMessages(
-      { filter: { origin }, newestFirst: true, pageSize: MOST_RUMORS },
+      { filter: { origin }, newestFirst: true, pageSize: MAX_RETAINED_RUMORS },
       { signal: stop },
     );
-    await model.change(() => {
+    await model.enqueueUpdate(() => {
       for (const { id, text } of messages) {
         const rumor = model.rumors.find(rumorKey(origin, id));
         if (rumor !== undefined) rumor.text = text;

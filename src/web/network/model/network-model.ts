@@ -14,12 +14,19 @@ import {
   type Network,
   type NetworkEvent,
 } from '../../../gen/web/peerster/v1alpha/network_pb.js';
-import { ChangeHistory, linkKey, type NodeChange, type NodeState, NodeTable, type Shape } from './changes.js';
+import {
+  ChangeHistory,
+  linkKey,
+  type NodeChange,
+  type NodeLifecycleState,
+  NodeTable,
+  type TopologySnapshot,
+} from './changes.js';
 import { type PacketColor, PacketHistory } from './packet-history.js';
 import { Playback } from './playback.js';
-import { RumorRecords } from './rumors.js';
+import { RumorTracker } from './rumors.js';
 
-const STATES: Readonly<Record<ApiState, NodeState>> = {
+const STATES: Readonly<Record<ApiState, NodeLifecycleState>> = {
   [ApiState.UNSPECIFIED]: 'up',
   [ApiState.UP]: 'up',
   [ApiState.PAUSED]: 'paused',
@@ -54,17 +61,17 @@ const COLORS: Readonly<Record<string, PacketColor>> = {
  * Minimum interval between version changes, in milliseconds of real time: the larger of a fixed minimum and a cost per
  * node.
  */
-const VERSION_PERIOD = { least: 100, perNode: 1 };
+const VERSION_INTERVAL_MS = { min: 100, perNode: 1 };
 
 /** The current state and retained history of a network, from which all network views are rendered. */
 export class NetworkModel {
   readonly nodes = new NodeTable();
   readonly packets = new PacketHistory();
   readonly changes = new ChangeHistory();
-  readonly rumors = new RumorRecords();
+  readonly rumors = new RumorTracker();
   readonly playback = new Playback();
   /** Network-wide properties such as the engine, time and speed. Undefined until first received. */
-  readonly about = signal<Network | undefined>(undefined);
+  readonly info = signal<Network | undefined>(undefined);
   /** Descriptions of all known faults, including healed faults. */
   readonly faultsById = new Map<string, Fault>();
   /** Incremented whenever nodes, links, faults or rumors change. */
@@ -82,30 +89,30 @@ export class NetworkModel {
    * Playback position for components. It is updated together with `version` so that all components display the same
    * instant.
    */
-  private readonly moment = signal({ time: 0, isLive: true });
+  private readonly position = signal({ time: 0, isLive: true });
   /** Whether `tick` has been called, which means that a render loop is running. */
-  private isDrawn = false;
-  private readonly due: (() => void)[] = [];
+  private isRendering = false;
+  private readonly pendingUpdates: (() => void)[] = [];
   /** Real time since `version` was last updated, in milliseconds. */
   private sinceVersion = 0;
   private lastEventAt = 0;
 
   /** The earliest network time for which data is available, in milliseconds. */
-  get begin(): number {
+  get startTime(): number {
     const first = this.rumors.newest.findLast(({ publishedAt }) => publishedAt >= 0);
-    return Math.min(this.playback.begin, first?.publishedAt ?? Number.POSITIVE_INFINITY);
+    return Math.min(this.playback.startTime, first?.publishedAt ?? Number.POSITIVE_INFINITY);
   }
 
   /** The topology at the exact playback position, for the WebGL graph. */
-  get drawnShape(): Shape {
-    const { isLive, shown } = this.playback;
-    return isLive.value ? this.changes : this.changes.at(shown.value);
+  get renderedTopology(): TopologySnapshot {
+    const { isLive, displayedTime } = this.playback;
+    return isLive.value ? this.changes : this.changes.at(displayedTime.value);
   }
 
   /** The topology at the throttled playback position. Reading this subscribes a component to `version`. */
-  get shownShape(): Shape {
+  get displayedTopology(): TopologySnapshot {
     void this.version.value;
-    const { time, isLive } = this.moment.value;
+    const { time, isLive } = this.position.value;
     return isLive ? this.changes : this.changes.at(time);
   }
 
@@ -114,15 +121,15 @@ export class NetworkModel {
    */
   get now(): number {
     void this.version.value;
-    return this.moment.value.time;
+    return this.position.value.time;
   }
 
   /** Stores a snapshot from the server. Events older than the snapshot may still be added afterward. */
-  setPresent({ network, nodes, links, faults }: GetNetworkResponse): void {
-    if (network !== undefined) this.setAbout(network);
-    const states: NodeState[] = [];
+  setSnapshot({ network, nodes, links, faults }: GetNetworkResponse): void {
+    if (network !== undefined) this.setInfo(network);
+    const states: NodeLifecycleState[] = [];
     for (const { name, state } of nodes) states[this.nodes.intern(name)] = STATES[state];
-    this.changes.setPresent(fromDuration(network?.time), {
+    this.changes.setSnapshot(fromDuration(network?.time), {
       states: Array.from(states, (state) => state ?? 'removed'),
       links: new Set(links.map(({ a, b }) => linkKey(this.nodes.intern(a), this.nodes.intern(b)))),
       faults: new Set(faults.map(({ id }) => id)),
@@ -130,8 +137,8 @@ export class NetworkModel {
     this.setFaults(faults);
   }
 
-  setAbout(network: Network): void {
-    this.about.value = network;
+  setInfo(network: Network): void {
+    this.info.value = network;
     this.playback.onTime(fromDuration(network.time), network.speed);
   }
 
@@ -175,7 +182,7 @@ export class NetworkModel {
     else if (payload.case === 'link')
       this.changes.add({ kind: 'link', at, a: node, b: this.nodes.intern(payload.value.peer), isUp: payload.value.up });
     else if (payload.case === 'fault')
-      this.changes.add({ kind: 'fault', at, id: payload.value.id, isInForce: payload.value.active });
+      this.changes.add({ kind: 'fault', at, id: payload.value.id, isActive: payload.value.active });
   }
 
   /**
@@ -184,43 +191,43 @@ export class NetworkModel {
    *
    * @returns A promise that resolves after the update has run.
    */
-  change(act: () => void): Promise<void> {
+  enqueueUpdate(update: () => void): Promise<void> {
     return new Promise((resolve) => {
-      this.due.push(() => {
-        act();
+      this.pendingUpdates.push(() => {
+        update();
         this.revision++;
         resolve();
       });
-      if (!this.isDrawn) this.doChanges();
+      if (!this.isRendering) this.flushUpdates();
     });
   }
 
-  private doChanges(): void {
-    for (const act of this.due.splice(0)) act();
+  private flushUpdates(): void {
+    for (const update of this.pendingUpdates.splice(0)) update();
   }
 
   /**
    * Advances playback by `elapsed` milliseconds and publishes a new version when one is due. Call this on every frame.
    */
-  pass(elapsed: number): void {
-    this.isDrawn = true;
-    this.playback.pass(elapsed);
+  tick(elapsed: number): void {
+    this.isRendering = true;
+    this.playback.tick(elapsed);
     this.sinceVersion += elapsed;
-    if (this.sinceVersion < Math.max(VERSION_PERIOD.least, VERSION_PERIOD.perNode * this.nodes.size)) return;
+    if (this.sinceVersion < Math.max(VERSION_INTERVAL_MS.min, VERSION_INTERVAL_MS.perNode * this.nodes.size)) return;
     this.sinceVersion = 0;
     batch(() => {
-      this.doChanges();
+      this.flushUpdates();
       this.version.value = this.revision;
-      const { shown, isLive } = this.playback;
-      if (this.moment.value.time !== shown.value || this.moment.value.isLive !== isLive.value)
-        this.moment.value = { time: shown.value, isLive: isLive.value };
+      const { displayedTime, isLive } = this.playback;
+      if (this.position.value.time !== displayedTime.value || this.position.value.isLive !== isLive.value)
+        this.position.value = { time: displayedTime.value, isLive: isLive.value };
     });
   }
 
   private addNodeChange(at: number, node: number, change: NodeChange | undefined): void {
     if (change === undefined) return;
     this.changes.add({ kind: 'node', at, node, change });
-    if (change === 'restarted-without-state') this.rumors.forget(node, at);
+    if (change === 'restarted-without-state') this.rumors.recordStateLoss(node, at);
     this.rumors.onNodeChange();
   }
 }

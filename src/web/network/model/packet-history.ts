@@ -6,13 +6,13 @@ const CAPACITY = 131_072;
 /** Number of floats per packet: sender, receiver, send time, transit time and color. */
 export const PACKET_FIELDS = 5;
 /** Maximum offset from the epoch, in milliseconds. Up to this value, a 32-bit float is accurate to 0.5 ms. */
-const EPOCH_LENGTH = 4_194_304;
+const MAX_EPOCH_OFFSET_MS = 4_194_304;
 
 /** Packet categories, each of which is drawn in its own color. */
 export const PACKET_COLORS = ['rumor', 'status', 'private', 'file', 'search'] as const;
 export type PacketColor = (typeof PACKET_COLORS)[number];
 
-export interface Packet {
+export interface DisplayedPacket {
   readonly from: number;
   readonly to: number;
   /** Send time, in milliseconds of network time. */
@@ -24,7 +24,7 @@ export interface Packet {
 }
 
 /** A contiguous range of slots in the ring buffer. */
-export interface Range {
+export interface BufferRange {
   readonly first: number;
   readonly count: number;
 }
@@ -37,19 +37,19 @@ export class PacketHistory {
   /** Total number of packets added so far. */
   end = 0;
   /** The packet categories that have occurred so far. */
-  readonly seen = new Set<PacketColor>();
-  private longest = 0;
+  readonly seenColors = new Set<PacketColor>();
+  private maxDuration = 0;
 
   get oldest(): number {
     return Math.max(0, this.end - CAPACITY);
   }
 
-  add({ from, to, at, duration, color, isLost }: Packet): void {
-    if (at - this.epoch > EPOCH_LENGTH) this.startEpoch(at - EPOCH_LENGTH / 2);
-    this.longest = Math.max(this.longest, duration);
-    this.seen.add(color);
-    const look = PACKET_COLORS.indexOf(color) + (isLost ? PACKET_COLORS.length : 0);
-    this.data.set([from, to, at - this.epoch, duration, look], (this.end++ % CAPACITY) * PACKET_FIELDS);
+  add({ from, to, at, duration, color, isLost }: DisplayedPacket): void {
+    if (at - this.epoch > MAX_EPOCH_OFFSET_MS) this.startEpoch(at - MAX_EPOCH_OFFSET_MS / 2);
+    this.maxDuration = Math.max(this.maxDuration, duration);
+    this.seenColors.add(color);
+    const colorCode = PACKET_COLORS.indexOf(color) + (isLost ? PACKET_COLORS.length : 0);
+    this.data.set([from, to, at - this.epoch, duration, colorCode], (this.end++ % CAPACITY) * PACKET_FIELDS);
   }
 
   /**
@@ -57,8 +57,8 @@ export class PacketHistory {
    *
    * @param minDuration Minimum time for which a packet is displayed, in milliseconds of network time.
    */
-  underWay(at: number, shortest: number): Range[] {
-    const first = this.firstSince(at - Math.max(this.longest, shortest));
+  inFlight(at: number, minDuration: number): BufferRange[] {
+    const first = this.firstSince(at - Math.max(this.maxDuration, minDuration));
     return this.toRanges(first, this.firstSince(at));
   }
 
@@ -68,7 +68,7 @@ export class PacketHistory {
   }
 
   /** Converts the sequence numbers [first, end) to buffer ranges. Returns two ranges if the buffer wraps around. */
-  toRanges(first: number, end: number): Range[] {
+  toRanges(first: number, end: number): BufferRange[] {
     const [start, count] = [first % CAPACITY, Math.max(0, end - first)];
     const before = Math.min(count, CAPACITY - start);
     return [
@@ -94,7 +94,7 @@ export class PacketHistory {
 
   private startEpoch(epoch: number): void {
     const shift = epoch - this.epoch;
-    for (let place = 2; place < this.data.length; place += PACKET_FIELDS) (this.data[place] as number) -= shift;
+    for (let index = 2; index < this.data.length; index += PACKET_FIELDS) (this.data[index] as number) -= shift;
     this.epoch = epoch;
   }
 }

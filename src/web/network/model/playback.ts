@@ -10,28 +10,28 @@ import { signal } from '@preact/signals';
  * Delay of live playback behind the network, in milliseconds of real time. The delay lets events arrive before they are
  * displayed.
  */
-const LAG = 150;
+const LIVE_LAG_MS = 150;
 /** Maximum additional lag before live playback jumps forward, in milliseconds of real time. */
-const MOST_BEHIND = 1_500;
+const MAX_LAG_MS = 1_500;
 /** Time constant with which live playback corrects drift, in milliseconds of real time. */
-const CORRECTION = 1_000;
+const DRIFT_CORRECTION_MS = 1_000;
 /** Duration of the animation for one manual step of a paused network, in milliseconds of real time. */
-const STEP_LENGTH = 1_500;
+const STEP_ANIMATION_MS = 1_500;
 
 /** Available replay speeds, as ratios of network time to real time. */
-export const RATES = [0.01, 0.02, 0.05, 0.1, 0.2, 0.5, 1, 2, 5, 10, 100] as const;
+export const REPLAY_RATES = [0.01, 0.02, 0.05, 0.1, 0.2, 0.5, 1, 2, 5, 10, 100] as const;
 /** Target duration of a slow-motion replay, in milliseconds of real time. */
-const REPLAY_LENGTH = 5_000;
+const REPLAY_DURATION_MS = 5_000;
 
 /** Returns a replay speed at which `length` milliseconds of network time are slow enough to follow. */
-export function rateFor(length: number): number {
-  return RATES.findLast((rate) => rate * REPLAY_LENGTH <= length) ?? RATES[0];
+export function replayRateFor(length: number): number {
+  return REPLAY_RATES.findLast((rate) => rate * REPLAY_DURATION_MS <= length) ?? REPLAY_RATES[0];
 }
 
 /** Controls the displayed time, which either follows the network live or replays the past at a chosen speed. */
 export class Playback {
   /** Displayed network time, in milliseconds. */
-  readonly shown = signal(0);
+  readonly displayedTime = signal(0);
   /** Whether the displayed time follows the network's current time. */
   readonly isLive = signal(true);
   readonly isPlaying = signal(true);
@@ -44,12 +44,12 @@ export class Playback {
   private stepEnd = 0;
 
   /** Network time of the oldest event or clock report, in milliseconds. */
-  get begin(): number {
-    return Math.min(this.oldest, this.end);
+  get startTime(): number {
+    return Math.min(this.oldest, this.endTime);
   }
 
   /** The latest network time that can be displayed, in milliseconds. */
-  get end(): number {
+  get endTime(): number {
     return this.clock.now;
   }
 
@@ -77,10 +77,10 @@ export class Playback {
   }
 
   /** Advances playback by `elapsed` milliseconds of real time. Call this on every frame. */
-  pass(elapsed: number): void {
-    this.clock.pass(elapsed);
+  tick(elapsed: number): void {
+    this.clock.tick(elapsed);
     if (this.isLive.value) this.follow(elapsed);
-    else if (this.isPlaying.value) this.show(this.shown.value + elapsed * this.rate.value);
+    else if (this.isPlaying.value) this.show(this.displayedTime.value + elapsed * this.rate.value);
   }
 
   /** Pauses playback at the given time. Switches to live mode if the time is not in the past. */
@@ -105,22 +105,25 @@ export class Playback {
   goLive(): void {
     this.isPlaying.value = true;
     this.isLive.value = true;
-    this.stepEnd = this.end;
-    this.shown.value = Math.max(0, this.end - LAG * this.clock.speed);
+    this.stepEnd = this.endTime;
+    this.displayedTime.value = Math.max(0, this.endTime - LIVE_LAG_MS * this.clock.speed);
   }
 
   private show(time: number): void {
-    if (time >= this.end) return this.goLive();
+    if (time >= this.endTime) return this.goLive();
     this.isLive.value = false;
-    this.shown.value = Math.max(0, time);
+    this.displayedTime.value = Math.max(0, time);
   }
 
   private follow(elapsed: number): void {
-    const { end, clock, shown } = this;
-    const goal = end - LAG * clock.speed;
-    if (clock.speed > 0 && goal - shown.value > MOST_BEHIND * clock.speed) shown.value = goal;
-    this.livePace = clock.speed > 0 ? paceToward(goal - shown.value, clock.speed) : this.paceOfStep();
-    shown.value = Math.max(shown.value, Math.min(end, shown.value + elapsed * this.livePace));
+    const { endTime, clock, displayedTime } = this;
+    const target = endTime - LIVE_LAG_MS * clock.speed;
+    if (clock.speed > 0 && target - displayedTime.value > MAX_LAG_MS * clock.speed) displayedTime.value = target;
+    this.livePace = clock.speed > 0 ? paceToward(target - displayedTime.value, clock.speed) : this.paceOfStep();
+    displayedTime.value = Math.max(
+      displayedTime.value,
+      Math.min(endTime, displayedTime.value + elapsed * this.livePace),
+    );
   }
 
   /**
@@ -128,9 +131,9 @@ export class Playback {
    * speed stays constant until the next step.
    */
   private paceOfStep(): number {
-    const { end, stepEnd, livePace } = this;
-    this.stepEnd = end;
-    return end > stepEnd ? (end - this.shown.value) / STEP_LENGTH : livePace;
+    const { endTime, stepEnd, livePace } = this;
+    this.stepEnd = endTime;
+    return endTime > stepEnd ? (endTime - this.displayedTime.value) / STEP_ANIMATION_MS : livePace;
   }
 }
 
@@ -140,14 +143,14 @@ export class Playback {
  * @param behind Amount by which playback is late, in milliseconds of network time.
  */
 function paceToward(behind: number, speed: number): number {
-  return speed * Math.max(0.1, 1 + behind / (speed * CORRECTION));
+  return speed * Math.max(0.1, 1 + behind / (speed * DRIFT_CORRECTION_MS));
 }
 
 /**
  * Maximum time to extrapolate the clock without a report, in milliseconds of real time. A longer silence may mean that
  * the connection is lost.
  */
-const LONGEST_SILENCE = 2_000;
+const MAX_EXTRAPOLATION_MS = 2_000;
 
 /** Estimates a network's current time by extrapolating from the server's latest report. */
 class NetworkClock {
@@ -156,7 +159,7 @@ class NetworkClock {
   private time = 0;
   /** Timestamp of the newest event, which may be later than the latest report. */
   private newestEvent = 0;
-  private silence = 0;
+  private sinceReport = 0;
 
   /** Estimated network time, in milliseconds. */
   get now(): number {
@@ -166,7 +169,7 @@ class NetworkClock {
   onReport(now: number, speed: number): void {
     this.time = now;
     this.speed = speed;
-    this.silence = 0;
+    this.sinceReport = 0;
   }
 
   onEvent(at: number): void {
@@ -174,9 +177,9 @@ class NetworkClock {
   }
 
   /** Advances the estimate by `elapsed` milliseconds of real time. */
-  pass(elapsed: number): void {
-    const heard = Math.max(0, Math.min(elapsed, LONGEST_SILENCE - this.silence));
-    this.silence += elapsed;
-    this.time += heard * this.speed;
+  tick(elapsed: number): void {
+    const extrapolated = Math.max(0, Math.min(elapsed, MAX_EXTRAPOLATION_MS - this.sinceReport));
+    this.sinceReport += elapsed;
+    this.time += extrapolated * this.speed;
   }
 }

@@ -3,10 +3,10 @@
 
 import { fromDuration } from '../../../../clients/typescript/src/durations.js';
 import type { GetRumorResponse, NetworkRumor } from '../../../gen/web/peerster/v1alpha/network_pb.js';
-import type { NodeState, NodeTable } from './changes.js';
+import type { NodeLifecycleState, NodeTable } from './changes.js';
 
 /** An interval during which a node had a rumor, ending when the node lost its state. */
-interface PastHolding {
+interface PastInterval {
   readonly arrival: number;
   readonly until: number;
 }
@@ -15,7 +15,7 @@ interface PastHolding {
  * A rumor and its arrival time at each node. Times are in milliseconds of network time, and NaN means that the rumor
  * has not arrived.
  */
-export class RumorRecord {
+export class TrackedRumor {
   text = '';
   /** Index of the node that published the rumor. */
   source: number | undefined;
@@ -23,16 +23,16 @@ export class RumorRecord {
   /** Whether all arrivals are known, including those from before the UI connected. */
   isComplete = false;
   /** Number of running nodes that have the rumor, as last reported by the server. */
-  reportedHolders = 0;
+  reportedReplicas = 0;
   arrivals = new Float64Array(0);
   /** For each node, the index of the neighbor that delivered the rumor, or -1 if there is none. */
-  deliverers = new Int32Array(0);
+  senders = new Int32Array(0);
   /** Lower bound on the arrival time at each node. Undefined until fetched from the server. */
   earliest: Float64Array | undefined;
   /** Incremented whenever a node receives or loses the rumor. */
   revision = 0;
   /** Earlier intervals during which each node had the rumor, oldest first. */
-  private readonly pastHoldings = new Map<number, PastHolding[]>();
+  private readonly pastIntervals = new Map<number, PastInterval[]>();
 
   constructor(
     readonly origin: string,
@@ -44,11 +44,11 @@ export class RumorRecord {
   }
 
   /** Records that a node received the rumor. `from` is the sender, or -1 if the node published the rumor. */
-  arrive(node: number, at: number, from: number): void {
+  recordArrival(node: number, at: number, from: number): void {
     this.reserve(node + 1);
     if (!Number.isNaN(this.arrivals[node])) return;
     this.arrivals[node] = at;
-    this.deliverers[node] = from;
+    this.senders[node] = from;
     this.revision++;
     if (from >= 0) return;
     this.source = node;
@@ -57,12 +57,12 @@ export class RumorRecord {
   }
 
   /** Records that a node lost the rumor because it restarted without state. */
-  forget(node: number, at: number): void {
+  recordStateLoss(node: number, at: number): void {
     const arrival = this.arrivals[node] ?? Number.NaN;
     if (Number.isNaN(arrival)) return;
     this.arrivals[node] = Number.NaN;
     this.revision++;
-    this.pastHoldings.set(node, [...(this.pastHoldings.get(node) ?? []), { arrival, until: at }]);
+    this.pastIntervals.set(node, [...(this.pastIntervals.get(node) ?? []), { arrival, until: at }]);
   }
 
   /**
@@ -71,12 +71,12 @@ export class RumorRecord {
    */
   arrivalAt(node: number, at = Number.POSITIVE_INFINITY): number {
     const past =
-      this.pastHoldings.size === 0 ? undefined : this.pastHoldings.get(node)?.find(({ until }) => at < until);
+      this.pastIntervals.size === 0 ? undefined : this.pastIntervals.get(node)?.find(({ until }) => at < until);
     return past?.arrival ?? this.arrivals[node] ?? Number.NaN;
   }
 
   /** Reports whether a node had the rumor at the given time, which defaults to the present. */
-  isHeldBy(node: number, at = Number.POSITIVE_INFINITY): boolean {
+  isStoredAt(node: number, at = Number.POSITIVE_INFINITY): boolean {
     return this.arrivalAt(node, at) <= at;
   }
 
@@ -84,9 +84,9 @@ export class RumorRecord {
    * Counts the running nodes that had the rumor at the given time, which defaults to the present. Returns the server's
    * latest count if the arrivals are incomplete.
    */
-  countHolders(states: readonly NodeState[], at = Number.POSITIVE_INFINITY): number {
-    if (!this.isComplete) return this.reportedHolders;
-    return states.reduce((count, state, node) => (state === 'up' && this.isHeldBy(node, at) ? count + 1 : count), 0);
+  countReplicas(states: readonly NodeLifecycleState[], at = Number.POSITIVE_INFINITY): number {
+    if (!this.isComplete) return this.reportedReplicas;
+    return states.reduce((count, state, node) => (state === 'up' && this.isStoredAt(node, at) ? count + 1 : count), 0);
   }
 
   /** Grows the per-node arrays to fit at least the given number of nodes. */
@@ -95,8 +95,8 @@ export class RumorRecord {
     const size = Math.max(nodes, Math.ceil(this.arrivals.length * 1.5), 16);
     const [arrivals, deliverers] = [new Float64Array(size).fill(Number.NaN), new Int32Array(size).fill(-1)];
     arrivals.set(this.arrivals);
-    deliverers.set(this.deliverers);
-    [this.arrivals, this.deliverers] = [arrivals, deliverers];
+    deliverers.set(this.senders);
+    [this.arrivals, this.senders] = [arrivals, deliverers];
   }
 }
 
@@ -105,48 +105,48 @@ export function rumorKey(origin: string, id: number): string {
 }
 
 /** Maximum number of rumors to retain. */
-export const MOST_RUMORS = 500;
+export const MAX_RETAINED_RUMORS = 500;
 
 /** The most recent rumors of a network. Private messages are not included. */
-export class RumorRecords {
+export class RumorTracker {
   /** Whether the server has rumor details that have not been fetched yet. */
-  hasUnread = false;
+  needsFetch = false;
   /** Key of a rumor that is exempt from eviction because the user has selected it. */
-  kept: string | undefined;
-  private readonly byKey = new Map<string, RumorRecord>();
-  private sorted: readonly RumorRecord[] | undefined;
+  pinnedKey: string | undefined;
+  private readonly byKey = new Map<string, TrackedRumor>();
+  private sorted: readonly TrackedRumor[] | undefined;
 
   /** All retained rumors, sorted by publication time with the newest first. */
-  get newest(): readonly RumorRecord[] {
+  get newest(): readonly TrackedRumor[] {
     this.sorted ??= [...this.byKey.values()].toSorted((a, b) => (b.publishedAt || 0) - (a.publishedAt || 0));
     return this.sorted;
   }
 
-  find(key: string): RumorRecord | undefined {
+  find(key: string): TrackedRumor | undefined {
     return this.byKey.get(key);
   }
 
   /** Returns the newest rumor that was published at or before the given time. */
-  newestAt(time: number): RumorRecord | undefined {
+  newestAt(time: number): TrackedRumor | undefined {
     return this.newest.find(({ publishedAt }) => publishedAt <= time);
   }
 
   /** Records that a node accepted a rumor. `from` is the sender, or -1 if the node published the rumor. */
-  accept(rumor: Pick<RumorRecord, 'origin' | 'id'>, node: number, at: number, from: number): void {
+  accept(rumor: Pick<TrackedRumor, 'origin' | 'id'>, node: number, at: number, from: number): void {
     const record = from < 0 ? this.intern(rumor.origin, rumor.id) : this.find(rumorKey(rumor.origin, rumor.id));
-    record?.arrive(node, at, from);
+    record?.recordArrival(node, at, from);
     if (from < 0) this.sorted = undefined;
     // An unknown or incomplete rumor was evicted or its publication event was missed, so its details must be fetched.
-    if (record?.isComplete !== true) this.hasUnread = true;
+    if (record?.isComplete !== true) this.needsFetch = true;
   }
 
   /** Stores the server's summary of a rumor. The summary includes a replica count but no arrival times. */
-  setSummary({ origin, id, text, node, publishTime, replicaCount }: NetworkRumor, nodes: NodeTable): RumorRecord {
+  setSummary({ origin, id, text, node, publishTime, replicaCount }: NetworkRumor, nodes: NodeTable): TrackedRumor {
     const record = this.intern(origin, id);
     record.text = text || record.text;
     record.source = nodes.find(node);
     record.publishedAt = publishTime === undefined ? Number.NaN : fromDuration(publishTime);
-    record.reportedHolders = replicaCount;
+    record.reportedReplicas = replicaCount;
     this.sorted = undefined;
     return record;
   }
@@ -159,19 +159,19 @@ export class RumorRecords {
     for (const { node: name, sender, time, earliestTime } of arrivals) {
       const node = nodes.intern(name);
       record.earliest[node] = earliestTime === undefined ? Number.NaN : fromDuration(earliestTime);
-      if (time !== undefined) record.arrive(node, fromDuration(time), sender === '' ? -1 : nodes.intern(sender));
+      if (time !== undefined) record.recordArrival(node, fromDuration(time), sender === '' ? -1 : nodes.intern(sender));
     }
     record.isComplete = true;
   }
 
   /** Handles a node state change, which invalidates the replica counts reported by the server. */
   onNodeChange(): void {
-    this.hasUnread ||= this.newest.some(({ isComplete }) => !isComplete);
+    this.needsFetch ||= this.newest.some(({ isComplete }) => !isComplete);
   }
 
   /** Records that a node lost all rumors because it restarted without state. */
-  forget(node: number, at: number): void {
-    for (const record of this.byKey.values()) record.forget(node, at);
+  recordStateLoss(node: number, at: number): void {
+    for (const record of this.byKey.values()) record.recordStateLoss(node, at);
   }
 
   /** Marks all arrival data as incomplete after events were missed. */
@@ -180,13 +180,13 @@ export class RumorRecords {
   }
 
   /** Returns the record for a rumor, creating the record if necessary. */
-  private intern(origin: string, id: number): RumorRecord {
+  private intern(origin: string, id: number): TrackedRumor {
     const key = rumorKey(origin, id);
     const known = this.byKey.get(key);
     if (known !== undefined) return known;
-    if (this.byKey.size >= MOST_RUMORS) this.evict();
-    const record = new RumorRecord(origin, id);
-    this.hasUnread = true;
+    if (this.byKey.size >= MAX_RETAINED_RUMORS) this.evict();
+    const record = new TrackedRumor(origin, id);
+    this.needsFetch = true;
     this.sorted = undefined;
     this.byKey.set(key, record);
     return record;
@@ -194,7 +194,7 @@ export class RumorRecords {
 
   private evict(): void {
     for (const key of this.byKey.keys())
-      if (key !== this.kept) {
+      if (key !== this.pinnedKey) {
         this.byKey.delete(key);
         return;
       }

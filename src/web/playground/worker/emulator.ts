@@ -18,21 +18,21 @@ export function startEmulator(page: Pick<Port, 'addEventListener'>): void {
 export function serveCalls(page: Pick<Port, 'addEventListener'>, methods: ReadonlyMap<string, Method>): void {
   page.addEventListener('message', ({ data }) => {
     const call = data as PortCall;
-    answer(call, methods.get(call.path) as Method);
+    handleCall(call, methods.get(call.path) as Method);
   });
 }
 
-function answer({ headers, timeout, request, responses }: PortCall, method: Method): void {
-  const left = new AbortController();
-  const context = createCallContext({ headers, timeout, signal: left.signal });
+function handleCall({ headers, timeout, request, responses }: PortCall, method: Method): void {
+  const canceled = new AbortController();
+  const context = createCallContext({ headers, timeout, signal: canceled.signal });
   const requests =
     request instanceof Uint8Array
       ? request
-      : readPort(request, left.signal, () => new Error('the request stream failed on the client'));
+      : readPort(request, canceled.signal, () => new Error('the request stream failed on the client'));
   writePort(responses, {
     messages: method.call(requests, context),
     toFailure: (error) => toFailure(error, context),
-    onLeave: () => left.abort(),
+    onLeave: () => canceled.abort(),
   });
 }
 

@@ -1,6 +1,6 @@
 // Entry point of the playground's worker, which either hosts the emulator or evaluates a custom strategy.
 
-import { type StrategyExports, serveJudge } from '../../strategy-editor/judge.js';
+import { type StrategyExports, serveEvaluation } from '../../strategy-editor/judge.js';
 import { startEmulator } from './emulator.js';
 
 /** The user's strategy module. Defined only if strategy-editor/sandbox.ts has prepended it to this bundle. */
@@ -8,4 +8,4 @@ declare const peersterStrategy: ((exports: StrategyExports) => void) | undefined
 
 // The worker's global scope serves as its message port to the main thread.
 if (typeof peersterStrategy === 'undefined') startEmulator(globalThis);
-else serveJudge(peersterStrategy);
+else serveEvaluation(peersterStrategy);
