@@ -8,18 +8,18 @@
 export const WEB = [
   [
     'hidden-page-keeps-its-connection',
-    'network/model/follow-network.ts',
-    '(isSeen ? undefined : connection.abort(HIDDEN))',
-    'void isSeen',
+    'network/model/network-watcher.ts',
+    '(isVisible ? undefined : connection.abort(TAB_HIDDEN))',
+    'void isVisible',
   ],
   [
     'lost-connection-shows-the-past-twice',
-    'network/model/follow-network.ts',
+    'network/model/network-watcher.ts',
     'this.resumeToken = response.resumeToken;',
     '',
   ],
-  ['replaced-network-is-followed-on', 'network/model/follow-network.ts', "|| this.state.value.kind === 'replaced'", ''],
-  ['silent-server-counts-as-live', 'network/model/follow-network.ts', 'this.connection.abort(error);', 'void error;'],
+  ['replaced-network-is-followed-on', 'network/model/network-watcher.ts', "|| this.state.value.kind === 'replaced'", ''],
+  ['silent-server-counts-as-live', 'network/model/network-watcher.ts', 'this.connection.abort(error);', 'void error;'],
   [
     'reborn-node-keeps-its-rumors',
     'network/model/network-model.ts',
@@ -77,7 +77,7 @@ export const WEB = [
   ],
   [
     'paused-node-passes-messages-on',
-    'network/effects.ts',
+    'network/command-results.ts',
     "state === 'up' && adjacency.set",
     "state !== 'down' && adjacency.set",
   ],

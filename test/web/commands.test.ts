@@ -12,7 +12,7 @@ import {
   runNodeCommand,
   setQuality,
 } from '../../src/web/network/commands.js';
-import { describeConnectivity, describeDisconnect, NODE_COMMAND_RESULTS } from '../../src/web/network/effects.js';
+import { describeConnectivity, describeDisconnect, NODE_COMMAND_RESULTS } from '../../src/web/network/command-results.js';
 import { findHighlights } from '../../src/web/network/missing-reasons.js';
 import { linkKey, type NodeLifecycleState } from '../../src/web/network/model/changes.js';
 import { NetworkModel } from '../../src/web/network/model/network-model.js';

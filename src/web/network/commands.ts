@@ -20,7 +20,7 @@ import {
   NODE_COMMAND_RESULTS,
   type ResultDescriber,
   type TopologyModel,
-} from './effects.js';
+} from './command-results.js';
 import { faultyLinks, linkEnds, type NodeLifecycleState } from './model/changes.js';
 import type { NetworkSession } from './session.js';
 

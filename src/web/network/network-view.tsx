@@ -5,16 +5,16 @@ import { useSignal } from '@preact/signals';
 import { useCallback, useEffect, useMemo } from 'preact/hooks';
 import { type Api, describeError } from '../api/api.js';
 import { LessonCard } from '../lessons/lesson-card.js';
-import { type Lesson, LessonRunner } from '../lessons/story.js';
+import { type Lesson, LessonRunner } from '../lessons/lesson-runner.js';
 import { ConnectionBanner } from '../ui/controls.js';
 import { useAnimationFrame, useTitle } from '../ui/hooks.js';
 import { handleLinkClick, handleNodeClick } from './commands.js';
 import { GraphView } from './graph/graph-view.js';
-import type { GraphClickHandlers } from './graph/handles.js';
+import type { GraphClickHandlers } from './graph/graph-overlay.js';
 import { Legend } from './graph/legend.js';
 import { Panels } from './panels.js';
 import { areToolsOpen, NetworkSession } from './session.js';
-import { Timeline } from './time-line.js';
+import { Timeline } from './timeline.js';
 
 interface NetworkViewProps {
   readonly api: Api;

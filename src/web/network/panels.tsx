@@ -16,7 +16,7 @@ import {
 } from '../ui/controls.js';
 import { formatTime } from '../ui/text.js';
 import { addNodes, findHalves, healFaults, partition, publishRumor } from './commands.js';
-import { describeEvent, type EventListEntry, listEvents } from './happenings.js';
+import { describeEvent, type EventListEntry, listEvents } from './event-list.js';
 import { ExplainMissingButton } from './missing-reasons.js';
 import { type NodeLifecycleState, neighborLists } from './model/changes.js';
 import type { TrackedRumor } from './model/rumors.js';

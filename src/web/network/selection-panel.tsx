@@ -17,7 +17,7 @@ import {
   setQuality,
   unlinkNodes,
 } from './commands.js';
-import { isCut } from './effects.js';
+import { isCut } from './command-results.js';
 import type { NodeLifecycleState } from './model/changes.js';
 import { linkEnds, linkKey, neighborsOf } from './model/changes.js';
 import { type NetworkSession } from './session.js';

@@ -4,7 +4,7 @@ import { computed, type Signal, signal } from '@preact/signals';
 import type { Api } from '../api/api.js';
 import { isPageVisible, linkTo } from '../route.js';
 import { storedSignal } from '../ui/browser.js';
-import { NetworkWatcher } from './model/follow-network.js';
+import { NetworkWatcher } from './model/network-watcher.js';
 import { NetworkModel } from './model/network-model.js';
 import type { TrackedRumor } from './model/rumors.js';
 

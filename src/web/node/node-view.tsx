@@ -10,7 +10,7 @@ import { CommandButton, ConfirmButton, ConnectionBanner, CopyButton, Details } f
 import { usePoll, useTitle } from '../ui/hooks.js';
 import { formatAge } from '../ui/text.js';
 import { FilesPanel } from './files-panel.js';
-import { OutputPanel } from './lines-panel.js';
+import { OutputPanel } from './output-panel.js';
 import { MessagesPanel } from './messages-panel.js';
 import { NodeSession } from './node-session.js';
 import { PeersPanel } from './peers-panel.js';

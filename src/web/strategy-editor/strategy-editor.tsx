@@ -12,8 +12,8 @@ import { createScale } from '../ui/chart.js';
 import { CommandForm, CopyButton, Details, Table } from '../ui/controls.js';
 import { useTitle } from '../ui/hooks.js';
 import { CHALLENGES, type Challenge, packetsPerMessage } from './challenges.js';
-import type { EvaluationMessage, StrategyEvaluation } from './judge.js';
-import { evaluateInSandbox } from './play-strategy.js';
+import type { EvaluationMessage, StrategyEvaluation } from './evaluate.js';
+import { evaluateInSandbox } from './sandbox.js';
 
 /** URL fragment of the strategy editor. The form `#strategy=…` also encodes a challenge and a strategy. */
 export const STRATEGY_FRAGMENT = '#strategy';

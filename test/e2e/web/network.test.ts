@@ -73,7 +73,7 @@ test('a message reaches all nodes; a cut keeps the halves apart until it is heal
   await untilAt(page, 'to the other half', NODES);
 });
 
-// Without a browser: test/web/model/follow-network.test.ts.
+// Without a browser: test/web/model/network-watcher.test.ts.
 thoroughly(() =>
   test('a lost connection is shown and repaired with what happened meanwhile; a new server has nothing of the old one', async ({
     pages,

@@ -13,7 +13,7 @@ import {
   openLesson,
   parseLessonName,
 } from '../../../src/web/lessons/lessons.js';
-import { type Lesson, LessonRunner } from '../../../src/web/lessons/story.js';
+import { type Lesson, LessonRunner } from '../../../src/web/lessons/lesson-runner.js';
 import { NetworkModel } from '../../../src/web/network/model/network-model.js';
 import type { TextComparison } from '../../../src/web/network/session.js';
 import { startTestServer } from '../../testbed/server/test-server.js';

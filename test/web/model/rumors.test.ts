@@ -25,14 +25,14 @@ function spread(): TrackedRumor {
   return rumor;
 }
 
-describe('countHolders', () => {
-  test('countHolders counts the running nodes that have the rumor at a given time', () => {
+describe('countReplicas', () => {
+  test('countReplicas counts the running nodes that have the rumor at a given time', () => {
     const rumor = spread();
     expect([999, 1_000, 1_019, 1_020, 1_040].map((at) => rumor.countReplicas(UP, at))).toEqual([0, 1, 2, 3, 4]);
     expect(rumor.countReplicas(['up', 'down', 'paused'])).toBe(1);
   });
 
-  test('countHolders excludes a node that lost its state until it receives the rumor again', () => {
+  test('countReplicas excludes a node that lost its state until it receives the rumor again', () => {
     const rumor = spread();
     rumor.recordStateLoss(B, 2_000);
     expect(rumor.countReplicas(UP)).toBe(3);
@@ -58,7 +58,7 @@ describe('countHolders', () => {
     expect(model.rumors.newest.map((rumor) => rumor.isStoredAt(0))).toEqual([false]);
   });
 
-  test("countHolders returns the server's replica count if the arrival times are unknown", () => {
+  test("countReplicas returns the server's replica count if the arrival times are unknown", () => {
     const [rumors, nodes] = [new RumorTracker(), new NodeTable()];
     const rumor = rumors.setSummary(toSummary('A', 1, { replicaCount: 7 }), nodes);
     rumors.accept(rumor, 1, 500, 0);
@@ -67,8 +67,8 @@ describe('countHolders', () => {
   });
 });
 
-describe('RumorRecords', () => {
-  test('RumorRecords sorts rumors by publication time, regardless of the order of events', () => {
+describe('RumorTracker', () => {
+  test('RumorTracker sorts rumors by publication time, regardless of the order of events', () => {
     const rumors = new RumorTracker();
     rumors.accept({ origin: 'B', id: 1 }, 1, 300, -1);
     rumors.accept({ origin: 'A', id: 1 }, 0, 100, -1);
@@ -77,7 +77,7 @@ describe('RumorRecords', () => {
     expect([50, 100, 250].map((time) => rumors.newestAt(time)?.id)).toEqual([undefined, 1, 2]);
   });
 
-  test('RumorRecords evicts the oldest rumors but keeps the pinned rumor', () => {
+  test('RumorTracker evicts the oldest rumors but keeps the pinned rumor', () => {
     const rumors = new RumorTracker();
     rumors.pinnedKey = rumorKey('A', 1);
     for (let id = 1; id <= MAX_RETAINED_RUMORS + 10; id++) rumors.accept({ origin: 'A', id }, 0, id, -1);
@@ -86,7 +86,7 @@ describe('RumorRecords', () => {
     expect(ids.slice(-2)).toEqual([12, 1]);
   });
 
-  test("RumorRecords keeps a rumor's text if a later summary omits it", () => {
+  test("RumorTracker keeps a rumor's text if a later summary omits it", () => {
     const [rumors, nodes] = [new RumorTracker(), new NodeTable()];
     rumors.setSummary(toSummary('A', 1, { text: 'hello' }), nodes);
     expect(rumors.setSummary(toSummary('A', 1, {}), nodes).text).toBe('hello');

@@ -1,7 +1,7 @@
 // Tests the playback clock and the event list of the network view.
 
 import { describe, expect, test } from 'vitest';
-import { adjacentEventTimes, describeEvent, listEvents } from '../../../src/web/network/happenings.js';
+import { adjacentEventTimes, describeEvent, listEvents } from '../../../src/web/network/event-list.js';
 import { NetworkModel } from '../../../src/web/network/model/network-model.js';
 import { Playback } from '../../../src/web/network/model/playback.js';
 

@@ -7,8 +7,8 @@ import { useCallback, useEffect, useRef } from 'preact/hooks';
 import { useAnimationFrame } from '../../ui/hooks.js';
 import type { NetworkSession } from '../session.js';
 import type { Point } from './camera.js';
-import { type GraphClickHandlers, GraphOverlay } from './handles.js';
-import { GraphRenderer } from './network-drawing.js';
+import { type GraphClickHandlers, GraphOverlay } from './graph-overlay.js';
+import { GraphRenderer } from './graph-renderer.js';
 import { nodeSize } from './scene.js';
 
 /** Pan distance in pixels and zoom factor for one key press. */

@@ -1,6 +1,6 @@
 import { PACKET_COLORS } from '../model/packet-history.js';
 import type { NetworkSession } from '../session.js';
-import { MAX_TRACED_LINKS } from './network-drawing.js';
+import { MAX_TRACED_LINKS } from './graph-renderer.js';
 
 /** Legend labels for the packet colors. */
 const PACKET_LABELS = {

@@ -1,6 +1,6 @@
 // Entry point of the playground's worker, which either hosts the emulator or evaluates a custom strategy.
 
-import { type StrategyExports, serveEvaluation } from '../../strategy-editor/judge.js';
+import { type StrategyExports, serveEvaluation } from '../../strategy-editor/evaluate.js';
 import { startEmulator } from './emulator.js';
 
 /** The user's strategy module. Defined only if strategy-editor/sandbox.ts has prepended it to this bundle. */

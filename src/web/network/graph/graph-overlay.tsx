@@ -7,7 +7,7 @@ import { useAnimationFrame, useSampled } from '../../ui/hooks.js';
 import { linkEnds } from '../model/changes.js';
 import type { NetworkSession } from '../session.js';
 import type { Point } from './camera.js';
-import { ChangeDetector, distanceToLine, type GraphRenderer } from './network-drawing.js';
+import { ChangeDetector, distanceToLine, type GraphRenderer } from './graph-renderer.js';
 import { nodeSize } from './scene.js';
 
 /**

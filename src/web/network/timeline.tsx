@@ -8,7 +8,7 @@ import { NetworkEngine } from '../../gen/web/peerster/v1alpha/network_pb.js';
 import { CommandButton, CommandError, Icon, useCommand } from '../ui/controls.js';
 import { isKeyHandledByTarget, useSampled } from '../ui/hooks.js';
 import { formatTime } from '../ui/text.js';
-import { adjacentEventTimes } from './happenings.js';
+import { adjacentEventTimes } from './event-list.js';
 import type { Playback } from './model/playback.js';
 import { type NetworkSession } from './session.js';
 

@@ -3,7 +3,7 @@
 import { expect, test } from 'vitest';
 import type { StrategyFactory } from '../../src/core/dissemination/strategy.js';
 import { CHALLENGES, type Challenge } from '../../src/web/strategy-editor/challenges.js';
-import { evaluateStrategy } from '../../src/web/strategy-editor/judge.js';
+import { evaluateStrategy } from '../../src/web/strategy-editor/evaluate.js';
 
 const [lossless, lossy, efficient] = CHALLENGES as readonly [Challenge, Challenge, Challenge];
 

@@ -3,7 +3,7 @@
 
 import { EMULATOR_SOURCE } from '../playground/emulator-api.js';
 import type { Challenge } from './challenges.js';
-import type { EvaluationMessage, StrategyError, StrategyEvaluation } from './judge.js';
+import type { EvaluationMessage, StrategyError, StrategyEvaluation } from './evaluate.js';
 
 /** Source code of the iframe's script, injected by scripts/build/page.mjs. */
 declare const STRATEGY_FRAME: string;
