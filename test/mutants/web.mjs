@@ -18,7 +18,12 @@ export const WEB = [
     'this.resumeToken = response.resumeToken;',
     '',
   ],
-  ['replaced-network-is-followed-on', 'network/model/network-watcher.ts', "|| this.state.value.kind === 'replaced'", ''],
+  [
+    'replaced-network-is-followed-on',
+    'network/model/network-watcher.ts',
+    "|| this.state.value.kind === 'replaced'",
+    '',
+  ],
   ['silent-server-counts-as-live', 'network/model/network-watcher.ts', 'this.connection.abort(error);', 'void error;'],
   [
     'reborn-node-keeps-its-rumors',

@@ -5,6 +5,11 @@ import { signal } from '@preact/signals';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { ExplainResponseSchema, FaultSchema } from '../../src/gen/web/peerster/v1alpha/network_pb.js';
 import {
+  describeConnectivity,
+  describeDisconnect,
+  NODE_COMMAND_RESULTS,
+} from '../../src/web/network/command-results.js';
+import {
   findFaults,
   findHalves,
   readQuality,
@@ -12,7 +17,6 @@ import {
   runNodeCommand,
   setQuality,
 } from '../../src/web/network/commands.js';
-import { describeConnectivity, describeDisconnect, NODE_COMMAND_RESULTS } from '../../src/web/network/command-results.js';
 import { findHighlights } from '../../src/web/network/missing-reasons.js';
 import { linkKey, type NodeLifecycleState } from '../../src/web/network/model/changes.js';
 import { NetworkModel } from '../../src/web/network/model/network-model.js';

@@ -7,7 +7,7 @@ import { afterEach, describe, expect, test, vi } from 'vitest';
 import { splitLinks } from '../../src/web/node/messages-panel.js';
 import { linkTo, parseRoute } from '../../src/web/route.js';
 import { storedSignal } from '../../src/web/ui/browser.js';
-import { escapeInvisible, formatAge, formatTimestamp, truncate } from '../../src/web/ui/text.js';
+import { escapeInvisible, formatAge, formatTime, formatTimestamp, truncate } from '../../src/web/ui/text.js';
 import { stubStorage } from './stub-storage.js';
 
 function links(text: string): readonly string[] {
@@ -65,6 +65,15 @@ test.each([
   [49 * 3_600_000, '2 days ago'],
 ])('formatAge formats an age of %d ms as "%s"', (age, text) => {
   expect(formatAge(timestampFromMs(NOW - age), NOW)).toBe(text);
+});
+
+test('formatTime carries rounded seconds into the minutes', () => {
+  expect([59_990, 59_999, 119_940, 119_960].map(formatTime)).toEqual([
+    '59.99 s',
+    '1:00.0 min',
+    '1:59.9 min',
+    '2:00.0 min',
+  ]);
 });
 
 test('virtual timestamps are formatted as network time', () => {

@@ -6,8 +6,8 @@ import { type Api } from '../api/api.js';
 import { linkTo } from '../route.js';
 import { storedSignal } from '../ui/browser.js';
 import { CommandButton, CommandError, useCommand } from '../ui/controls.js';
-import { LESSONS, lessonNetworkName } from './lessons.js';
 import type { Lesson, LessonRunner, TrialResult } from './lesson-runner.js';
+import { LESSONS, lessonNetworkName } from './lessons.js';
 
 /** IDs of the lessons that the user has completed, persisted in local storage. */
 const completedLessons = storedSignal('peerster.lessons', (stored): readonly string[] =>

@@ -5,6 +5,7 @@ import { useEffect, useRef } from 'preact/hooks';
 import { formatNumber } from '../../core/format.js';
 import { linkTo } from '../route.js';
 import { CommandButton, CommandForm, ConfirmButton, NumberField } from '../ui/controls.js';
+import { isCut } from './command-results.js';
 import {
   cutLink,
   findFaults,
@@ -17,7 +18,6 @@ import {
   setQuality,
   unlinkNodes,
 } from './commands.js';
-import { isCut } from './command-results.js';
 import type { NodeLifecycleState } from './model/changes.js';
 import { linkEnds, linkKey, neighborsOf } from './model/changes.js';
 import { type NetworkSession } from './session.js';

@@ -4,8 +4,8 @@ import { computed, type Signal, signal } from '@preact/signals';
 import type { Api } from '../api/api.js';
 import { isPageVisible, linkTo } from '../route.js';
 import { storedSignal } from '../ui/browser.js';
-import { NetworkWatcher } from './model/network-watcher.js';
 import { NetworkModel } from './model/network-model.js';
+import { NetworkWatcher } from './model/network-watcher.js';
 import type { TrackedRumor } from './model/rumors.js';
 
 /** Whether the side panels and the timeline are displayed. Persisted in local storage. */

@@ -10,9 +10,9 @@ import { CommandButton, ConfirmButton, ConnectionBanner, CopyButton, Details } f
 import { usePoll, useTitle } from '../ui/hooks.js';
 import { formatAge } from '../ui/text.js';
 import { FilesPanel } from './files-panel.js';
-import { OutputPanel } from './output-panel.js';
 import { MessagesPanel } from './messages-panel.js';
 import { NodeSession } from './node-session.js';
+import { OutputPanel } from './output-panel.js';
 import { PeersPanel } from './peers-panel.js';
 
 /** Polling interval for the node's info and routes, in milliseconds. */

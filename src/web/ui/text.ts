@@ -6,9 +6,11 @@ import { escapeCharacter, escapeName } from '../../core/protocol/names.js';
 
 /** Formats a network time given in milliseconds, for example as `3.25 s` or `2:05.3 min`. */
 export function formatTime(ms: number): string {
-  if (ms < 60_000) return `${(ms / 1_000).toFixed(2)} s`;
-  const minutes = Math.floor(ms / 60_000);
-  return `${minutes}:${((ms - minutes * 60_000) / 1_000).toFixed(1).padStart(4, '0')} min`;
+  if (Math.round(ms / 10) < 6_000) return `${(ms / 1_000).toFixed(2)} s`;
+  // Round before splitting off the minutes, so that the seconds never round up to 60.
+  const tenths = Math.round(ms / 100);
+  const minutes = Math.floor(tenths / 600);
+  return `${minutes}:${((tenths % 600) / 10).toFixed(1).padStart(4, '0')} min`;
 }
 
 /** Timestamp at which virtual time starts. Timestamps before `VIRTUAL_TIME_END_MS` are assumed to be virtual. */

@@ -6,6 +6,7 @@ import { signal } from '@preact/signals';
 import { expect, test } from 'vitest';
 import { toDuration } from '../../../clients/typescript/src/durations.js';
 import { Api } from '../../../src/web/api/api.js';
+import { type Lesson, LessonRunner } from '../../../src/web/lessons/lesson-runner.js';
 import {
   INTRO_LESSON,
   LESSONS,
@@ -13,7 +14,6 @@ import {
   openLesson,
   parseLessonName,
 } from '../../../src/web/lessons/lessons.js';
-import { type Lesson, LessonRunner } from '../../../src/web/lessons/lesson-runner.js';
 import { NetworkModel } from '../../../src/web/network/model/network-model.js';
 import type { TextComparison } from '../../../src/web/network/session.js';
 import { startTestServer } from '../../testbed/server/test-server.js';

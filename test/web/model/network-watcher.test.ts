@@ -16,8 +16,8 @@ import {
   type WatchNetworkResponseSchema,
 } from '../../../src/gen/web/peerster/v1alpha/network_pb.js';
 import { Api } from '../../../src/web/api/api.js';
-import { NetworkWatcher } from '../../../src/web/network/model/network-watcher.js';
 import { NetworkModel } from '../../../src/web/network/model/network-model.js';
+import { NetworkWatcher } from '../../../src/web/network/model/network-watcher.js';
 import { PACKET_FIELDS } from '../../../src/web/network/model/packet-history.js';
 
 type Event = MessageInitShape<typeof NetworkEventSchema>;
