@@ -9,7 +9,7 @@ export const WEB = [
   [
     'hidden-page-keeps-its-connection',
     'network/model/network-watcher.ts',
-    '(isVisible ? undefined : connection.abort(TAB_HIDDEN))',
+    'isVisible ? undefined : connection.abort(TAB_HIDDEN)',
     'void isVisible',
   ],
   [
