@@ -24,6 +24,8 @@ export class Camera {
   private spacing = LINK_LENGTH;
   /** Whether the camera automatically fits the whole network. Cleared when the user pans or zooms. */
   private isAutoFit = true;
+  /** The node positions from the latest call to `fit`. */
+  private positions: readonly Point[] = [];
 
   resize(width: number, height: number): void {
     this.size = { width, height };
@@ -73,14 +75,15 @@ export class Camera {
     this.onMoved();
   }
 
-  /** Re-enables automatic fitting, which takes effect on the next call to `fit`. */
+  /** Fits the whole network into the viewport and re-enables automatic fitting. */
   reset(): void {
     this.isAutoFit = true;
-    this.version.value++;
+    this.fit(this.positions);
   }
 
   /** Updates the node spacing and, unless the user has panned or zoomed, fits all positions into the viewport. */
   fit(positions: readonly Point[]): void {
+    this.positions = positions;
     let [left, right, top, bottom] = [Infinity, -Infinity, Infinity, -Infinity];
     for (const { x, y } of positions) {
       [left, right] = [Math.min(left, x), Math.max(right, x)];
