@@ -1,4 +1,5 @@
-// `peerster call`: any method of the API with its request as JSON, by the definitions in the program.
+// `peerster call`: calls any gRPC method with a JSON request, using the service descriptors that are built into the
+// program.
 import { type DescMessage, type DescMethod, fromBinary, type Message, toBinary, toJson } from '@bufbuild/protobuf';
 import { Client, Metadata, type ServiceError, status } from '@grpc/grpc-js';
 import { loadFileDescriptorSetFromBuffer, type MethodDefinition, type ServiceDefinition } from '@grpc/proto-loader';
@@ -27,7 +28,7 @@ const EXAMPLES = [
   `peerster call --address 10100 --node n3 SendMessage '{"text": "hello"}'`,
 ];
 
-/** `peerster call METHOD [JSON]`. */
+/** The `peerster call METHOD [JSON]` command. */
 export const callCommand = commanderCommand((io) =>
   nodeClientParser(
     'call',
@@ -53,7 +54,10 @@ function formatMethod(method: DescMethod): string {
   return `${path.slice(1)} (${stream(requestStream)}${method.input.name}) returns (${stream(responseStream)}${method.output.name})\n`;
 }
 
-/** Every kind of call is a stream both ways on the wire; the kinds only say how many messages there may be. */
+/**
+ * Calls a method and prints each response as a line of JSON. Unary and streaming calls have the same wire format, so
+ * every method is called as a bidirectional stream.
+ */
 async function callMethod(method: DescMethod, json: string, flags: CallFlags, io: Io): Promise<void> {
   const requests = readRequests(method, json, flags);
   const stop = io.stopSignal();
@@ -75,7 +79,10 @@ async function callMethod(method: DescMethod, json: string, flags: CallFlags, io
   }
 }
 
-/** The metadata by which a server of networks finds the node of a call: percent-encoded, because metadata is ASCII. */
+/**
+ * Builds the call metadata: the credentials, and the node and network that a network server routes the call to. Names
+ * are percent-encoded because gRPC metadata must be ASCII.
+ */
 function metadataOf({ node, network }: CallFlags, credentials: Readonly<Record<string, string>>): Metadata {
   const metadata = new Metadata();
   for (const [name, value] of Object.entries(credentials)) metadata.set(name, value);
@@ -84,7 +91,10 @@ function metadataOf({ node, network }: CallFlags, credentials: Readonly<Record<s
   return metadata;
 }
 
-/** A call about a whole network names it in its request, where --network is the default; metadata is for the nodes' own API. */
+/**
+ * Parses the JSON requests and encodes them as protobuf. If a request has an empty `network` field, the field is set
+ * from --network, because only NodeService calls are routed by metadata.
+ */
 function readRequests(method: DescMethod, json: string, { network = '' }: CallFlags): Uint8Array[] {
   const { input } = method;
   const texts = definitionOf(method).requestStream ? json.split('\n').filter((line) => line.trim() !== '') : [json];
@@ -105,7 +115,10 @@ function deadlineOf({ timeout }: CallFlags): { deadline?: number } {
   return { deadline: Date.now() + ms };
 }
 
-/** `INVALID_ARGUMENT (TEXT_TOO_LONG): what was wrong`. An error of a node has a reason; one of the connection has none. */
+/**
+ * Formats a failed call, for example `INVALID_ARGUMENT (TEXT_TOO_LONG): details`. Errors returned by a node include a
+ * reason, whereas connection errors generally do not.
+ */
 async function describeFailure(
   { code, details: text, metadata }: ServiceError,
   { address, timeout }: CallFlags,
@@ -124,26 +137,32 @@ async function describeFailure(
   return `${Status[error.code]}: ${message}`;
 }
 
-/** A message in one line of proto3 JSON: fields that were not on the wire are left out. */
+/** Formats an encoded message as one line of proto3 JSON, omitting fields that are not set. */
 function formatMessage(type: DescMessage, bytes: Uint8Array): string {
   return JSON.stringify(toJson(type, fromBinary(type, bytes), { registry: REGISTRY }));
 }
 
-/** The services as grpc-js calls them. */
+/** Service definitions in the format that grpc-js uses, by full service name. */
 const definitions = loadFileDescriptorSetFromBuffer(Buffer.from(DESCRIPTOR_SET, 'base64'));
 
 function definitionOf({ parent, name }: DescMethod): MethodDefinition<object, object> {
   return (definitions[parent.typeName] as ServiceDefinition)[name] as MethodDefinition<object, object>;
 }
 
-/** All methods of all services, the nodes' own first. */
+/** Returns the methods of all services, with Peerster's services first. */
 export function listMethods(): readonly DescMethod[] {
   const services = [...REGISTRY].filter((type) => type.kind === 'service');
   const rank = (name: string) => (name.startsWith('peerster.') ? 0 : 1);
   return services.sort((a, b) => rank(a.typeName) - rank(b.typeName)).flatMap((service) => service.methods);
 }
 
-/** Finds `SendMessage`, `NodeService/SendMessage` or the full name, with `.` for `/` as well. Throws UsageError. */
+/**
+ * Finds a method by name, ignoring case.
+ *
+ * @param name The method name, optionally qualified: `SendMessage`, `NodeService/SendMessage` or
+ *   `peerster.v1.NodeService.SendMessage`.
+ * @throws UsageError if no method matches.
+ */
 export function findMethod(name: string): DescMethod {
   const normalized = name.replace(/^\//, '').replaceAll('/', '.').toLowerCase();
   const methods = listMethods();

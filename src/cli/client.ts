@@ -1,3 +1,9 @@
+// `peerster client`: a drop-in replacement for the client program of the EPFL course (CS-438). It accepts the same
+// flags and prints the same error lines, but reaches the node over gRPC instead of UDP.
+//
+// Test harnesses start this command hundreds of times, so it uses grpc-js directly instead of loading the client
+// library.
+
 import { ChannelCredentials, Client, Metadata, type ServiceError, status } from '@grpc/grpc-js';
 import * as api from '../gen/peerster/v1/node.js';
 import type { CredentialFlags } from './commander-command.js';
@@ -36,7 +42,10 @@ function reportFailure(error: ServiceError, address: string, values: FlagValues,
   return 1;
 }
 
-/** A program that sent one datagram would know nothing of this: a warning, unless -strict. */
+/**
+ * Prints a warning and returns the exit status, which is 0 unless -strict is set. The course's UDP client cannot detect
+ * these failures, so scripts written for that client expect success.
+ */
 function warn(message: string, values: FlagValues, io: Io): number {
   io.err(`peerster client: ${message}\n`);
   return values.isOn('strict') ? 1 : 0;
@@ -94,7 +103,7 @@ client prints a warning to standard error and exits with status 0, as a UDP
 client would. With -strict, it exits with status 1.
 `;
 
-/** `peerster client`: one command to a node, as the course programs' client gives it. */
+/** The `peerster client` command, which sends one request to a node and exits. */
 export const clientCommand = goCommand({
   usage: CLIENT_USAGE,
   flagGroups: { Flags: CLIENT_FLAGS },
@@ -103,31 +112,37 @@ export const clientCommand = goCommand({
   run,
 });
 
-/** The node that is called, with the credentials for it. */
+/** The address of the node to call, and the credentials to present. */
 interface NodeTarget extends CredentialFlags {
   readonly address: string;
 }
 
-/** How long to wait for a node, ms. It may be starting at this moment. */
+/** Time to wait for a node to accept the connection, and then to respond. The node may still be starting. */
 const NODE_TIMEOUT = 3_000;
 
-/** How long a connected node may take to read a file of 1 GiB, ms. */
+/** Timeout of a ShareFile call, which must be long enough for the node to read a 1 GiB file. */
 const SHARE_TIMEOUT = 600_000;
 
-/** A refused connection is tried again quickly: the wait is short and the node is near. */
+/**
+ * Options for the gRPC channel. The reconnect backoff is short because the timeout is short and the node is usually
+ * local.
+ */
 const CHANNEL = {
   'grpc.initial_reconnect_backoff_ms': 50,
   'grpc.max_reconnect_backoff_ms': 200,
   'grpc.enable_http_proxy': 0,
 };
 
-/** What a method answers first. */
+/** The first response of any method that this command calls. */
 type Response = api.SendMessageResponse | api.SearchFilesResponse | api.DownloadFileResponse | api.ShareFileResponse;
 
 /**
- * Calls a method of a node, and leaves it after its first response, by which the node accepts the command: a search or a download goes on without this call.
- * On the wire each method is a stream both ways, so that one kind of call does for all. Rejects with ServiceError. Uses the bare client: harnesses call this
- * hundreds of times.
+ * Calls a method and cancels the call after the first response, which shows that the node accepted the request. A
+ * search or download continues on the node afterward.
+ *
+ * Unary and server-streaming calls have the same wire format, so every method is called as a stream.
+ *
+ * @throws ServiceError if the call fails.
  */
 async function call(node: NodeTarget, { method, request }: ClientRequest): Promise<Response> {
   const [client, metadata] = await connect(node);
@@ -142,7 +157,8 @@ async function call(node: NodeTarget, { method, request }: ClientRequest): Promi
       const options = { deadline: timeoutError === undefined ? Date.now() + limit : connectedBy };
       const path = `/${api.NodeServiceDefinition.fullName}/${name}`;
       const stream = client.makeServerStreamRequest(path, serialize, deserialize, request, metadata, options);
-      stream.on('error', reject); // comes after `resolve` too, when the stream is left
+      // Canceling the stream also emits an error, which has no effect because the promise is already resolved.
+      stream.on('error', reject);
       stream.once('data', (response: Response) => {
         resolve(response);
         stream.cancel();
@@ -151,7 +167,7 @@ async function call(node: NodeTarget, { method, request }: ClientRequest): Promi
   }).finally(() => client.close());
 }
 
-/** The client of a node, with the metadata of its calls. What reads certificates is loaded only where there are any. */
+/** Creates a gRPC client and the metadata for its calls. The credentials code is loaded only if credentials are set. */
 async function connect({ address, ...credentials }: NodeTarget): Promise<readonly [Client, Metadata]> {
   const metadata = new Metadata();
   if (credentials.tls === undefined && credentials.tokenFile === undefined)
@@ -163,19 +179,25 @@ async function connect({ address, ...credentials }: NodeTarget): Promise<readonl
   return [new Client(address, channel, { ...CHANNEL, ...options }), metadata];
 }
 
-/** The call that a client's arguments ask for. */
+/** The gRPC method and request that the command-line flags translate to. */
 interface ClientRequest {
   readonly method: 'sendMessage' | 'searchFiles' | 'downloadFile' | 'shareFile';
   readonly request: object;
 }
 
-/** Error messages of the course programs, byte for byte. */
+/** The error line that the course's client prints, byte for byte, for an invalid combination of flags. */
 export const BAD_COMBINATION = 'ERROR (Bad argument combination)';
+/** The error line that the course's client prints, byte for byte, for an invalid metahash. */
 export const BAD_HASH = 'ERROR (Unable to decode hex hash)';
 
 const FLAG_ORDER = ['msg', 'dest', 'file', 'index', 'request', 'keywords', 'budget'] as const;
 
-/** The call, or the course's error message. As in Go, an empty flag counts as not given. Throws UsageError for an invalid budget. */
+/**
+ * Translates the flags into a gRPC request. As in the course's Go client, an empty flag is treated as unset.
+ *
+ * @returns The request, or the error line to print.
+ * @throws UsageError if -budget is invalid.
+ */
 export function parseClientRequest(values: FlagValues): ClientRequest | typeof BAD_COMBINATION | typeof BAD_HASH {
   const valueOf = (name: (typeof FLAG_ORDER)[number]) => values.text(name) ?? '';
   switch (FLAG_ORDER.filter((name) => valueOf(name) !== '').join(' ')) {

@@ -1,3 +1,9 @@
+// Adapts the commander library to the `Command` interface, and provides the options and value parsers that commands
+// share.
+//
+// The adapter writes all output through `Io`, formats errors as one line, and reads options from environment variables.
+// Commands that must accept the EPFL course's single-dash flags use go-flags.ts instead.
+
 import { CommanderError, InvalidArgumentError, Option, type Command as Parser } from 'commander';
 import type { Credentials } from '../../clients/typescript/src/credentials.js';
 import { formatAddress } from '../core/protocol/address.js';
@@ -13,17 +19,21 @@ import { parseSwitch, readVariable, variableName } from './go-flags.js';
 import { type Command, checkTyped, checkTypedPath, type Io, UsageError } from './io.js';
 
 /**
- * An option that says which server, network or node a command calls. It has one variable for all commands: who sets PEERSTER_ADDRESS once
- * means every command that follows.
+ * An option that selects the server, network, node or credentials for a call. All commands share the option's
+ * environment variable, so setting PEERSTER_ADDRESS once applies to every later command.
  */
 export class ConnectionOption extends Option {}
 
-/** The command that deployments start. */
+/** The command that deployments run. Its help lists the environment variable of every option. */
 const DEPLOYED = 'peerster network serve';
 
 /**
- * Makes a command of commander's parser and its subcommands; an action that fails throws. Every option has an environment variable. It is read only for the
- * command that runs, and only where the option is not given: another command's variable stops nothing.
+ * Creates a command from a commander parser and its subcommands. Actions report failure by throwing.
+ *
+ * Options can also be set with environment variables. A variable is read only if its command runs and the option is not
+ * on the command line, so an invalid variable for another command causes no error.
+ *
+ * @param build Creates the parser. Called for each invocation.
  */
 export function commanderCommand(build: (io: Io) => Parser): Command {
   const run = async (argv: readonly string[], io: Io): Promise<number> => {
@@ -48,11 +58,11 @@ function withSubcommands(parser: Parser): Parser[] {
   return [parser, ...parser.commands.flatMap((command) => withSubcommands(command))];
 }
 
-/** Sets output and help of a parser, and keeps commander from ending the process. */
+/** Configures the output and help of a parser, and prevents commander from exiting the process. */
 function configure(parser: Parser, io: Io): void {
   parser.exitOverride().configureOutput({
     writeOut: (text) => io.out(text),
-    writeErr: (text) => io.err(text), // the help, where a subcommand is missing
+    writeErr: (text) => io.err(text), // Commander writes the help here if a subcommand is missing.
     outputError: (text, write) => write(formatError(parser, text)),
   });
   parser.helpOption('-h, --help', 'show this help').helpCommand(false);
@@ -66,7 +76,10 @@ function configure(parser: Parser, io: Io): void {
   parser.configureHelp({ styleTitle, optionDescription: (option) => formatOption(option, parser) });
 }
 
-/** No option begins with a digit: `-5%` is an argument, so that its command can say what it must be. Commander takes only `-5` for one. */
+/**
+ * Makes the parser treat a word such as `-5%` as an argument, so that the command can report the valid range. By
+ * default, commander does this only for plain numbers such as `-5`. No option name starts with a digit.
+ */
 function takeNegativeValues(parser: Parser): void {
   const parseOptions = parser.parseOptions.bind(parser);
   parser.parseOptions = (argv) => {
@@ -78,18 +91,28 @@ function takeNegativeValues(parser: Parser): void {
   };
 }
 
-/** `PEERSTER_ADDRESS` for an option of the connection, `PEERSTER_NETWORK_UP_NODES` for any other. */
+/**
+ * Returns the environment variable of an option, for example `PEERSTER_ADDRESS` for a connection option or
+ * `PEERSTER_NETWORK_UP_NODES` for an option of one command.
+ */
 function optionVariable(option: Option, command: Parser): string {
   const name = (option.long as string).replace(/^--(no-)?/, '');
   return variableName(`${option instanceof ConnectionOption ? 'peerster' : fullName(command)} ${name}`);
 }
 
-/** Whether the help names the variable of an option: only those that are set once, for a deployment or for all commands. */
+/**
+ * Reports whether the help lists the option's environment variable. Only connection options and the options that
+ * deployments set are listed.
+ */
 function isVariableNamed(option: Option, command: Parser): boolean {
   return hasVariable(option, command) && (option instanceof ConnectionOption || fullName(command) === DEPLOYED);
 }
 
-/** Checks what is typed: the values of options, and arguments that are paths. Throws UsageError. */
+/**
+ * Checks the option values and path arguments on the command line for signs of an unset shell variable.
+ *
+ * @throws UsageError if a value is empty, or if the value of a path option looks like another option.
+ */
 function checkWords(command: Parser): void {
   for (const option of command.options) {
     const name = option.attributeName();
@@ -103,7 +126,10 @@ function checkWords(command: Parser): void {
       checkTyped(`<${argument.name()}>`, '');
 }
 
-/** A variable names the network that there is: not the one that is to be created. */
+/**
+ * Reports whether an option can be set with an environment variable. PEERSTER_NETWORK selects an existing network, so
+ * `network create` ignores it.
+ */
 function hasVariable(option: Option, command: Parser): boolean {
   return option.long !== '--network' || fullName(command) !== 'peerster network create';
 }
@@ -118,7 +144,10 @@ function readEnvironment(command: Parser, { env }: Io): void {
   }
 }
 
-/** Not left to commander, for which a switch is on as soon as its variable exists, be it "false". */
+/**
+ * Parses the value of an environment variable. Commander's own support is not used because it enables a boolean option
+ * whenever the variable exists, even if the value is "false".
+ */
 function parseValue(option: Option, variable: string, text: string): unknown {
   if (option.variadic) return text.split(/[\s,]+/).filter((value) => value !== '');
   const value = option.required ? parseArgument(option, variable, text) : parseSwitch(text);
@@ -160,12 +189,12 @@ function formatError(parser: Parser, text: string): string {
   return `${fullName(parser)}: ${escapeUnprintable(line.replaceAll('\n', ' '))}\n`;
 }
 
-/** `peerster network up`. */
+/** Returns the name of a command including its parents, for example `peerster network up`. */
 function fullName(parser: Parser): string {
   return parser.parent === null ? parser.name() : `${fullName(parser.parent)} ${parser.name()}`;
 }
 
-/** The options of a command with its credentials for a server. */
+/** The options that specify the credentials to present to a server. */
 export interface CredentialFlags {
   readonly tls?: string | undefined;
   readonly tokenFile?: string | undefined;
@@ -182,19 +211,24 @@ export function addCredentialOptions(parser: Parser): Parser {
     .addOption(new ConnectionOption('--token-file <file>', 'authenticate with the bearer token in this file'));
 }
 
-/** The credentials that the options name; empty where they name none, so that the client does not read the environment again. Throws INVALID_CREDENTIALS for a file that cannot be read. */
+/**
+ * Reads the credentials that the options specify. Unset options become empty strings, which stops the client library
+ * from reading the environment variables again.
+ *
+ * @throws INVALID_CREDENTIALS if the token file cannot be read.
+ */
 export async function readCredentials({ tls = '', tokenFile = '' }: CredentialFlags): Promise<Credentials> {
   if (tokenFile === '') return { tls, token: '' };
   const { readToken } = await import('../../clients/typescript/src/credentials.js');
   return { tls, token: readToken(tokenFile) };
 }
 
-/** Collects the values of an option that may be repeated. */
+/** Collects the values of a repeatable option into an array. */
 export function addText(text: string, texts: readonly string[] = []): readonly string[] {
   return [...texts, text];
 }
 
-/** Reads a whole number within bounds. */
+/** Returns a value parser that accepts a non-negative integer between `min` and `max`, inclusive. */
 export function integerParser(min: number, max: number): (text: string) => number {
   return (text) => {
     const value = Number(text);
@@ -203,14 +237,14 @@ export function integerParser(min: number, max: number): (text: string) => numbe
   };
 }
 
-/** Reads a fraction or a percentage. */
+/** Parses a fraction between 0 and 1, written as a decimal or a percentage. */
 export function parseFraction(text: string): number {
   const value = parseText(fraction, text);
   if (value === undefined) throw new InvalidArgumentError('must be a fraction between 0 and 1, for example 0.2 or 20%');
   return value;
 }
 
-/** Reads a delay or a range of delays, in ms where it has no unit. */
+/** Parses a delay or a range of delays. The unit defaults to milliseconds. */
 export function parseDelayRange(text: string): DelayRange {
   const range = linkDelayRange.parse(/\d$/.test(text) ? `${text} ms` : text);
   if (range === undefined)
@@ -225,21 +259,30 @@ export function parseTimeLimit(text: string): number {
   throw new InvalidArgumentError('must be greater than 0 and at most one day, for example 30 (seconds) or 2min');
 }
 
-/** ms of a duration with its unit, as 500ms or 2s. Throws UsageError. */
+/**
+ * Parses a duration with a unit, such as 500ms or 2s, and returns it in milliseconds.
+ *
+ * @param label Name of the option or argument, for the error message.
+ * @throws UsageError if the duration is invalid.
+ */
 export function parseMs(text: string, label: string): number {
   const ms = parseText(duration, text);
   if (ms === undefined) throw new UsageError(`invalid ${label} value "${text}": must be ${duration.title}`);
   return ms;
 }
 
-/** `--address` of a command that calls a node or a server of networks. */
+/** Creates the --address option for a command that calls a node or a network server. */
 export function addressOption(about: string, port: number): ConnectionOption {
   return new ConnectionOption('-a, --address <host:port>', `${about}; the host defaults to 127.0.0.1`)
     .default(`127.0.0.1:${port}`)
     .argParser(parseUiAddress);
 }
 
-/** The address of a UIPort: host:port, or a port of this machine. Throws commander's InvalidArgumentError. */
+/**
+ * Parses the address of a gRPC API, given as HOST:PORT or as a port on 127.0.0.1.
+ *
+ * @throws InvalidArgumentError if the address is invalid.
+ */
 export function parseUiAddress(text: string): string {
   if (!/:|^\d+$/.test(text))
     throw new InvalidArgumentError(`must be HOST:PORT, for example ${text || '127.0.0.1'}:10000`);
@@ -253,6 +296,7 @@ export function parseUiAddress(text: string): string {
   throw new InvalidArgumentError('the port must not be 0');
 }
 
+/** Hints that are appended to the error for an unsupported --interface value, by interface name. */
 const ADVICE: ReadonlyMap<string, string> = new Map([
   [
     'stdio',
@@ -268,7 +312,10 @@ const ADVICE: ReadonlyMap<string, string> = new Map([
   ],
 ]);
 
-/** The option --interface for commands that judge nodes of some interfaces: it says what to do with the others. */
+/**
+ * Creates an --interface option that accepts only the `supported` interfaces. For other interfaces, the error suggests
+ * which command to use instead.
+ */
 export function interfaceOption(about: string, ...known: readonly ProgramInterface[]): Option {
   return new Option('--interface <name>', about).argParser((name) => {
     if (known.some((each) => each === name)) return name;

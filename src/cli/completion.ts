@@ -1,4 +1,7 @@
-// `peerster completion`: the script for a shell, which asks this program what can follow.
+// `peerster completion`: shell completion for bash, zsh and fish.
+//
+// The generated script calls `peerster completion SHELL --line LINE` whenever the user presses Tab. The candidates come
+// from the commands' own parsers, so the script does not need to change when a command does.
 import { Argument, Option, Command as Parser } from 'commander';
 import type { ServerConnection } from '../../clients/typescript/src/connect.js';
 import { splitShellWords } from '../testbed/scenario/programs/commands.js';
@@ -15,10 +18,12 @@ Examples:
 
 If peerster is an alias, load the script after defining the alias.`;
 
-/** Undefined for a command without words of its own. */
+/**
+ * Loads a command by name. Returns undefined for unknown commands and for `help` and `version`, which have no parser.
+ */
 type LoadCommand = (name: string) => Promise<Command> | undefined;
 
-/** `peerster completion SHELL`. */
+/** Creates the `peerster completion SHELL` command. */
 export function completionCommand(load: LoadCommand): Command {
   return commanderCommand((io) =>
     new Parser('peerster completion')
@@ -37,7 +42,10 @@ export function completionCommand(load: LoadCommand): Command {
 }
 
 interface Shell {
-  /** What the shell reads once. It calls this program with the line whenever somebody presses Tab, and offers files where that prints nothing. */
+  /**
+   * Script that the shell sources once. It calls this program on each Tab press, and falls back to file names if the
+   * program prints no candidates.
+   */
   readonly script: string;
   readonly format: (candidate: Candidate) => string;
 }
@@ -74,7 +82,10 @@ end
 complete -c peerster -f -a '(__peerster_complete)'
 `;
 
-/** A word as bash puts it into the line as it is: a server of others may have a node called `$(rm -r ~)`. Bash splits at = and : by itself. */
+/**
+ * Escapes a candidate for bash, which inserts completions verbatim. Names from a server are untrusted, and a node could
+ * be named `$(rm -r ~)`. The characters = and : stay unescaped because bash splits words there.
+ */
 function escapeWord(word: string): string {
   return word.replaceAll(/[^\p{L}\p{N}_.,:=@%+/-]/gu, String.raw`\$&`);
 }
@@ -88,13 +99,13 @@ const SHELLS: Readonly<Record<'bash' | 'zsh' | 'fish', Shell>> = {
   fish: { script: FISH, format: ({ word, about }) => `${word}\t${about}` },
 };
 
-/** A word that may stand where the cursor is. */
+/** A possible completion of the word at the cursor. */
 interface Candidate {
   readonly word: string;
   readonly about: string;
 }
 
-/** Finds the words that may stand at the end of a line; none where a file or a text of one's own is expected. */
+/** Returns the completions for the last word of a line. The result is empty if a file name or free text is expected. */
 async function findCandidates(line: string, load: LoadCommand, io: Io): Promise<readonly Candidate[]> {
   const words = wordsOf(line);
   if (words === undefined) return [];
@@ -131,7 +142,7 @@ async function candidatesAt(place: Place, typed: string, io: Io): Promise<readon
   ];
 }
 
-/** All spellings, with their dashes. */
+/** Returns the long and short names of an option, including their dashes. */
 function namesOf({ long, short }: Option): readonly string[] {
   return [long, short].filter((name) => name !== undefined);
 }
@@ -140,7 +151,7 @@ function findOption({ options }: Parser, name: string): Option | undefined {
   return options.find((option) => namesOf(option).includes(name));
 }
 
-/** The values that a placeholder of the help stands for, where they are few and the same for all commands. */
+/** Loaders for the possible values of an option or argument, by its placeholder in the help, such as `<fault>`. */
 const VALUES: Readonly<Record<string, () => Promise<readonly string[]>>> = {
   condition: async () => ['converged', 'rumor'],
   fault: async () => (await import('../testbed/scenario/faults/fault.js')).FAULT_NAMES,
@@ -160,12 +171,15 @@ async function valuesOf(value: Option | Argument, place: Place, io: Io): Promise
   return Object.hasOwn(VALUES, kind) ? ((await VALUES[kind]?.()) ?? []) : [];
 }
 
-/** Ms that somebody who has pressed Tab waits for a server. */
+/** Maximum time to wait for a server after the user presses Tab. */
 const PATIENCE = 500;
-/** More names help nobody. */
+/** Maximum number of node names to fetch for a completion. */
 const MOST_NAMES = 200;
 
-/** The names of the networks at the server that the command would call, or of the nodes of one; none where no server of networks answers at once. */
+/**
+ * Fetches the network names, or the node names of one network, from the server that the command would call. Returns an
+ * empty list if the server does not respond in time or the call fails.
+ */
 async function servedNames(
   what: 'networks' | 'nodes',
   { parser, given }: Place,
@@ -193,7 +207,10 @@ async function servedNames(
   }
 }
 
-/** The words of a line up to the cursor, without the name of the program. The last one is being typed. Undefined within an open quote. */
+/**
+ * Splits a line into shell words, omitting the program name. The last word is the one being typed and may be empty.
+ * Returns undefined if the line ends inside a quote.
+ */
 function wordsOf(line: string): readonly string[] | undefined {
   try {
     const words = splitShellWords(line).slice(1);
@@ -203,22 +220,22 @@ function wordsOf(line: string): readonly string[] | undefined {
   }
 }
 
-/** What may be typed next. */
+/** The parser state at the cursor, which determines the possible completions. */
 interface Place {
   readonly parser: Parser;
-  /** What is expected: the value of the option before, or the next argument. */
+  /** The option whose value is expected, or otherwise the next positional argument. */
   readonly value: Option | Argument | undefined;
-  /** Whether an option may stand here. */
+  /** Whether an option is allowed at the cursor. */
   readonly takesOption: boolean;
-  /** The options before, by their first names. */
+  /** Values of the options before the cursor, by long name. */
   readonly given: ReadonlyMap<string, string>;
 }
 
-/** Finds the place after some words of a command, which are read as its parser would. */
+/** Returns the parser state after `words`, following subcommands and options as the command's parser would. */
 function findPlace(command: Parser, words: readonly string[]): Place {
   const given = new Map<string, string>();
   let [parser, position, takesOnlyArguments] = [command, 0, false];
-  let open: Option | undefined; // its value comes next
+  let open: Option | undefined; // An option whose value is the next word.
   for (const word of words) {
     const [name = '', value] = word.split(/=(.*)/s);
     const option = takesOnlyArguments ? undefined : findOption(parser, name);

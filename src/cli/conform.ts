@@ -1,4 +1,7 @@
-// `peerster conform`: checks one program by the requirements of docs/protocol.md, and shows what is broken and what to do next.
+// `peerster conform`: checks a node implementation against the requirements in docs/protocol.md and reports the
+// violations.
+//
+// This file handles the options, the build and the output. The checks themselves are in src/coursework/conformance.
 
 import { statSync } from 'node:fs';
 import { resolve } from 'node:path';
@@ -69,7 +72,7 @@ See docs/conform.md for details of the checks.`;
 const INTERFACE =
   'how to run the node: sockets, or stdio in virtual time with sockets only for the checks that require them (default: sockets)';
 
-/** `peerster conform`. */
+/** The `peerster conform` command. */
 export const conformCommand = commanderCommand((io: Io) =>
   new Parser('peerster conform')
     .description(
@@ -119,7 +122,12 @@ export const conformCommand = commanderCommand((io: Io) =>
     .action((command: string[], flags: ConformFlags) => conform(command, flags, io)),
 );
 
-/** Checks a node. Throws an Error of one line where it fails or breaks a requirement, and UsageError for an invalid command. */
+/**
+ * Runs the conformance checks, building the program first if --directory or --sandbox is set.
+ *
+ * @throws UsageError if the node command or the directory is invalid.
+ * @throws Error if the node fails or violates a requirement, or if nothing could be tested.
+ */
 async function conform(command: readonly string[], flags: ConformFlags, io: Io): Promise<void> {
   const { directory, sandbox = false } = flags;
   if (directory !== undefined && statSync(directory, { throwIfNoEntry: false })?.isDirectory() !== true)
@@ -165,8 +173,11 @@ async function runChecks(harnessOptions: HarnessOptions, flags: ConformFlags, io
 }
 
 /**
- * Builds the program of --directory and --sandbox, without a command by its recipe, and checks it: here, or in an isolated run that this process starts.
- * Throws UsageError, PROGRAM_FAILED, ExitError.
+ * Builds the program and checks it. If no command is given, the commands come from the detected recipe. With --sandbox,
+ * the checks run in an isolated copy of this process.
+ *
+ * @throws PeersterError with code PROGRAM_FAILED if the build fails.
+ * @throws ExitError if the isolated process exits with a nonzero status.
  */
 async function checkBuilt(program: ExternalProgram, flags: ConformFlags, io: Io): Promise<void> {
   const checkHere = (built: ExternalProgram) => check(splitShellWords(built.node), built, flags, io);
@@ -205,7 +216,11 @@ interface ConformFlags extends Omit<ConformanceOptions, 'onProgress'> {
   readonly verbose?: boolean;
 }
 
-/** The requirements in `G5,M,rumors`: single ones, sections, and chapters of the guide. Capital letters do not matter. Throws InvalidArgumentError. */
+/**
+ * Parses a comma-separated list of requirements, sections and guide chapters, such as `G5,M,rumors`, ignoring case.
+ *
+ * @throws InvalidArgumentError if a name is unknown.
+ */
 export function parseRequirements(text: string): ReadonlySet<Requirement> {
   const named = (part: string) => [part.toUpperCase(), part.toLowerCase()].flatMap(selectRequirements);
   const parts = text.split(',').map((part) => part.trim());
@@ -217,7 +232,12 @@ export function parseRequirements(text: string): ReadonlySet<Requirement> {
   );
 }
 
-/** The profile of `2019`, `10` or `ack=1,anti-entropy=10` (seconds; default 1 s). Throws InvalidArgumentError. */
+/**
+ * Parses a timing profile: a course year (`2019`), one value for both timers (`10`), or a list
+ * (`ack=1,anti-entropy=10`). Values are in seconds, and an omitted timer defaults to 1 second.
+ *
+ * @throws InvalidArgumentError if the profile is invalid.
+ */
 export function parseProfile(text: string): CourseProfile {
   if (text === '2018' || text === '2019') return getCourseProfile(Number(text) as CourseYear);
   const times = { ack: 1_000, 'anti-entropy': 1_000 };

@@ -1,4 +1,5 @@
-// `peerster course start`: stands in for the reference program of the course since 2021, which its integration tests start beside nodes of students.
+// `peerster course start`: a drop-in replacement for the reference program of the EPFL course (CS-438, 2021 and later).
+// The course's integration tests start that program alongside the students' nodes.
 import { rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -24,7 +25,7 @@ The course's integration tests run the program at PEER_BIN_PATH with the argumen
 
 See docs/course-since-2021.md for details.`;
 
-/** `peerster course`. */
+/** The `peerster course` command. */
 export const courseCommand = commanderCommand((io: Io) =>
   new Parser('peerster course')
     .description(
@@ -118,7 +119,7 @@ async function start(flags: StartFlags, io: Io): Promise<void> {
   } finally {
     for (const file of files) rmSync(file, { force: true });
     http.close();
-    http.closeAllConnections(); // Go's client keeps them open
+    http.closeAllConnections(); // Go's HTTP client keeps idle connections open.
     await node.close();
   }
 }
@@ -126,7 +127,10 @@ async function start(flags: StartFlags, io: Io): Promise<void> {
 const NO_FILES =
   'this node supports file sharing, search and downloads only through the /datasharing endpoints at --proxyaddr; see docs/course-since-2021.md';
 
-/** Returns the URL. What serves it is loaded only here: the tests give a program five seconds to start, and start many at once. */
+/**
+ * Serves the gRPC API and the web UI, and returns the URL of the web UI. The server code is loaded on demand because
+ * the course's tests start many nodes at once and allow each only five seconds to start.
+ */
 async function servePage({ core }: Course2021Node, port: number): Promise<string> {
   const [{ serveNode }, { serveWeb }] = await Promise.all([
     import('../api/serve-node.js'),
@@ -138,8 +142,8 @@ async function servePage({ core }: Course2021Node, port: number): Promise<string
   return (await serveWeb(server, { page: findPage(), port: server.port })).url;
 }
 
-/** Where the tests look for an address. */
+/** Returns the path of the file from which the course's tests read one of the node's addresses. */
 function addressFile({ env }: Io, name: string): string {
-  const directory = process.platform === 'win32' ? tmpdir() : env['TMPDIR'] || '/tmp'; // as Go finds it
+  const directory = process.platform === 'win32' ? tmpdir() : env['TMPDIR'] || '/tmp'; // Matches Go's os.TempDir.
   return join(directory, `${name}_${process.pid}`);
 }

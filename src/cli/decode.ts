@@ -1,4 +1,7 @@
-// `peerster decode`: explains datagrams, given as hex or taken from a capture of Wireshark or tcpdump.
+// `peerster decode`: explains gossip datagrams that are given as hex or read from a tcpdump or Wireshark capture.
+//
+// This file extracts UDP payloads from classic pcap files by parsing the link layer, IPv4 or IPv6, and UDP headers. It
+// does not reassemble IP fragments. The payloads are decoded by src/wire/explain.ts.
 import { readFile } from 'node:fs/promises';
 import { Option, Command as Parser } from 'commander';
 import { formatCount } from '../core/format.js';
@@ -31,8 +34,8 @@ Examples:
   tcpdump -i lo -w peers.pcap udp and port 5000; peerster decode --pcap peers.pcap --port 5000`;
 
 /**
- * `peerster decode`: explains datagrams given as hex arguments, as lines of hex on standard input, or in a capture. Returns the exit
- * status: 0 also for a datagram that a node would drop. Throws UsageError, and an Error of one line for a capture that is none.
+ * The `peerster decode` command. It exits with status 0 even if a node would drop a datagram, and fails if the hex
+ * input or the capture is invalid.
  */
 export const decodeCommand = commanderCommand((io) =>
   new Parser('peerster decode')
@@ -86,7 +89,7 @@ function describeError(error: unknown): string {
   return 'code' in error && error.code === 'ENOENT' ? 'no such file' : error.message;
 }
 
-/** Empty lines and those that begin with # are passed over. */
+/** Explains each line of hex on standard input, skipping blank lines and lines that start with #. */
 async function* explainLines(flags: DecodeFlags, io: Io): AsyncGenerator<ExplainedDatagram> {
   let number = 0;
   for await (const line of linesOf(standardInput(io, 'hex-encoded datagrams'))) {
@@ -101,7 +104,9 @@ function explainHex(hex: string, location: string, flags: DecodeFlags): Explaine
   return { source: undefined, explanation: explain(bytes, flags.dialect), signatures: checkSignatures(bytes) };
 }
 
-/** The bytes of a datagram in hex, without spaces, colons and a leading 0x; for invalid hex a message of one line. */
+/**
+ * Parses hex digits, ignoring whitespace, colons and a leading 0x. Returns an error message if the input is invalid.
+ */
 function parseHex(hex: string): Uint8Array | string {
   const digits = hex.replace(/^\s*0x/i, '').replace(/[\s:]/g, '');
   const wrong = /[^0-9a-f]/i.exec(digits)?.[0];
@@ -111,7 +116,7 @@ function parseHex(hex: string): Uint8Array | string {
   return Uint8Array.from(digits.match(/../g) ?? [], (pair) => Number.parseInt(pair, 16));
 }
 
-/** The lines of a stream of bytes, without their ends. */
+/** Decodes a byte stream as text and splits it at each newline. */
 async function* linesOf(input: AsyncIterable<Uint8Array>): AsyncGenerator<string> {
   let decoder: TextDecoder | undefined;
   let rest = '';
@@ -124,7 +129,7 @@ async function* linesOf(input: AsyncIterable<Uint8Array>): AsyncGenerator<string
   if (rest !== '') yield rest;
 }
 
-/** Explains the UDP datagrams of a capture in order. Throws an Error of one line for an invalid or truncated capture. */
+/** Explains the UDP datagrams in a capture, in order. Throws if the capture is invalid or truncated. */
 async function* explainCapture(
   bytes: Uint8Array,
   { port, dialect }: DecodeFlags,
@@ -135,7 +140,7 @@ async function* explainCapture(
   if (layer === undefined)
     throw new Error(`unsupported link type ${capture.linkType}: must be Ethernet, Linux cooked, loopback or raw IP`);
   const skipped = { fragments: 0, truncated: 0 };
-  /** By source address: a Status shows the dialect of its sender. */
+  /** The dialect of each source address, as detected from its most recent Status packet. */
   const dialects = new Map<string, Dialect>();
   for (const frame of capture.frames) {
     const packet = packetOf(frame.bytes, layer);
@@ -167,22 +172,24 @@ function explainDatagram(
 }
 
 interface CapturedDatagram {
-  /** `ip:port`, `[ipv6]:port`. */
+  /** Source address, formatted as `ip:port` or `[ipv6]:port`. */
   readonly from: string;
   readonly to: string;
   readonly ports: readonly [from: number, to: number];
   readonly payload: Uint8Array;
-  /** Whether the whole datagram is there. */
+  /** Whether the capture contains the entire datagram. */
   readonly isWhole: boolean;
 }
 
-/** 'fragment': a part of a datagram; fragments are not reassembled. undefined: no UDP. */
+/**
+ * A UDP datagram, `'fragment'` for an IP fragment, or undefined if the packet does not contain a valid UDP datagram.
+ */
 type ExtractionResult = CapturedDatagram | 'fragment' | undefined;
 
 const UDP = 17;
 const UDP_HEADER = 8;
 
-/** The UDP datagram of an IP packet. Never throws. */
+/** Extracts the UDP datagram from an IPv4 or IPv6 packet. Never throws, even if the packet is malformed. */
 export function extractDatagram(packet: DataView): ExtractionResult {
   if (packet.byteLength < 1) return undefined;
   const version = packet.getUint8(0) >> 4;
@@ -193,13 +200,16 @@ export function extractDatagram(packet: DataView): ExtractionResult {
 function readIpv4(packet: DataView): ExtractionResult {
   const header = (packet.getUint8(0) & 15) * 4;
   if (header < 20 || packet.byteLength < header || packet.getUint8(9) !== UDP) return undefined;
-  // More fragments to come, or not the first one.
+  // A fragment has the More Fragments flag set or a nonzero fragment offset.
   if ((packet.getUint16(6) & 0x3fff) !== 0) return 'fragment';
   return readUdp(subview(packet, header), formatIpv4(packet, 12), formatIpv4(packet, 16));
 }
 
 const IPV6_HEADER = 40;
-/** Hop-by-hop, routing and destination options: next header, and a length in units of eight bytes beyond the first. */
+/**
+ * The IPv6 hop-by-hop, routing and destination options headers (RFC 8200). Each starts with the next header type and
+ * its own length in 8-byte units, excluding the first 8 bytes.
+ */
 const IPV6_OPTIONS = new Set([0, 43, 60]);
 const IPV6_FRAGMENT = 44;
 
@@ -216,7 +226,7 @@ function readIpv6(packet: DataView): ExtractionResult {
   return readUdp(subview(packet, at), formatIpv6(packet, 8), formatIpv6(packet, 24));
 }
 
-/** The length in the UDP header counts: Ethernet pads short frames. */
+/** Parses a UDP segment. The payload length comes from the UDP header because Ethernet pads short frames. */
 function readUdp(segment: DataView, source: string, target: string): CapturedDatagram | undefined {
   if (segment.byteLength < UDP_HEADER) return undefined;
   const ports = [segment.getUint16(0), segment.getUint16(2)] as const;
@@ -231,16 +241,19 @@ function formatIpv4(packet: DataView, at: number): string {
   return [0, 1, 2, 3].map((i) => packet.getUint8(at + i)).join('.');
 }
 
-/** In brackets, with the longest run of zeros left out; the platform knows how. */
+/** Formats an IPv6 address in brackets. The URL parser compresses the longest run of zeros. */
 function formatIpv6(packet: DataView, at: number): string {
   const groups = [0, 2, 4, 6, 8, 10, 12, 14].map((i) => packet.getUint16(at + i).toString(16));
   return new URL(`http://[${groups.join(':')}]`).hostname;
 }
 
-/** The bytes before the IP packet, and where among them stands what follows; undefined: nowhere. */
+/** The size of a link-layer header in bytes, and the offset of its EtherType field if it has one. */
 type LinkLayer = readonly [header: number, typeAt?: number];
 
-/** By LINKTYPE_ number (https://www.tcpdump.org/linktypes.html): loopback, raw IP, Ethernet, and Linux cooked in two versions. */
+/**
+ * Supported link layers by LINKTYPE_ number (https://www.tcpdump.org/linktypes.html): loopback, raw IP, Ethernet, and
+ * Linux cooked capture versions 1 and 2.
+ */
 const LINK_LAYERS: ReadonlyMap<number, LinkLayer> = new Map([
   ...[0, 108].map((type): [number, LinkLayer] => [type, [4]]),
   ...[12, 14, 101, 228, 229].map((type): [number, LinkLayer] => [type, [0]]),
@@ -252,7 +265,7 @@ const LINK_LAYERS: ReadonlyMap<number, LinkLayer> = new Map([
 const IP_TYPES = new Set([0x0800, 0x86dd]);
 const VLAN_TAGS = new Set([0x8100, 0x88a8, 0x9100]);
 
-/** The IP packet of a frame; undefined: it carries none. */
+/** Strips the link-layer header and any VLAN tags from a frame. Returns undefined if the frame carries no IP packet. */
 function packetOf(frame: DataView, [header, typeAt]: LinkLayer): DataView | undefined {
   if (typeAt === undefined) return frame.byteLength < header ? undefined : subview(frame, header);
   let tags = 0;
@@ -267,17 +280,17 @@ function packetOf(frame: DataView, [header, typeAt]: LinkLayer): DataView | unde
 }
 
 interface CapturedFrame {
-  /** Seconds since 1970, with the fraction that the capture has. */
+  /** Capture time in seconds since the Unix epoch, including a fractional part. */
   readonly time: number;
-  /** Of the link layer that the capture has. */
+  /** The captured bytes, starting with the link-layer header. */
   readonly bytes: DataView;
 }
 
-/** A classic capture (https://www.tcpdump.org/manpages/pcap-savefile.5.html). */
+/** A capture in the classic pcap format (https://www.tcpdump.org/manpages/pcap-savefile.5.html). */
 interface Capture {
-  /** One of the LINKTYPE_ numbers. */
+  /** The LINKTYPE_ number that identifies the link layer of all frames. */
   readonly linkType: number;
-  /** Throws where the file ends within a frame. */
+  /** The frames in file order. Iteration throws if the file ends in the middle of a frame. */
   readonly frames: Iterable<CapturedFrame>;
 }
 
@@ -287,7 +300,7 @@ const MICROSECONDS = 0xa1b2_c3d4;
 const NANOSECONDS = 0xa1b2_3c4d;
 const PCAPNG = 0x0a0d_0d0a;
 
-/** Throws an Error of one line for what is not a classic capture. */
+/** Parses the header of a classic pcap file. Throws if the file has another format, including pcapng. */
 export function openCapture(file: Uint8Array): Capture {
   const view = new DataView(file.buffer, file.byteOffset, file.byteLength);
   if (view.byteLength >= 4 && view.getUint32(0) === PCAPNG) {
@@ -315,22 +328,22 @@ function* readFrames(view: DataView, isLittleEndian: boolean, unit: number): Gen
   }
 }
 
-/** A part of a view, without copying. */
+/** Returns a range of a DataView without copying the bytes. */
 function subview(view: DataView, from: number, to = view.byteLength): DataView {
   return new DataView(view.buffer, view.byteOffset + from, to - from);
 }
 
-/** The signature of a rumor in a datagram. */
+/** The result of verifying the signature of one rumor. */
 interface CheckedSignature {
   readonly origin: string;
   readonly id: number;
-  /** In hex. */
+  /** The public key in the signature, in hex. */
   readonly key: string;
-  /** Whether it was made with that key; whose key that is, a node knows. */
+  /** Whether the signature is valid for `key`. This does not prove that the key belongs to the origin. */
   readonly valid: boolean;
 }
 
-/** Checks the signatures of all rumors in a datagram. */
+/** Verifies the signatures of all signed rumors in a datagram. */
 function checkSignatures(bytes: Uint8Array): readonly CheckedSignature[] {
   const packet = decodePacket(bytes, 'course');
   if (typeof packet === 'string') return [];
@@ -346,22 +359,22 @@ function formatSignature({ origin, id, key, valid }: CheckedSignature): string {
   return `signature on rumor ${id} from ${origin}: ${valid ? 'valid' : 'NOT valid'} for key ${key}`;
 }
 
-/** A datagram and where it was. */
+/** A decoded datagram with its capture metadata and signature checks. */
 interface ExplainedDatagram {
-  /** undefined: it was given as hex. */
+  /** Capture time and addresses. Undefined if the datagram was given as hex. */
   readonly source: { readonly time: number; readonly from: string; readonly to: string } | undefined;
   readonly explanation: Explanation;
   readonly signatures: readonly CheckedSignature[];
 }
 
-/** An explanation as text, with an empty line at its end. */
+/** Formats a decoded datagram as text, followed by a blank line. */
 function formatText({ source, explanation, signatures }: ExplainedDatagram): string {
   const lines = [...formatExplanation(explanation), ...signatures.map(formatSignature)];
   const heading = source === undefined ? [] : [`${formatTime(source.time)}  ${source.from} -> ${source.to}`];
   return `${[...heading, ...lines].join('\n')}\n\n`;
 }
 
-/** An explanation as one line of JSON. */
+/** Formats a decoded datagram as one line of JSON. */
 function formatJson({ source, explanation, signatures }: ExplainedDatagram): string {
   const where = source === undefined ? {} : { time: formatTime(source.time), from: source.from, to: source.to };
   return `${JSON.stringify({ ...where, ...explanation, ...(signatures.length > 0 && { signatures }) })}\n`;

@@ -1,4 +1,5 @@
-// What the commands that start users' programs share: how these are found by their recipes, and shut in.
+// Helpers for commands that run external programs: detecting the build and start commands, resolving file names in
+// those commands, and rerunning the current command in a sandbox.
 
 import { existsSync, statSync } from 'node:fs';
 import { relative, resolve } from 'node:path';
@@ -8,23 +9,34 @@ import type { ExternalProgram, ProgramAssignment } from '../testbed/scenario/pro
 import { runIsolated, sandboxUnavailableReason } from '../testbed/supervisor/isolated-run.js';
 import { ExitError, type Io, UsageError } from './io.js';
 
-/** The variable by which a command knows that it is isolated already. Its value is what `isolate` was given. */
+/**
+ * Environment variable that marks a process as isolated. Its value is the JSON payload that was passed to
+ * `rerunIsolated`.
+ */
 const VARIABLE = 'PEERSTER_ISOLATED';
 
-/** What the command that isolated this one has handed on to it; undefined: this one is not isolated. */
+/**
+ * Returns the payload that the parent process passed to `rerunIsolated`, or undefined if this process is not isolated.
+ */
 export function readIsolated({ env }: Pick<Io, 'env'>): unknown {
   const text = env[VARIABLE];
   return text === undefined ? undefined : JSON.parse(text);
 }
 
-/** Throws UsageError where this system has no sandbox. */
+/** Throws UsageError if this system cannot run programs in a sandbox. */
 export function checkSandboxAvailable(): void {
   const missing = sandboxUnavailableReason();
   if (missing !== undefined)
     throw new UsageError(`${missing}. Omit --sandbox to run the program with your own privileges`);
 }
 
-/** Runs the command of this process again where only loopback exists, and ends as it does. `handedOn`: for `readIsolated` there. */
+/**
+ * Runs the current command line again in a child process whose only network interface is loopback.
+ *
+ * @param payload JSON-serializable value that the child reads with `readIsolationPayload`.
+ * @param input Standard input for the child. By default, the child inherits standard input.
+ * @throws ExitError with the child's exit status if that status is nonzero.
+ */
 export async function isolate(handedOn: unknown, io: Io, input?: Uint8Array): Promise<void> {
   const argv = [process.execPath, ...process.execArgv, ...process.argv.slice(1)];
   const env = { ...process.env, [VARIABLE]: JSON.stringify(handedOn) };
@@ -32,7 +44,11 @@ export async function isolate(handedOn: unknown, io: Io, input?: Uint8Array): Pr
   if (status !== 0) throw new ExitError(status);
 }
 
-/** The programs with the commands of their recipes. What was found and done is written on standard error. Throws PROGRAM_FAILED. */
+/**
+ * Fills in each program's commands from its detected recipe, and prints the detection steps to standard error.
+ *
+ * @throws PeersterError with code PROGRAM_FAILED if the commands cannot be detected.
+ */
 export function showRecipes(programs: readonly ProgramAssignment[], io: Pick<Io, 'err'>): readonly ProgramAssignment[] {
   return programs.map(({ nodes, program: given }) => {
     const { program, steps } = applyRecipe(given);
@@ -42,21 +58,24 @@ export function showRecipes(programs: readonly ProgramAssignment[], io: Pick<Io,
   });
 }
 
-/** The words of a command that a shell has read. A single one is a whole command line in quotes, unless it is a file whose path has blanks. */
+/**
+ * Returns the words of a command that was passed as arguments. A single argument is split as a quoted command line,
+ * unless it is the path of an existing file, which may contain spaces.
+ */
 export function commandWords(words: readonly string[]): readonly string[] {
   const [first = ''] = words;
   return words.length === 1 && !existsSync(first) ? splitShellWords(first) : words;
 }
 
 /**
- * The words of a command with absolute paths for the files of the user's directory: the command runs in another one. The name of a program that
- * the system finds stays, also where a file here has the same name.
+ * Replaces the words of a command that name existing files with absolute paths, because the command will run in another
+ * directory. A bare program name is left for the PATH lookup, even if a local file has the same name.
  */
 export function resolveFiles(words: readonly string[]): readonly string[] {
   return words.map((word, i) => ((isPath(word) ? existsSync(word) : i > 0 && isFile(word)) ? resolve(word) : word));
 }
 
-/** A program that runs in other directories, with absolute paths for the files of the user's directory that its commands name. */
+/** Applies `resolveFiles` to the node and client commands of a program, so that they work from any directory. */
 export function withAbsoluteFiles(program: ExternalProgram): ExternalProgram {
   const find = (command: string) => resolveFiles(splitShellWords(command)).map(quoteShellWord).join(' ');
   return {
@@ -66,12 +85,16 @@ export function withAbsoluteFiles(program: ExternalProgram): ExternalProgram {
   };
 }
 
-/** Whether a word can only be a path. */
+/** Reports whether a word is unambiguously a path. */
 export function isPath(word: string): boolean {
   return word.includes('/');
 }
 
-/** A directory may have the name of a word that means something else, as `node`. */
+/**
+ * Reports whether a word names a regular file. Directories are excluded because their names often coincide with
+ * ordinary arguments, such as `node`.
+ */
 function isFile(word: string): boolean {
-  return existsSync(word) && statSync(word).isFile(); // statSync throws for a word that is too long for a name
+  // Check existence first because statSync throws if the word is too long for a file name.
+  return existsSync(word) && statSync(word).isFile();
 }

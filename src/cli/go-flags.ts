@@ -1,30 +1,42 @@
+// A parser for single-dash flags in the style of Go's flag package.
+//
+// `peerster node` and `peerster client` use this parser because they must accept the same command lines as the Go
+// programs of the EPFL course (CS-438). Flags that are not on the command line are read from environment variables.
+
 import type { Command as Parser } from 'commander';
 import { suggestSpelling } from '../core/protocol/spelling.js';
 import { type Command, checkTypedPath, type Io, UsageError } from './io.js';
 
-/** The variable of an option: `PEERSTER_NETWORK_UP_NODES` of `peerster network up nodes`, `PEERSTER_UIPORT` of `peerster UIPort`. */
+/**
+ * Converts a command and option name to an environment variable name. For example, `peerster network up nodes` becomes
+ * `PEERSTER_NETWORK_UP_NODES`.
+ */
 export function variableName(words: string): string {
   return words.toUpperCase().replaceAll(/[ -]/g, '_');
 }
 
 /**
- * The value of a variable; undefined where it is empty or not meant for us: for a service called peerster-ui Kubernetes sets
- * PEERSTER_UI_PORT to tcp://10.0.0.7:10000 in every container beside it.
+ * Returns the value of an environment variable, or undefined if it is unset, empty or a Kubernetes service link. For a
+ * service named peerster-ui, Kubernetes sets PEERSTER_UI_PORT to a value such as tcp://10.0.0.7:10000 in every
+ * container of the namespace.
  */
 export function readVariable(env: Io['env'], name: string): string | undefined {
   const text = env[name] ?? '';
   return text === '' || (name.endsWith('PORT') && /^(tcp|udp|sctp):\/\//.test(text)) ? undefined : text;
 }
 
-/** A flag in the manner of Go's flag package. */
+/** The definition of a Go-style flag. */
 export interface Flag {
   readonly name: string;
-  /** Another spelling. */
+  /** An alternative name for the flag. */
   readonly alias?: string;
-  /** The placeholder of the value in the help: `PORT`. Without it the flag is a switch, which stands alone or with =true or =false. */
+  /**
+   * Placeholder for the value in the help, for example `PORT`. A flag without a placeholder is boolean, and is written
+   * alone or with =true or =false.
+   */
   readonly value?: string;
   readonly fallback?: string;
-  /** The environment variable, where it is not that of the name. */
+  /** Name of the environment variable. By default, it is derived from the flag name. */
   readonly variable?: string;
   readonly about: string;
 }
@@ -32,12 +44,14 @@ export interface Flag {
 /** Flags by help heading, in help order. */
 export type FlagGroups = Readonly<Record<string, readonly Flag[]>>;
 
-/** Values by flag name; a switch is 'true' or 'false'. A flag that was not given and has no fallback is absent. */
+/** The parsed values of Go-style flags, including values from environment variables. */
 export interface FlagValues {
+  /** Returns the last value of a flag, or its default if the flag is unset. Boolean values are 'true' or 'false'. */
   text(name: string): string | undefined;
   isOn(name: string): boolean;
+  /** Returns all values of a repeatable flag, in order. */
   list(name: string): readonly string[];
-  /** Whether it stands in the arguments: the environment may be somebody else's choice. */
+  /** Reports whether the flag was set on the command line. The environment may have been set up for other nodes. */
   isTyped(name: string): boolean;
 }
 
@@ -45,18 +59,23 @@ function isSwitch({ value }: Flag): boolean {
   return value === undefined;
 }
 
-/** `-h`, `-help` or `--help` stood where a flag is expected. */
+/** Thrown by `parseFlags` when it finds `-h`, `-help` or `--help` in place of a flag. */
 export class HelpRequested extends Error {}
 
-/** Placeholders of files and directories. */
+/** Placeholders of the flags whose values are paths. */
 const PATHS = new Set(['FILE', 'DIR']);
 
 const TRUE = new Set(['1', 't', 'T', 'true', 'TRUE', 'True']);
 const FALSE = new Set(['0', 'f', 'F', 'false', 'FALSE', 'False']);
 
 /**
- * Reads `-x=v`, `-x v`, `--x=v` and `--x v`; flags that are not given come from the environment. Throws UsageError, HelpRequested.
- * Unlike Go it refuses other arguments, because a forgotten dash would silently hide every flag after it.
+ * Parses flags of the form `-x=v`, `-x v`, `--x=v` and `--x v`. Flags that are not in `argv` are read from `env`.
+ *
+ * Unlike Go's parser, this function rejects positional arguments, because a forgotten dash would otherwise cause all
+ * later flags to be ignored.
+ *
+ * @throws UsageError if a flag is unknown or its value is missing or invalid.
+ * @throws HelpRequested if the arguments ask for help.
  */
 export function parseFlags(
   flags: readonly Flag[],
@@ -81,12 +100,12 @@ function readEnvironment(flag: Flag, env: Readonly<Record<string, string | undef
   return value === undefined ? [] : [checkValue(flag, value, variable)];
 }
 
-/** `PEERSTER_UIPORT` for `UIPort`, `PEERSTER_LOG_LEVEL` for `log-level`. */
+/** Returns the environment variable of a flag, for example `PEERSTER_LOG_LEVEL` for `log-level`. */
 export function flagVariable({ name, variable }: Flag): string {
   return variable ?? variableName(`peerster ${name}`);
 }
 
-/** Reads the flag at `i` and returns how many arguments it took. */
+/** Parses the flag at `argv[i]`, records its value and returns the number of arguments consumed. */
 function readFlag(
   flags: readonly Flag[],
   argv: readonly string[],
@@ -113,7 +132,7 @@ function checkValue(flag: Flag, value: string, label: string): string {
   throw new UsageError(`invalid ${label} value "${value}": must be true or false`);
 }
 
-/** The boolean of a text by Go's rules; undefined for any other text. */
+/** Parses a boolean as Go's strconv.ParseBool does. Returns undefined if the text is not a boolean. */
 export function parseSwitch(text: string): boolean | undefined {
   if (TRUE.has(text)) return true;
   return FALSE.has(text) ? false : undefined;
@@ -125,7 +144,9 @@ function describeUnknownFlag(flags: readonly Flag[], name: string): string {
   return `unknown flag -${name}; ${near === undefined ? 'use -help for a list of flags' : `did you mean -${near}?`}`;
 }
 
-/** Formats each flag as a line with its syntax and, optionally, its environment variable, followed by its description. */
+/**
+ * Formats each flag as a line with its syntax and, optionally, its environment variable, followed by its description.
+ */
 export function formatFlags(flags: readonly Flag[], namesVariables: boolean): string {
   return flags.map((flag) => formatFlag(flag, namesVariables)).join('');
 }
@@ -162,7 +183,12 @@ ${namesVariables ? 'The environment variable for each flag is shown in brackets.
   return [syntax, ...sections].join('\n');
 }
 
-/** A whole number within bounds. Throws UsageError. */
+/**
+ * Parses a non-negative integer between `min` and `max`, inclusive.
+ *
+ * @param label Name of the flag, for the error message.
+ * @throws UsageError if the text is not such an integer.
+ */
 export function parseInteger(label: string, text: string, min: number, max: number): number {
   const value = Number(text);
   if (!/^\d+$/.test(text) || value < min || value > max) {
@@ -172,17 +198,17 @@ export function parseInteger(label: string, text: string, min: number, max: numb
 }
 
 interface GoCommandOptions {
-  /** The help above the flags. */
+  /** Help text that precedes the list of flags. */
   readonly usage: string;
   readonly flagGroups: FlagGroups;
-  /** The help below them. */
+  /** Help text that follows the list of flags. */
   readonly notes: string;
-  /** Whether deployments start it: its help names the environment variables. */
+  /** Whether the help lists each flag's environment variable, which is useful for commands that deployments run. */
   readonly isDeployed: boolean;
   readonly run: (values: FlagValues, io: Io) => Promise<number>;
 }
 
-/** A command with Go-style flags and its help. */
+/** Creates a command that parses Go-style flags and prints its help on request. */
 export function goCommand({ usage, flagGroups, notes, isDeployed, run }: GoCommandOptions): Command {
   const flags = Object.values(flagGroups).flat();
   const command = async (argv: readonly string[], io: Io): Promise<number> => {
@@ -197,7 +223,7 @@ export function goCommand({ usage, flagGroups, notes, isDeployed, run }: GoComma
   return Object.assign(command, { parser: () => parserOf(flags) });
 }
 
-/** The flags as options of commander, with their single dashes. It parses none of them. */
+/** Describes the flags as a commander parser with single-dash options. The result is used only for shell completion. */
 async function parserOf(flags: readonly Flag[]): Promise<Parser> {
   const { Command: Parser, Option } = await import('commander');
   const parser = new Parser().helpOption(false);

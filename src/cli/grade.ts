@@ -1,5 +1,8 @@
-// `peerster grade`: finds the submissions of a class, has workers play those that are new in networks, shows how far each is, and writes the grades.
-// It can be ended and goes on where it was.
+// `peerster grade`: finds the submissions of a class, grades each one in a worker process, shows the progress and
+// writes the reports.
+//
+// Results are stored under a fingerprint of the submission and the grading setup. An interrupted command therefore
+// resumes where it stopped, and unchanged submissions are not graded again.
 
 import { createHash } from 'node:crypto';
 import { setMaxListeners } from 'node:events';
@@ -131,7 +134,7 @@ const gradeSubmissions = commanderCommand((io: Io) =>
     .action((paths: string[], flags: GradeFlags) => grade(paths, flags, io)),
 );
 
-/** `peerster grade`. */
+/** The `peerster grade` command, which also serves as the entry point of the grading workers. */
 export const gradeCommand: Command = Object.assign(
   async (argv: readonly string[], io: Io) => {
     const [first, directory] = argv;
@@ -143,7 +146,12 @@ export const gradeCommand: Command = Object.assign(
   { parser: gradeSubmissions.parser },
 );
 
-/** Grades a class. Throws UsageError before anything is run, and ExitError where a submission has no final grade. */
+/**
+ * Grades all submissions found in `paths`.
+ *
+ * @throws UsageError if the input is invalid, before any submission runs.
+ * @throws ExitError if a submission needs review.
+ */
 async function grade(paths: readonly string[], flags: GradeFlags, io: Io): Promise<void> {
   io.keepStatus();
   const missing = paths.find((path) => !existsSync(path));
@@ -151,9 +159,10 @@ async function grade(paths: readonly string[], flags: GradeFlags, io: Io): Promi
   const { build, node, client } = flags;
   const commands = { build, node, client };
   const grading = { ...readGrading(flags, io), commands };
+  // Creating the programs validates their commands before any submission runs.
   const programs = [{ student: '' }, ...grading.programs].map(({ student }) =>
     programIn('.', getCommandOverrides(grading, student), false),
-  ); // these commands may be wrong
+  );
   const clients = programs.flatMap(({ client }) => (client === undefined ? [] : parseClientTemplate(client)));
   const { ui: _, ...asked } = COURSE_2018.programs.clientFlags;
   const unasked = Object.keys(asked).flatMap((each) =>
@@ -169,7 +178,7 @@ async function grade(paths: readonly string[], flags: GradeFlags, io: Io): Promi
   const scratch = realpathSync(mkdtempSync(join(tmpdir(), 'peerster-grade-')));
   supervisor.removeAtExit(scratch);
   const signal = io.stopSignal();
-  setMaxListeners(0, signal); // each submission that is being graded listens to it: Node.js takes more than ten for a mistake
+  setMaxListeners(0, signal); // Each running submission adds a listener, and Node.js warns about more than ten.
   const grader = {
     ...{ grading, isSandboxed, supervisor, scratch, signal, outage: { fault: '', until: 0 } },
     workerCommand: (directory: string) => [process.execPath, program, 'grade', WORKER, directory],
@@ -199,12 +208,16 @@ async function gradeFound(paths: readonly string[], grader: GraderOptions, flags
   await reportGrades(to, await gradeAll(found.submissions, grader, flags, io), io);
 }
 
-/** Throws UsageError for commands that cannot be. */
+/** Creates the program for a submission directory. Throws UsageError if the commands are invalid. */
 function programIn(directory: string, commands: CommandOverrides, isSandboxed: boolean): ExternalProgram {
   return { ...(programFromFlags({ directory, ...commands }) as ExternalProgram), isSandboxed };
 }
 
-/** Whether submissions run in a sandbox. Throws UsageError where there is none and nobody has said that this does not matter. */
+/**
+ * Reports whether submissions will run in a sandbox.
+ *
+ * @throws UsageError if no sandbox is available and --no-sandbox is not set.
+ */
 function shouldSandbox({ sandbox }: GradeFlags, io: Io): boolean {
   const reason = sandboxUnavailableReason();
   if (reason === undefined) return true;
@@ -216,7 +229,7 @@ function shouldSandbox({ sandbox }: GradeFlags, io: Io): boolean {
   return false;
 }
 
-/** Returns its real path. Throws UsageError where that cannot be. */
+/** Creates the output directory if necessary and returns its real path. Throws UsageError on failure. */
 function createDirectory(directory: string): string {
   try {
     ensureDirectory(directory);
@@ -228,7 +241,10 @@ function createDirectory(directory: string): string {
   }
 }
 
-/** Grades inside a submission would change it. */
+/**
+ * Throws UsageError if no submission contains a program, or if the output directory is inside a submission, where
+ * writing the grades would modify that submission.
+ */
 function checkSubmissions(submissions: readonly Submission[], to: string): void {
   if (submissions.every(({ directory }) => directory === undefined)) {
     const [first] = submissions;
@@ -245,7 +261,11 @@ function checkSubmissions(submissions: readonly Submission[], to: string): void 
     );
 }
 
-/** The grading of a file, or the default one. Every problem of the file is a line on standard error; throws UsageError then. */
+/**
+ * Reads the grading file, or returns the default grading if there is none.
+ *
+ * @throws UsageError if the file is invalid, after printing each problem to standard error.
+ */
 function readGrading(
   { grading: file, profile, homework }: Pick<GradeFlags, 'grading' | 'profile' | 'homework'>,
   io: Io,
@@ -270,7 +290,7 @@ function readGrading(
   }
 }
 
-/** Every node of a graded network is the submission. */
+/** Rejects networks that specify their own programs, because every node must run the submission. */
 function checkNetworks({ networks }: GradingConfig): void {
   const other = networks.find(({ scenario }) => scenario.programs.length > 0);
   if (other !== undefined)
@@ -290,13 +310,17 @@ function readText(path: string): string {
   }
 }
 
-/** The same as that of `network run` for INVALID. */
+/** Exit status if a submission needs review. `network run` uses the same status for an INVALID outcome. */
 const UNDECIDED_STATUS = 3;
 
 /** Loads the report writers on demand, because they import Observable Plot, which workers and `--help` do not need. */
 const loadReports = () => import('../coursework/grader/grade-reports.js');
 
-/** Writes all reports, and shows where they are and what a teacher should look at. Throws ExitError where a submission has no final grade. */
+/**
+ * Writes all reports, then prints their paths, the warnings and the submissions that need review.
+ *
+ * @throws ExitError if a submission needs review.
+ */
 async function reportGrades(directory: string, graded: ClassGrades, io: Io): Promise<void> {
   const { writeReports } = await loadReports();
   await writeReports(directory, graded);
@@ -330,7 +354,10 @@ interface GradeFlags {
   readonly sandbox: boolean;
 }
 
-/** Grades the submissions that have no final result of an earlier command, and returns the grades of all. Reports of what is known are there all the time. */
+/**
+ * Grades the submissions that have no final stored result, and returns the grades of the whole class. Reports are
+ * written at the start and updated after each result, so partial grades are always available.
+ */
 async function gradeAll(
   submissions: readonly Submission[],
   grader: GraderOptions,
@@ -375,7 +402,10 @@ async function gradeAll(
   return grades();
 }
 
-/** The results of a class in its order. A failure that many share is none of theirs; it is not stored so, for each new result may change that. */
+/**
+ * Returns the results in submission order. Unless `penalizeSharedFailures` is set, an identical failure in several
+ * submissions is attributed to the grader. That attribution is not stored, because each new result can change it.
+ */
 function judgeTogether(
   submissions: readonly Submission[],
   results: ReadonlyMap<string, SubmissionResult>,
@@ -396,7 +426,11 @@ function describeWork(remaining: number, known: number, jobs: number): string {
   return `${before}${remaining} to grade${remaining > 1 ? `, ${Math.min(jobs, remaining)} at a time` : ''}\n\n`;
 }
 
-/** The submissions with their earlier results, where nothing has changed since. Throws UsageError for an unknown name. */
+/**
+ * Pairs each submission with its fingerprint and, unless it changed or must be regraded, its stored result.
+ *
+ * @throws UsageError if `regrade` names an unknown submission.
+ */
 async function findCandidates(
   submissions: readonly Submission[],
   store: ResultStore,
@@ -420,28 +454,31 @@ async function findCandidates(
   return candidates;
 }
 
-/** Ms between two updates of who is being graded. */
+/** Interval between updates of the progress line. */
 const UPDATE_INTERVAL = 1_000;
 
-/** Shows how far a class is: a line for each submission that has its grade, and on a terminal below them who is being graded and when all will be done. */
+/**
+ * Prints one line for each graded submission. On a terminal, it also shows a progress line with the running submissions
+ * and the estimated time remaining.
+ */
 class ClassDisplay {
   private readonly progressLine: ProgressLine;
   private readonly timer: NodeJS.Timeout;
-  /** Of each submission that was played. */
+  /** Grading time of each submission that ran without a failure, in seconds. */
   private readonly seconds: number[] = [];
   private done = 0;
 
   constructor(
     private readonly io: Io,
     private readonly queue: Pick<GradingQueue, 'state'>,
-    /** Submissions that are to be graded. */
+    /** Number of submissions to grade. */
     private readonly all: number,
   ) {
     this.progressLine = new ProgressLine(io);
     this.timer = setInterval(() => this.update(), UPDATE_INTERVAL);
   }
 
-  /** Shows a submission that has its grade. */
+  /** Prints the grade of a finished submission. */
   showResult({ grading, grades }: ClassGrades, submission: string): void {
     const grade = grades.find(({ result }) => result.submission === submission) as Grade;
     const place = `${String(++this.done).padStart(String(this.all).length)}/${this.all}`;
@@ -471,13 +508,14 @@ class ClassDisplay {
       .map(([{ submission }, beganAt]) => `${submission.name} (${formatMinutes((now - beganAt) / 1_000)})`)
       .join(', ');
     const mean = this.seconds.reduce((sum, each) => sum + each, 0) / this.seconds.length;
-    const left = mean * ((waiting + undecided) / active.size + 1 / 2); // those that are being graded are half done
+    // Assume that the running submissions are half done.
+    const left = mean * ((waiting + undecided) / active.size + 1 / 2);
     const end = Number.isFinite(left) ? `, about ${formatMinutes(left)} left` : '';
     return `${this.done} of ${this.all} graded${end}; ${waiting === 0 && undecided > 0 ? 'retrying one at a time: ' : 'grading: '}${running}`;
   }
 }
 
-/** Shows which submissions were found, what was left out, and who has handed in no program. */
+/** Prints the submissions that were found, the paths that were skipped and the submissions that contain no program. */
 function showFound({ submissions, skipped }: ClassSubmissions, io: Io): void {
   const { length } = submissions;
   io.out(`found ${formatCount(length, 'submission')}: ${submissions.map(({ name }) => name).join(', ')}\n`);
@@ -485,5 +523,5 @@ function showFound({ submissions, skipped }: ClassSubmissions, io: Io): void {
   for (const { name, problem } of submissions) if (problem !== undefined) io.out(`no program  ${name}: ${problem}\n`);
 }
 
-/** The first argument of `peerster grade` that makes this program a worker, which plays one submission. It is for `peerster grade` itself. */
+/** Internal flag that makes `peerster grade` run as a worker for a single submission. It must be the first argument. */
 const WORKER = '--worker';

@@ -1,3 +1,6 @@
+// The list of commands, the top-level help and the version output. The launcher calls `tryFastPath` to print help and
+// version without loading the program bundle.
+
 import { suggestSpelling } from '../core/protocol/spelling.js';
 import { COMMIT, formatVersion, VERSION } from '../version.js';
 import type { Io } from './io.js';
@@ -87,14 +90,18 @@ repeatable option such as --set, the variable holds a single value.
 Exit status: 0 success, 1 failure, 2 usage error.
 `;
 
-/** One line for a command that does not exist. */
+/** Formats the error line for an unknown command, suggesting a similar command name if there is one. */
 export function unknownCommand(name: string): string {
   const names = COMMANDS.map(([command]) => command);
   const near = suggestSpelling(name, names);
   return `peerster: unknown command "${name}"; ${near === undefined ? 'run "peerster help" for a list of commands' : `did you mean "${near}"?`}\n`;
 }
 
-/** Prints help and version without loading a command. Returns the exit status; undefined for all other arguments. */
+/**
+ * Prints the top-level help or the version without loading a command.
+ *
+ * @returns The exit status, or undefined if the arguments require a command to be loaded.
+ */
 export function tryFastPath(argv: readonly string[], io: Pick<Io, 'out' | 'err'>): number | undefined {
   const [name, ...rest] = argv;
   if (name === undefined) {

@@ -1,46 +1,64 @@
+// The interface between commands and the process.
+//
+// A `Command` accesses the environment, standard streams and signals through `Io`, so tests can run commands
+// in-process. Commands report failure by throwing: `UsageError` exits with status 2, `ExitError` with its own status,
+// and any other error with status 1 (see main.ts).
+
 import { writeFileSync } from 'node:fs';
 import type { Command as Parser } from 'commander';
 import { PeersterError } from '../core/protocol/errors.js';
 import { decodeText } from '../testbed/scenario/decode-text.js';
 
-/** The environment, streams and signals of a command. A test replaces them. */
+/** The environment variables, standard streams and stop signal of a command. Tests substitute a fake. */
 export interface Io {
   readonly env: Readonly<Record<string, string | undefined>>;
   readonly stdin: AsyncIterable<Uint8Array>;
-  /** Whether somebody would have to type standard input. */
+  /** Whether standard input is a terminal. */
   readonly isInputTerminal: boolean;
-  /** Writes to standard output as it is: lines bring their own `\n`. */
+  /** Writes text to standard output without appending a newline. */
   out(text: string): void;
-  /** The same for standard error. */
+  /** Writes text to standard error without appending a newline. */
   err(text: string): void;
-  /** From now on the exit status is a result: it stands also where the reader of standard output has gone. Other commands end quietly then. */
+  /**
+   * Makes the command run to completion even if the reader of standard output closes the pipe. Commands whose exit
+   * status is a result call this method. By default, a broken pipe exits the process silently with status 0.
+   */
   keepStatus(): void;
   /** Whether standard error is a terminal. */
   readonly isInteractive: boolean;
-  /** Descriptors for the lines of a node and its log, which bypass streams. */
+  /** File descriptor of standard output. A node writes to the descriptors directly, bypassing the streams. */
   readonly outFd: number;
   readonly errFd: number;
   /**
-   * Aborted by SIGTERM and Ctrl-C, and by the end of the channel to the process that isolated this one. With PEERSTER_EXIT_ON_STDIN_CLOSE it is also aborted by
-   * the end of standard input, so that a harness that dies leaves nothing behind. Until the first call signals end the process as usual; a second one
-   * ends it at once.
+   * Returns a signal that is aborted when the command should stop: on SIGTERM or SIGINT, or when the IPC channel to the
+   * parent of an isolated process closes. If PEERSTER_EXIT_ON_STDIN_CLOSE is set, closing standard input also aborts
+   * the signal, so a crashed harness leaves no processes behind.
+   *
+   * The first call installs the signal handlers. After the signal has been aborted, another stop request exits the
+   * process immediately.
    */
   stopSignal(): AbortSignal;
 }
 
-/** A command: takes the arguments after its name, returns the exit status (0 done, 1 failed, 2 used wrongly). */
+/**
+ * A command of the `peerster` program. It receives the arguments after its name and returns the exit status: 0 for
+ * success, 1 for failure and 2 for a usage error.
+ */
 export interface Command {
   (argv: readonly string[], io: Io): Promise<number>;
-  /** What knows the words that it takes, for the completion of a shell. */
+  /** Creates a parser that describes the command's options and arguments, for shell completion. */
   readonly parser: (io: Io) => Parser | Promise<Parser>;
 }
 
 interface SystemIo extends Io {
-  /** Calls back once all output of `out` is written. */
+  /** Calls `callback` once everything passed to `out` has been written. */
   written(callback: () => void): void;
 }
 
-/** The Io of this process. Its streams are loaded on first use: `node:tty` alone makes the help a twentieth slower. */
+/**
+ * Creates the `Io` of the current process. The streams are created on first use because loading `node:tty` alone slows
+ * down `peerster help` by about 5%.
+ */
 export function systemIo(): SystemIo {
   return {
     env: process.env,
@@ -51,7 +69,7 @@ export function systemIo(): SystemIo {
       return process.stdin.isTTY;
     },
     err(text) {
-      // Without a reader of its messages a command still does its work.
+      // Ignore write errors so that the command still finishes if standard error is closed.
       if (process.stderr.listenerCount('error') === 0) process.stderr.on('error', () => {});
       process.stderr.write(text);
     },
@@ -81,7 +99,7 @@ function standardOutput(): Pick<SystemIo, 'out' | 'written' | 'keepStatus'> {
     },
     written(callback) {
       if (!isOpen) return callback();
-      // After a failed write this is called before the stream emits 'error'.
+      // If a write failed, this callback runs before the stream emits 'error'.
       process.stdout.write('', (error) => {
         if (error) onError(error);
         callback();
@@ -90,19 +108,23 @@ function standardOutput(): Pick<SystemIo, 'out' | 'written' | 'keepStatus'> {
   };
 }
 
-/** A reader that goes away (`peerster messages | head`) ends the program quietly. */
+/** Exits after a failed write to standard output. A broken pipe, as in `peerster messages | head`, is not an error. */
 function endByWriteError({ code, message }: NodeJS.ErrnoException): void {
   if (code === 'EPIPE') process.exit(0);
   process.stderr.write(`peerster: cannot write to standard output: ${message}\n`);
   process.exit(1);
 }
 
-/** Whether output may have colors: https://no-color.org, where any value but the empty one forbids them. */
+/** Reports whether colored output is allowed. Any non-empty value of NO_COLOR disables it (https://no-color.org). */
 export function allowsColor({ env }: Pick<Io, 'env'>): boolean {
   return (env.NO_COLOR ?? '') === '';
 }
 
-/** Writes a result to a file; `-` is standard output. Throws an Error that names the file: that of a full disk does not. */
+/**
+ * Writes text to a file, or to standard output if `file` is `-`.
+ *
+ * @throws Error that includes the file name, which system errors such as ENOSPC omit.
+ */
 export function writeOutput(file: string, text: string, io: Pick<Io, 'out'>): void {
   if (file === '-') return io.out(text);
   try {
@@ -124,51 +146,66 @@ function stopSignal(): AbortSignal {
   };
   process.on('SIGTERM', stop(143));
   process.on('SIGINT', stop(130));
-  if (process.connected) process.once('disconnect', stop(130)); // isolated: the process outside is to stop, or is gone
+  // The parent of an isolated process disconnects when it is stopped or dies.
+  if (process.connected) process.once('disconnect', stop(130));
   if (process.env['PEERSTER_EXIT_ON_STDIN_CLOSE']) process.stdin.on('close', stop(0)).resume();
   return controller.signal;
 }
 
 type Input = Pick<Io, 'stdin' | 'isInputTerminal' | 'err'>;
 
-/** Standard input, for a command that reads it. On a terminal, where nothing else shows that it waits, it says so. `content`: what is to be typed. */
+/**
+ * Returns standard input. If it is a terminal, first prints a prompt so that the command does not appear to hang.
+ *
+ * @param content Description of the expected input, for the prompt.
+ */
 export function standardInput(io: Input, content: string): AsyncIterable<Uint8Array> {
   if (io.isInputTerminal) io.err(`reading ${content} from standard input; press Ctrl-D on an empty line to finish\n`);
   return io.stdin;
 }
 
-/** All of standard input. */
+/** Reads standard input to the end. */
 export async function readInput(io: Input, content: string): Promise<Uint8Array> {
   const chunks: Uint8Array[] = [];
   for await (const chunk of standardInput(io, content)) chunks.push(chunk);
   return Buffer.concat(chunks);
 }
 
-/** An argument, or standard input where the argument is `-`: its text without the last line end, which `echo` adds. */
+/**
+ * Returns the argument, or the text on standard input if the argument is `-`. One trailing newline, such as `echo`
+ * adds, is removed from the input.
+ */
 export async function readArgument(argument: string, io: Input, content: string): Promise<string> {
   return argument === '-' ? decodeText(await readInput(io, content)).replace(/\r?\n$/, '') : argument;
 }
 
-/** The command was used wrongly; the message is one line that says what to do. */
+/** An error in the command line or its input files, which results in exit status 2. The message is a single line. */
 export class UsageError extends Error {}
 
 /**
- * Checks the value of an option as somebody typed it. It is empty where a shell variable is not set, and what the option asks for would be left out
- * in silence. Throws UsageError.
+ * Rejects an empty option value. Such a value usually comes from an unset shell variable, and the option would
+ * otherwise be silently ignored.
+ *
+ * @throws UsageError if the value is empty.
  */
 export function checkTyped(option: string, value: string): void {
   if (value === '')
     throw new UsageError(`${option} is empty; provide a value or omit it (check for an unset shell variable)`);
 }
 
-/** The same for a path. One that begins with a dash is more likely the next option, whose own value got lost. Throws UsageError. */
+/**
+ * Rejects a path that is empty or starts with a dash, except for `-` itself. A leading dash usually means that the path
+ * is missing and the next option was parsed in its place.
+ *
+ * @throws UsageError if the path is rejected.
+ */
 export function checkTypedPath(option: string, path: string): void {
   checkTyped(option, path);
   if (/^-./.test(path))
     throw new UsageError(`invalid ${option} value "${path}": looks like an option; if it is a path, use ./${path}`);
 }
 
-/** A command has failed, and there is more to say: an address of a page that shows why, or reasons. It is printed below the message. */
+/** An error with a longer explanation, such as causes or a link, that is printed below the one-line message. */
 export class ExplainedError extends Error {
   constructor(
     message: string,
@@ -178,14 +215,18 @@ export class ExplainedError extends Error {
   }
 }
 
-/** A command has ended with this exit status and has printed all that there is to print. */
+/** Ends a command with the given exit status and no error message. The command has already printed its output. */
 export class ExitError extends Error {
   constructor(readonly status: number) {
     super(`exited with status ${status}`);
   }
 }
 
-/** The result of `action`. Throws UsageError for a PeersterError of it; where `code` is given, only for that one. */
+/**
+ * Returns the result of `action`, rethrowing a PeersterError as a UsageError.
+ *
+ * @param code If set, only errors with this code are converted.
+ */
 export function withUsageErrors<T>(action: () => T, code?: PeersterError['code']): T {
   try {
     return action();

@@ -1,10 +1,11 @@
-// The program `peerster`: finds the command by its name, loads only that one, and makes every error a line and an exit status.
+// Entry point of the `peerster` program bundle. It loads the requested command, runs it, and converts any error into a
+// message and an exit status.
 import { PeersterError } from '../core/protocol/errors.js';
 import { escapeInvisibleCharacters } from '../core/protocol/names.js';
 import { type CommandName, tryFastPath, unknownCommand } from './help.js';
 import { type Command, ExitError, ExplainedError, type Io, UsageError } from './io.js';
 
-/** Loaders of the commands. Each command is loaded only when it runs: harnesses start hundreds of them. */
+/** Loaders by command name. Commands are loaded on demand because test harnesses start hundreds of processes. */
 const LOADERS: Readonly<Record<Exclude<CommandName, 'help' | 'version'>, () => Promise<Command>>> = {
   node: async () => (await import('./node/command.js')).nodeCommand,
   client: async () => (await import('./client.js')).clientCommand,
@@ -31,7 +32,12 @@ const LOADERS: Readonly<Record<Exclude<CommandName, 'help' | 'version'>, () => P
     (await import('./completion.js')).completionCommand((name) => (isLoadable(name) ? LOADERS[name]() : undefined)),
 };
 
-/** Runs a command line without the program's name and returns its exit status: 0 done, 1 failed, 2 used wrongly. Never throws. */
+/**
+ * Runs a command line. Errors are printed to standard error instead of being thrown.
+ *
+ * @param argv The arguments after the program name.
+ * @returns The exit status, usually 0 for success, 1 for failure or 2 for a usage error.
+ */
 export async function main(argv: readonly string[], io: Io): Promise<number> {
   const [name, ...rest] = argv;
   const fastStatus = tryFastPath(argv, io);
@@ -55,7 +61,7 @@ async function runCommand(name: keyof typeof LOADERS, argv: readonly string[], i
   }
 }
 
-/** Prints an error as one line on standard error and returns its exit status. */
+/** Prints an error to standard error and returns the exit status for it. */
 function reportError(name: string, error: unknown, io: Io): number {
   if (error instanceof ExitError) return error.status;
   if (error instanceof UsageError) {
@@ -70,7 +76,7 @@ function reportError(name: string, error: unknown, io: Io): number {
   return 1;
 }
 
-/** Errors name what users and the network have named. */
+/** Joins the lines of an error message and escapes invisible characters, because messages can quote untrusted input. */
 function toOneLine(message: string): string {
   return escapeInvisibleCharacters(message.trim().replaceAll('\n', ' '));
 }

@@ -3,7 +3,10 @@ import { dirname, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { findBuiltProgram } from '../testbed/supervisor/built-program.js';
 
-/** The path of the web page, which is built beside the program; empty where nothing is built, which the page's server says. */
+/**
+ * Returns the path of the web UI's HTML file, which is built next to the program. If the program has not been built,
+ * returns an empty string, and the web server reports the problem.
+ */
 export function findPage(): string {
   try {
     return join(dirname(findBuiltProgram()), 'page.html');
@@ -12,7 +15,9 @@ export function findPage(): string {
   }
 }
 
-/** The address of the playground, which is built beside the program; undefined where it is not. */
+/**
+ * Returns the file URL of the playground, which is built next to the program, or undefined if it has not been built.
+ */
 export function findPlayground(): string | undefined {
   try {
     const path = join(dirname(findBuiltProgram()), 'playground.html');

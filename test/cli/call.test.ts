@@ -4,7 +4,7 @@ import { findMethod } from '../../src/cli/call.js';
 
 const read = (method: string, json: string) => readRequest(findMethod(method).input, json);
 
-describe('a request in JSON', () => {
+describe('readRequest', () => {
   test.each([
     [
       'SendMessage',
@@ -50,20 +50,20 @@ describe('a request in JSON', () => {
     ['SendMessage', '[]', 'invalid value []: must be a JSON object (SendMessageRequest)'],
     ['SendMessage', 'hello', 'invalid JSON for SendMessageRequest: '],
     ['SendMessage', '', 'invalid JSON for SendMessageRequest: '],
-  ])('%s %s is refused by what is wrong, and told what there is', (method, json, complaint) => {
+  ])('rejects the %s request %s with an error that explains the problem', (method, json, complaint) => {
     expect(() => read(method, json)).toThrow(complaint);
   });
 
-  test('takes the names of JSON and those of the definitions; null is as good as nothing', () => {
+  test('accepts both JSON and proto field names, and treats null as unset', () => {
     expect(read('SendMessage', '{"requestId": "r", "text": null}')).toMatchObject({ requestId: 'r', text: '' });
     expect(read('SendMessage', '{"request_id": "r"}')).toMatchObject({ requestId: 'r' });
   });
 
-  test('takes numbers of 64 bits in quotes, whole', () => {
+  test('parses a quoted 64-bit integer without losing precision', () => {
     expect(read('SearchFiles', '{"budget": "18446744073709551615"}')).toMatchObject({ budget: 2n ** 64n - 1n });
   });
 
-  test('takes times as texts', () => {
+  test('parses a duration from a string such as "-0.5s"', () => {
     expect(read('WatchRumors', '{"progressInterval": "-0.5s"}')).toMatchObject({
       progressInterval: { seconds: 0n, nanos: -500_000_000 },
     });

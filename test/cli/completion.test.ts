@@ -22,7 +22,7 @@ async function complete(line: string, shell = 'bash'): Promise<readonly string[]
   return io.stdout.split('\n').slice(0, -1);
 }
 
-describe('Tab completes', () => {
+describe('peerster completion', () => {
   test.each<[string, readonly string[]]>([
     ['', COMMANDS.map(([name]) => name)],
     ['pe', ['peers']],
@@ -54,11 +54,11 @@ describe('Tab completes', () => {
     ['share fil', []],
     ['nonsense x', []],
     ['network get --address 127.0.0.1:1 --network ', []],
-  ])('peerster %s', async (line, words) => {
+  ])('offers the expected completions for "peerster %s"', async (line, words) => {
     expect([...(await complete(line))].sort()).toEqual([...words].sort());
   });
 
-  test('names are words of the shell, whatever is in them', async () => {
+  test('escapes shell metacharacters in node names for bash', async () => {
     const io = new FakeIo(env, inputChunks(String.raw`{ nodes: ["a b", "$(id)", "x=y:ü"], topology: line }`));
     expect(await main(['network', 'create', '-', '--network', 'odd'], io)).toBe(0);
     expect(await complete('send --network odd --node ')).toEqual([String.raw`a\ b`, String.raw`\$\(id\)`, 'x=y:ü']);
@@ -66,13 +66,16 @@ describe('Tab completes', () => {
     await main(['network', 'delete', 'odd'], new FakeIo(env));
   });
 
-  test('what each word means, where the shell shows it', async () => {
+  test('includes a description with each completion for zsh and fish', async () => {
     expect(await complete('dec', 'zsh')).toEqual(['decode:decode datagrams from hex or a packet capture']);
     expect(await complete('dec', 'fish')).toEqual(['decode\tdecode datagrams from hex or a packet capture']);
   });
 });
 
-/** What bash proposes for a line. `answers`: what the program prints. */
+/**
+ * Runs the completion script in bash with a stub `peerster` function that prints `candidates`. Returns the registered
+ * completion, the line passed to the stub, and the resulting completions.
+ */
 function bashProposes(line: string, script: string, answers: string): readonly string[] {
   const program = `peerster() { printf '%s\\n' "$4" >&3; printf -- '${answers}'; }`;
   const words = line.split(/(?<=[=:])|(?=[=:])| /);
@@ -81,7 +84,7 @@ function bashProposes(line: string, script: string, answers: string): readonly s
   return execFileSync('bash', ['-c', code], { encoding: 'utf8' }).split('\n').slice(0, -1);
 }
 
-test('bash calls the program with the line, and takes its answers', async () => {
+test('the bash script passes the command line to peerster and offers the returned completions', async () => {
   const { io } = await run('completion', 'bash');
   const registered = 'complete -o bashdefault -o default -F _peerster peerster';
   expect(bashProposes('peerster network cr', io.stdout, 'create\\ncrash\\n')).toEqual([

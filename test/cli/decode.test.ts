@@ -23,7 +23,7 @@ async function run(argv: readonly string[], stdin?: AsyncIterable<Uint8Array>) {
   return { status, out: io.stdout, err: io.stderr };
 }
 
-/** The JSON lines. */
+/** Runs `peerster decode --json` and returns the parsed output lines. */
 async function runJson(argv: readonly string[], stdin?: AsyncIterable<Uint8Array>): Promise<Record<string, unknown>[]> {
   const { out } = await run(['--json', ...argv], stdin);
   const lines = out.split('\n').filter((line) => line !== '');
@@ -35,8 +35,8 @@ const REFERENCE_STATUS = '1a021200';
 const PRIVATE = '220e0a014110011a014222024869280a';
 const bytesOf = (hex: string) => new Uint8Array(Buffer.from(hex, 'hex'));
 
-describe('peerster decode with hex', () => {
-  test('explains every argument, in order', async () => {
+describe('peerster decode with hex input', () => {
+  test('decodes every hex argument in order', async () => {
     const explained = await runJson([RUMOR, '0x1A 02:12 00', '']);
     expect(explained.map((one) => one['disposition'])).toEqual([
       { dropped: false, kind: 'rumor' },
@@ -45,7 +45,7 @@ describe('peerster decode with hex', () => {
     ]);
   });
 
-  test('explains packets of the course since 2021', async () => {
+  test('decodes JSON packets of the EPFL course protocol from 2021 and later', async () => {
     const chat = { Type: 'chat', Payload: { Message: 'hi' } };
     const Header = { Source: '1.2.3.4:1', RelayedBy: '1.2.3.4:2', Destination: '1.2.3.4:3' };
     const packet = {
@@ -57,7 +57,7 @@ describe('peerster decode with hex', () => {
     expect(out).toContain('rumor { 3 from 1.2.3.4:1: chat {"Message":"hi"} }\n');
   });
 
-  test('prints lines for people unless told otherwise, and exits 0 also for what is dropped', async () => {
+  test('prints text by default and exits with status 0 even if a node would drop the datagram', async () => {
     const { status, out } = await run(['0a']);
     expect(out).toBe(
       '1 byte\ndialect: cannot be determined from this datagram; decoded as course\ndropped: malformed: at byte 1: a length is truncated\n\n',
@@ -65,7 +65,7 @@ describe('peerster decode with hex', () => {
     expect(status).toBe(0);
   });
 
-  test('reads lines of standard input, wherever they are cut, without empty ones and comments', async () => {
+  test('reads hex lines that span chunks of standard input, skipping blank lines and comments', async () => {
     const explained = await runJson(
       [],
       inputChunks('# two of them\n\n120c0a01', `4110011a0548656c6c6f\r\n${REFERENCE_STATUS}`),
@@ -73,13 +73,13 @@ describe('peerster decode with hex', () => {
     expect(explained.map((one) => one['bytes'])).toEqual([14, 4]);
   });
 
-  test('reads a private message in the form it is told', async () => {
+  test('decodes a private message in the dialect selected by --dialect', async () => {
     expect((await run([PRIVATE])).out).toMatch(/3 text +bytes +"B"/);
     expect((await run(['--dialect', 'reference', PRIVATE])).out).toMatch(/3 destination +bytes +"B"/);
   });
 });
 
-describe('peerster decode used wrongly', () => {
+describe('peerster decode usage errors', () => {
   test.each([
     [
       ['12zz'],
@@ -88,16 +88,16 @@ describe('peerster decode used wrongly', () => {
     [[RUMOR, '123'], 'argument 2: odd number of hex digits (3); each byte requires two'],
     [['--port', '5000', RUMOR], '--port requires --pcap'],
     [['--pcap', 'file', RUMOR], 'hex arguments cannot be combined with --pcap'],
-  ])('%j says what to do', async (argv, message) => {
+  ])('rejects the arguments %j with an explanatory usage error', async (argv, message) => {
     await expect(run(argv)).rejects.toThrow(new UsageError(message));
   });
 
-  test('names the line of standard input', async () => {
+  test('reports the line number of invalid hex on standard input', async () => {
     await expect(run([], inputChunks(`\n${RUMOR}\nxy\n`))).rejects.toThrow('line 3: "x" is not a hex digit');
   });
 
   test.each([[['--dialect', 'french']], [['--port', '0', '--pcap', 'x']], [['--unknown']]])(
-    '%j exits 2 with one line',
+    'exits with status 2 and a one-line error for the arguments %j',
     async (argv) => {
       const { status, err } = await run(argv);
       expect(status).toBe(2);
@@ -105,14 +105,14 @@ describe('peerster decode used wrongly', () => {
     },
   );
 
-  test('explains itself with --help', async () => {
+  test('prints usage examples for --help', async () => {
     const { status, out } = await run(['--help']);
     expect(status).toBe(0);
     expect(out).toContain('peerster decode --pcap peers.pcap --port 5000');
   });
 });
 
-describe('peerster decode with a capture', () => {
+describe('peerster decode --pcap', () => {
   let files = 0;
 
   const store = (content: Uint8Array): string => write(`${files++}.pcap`, content);
@@ -139,7 +139,7 @@ describe('peerster decode with a capture', () => {
     [101, 'raw IPv6 with hop-by-hop options', ipv6(rumor, [17, 0, 1, 4, 0, 0, 0, 0], 0), '[::1]'],
     [228, 'IPv4', ipv4(rumor), '127.0.0.1'],
     [229, 'IPv6', ipv6(rumor), '[::1]'],
-  ])('reads link type %i: %s', async (linkType, _, frame, host) => {
+  ])('decodes a capture with link type %i (%s)', async (linkType, _, frame, host) => {
     const file = store(createCapture({ ...plain, linkType }, [at(frame)]));
     const [explained, ...others] = await runJson(['--pcap', file]);
     expect(others).toEqual([]);
@@ -152,7 +152,7 @@ describe('peerster decode with a capture', () => {
     [true, true, 250_000_000],
     [false, true, 250_000_000],
   ])(
-    'reads either byte order and either unit of time (little endian %s, nanoseconds %s)',
+    'reads timestamps in either byte order and resolution (little-endian: %s, nanoseconds: %s)',
     async (little, nanoseconds, fraction) => {
       const file = store(
         createCapture({ little, nanoseconds, linkType: 1 }, [at(ethernet(ipv4(rumor)), 1_700_000_000, fraction)]),
@@ -163,14 +163,14 @@ describe('peerster decode with a capture', () => {
     },
   );
 
-  test('tells where a datagram came from and went to', async () => {
+  test('prints the time, source and destination of each captured datagram', async () => {
     const file = store(createCapture(plain, [at(ethernet(ipv6(rumor), 0x86dd))]));
     expect((await run(['--pcap', file])).out).toMatch(
       /^2023-11-14T22:13:20.000Z {2}\[::1\]:5000 -> \[fe80::2\]:5001\n14 bytes\n/,
     );
   });
 
-  test('leaves out what is not UDP and, with --port, what is of other ports', async () => {
+  test('skips non-UDP packets and datagrams that do not match --port', async () => {
     const others = [
       ethernet(ipv4(rumor, { protocol: 6 })),
       ethernet([1, 2, 3], 0x0806),
@@ -189,7 +189,7 @@ describe('peerster decode with a capture', () => {
     expect((await runJson(['--pcap', file, '--port', '5000'])).map((one) => one['to'])).toEqual(['127.0.0.2:5001']);
   });
 
-  test('reads the private messages of a sender as its Status showed it', async () => {
+  test("decodes private messages in the dialect of the sender's most recent Status packet", async () => {
     const said = [PRIVATE, REFERENCE_STATUS, PRIVATE, '1a00', PRIVATE].map((hex) =>
       at(ethernet(ipv4(udp(5_000, 5_001, bytesOf(hex))))),
     );
@@ -199,7 +199,7 @@ describe('peerster decode with a capture', () => {
     expect(forms).toEqual(['course', 'course', 'reference', 'course', 'reference', 'course']);
   });
 
-  test('says how many datagrams it could not read whole', async () => {
+  test('reports the number of skipped IP fragments and truncated datagrams', async () => {
     const first = at(ethernet(ipv4(rumor, { fragment: 0x2000 })));
     const later = at(ethernet(ipv4([1, 2, 3], { fragment: 5 })));
     const ofSix = at(ethernet(ipv6(rumor, [17, 0, 0, 1, 0, 0, 0, 0], 44), 0x86dd));
@@ -211,33 +211,33 @@ describe('peerster decode with a capture', () => {
 
   test.each([
     [
-      'pcapng',
+      'a pcapng file',
       bytesOf('0a0d0d0a1c000000'),
       'pcapng files are not supported; convert the file with "tcpdump -r FILE -w FILE.pcap" or "editcap -F pcap FILE FILE.pcap"',
     ],
-    ['something else', new Uint8Array(100), 'not a pcap file: unrecognized magic number'],
+    ['a file in an unknown format', new Uint8Array(100), 'not a pcap file: unrecognized magic number'],
     ['an empty file', new Uint8Array(0), 'not a pcap file: too short to contain a pcap header'],
     [
-      'wireless',
+      'a wireless capture',
       createCapture({ ...plain, linkType: 105 }, []),
       'unsupported link type 105: must be Ethernet, Linux cooked, loopback or raw IP',
     ],
     [
-      'a file cut within a frame',
+      'a file truncated in a frame',
       createCapture(plain, [at([1, 2, 3])]).slice(0, -1),
       'unexpected end of file in a frame',
     ],
     [
-      'a file cut within a header',
+      'a file truncated in a frame header',
       createCapture(plain, [at([])]).slice(0, -1),
       'unexpected end of file in a frame header',
     ],
-  ])('refuses %s with one line', async (_, content, message) => {
+  ])('rejects %s with a one-line error', async (_, content, message) => {
     const file = store(content);
     await expect(run(['--pcap', file])).rejects.toThrow(new Error(`${file}: ${message}`));
   });
 
-  test('refuses a file that is not there', async () => {
+  test('reports an error if the capture file does not exist', async () => {
     await expect(run(['--pcap', join(directory, 'none')])).rejects.toThrow('no such file');
   });
 });

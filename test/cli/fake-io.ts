@@ -1,7 +1,7 @@
 import type { Io } from '../../src/cli/io.js';
 import { main } from '../../src/cli/main.js';
 
-/** What a command needs to run within a test. */
+/** An in-memory `Io` that captures a command's output, for running commands inside a test. */
 export class FakeIo implements Io {
   readonly outFd: number = -1;
   readonly errFd: number = -1;
@@ -31,12 +31,12 @@ export class FakeIo implements Io {
   }
 }
 
-/** Standard input that comes in these pieces. */
+/** Returns a fake standard input that yields the given chunks. */
 export async function* inputChunks(...chunks: readonly (string | Uint8Array)[]): AsyncGenerator<Uint8Array> {
   for (const chunk of chunks) yield Buffer.from(chunk as string);
 }
 
-/** Runs a command line in this process. */
+/** Runs a command line in this process and returns its exit status and captured output. */
 export async function run(...argv: readonly string[]): Promise<{ readonly status: number; readonly io: FakeIo }> {
   const io = new FakeIo();
   return { status: await main(argv, io), io };

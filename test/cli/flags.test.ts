@@ -24,15 +24,15 @@ const FLAGS: readonly Flag[] = [
 
 const parse = (argv: readonly string[], env: Record<string, string> = {}) => parseFlags(FLAGS, argv, env);
 
-describe('flags in the manner of Go', () => {
+describe('parseFlags', () => {
   test.each([['-UIPort=7'], ['--UIPort=7'], ['-UIPort', '7'], ['--UIPort', '7']])(
-    '%s %s gives the value',
+    'parses the flag value from %s %s',
     (...argv) => {
       expect(parse(argv.filter((argument) => argument !== undefined)).text('UIPort')).toBe('7');
     },
   );
 
-  test('any value survives both ways of writing it', () => {
+  test('preserves any value in both the -name=value and -name value forms', () => {
     assert(
       property(string(), (value) => {
         expect(parse([`-dest=${value}`]).text('dest')).toBe(value);
@@ -41,7 +41,7 @@ describe('flags in the manner of Go', () => {
     );
   });
 
-  test('a flag that is not given has its default, or nothing', () => {
+  test('returns the default for an unset flag, or no value if the flag has no default', () => {
     const values = parse([]);
     expect([values.text('UIPort'), values.text('dest'), values.isOn('simple'), values.list('set')]).toEqual([
       '10000',
@@ -58,19 +58,19 @@ describe('flags in the manner of Go', () => {
     [['-simple=false'], false],
     [['-simple=F'], false],
     [['-simple', '-dest=x'], true],
-  ])('the switch %j is %j', (argv, on) => {
+  ])('parses the boolean flag in %j as %j', (argv, on) => {
     expect(parse(argv).isOn('simple')).toBe(on);
   });
 
-  test('another spelling of a flag is the same flag, and the last one given wins', () => {
+  test('treats an alias as the same flag and uses the last value', () => {
     expect(parse(['-Dest=a', '-dest=b']).text('dest')).toBe('b');
   });
 
-  test('a list keeps everything given', () => {
+  test('collects all values of a repeated flag', () => {
     expect(parse(['-set=a=1', '-set', 'b=2']).list('set')).toEqual(['a=1', 'b=2']);
   });
 
-  test('what the arguments do not say comes from the environment', () => {
+  test('reads flags that are not on the command line from environment variables', () => {
     const env = { PEERSTER_UIPORT: '8', PEERSTER_LOG_LEVEL: 'debug', PEERSTER_SIMPLE: 'true', PEERSTER_SET: 'a=1' };
     expect(parse([], env).text('UIPort')).toBe('8');
     expect(parse(['-UIPort=9'], env).text('UIPort')).toBe('9');
@@ -88,24 +88,27 @@ describe('flags in the manner of Go', () => {
     [['-simple=maybe'], /invalid -simple value "maybe": must be true or false/],
     [['-'], /unexpected argument/],
     [['---x=1'], /unexpected argument/],
-  ])('%j is refused in one line', (argv, message) => {
+  ])('rejects the arguments %j with a usage error', (argv, message) => {
     expect(() => parse(argv)).toThrow(UsageError);
     expect(() => parse(argv)).toThrow(message);
   });
 
-  test.each([['-h'], ['-help'], ['--help']])('%s asks for help, but not as the value of another flag', (argument) => {
-    expect(() => parse([argument])).toThrow(HelpRequested);
-    expect(parse(['-dest', argument]).text('dest')).toBe(argument);
-  });
+  test.each([['-h'], ['-help'], ['--help']])(
+    'treats %s as a request for help unless it is the value of another flag',
+    (argument) => {
+      expect(() => parse([argument])).toThrow(HelpRequested);
+      expect(parse(['-dest', argument]).text('dest')).toBe(argument);
+    },
+  );
 
-  test('the help lists every flag with its environment variable and its default', () => {
+  test('formatFlags lists every flag with its environment variable and default value', () => {
     const help = formatFlags(FLAGS, true);
     for (const flag of FLAGS) expect(help).toContain(`[${flagVariable(flag)}]`);
     expect(help).toContain('-dest=NAME, -Dest=NAME');
     expect(help).toContain('a port (default: 10000)');
   });
 
-  test.each(['', '-1', '1.5', '0x10', '65536', 'ten', '1e3'])('"%s" is no port', (text) => {
+  test.each(['', '-1', '1.5', '0x10', '65536', 'ten', '1e3'])('parseInteger rejects "%s" as a port number', (text) => {
     expect(() => parseInteger('-UIPort', text, 1, 65_535)).toThrow(/must be an integer between 1 and 65535/);
   });
 });
@@ -114,8 +117,8 @@ const readIn = (env: Record<string, string>, ...argv: string[]) =>
   parseNodeArguments(parseFlags(NODE_FLAGS, argv, env));
 const read = (...argv: string[]) => readIn({}, ...argv);
 
-describe('the flags of a node', () => {
-  test('have the defaults of the course programs', () => {
+describe('peerster node flags', () => {
+  test("node flags have the same defaults as the course's programs", () => {
     expect(read()).toMatchObject({
       gossipAddress: '127.0.0.1:5000',
       ui: { host: '127.0.0.1', port: 10_000, insecure: false },
@@ -128,7 +131,7 @@ describe('the flags of a node', () => {
     });
   });
 
-  test('are read as an old harness writes them', () => {
+  test("accepts the node command line that the course's test scripts use", () => {
     const argv =
       '-UIPort=12345 -gossipAddr=127.0.0.1:5001 -name=B -peers=127.0.0.1:5000,127.0.0.1:5002 -simple -rtimer=3 -antiEntropy=2 -GUIPort=12345';
     expect(read(...argv.split(' '))).toMatchObject({
@@ -141,7 +144,7 @@ describe('the flags of a node', () => {
     });
   });
 
-  test('set any protocol constant, and the later one wins', () => {
+  test('-set overrides protocol settings, and the last value wins', () => {
     expect(read('-antiEntropy=5', '-set=antiEntropy=250,coin=0.25', '-set', 'coin=1').settings).toEqual({
       antiEntropy: 250,
       routeRumorInterval: 0,
@@ -149,15 +152,15 @@ describe('the flags of a node', () => {
     });
   });
 
-  test('take settings with their units, as network files have them', () => {
+  test('-set accepts values with units, as network files do', () => {
     expect(read('-set=coin=80%,antiEntropy=1.5 s').settings).toMatchObject({ coin: 0.8, antiEntropy: 1_500 });
   });
 
-  test('sign where a key is given', () => {
+  test('-sign-key enables message signing', () => {
     expect([read('-sign-key=key.pem'), read()].map(({ settings }) => settings.signatures)).toEqual([1, undefined]);
   });
 
-  test('choose a dissemination strategy, by its name or by the path of a module', () => {
+  test('-strategy accepts a built-in strategy name or a module path', () => {
     expect(
       ['tree', 'mongering', 'simple', 'strategies/my-strategy.ts'].map(
         (strategy) => read(`-strategy=${strategy}`).strategy,
@@ -166,12 +169,12 @@ describe('the flags of a node', () => {
     expect(read('-simple', '-strategy=simple').strategy).toBe('simple');
   });
 
-  test('-simple outranks the strategy of the environment, which somebody else may have set', () => {
+  test('-simple overrides PEERSTER_STRATEGY', () => {
     expect(readIn({ PEERSTER_STRATEGY: 'tree' }).strategy).toBe('tree');
     expect(readIn({ PEERSTER_STRATEGY: 'tree' }, '-simple').strategy).toBe('simple');
   });
 
-  test('refuse a setting of another strategy than the node gets without a choice: it would do nothing', () => {
+  test('rejects a setting that the strategy ignores unless -strategy is set explicitly', () => {
     const message =
       'setting coin applies only to the mongering strategy, but nodes use tree by default; add -strategy=mongering';
     expect(() => readIn({ PEERSTER_STRATEGY: 'tree' }, '-set=coin=0.3')).toThrow(message);
@@ -193,18 +196,18 @@ describe('the flags of a node', () => {
     ['-nam=x', '-name'],
     ['-UIPort=', '-UIPort'],
     ['-log-level=loud', 'loud'],
-  ])('%j is a wrong use, and the error names it', async (argument, named) => {
+  ])('exits with status 2 and names the problem for the flag %j', async (argument, named) => {
     const { status, io } = await run('node', argument);
     expect([status, io.stderr]).toEqual([2, expect.stringContaining(named)]);
   });
 
-  test('make a name that is the same in the next run, and another one at another address', () => {
+  test('derives a stable default node name that differs between gossip addresses', () => {
     const nameAt = (address: string) => read(`-gossipAddr=${address}`).defaultName;
     expect(nameAt('127.0.0.2:5000')).toBe(nameAt('127.0.0.2:5000'));
     expect(nameAt('127.0.0.2:5000')).not.toBe(nameAt('127.0.0.3:5000'));
   });
 
-  test('make names that differ where the port is left to the system', () => {
+  test('generates a random default node name if the gossip port is 0', () => {
     const names = Array.from({ length: 8 }, () => read('-gossipAddr=127.0.0.1:0').defaultName);
     expect(new Set(names).size).toBe(8);
   });
@@ -225,12 +228,12 @@ describe('the flags of a node', () => {
     ['-set=sendWindow=80%', /invalid sendWindow value "80%": must be a number between 1 and 1024/],
     ['-log-level=loud', /must be one of error, warn, info, debug/],
     ['-log-format=xml', /must be one of pretty, json/],
-  ])('%s is refused', (argument, message) => {
+  ])('rejects the invalid node flag %s', (argument, message) => {
     expect(() => read(argument)).toThrow(message);
   });
 
   test.each(['tls', 'token-file', 'data', 'sign-key', 'trusted-keys', 'shared', 'downloads'])(
-    '-%s is refused where its value got lost',
+    '-%s rejects a path that is empty or looks like another flag',
     (flag) => {
       expect(() => read(`-${flag}=`)).toThrow(
         `-${flag} is empty; provide a value or omit it (check for an unset shell variable)`,
@@ -241,7 +244,7 @@ describe('the flags of a node', () => {
     },
   );
 
-  test('an empty variable takes back one that an image has', () => {
+  test('treats an empty environment variable as unset', () => {
     expect(readIn({ PEERSTER_NODE_TLS: '', PEERSTER_DATA: '' })).toMatchObject({
       ui: { tls: undefined },
       directories: { data: undefined },
@@ -249,14 +252,14 @@ describe('the flags of a node', () => {
   });
 
   test.each(['-sync=always', '-retention-size=500kB', '-retention-age=30d'])(
-    '%s is refused without a log on disk',
+    'rejects %s without a data directory',
     (argument) => {
       expect(() => read(argument)).toThrow('requires a data directory; add -data=DIR');
       expect(() => read(argument, '-data=data')).not.toThrow();
     },
   );
 
-  test('-simple and another strategy contradict one another', () => {
+  test('rejects -simple combined with a different -strategy', () => {
     expect(() => read('-simple', '-strategy=tree')).toThrow('-simple cannot be combined with -strategy=tree');
   });
 });
@@ -264,7 +267,7 @@ describe('the flags of a node', () => {
 const HASH = 'ab'.repeat(32);
 const order = (...argv: string[]) => parseClientRequest(parseFlags(CLIENT_FLAGS, argv, {}));
 
-describe('what a client is asked to do', () => {
+describe('parseClientRequest', () => {
   test.each([
     [['-msg=hi'], 'sendMessage', { text: 'hi', destination: '' }],
     [['-msg=hi', '-dest=bob'], 'sendMessage', { text: 'hi', destination: 'bob' }],
@@ -281,7 +284,7 @@ describe('what a client is asked to do', () => {
     [['-keywords=,a,,b*,'], 'searchFiles', { keywords: ['a', 'b*'], budget: 0n }],
     [['-keywords=a', '-budget=7'], 'searchFiles', { keywords: ['a'], budget: 7n }],
     [['-keywords=a', '-budget=0'], 'searchFiles', { keywords: ['a'], budget: 0n }],
-  ])('%j', (argv, method, request) => {
+  ])('translates the client flags %j into the matching gRPC request', (argv, method, request) => {
     expect(order(...argv)).toEqual({ method, request });
   });
 
@@ -296,25 +299,25 @@ describe('what a client is asked to do', () => {
     [['-file=a', '-index=a']],
     [['-budget=3']],
     [['-keywords=a', '-file=b']],
-  ])('%j is a bad combination', (argv) => {
+  ])('reports a bad argument combination for the client flags %j', (argv) => {
     expect(order(...argv)).toBe(BAD_COMBINATION);
   });
 
-  test.each(['12', `${HASH}00`, 'zz'.repeat(32)])('the hash %s is none', (hash) => {
+  test.each(['12', `${HASH}00`, 'zz'.repeat(32)])('rejects the invalid metahash %s', (hash) => {
     expect(order('-file=a', `-request=${hash}`)).toBe(BAD_HASH);
   });
 });
 
-describe('the client program', () => {
+describe('peerster client', () => {
   test.each([
     ['-dest=b', 'ERROR (Bad argument combination)\n'],
     ['-request=xyz', 'ERROR (Unable to decode hex hash)\n'],
-  ])('refuses -file=a %s as the course programs do, with status 1', async (flag, message) => {
+  ])("prints the course's error line and exits with status 1 for -file=a %s", async (flag, message) => {
     const { status, io } = await run('client', '-file=a', flag);
     expect([status, io.stdout]).toEqual([1, message]);
   });
 
-  test('only warns where no node answers, unless it is strict', async () => {
+  test('exits with status 0 if the node is unreachable, or with status 1 if -strict is set', async () => {
     const statuses = [
       (await run('client', '-msg=x', '-UIPort=1')).status,
       (await run('client', '-msg=x', '-UIPort=1', '-strict')).status,
@@ -322,8 +325,11 @@ describe('the client program', () => {
     expect(statuses).toEqual([0, 1]);
   });
 
-  test.each(['-UIPort=x', '-UIPort=0', '-budget=x', '-nonsense'])('refuses %s with status 2', async (flag) => {
-    const { status, io } = await run('client', '-keywords=a', flag);
-    expect([status, io.stderr]).toEqual([2, expect.stringMatching(/^peerster client: [^\n]+\n$/)]);
-  });
+  test.each(['-UIPort=x', '-UIPort=0', '-budget=x', '-nonsense'])(
+    'exits with status 2 for the invalid client flag %s',
+    async (flag) => {
+      const { status, io } = await run('client', '-keywords=a', flag);
+      expect([status, io.stderr]).toEqual([2, expect.stringMatching(/^peerster client: [^\n]+\n$/)]);
+    },
+  );
 });

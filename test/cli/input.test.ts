@@ -12,10 +12,10 @@ beforeAll(async () => {
 });
 afterAll(() => server.close());
 
-/** As Windows PowerShell writes it. */
+/** Encodes text as UTF-16 LE with a byte order mark, as Windows PowerShell does. */
 const utf16 = (text: string) => Buffer.from(`\uFEFF${text}`, 'utf16le');
 
-/** An empty file comes without any bytes. */
+/** Runs a command against the test server. Without `input`, standard input yields no chunks, like an empty file. */
 async function run(argv: readonly string[], input?: Uint8Array, isTerminal = false) {
   const stdin = input === undefined ? inputChunks() : inputChunks(input);
   const io = new FakeIo({ PEERSTER_ADDRESS: server.address, PEERSTER_NODE: 'n1' }, stdin);
@@ -27,11 +27,11 @@ async function run(argv: readonly string[], input?: Uint8Array, isTerminal = fal
 const RUMOR = '120c0a014110011a0548656c6c6f\n';
 const PAIR = 'nodes: [n1, n2]\ntopology: [[n1, n2]]\n';
 
-describe('- is standard input', () => {
+describe('reading from standard input', () => {
   test.each([
     ['UTF-8', Buffer.from('grüezi\nmitenand\n')],
     ['UTF-16', utf16('grüezi\r\nmitenand\r\n')],
-  ])('for a network file and for texts, in %s', async (encoding, text) => {
+  ])('commands read network files, messages and requests in %s from standard input', async (encoding, text) => {
     const file = encoding === 'UTF-8' ? Buffer.from(PAIR) : utf16(PAIR);
     expect(await run(['network', 'check', '-'], file)).toMatchObject({
       status: 0,
@@ -54,10 +54,10 @@ describe('- is standard input', () => {
   });
 
   test.each([
-    ['lines of hex', ['decode'], Buffer.from(RUMOR)],
-    ['lines of hex that are asked for', ['decode', '-'], Buffer.from(RUMOR)],
-    ['lines of hex in UTF-16', ['decode'], utf16(RUMOR)],
-  ])('for %s', async (_what, argv, input) => {
+    ['hex lines', ['decode'], Buffer.from(RUMOR)],
+    ['hex lines with an explicit - argument', ['decode', '-'], Buffer.from(RUMOR)],
+    ['UTF-16 hex lines', ['decode'], utf16(RUMOR)],
+  ])('decode reads %s from standard input', async (_what, argv, input) => {
     expect(await run(argv, input)).toMatchObject({
       status: 0,
       printed: expect.stringContaining('"Hello"'),
@@ -65,7 +65,7 @@ describe('- is standard input', () => {
     });
   });
 
-  test('for a capture, which must be one', async () => {
+  test('decode --pcap rejects standard input that is not a pcap file', async () => {
     expect((await run(['decode', '--pcap', '-'], Buffer.from('x'))).complained).toContain('not a pcap file');
   });
 
@@ -75,13 +75,13 @@ describe('- is standard input', () => {
     [['call', 'SendMessage', '-'], 'the request'],
     [['share', '-', '--as', 'x'], 'the file'],
     [['network', 'check', '-'], 'a network file'],
-  ])('%j says on a terminal what it waits for', async (argv, content) => {
+  ])('the command %j prints a prompt if standard input is a terminal', async (argv, content) => {
     const { complained } = await run(argv, undefined, true);
     expect(complained).toMatch(new RegExp(`^reading ${content} from standard input; press Ctrl-D `));
   });
 });
 
-test('an empty file on standard input is not shared', async () => {
+test('share rejects empty standard input', async () => {
   await run(['network', 'create', '-', '--network', 'files'], Buffer.from(PAIR));
   expect(await run(['share', '-', '--as', 'film', '--network', 'files'])).toEqual({
     status: 1,
@@ -99,7 +99,7 @@ test.each([
     ['network', 'check', '-'],
     'cannot read standard input: the file is not valid UTF-8 text; decompress it if necessary and save it as UTF-8',
   ],
-])('%j is told what it cannot take', async (argv, complaint) => {
+])('the command %j rejects unusable input with status 2 and suggests a fix', async (argv, complaint) => {
   const { status, complained } = await run(argv, Buffer.of(0x61, 0xff));
   expect([status, complained]).toEqual([2, `peerster ${argv[0]}: ${complaint}\n`]);
 });

@@ -1,3 +1,7 @@
+// Checks that every kind of fault, link selection, action and assertion behaves identically in a network file, through
+// the API and on the command line. The test values are generated from the definitions of the kinds, so a new kind is
+// covered automatically.
+
 import { beforeAll, expect, test } from 'vitest';
 import { stringify } from 'yaml';
 import { toEnum } from '../../src/api/messages/enums.js';
@@ -43,11 +47,8 @@ import './loaded-commands.js';
 import { toDuration } from '../../clients/typescript/src/durations.js';
 
 /**
- * Every kind of fault, selection, action and assertion, with values that are made from its definition: from a network file, over the API and by
- * the command line it is the same value and the same run. A new kind needs no line here.
+ * The base scenario. From 300 ms on, n6 is crashed, n7 is paused, the links of n8 are down, and n1 and n2 are unlinked.
  */
-
-/** From 300 ms on n6 is down, n7 paused, n8 cut off, and n1 not linked with n2. */
 const NETWORK = `
 nodes: 8
 topology: ring
@@ -63,10 +64,13 @@ timeline:
 end: 2 s
 `;
 const BASE = parseNetworkFile(NETWORK, 'kinds.yaml');
-/** When nothing else happens. */
+/** Time at which the tests inject a fault or action. Nothing else is scheduled at this time. */
 const AT = 450;
 
-/** Values of each unit. Where a network may refuse one, as a restart of a node that is up, there are more to try. */
+/**
+ * Sample values by unit. A unit has alternatives if a value can be invalid for some actions, such as restarting a
+ * running node.
+ */
 const VALUES: { readonly [U in keyof UnitValues]: readonly UnitValues[U][] } = {
   fraction: [0.4],
   ms: [20],
@@ -93,7 +97,10 @@ const VALUES: { readonly [U in keyof UnitValues]: readonly UnitValues[U][] } = {
   text: ['hello'],
 };
 
-/** The values of a kind, from its fields. Of several numbers the later ones are larger, as the ends of a range are. */
+/**
+ * Generates three candidate values for the fields of a kind. Numbers increase with the field position, so that ranges
+ * are ascending.
+ */
 function valuesOf(fields: KindFields): readonly object[] {
   return Array.from({ length: 3 }, (_, choice) =>
     Object.fromEntries(
@@ -113,7 +120,7 @@ const flow = (value: unknown) => stringify(value, { collectionStyle: 'flow', lin
 const withParts = (parts: Partial<Scenario>) => formatNetworkFile({ ...BASE, ...parts });
 
 let server: TestServer;
-/** The digest where nothing else happens. */
+/** Digest of a run of the unmodified base scenario. */
 let usualRun: string;
 beforeAll(async () => {
   server = await openTestServer();
@@ -124,7 +131,10 @@ beforeAll(async () => {
   };
 });
 
-/** What comes of a run over the API, with the faults that are in force at its end besides those of `NETWORK`. `act` may do something at `AT`. */
+/**
+ * Runs a network file through the API, calling `act` at `ACTION_TIME_MS`. Returns the digest, the result and the faults
+ * that are active at the end, excluding the fault of the base scenario.
+ */
 async function play(text: string, act: (network: string) => Promise<unknown> = async () => {}) {
   const { networks } = server;
   const { network } = await networks.createNetwork({ shape: { $case: 'networkFile', value: text }, digest: true });
@@ -156,7 +166,7 @@ const SELECTIONS = Object.entries<SelectionDefinition>(LINK_SELECTIONS).map(
   }),
 );
 
-/** Calls a command for the network of a name. */
+/** Returns a function that runs a `peerster network` subcommand on the named network and expects it to succeed. */
 const command =
   (...words: readonly string[]) =>
   async (network: string) => {
@@ -167,7 +177,7 @@ const command =
 test.each<LinkFault>([
   ...FAULTS.map((fault) => ({ on: { links: 'all' }, fault }) as const),
   ...SELECTIONS.map((on) => ({ on, fault: { kind: 'linkFailure' } }) as const),
-])('%j is the same from a network file, over the API and by the command line', async (linkFault) => {
+])('the fault %j produces the same run from a network file, the API and the command line', async (linkFault) => {
   const fromFile = await play(
     withParts({ timeline: [...BASE.timeline, { at: AT, action: { do: 'fault', fault: linkFault } }] }),
   );
@@ -182,7 +192,7 @@ test.each<LinkFault>([
   ).toEqual(fromFile);
 });
 
-/** How messages have the fields of actions; others are the same there. */
+/** Converts action fields to their API representation, by unit. Fields with other units need no conversion. */
 const MESSAGES: { readonly [U in keyof UnitValues]?: (value: UnitValues[U]) => unknown } = {
   nodes: (names) => ({ names }),
   ends: ([a, b]) => ({ a, b }),
@@ -205,7 +215,7 @@ function toCommand({
   return { $case: kind, value: values.length === 1 ? values[0]?.[1] : Object.fromEntries(values) };
 }
 
-/** The first values of a kind with which a timeline can go on as it is by then. */
+/** Returns the first generated action of a kind that is valid at `ACTION_TIME_MS` in the base scenario. */
 function possibleAction(kind: keyof typeof ACTION_KINDS) {
   const actions = valuesOf(ACTION_KINDS[kind].fields).map(
     (value) => ({ do: kind, ...value }) as Exclude<TimelineAction, { do: 'fault' }>,
@@ -221,7 +231,7 @@ function possibleAction(kind: keyof typeof ACTION_KINDS) {
 }
 
 test.each(Object.keys(ACTION_KINDS) as (keyof typeof ACTION_KINDS)[])(
-  'the action %s is the same from a network file, over the API and by the command line',
+  'the action %s produces the same run from a network file, the API and the command line',
   async (kind) => {
     const action = possibleAction(kind);
     const timeline = [...BASE.timeline, { at: AT, action }];
@@ -244,7 +254,7 @@ test.each(Object.keys(ACTION_KINDS) as (keyof typeof ACTION_KINDS)[])(
   },
 );
 
-/** The result of a network file by `network run`. */
+/** Runs `peerster network run` and returns the result of the first run. */
 async function judge(
   ...argv: readonly string[]
 ): Promise<{ readonly outcome: string; readonly reasons: readonly string[] }> {
@@ -252,7 +262,7 @@ async function judge(
 }
 
 test.each(Object.entries<{ readonly fields: KindFields }>(ASSERTION_KINDS))(
-  'the assertion %s is the same from a network file, over the API and by the command line',
+  'the assertion %s has the same result from a network file, the API and the command line',
   async (kind, { fields }) => {
     const assertion = { kind, ...valueOf(fields) } as Assertion;
     const text = withParts({ assertions: [assertion] });
@@ -271,7 +281,7 @@ test.each(Object.entries<{ readonly fields: KindFields }>(ASSERTION_KINDS))(
   },
 );
 
-/** Faults as files and commands have them, and as messages of the API with no more than they need. */
+/** Faults in network file syntax, each with the equivalent minimal API message and the expected parsed fields. */
 const NOTATIONS: readonly (readonly [kind: FaultKind, text: string, message: unknown, numbers: object])[] = [
   [
     'burstLoss',
@@ -296,7 +306,10 @@ const NOTATIONS: readonly (readonly [kind: FaultKind, text: string, message: unk
   ['linkFailure', '', {}, {}],
 ];
 
-test.each(NOTATIONS)('%s: %s is the same as the shortest message', (kind, text, value, numbers) => {
-  expect(parseFault(kind, text)).toEqual({ kind, ...numbers });
-  expect(readFaultKind({ $case: kind, value } as FaultMessage['kind'])).toEqual({ kind, ...numbers });
-});
+test.each(NOTATIONS)(
+  'the fault "%s: %s" parses to the same value as its minimal API message',
+  (kind, text, value, numbers) => {
+    expect(parseFault(kind, text)).toEqual({ kind, ...numbers });
+    expect(readFaultKind({ $case: kind, value } as FaultMessage['kind'])).toEqual({ kind, ...numbers });
+  },
+);

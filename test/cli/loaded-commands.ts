@@ -1,6 +1,5 @@
-/**
- * All that commands load only when they run, loaded before the tests begin: on a busy machine compiling it takes longer than a test may.
- */
+// Preloads the modules that commands import on demand. On a busy machine, compiling them during a test could exceed the
+// test's timeout.
 import '../../src/cli/call.js';
 import '../../src/cli/client.js';
 import '../../src/cli/conform.js';

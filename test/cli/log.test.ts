@@ -43,7 +43,7 @@ async function run(...argv: string[]) {
   return { status, out: io.stdout, err: io.stderr };
 }
 
-/** Flips a bit of the first message's text. */
+/** Flips one bit in the text of the first message in the log. */
 function damage(): void {
   const file = join(data, 'log', readdirSync(join(data, 'log'))[0] as string);
   const bytes = readFileSync(file);
@@ -53,27 +53,27 @@ function damage(): void {
 }
 
 describe('peerster log', () => {
-  test('check shows the segments, and that all is well', async () => {
+  test('log check lists the segments and reports that the log is intact', async () => {
     const { status, out } = await run('check', data);
     expect(out).toMatch(/^SEGMENT +MESSAGES +SIZE +CREATED\n00000001\.segment +1 to 3 /);
     expect(out).toContain('The log is intact: 3 messages from 1 origin.\n');
     expect(status).toBe(0);
   });
 
-  test('without a subcommand it shows the help, line by line', async () => {
+  test('prints the help to standard error and exits with status 2 if the subcommand is missing', async () => {
     const { status, err } = await run();
     expect(err).toMatch(/^Usage: peerster log .*\n\nChecks, /);
     expect(status).toBe(2);
   });
 
-  test('check names the damaged place, and says how much is readable', async () => {
+  test('log check reports the damaged byte range and the number of readable messages', async () => {
     damage();
     const { status, err } = await run('check', data);
     expect(err).toMatch(/^00000001\.segment: skipped damaged bytes \d+ to \d+\n2 messages are readable\n$/);
     expect(status).toMatch(/is damaged at byte \d+, .*peerster log compact --skip-damaged/);
   });
 
-  test('export prints the messages as the API has them', async () => {
+  test("log export prints messages in the API's JSON format, and metadata records with --metadata", async () => {
     const { out } = await run('export', data);
     const messages = out
       .trimEnd()
@@ -93,7 +93,7 @@ describe('peerster log', () => {
     expect((await run('export', data, '--metadata')).out).toContain('{"key":"name","value":"Ann"}\n');
   });
 
-  test('a damaged log is exported and compacted without what is damaged, if that is wanted', async () => {
+  test('log export and log compact accept a damaged log only with --skip-damaged', async () => {
     damage();
     expect((await run('export', data)).status).toMatch(/is damaged/);
     expect((await run('export', data, '--skip-damaged')).out).toMatch(/^.*text 2.*\n.*text 3.*\n$/);
@@ -105,7 +105,7 @@ describe('peerster log', () => {
     expect(openLog(openLogDirectory(data)).read.texts).toEqual(['text 2', 'text 3']);
   });
 
-  test('a node goes on with a log that was compacted without what was damaged, and with the answers that it gave', async () => {
+  test('a node still deduplicates request IDs after its log is compacted with --skip-damaged', async () => {
     const { store } = openLog(openLogDirectory(data));
     store.setMetadata('request/r3', JSON.stringify([fingerprint('text 3'), 3, 2]));
     await new Promise((resolve) => store.close(resolve));
@@ -127,7 +127,7 @@ describe('peerster log', () => {
     await node.closed;
   });
 
-  test('compact leaves the log of a running node alone', async () => {
+  test('log compact fails while a node is using the data directory', async () => {
     const { fd, journal } = await openDataDirectory(data);
     expect((await run('compact', data)).status).toBe(`${data} is in use by a running node; stop the node first`);
     journal?.close();
@@ -135,7 +135,7 @@ describe('peerster log', () => {
     expect((await run('compact', data)).status).toBe(0);
   });
 
-  describe('a backup', () => {
+  describe('backup and restore', () => {
     let backup: string;
     beforeEach(() => {
       backup = join(data, '../backups', basename(data));
@@ -144,7 +144,7 @@ describe('peerster log', () => {
     });
     const textsIn = (directory: string) => openLog(openLogDirectory(directory)).read.texts;
 
-    test('of a running node has its log and its keys, as sha256sum sees, too', async () => {
+    test('log backup copies the log and keys of a running node, with checksums that sha256sum verifies', async () => {
       const node = await openUdpNode({ name: 'Ann', gossipAddress: '127.0.0.1:0', directories: { data } });
       const { status, out } = await run('backup', data, backup);
       node.close();
@@ -161,7 +161,7 @@ describe('peerster log', () => {
       expect((await run('backup', data, backup)).status).toMatch(/already exists; specify a new directory/);
     });
 
-    test('is put into a new directory, and into one with a log only if that is wanted', async () => {
+    test('log restore writes to a new directory, and overwrites an existing log only with --replace', async () => {
       await run('backup', data, backup);
       const fresh = `${data}-new`;
       expect((await run('restore', backup, fresh)).status).toBe(0);
@@ -181,14 +181,14 @@ describe('peerster log', () => {
       ]);
     });
 
-    test('has keys byte for byte, and spares a log whose replacement was interrupted', async () => {
+    test('log restore preserves binary key files and requires --replace after an interrupted log replacement', async () => {
       const key = Buffer.from([0xff, 0, 0xfe]);
       writeFileSync(join(data, 'tls/store.p12'), key);
       mkdirSync(join(data, 'tls/old'));
       await run('backup', data, backup);
       renameSync(join(data, 'log'), join(data, 'log.new'));
       expect((await run('check', data)).status).toMatch(/killed while replacing the log .* start the node/);
-      mkdirSync(join(data, 'log')); // as a first restore has it
+      mkdirSync(join(data, 'log')); // Simulate an interrupted restore into a new directory.
       expect((await run('check', data)).status).toMatch(/killed while replacing the log .* restore the backup again/);
       rmSync(join(data, 'log'), { recursive: true });
       expect((await run('restore', backup, data)).status).toMatch(/already contains a log/);
@@ -197,7 +197,7 @@ describe('peerster log', () => {
       expect([textsIn(data).length, readFileSync(join(data, 'tls/store.p12'))]).toEqual([3, key]);
     });
 
-    test('that has changed is refused, and the old log stays; of a damaged log there is none', async () => {
+    test('log restore rejects a modified backup, and log backup rejects a damaged log', async () => {
       await run('backup', data, backup);
       const sums = readFileSync(join(backup, 'SHA256SUMS'), 'utf8');
       writeFileSync(join(backup, 'SHA256SUMS'), sums.slice(0, sums.indexOf('\n') + 1));
@@ -216,7 +216,7 @@ describe('peerster log', () => {
     });
   });
 
-  test('a directory without a log is named', async () => {
+  test('log check reports an error for a directory that contains no log', async () => {
     expect((await run('check', join(data, 'log'))).status).toMatch(
       /no log found in .*; specify the directory passed to "peerster node -data"/,
     );

@@ -11,8 +11,8 @@ import { ROOT } from '../architecture/sources.js';
 import { FakeIo, run } from './fake-io.js';
 import './loaded-commands.js';
 
-describe('the command line', () => {
-  test.each(['help', '--help', '-help', '-h'])('%s lists every command', async (word) => {
+describe('peerster', () => {
+  test.each(['help', '--help', '-help', '-h'])('"peerster %s" lists every command', async (word) => {
     const { status, io } = await run(word);
     expect(status).toBe(0);
     for (const [name, about] of COMMANDS) expect(io.stdout).toMatch(new RegExp(`^  ${name} +${about}$`, 'm'));
@@ -21,16 +21,16 @@ describe('the command line', () => {
   test.each([
     [['help'], /^Message commands:\n {2}send .*\n {2}messages .*\n {2}watch .*\n\n/m],
     [['help', 'node'], /^Storage flags:\n {2}-data=DIR /m],
-  ])('%j groups its entries under headings', async (argv, group) => {
+  ])('the output of %j groups its entries under headings', async (argv, group) => {
     expect((await run(...argv)).io.stdout).toMatch(group);
   });
 
-  test.each(['help', 'help node', 'help client'])('%s fits in 80 columns', async (line) => {
+  test.each(['help', 'help node', 'help client'])('the output of "peerster %s" fits in 80 columns', async (line) => {
     const { io } = await run(...line.split(' '));
     expect(io.stdout.split('\n').filter(({ length }) => length > 80)).toEqual([]);
   });
 
-  test('without a command it shows the help on standard error and has status 2', async () => {
+  test('prints the help to standard error and exits with status 2 if no command is given', async () => {
     const { status, io } = await run();
     expect([status, io.stdout]).toEqual([2, '']);
     expect(io.stderr).toContain('Usage: peerster COMMAND');
@@ -41,13 +41,13 @@ describe('the command line', () => {
     ['mesages', 'peerster: unknown command "mesages"; did you mean "messages"?\n'],
     ['Watch', 'peerster: unknown command "Watch"; did you mean "watch"?\n'],
     ['constructor', 'peerster: unknown command "constructor"; run "peerster help" for a list of commands\n'],
-  ])('%s is no command, and one line says so', async (word, line) => {
+  ])('reports the unknown command %s in one line and exits with status 2', async (word, line) => {
     const { status, io } = await run(word);
     expect([status, io.stderr, io.stdout]).toEqual([2, line, '']);
   });
 
   const documented = COMMANDS.map(([name]) => name).filter((name) => name !== 'help' && name !== 'version');
-  test.each(documented)('help %s is what %s --help says, with examples', async (name) => {
+  test.each(documented)('"help %s" prints the same usage text as the command\'s --help option', async (name) => {
     const [by, own] = [await run('help', name), await run(name, '--help')];
     expect([by.status, own.status]).toEqual([0, 0]);
     expect(by.io.stdout).toBe(own.io.stdout);
@@ -59,7 +59,7 @@ describe('the command line', () => {
     ['node', NODE_FLAGS, true],
     ['client', CLIENT_FLAGS, false],
   ])(
-    'help %s names every flag, and environment variables only of what deployments set',
+    '"help %s" lists every flag, with environment variables only for commands used in deployments',
     async (name, flags, isDeployed) => {
       const { io } = await run('help', name);
       for (const flag of flags)
@@ -74,7 +74,7 @@ describe('the command line', () => {
     ['decode', []],
     ['network up', []],
     ['network serve', expect.arrayContaining(['NETWORK_SERVE_PORT', 'NETWORK_SERVE_DATA'])],
-  ])('so does help %s', async (name, variables) => {
+  ])('"help %s" lists environment variables only for connection and deployment options', async (name, variables) => {
     const { io } = await run('help', ...name.split(' '));
     expect([...io.stdout.matchAll(/\[PEERSTER_(\w+)/g)].map(([, variable]) => variable)).toEqual(variables);
   });
@@ -85,13 +85,13 @@ describe('the command line', () => {
     ['0', false],
     ['false', false],
     ['', false],
-  ])('a switch is told by its variable, too: %j', async (value, on) => {
+  ])('parses the environment variable value %j for a boolean option', async (value, on) => {
     const io = new FakeIo({ PEERSTER_DECODE_JSON: value });
     expect(await main(['decode', '120c0a014110011a0548656c6c6f'], io)).toBe(0);
     expect(io.stdout.startsWith('{')).toBe(on);
   });
 
-  test('an option is told by its variable, unless it is given', async () => {
+  test('reads an option from its environment variable unless the option is on the command line', async () => {
     const env = { PEERSTER_ADDRESS: '127.0.0.1:1', PEERSTER_DECODE_DIALECT: 'reference', PEERSTER_DECODE_PORT: '' };
     const [variable, given, private_] = [new FakeIo(env), new FakeIo(env), new FakeIo(env)];
     await main(['peers'], variable);
@@ -118,36 +118,36 @@ describe('the command line', () => {
       { PEERSTER_NETWORK_UP_NODES: '1' },
       'peerster network: invalid PEERSTER_NETWORK_UP_NODES value "1": must be an integer between 2 and 300\n',
     ],
-  ])('%j with %j is a wrong use, and one line says so', async (argv, env, line) => {
+  ])('the command %j exits with status 2 and a one-line error for the invalid variable %j', async (argv, env, line) => {
     const io = new FakeIo(env);
     expect([await main(argv, io), io.stderr]).toEqual([2, line]);
   });
 
   test.each([
-    ['the help', ['network', '--help'], { PEERSTER_NETWORK_UP_NODES: 'x' }],
+    ['the help of the parent command', ['network', '--help'], { PEERSTER_NETWORK_UP_NODES: 'x' }],
     ['the help of the command itself', ['network', 'up', '--help'], { PEERSTER_NETWORK_UP_NODES: 'x' }],
-    ['the help of a node', ['node', '-help'], { PEERSTER_V: 'maybe' }],
+    ['the help of peerster node', ['node', '-help'], { PEERSTER_V: 'maybe' }],
     [
-      'another command',
+      'an unrelated command',
       ['decode', '120c0a014110011a0548656c6c6f'],
       { PEERSTER_ADDRESS: 'x', PEERSTER_PEERS_JSON: 'maybe' },
     ],
     [
-      'a command that is given the option',
+      'a command that sets the option explicitly',
       ['decode', '--json', '120c0a014110011a0548656c6c6f'],
       { PEERSTER_DECODE_JSON: 'maybe' },
     ],
     [
-      'a port that Kubernetes means',
+      'a command if the value is a Kubernetes service link',
       ['decode', '120c0a014110011a0548656c6c6f'],
       { PEERSTER_DECODE_PORT: 'tcp://10.0.0.7:10100' },
     ],
-  ])('a variable that cannot be read does not stop %s', async (_what, argv, env) => {
+  ])('an invalid environment variable does not affect %s', async (_what, argv, env) => {
     const io = new FakeIo(env);
     expect([await main(argv, io), io.stderr]).toEqual([0, '']);
   });
 
-  test('the variable of an option with several values has them with commas between', async () => {
+  test('splits the environment variable of a list option at commas', async () => {
     const io = new FakeIo({ PEERSTER_NETWORK_SERVE_PUBLIC_URL: 'https://lab.example.org, nowhere' });
     expect([await main(['network', 'serve', '--port', '0'], io), io.stderr]).toEqual([
       2,
@@ -155,7 +155,7 @@ describe('the command line', () => {
     ]);
   });
 
-  test('a flag in the manner of Go is told by its variable, unless it is given', async () => {
+  test('a Go-style flag on the command line overrides its environment variable', async () => {
     const io = new FakeIo({ PEERSTER_UIPORT: '1', PEERSTER_STRICT: 'maybe' });
     await main(['client', '-strict=false', '-msg=x', '-UIPort=2'], io);
     expect(io.stderr).toContain('cannot reach a node at 127.0.0.1:2;');
@@ -174,7 +174,7 @@ describe('the command line', () => {
     ],
     [['tls', 'renew', 'x', '--host', 'a', ''], '--host is empty'],
     [['log', 'compact', ''], '<dir> is empty'],
-  ])('%j has lost a value, and nothing is done without it', async (argv, message) => {
+  ])('the command %j exits with status 2 because a value is empty or missing', async (argv, message) => {
     const { status, io } = await run(...argv);
     expect([status, io.stdout]).toEqual([2, '']);
     expect(io.stderr).toContain(message);
@@ -200,19 +200,19 @@ describe('the command line', () => {
     [['decode', '\u001b\n']],
     [['call', 'GetNode', '--timeout', 'soon']],
     [['network', 'up', '--nodes', 'x']],
-  ])('%j is a wrong use: one line and status 2', async (argv) => {
+  ])('the invalid command %j exits with status 2 and a one-line error', async (argv) => {
     const { status, io } = await run(...argv);
     expect([status, io.stdout]).toEqual([2, '']);
     expect(io.stderr).toMatch(/^peerster\P{Cc}+\n$/u);
   });
 
-  test.each(['1', ':1'])('a port alone is an address on this machine: %s', async (port) => {
+  test.each(['1', ':1'])('--address treats the bare port %s as a port on 127.0.0.1', async (port) => {
     const { status, io } = await run('peers', '-a', port);
     expect([status, io.stderr]).toEqual([1, expect.stringContaining('cannot reach a node at 127.0.0.1:1;')]);
   });
 
   test.each([['send', 'x'], ['messages'], ['watch'], ['peers'], ['status'], ['call', 'GetNode']])(
-    '%s %s without a node: one line and status 1',
+    '"%s %s" exits with status 1 and a one-line error if the node is unreachable',
     async (...argv) => {
       const { status, io } = await run(...argv.filter((word) => word !== undefined), '--address', '127.0.0.1:1');
       expect([status, io.stdout]).toEqual([1, '']);
@@ -220,7 +220,7 @@ describe('the command line', () => {
     },
   );
 
-  test('call without a method lists the methods of every service', async () => {
+  test('call lists the methods of every service if no method is given', async () => {
     const { status, io } = await run('call');
     expect(status).toBe(0);
     expect(io.stdout).toContain(
@@ -233,7 +233,7 @@ describe('the command line', () => {
   });
 });
 
-/** Texts in quotes that are sentences, as error messages are. */
+/** Returns the string literals in source code that contain a space, which approximates the set of error messages. */
 function messagesIn(code: string): readonly string[] {
   const lines = code.split('\n').filter((line) => !/^\s*(\/?\*|\/\/)/.test(line));
   const texts = lines.flatMap((line) =>
@@ -242,7 +242,7 @@ function messagesIn(code: string): readonly string[] {
   return texts.filter((text) => text.includes(' '));
 }
 
-test('no message of a server names a method to somebody who typed a command', () => {
+test('server error messages do not show gRPC method names to command-line users', () => {
   const methods = new RegExp(
     `\\b(${listMethods()
       .map(({ name }) => name)
@@ -255,6 +255,7 @@ test('no message of a server names a method to somebody who typed a command', ()
   const messages = files
     .filter((file) => file.endsWith('.ts'))
     .flatMap((file) => messagesIn(readFileSync(file, 'utf8')));
-  const saidOtherwise = /say\('[^']*'\)|peerster call \w+/g; // apiError
+  // Exempt `say(...)` in apiError, which substitutes a command, and hints to use `peerster call`.
+  const saidOtherwise = /say\('[^']*'\)|peerster call \w+/g;
   expect(messages.filter((message) => methods.test(message.replaceAll(saidOtherwise, '')))).toEqual([]);
 });

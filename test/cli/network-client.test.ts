@@ -23,14 +23,14 @@ async function run(...argv: readonly string[]): Promise<{ status: number; printe
   return { status, printed: io.stdout, complained: io.stderr };
 }
 
-/** What a verb prints that does what it is told. */
+/** Runs a `peerster network` subcommand, expects it to succeed and returns its standard output. */
 async function said(...argv: readonly string[]): Promise<string> {
   const { status, printed, complained } = await run('network', ...argv);
   expect([status, complained]).toEqual([0, '']);
   return printed;
 }
 
-/** Resolves once something is written that contains a text. */
+/** Resolves when the command next writes text that contains `part` to the stream. */
 function called(io: FakeIo, stream: 'out' | 'err', part = ''): Promise<void> {
   const write = io[stream].bind(io);
   return new Promise((resolve) => {
@@ -43,8 +43,8 @@ function called(io: FakeIo, stream: 'out' | 'err', part = ''): Promise<void> {
 
 const say = (text: string, node: string) => run('send', '--address', server.address, '--node', node, text);
 
-describe('the verbs of a server of networks', () => {
-  test('make, list, describe and delete networks', async () => {
+describe('network server commands', () => {
+  test('create, list, get and delete manage the networks on a server', async () => {
     expect(await said('create', '--topology', 'ring', '--nodes', '4', '--seed', '7')).toBe(
       'net1: 4 nodes, 4 links, emulated, seed 7\n',
     );
@@ -63,7 +63,7 @@ describe('the verbs of a server of networks', () => {
     );
   });
 
-  test('tell what the server notes: that a network with data does not come back where the server keeps none', async () => {
+  test('create --storage warns that the network will be lost if the server has no data directory', async () => {
     const { status, complained } = await run(
       'network',
       'create',
@@ -81,7 +81,7 @@ describe('the verbs of a server of networks', () => {
     ]);
   });
 
-  test('leave a network to be named by --network of `call`, for itself and for its nodes', async () => {
+  test('call --network selects the network for both network and node methods', async () => {
     for (const name of ['one', 'two']) await said('create', '--topology', 'ring', '--nodes', '3', '--network', name);
     const call = (...argv: readonly string[]) => run('call', '--address', server.address, '--network', 'two', ...argv);
     expect(JSON.parse((await call('GetNetwork')).printed)).toMatchObject({ network: { name: 'two' } });
@@ -91,20 +91,20 @@ describe('the verbs of a server of networks', () => {
     expect(await call('--node', 'n1', 'GetNode')).toMatchObject({ status: 0 });
   });
 
-  test('make another network where the environment names one for the other commands', async () => {
+  test('create ignores PEERSTER_NETWORK when naming a new network', async () => {
     const create = (io: FakeIo) => main(['network', 'create', '--topology', 'line', '--nodes', '2'], io);
     const io = new FakeIo({ PEERSTER_ADDRESS: server.address, PEERSTER_NETWORK: 'net1' });
     expect([await create(io), await create(io)]).toEqual([0, 0]);
     expect(io.stdout).toMatch(/^net1: .*\nnet2: /);
   });
 
-  test('publish a text once, however often it is sent with one id', async () => {
+  test('send publishes a message only once if it is repeated with the same --request-id', async () => {
     await said('create', '--topology', 'line', '--nodes', '2');
     const send = () => run('send', 'hello', '--node', 'n1', '--request-id', 'once');
     for (const { printed } of [await send(), await send()]) expect(printed).toBe('published as rumor 1 from n1\n');
   });
 
-  test('send the files that a network file names', async () => {
+  test('create uploads the files that a network file references', async () => {
     const file = write(
       'from-edges.yaml',
       'topology: { file: edges.txt }\nworkload: { once: 0, messages: 1 }\nseed: 4\n',
@@ -116,7 +116,7 @@ describe('the verbs of a server of networks', () => {
     expect([status, complained]).toEqual([2, expect.stringContaining('from-edges.yaml:1:11: none.txt: no such file')]);
   });
 
-  test('choose how nodes spread rumors, by any strategy but code of the user', async () => {
+  test('create --strategy accepts a built-in strategy but rejects a custom strategy by default', async () => {
     const create = ['create', '--topology', 'ring', '--nodes', '3', '--strategy'];
     await said(...create, 'mongering');
     expect(await said('get')).toMatch(/^net1: emulated, strategy mongering, /);
@@ -127,7 +127,7 @@ describe('the verbs of a server of networks', () => {
     ]);
   });
 
-  test('put faults in force and heal them', async () => {
+  test('fault and partition inject faults, and heal removes them', async () => {
     await said('create', '--topology', 'ring', '--nodes', '6');
     expect(await said('fault', 'loss', '20%', '--id', 'lossy')).toBe('injected: lossy\n');
     await said('fault', 'delay', '20-80ms', '--on', 'n1,n2', '--for', '5s');
@@ -146,7 +146,7 @@ describe('the verbs of a server of networks', () => {
     expect(await said('heal')).toBe('no active faults to heal\n');
   });
 
-  test('crash, pause and bring back nodes, let time pass, and say why not all is everywhere', async () => {
+  test('explain and run-until report missing deliveries until crashed and paused nodes recover', async () => {
     await said('create', '--topology', 'line', '--nodes', '4', '--seed', '1');
     expect(await said('crash', 'n4')).toBe('crashed: n4\n');
     expect(await said('pause', 'n3')).toBe('paused: n3\n');
@@ -170,7 +170,7 @@ describe('the verbs of a server of networks', () => {
     expect(JSON.parse(await said('report', '--json'))).toMatchObject({ rumors: 1, deliveries: 3 });
   });
 
-  test('list private messages with whom they are for', async () => {
+  test('messages --kind private shows the destination of each private message', async () => {
     await said('create', '--topology', 'line', '--nodes', '2');
     const to = await run('send', '--to', 'n2', 'psst', '--node', 'n1');
     expect([to.status, (await run('messages', '--kind', 'private', '--node', 'n1')).printed]).toEqual([
@@ -179,7 +179,7 @@ describe('the verbs of a server of networks', () => {
     ]);
   });
 
-  test('list how much of a file is there', async () => {
+  test('files shows the number of stored chunks of a partial download', async () => {
     await said('create', write('slow.yaml', 'nodes: 2\ntopology: line\nsettings: { uploadRate: 100 }\n'));
     const [, metahash = ''] = (
       await run('share', write('film', Buffer.from(seededBytes(409_600)).toString('hex')), '--node', 'n1')
@@ -190,7 +190,7 @@ describe('the verbs of a server of networks', () => {
     expect((await run('files', '--node', 'n2')).printed).toMatch(/^film .* \d+ of 100 /m);
   });
 
-  test('say of an empty list what to do next, on standard error and not in JSON', async () => {
+  test('list commands print a hint to standard error for an empty list, except with --json', async () => {
     await said('create', '--topology', 'line', '--nodes', '2');
     const at = ['--node', 'n1'];
     for (const [argv, hint] of [
@@ -206,7 +206,7 @@ describe('the verbs of a server of networks', () => {
     }
   });
 
-  test('name a few reasons why a large network has not converged, however many links are cut', async () => {
+  test('run-until summarizes the reasons for a timeout in one line, even if many links are down', async () => {
     await said('create', '--topology', 'regular:4', '--nodes', '20', '--seed', '7');
     await said('partition', 'n1..n10', '--id', 'split');
     for (const node of ['n1', 'n2']) await say('hello', node);
@@ -219,7 +219,7 @@ describe('the verbs of a server of networks', () => {
     ]);
   });
 
-  test('follow what happens until they are stopped', async () => {
+  test('network watch streams fault events until it is stopped', async () => {
     await said('create', '--topology', 'ring', '--nodes', '3');
     const io = new FakeIo({ PEERSTER_ADDRESS: server.address });
     const begins = called(io, 'err');
@@ -227,7 +227,7 @@ describe('the verbs of a server of networks', () => {
     await begins;
     expect(io.stderr).toBe(`peerster network watch: watching ${server.address}\n`);
     const told = called(io, 'out', 'ended');
-    await said('partition', 'n1', '--id', 'c\u0430t'); // with a letter that only looks like an a
+    await said('partition', 'n1', '--id', 'c\u0430t'); // The ID contains a Cyrillic letter that looks like "a".
     await said('heal', 'c\u0430t');
     await told;
     io.stop.abort();
@@ -236,60 +236,56 @@ describe('the verbs of a server of networks', () => {
   });
 
   test.each<[string, readonly string[], RegExp]>([
-    ['a fault that does not exist', ['fault', 'lss', '5%'], /unknown key "lss" in a fault; did you mean "loss"\?/],
+    ['an unknown fault', ['fault', 'lss', '5%'], /unknown key "lss" in a fault; did you mean "loss"\?/],
     [
-      'a share above 1',
+      'a fraction above 1',
       ['fault', 'loss', '1.5'],
       /loss: invalid value 1\.5: must be a fraction between 0 and 1, for example 0\.2 or 20%/,
     ],
     [
-      'a delay that goes backward',
+      'a descending delay range',
       ['fault', 'delay', '80-20'],
       /delay: invalid value "80-20": must be a duration or an ascending range with a unit/,
     ],
     [
-      'a negative share',
+      'a negative fraction',
       ['fault', 'loss', '-5%', '--id', 'x'],
       /loss: invalid value "-5%": must be a fraction between 0 and 1, for example 0\.2 or 20%/,
     ],
     [
-      'more packets than a message can say',
+      'a packet rate that is out of range',
       ['fault', 'slow', '{ packetsPerSecond: 5000000000 }'],
       /slow: invalid value 5000000000: must be an integer between 0 and 1000000000/,
     ],
     [
-      'a delay that no message can say',
+      'a delay that is out of range',
       ['fault', 'delay', `${'9'.repeat(30)} h`],
       /delay: invalid value "9+ h": must be a number of ms between 0/,
     ],
     [
-      'two selections',
+      'conflicting link selections',
       ['fault', 'linkFailure', '--on', 'a', '--into', 'b'],
       /--on, --into and --out-of are mutually exclusive/,
     ],
-    ['a time without a unit', ['advance', '2'], /invalid duration value "2": must be a duration with a unit/],
+    ['a duration without a unit', ['advance', '2'], /invalid duration value "2": must be a duration with a unit/],
+    ['an unknown condition', ['run-until', 'sunset'], /invalid condition: expected "converged" or "rumor ORIGIN ID"/],
+    ['incomplete explain arguments', ['explain', 'n1'], /explain alice 1 n7/],
     [
-      'a condition that is none',
-      ['run-until', 'sunset'],
-      /invalid condition: expected "converged" or "rumor ORIGIN ID"/,
-    ],
-    ['half a rumor', ['explain', 'n1'], /explain alice 1 n7/],
-    [
-      'an event that is none',
+      'an unknown event kind',
       ['watch', '--kind', 'packt'],
       /invalid --kind value "packt": must be one of packet, accepted/,
     ],
-    ['neither file nor topology', ['create'], /specify either a network file or --topology/],
-    ['a file that is not there', ['create', join(directory, 'none.yaml')], /cannot read .*none\.yaml: no such file/],
-    ['a port that there is not', ['serve', '--port', '65536'], /integer between 0 and 65535/],
-    ['a word too many', ['serve', 'extra'], /too many arguments/],
+    ['create without a file or topology', ['create'], /specify either a network file or --topology/],
+    ['a missing network file', ['create', join(directory, 'none.yaml')], /cannot read .*none\.yaml: no such file/],
+    ['a port that is out of range', ['serve', '--port', '65536'], /integer between 0 and 65535/],
+    ['an extra argument', ['serve', 'extra'], /too many arguments/],
     ['an unknown engine', ['create', '--topology', 'ring', '--engine', 'cloud'], /emulated, local, processes/],
-  ])('%s is used wrongly', async (_name, argv, complaint) => {
+  ])('exits with status 2 and a one-line error for %s', async (_name, argv, complaint) => {
     const { status, complained } = await run('network', ...argv);
     expect([status, complained.trim().split('\n')]).toEqual([2, [expect.stringMatching(complaint)]]);
   });
 
-  test('errors name commands in place of methods, and leave names as they were typed', async () => {
+  test('error messages suggest commands instead of gRPC methods, and leave user-supplied names unchanged', async () => {
     await said('create', '--topology', 'ring', '--nodes', '3');
     await said('pause', 'n1');
     expect((await say('hello', 'n1')).complained).toBe(
@@ -299,7 +295,7 @@ describe('the verbs of a server of networks', () => {
     expect(complained).toBe('peerster network: unknown network "AddLinks"; available networks: net1\n');
   });
 
-  test('what the server refuses is one line that says what to do, and so is that there is none', async () => {
+  test('prints a one-line hint if no network exists or the server is unreachable', async () => {
     expect(await run('network', 'get')).toEqual({
       status: 1,
       printed: '',

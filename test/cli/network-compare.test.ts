@@ -1,14 +1,18 @@
 import { readFileSync, symlinkSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import '../../src/cli/network/run/run-file.js'; // the command loads it only when it runs: that is no part of a test's time
+// Preload the module so that loading it does not count toward a test's timeout.
+import '../../src/cli/network/run/run-file.js';
 import { makeTestDirectory } from '../support/test-directory.js';
 import { run as runCommand } from './fake-io.js';
 
 const { path: directory, write: file } = makeTestDirectory();
 const run = (...argv: readonly string[]) => runCommand('network', 'run', ...argv);
 
-/** Trees reach the last node within twice the longest way, mongering needs a period of anti-entropy. */
+/**
+ * A network in which the tree strategy delivers within twice the longest path, while mongering needs an anti-entropy
+ * round.
+ */
 const NETWORK = `
 nodes: 16
 topology: regular:4
@@ -28,7 +32,7 @@ interface StrategyJson {
 }
 
 describe('peerster network run --compare', () => {
-  test('shows the strategies side by side and marks the better value', async () => {
+  test('prints the strategies side by side and marks the best value', async () => {
     const { status, io } = await run(file('both.yaml', NETWORK), '--compare', 'tree,mongering', '--runs', '2');
     expect([status, io.stderr]).toEqual([0, '']);
     expect(io.stdout).toMatch(/^both: 16 nodes, regular:4, emulated, 2 runs per strategy with the same seeds\n/);
@@ -38,20 +42,20 @@ describe('peerster network run --compare', () => {
     expect(io.stdout).toContain(' --runs 2 --engine emulated --compare tree,mongering\n');
   });
 
-  test('shows the residue where a strategy leaves any', async () => {
+  test('shows the residue if a strategy leaves messages undelivered', async () => {
     const mute = file('mute.ts', 'export default () => ({ onRumor() {} });\n');
     const { io } = await run(file('gaps.yaml', `${NETWORK}settings: { antiEntropy: 0 }`), '--compare', `tree,${mute}`);
-    expect(io.stdout).toMatch(/^residue +0% \* +93.8%$/m); // all but the publisher
+    expect(io.stdout).toMatch(/^residue +0% \* +93.8%$/m); // Only the origin, 1 of 16 nodes, has the messages.
   });
 
-  test('links without delay are no reason to say that nothing was delivered', async () => {
+  test('reports instant delivery if the links have no delay', async () => {
     const instant = file('instant.yaml', 'nodes: 10\ntopology: ring\nworkload: {from: n1, once: 0}\n');
     const { io: both } = await run(instant, '--compare', 'tree,./examples/strategies/flood.ts');
     const { io: single } = await run(instant, '--strategy', 'tree');
     for (const { stdout } of [both, single]) expect(stdout).toMatch(/^all messages were delivered instantly/m);
   });
 
-  test('says of which strategy the figures count rumors in any order, also on the page', async () => {
+  test('notes in the text and HTML reports which strategy accepts rumors out of order', async () => {
     const strategy = file('any-order.ts', "export const order = 'any';\nexport default () => ({});\n");
     const path = file('order.yaml', NETWORK);
     const remark = 'rumors count as delivered on arrival because the dissemination strategy accepts them out of order';
@@ -63,7 +67,7 @@ describe('peerster network run --compare', () => {
     expect(readFileSync(page, 'utf8')).toContain(`<p>${remark}</p>`);
   });
 
-  test('all strategies get the same network, the same seeds and the same texts', async () => {
+  test('runs every strategy with the same topology, seeds and workload', async () => {
     const out = join(directory, 'both.json');
     await run(file('json.yaml', NETWORK), '--compare', 'mongering,tree', '--runs', '2', '--seed', '5', '--json', out);
     const { outcome, strategies } = JSON.parse(readFileSync(out, 'utf8')) as {
@@ -84,7 +88,7 @@ describe('peerster network run --compare', () => {
     );
   });
 
-  test('fails if one of the strategies breaks an assertion, and names the command that breaks it alone', async () => {
+  test('fails if one strategy violates an assertion, and prints a command that reproduces the failure', async () => {
     const path = file('late.yaml', NETWORK.replace('[noneLost]', '[{packetsPerDelivery: {atMost: 5}}]'));
     const { status, io } = await run(path, '--compare', 'tree,mongering');
     expect(status).toBe(1);
@@ -98,7 +102,7 @@ describe('peerster network run --compare', () => {
     expect((await run(path, '--strategy', 'tree')).status).toBe(0);
   });
 
-  test('takes a strategy of the user by its path, and its file into the report', async () => {
+  test('accepts a custom strategy by path and records its file in the provenance', async () => {
     const out = join(directory, 'own.json');
     const { status, io } = await run(
       file('own.yaml', NETWORK),
@@ -114,7 +118,7 @@ describe('peerster network run --compare', () => {
     expect(files.map(({ path }) => path)).toContain('examples/strategies/flood.ts');
   });
 
-  test('the report has what a strategy with parameters imports, and the command has quotes around them', async () => {
+  test("records a custom strategy's parameters and imports, and quotes the parameters in the command line", async () => {
     file('helper.ts', 'export const all = (node) => node.peers;\n');
     const strategy = file(
       'own-strategy.ts',
@@ -149,7 +153,7 @@ describe('peerster network run --compare', () => {
       'strategy.parameters.fanOut=1',
       "append parameters to the module path instead, for example './my-strategy.ts\\?fanOut=2'",
     ],
-  ])('--set %s is refused where --strategy names a strategy of one’s own', async (set, message) => {
+  ])('rejects --set %s if --strategy selects a custom strategy', async (set, message) => {
     const { status, io } = await run(
       file('set.yaml', NETWORK),
       '--strategy',
@@ -161,7 +165,7 @@ describe('peerster network run --compare', () => {
     expect(io.stderr).toMatch(new RegExp(message));
   });
 
-  test('an option that names the strategy of the file keeps its parameters, and a strategy that reads none takes none', async () => {
+  test("--strategy keeps the network file's parameters for the same module, and rejects unknown parameters", async () => {
     const strategy = file('reads.ts', 'export default (node) => ({ onRumor: () => void node.parameters });\n');
     const network = file('tuned.yaml', `${NETWORK}\nstrategy: { module: ./reads.ts, parameters: { a: 1, b: 2 } }\n`);
     const link = join(directory, 'link.ts');
@@ -177,7 +181,7 @@ describe('peerster network run --compare', () => {
     ]);
   });
 
-  test('aliases follow a setting that --set changes, and a strategy that gets a parameter', async () => {
+  test('YAML aliases reflect the settings and strategy parameters that --set overrides', async () => {
     file('reads.ts', "export default (node) => (node.record('a', Number(node.parameters.a)), { onRumor() {} });\n");
     const strategies = 'strategy: &strategy ./reads.ts\noverrides: { nodes: n2, strategy: *strategy }';
     const network = file(
@@ -189,7 +193,7 @@ describe('peerster network run --compare', () => {
     expect([values, curve.at(-1).ms]).toEqual([[7, 7], 2_000]);
   });
 
-  test('a setting is noted by the strategy that is played, whichever the file has', async () => {
+  test('notes unused settings based on the strategy that actually runs', async () => {
     const network = file('patient.yaml', `${NETWORK}strategy: mongering\nsettings: { treeGraftTimeout: 5, coin: 0.2 }`);
     const { io } = await run(network, '--strategy', 'tree');
     expect(io.stdout.match(/^note: .*/gm)).toEqual([
@@ -211,7 +215,7 @@ describe('peerster network run --compare', () => {
     ]);
   });
 
-  test('rows, JUnit XML and the page have every strategy', async () => {
+  test('the CSV, JUnit and HTML reports include every compared strategy', async () => {
     const [rows, junit, html] = ['rows.csv', 'both.xml', 'both.html'].map((name) => join(directory, name)) as [
       string,
       string,
@@ -249,7 +253,7 @@ describe('peerster network run --compare', () => {
       ['--compare', 'tree,mongering', '--node', 'sleep {ui} {gossip} {name} {peers}'],
       /all nodes are external programs/,
     ],
-  ])('%j is used wrongly, and nothing runs', async (flags, complaint) => {
+  ])('exits with status 2 before running anything for the options %j', async (flags, complaint) => {
     const { status, io } = await run(file('wrong.yaml', NETWORK), ...flags);
     expect([status, io.stdout]).toEqual([2, '']);
     expect(io.stderr).toMatch(complaint);

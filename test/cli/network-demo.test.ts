@@ -21,7 +21,7 @@ const nodesOf = (count: number) =>
     uiAddress: `127.0.0.1:${40_001 + node}`,
   }));
 
-describe('a story in lines', () => {
+describe('plainDisplay', () => {
   function told(
     act: (note: (node: number, origin: string) => void, display: Display, at: (ms: number) => void) => void,
   ): string[] {
@@ -40,7 +40,7 @@ describe('a story in lines', () => {
     return text.trimEnd().split('\n');
   }
 
-  test('a rumor has a line when it is said and one when everybody has it', () => {
+  test('prints one line when a rumor is published and another when it reaches all nodes', () => {
     const lines = told((note, display, at) => {
       display.explain('It begins.');
       for (const [node, ms] of [
@@ -60,7 +60,7 @@ describe('a story in lines', () => {
     ]);
   });
 
-  test('during a cut a rumor has a line when its side has it', () => {
+  test('prints a line when a rumor reaches every node on its side of a partition', () => {
     const lines = told((note, display) => {
       display.setPartition([0, 0, 1, 1]);
       note(0, 'n1');
@@ -75,8 +75,8 @@ describe('a story in lines', () => {
   });
 });
 
-describe('the commands at the end', () => {
-  test.each([2, 10, 300])('name real addresses and fit a narrow terminal with %i nodes', (count) => {
+describe('example commands after the demo', () => {
+  test.each([2, 10, 300])("example commands use the nodes' addresses and fit in 80 columns with %i nodes", (count) => {
     const program = '/home/ann/projects/systems/peerster/dist/peerster.cjs';
     const lines = formatCommandHints(nodesOf(count), '127.0.0.1:10100', program);
     expect(Math.max(...lines.map((line) => line.length))).toBeLessThanOrEqual(80);
@@ -84,7 +84,7 @@ describe('the commands at the end', () => {
     expect(lines.join('\n')).toContain(`${program} \\\n     send --address 127.0.0.1:40001 "hello"`);
   });
 
-  test('lead through the port of the network where nodes have none of their own', () => {
+  test('example commands use the network API address if the nodes have no UIPorts', () => {
     const nodes = nodesOf(3).map((node) => ({ ...node, uiAddress: undefined }));
     const text = formatCommandHints(nodes, '127.0.0.1:10100', 'peerster').join('\n');
     expect(text).toContain('peerster send --address 127.0.0.1:10100 --node n1 "hello"');
@@ -97,12 +97,12 @@ describe('the commands at the end', () => {
     ['/home/me/course/node_modules/.bin/peerster', '/home/me/course/node_modules/.bin/peerster'],
     ['/usr/bin/peerster', 'peerster'],
     [undefined, 'peerster'],
-  ])('start the program %s from any directory as %s', (file, name) => {
+  ])('programName converts the program path %s to the command %s', (file, name) => {
     expect(programName(file)).toBe(name);
   });
 });
 
-test('a private message is no row of the board: it would never reach all nodes', async () => {
+test('watchDeliveries ignores private messages, which never reach all nodes', async () => {
   const { node, address } = await startTestNetwork('line', 2);
   await node('n2').sendMessage({ text: 'here I am' });
   await node('n1').awaitRumors({ versionVector: [{ origin: 'n2', lastId: 1 }], timeout: toDuration(20_000) });
@@ -126,7 +126,7 @@ test('a private message is no row of the board: it would never reach all nodes',
   await nodes.close();
 });
 
-test('nodes are listed with ranges', () => {
+test('formatNodeRanges collapses consecutive nodes into ranges', () => {
   const names = ['n1', 'n2', 'n3', 'n4', 'n5', 'n6'];
   expect([[0, 1, 2], [0], [0, 2, 3, 5]].map((nodes) => formatNodeRanges(names, nodes))).toEqual([
     'n1 to n3',
@@ -135,7 +135,7 @@ test('nodes are listed with ranges', () => {
   ]);
 });
 
-test('a network is described in words', () => {
+test('describeDemoNetwork summarizes the nodes, topology, link faults and seed', () => {
   const plain = {
     engine: 'local' as const,
     nodes: 10,

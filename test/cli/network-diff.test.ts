@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import '../../src/cli/network/diff.js'; // loaded before the first test begins, as its time limit is for the command
+import '../../src/cli/network/diff.js'; // Preload the module so that loading it does not count toward a test's timeout.
 import { ROOT } from '../architecture/sources.js';
 import { makeTestDirectory } from '../support/test-directory.js';
 import { run } from './fake-io.js';
@@ -25,7 +25,7 @@ async function diff(
 }
 
 describe('peerster network diff', () => {
-  test('ends with 0 for the same run, with the digest that network run prints', async () => {
+  test('exits with status 0 for identical runs and prints the same digest as network run', async () => {
     const path = file('same.yaml');
     const { status, out, err } = await diff(
       path,
@@ -38,7 +38,7 @@ describe('peerster network diff', () => {
     expect(io.stdout).toContain(/The runs are identical: 4 nodes, [\d.]+ s, digest (\w{64})\n/.exec(out)?.[1]);
   });
 
-  test('prints what docs/comparing-runs.md shows', async () => {
+  test('prints the output shown in docs/comparing-runs.md', async () => {
     const page = readFileSync(join(ROOT, 'docs/comparing-runs.md'), 'utf8');
     const find = (pattern: RegExp) => pattern.exec(page)?.[1] as string;
     const whole = find(/```yaml\n(.*?)```/s);
@@ -47,12 +47,13 @@ describe('peerster network diff', () => {
     expect(out.replaceAll(`${directory}/`, '')).toBe(find(/^\$ peerster network diff whole.yaml cut.yaml\n(.*?)```/ms));
   });
 
-  test('shows the node, the time and the datagram at which a cut makes two runs differ, and to whom that spread', async () => {
+  test('shows the node, time and datagram at which a link failure makes the runs diverge', async () => {
     const cut = `${NETWORK}timeline: [{ at: 10 ms, linkFailure: all, on: { between: [bob, cid] }, for: 1 s }]\n`;
     const json = join(directory, 'cut.json');
     const { status, out } = await diff(file('whole.yaml'), file('cut.yaml', cut), '--json', json);
     expect(status).toBe(1);
-    // ann publishes after the warm-up of 1 s; bob has the text 20 ms later, and what he sends on to cid is lost.
+    // ann publishes after the 1 s warm-up. bob receives the rumor 20 ms later, and in run B his datagram to cid is
+    // lost.
     expect(out).toMatch(/\nThe runs diverge at 1\.040 s, on node cid:\n/);
     expect(out).toMatch(/\nA {2}1\.040 s {2}cid receives .*origin "ann", id 1, .* from bob\n/);
     expect(out).toContain('bob sent this datagram in both runs, so the link to cid caused the difference.');
@@ -69,8 +70,8 @@ describe('peerster network diff', () => {
   test.each([
     ['two seeds', ['--seed', '1,2'], '--seed 1', '--seed 2'],
     ['two strategies', ['--strategy', 'tree,mongering'], '--strategy tree', '--strategy mongering'],
-    ['two settings of links', ['--set', 'loss=0,50%'], '--set loss=0', '--set loss=50%'],
-  ])('compares %s of one file', async (_, flags, a, b) => {
+    ['two packet loss rates', ['--set', 'loss=0,50%'], '--set loss=0', '--set loss=50%'],
+  ])('compares two runs of one file with %s', async (_, flags, a, b) => {
     const { status, out } = await diff(file('one.yaml'), ...flags);
     expect(status).toBe(1);
     const [first, second] = out.split('\n') as [string, string];
@@ -78,7 +79,7 @@ describe('peerster network diff', () => {
     expect(out).toMatch(/\nThe runs diverge (at \d+\.\d{3} s|from the start), on node \w+:\n/);
   });
 
-  test('names the answer that only one run has, not the datagram that both get beside it', async () => {
+  test('reports a reply sent in only one run as the first difference, not a datagram received in both', async () => {
     write(
       'answers.mjs',
       `export const parameters = { answers: false };
@@ -96,7 +97,7 @@ export default (node) => {
     expect(out).not.toContain('caused the difference');
   });
 
-  test('says where two seeds have different links, which no datagram shows', async () => {
+  test('notes when two seeds generate different random topologies', async () => {
     const random = file('random.yaml', 'nodes: 12\ntopology: regular:4\nworkload: { from: n1, once: 0 }\n');
     const remark = /^The links also differ because a random topology/m;
     expect((await diff(random, '--seed', '1,2')).out).toMatch(remark);
@@ -104,12 +105,12 @@ export default (node) => {
     expect((await diff(file('fixed.yaml'), '--seed', '1,2')).out).not.toMatch(remark);
   });
 
-  test('ends with 2 where the result cannot be written: 1 would say that the runs differ', async () => {
+  test('exits with status 2 instead of 1 if the JSON output cannot be written', async () => {
     const path = file('unwritten.yaml');
     expect((await diff(path, path, '--json', join(directory, 'nowhere', 'diff.json'))).status).toBe(2);
   });
 
-  test('names commands that play the same runs, also for a file with an engine in real time', async () => {
+  test("includes --engine emulated in the reproduction commands if it overrides the file's engine", async () => {
     const { out } = await diff(
       file('local.yaml', `${NETWORK}engine: local\n`),
       '--seed',
@@ -124,19 +125,19 @@ export default (node) => {
 
   test.each([
     [
-      'one run alone',
+      'two runs with identical inputs',
       [],
       /runs A and B have identical inputs; specify a second file, or two values for an option, for example --seed 1,2/,
     ],
     ['three seeds', ['--seed', '1,2,3'], /two comma-separated values/],
     [
-      'real time',
+      'a real-time engine',
       ['--seed', '1,2', '--engine', 'local'],
       /the local engine is not deterministic; add --engine emulated, or compare packet captures/,
     ],
-    ['a file that is not there', ['nothing.yaml'], /cannot read nothing\.yaml: no such file/],
+    ['a missing network file', ['nothing.yaml'], /cannot read nothing\.yaml: no such file/],
     ['an unknown setting', ['--seed', '1,2', '--set', 'coyn=1'], /coyn/],
-  ])('ends with 2 for %s', async (_, flags, reason) => {
+  ])('exits with status 2 for %s', async (_, flags, reason) => {
     const { status, out, err } = await diff(file('refused.yaml'), ...flags);
     expect([status, out]).toEqual([2, '']);
     expect(err).toMatch(reason);

@@ -34,11 +34,14 @@ describe('peerster network --help', () => {
     ['serve', 'Security options [and environment variables]', '--tls'],
     ['fault', 'Options', '--for'],
     ['fault', 'Connection options [and environment variables]', '--address'],
-  ])('%s has a heading "%s" that lists %s', async (command, heading, option) => {
+  ])('the help of network %s has a heading "%s" that lists %s', async (command, heading, option) => {
     expect((await readGroups('options', command))[heading]).toContain(option);
   });
 
-  test.each(['up', 'run', 'shrink', 'fault'])('%s lists --help with the general options', async (command) => {
-    expect((await readGroups('options', command))['Options']).toContain('--help');
-  });
+  test.each(['up', 'run', 'shrink', 'fault'])(
+    'the help of network %s lists --help with the general options',
+    async (command) => {
+      expect((await readGroups('options', command))['Options']).toContain('--help');
+    },
+  );
 });

@@ -1,7 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import '../../src/cli/network/run/run-file.js'; // the command loads it only when it runs: that is no part of a test's time
+// Preload the module so that loading it does not count toward a test's timeout.
+import '../../src/cli/network/run/run-file.js';
 import '../../src/cli/network/sweep/sweep.js';
 import type { CustomMetricReport } from '../../src/testbed/recording/custom-metrics.js';
 import type { NetworkReport } from '../../src/testbed/recording/network-report.js';
@@ -12,7 +13,9 @@ import { run } from './fake-io.js';
 
 const { path: directory, write } = makeTestDirectory();
 
-/** Each node records the number that its name has, times `factor`, once it begins, and soon after that one more. */
+/**
+ * A strategy in which each node records its node number times `factor` at startup, and that value plus one after 10 ms.
+ */
 const STRATEGY = `
 export const parameters = { factor: 1 };
 export default (node) => {
@@ -25,7 +28,7 @@ export default (node) => {
 const network = (strategy: string) =>
   `nodes: 3\ntopology: ring\nstrategy: { module: ./${strategy}, parameters: {} }\nwarmUp: 0\nend: 1 s\n`;
 
-test('push-sum brings every estimate to the mean, and their variance to half of itself in each round', async () => {
+test('push-sum converges every estimate to the mean and halves the variance in each round', async () => {
   const json = join(directory, 'push-sum.json');
   await run('network', 'run', join(ROOT, 'examples/networks/push-sum.yaml'), '--runs', '5', '--json', json);
   const { runs } = JSON.parse(readFileSync(json, 'utf8')) as {
@@ -39,11 +42,11 @@ test('push-sum brings every estimate to the mean, and their variance to half of 
   expect(mean(factors)).toBeCloseTo(0.5, 1);
 });
 
-describe('what a dissemination strategy records', () => {
+describe('custom metrics', () => {
   write('numbers.ts', STRATEGY);
   const file = write('numbers.yaml', network('numbers.ts'));
 
-  test('is a table, a part of the JSON and of the page, and rows for each node', async () => {
+  test('custom metrics appear in the text, JSON, HTML and CSV reports', async () => {
     const [csv, json, html] = ['csv', 'json', 'html'].map((end) => join(directory, `all.${end}`)) as [
       string,
       string,
@@ -79,7 +82,7 @@ describe('what a dissemination strategy records', () => {
     ]);
   });
 
-  test('is on the page of a comparison, strategy by strategy', async () => {
+  test('the HTML comparison report shows the custom metrics of each strategy', async () => {
     const html = join(directory, 'compared.html');
     await run(
       'network',
@@ -95,7 +98,7 @@ describe('what a dissemination strategy records', () => {
     expect([...page.matchAll(/<td>estimate<\/td><td>(\d)/g)].map(([, mean]) => mean)).toEqual(['3', '5']);
   });
 
-  test('is not missing from a file of measures in silence', async () => {
+  test('--custom-metrics rejects an unsupported engine and warns if no metrics were recorded', async () => {
     const csv = join(directory, 'none.csv');
     const refused = await run('network', 'run', file, '--engine', 'processes', '--custom-metrics', csv);
     expect([refused.status, refused.io.stderr]).toEqual([
@@ -106,12 +109,13 @@ describe('what a dissemination strategy records', () => {
     expect(io.stderr).toBe('no custom metrics were recorded by any dissemination strategy (see docs/strategies.md)\n');
   });
 
-  test('is there on real sockets, too', async () => {
+  test('the local engine reports custom metrics', async () => {
     const { io } = await run('network', 'run', file, '--engine', 'local');
-    expect(io.stdout).toMatch(/^estimate +[23] /m); // a busy machine may end the run before the second value
+    // A busy machine may end the run before the second value is recorded.
+    expect(io.stdout).toMatch(/^estimate +[23] /m);
   });
 
-  test('has a column for its mean and one for its variance in sweeps, and pictures', async () => {
+  test('a sweep reports the mean and variance of each custom metric in its tables and charts', async () => {
     const to = join(directory, 'sweep');
     const { io } = await run(
       'network',
@@ -144,14 +148,14 @@ describe('what a dissemination strategy records', () => {
     ["'node', 3", 'cannot record metric "node"'],
     ["'estimate', 0 / 0", 'node.record: invalid value NaN for metric "estimate": must be a finite number'],
     ["'estimate'", 'node.record: invalid value undefined for metric "estimate": must be a finite number'],
-  ])('is refused with its line where it is node.record(%s)', async (input, message) => {
+  ])('node.record(%s) fails with an error that includes the source line', async (input, message) => {
     write('wrong.ts', `export default (node) => {\n  node.record(${input});\n  return {};\n};\n`);
     const { status, io } = await run('network', 'run', write('wrong.yaml', network('wrong.ts')));
     expect([status, io.stderr]).toEqual([1, expect.stringContaining(`wrong.ts:2: TypeError: ${message}`)]);
   });
 });
 
-test('a measure with the name of a column of sweeps gets another one', async () => {
+test('a sweep prefixes a custom metric whose name collides with a built-in column', async () => {
   write('residue.js', STRATEGY.replaceAll('estimate', 'residue'));
   const to = join(directory, 'namesake');
   await run(

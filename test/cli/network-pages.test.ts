@@ -7,11 +7,15 @@ import { makeTestDirectory } from '../support/test-directory.js';
 const directory = makeTestDirectory();
 const STRATEGIES = piecesIn('ts').filter(({ page }) => page === 'docs/strategies.md');
 
-test.each(piecesIn('yaml'))('the network file $name is played as its page shows it', async ({ name, text }) => {
-  const path = directory.write(`${name}/network.yaml`, text);
-  const strategy = STRATEGIES.find((one) => text.includes('parameters:') === one.text.includes('parameters'));
-  directory.write(`${name}/my-strategy.ts`, strategy?.text ?? '');
-  if (parseNetworkFile(text, path).programs.length > 0) return; // those of submissions: test/e2e has some
-  const { status, complaints } = await runCommand('network', 'run', path);
-  expect([status, complaints]).toEqual([0, []]);
-});
+test.each(piecesIn('yaml'))(
+  'the network file $name from the documentation runs successfully',
+  async ({ name, text }) => {
+    const path = directory.write(`${name}/network.yaml`, text);
+    const strategy = STRATEGIES.find((one) => text.includes('parameters:') === one.text.includes('parameters'));
+    directory.write(`${name}/my-strategy.ts`, strategy?.text ?? '');
+    // Files with external programs need a submission, so they are left to test/e2e.
+    if (parseNetworkFile(text, path).programs.length > 0) return;
+    const { status, complaints } = await runCommand('network', 'run', path);
+    expect([status, complaints]).toEqual([0, []]);
+  },
+);

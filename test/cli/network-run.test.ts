@@ -18,7 +18,7 @@ assert: [inOrder, noneLost, {delivered: {within: 5 s}}]
 `;
 
 describe('peerster network run', () => {
-  test('ends with 0 when everything was kept, after a table with lower bounds', async () => {
+  test('prints the metrics with lower bounds and exits with status 0 if all assertions pass', async () => {
     const path = file('kept.yaml', KEPT);
     const { status, io } = await network('run', path, '--seed', '3');
     expect([status, io.stderr]).toEqual([0, '']);
@@ -29,8 +29,8 @@ describe('peerster network run', () => {
     expect(io.stdout).toContain(`peerster network run ${path} --seed 3 --runs 1 --engine emulated`);
   });
 
-  test('times of links are exact to a microsecond, and headers count in their bandwidth', async () => {
-    const links = 'links: { delay: 0.1 ms, bandwidth: 7400000 }'; // 74 bytes in 0.01 ms
+  test('simulates link delays with microsecond precision and counts headers toward the bandwidth', async () => {
+    const links = 'links: { delay: 0.1 ms, bandwidth: 7400000 }'; // At this bandwidth, 74 bytes take 0.01 ms.
     const path = file('near.yaml', `nodes: 4\ntopology: line\n${links}\nworkload: {from: n1, once: 0, size: 19}\n`);
     expect((await network('run', path, '--json', '-')).io.stdout).toMatch(/"completion": ?0\.33,/);
     const { io } = await network('run', path);
@@ -48,13 +48,13 @@ describe('peerster network run', () => {
       'topology: ring\nstrategy: simple',
       /^only datagrams are counted because messages in simple mode have no IDs/m,
     ],
-    ['links that lose everything', 'topology: line\nlinks: {loss: 100%}', /^no messages were delivered$/m],
-  ])('where no curve can be drawn, a line says why: %s', async (name, shape, line) => {
+    ['links with 100% packet loss', 'topology: line\nlinks: {loss: 100%}', /^no messages were delivered$/m],
+  ])('explains why there is no coverage curve for %s', async (name, shape, line) => {
     const path = file('no-curve.yaml', `nodes: 8\n${shape}\nworkload: {from: n1, once: 0}\nend: 2 s\n`);
     expect((await network('run', path)).io.stdout, name).toMatch(line);
   });
 
-  test('the lower bound of a delivery is one rumor, also where a rumor did not reach everybody', async () => {
+  test('reports a lower bound of one rumor per delivery even if some nodes miss the rumor', async () => {
     const { io } = await network(
       'run',
       file(
@@ -67,7 +67,7 @@ describe('peerster network run', () => {
     expect(io.stdout).toMatch(/rumors per delivery +[\d.]+ +1\n/);
   });
 
-  test('--set changes settings of the file, in the run, its report and the command that repeats it', async () => {
+  test('--set overrides settings in the run, the report and the reproduction command', async () => {
     const path = file('set.yaml', `${KEPT}strategy: mongering\nsettings: {coin: 25%, antiEntropy: 700 ms}\n`);
     const withoutStrategy = file('no-strategy.yaml', `${KEPT}settings: {fanOut: &two 2}\n`);
     expect((await network('run', withoutStrategy, '--strategy', 'mongering', '--set', 'coin=0.3')).status).toBe(0);
@@ -101,18 +101,18 @@ describe('peerster network run', () => {
       'setting coin applies only to the mongering strategy, but nodes use tree by default; add strategy: mongering',
     ],
     ['antiEntropy=often', 'antiEntropy=often: invalid value "often": must be a duration between'],
-  ])('--set %s ends with 2 before anything runs', async (setting, message) => {
+  ])('exits with status 2 before running anything for --set %s', async (setting, message) => {
     const { status, io } = await network('run', file('kept.yaml', KEPT), '--set', setting);
     expect([status, io.stdout]).toEqual([2, '']);
     expect(io.stderr).toMatch(new RegExp(message));
   });
 
-  test('every --set that is wrong is told at once', async () => {
+  test('reports all invalid --set values in one error', async () => {
     const { io } = await network('run', file('kept.yaml', KEPT), '--set', 'delay=2 h', '--set', 'bandwidth=0');
     expect(io.stderr).toMatch(/delay=2 h: invalid value "2 h": must be .*; bandwidth=0: invalid value 0: must be /);
   });
 
-  test('ends with 1 when something was broken, and says how to have the broken run again', async () => {
+  test('exits with status 1 if an assertion fails, and prints the command that reproduces the failure', async () => {
     const path = file('broken.yaml', KEPT.replace('5 s', '70 ms'));
     const { status, io } = await network('run', path, '--runs', '3');
     expect(status).toBe(1);
@@ -122,7 +122,7 @@ describe('peerster network run', () => {
     );
   });
 
-  test('ends with 2 for a bad file, with a line for each problem', async () => {
+  test('exits with status 2 and prints one line per problem for an invalid network file', async () => {
     const path = file('bad.yaml', 'nodes: 3\ntopology: ring\nlinks: {dely: 5 ms}\nwarmUp: 3\n');
     const { status, io } = await network('run', path);
     expect([status, io.stdout]).toEqual([2, '']);
@@ -155,18 +155,18 @@ describe('peerster network run', () => {
     ],
     [['up', '--attach', 'nodes.yaml', '--engine', 'local'], /--attach cannot be combined with --engine local/],
     [['up', '--attach', 'nodes.yaml', '--node', 'Peerster'], /cannot be combined with external programs/],
-  ])('%j is used wrongly', async (argv, complaint) => {
+  ])('exits with status 2 for the invalid arguments %j', async (argv, complaint) => {
     const { status, io } = await network(...argv);
     expect(status).toBe(2);
     expect(io.stderr).toMatch(complaint);
   });
 
-  test('a disk that is full at the end is told with the file that is missing', async () => {
+  test('names the report file in the error if the disk is full', async () => {
     const { status, io } = await network('run', file('full.yaml', KEPT), '--json', '/dev/full');
     expect([status, io.stderr]).toEqual([1, expect.stringContaining('cannot write /dev/full: ENOSPC')]);
   });
 
-  test('--digest shows that two runs of a seed are the same, packet for packet, and --invariants that none was violated', async () => {
+  test('--digest prints the same digest for the same seed, with or without --invariants', async () => {
     const path = file('digest.yaml', KEPT.replace('20 ms', '20-80 ms'));
     const digests = async (...flags: string[]) => {
       const { status, io } = await network('run', path, '--runs', '2', '--digest', ...flags);
@@ -181,7 +181,7 @@ describe('peerster network run', () => {
     expect(io.stderr).toMatch(/digests and invariant checks require virtual time; use the "emulated" engine/);
   });
 
-  test('--json has everything, with its provenance', async () => {
+  test('--json writes the summary, the report of each run and the provenance', async () => {
     const out = join(directory, 'out.json');
     await network('run', file('json.yaml', KEPT), '--runs', '2', '--json', out);
     const json = JSON.parse(readFileSync(out, 'utf8'));
@@ -203,7 +203,7 @@ describe('peerster network run', () => {
     expect(json.runs[0].assertionResults).toHaveLength(3);
   });
 
-  test('links have the delay that the file of their graph says', async () => {
+  test('uses the link delays from a topology file', async () => {
     file('slow.csv', 'source,target,delay_ms\nann,bob,70\nbob,eve,90\n');
     const { io } = await network(
       'run',
@@ -216,7 +216,7 @@ describe('peerster network run', () => {
     expect(report.coverage.at(-1).ms).toBe(160);
   });
 
-  test('a report has the text and the hash of every file that the run was made from', async () => {
+  test('reports record the hash of every input file and the text of small files', async () => {
     const [json, html] = [join(directory, 'files.json'), join(directory, 'files.html')];
     const edges = `# <a> road\nn1 n2\n${'#'.repeat(70_000)}`;
     file('road.txt', edges);
@@ -232,7 +232,7 @@ describe('peerster network run', () => {
     expect([page.includes(sha256(edges)), page.includes(`<pre>${text}</pre>`)]).toEqual([true, true]);
   });
 
-  test('--junit has a suite for each run, a case for each assertion, and a failure for each that is broken', async () => {
+  test('--junit writes one test suite per run and one test case per assertion, including failures', async () => {
     const out = join(directory, 'out.xml');
     await network('run', file('junit.yaml', KEPT.replace('5 s', '70 ms')), '--runs', '2', '--junit', out);
     const xml = readFileSync(out, 'utf8');
@@ -242,7 +242,7 @@ describe('peerster network run', () => {
     expect(xml).toMatch(/<failure message="measured: [\d.]+ %/);
   });
 
-  test('on real sockets nodes are held to the protocol too, with a result in table, JSON and JUnit, and every link is captured', async () => {
+  test('the local engine checks protocol requirements, reports them in every format and captures packets', async () => {
     const real = `${KEPT}strategy: mongering\nwarmUp: 100 ms\nengine: local\n`;
     const [json, junit, html, pcap] = ['real.json', 'real.xml', 'real.html', 'captures'].map((name) =>
       join(directory, name),
@@ -267,14 +267,14 @@ describe('peerster network run', () => {
     expect([read, decoded.stdout.includes('rumor')]).toEqual([0, true]);
   });
 
-  test('the same run again and again is refused where it would be the same', async () => {
+  test('rejects --repeat on the emulated engine or in combination with --runs', async () => {
     const { status, io } = await network('run', file('again.yaml', KEPT), '--repeat', '3');
     expect([status, io.stderr]).toEqual([2, expect.stringMatching(/emulated runs are deterministic; use --runs/)]);
     const both = await network('run', file('again.yaml', KEPT), '--repeat', '3', '--runs', '2', '--engine', 'local');
     expect(both.io.stderr).toMatch(/mutually exclusive/);
   });
 
-  test('in virtual time every datagram is captured, with its time, and the run stays the same', async () => {
+  test('the emulated engine captures datagrams with virtual timestamps without changing the digest', async () => {
     const rough = `${KEPT}pcap: virtual\nsettings: { signatures: 1 }\nlinks: { delay: 20 ms, loss: 20%, corruption: 10%, duplication: 10% }\n`;
     const path = file('rough.yaml', rough.replace('links: {delay: 20 ms}\n', ''));
     const json = join(directory, 'rough.json');
@@ -301,7 +301,7 @@ describe('peerster network run', () => {
     expect(sent?.length).toBeGreaterThan(arrived?.length ?? 0);
   });
 
-  test('a log for ShiViz has a part for each run, and is refused where a diagram would have too many columns', async () => {
+  test('--shiviz writes one section per run and rejects networks with more than 1,000 nodes', async () => {
     const log = join(directory, 'clocks.log');
     await network('run', file('clocks.yaml', KEPT), '--compare', 'tree,mongering', '--runs', '2', '--shiviz', log);
     expect(readFileSync(log, 'utf8').match(/^=== .* ===$/gm)).toEqual(
@@ -318,7 +318,7 @@ describe('peerster network run', () => {
 describe('peerster network check', () => {
   const GRAPH = 'topology: {file: edges.csv}\nworkload: {once: 0, messages: 1}\n';
 
-  test('says in how many parts a graph is, and what its file says for nothing', async () => {
+  test('reports the connected components of a topology file and its ignored attributes', async () => {
     file('edges.csv', 'Source,Target,Weight\na,b,1\nc,d,1\nd,e,1\n');
     const { status, io } = await network('check', file('parts.yaml', GRAPH));
     expect(status).toBe(0);
@@ -328,15 +328,15 @@ describe('peerster network check', () => {
 
   test.each([
     ['utf-16le', Buffer.from(`\uFEFF${KEPT}`, 'utf16le')],
-    ['utf-16le without a mark', Buffer.from(KEPT.trimStart(), 'utf16le')],
+    ['utf-16le without a byte order mark', Buffer.from(KEPT.trimStart(), 'utf16le')],
     ['utf-16be', Buffer.from(`\uFEFF${KEPT}`, 'utf16le').swap16()],
-    ['utf-8 with a mark', Buffer.from(`\uFEFF${KEPT}`)],
-  ])('reads a file in %s', async (name, bytes) => {
+    ['utf-8 with a byte order mark', Buffer.from(`\uFEFF${KEPT}`)],
+  ])('reads a network file encoded as %s', async (name, bytes) => {
     const path = file(`${name}.yaml`, bytes);
     expect((await network('check', path)).io.stdout).toContain(': 8 nodes, emulated;');
   });
 
-  test('refuses by name what is no text', async () => {
+  test('rejects a binary network file with an error that names the file', async () => {
     const { status, io } = await network('check', file('packed.yaml', Buffer.from([0x1f, 0x8b, 8, 0])));
     expect([status, io.stderr]).toEqual([
       2,
@@ -344,7 +344,7 @@ describe('peerster network check', () => {
     ]);
   });
 
-  test('says what a file is, and starts nothing', async () => {
+  test('prints a summary of a valid network file', async () => {
     const { status, io } = await network('check', file('check.yaml', KEPT));
     expect(status).toBe(0);
     expect(io.stdout).toMatch(/check\.yaml: 8 nodes, emulated; 0 timeline entries, 3 assertions\n$/);

@@ -18,7 +18,7 @@ assert: [inOrder, {delivered: {within: 1 s}}]
 `;
 
 describe('peerster network shrink', () => {
-  test('is the last line of a failed run, and writes a small file that fails, too', async () => {
+  test('the shrink command suggested by a failed run writes a smaller file that fails the same way', async () => {
     const path = file('fails.yaml', FAILS);
     const failed = await network('run', path, '--seed', '5', '--set', 'antiEntropy=700');
     const command = /^to find a minimal reproduction, run: peerster network (shrink .*)\n$/m.exec(
@@ -41,7 +41,7 @@ describe('peerster network shrink', () => {
     expect(io.stdout).toMatch(`failure  ${assertion} ${measured}\n`);
   });
 
-  test('finds what docs/networks.md shows', async () => {
+  test('produces the minimal reproduction shown in docs/networks.md', async () => {
     const page = readFileSync(join(ROOT, 'docs/networks.md'), 'utf8').split(
       '## The smallest case that fails',
     )[1] as string;
@@ -57,7 +57,7 @@ describe('peerster network shrink', () => {
     expect(readFileSync(to, 'utf8')).toContain(small);
   });
 
-  test('writes nothing where the file is the smallest already, and no picture where no answer is wrong', async () => {
+  test('writes no file if the network is already minimal, and no diagram without an incorrect response', async () => {
     const smallest = `
 seed: 5
 nodes: [n2, n4]
@@ -81,7 +81,7 @@ assert: {delivered: {within: 1 s}}
     expect(existsSync('least-minimal.yaml')).toBe(false);
   });
 
-  test('says so where the run does not fail', async () => {
+  test('reports that there is nothing to shrink if the run passes', async () => {
     const { status, io } = await network(
       'shrink',
       file('kept.yaml', FAILS.replace('300 ms, part', '2.9 s, part')),
@@ -92,7 +92,7 @@ assert: {delivered: {within: 1 s}}
     expect(io.stderr).toMatch(/nothing to shrink: kept passes with seed 1 on the emulated engine; .* --runs 100\n$/);
   });
 
-  test('refuses a file that cannot be written, and the one that is shrunk, before it searches', async () => {
+  test('rejects an output path that is unwritable or is the input file', async () => {
     const path = file('kept-whole.yaml', FAILS);
     const nowhere = await network('shrink', path, '--output', join(directory, 'nowhere', 'small.yaml'));
     expect([nowhere.status, nowhere.io.stderr]).toEqual([2, expect.stringContaining('cannot write')]);
@@ -104,13 +104,13 @@ assert: {delivered: {within: 1 s}}
     expect(readFileSync(path, 'utf8')).toBe(FAILS);
   });
 
-  test('writes a file that can be read whatever the name of the network is', async () => {
+  test('writes a valid network file even if the network name contains a newline', async () => {
     const to = join(directory, 'small-named.yaml');
     await network('shrink', file('named.yaml', `name: "two\\nlines: 2"${FAILS}`), '--seed', '5', '--output', to);
     expect((await network('check', to)).status).toBe(0);
   });
 
-  test('refuses external programs that run in real time', async () => {
+  test('rejects external programs that run in real time', async () => {
     const path = file('programs.yaml', `${FAILS}programs: {node: cat}\n`);
     const { status, io } = await network('shrink', path);
     expect([status, io.stderr]).toEqual([2, expect.stringContaining('shrinking requires "interface: stdio"')]);

@@ -21,7 +21,7 @@ beforeEach(() => {
 const results = (): string => join(directory, 'results');
 const table = (): readonly string[] => readFileSync(join(results(), 'runs.csv'), 'utf8').trimEnd().split('\n');
 
-test('a row stands for each run, with the varied values, its outcome and what it broke', async () => {
+test('sweep writes one row per run with its parameter values, outcome and failed assertions', async () => {
   const { status, io } = await sweep(
     file,
     '--vary',
@@ -55,7 +55,7 @@ test('a row stands for each run, with the varied values, its outcome and what it
   expect(rows[4]).toContain(',inf,inf,inf,inf,inf,');
 });
 
-test('a run is the same as by peerster network run with the same values', async () => {
+test('a sweep run has the same metrics as network run with the same values and seed', async () => {
   await sweep(
     file,
     '--vary',
@@ -95,7 +95,7 @@ test('a run is the same as by peerster network run with the same values', async 
   );
 });
 
-test('shards bring their runs together, from 0 or from 1, and merge says which are missing', async () => {
+test('sweep merge combines shards numbered from 0 or 1 and reports the missing shards', async () => {
   const flags = [file, '--vary', 'loss=0,5%', '--runs', '3', '--output-dir', results()];
   expect((await sweep(...flags, '--shard', '1/3')).io.stdout).toContain(
     'lab, shard 1 of 3: complete; missing: 4 runs in shards 2, 3 of 3',
@@ -113,7 +113,7 @@ test('shards bring their runs together, from 0 or from 1, and merge says which a
   expect((await sweep('merge', results())).status).toBe(0);
 });
 
-test('the same command again plays nothing that is there', async () => {
+test('repeating a sweep executes only the missing runs', async () => {
   const flags = [file, '--runs', '3', '--output-dir', results()];
   await sweep(...flags);
   const before = table();
@@ -123,7 +123,7 @@ test('the same command again plays nothing that is there', async () => {
   expect(table()).toHaveLength(5);
 });
 
-test('the tables, the last line and merge are about the runs that the last command names, more or fewer, in shards or not', async () => {
+test('the tables and summary of a sweep follow the most recent --runs value, with or without shards', async () => {
   const play = async (...flags: readonly string[]) => {
     const { status, io } = await sweep(file, '--output-dir', results(), ...flags);
     return [
@@ -155,7 +155,7 @@ test('the tables, the last line and merge are about the runs that the last comma
   expect(table()).toHaveLength(1 + 3);
 });
 
-test('provenance.json has all that is needed to repeat it', async () => {
+test('provenance.json records the command, parameters and input files of a sweep', async () => {
   await sweep(file, '--vary', 'loss=0,5%', '--runs', '1', '--output-dir', results());
   const provenance = JSON.parse(readFileSync(join(results(), 'provenance.json'), 'utf8'));
   expect(provenance).toMatchObject({
@@ -167,7 +167,7 @@ test('provenance.json has all that is needed to repeat it', async () => {
   });
 });
 
-test('a run and a sweep record the same facts', async () => {
+test('network run and network sweep record the same provenance', async () => {
   writeFileSync(join(directory, 'road.txt'), 'n1 n2\nn2 n3\n');
   writeFileSync(
     file,
@@ -196,19 +196,19 @@ test.each([
   [['--shard', '4/3'], 'must be INDEX/COUNT'],
   [['--engine', 'attached'], 'must be one of emulated, local, processes'],
   [['--engine', 'local', '--jobs', '2'], 'would compete for CPU time'],
-])('%j is refused before anything runs', async (flags, message) => {
+])('sweep rejects the options %j before running anything', async (flags, message) => {
   const { status, io } = await sweep(file, ...flags, '--output-dir', results());
   expect([status, io.stdout]).toEqual([2, '']);
   expect(io.stderr).toContain(message);
 });
 
-test('nodes that run already are left to peerster network run', async () => {
+test('sweep rejects a network file that uses attached nodes', async () => {
   writeFileSync(file, `${readFileSync(file, 'utf8')}engine: attached\n`);
   const { status, io } = await sweep(file, '--output-dir', results());
   expect([status, io.stderr]).toEqual([2, expect.stringContaining('sweeps do not support attached nodes')]);
 });
 
-test('a directory of another sweep is refused by name', async () => {
+test('sweep rejects an output directory that belongs to a different sweep', async () => {
   await sweep(file, '--runs', '1', '--output-dir', results());
   const other = await sweep(file, '--runs', '1', '--vary', 'loss=0', '--output-dir', results());
   expect([other.status, other.io.stderr]).toEqual([
@@ -217,7 +217,7 @@ test('a directory of another sweep is refused by name', async () => {
   ]);
 });
 
-test('medians with their intervals are shown, and written beside the runs with pictures of them', async () => {
+test('sweep prints medians with confidence intervals and writes them as CSV and charts', async () => {
   const { io } = await sweep(file, '--vary', 'delay=20 ms,40 ms', '--runs', '6', '--output-dir', results());
   expect(io.stdout.split('\n').slice(0, 3)).toEqual([
     'delay   runs   time to 100%   packets per delivery',
@@ -229,7 +229,7 @@ test('medians with their intervals are shown, and written beside the runs with p
   expect(readFileSync(join(results(), 'sweep.html'), 'utf8')).toContain('aria-label="time to 100% coverage"');
 });
 
-test('--until has runs enough to decide, and refuses fewer', async () => {
+test('sweep --until requires at least 32 runs per combination and allows up to 1,000 by default', async () => {
   const few = await sweep(file, '--until', 'ci=5%', '--runs', '31', '--output-dir', results());
   expect([few.status, few.io.stderr]).toEqual([
     2,
@@ -239,7 +239,7 @@ test('--until has runs enough to decide, and refuses fewer', async () => {
   expect(table()).toHaveLength(1 + 32);
 });
 
-test('--until plays as many runs as the precision takes, whatever the number of players and shards', async () => {
+test('sweep --until stops after the same runs regardless of the number of jobs and shards', async () => {
   const flags = [
     file,
     '--vary',
@@ -259,7 +259,7 @@ test('--until plays as many runs as the precision takes, whatever the number of 
   expect(readFileSync(join(shards, 'runs.csv'), 'utf8').trimEnd().split('\n')).toEqual(whole);
 });
 
-test('runs that are there already and are not needed for the precision are left out of the tables', async () => {
+test('sweep --until omits existing runs that the target precision does not need from the tables', async () => {
   await sweep(file, '--runs', '40', '--output-dir', results());
   expect(table()).toHaveLength(1 + 40);
   expect((await sweep(file, '--runs', '40', '--until', 'ci=5%', '--output-dir', results())).io.stderr).toContain(
@@ -268,7 +268,7 @@ test('runs that are there already and are not needed for the precision are left 
   expect(table()).toHaveLength(1 + 32);
 });
 
-test('runs that cannot be played are named with the command that plays one alone, and all others are played', async () => {
+test('sweep prints a reproduction command for runs that throw an error and completes the other runs', async () => {
   writeFileSync(
     join(directory, 'strategy.ts'),
     "export default (node) => ({ onRumor() { throw new Error('no idea'); } });\n",
@@ -290,7 +290,7 @@ test('runs that cannot be played are named with the command that plays one alone
   expect(table()).toHaveLength(1 + 5);
 });
 
-/** Plays the first runs of 1,000, two at a time. */
+/** Simulates the first `count` of 1,000 runs. Each run takes `seconds`, and two run in parallel. */
 function showRuns(io: FakeIo, count: number, seconds: number): void {
   vi.useFakeTimers({ toFake: ['performance'] });
   onTestFinished(() => void vi.useRealTimers());
@@ -301,13 +301,13 @@ function showRuns(io: FakeIo, count: number, seconds: number): void {
   }
 }
 
-test('a terminal shows how many runs are over and how long the others take', () => {
+test('SweepDisplay shows the completed runs and the remaining time on a terminal', () => {
   const io = Object.assign(new FakeIo(), { isInteractive: true });
   showRuns(io, 100, 4);
   expect(io.stderr.split('\r').at(-1)).toContain('100 of 1,000 runs, about 30 min left');
 });
 
-test('the log of a scheduler has a line every five minutes', () => {
+test('SweepDisplay logs progress every five minutes if standard error is not a terminal', () => {
   const io = new FakeIo();
   showRuns(io, 400, 4);
   expect(io.stderr).toBe('150 of 1,000 runs, about 28 min left\n300 of 1,000 runs, about 23 min left\n');

@@ -4,13 +4,13 @@ import { describe, expect, onTestFinished, test } from 'vitest';
 import { run } from './fake-io.js';
 import './loaded-commands.js';
 
-/** The exit status, and what was written to standard output and standard error. */
+/** Runs a command line and returns its exit status, standard output and standard error. */
 async function peerster(...argv: readonly string[]): Promise<readonly [number, string, string]> {
   const { status, io } = await run(...argv);
   return [status, io.stdout, io.stderr];
 }
 
-// How the demo goes: test/e2e/network-up.test.ts.
+// The demo itself is tested in test/e2e/network-up.test.ts.
 describe('peerster network up', () => {
   test.each([
     [['--nodes', '1'], 'invalid --nodes value "1": must be an integer between 2 and 300'],
@@ -25,7 +25,7 @@ describe('peerster network up', () => {
     [['--ui-port', '70000'], 'integer between 0 and 65535'],
     [['--sead', '1'], 'unknown option'],
     [['extra'], 'too many arguments'],
-  ])('bad flags %j are one line and status 2', async (args, message) => {
+  ])('exits with status 2 and a one-line error for the invalid options %j', async (args, message) => {
     const line = expect.stringMatching(new RegExp(`^[^\n]*${message}[^\n]*\n$`));
     expect(await peerster('network', 'up', ...args)).toEqual([2, '', line]);
   });
@@ -33,12 +33,12 @@ describe('peerster network up', () => {
   test.each([
     [[], 'missing command; use "peerster network up"'],
     [['down'], "unknown command 'down'"],
-  ])('peerster network %j is one line and status 2', async (args, message) => {
+  ])('peerster network %j exits with status 2 and a one-line error', async (args, message) => {
     const line = expect.stringMatching(new RegExp(`^peerster network: [^\n]*${message}[^\n]*\n$`));
     expect(await peerster('network', ...args)).toEqual([2, '', line]);
   });
 
-  test('a busy UIPort is one line and status 1', async () => {
+  test('exits with status 1 and a one-line error if the requested UIPort is in use', async () => {
     const server = createServer();
     await once(server.listen(0, '127.0.0.1'), 'listening');
     onTestFinished(() => void server.close());
@@ -51,7 +51,7 @@ describe('peerster network up', () => {
     ]);
   });
 
-  test('a file that cannot be written is reported before the demo, not after it', async () => {
+  test('reports an unwritable --record file before the demo starts', async () => {
     const line = "peerster network: ENOENT: no such file or directory, open '/nowhere/demo.svg'\n";
     expect(await peerster('network', 'up', '--port', '0', '--ui-port', '0', '--record', '/nowhere/demo.svg')).toEqual([
       1,
@@ -60,7 +60,7 @@ describe('peerster network up', () => {
     ]);
   });
 
-  test('help shows what there is, with examples', async () => {
+  test('--help lists the options, examples, topologies and exit statuses', async () => {
     expect(await peerster('network', '--help')).toEqual([0, expect.stringMatching(/Server commands:\n {2}up/), '']);
     const flags = expect.stringMatching(/--topology.*Examples:.*Topologies:.*regular\[:N\].*Exit status/s);
     expect(await peerster('network', 'up', '--help')).toEqual([0, flags, '']);

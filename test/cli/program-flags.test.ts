@@ -17,17 +17,17 @@ import { run } from './fake-io.js';
 
 const { path: directory, write } = makeTestDirectory();
 
-/** A file beside which there is a directory called `test`. */
+/** A file in the working directory, which also contains a directory named `test`. */
 const PACKAGE = 'package.json';
 const NODE = './Peerster -gossipAddr={gossip} -name={name} -peers={peers}';
 
-describe('the options for external nodes', () => {
-  test('none of them means our nodes', () => {
+describe('external node options', () => {
+  test('selects no external program if no external node option is set', () => {
     expect(programFromFlags({})).toBeUndefined();
     expect(programChoicesFromFlags({})).toEqual([]);
   });
 
-  test('--node is for all nodes, and a directory counts from where the user stands', () => {
+  test('applies --node to all nodes and resolves --directory against the working directory', () => {
     const [choice] = programChoicesFromFlags({
       node: NODE,
       directory: 'submission',
@@ -49,12 +49,12 @@ describe('the options for external nodes', () => {
     });
   });
 
-  test('a word may be longer than the name of a file, as a script after -e', () => {
+  test('accepts a --node argument that exceeds the maximum file name length, such as an inline script', () => {
     const script = 'x'.repeat(300);
     expect(programFromFlags({ node: `node -e ${script}` })).toMatchObject({ node: `'node' '-e' '${script}'` });
   });
 
-  test('a command is as short as that of conform: files are found from where the user stands, flags are those of the course', () => {
+  test("resolves file names in commands against the working directory and appends the course's flags", () => {
     const program = programFromFlags({ node: `node ${PACKAGE} test`, client: `./${PACKAGE}` });
     expect(program).toMatchObject({ node: `'node' '${resolve(PACKAGE)}' 'test'`, client: `'${resolve(PACKAGE)}'` });
     expect(
@@ -67,7 +67,7 @@ describe('the options for external nodes', () => {
     ]);
   });
 
-  test('--directory alone leaves the commands to a recipe, and with --build the node is that of the course', () => {
+  test('--directory alone leaves the commands to be detected, and --build defaults the node to ./Peerster', () => {
     const directory = resolve('submission');
     expect(programFromFlags({ directory: 'submission' })).toMatchObject({
       directory,
@@ -83,7 +83,7 @@ describe('the options for external nodes', () => {
     ]);
   });
 
-  test('--directory alone is for the programs of a file, if it has any', () => {
+  test('--directory modifies the programs in the network file, whereas --node replaces them', () => {
     const said = programChoicesFromFlags({ node: NODE, directory: 'other', build: 'make' });
     expect(programChoicesFromFlags({ directory: 'submission' }, said)).toMatchObject([
       { program: { directory: resolve('submission'), build: ['make'] } },
@@ -95,32 +95,32 @@ describe('the options for external nodes', () => {
 
   test.each<[string, ProgramFlags, RegExp]>([
     [
-      'one without --node',
+      '--client without --node',
       { client: 'client -msg={text}' },
       /^--client applies only to external nodes and requires --node/,
     ],
     [
-      'a command that cannot be',
+      'a node command with missing placeholders',
       { node: 'Peerster -name={name}' },
       /^the node command must contain \{gossip\}, \{peers\}; .* -gossipAddr=\{gossip\} -peers=\{peers\}$/,
     ],
     [
-      'a program that is nowhere',
+      'a missing program',
       { node: NODE },
       /^file not found: \.\/Peerster; build it first, or specify its directory with --directory$/,
     ],
-    ['a script that is nowhere', { node: 'python3 node.py', interface: 'stdio' }, /^file not found: node\.py; /],
+    ['a missing script', { node: 'python3 node.py', interface: 'stdio' }, /^file not found: node\.py; /],
     [
-      'all that is missing, at once,',
+      'several problems at once',
       { node: './Peerster -name={name}', client: './client -dest={dest}', build: 'make' },
       /the node command must contain .*; the client command must contain \{text\}.*; file not found: \.\/Peerster.*; file not found: \.\/client.*; --build requires --directory/,
     ],
-  ])('%s is a wrong use', (_what, flags, complaint) => {
+  ])('throws a usage error for %s', (_what, flags, complaint) => {
     expect(() => programFromFlags(flags)).toThrow(UsageError);
     expect(() => programFromFlags(flags)).toThrow(complaint);
   });
 
-  test('a command that does the same again has them in quotes that any shell reads', () => {
+  test('formatProgramFlags quotes the option values for a POSIX shell', () => {
     const again = formatProgramFlags({ node: `${NODE} -msg='a b'`, directory: 'x', inPlace: true });
     expect(again).toBe(
       String.raw` --directory 'x' --node './Peerster -gossipAddr={gossip} -name={name} -peers={peers} -msg='\''a b'\''' --in-place`,
@@ -134,11 +134,11 @@ describe('peerster conform', () => {
     ['G5,M', ['G5', 'M']],
     [' g5 , o1', ['G5', 'O1']],
     ['Anti-entropy,M', ['anti-entropy', 'M']],
-  ])('--only %s', (text, asked) => {
+  ])('--only %s selects the named requirements, sections and chapters', (text, asked) => {
     expect(parseRequirements(text)).toEqual(new Set(asked.flatMap(selectRequirements)));
   });
 
-  test.each(['12', 'Z1', 'G5;M', 'gossip', ''])('--only %j is refused, as it was typed', (text) => {
+  test.each(['12', 'Z1', 'G5;M', 'gossip', ''])('--only rejects %j and quotes the value in the error', (text) => {
     expect(() => parseRequirements(text)).toThrow(`unknown requirement "${text}"`);
   });
 
@@ -149,18 +149,18 @@ describe('peerster conform', () => {
     ['0.4', { ack: 400, antiEntropy: 400 }],
     ['anti-entropy=10', { ack: 1_000, antiEntropy: 10_000 }],
     ['ack=0.4,anti-entropy=0.6', { ack: 400, antiEntropy: 600 }],
-  ])('--profile %s', (text, profile) => {
+  ])('--profile %s sets the acknowledgment timeout and the anti-entropy interval', (text, profile) => {
     expect(parseProfile(text)).toEqual(profile);
   });
 
   test.each(['0', 'fast', 'ack=', 'acknowledgment=1', 'ack=1;anti-entropy=2', '9999'])(
-    '--profile %j is refused',
+    '--profile rejects the invalid value %j',
     (text) => {
       expect(() => parseProfile(text)).toThrow('must be 2018, 2019, a number of seconds');
     },
   );
 
-  test('a single word is a command line in quotes, or a file whose path has blanks', () => {
+  test('splits a single argument as a command line unless it is an existing path that contains spaces', () => {
     const file = join(directory, 'my programs', 'Peerster');
     expect(commandWords([file])).toHaveLength(2);
     write('my programs/Peerster', '');
@@ -180,7 +180,7 @@ describe('peerster conform', () => {
     [['--client', "'", '--', './Peerster'], 'unterminated quote'],
     [['--directory', 'no/such', '--', './Peerster'], 'invalid --directory value "no/such": no such directory'],
     [['--jobs', '0', '--', './Peerster'], 'between 1 and 64'],
-  ])('used wrongly, %j, it says in one line what is wrong', async (argv, complaint) => {
+  ])('exits with status 2 and a one-line error for the arguments %j', async (argv, complaint) => {
     const { status, io } = await run('conform', ...argv);
     expect([status, io.stderr]).toEqual([2, expect.stringMatching(/^peerster conform: [^\n]+\n$/)]);
     expect(io.stderr).toContain(complaint);

@@ -24,7 +24,7 @@ async function play(): Promise<{ readonly scenario: Scenario; readonly run: Scen
   return { scenario, run: runs[0] };
 }
 
-test('a link has the file with those that it names, the seed, and the end with its digest', async () => {
+test('a replay link encodes the network file, its referenced files, the seed, the end time and the digest', async () => {
   const { scenario, run } = await play();
   const link = await linkToReplay(PAGE, scenario, FILES, run);
   expect(link).toMatch(/^file:\/\/\/playground\.html#[\w=-]+$/);
@@ -35,19 +35,19 @@ test('a link has the file with those that it names, the seed, and the end with i
     shape: { $case: 'networkFile', value: 'topology: {file: pair.txt}\nworkload: {from: a, once: 0}\nend: 3 s\n' },
   });
   expect(network?.files).toEqual({ 'pair.txt': new TextEncoder().encode('a b\n') });
-  expect([endTime?.seconds, digest]).toEqual([4n, run.digest]); // the warm-up takes a second
+  expect([endTime?.seconds, digest]).toEqual([4n, run.digest]); // The end time includes the 1 s warm-up.
 });
 
 test.each<[string, Partial<Scenario>]>([
-  ['a strategy of the user', { strategy: 'flood.ts' }],
+  ['a custom strategy', { strategy: 'flood.ts' }],
   ['external programs', { programs: [{ nodes: ['*'], program: {} as never }] }],
-  ['captures', { pcap: 'captures' }],
-])('there is no link for a network with %s', async (_, more) => {
+  ['packet captures', { pcap: 'captures' }],
+])('no replay link is created for a network with %s', async (_, more) => {
   const { scenario, run } = await play();
   expect(await linkToReplay(PAGE, { ...scenario, ...more }, FILES, run)).toBeUndefined();
 });
 
-test('there is no link that a browser would cut off', async () => {
+test('no replay link is created if it would exceed the maximum length', async () => {
   const { scenario, run } = await play();
   const random = new Random(1);
   const large = Uint8Array.from({ length: 150_000 }, () => 33 + random.below(90));
@@ -59,10 +59,10 @@ function runWith(...requirements: readonly string[]): ScenarioRun {
   return { result: { violations, machine: { overloadReasons: ['busy'] } } } as unknown as ScenarioRun;
 }
 
-test('a program that does not do the same again fails with all runs of its seed, and is not to be shrunk', async () => {
+test('a nondeterministic failure is reproduced with --repeat and gets no hint to shrink it', async () => {
   const runs = ['PASS', 'FAIL'].map((outcome) => ({
     seed: 7,
-    result: { outcome, violations: [], failures: ['n1 answered otherwise'] },
+    result: { outcome, violations: [], failures: ['n1 responded differently'] },
   }));
   const scenario = { name: 'lab', assertions: [], programs: [{}] };
   const strategy = { engine: 'emulated', scenario, passRate: { failed: 1 }, runs } as unknown as StrategyRuns;
@@ -75,7 +75,7 @@ test('a program that does not do the same again fails with all runs of its seed,
   });
 });
 
-test('runs on a machine that was not fit to decide end with the status 3', async () => {
+test('checkOutcome exits with status 3 if the machine was overloaded', async () => {
   const invalid = {
     scenario: { name: 'lab' },
     passRate: { failed: 0, invalid: 1 },
@@ -88,7 +88,7 @@ test('runs on a machine that was not fit to decide end with the status 3', async
   expect(io.stderr).toContain('lab: INVALID: the machine was too overloaded for a reliable result');
 });
 
-test('after INVALID a quiet machine helps, and what nodes seem to break can be judged without a network', () => {
+test('the hint after an INVALID outcome suggests an idle machine, and peerster conform for suspected violations', () => {
   expect(adviseAfterInvalid({ runs: [runWith()] })).toBe('try again when the machine is idle');
   expect(adviseAfterInvalid({ runs: [runWith('G3', 'G3'), runWith('G14')] })).toBe(
     'try again when the machine is idle, or test a single node with: peerster conform --only G3,G14 -- COMMAND',

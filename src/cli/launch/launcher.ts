@@ -28,27 +28,30 @@ const status = tryFastPath(argv, {
 });
 if (status !== undefined) process.exitCode = status;
 else if (isSupervisor(argv)) void supervise();
-// Ends the process even with connections left open.
+// Exit explicitly after the command finishes, because open connections would keep the process alive.
 else
   void loadBundle(bundlePath)
     .main(argv, io)
     .then((exitStatus) => io.written(() => process.exit(exitStatus)));
 
-/** Whether a network of processes has started this one as its supervisor. */
+/** Reports whether this process was started over an IPC channel as the supervisor of a network's processes. */
 function isSupervisor([command, subcommand]: readonly string[]): boolean {
   return command === 'network' && subcommand === 'supervisor' && process.send !== undefined;
 }
 
-/** Needs nothing of the program, whose loading takes most of the time that a supervisor needs to start. */
+/** Runs the supervisor without loading the program bundle, which would dominate the supervisor's startup time. */
 async function supervise(): Promise<void> {
   const { runSupervisor } = await import('../../testbed/supervisor/supervisor.js');
   const { raisePriority } = await import('../../testbed/supervisor/supervised-process.js');
   raisePriority();
   await runSupervisor(process);
-  process.exit(0); // its parent may hold the channel open
+  process.exit(0); // The parent may keep the IPC channel open.
 }
 
-/** A short text goes out without a stream, which takes longer to set up than the rest of the answer; `otherwise` if that fails. */
+/**
+ * Returns a function that writes directly to a file descriptor, and calls `fallback` if the write fails. Setting up a
+ * stream would take longer than printing the help or the version.
+ */
 function writerTo(fd: number, fallback: (text: string) => void): (text: string) => void {
   return (text) => {
     try {

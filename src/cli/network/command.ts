@@ -1,4 +1,5 @@
-// `peerster network …`: its subcommands. Their options are read here; what does the work is loaded by the one that runs.
+// `peerster network`: the options and help of its subcommands. Each subcommand loads its implementation on demand, so
+// that help and shell completion stay fast.
 import { Argument, InvalidArgumentError, Option, Command as Parser } from 'commander';
 import { type MetricsAddress, parseMetricsAddress } from '../../api/metrics/metrics-server.js';
 import { PLATFORMS, type Platform } from '../../testbed/deploy/rendered-network.js';
@@ -48,7 +49,7 @@ const networkSubcommands = commanderCommand((io) => {
   return parser.addCommand(sweepWorkerParser(), { hidden: true });
 });
 
-/** `peerster network …`. */
+/** The `peerster network` command. */
 export const networkCommand: Command = Object.assign(
   async (argv: readonly string[], io: Io) => {
     if (argv.length === 0)
@@ -60,7 +61,9 @@ export const networkCommand: Command = Object.assign(
   { parser: networkSubcommands.parser },
 );
 
-/** Real sockets and a gRPC server each: more than this belongs on several machines. */
+/**
+ * Maximum number of nodes for `network up`. By default, each node has its own sockets and gRPC server on this machine.
+ */
 const MOST_REAL_NODES = 300;
 
 const UP_EXAMPLES = `
@@ -86,7 +89,7 @@ function parseNodeCount(text: string): number {
   return integerParser(2, MOST_REAL_NODES)(text);
 }
 
-/** `peerster network up`. */
+/** Creates the parser for `peerster network up`. */
 function upParser(io: Io): Parser {
   const parser = new Parser('up')
     .summary('start a network, run a demo, and keep the nodes running')
@@ -149,7 +152,7 @@ See docs/networks.md for how to control networks from the command line.
 
 Exit status: 0 after Ctrl-C; 1 if the port cannot be opened; 2 for a usage error.`;
 
-/** `peerster network serve`. */
+/** Creates the parser for `peerster network serve`. */
 function serveParser(io: Io): Parser {
   const parser = new Parser('serve')
     .summary('serve the API that creates and controls networks')
@@ -226,7 +229,7 @@ docs/comparing-runs.md for details.
 
 Exit status, as in diff(1): 0 if the runs are identical, 1 if they differ, 2 on error.`;
 
-/** `peerster network diff`. */
+/** Creates the parser for `peerster network diff`. */
 function diffParser(io: Io): Parser {
   return new Parser('diff')
     .summary('show where two runs diverge')
@@ -272,7 +275,7 @@ function parseSeeds(text: string): BothRuns<number> {
   return [parseSeed(a), parseSeed(b)];
 }
 
-/** One value for both runs, or two with a comma between them. */
+/** Parses either one value that applies to both runs, or two comma-separated values for runs A and B. */
 function parsePair(text: string): BothRuns<string> {
   const [a = '', b = a, ...more] = text.split(',').map((value) => value.trim());
   if (a !== '' && b !== '' && more.length === 0) return [a, b];
@@ -300,7 +303,7 @@ If no smaller network is found, a file is written only if --output is set.
 Exit status: 0 on success, even if no smaller network is found; 1 if the run does
 not fail; 2 for an invalid file or a usage error.`;
 
-/** `peerster network shrink`. */
+/** Creates the parser for `peerster network shrink`. */
 function shrinkParser(io: Io): Parser {
   const parser = new Parser('shrink')
     .summary('reduce a failing run to a minimal reproduction')
@@ -338,7 +341,7 @@ Examples:
 With --output-dir, the command also writes a node list for "peerster network run
 --attach" and prints the commands to run next. See docs/clusters.md.`;
 
-/** `peerster network render`. */
+/** Creates the parser for `peerster network render`. */
 function renderParser(io: Io): Parser {
   return new Parser('render')
     .summary('generate Kubernetes, Compose or Podman manifests from a network file')
@@ -399,7 +402,7 @@ Exit status:
   3  INVALID: a check failed while the machine was overloaded or dropping
      datagrams, or an assertion could not be evaluated`;
 
-/** `peerster network run`. Its work is loaded only when it runs. */
+/** Creates the parser for `peerster network run`. */
 export function runParser(io: Io): Parser {
   const parser = new Parser('run')
     .summary('run a network file and check its assertions')
@@ -456,14 +459,14 @@ export function runParser(io: Io): Parser {
     .action(async (file: string, flags: RunFlags) => (await import('./run/run-file.js')).runFile(file, flags, io));
 }
 
-/** Which strategies there are is checked when they are loaded. */
+/** Splits the value of --compare. The strategy names are validated later, when the strategies are loaded. */
 function parseStrategies(text: string): readonly string[] {
   const strategies = text.split(',').map((strategy) => strategy.trim());
   if (strategies.length > 1 && !strategies.includes('')) return strategies;
   throw new InvalidArgumentError('must list at least two comma-separated strategies, for example tree,mongering');
 }
 
-/** `peerster network check`. Its work is loaded only when it runs. */
+/** Creates the parser for `peerster network check`. */
 export function checkParser(io: Io): Parser {
   return new Parser('check')
     .summary('validate a network file')

@@ -1,4 +1,7 @@
-// `peerster network diff`: plans two runs, of one file or of two, plays both in virtual time, and prints where they begin to differ.
+// `peerster network diff`: simulates two runs, A and B, in virtual time and prints where they diverge.
+//
+// The runs come from two network files, or from one file with different options. This file builds the two scenarios and
+// formats the result of `diffRuns` as text and JSON.
 
 import { escapeUnprintable } from '../../node/logging/line-formatter.js';
 import { formatSeconds } from '../../testbed/checker/format.js';
@@ -35,12 +38,15 @@ import {
 } from './read-network-file.js';
 import { formatViolation } from './run/reports.js';
 
-/** The exit status where the runs differ. */
+/** Exit status if the runs differ, as in diff(1). */
 const DIFFERENT = 1;
 
 /**
- * Plays two runs and shows where they begin to differ. Throws ExitError if they do, and UsageError for everything that keeps them from being compared. `other`:
- * the file of B; undefined: that of A.
+ * Simulates two runs and prints where they diverge.
+ *
+ * @param other Network file for run B. Defaults to `file`.
+ * @throws ExitError if the runs differ.
+ * @throws UsageError if the runs cannot be compared.
  */
 export async function diffFiles(file: string, other: string | undefined, flags: DiffFlags, io: Io): Promise<void> {
   io.keepStatus();
@@ -59,7 +65,7 @@ export async function diffFiles(file: string, other: string | undefined, flags: 
   if (diff.runs[0].digest !== diff.runs[1].digest) throw new ExitError(DIFFERENT);
 }
 
-/** Throws UsageError where it cannot: the status 1 would mean that the runs differ. */
+/** Writes the JSON output. A write error becomes a UsageError because exit status 1 would mean that the runs differ. */
 function writeJson(file: string, text: string, io: Io): void {
   try {
     writeOutput(file, text, io);
@@ -88,16 +94,16 @@ async function play(runs: BothRuns<AskedRun>, io: Io): Promise<RunsDiff> {
   }
 }
 
-/** What A has, then what B has. */
+/** A pair of values, the first for run A and the second for run B. */
 export type BothRuns<Value> = readonly [Value, Value];
 
 /** The options of `peerster network diff`. */
 export interface DiffFlags {
   readonly seed?: BothRuns<number>;
   readonly strategy?: BothRuns<string>;
-  /** Changes of the files, as they are typed: with one value or two. */
+  /** Unparsed --set overrides, each with one value for both runs or one value per run. */
   readonly set?: readonly string[];
-  /** Of one external program or two. */
+  /** Commands that start the external nodes: one for both runs, or one per run. */
   readonly node?: readonly string[];
   readonly directory?: readonly string[];
   readonly build?: readonly string[];
@@ -105,9 +111,12 @@ export interface DiffFlags {
   readonly json?: string;
 }
 
-/** The options with which `peerster network run` plays one of the two runs. Throws UsageError. */
+/**
+ * Returns the `peerster network run` options for one of the two runs. Throws UsageError if a --set value is invalid.
+ */
 function runFlagsOf({ seed, strategy, set, engine, node, directory, build }: DiffFlags, side: Side): RunFlags {
-  const choose = (values: readonly string[] = []): string | undefined => values[side] ?? values[0]; // what is given once is for both
+  // An option that is given once applies to both runs.
+  const choose = (values: readonly string[] = []): string | undefined => values[side] ?? values[0];
   return {
     runs: 1,
     seed: seed?.[side],
@@ -121,7 +130,7 @@ function runFlagsOf({ seed, strategy, set, engine, node, directory, build }: Dif
   };
 }
 
-/** `loss=0` or `loss=5%` of `loss=0,5%`. */
+/** Selects one run's value from an override. For example, `loss=0,5%` becomes `loss=0` for A and `loss=5%` for B. */
 function chooseValue(text: string, side: Side): string {
   const { name, values } = withUsageErrors(() => parseAssignment(text));
   if (values.length > 2)
@@ -129,13 +138,16 @@ function chooseValue(text: string, side: Side): string {
   return formatOverride({ name, value: (values[side] ?? values[0]) as string });
 }
 
-/** A run as the user asks for it. */
+/** One of the two runs to compare. */
 interface AskedRun extends RunToCompare {
-  /** The command that plays it alone. */
+  /** The command line that reproduces this run on its own. */
   readonly command: string;
 }
 
-/** Throws UsageError for runs that cannot be, or are not in virtual time. */
+/**
+ * Builds the scenarios of both runs. Throws UsageError if a run is invalid or is not in virtual time, or if only one
+ * run has external nodes.
+ */
 async function planRuns(
   [first, second]: BothRuns<NetworkFileText>,
   flags: DiffFlags,
@@ -171,13 +183,17 @@ async function planRun(source: NetworkFileText, flags: RunFlags, io: Io): Promis
 
 const SIDES = ['A', 'B'] as const;
 
-/** Entries of the first difference that are shown: those before it, and of each run those from then on. */
+/** Number of trace entries to show before the first difference. */
 const SHOWN_BEFORE = 4;
+/** Number of trace entries to show for each run, starting at the first difference. */
 const SHOWN_AFTER = 3;
-/** Further nodes shown. */
+/** Maximum number of nodes to list after the first node that diverges. */
 const SHOWN_NODES = 8;
 
-/** Where two runs begin to differ, as text: how it began at one node, how it spread to the others, and how both ended. */
+/**
+ * Formats a comparison as text: the first difference, the nodes that diverged later, and the final results of both
+ * runs.
+ */
 function formatDiff(asked: BothRuns<AskedRun>, diff: RunsDiff): string {
   const { runs, differences } = diff;
   const heads = asked.map(({ command }, side) => `${SIDES[side]}  ${command}`);
@@ -195,7 +211,7 @@ const OTHER_LINKS = [
   'list them in the network file or choose a fixed topology such as ring or grid:5.',
 ];
 
-/** The first time that external nodes broke a requirement, with the datagrams that show it. */
+/** Lists the requirements that external nodes violated in a run, with the evidence for the earliest violation. */
 function formatViolations({ result: { violations } }: ComparedRun, side: number): string[] {
   const [first] = violations.toSorted((a, b) => a.at - b.at);
   if (first === undefined) return [];
@@ -207,7 +223,7 @@ function formatViolations({ result: { violations } }: ComparedRun, side: number)
   ];
 }
 
-/** Two runs in which no node did anything else, at least until one of them was over. */
+/** Describes two runs in which every node behaved identically, at least until the shorter run ended. */
 function formatSame({ runs: [a, b], nodes }: RunsDiff): string[] {
   if (a.digest === b.digest)
     return [`The runs are identical: ${nodes} nodes, ${formatSeconds(a.endedAt)}, digest ${a.digest}`];
@@ -235,7 +251,10 @@ function formatFirst(difference: NodeDifference, others: readonly NodeDifference
   ];
 }
 
-/** What came to the first node that differs was sent in both runs, if its sender did not differ before. */
+/**
+ * Returns a note on the cause of the first difference. If a datagram arrives in only one run and its sender had not
+ * diverged yet, the datagram was sent in both runs, so the link caused the difference.
+ */
 function explainFirst(
   { node, at, after, differsOnlyInOrder }: NodeDifference,
   others: readonly NodeDifference[],
@@ -271,7 +290,7 @@ function formatOthers(others: readonly NodeDifference[], nodes: number): string[
   ];
 }
 
-/** What is there at the time of the difference: in one run, or another thing in each. */
+/** Formats the trace entries at the time when a node diverged. There is an entry in one run or in both. */
 function formatOther({ node, at, after }: NodeDifference): string[] {
   return after.flatMap(([entry], side) => (entry?.at === at ? [formatEntry(SIDES[side] as string, node, entry)] : []));
 }
@@ -299,7 +318,11 @@ function formatEnds(runs: BothRuns<ComparedRun>): string {
   );
 }
 
-/** Everything that is known of where two runs begin to differ, as JSON. Times are ms of the network's time. `sources`: all files that they were made from. */
+/**
+ * Formats the full comparison as JSON. Times are in milliseconds of network time.
+ *
+ * @param sources The input files of both runs, which are recorded as provenance.
+ */
 function diffToJson(
   asked: BothRuns<AskedRun>,
   { runs, differences, nodes }: RunsDiff,

@@ -1,4 +1,5 @@
-// Options that several commands of `peerster network` share. They are made for each `--help` and each completion, so nothing here loads what plays a network.
+// Options shared by several `peerster network` subcommands. This module is loaded for every `--help` and every shell
+// completion, so it must not import the code that runs networks.
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { Option, type Command as Parser } from 'commander';
@@ -23,7 +24,10 @@ import { addText, integerParser, parseDelayRange, parseFraction } from '../comma
 import { isPath, withAbsoluteFiles } from '../external-programs.js';
 import { UsageError, withUsageErrors } from '../io.js';
 
-/** Help heading of the options that belong to no specific group. `--help` is listed under the last heading that a command sets. */
+/**
+ * Help heading of the options that belong to no specific group. `--help` is listed under the last heading that a
+ * command sets.
+ */
 export const GENERAL_OPTIONS = 'Options:';
 
 /** Help heading of the options that configure external nodes. */
@@ -32,14 +36,19 @@ export const EXTERNAL_NODE_OPTIONS = 'External node options:';
 /** Ports at which the client commands look for a node and for a network server if --address is not set. */
 export const DEFAULT_PORTS = { uiPort: 10_000, apiPort: 10_100 };
 
-/** The list of topologies for the help. */
+/** The help section that lists the available topologies. */
 export const TOPOLOGIES = ['Topologies:', ...describeTopologies().map((line) => `  ${line}`)].join('\n');
 
 export function topologyOption(fallback: string): Option {
   return new Option('--topology <topology>', 'network topology, from the list below').default(fallback);
 }
 
-/** `fallback`: the default as the help describes it. */
+/**
+ * Creates the --delay option.
+ *
+ * @param range Example range for the help.
+ * @param defaultText The default value, as the help describes it.
+ */
 export function delayOption(range: string, fallback = range): Option {
   return new Option(
     '--delay <ms>',
@@ -59,7 +68,7 @@ export function seedOption(): Option {
   );
 }
 
-/** For commands that play a network file several times. */
+/** Creates the --seed option for commands that run a network file with consecutive seeds. */
 export function firstSeedOption(): Option {
   return new Option(
     '--seed <number>',
@@ -69,12 +78,12 @@ export function firstSeedOption(): Option {
 
 export const STRATEGY_HELP = 'dissemination strategy: tree, mongering, simple, or the path to a custom strategy module';
 
-/** `more`: what the help adds. */
+/** Creates the --strategy option, appending `helpSuffix` to its description. */
 export function strategyOption(more = ''): Option {
   return new Option('--strategy <strategy>', STRATEGY_HELP + more).argParser(parseStrategy);
 }
 
-/** The name of a strategy as it is, or where the module is. */
+/** Validates a strategy. Returns a built-in name unchanged, and makes the path of a custom strategy absolute. */
 function parseStrategy(text: string): string {
   const strategy = withUsageErrors(() => checkStrategyName(text));
   return isStrategyName(strategy) ? strategy : mapStrategyPath(strategy, resolve);
@@ -92,7 +101,7 @@ export function attachOption(description: string): Option {
   return new Option('--attach <file>', description);
 }
 
-/** The options for external nodes. */
+/** The options that configure external nodes. */
 export interface ProgramFlags {
   readonly node?: string | undefined;
   readonly client?: string | undefined;
@@ -134,7 +143,11 @@ export function withProgramFlags(parser: Parser): Parser {
     .optionsGroup(GENERAL_OPTIONS);
 }
 
-/** The external program of the flags; undefined where they name none. Throws UsageError, which names all that is missing. */
+/**
+ * Returns the external program that the options describe, or undefined if neither --node nor --directory is set.
+ *
+ * @throws UsageError that lists every problem with the options.
+ */
 export function programFromFlags(flags: ProgramFlags): ExternalProgram | undefined {
   if (flags.node === undefined && flags.directory === undefined) return refuseStrayFlags(flags);
   const program = applyFlags({ ...DEFAULT_PROGRAM, node: '' }, flags);
@@ -144,10 +157,13 @@ export function programFromFlags(flags: ProgramFlags): ExternalProgram | undefin
   return program.directory === undefined ? withAbsoluteFiles(program) : program;
 }
 
-/** What follows the program that reads it, as in `python3 node.py`. */
+/** Matches the file name of a script that is passed to an interpreter, as in `python3 node.py`. */
 const SCRIPT = /^[^-].*\.(?:py|[cm]?js|sh|rb|jar)$/;
 
-/** Without --directory files are those of the user's directory, and there is nothing to build. */
+/**
+ * Returns the problems that result from omitting --directory: the program files must then exist relative to the current
+ * directory, and --build is not allowed.
+ */
 function directoryProblems({ node = '', client = '', build, directory }: ProgramFlags): string[] {
   if (directory !== undefined) return [];
   const isMissing = (word: string, place: number): boolean =>
@@ -161,7 +177,12 @@ function directoryProblems({ node = '', client = '', build, directory }: Program
   ];
 }
 
-/** The same for a scenario. `fromFile`: the programs of its file; without --node the flags change only the rest of these. */
+/**
+ * Returns the external programs of a scenario after applying the options.
+ *
+ * @param fromFile The programs in the network file. --node replaces these programs, whereas the other options only
+ *   override individual fields.
+ */
 export function programChoicesFromFlags(
   flags: ProgramFlags,
   fromFile: readonly ProgramAssignment[] = [],
@@ -189,7 +210,7 @@ function applyFlags(program: ExternalProgram, flags: ProgramFlags): ExternalProg
   };
 }
 
-/** The options as text for a command that does the same, each after a blank. */
+/** Formats the external node options for a command line, with a space before each option. */
 export function formatProgramFlags({
   node,
   client,

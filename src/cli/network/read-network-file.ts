@@ -1,5 +1,9 @@
-// A network file as the flags of a command change it: the text is read, `--set` changes single values at their places, files that it names are read beside it,
-// and `--node`, `--attach`, `--strategy` and `--compare` replace what it says. All commands that take a network file read it here.
+// Reads a network file and applies the command-line options to it. Every command that accepts a network file uses this
+// module.
+//
+// `--set` overrides individual values during parsing, and referenced files are resolved relative to the network file.
+// `--node`, `--attach`, `--strategy` and `--compare` then replace parts of the scenario. Every file that is read is
+// recorded in `sources`, so that reports can list their inputs.
 import { existsSync, readFileSync, realpathSync, statSync } from 'node:fs';
 import { basename, dirname, extname, relative, resolve } from 'node:path';
 import { checkStrategyName, isStrategyName } from '../../core/dissemination/built-in-strategies.js';
@@ -39,7 +43,11 @@ import { findStrategy } from '../../testbed/strategies/find-strategy.js';
 import { type Io, readInput, UsageError, withUsageErrors } from '../io.js';
 import { formatProgramFlags, type ProgramFlags, programChoicesFromFlags } from './options.js';
 
-/** The scenario of a network file as the options change it, but for its dissemination strategies: these are chosen by `variantsOf`. Throws UsageError. */
+/**
+ * Parses a network file and applies all options except --strategy and --compare, which `loadVariants` applies.
+ *
+ * @throws UsageError if the file or an option is invalid.
+ */
 export async function readChangedScenario(source: NetworkFileText, flags: ScenarioFlags, io: Io): Promise<Scenario> {
   const changes = (flags.set ?? []).map(parseChange);
   const choosesStrategy = (flags.strategy ?? flags.compare) !== undefined;
@@ -47,11 +55,16 @@ export async function readChangedScenario(source: NetworkFileText, flags: Scenar
     throw new UsageError(
       "--set strategy cannot be combined with --strategy or --compare; append parameters to the module path instead, for example './my-strategy.ts?fanOut=2'",
     );
-  const isStrategyReplaced = choosesStrategy || flags.attach !== undefined || formatProgramFlags(flags) !== ''; // beside programs nodes monger
+  // Built-in nodes use rumor mongering alongside external programs.
+  const isStrategyReplaced = choosesStrategy || flags.attach !== undefined || formatProgramFlags(flags) !== '';
   return applyFlags(await parseScenario(source, changes, io, isStrategyReplaced), flags);
 }
 
-/** The scenario of a network file with changed values. Every problem is a line on standard error; throws UsageError then. */
+/**
+ * Parses a network file with the given overrides, and makes the paths in the scenario absolute.
+ *
+ * @throws UsageError if the file or an override is invalid. Problems in the file are first printed to standard error.
+ */
 export async function parseScenario(
   { file, text, sources }: NetworkFileText,
   changes: readonly FileOverride[],
@@ -75,7 +88,10 @@ export async function parseScenario(
   }
 }
 
-/** The scenario with other paths of the modules and directories that it names. */
+/**
+ * Returns a copy of the scenario with `toPath` applied to the paths of its strategies, programs, credentials and
+ * captures.
+ */
 export function mapPaths(scenario: Scenario, toPath: (path: string) => string): Scenario {
   const { programs, attached, pcap } = scenario;
   return {
@@ -89,7 +105,10 @@ export function mapPaths(scenario: Scenario, toPath: (path: string) => string): 
   };
 }
 
-/** Prints the problems of a file, unless a change is to blame. Returns the UsageError to be thrown. */
+/**
+ * Returns the UsageError for an invalid network file. If an override caused a problem, the error names that override.
+ * Otherwise, the problems are printed to standard error.
+ */
 function reportProblems(
   { message, file, problems }: YamlFileError,
   text: string,
@@ -109,19 +128,19 @@ function reportProblems(
   );
 }
 
-/** A file that was read, by the path that the user or another file gives. */
+/** An input file, with its path as written on the command line or in the network file. */
 export type ReadFile = readonly [path: string, bytes: Uint8Array];
 
-/** A network file that was read. */
+/** The unparsed text of a network file, and the input files read so far. */
 export interface NetworkFileText {
-  /** `-`: standard input. */
+  /** Path of the network file, or `-` for standard input. */
   readonly file: string;
   readonly text: string;
-  /** This file, then all others that were read for it. */
+  /** The network file, followed by the files that were read for it. */
   readonly sources: ReadFile[];
 }
 
-/** Reads a network file, or standard input. Throws UsageError. */
+/** Reads a network file, or standard input if `file` is `-`. Throws UsageError if the input cannot be read as text. */
 export async function readNetworkText(file: string, io: Io): Promise<NetworkFileText> {
   try {
     const bytes = file === '-' ? await readInput(io, 'a network file') : readFileSync(file);
@@ -135,7 +154,9 @@ export async function readNetworkText(file: string, io: Io): Promise<NetworkFile
   }
 }
 
-/** The text of a file that a network file names. Throws an Error of a few words, which follow that name. */
+/**
+ * Reads a text file that a network file references. The error message omits the path because the parser prepends it.
+ */
 function readReferencedFile(directory: string, path: string, sources: ReadFile[]): string {
   try {
     return decodeText(readSource(directory, path, sources));
@@ -146,19 +167,24 @@ function readReferencedFile(directory: string, path: string, sources: ReadFile[]
   }
 }
 
-/** What a network file is called in messages. */
+/** Returns the name by which messages refer to a network file. */
 export function labelOf(file: string): string {
   return file === '-' ? 'standard input' : file;
 }
 
-/** Reads a file, which is one of the sources then. A sweep reads the same ones for each combination. */
+/**
+ * Reads a file and adds it to `sources`, unless it is already there. A sweep reads the same files for every
+ * combination.
+ */
 function readSource(directory: string, path: string, sources: ReadFile[]): Uint8Array {
   const bytes = readFileSync(resolve(directory, path));
   if (!sources.some(([known, before]) => known === path && bytes.equals(before))) sources.push([path, bytes]);
   return bytes;
 }
 
-/** With --node or --directory nodes are external programs, whose interface decides on the engine. */
+/**
+ * Applies --attach and the external node options. The interface of the external programs determines the default engine.
+ */
 function applyFlags(scenario: Scenario, flags: ScenarioFlags): Scenario {
   const programs = programChoicesFromFlags(flags, scenario.programs);
   const attached = readAttachedNodes(flags, programs);
@@ -166,13 +192,13 @@ function applyFlags(scenario: Scenario, flags: ScenarioFlags): Scenario {
   return programs.length === 0 ? scenario : { ...scenario, engine: defaultEngineFor(programs), programs };
 }
 
-/** What --set changes: settings, and the rest. */
+/** The --set values, split into protocol settings and other network file overrides. */
 interface ChangedValues {
   readonly settings: Readonly<Record<string, number>>;
   readonly changes: readonly FileOverride[];
 }
 
-/** Reads the values of --set. Throws UsageError. */
+/** Parses the --set values. Throws UsageError if any of them is invalid. */
 function parseChangedValues(texts: readonly string[] = []): ChangedValues {
   const settings: Record<string, number> = {};
   const changes: FileOverride[] = [];
@@ -195,7 +221,7 @@ function parseChange(text: string): FileOverride {
   return { name, value };
 }
 
-/** Reads the values of --set where there is no network file, but only settings. Throws UsageError. */
+/** Parses the --set values of a command without a network file. Throws UsageError for a name that is not a setting. */
 export function parseChangedSettings(texts: readonly string[]): ChangedValues['settings'] {
   const { settings, changes } = parseChangedValues(texts);
   const [other] = changes;
@@ -206,7 +232,9 @@ export function parseChangedSettings(texts: readonly string[]): ChangedValues['s
   return settings;
 }
 
-/** Reads the modules of those dissemination strategies that have one, and their local imports, each by its path from `directory`. */
+/**
+ * Adds the modules of the custom strategies and their local imports to `sources`, with paths relative to `directory`.
+ */
 async function readStrategies(strategies: readonly string[], directory: string, sources: ReadFile[]): Promise<void> {
   const modules = new Set(
     strategies.filter((strategy) => !isStrategyName(strategy)).map((strategy) => parseStrategyReference(strategy).path),
@@ -221,17 +249,19 @@ async function readStrategies(strategies: readonly string[], directory: string, 
   }
 }
 
-/** A scenario with the dissemination strategy by which it is played. */
+/** A scenario configured with one dissemination strategy, and the title that reports use for the strategy. */
 export type Variant = Pick<StrategyRuns, 'title' | 'scenario'>;
 
-/** The options that choose dissemination strategies. */
+/** The options that select dissemination strategies. */
 type StrategyFlags = Pick<ScenarioFlags, 'compare' | 'strategy' | 'set'>;
 
 export type Variants = readonly [Variant, ...Variant[]];
 
 /**
- * The scenario once for each strategy of --compare, or once by the strategy of --strategy or of the file. Nodes with a strategy of their own keep it. Throws
- * UsageError, also for a strategy that cannot be loaded.
+ * Returns one variant of the scenario for each strategy in --compare, or a single variant with the strategy from
+ * --strategy or the network file. Per-node strategy overrides are preserved.
+ *
+ * @throws UsageError if the options conflict or a strategy cannot be loaded.
  */
 export async function variantsOf(
   scenario: Scenario,
@@ -256,7 +286,10 @@ export async function variantsOf(
   return variants;
 }
 
-/** An option that names the module of the file keeps the parameters of the file, but for those that follow its own path. */
+/**
+ * Returns the chosen strategy. If the network file uses the same module, the file's parameters are merged in, and the
+ * parameters on the command line take precedence.
+ */
 function withParametersOf(ofFile: string, chosen: string): string {
   const [known, { path, parameters }] = [parseStrategyReference(ofFile), parseStrategyReference(chosen)];
   const isSame = [known.path, path].every(existsSync) && realpathSync(known.path) === realpathSync(path);
@@ -279,7 +312,7 @@ function chosenStrategies({ compare, strategy }: StrategyFlags, scenario: Scenar
   return chosen;
 }
 
-/** Throws UsageError for a strategy that cannot be loaded, and for settings that there are not, or that do nothing. */
+/** Throws UsageError if a strategy cannot be loaded, or if a setting is invalid or would have no effect. */
 export async function checkVariant(scenario: Scenario): Promise<void> {
   try {
     for (const strategy of strategiesOf(scenario)) await findStrategy(strategy);
@@ -290,22 +323,22 @@ export async function checkVariant(scenario: Scenario): Promise<void> {
   }
 }
 
-/** The options that change the scenario of a network file. */
+/** The options that modify the scenario in a network file. */
 interface ScenarioFlags extends ProgramFlags {
   readonly engine?: EngineKind | undefined;
-  /** A list of nodes that run already. */
+  /** Path of a file that lists running nodes to attach to. */
   readonly attach?: string;
-  /** In place of the file's: the name of a dissemination strategy, or the path of a module. */
+  /** Name or module path of a dissemination strategy that replaces the strategy in the network file. */
   readonly strategy?: string | undefined;
-  /** Several of them, by each of which everything is played. */
+  /** Dissemination strategies to compare. All runs are repeated for each strategy. */
   readonly compare?: readonly string[] | undefined;
-  /** Changes of the file, as they are typed. */
+  /** Unparsed --set overrides, each in the form NAME=VALUE. */
   readonly set?: readonly string[] | undefined;
-  /** External programs run in a sandbox. */
+  /** Whether to run external programs in a sandbox. */
   readonly sandbox?: boolean;
 }
 
-/** The same options as text for a command, each after a blank. */
+/** Formats the scenario options for a command line, with a space before each option. */
 export function formatScenarioFlags(flags: ScenarioFlags): string {
   const { engine, attach, compare, strategy, set, sandbox } = flags;
   return (
@@ -315,7 +348,7 @@ export function formatScenarioFlags(flags: ScenarioFlags): string {
   );
 }
 
-/** The name of a network as a part of the name of a file. */
+/** Converts a network name to a string that is safe to use in a file name. */
 export function toFileName(name: string): string {
   return name.replaceAll(/[^\w.-]+/g, '_');
 }
@@ -326,7 +359,7 @@ export interface RunFlags extends ScenarioFlags {
   readonly runs: number;
   readonly repeat?: number;
   readonly pcap?: string;
-  /** The file of a log with vector clocks. */
+  /** Path of the vector clock log to write for ShiViz. */
   readonly shiviz?: string;
   readonly json?: string;
   readonly junit?: string;
@@ -337,15 +370,19 @@ export interface RunFlags extends ScenarioFlags {
   readonly invariants?: boolean;
 }
 
-/** The same with engine, seed and repetitions resolved. */
+/** The options of `peerster network run` after defaults from the network file and --repeat have been applied. */
 export interface ResolvedRunFlags extends RunFlags {
   readonly engine: EngineKind;
-  /** Of the first run. */
+  /** Seed of the first run. */
   readonly seed: number;
   readonly sameSeed: boolean;
 }
 
-/** Resolves the options that the network file may have, too. Throws UsageError for options that exclude one another, and for more nodes than the engine holds. */
+/**
+ * Fills in the engine and the seed from the network file, and converts --repeat to a number of runs.
+ *
+ * @throws UsageError if options conflict or the network has too many nodes for the engine.
+ */
 export function resolveFlags(flags: RunFlags, scenario: Scenario): ResolvedRunFlags {
   const { engine = scenario.engine, seed = scenario.seed ?? 1, runs, repeat } = flags;
   const sizeError = nodeCountProblem(engine, scenario.nodes.length);
@@ -365,14 +402,17 @@ export function resolveFlags(flags: RunFlags, scenario: Scenario): ResolvedRunFl
   return { ...resolved, runs: repeat, sameSeed: true };
 }
 
-/** The command that plays the same runs. */
+/** Formats the command line that reproduces all runs. */
 export function formatCommand(file: string, flags: ResolvedRunFlags): string {
   const { seed, runs, sameSeed } = flags;
   const repetitions = formatOptions({ seed, [sameSeed ? 'repeat' : 'runs']: runs });
   return `peerster network run ${formatShellWord(file)}${repetitions}${formatScenarioFlags(flags)}`;
 }
 
-/** The command that plays a single run, or all with its seed: what differs between them shows only then. */
+/**
+ * Formats the command line that reproduces the run with the given seed. --repeat is preserved because a
+ * nondeterministic failure may appear only in some repetitions.
+ */
 export function formatRunCommand(
   file: string,
   seed: number,
@@ -382,7 +422,10 @@ export function formatRunCommand(
   return `peerster network run ${formatShellWord(file)} --seed ${seed}${formatScenarioFlags(flags)}${formatOptions({ invariants, repeat })}`;
 }
 
-/** The nodes of a list, with absolute paths. Throws UsageError. */
+/**
+ * Reads a node list file and makes its credential paths absolute. Throws UsageError if the file is unreadable or
+ * invalid.
+ */
 export function readNodeList(file: string): readonly AttachedNode[] {
   try {
     return mapCredentials(parseNodeList(readFileSync(file, 'utf8')), (path) => resolve(dirname(file), path));
@@ -393,7 +436,11 @@ export function readNodeList(file: string): readonly AttachedNode[] {
   }
 }
 
-/** The nodes of `--attach`, where it is given. Throws UsageError, also where other nodes are to be started beside them. */
+/**
+ * Returns the nodes listed in the --attach file, or an empty list if the option is not set.
+ *
+ * @throws UsageError if the file is invalid, or if --attach is combined with another engine or with external programs.
+ */
 export function readAttachedNodes(
   { attach, engine = 'attached' }: Pick<ScenarioFlags, 'attach' | 'engine'>,
   programs: readonly unknown[] = [],

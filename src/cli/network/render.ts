@@ -1,3 +1,8 @@
+// `peerster network render`: generates Kubernetes, Compose or Podman manifests from a network file.
+//
+// Each file written to --output-dir ends with a comment that records the source file and a checksum. The command uses
+// that comment to avoid overwriting files that were edited or generated from another network.
+
 import { createHash } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import { join, relative, resolve } from 'node:path';
@@ -27,10 +32,10 @@ import {
 /** The options of `peerster network render`. */
 export interface RenderFlags {
   readonly outputDir?: string;
-  /** Changes of the file, as they are typed. */
+  /** Unparsed --set overrides, each in the form NAME=VALUE. */
   readonly set?: readonly string[];
   readonly image: string;
-  /** Of the first node. */
+  /** Local port that is forwarded to the API of the first node. */
   readonly port?: number;
   readonly tls?: string;
   readonly insecure?: boolean;
@@ -38,7 +43,10 @@ export interface RenderFlags {
 
 const FIRST_PORT = 20_001;
 
-/** Renders a network file to standard output, or to a directory. Throws UsageError. */
+/**
+ * Renders a network file to standard output or to --output-dir. Throws UsageError if the file or the options are
+ * invalid.
+ */
 export async function renderFile(platform: Platform, file: string, flags: RenderFlags, io: Io): Promise<void> {
   checkAccess(platform, flags);
   const read = await readNetworkText(file, io);
@@ -50,7 +58,7 @@ export async function renderFile(platform: Platform, file: string, flags: Render
   io.out(formatNextSteps(network, flags.outputDir, file, flags.set));
 }
 
-/** Throws UsageError for options that would do nothing. */
+/** Throws UsageError if --tls or --port would have no effect. */
 function checkAccess(platform: Platform, { tls, insecure, port }: RenderFlags): void {
   if (platform !== 'kubernetes') {
     if (tls !== undefined)
@@ -63,7 +71,7 @@ function checkAccess(platform: Platform, { tls, insecure, port }: RenderFlags): 
     );
 }
 
-/** The commands that start the nodes, play the network file on them, and remove them. */
+/** Formats the commands that deploy the nodes, run the network file against them and remove them. */
 function formatNextSteps(
   { start, remove }: RenderedNetwork,
   directory: string,
@@ -105,11 +113,12 @@ async function accessOf({ tls, insecure, port = FIRST_PORT, outputDir: to = '.' 
 }
 
 /**
- * Writes texts into files of a directory, in place of those that were rendered from the same network file. Throws UsageError, before it writes anything, where a
- * file is another one, or was changed.
+ * Writes the rendered files to a directory, replacing files that were rendered from the same network file.
+ *
+ * @throws UsageError before anything is written if an existing file was modified or has another source.
  */
 function writeFiles(directory: string, files: Readonly<Record<string, string>>, from: NetworkFileText): void {
-  // Standard input has no name: another text is another network.
+  // Standard input has no file name, so the network is identified by a hash of its text.
   const source = from.file === '-' ? `standard input, ${hash(from.text)}` : relative(directory, from.file);
   const paths = Object.entries(files).map(([name, text]) => ({
     path: join(directory, name),
@@ -131,7 +140,7 @@ function writeFiles(directory: string, files: Readonly<Record<string, string>>, 
 
 const SOURCE = '# Rendered from ';
 
-/** The text with a last line that shows from which network file it is, and whether it was changed since. */
+/** Appends a comment line with the source file and a checksum of the text, which reveals later edits. */
 function withSource(text: string, source: string): string {
   return `${text}${SOURCE}${JSON.stringify(source)}; SHA-256 of the lines above: ${hash(text)}\n`;
 }

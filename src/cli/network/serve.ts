@@ -1,3 +1,5 @@
+// `peerster network serve`: runs a network server, through which clients create and control networks.
+
 import type { MetricsAddress } from '../../api/metrics/metrics-server.js';
 import { checkBindHost, readOrigins } from '../../api/server/bind.js';
 import { formatJsonLine, lineFields } from '../../node/logging/json-line.js';
@@ -18,25 +20,25 @@ export interface ServeFlags extends ProgramFlags {
   readonly port: number;
   readonly host: string;
   readonly insecure?: boolean;
-  /** Where else browsers find the page. */
+  /** Public URLs of the web UI behind a reverse proxy. */
   readonly publicUrl?: readonly string[];
   readonly tls?: string;
   readonly tokenFile?: string;
-  /** Where networks are kept beyond this server. */
+  /** Directory in which networks are persisted across server restarts. */
   readonly data?: string;
   readonly ready?: boolean;
-  /** Whether requests may start external programs. */
+  /** Whether clients may start external programs. */
   readonly allowPrograms?: boolean;
-  /** Whether network files may bring dissemination strategies of their own. */
+  /** Whether network files may load custom dissemination strategies. */
   readonly allowStrategies?: boolean;
-  /** A list of nodes that run already. */
+  /** Path of a file that lists running nodes to attach to. */
   readonly attach?: string;
   readonly metrics?: MetricsAddress;
-  /** Text for people, the same as JSON, or nothing but errors. */
+  /** Output format. `none` suppresses the startup message. */
   readonly output: 'text' | 'json' | 'none';
 }
 
-/** Serves networks until SIGTERM or Ctrl-C. */
+/** Runs a network server until the process receives SIGTERM or Ctrl-C. */
 export async function serve(flags: ServeFlags, io: Io): Promise<void> {
   if (flags.output !== 'json') return serveUntilStopped(flags, io, (text) => io.err(`${text}\n`));
   const log = (message: string, level: LogLevel): void =>
@@ -70,7 +72,7 @@ async function serveUntilStopped(
   const stop = io.stopSignal();
   withUsageErrors(() => checkBindHost({ host, insecure, tls, tokenFile, labels: NETWORK_PORT }));
   const defaultProgram = programFromFlags(flags);
-  // Each network applies it anew.
+  // The recipe is only printed here. Each network applies the recipe again when it is created.
   if (defaultProgram !== undefined)
     showRecipes([{ nodes: ['*'], program: defaultProgram }], { err: (line) => log(line.trimEnd(), 'info') });
   const server = await serveNetworks({

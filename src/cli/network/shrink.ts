@@ -1,3 +1,6 @@
+// `peerster network shrink`: reduces a failing run to a minimal reproduction and writes it as a new network file. This
+// file handles the options and the output. The search itself is the testbed's `shrink` function.
+
 import { closeSync, existsSync, openSync, realpathSync, rmSync } from 'node:fs';
 import { dirname, relative, resolve } from 'node:path';
 import { formatCount } from '../../core/format.js';
@@ -25,7 +28,12 @@ import {
   variantsOf,
 } from './read-network-file.js';
 
-/** Writes the smallest network file that fails in the same way, unless this one is it. Throws an Error of one line where the run does not fail. */
+/**
+ * Writes the smallest network file found that fails in the same way as `file`. If no smaller network is found, a file
+ * is written only if --output is set.
+ *
+ * @throws Error if the run does not fail.
+ */
 export async function shrinkFile(file: string, flags: ShrinkFlags, io: Io): Promise<void> {
   const timeoutMs = parseMs(flags.timeout, '--timeout');
   const scenario = await readScenario(file, flags, io);
@@ -40,14 +48,15 @@ export async function shrinkFile(file: string, flags: ShrinkFlags, io: Io): Prom
     );
   }
   const format = (found: Scenario, comments?: readonly string[]): string =>
-    formatNetworkFile({ ...withPathsFrom(dirname(to), found), name: '' }, comments); // it is called as its file
+    // Omit the name so that the network is named after the new file.
+    formatNetworkFile({ ...withPathsFrom(dirname(to), found), name: '' }, comments);
   const isNew = flags.output !== undefined || format(result.smallest.scenario) !== format(scenario);
   if (isNew) write(to, format(result.smallest.scenario, formatComments(result, to, flags)), io);
   if (to !== '-') io.out(formatResult(result, isNew ? to : undefined, flags));
   if (flags.diagram !== undefined) writePicture(flags.diagram, result, io);
 }
 
-/** Throws UsageError for a scenario that cannot be shrunk. */
+/** Reads the scenario to shrink. Throws UsageError if it has external nodes that run in real time. */
 async function readScenario(file: string, flags: ShrinkFlags, io: Io): Promise<Scenario> {
   const source = await readNetworkText(file, io);
   const scenario = await readChangedScenario(source, flags, io);
@@ -59,14 +68,19 @@ async function readScenario(file: string, flags: ShrinkFlags, io: Io): Promise<S
   return { ...variant.scenario, programs: showRecipes(variant.scenario.programs, io) };
 }
 
-/** Throws UsageError where there is such a file: it may be somebody's. */
+/**
+ * Returns `file`, or throws UsageError if it exists, so that the default output path never overwrites a user's file.
+ */
 function freeFile(file: string): string {
   if (existsSync(file))
     throw new UsageError(`${file} already exists; delete it or choose a different path with --output`);
   return file;
 }
 
-/** Throws UsageError for a file that cannot be written, and for the one that is to be shrunk: the search takes long, and nothing is to be lost. */
+/**
+ * Throws UsageError if the output file is not writable or is the input file. The check precedes the search, which can
+ * take a long time.
+ */
 function checkTarget(to: string, source: string): void {
   if (to === '-') return;
   const isThere = existsSync(to);
@@ -80,7 +94,7 @@ function checkTarget(to: string, source: string): void {
   }
 }
 
-/** Writes what was found. If that fails all the same, the error has the text. */
+/** Writes the reduced network file. If the write fails, the error includes the text so that the result is not lost. */
 function write(to: string, text: string, io: Io): void {
   try {
     writeOutput(to, text, io);
@@ -112,7 +126,7 @@ async function search(
   }
 }
 
-/** The scenario with its paths as a file in a directory has them. */
+/** Returns a copy of the scenario with its paths made relative to `directory`. */
 function withPathsFrom(directory: string, scenario: Scenario): Scenario {
   return mapPaths(scenario, (path) => {
     const near = relative(resolve(directory), path);
@@ -122,19 +136,19 @@ function withPathsFrom(directory: string, scenario: Scenario): Scenario {
 
 /** The options of `peerster network shrink`. */
 export interface ShrinkFlags extends ProgramFlags, Pick<RunFlags, 'seed' | 'strategy' | 'set' | 'invariants'> {
-  /** A duration, as 1min. */
+  /** Time limit for the search, as a duration with a unit, for example 1min. */
   readonly timeout: string;
   readonly output?: string;
-  /** The file of an SVG. */
+  /** Path of the SVG diagram to write. */
   readonly diagram?: string;
 }
 
-/** The command that shrinks a run of a network file. */
+/** Formats the command line that shrinks the run with the given seed. */
 export function formatShrinkCommand(file: string, seed: number, flags: Omit<ShrinkFlags, 'timeout'>): string {
   return `peerster network shrink ${formatShellWord(file)} --seed ${seed}${formatScenarioFlags(flags)}${flags.invariants === true ? ' --invariants' : ''}`;
 }
 
-/** As `2 nodes, 1 link, 3 steps, 1 message`. */
+/** Formats the size of a scenario, for example `2 nodes, 1 link, 3 steps, 1 message`. */
 function formatSize(scenario: Scenario): string {
   const { nodes, links, steps, messages } = sizeOf(scenario);
   return [
@@ -145,7 +159,7 @@ function formatSize(scenario: Scenario): string {
   ].join(', ');
 }
 
-/** The comments at the beginning of the new file. */
+/** Returns the comment lines for the top of the reduced network file. */
 function formatComments(
   { original, smallest, failurePoint: moment, counterexample: story }: ShrinkResult,
   file: string,
@@ -161,7 +175,11 @@ function formatComments(
   ];
 }
 
-/** What was found, as text. `file`: what was written, if anything. */
+/**
+ * Formats the result of the search as text.
+ *
+ * @param file Path of the reduced network file, or undefined if none was written.
+ */
 function formatResult(result: ShrinkResult, file: string | undefined, flags: ShrinkFlags): string {
   const { original, smallest, trialCount, isDone, failurePoint: moment, counterexample: story } = result;
   return [
@@ -178,7 +196,10 @@ function formatResult(result: ShrinkResult, file: string | undefined, flags: Shr
   ].join('\n');
 }
 
-/** Each datagram and answer on a line, and the requirement: the same as the picture has. */
+/**
+ * Formats a counterexample with one line per step, followed by the violated requirement. The diagram shows the same
+ * steps.
+ */
 function formatStory(story: Counterexample | undefined): readonly string[] {
   if (story === undefined) return [];
   const steps = story.steps.map(({ at, from, to, text, kind }) => {
@@ -188,7 +209,7 @@ function formatStory(story: Counterexample | undefined): readonly string[] {
   return [...steps, `violates ${story.requirement}`].map(escapeUnprintable);
 }
 
-/** Says so where there is no story to draw. */
+/** Writes the diagram of the counterexample, or prints a note if there is no counterexample. */
 function writePicture(file: string, { smallest, counterexample: story }: ShrinkResult, io: Io): void {
   if (story === undefined)
     io.err(`${file} was not written because no incorrect response from an external node was found\n`);
@@ -199,7 +220,7 @@ function playCommand(file: string, { invariants }: ShrinkFlags): string {
   return `peerster network run ${formatShellWord(file)}${invariants === true ? ' --invariants' : ''}`;
 }
 
-/** As `at 3.2 s: the cut began before n4 had told anybody`. */
+/** Formats when and why the failure became inevitable, for example `at 3.2 s: REASON`. */
 function formatMoment({ at, reason }: FailurePoint): string {
   return `at ${at / 1_000} s: ${reason}`;
 }

@@ -1,4 +1,8 @@
-// `peerster network up`: starts and serves a network, and plays a demo in it: what is published, cut and healed, and what must have happened before it goes on.
+// `peerster network up`: starts a network, serves its API and runs a demo.
+//
+// The demo publishes messages, partitions the network, publishes on both sides and heals the partition. After each
+// phase, it waits until the messages have been delivered. Users can control the network through the API at any time, so
+// the demo must tolerate crashed or removed nodes and a partition that heals early.
 
 import { writeFileSync } from 'node:fs';
 import { setTimeout } from 'node:timers/promises';
@@ -42,10 +46,12 @@ import { chooseApiPort, chooseFirstUiPort, type PortChoice } from './up-ports.js
 const DEFAULT_DELAY = { min: 100, max: 300 };
 const NO_DELAY = { min: 0, max: 0 };
 
-/** Speed of an emulated network during the demo, in times real time. */
+/** Speed of an emulated network during the demo, as a multiple of real time. */
 const SPEED = { watched: 1, once: 20 };
 
-/** Starts and serves a network, runs the demo in it, and keeps it up until Ctrl-C unless the flags end it after the demo. */
+/**
+ * Starts and serves a network and runs the demo. The network then runs until Ctrl-C, unless --once or --record is set.
+ */
 export async function runUp(given: UpFlags, io: Io, preferredPorts = DEFAULT_PORTS): Promise<void> {
   const programs = showRecipes(programChoicesFromFlags(given), io);
   const attached = readAttachedNodes(given, programs);
@@ -54,7 +60,7 @@ export async function runUp(given: UpFlags, io: Io, preferredPorts = DEFAULT_POR
   const random = new Random(seed);
   const delayRange = flags.delay ?? (flags.once ? NO_DELAY : DEFAULT_DELAY);
   const topology = withUsageErrors(() => makeTopology(flags.topology, flags.nodes, random.fork('topology')));
-  io.stopSignal(); // from now on whoever stops it leaves nothing behind
+  io.stopSignal(); // Install the signal handlers now, so that an interruption during startup still cleans up.
   const ui = await chooseUiPort(flags, topology.nodes, preferredPorts);
   const network = await openDemoNetwork({ ...flags, uiPort: ui.port }, delayRange, topology, {
     seed,
@@ -121,7 +127,7 @@ async function openDemoNetwork(
   return network;
 }
 
-/** The engine of the flags, or that of the external nodes. Throws UsageError. */
+/** Returns the engine that the options select or the external nodes require. Throws UsageError if the two conflict. */
 function chooseEngine({ engine, attach }: UpFlags, programs: readonly ProgramAssignment[]): EngineKind {
   if (attach !== undefined) return 'attached';
   if (programs.length === 0) return engine ?? 'local';
@@ -139,44 +145,44 @@ function linkFaults(delay: DelayRange, loss: number): LinkFault[] {
 
 /** The options of `peerster network up`. */
 export interface UpFlags extends ProgramFlags {
-  /** Default: `local`, or `processes` for external nodes. */
+  /** Engine that runs the nodes. Defaults to `local`, or to the engine that the external or attached nodes require. */
   readonly engine?: EngineKind;
-  /** A list of nodes that run already. */
+  /** Path of a file that lists running nodes to attach to. */
   readonly attach?: string;
   readonly nodes: number;
   readonly topology: string;
   readonly delay?: DelayRange;
   readonly loss: number;
   readonly seed?: number;
-  /** The name of a strategy, or the absolute path of a user's module. */
+  /** Name of a built-in strategy, or the absolute path of a custom strategy module. */
   readonly strategy: string;
   /** Port of the network API, or 0 for a free port. If unset, the default port is preferred. */
   readonly port?: number;
   /** UIPort of the first node, or 0 for free ports. If unset, the default ports are preferred. */
   readonly uiPort?: number;
-  /** Seconds. */
+  /** Time limit for a message to reach all nodes, in seconds. */
   readonly timeout: number;
   readonly once?: boolean;
   readonly plain?: boolean;
   readonly record?: string;
 }
 
-/** The same with the engine resolved. */
+/** The options of `peerster network up` after the engine has been chosen. */
 type ResolvedUpFlags = UpFlags & { readonly engine: EngineKind };
 
-/** A demo that is being played. */
+/** The state of a running demo. */
 interface Demo {
   readonly flags: UpFlags;
   readonly io: Io;
   readonly network: ScenarioRunner;
   readonly server: NetworkServer;
-  /** The side of each node, 0 or 1, while the network is cut. */
+  /** The side of the partition, 0 or 1, for each node. */
   readonly sides: readonly number[];
   readonly random: Random;
   readonly description: DemoDescription;
   /** Notes about default ports that were unavailable. They have already been written to standard error. */
   readonly notes: readonly string[];
-  /** Messages are handed to the nodes from outside. */
+  /** Connection through which the demo publishes messages, as any other client would. */
   readonly connection: ServerConnection;
   readonly display: Display;
   readonly board: DeliveryBoard;
@@ -184,10 +190,13 @@ interface Demo {
   readonly signal: AbortSignal;
 }
 
-/** The size of a recording: that of a common terminal. */
+/** Dimensions of a recording, which match a standard terminal. */
 const RECORDING_SIZE = { columns: 80, rows: 24 };
 
-/** Runs the demo in a network that is up, and stays until `stop` unless the options end it before. */
+/**
+ * Runs the demo on a started network and records it if requested. Returns when the demo ends with --once or --record,
+ * when the command is stopped, or when no nodes remain.
+ */
 async function runDemo(options: Omit<Demo, 'connection' | 'display' | 'board' | 'pace' | 'signal'>): Promise<void> {
   const { flags, network, server, description } = options;
   const stop = options.io.stopSignal();
@@ -217,7 +226,7 @@ async function runDemo(options: Omit<Demo, 'connection' | 'display' | 'board' | 
     const playing = playDemo({ ...options, connection, display, board, pace, signal }).then(() => false);
     const areNodesGone = await Promise.race([watched, playing]);
     finished.abort();
-    await playing.catch(() => undefined); // what it still writes must not follow the last line
+    await playing.catch(() => undefined); // Wait for the demo so that its output cannot follow the final line.
     if (areNodesGone) display.explain('No nodes remain: they were all removed, or the network was deleted.');
   } catch (error) {
     if (!stop.aborted) throw error;
@@ -231,14 +240,19 @@ async function runDemo(options: Omit<Demo, 'connection' | 'display' | 'board' | 
     writeFileSync(flags.record as string, framesToSvg(frames, RECORDING_SIZE, description.sentence));
 }
 
-/** Creates the file at once, so that one that cannot be written is reported before the demo. */
+/**
+ * Returns an empty list of frames if --record is set. The file is created up front, so that an unwritable path is
+ * reported before the demo starts.
+ */
 function openRecording({ record }: UpFlags): TimedFrame[] | undefined {
   if (record === undefined) return undefined;
   writeFileSync(record, '');
   return [];
 }
 
-/** The demo, then hints for commands, then waiting for `stop`. */
+/**
+ * Runs the demo script and prints example commands, then waits for the stop signal unless --once or --record is set.
+ */
 async function playDemo(demo: Demo): Promise<void> {
   const { flags, network, server, display, signal } = demo;
   const endsAfterDemo = flags.once === true || flags.record !== undefined;
@@ -253,7 +267,8 @@ async function playDemo(demo: Demo): Promise<void> {
     display.explain(`${error.message}. The nodes will keep retrying.`);
   }
   if (flags.once) return;
-  const program = flags.record === undefined ? programName(process.argv[1]) : 'peerster'; // a recording is for readers elsewhere
+  // A recording is viewed on other machines, so it must not show a local path.
+  const program = flags.record === undefined ? programName(process.argv[1]) : 'peerster';
   const { engine } = network;
   const nodes = engine.names.map((name, node) => ({ name, uiAddress: engine.uiAddress(node) }));
   display.showCommands([pageHint, ...formatCommandHints(nodes, server.address, program)]);
@@ -265,7 +280,10 @@ function isLive({ record, once, plain }: UpFlags, io: Io): boolean {
   return record === undefined && !once && !plain && process.stdout.isTTY && allowsColor(io) && io.env.TERM !== 'dumb';
 }
 
-/** A live display on a terminal, else lines of text. With a recording both: pictures in the recording, lines on standard output. */
+/**
+ * Opens a live display on a terminal, and a plain text display otherwise. With --record, the live display goes to the
+ * recording and the plain text goes to standard output.
+ */
 function openDisplay(
   { flags, io, description: { title } }: Pick<Demo, 'flags' | 'io' | 'description'>,
   board: DeliveryBoard,
@@ -280,7 +298,10 @@ function openDisplay(
     : combineDisplays(liveDisplay(board, clock, recordingScreen(RECORDING_SIZE, frames), title), plain);
 }
 
-/** The pace of the demo: the ms between two messages and those to read an explanation, and the messages before the cut, during it, and after it. */
+/**
+ * Pace of the demo for a human viewer: the pauses, in milliseconds, and the number of messages before, during and after
+ * the partition.
+ */
 const WATCHED_PACE = {
   messageInterval: 1_000,
   readingTime: 2_000,
@@ -296,10 +317,13 @@ const FULL_SPEED: typeof WATCHED_PACE = {
   messagesAfter: 0,
 };
 
-/** Rumors have not spread in time. The message names the nodes that lack them. */
+/** Thrown if rumors are not delivered before the timeout. The message lists the nodes that are missing them. */
 class NotConvergedError extends Error {}
 
-/** Plays the demo to its end. Throws NotConvergedError, and the signal's reason once it is aborted. */
+/**
+ * Runs all phases of the demo. Throws NotConvergedError on a delivery timeout, and rejects if the demo's signal is
+ * aborted.
+ */
 async function playScript(demo: Demo): Promise<void> {
   const { display, pace } = demo;
   const allNodes = demo.board.names.map((_, node) => node);
@@ -337,7 +361,10 @@ async function playPartition(demo: Demo): Promise<void> {
   await waitForDelivery(demo, allNodes, () => true);
 }
 
-/** Cuts the halves off from one another. Returns the function that heals them, which somebody else may do before. */
+/**
+ * Partitions the two halves from each other. Returns a function that heals the partition, unless a client has already
+ * healed it.
+ */
 function cut(
   { network: { faults }, board, display, signal }: Demo,
   halves: readonly (readonly number[])[],
@@ -358,14 +385,17 @@ function cut(
   };
 }
 
-/** The sides by name where that fits a line, else by size. */
+/** Describes the two sides by node names if they fit on one line, and by size otherwise. */
 function formatSides(names: readonly string[], halves: readonly [number[], number[]]): string {
   const [first, second] = halves.map((half) => formatNodeRanges(names, half));
   const listed = `${first} and ${second}`;
   return listed.length <= 60 ? listed : `groups of ${halves[0].length} and ${halves[1].length} nodes`;
 }
 
-/** Sends `count` messages from number `first` on, each at a random node of its candidates that is up. */
+/**
+ * Publishes `count` messages, starting with message number `first`. Each message is published on a random running node
+ * among its candidates.
+ */
 async function sendMessages(
   demo: Demo,
   first: number,
@@ -380,7 +410,7 @@ async function sendMessages(
   }
 }
 
-/** Sends a message. The node may go down meanwhile: then nothing is sent. */
+/** Publishes a message on a node, ignoring the error if the node has gone down in the meantime. */
 async function sendUnlessDown(demo: Demo, node: number, text: string): Promise<void> {
   const { connection, board, signal } = demo;
   const client = connection.node({ node: board.names[node] });
@@ -389,12 +419,12 @@ async function sendUnlessDown(demo: Demo, node: number, text: string): Promise<v
   });
 }
 
-/** It may have been crashed, paused or removed from outside. */
+/** Reports whether a node is running. Clients can crash, pause or remove nodes during the demo. */
 function isUp({ network: { engine } }: Demo, node: number): boolean {
   return engine.state(node) === 'up';
 }
 
-/** Waits until each of `nodes` that is up holds every rumor that `of` selects. */
+/** Waits until every running node in `nodes` has all rumors that match `isExpected`. */
 async function waitForDelivery(demo: Demo, nodes: readonly number[], of: (row: RumorRow) => boolean): Promise<void> {
   const { board } = demo;
   const missing = () =>
@@ -418,7 +448,7 @@ async function pause(ms: number, signal: AbortSignal): Promise<void> {
   if (ms > 0) await setTimeout(ms, undefined, { signal });
 }
 
-/** Names of nodes with ranges, as `n1 to n5, n9`. */
+/** Formats node names with consecutive nodes collapsed into ranges, for example `n1 to n5, n9`. */
 export function formatNodeRanges(names: readonly string[], nodes: readonly number[]): string {
   const ranges: number[][] = [];
   for (const node of nodes) {
@@ -433,7 +463,7 @@ export function formatNodeRanges(names: readonly string[], nodes: readonly numbe
     .join(', ');
 }
 
-/** The texts of the demo, short enough for a narrow screen. */
+/** Messages that the demo publishes. They are short enough for a narrow terminal. */
 const DEMO_TEXTS = [
   'hello, anyone there?',
   'I heard it from a friend',
@@ -449,7 +479,10 @@ const DEMO_TEXTS = [
   'now everyone knows',
 ] as const;
 
-/** Notes on a board who holds which rumor: all nodes are watched through gRPC, as any other program could, until the signal, or until the network is deleted. */
+/**
+ * Records the rumors that each node accepts on the board, until `signal` is aborted or the network is deleted. The
+ * nodes are watched through the public gRPC API.
+ */
 export async function watchDeliveries(
   nodes: Node,
   board: DeliveryBoard,
@@ -461,7 +494,8 @@ export async function watchDeliveries(
   try {
     for await (const message of nodes.watch({ from: 'beginning', filter, signal, advanceTime: false })) {
       const node = board.names.indexOf(message.node);
-      const row = node < 0 ? undefined : board.record(node, message, clock()); // others may have added nodes
+      // Ignore nodes that were added after the demo started.
+      const row = node < 0 ? undefined : board.record(node, message, clock());
       if (row !== undefined) onDelivery(node, row);
     }
   } catch (error) {
@@ -469,10 +503,10 @@ export async function watchDeliveries(
   }
 }
 
-/** ms between two looks at a board. */
+/** Interval at which `waitUntil` checks its condition. */
 const LOOK_INTERVAL = 10;
 
-/** Whether a condition comes true within `ms`. Rejects once `signal` is aborted. */
+/** Polls a condition and reports whether it became true within `ms` milliseconds. Rejects if `signal` is aborted. */
 export async function waitUntil(condition: () => boolean, ms: number, signal: AbortSignal): Promise<boolean> {
   const end = performance.now() + ms;
   while (!condition() && performance.now() < end) await setTimeout(LOOK_INTERVAL, undefined, { signal });
@@ -481,9 +515,9 @@ export async function waitUntil(condition: () => boolean, ms: number, signal: Ab
 }
 
 interface DemoDescription {
-  /** For a title line. */
+  /** Title line of the display. */
   readonly title: string;
-  /** The beginning of a sentence. */
+  /** Description in sentence form, without a final period. */
   readonly sentence: string;
 }
 
@@ -496,7 +530,7 @@ const NODE_KINDS: Readonly<Record<EngineKind, string>> = {
 
 type DescribedFlags = Required<Pick<UpFlags, 'engine' | 'nodes' | 'topology' | 'delay' | 'loss' | 'seed'>>;
 
-/** Describes a network as text. */
+/** Describes the demo network for the title line and the opening explanation. */
 export function describeDemoNetwork({ engine, nodes, topology, delay, loss, seed }: DescribedFlags): DemoDescription {
   const links = [...formatDelay(delay), ...(loss === 0 ? [] : [`${formatPercent(loss)} packet loss`])];
   const title = [`Peerster: ${nodes} nodes`, topology, ...links, `seed ${seed}`].join(', ');
@@ -508,17 +542,21 @@ function formatDelay({ min, max }: DelayRange): string[] {
   return [min === max ? `${min} ms delay` : `${min}-${max} ms delay`];
 }
 
-/** A node and its address. */
+/** The name and API address of a node. */
 interface ReachableNode {
   readonly name: string;
-  /** ip:port of its UIPort; undefined where it has none. */
+  /** Address of the node's UIPort as ip:port, or undefined if the node has no UIPort. */
   readonly uiAddress: string | undefined;
 }
 
-/** Most nodes whose ports are listed. */
+/** Maximum number of nodes whose UIPorts are listed. */
 const MAX_LISTED = 20;
 
-/** Commands for the nodes from another terminal, in lines of at most 80 characters. `networkAddress`: ip:port. */
+/**
+ * Formats example commands to try in another terminal, wrapped for 80 columns.
+ *
+ * @param networkAddress Address of the network API as ip:port.
+ */
 export function formatCommandHints(nodes: readonly ReachableNode[], networkAddress: string, program: string): string[] {
   const [first, second] = [nodes[0], nodes[Math.floor(nodes.length / 2)]] as [ReachableNode, ReachableNode];
   const method = 'peerster.v1.NodeService/SendMessage';
@@ -538,13 +576,13 @@ export function formatCommandHints(nodes: readonly ReachableNode[], networkAddre
   ];
 }
 
-/** In two lines where one is too long: a terminal that shows the network cuts it off. */
+/** Formats a command, splitting it over two lines if necessary because the live display truncates long lines. */
 function formatCommand(program: string, words: string): string[] {
   const line = `   ${program} ${words}`;
   return displayWidth(line) <= 80 ? [line] : [`   ${program} \\`, `     ${words}`];
 }
 
-/** The value of --address with the flags that it needs. */
+/** Returns the --address value for a node, followed by --node if the node is reachable only through the network API. */
 function formatAddressFlags({ name, uiAddress }: ReachableNode, networkAddress: string): string {
   return uiAddress ?? `${networkAddress} --node ${name}`;
 }

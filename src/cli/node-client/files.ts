@@ -1,4 +1,4 @@
-// `peerster files`, `share`, `download` and `search`.
+// The file sharing commands: `peerster files`, `share`, `download` and `search`.
 import { createReadStream, createWriteStream } from 'node:fs';
 import { stat } from 'node:fs/promises';
 import { basename } from 'node:path';
@@ -22,7 +22,7 @@ import { JSON_OPTION, type NodeClientFlags, nodeClientParser, withNode } from '.
 
 const LIST_EXAMPLES = ['peerster files', 'peerster files --json | jq -r .metahash'];
 
-/** `peerster files`. */
+/** The `peerster files` command. */
 export const filesCommand = commanderCommand((io) =>
   nodeClientParser('files', 'Lists the files that a node shares, is downloading or has downloaded.', LIST_EXAMPLES)
     .option(...JSON_OPTION)
@@ -56,10 +56,10 @@ const SHARE_EXAMPLES = [
   'peerster share --shared film.mp4',
   'tar c . | peerster share - --as backup.tar --json',
 ];
-/** Bytes read at once. */
+/** Size of each read from a local file that is being shared. */
 const READ_BYTES = 262_144;
 
-/** `peerster share FILE`. */
+/** The `peerster share FILE` command. */
 export const shareCommand = commanderCommand((io) =>
   nodeClientParser(
     'share',
@@ -84,7 +84,7 @@ async function shareFile(file: string, flags: ShareFlags, io: Io): Promise<void>
   else io.out(`shared ${escapeName(shared.name)} with metahash\n${shared.metahash}\n`);
 }
 
-/** Fails for what cannot be shared before the node is called. */
+/** Returns the size of a local file in bytes. Throws for a missing file or a directory, before the node is called. */
 async function sizeOf(file: string): Promise<number> {
   const stats = await stat(file);
   if (stats.isDirectory())
@@ -94,7 +94,7 @@ async function sizeOf(file: string): Promise<number> {
   return stats.size;
 }
 
-/** Passes the bytes on and shows their progress. */
+/** Yields the chunks unchanged while showing a progress bar. No bar is shown if `size` is 0, which means unknown. */
 async function* withProgress(bytes: AsyncIterable<Uint8Array>, size: number, io: Io): AsyncGenerator<Uint8Array> {
   const progress = new ProgressLine(io);
   const startedAt = performance.now();
@@ -121,7 +121,7 @@ const DOWNLOAD_EXAMPLES = [
   'peerster download 9f86…0a08 --cancel',
 ];
 
-/** `peerster download METAHASH`. */
+/** The `peerster download METAHASH` command. */
 export const downloadCommand = commanderCommand((io) =>
   nodeClientParser(
     'download',
@@ -181,7 +181,7 @@ function formatProgress({ storedChunkCount, chunkCount, bytesPerSecond, sources 
     : formatProgressBar(Number(storedChunkCount), Number(chunkCount), bytesPerSecond, from);
 }
 
-/** Copies a file. A reader of standard output may leave before its end (`| head`). */
+/** Writes a download to a local file, or to standard output for `-`. A broken pipe, as in `| head`, is not an error. */
 async function copyTo(output: string, bytes: AsyncIterable<Uint8Array>, { outFd }: Io): Promise<void> {
   const target = output === '-' ? createWriteStream('', { fd: outFd, autoClose: false }) : createWriteStream(output);
   try {
@@ -203,7 +203,7 @@ const SEARCH_EXAMPLES = [
   'peerster search report --json | jq -r .metahash',
 ];
 
-/** `peerster search KEYWORD…`. */
+/** The `peerster search KEYWORD…` command. */
 export const searchCommand = commanderCommand((io) =>
   nodeClientParser(
     'search',

@@ -1,4 +1,5 @@
-// `peerster messages`, `send` and `watch`: the texts of a node. `peerster peers` and `peerster routes`: whom it knows.
+// The commands for a node's messages (`peerster messages`, `send` and `watch`) and for its peers and routing table
+// (`peerster peers` and `routes`).
 import { randomUUID } from 'node:crypto';
 import { Argument, Option } from 'commander';
 import { fromTimestamp } from '../../../clients/typescript/src/durations.js';
@@ -27,7 +28,7 @@ const LIST_EXAMPLES = [
   'peerster messages --origin alice --json | jq -r .text',
 ];
 
-/** `peerster messages`. */
+/** The `peerster messages` command. */
 export const messagesCommand = commanderCommand((io) =>
   nodeClientParser('messages', 'Lists the messages that a node has accepted, oldest first.', LIST_EXAMPLES)
     .option(...JSON_OPTION)
@@ -37,7 +38,7 @@ export const messagesCommand = commanderCommand((io) =>
     .action((flags: NodeClientFlags & FilterFlags) => printMessages(flags, io)),
 );
 
-/** The messages that match, as a table or as JSON. */
+/** Prints the messages that match the filter options, as a table or as JSON Lines. */
 async function printMessages(flags: NodeClientFlags & FilterFlags, io: Io): Promise<void> {
   const filter = readFilter(flags);
   await withNode(flags, async (node) => {
@@ -47,7 +48,7 @@ async function printMessages(flags: NodeClientFlags & FilterFlags, io: Io): Prom
       else all.push(message);
     }
     const rows = all.map((message) => messageCells(message, filter));
-    // Private messages have a destination and no id, all others an id and no destination.
+    // Private messages have a destination instead of an ID.
     const headings = [
       'OFFSET',
       'TIME',
@@ -60,7 +61,7 @@ async function printMessages(flags: NodeClientFlags & FilterFlags, io: Io): Prom
   });
 }
 
-/** What to do where no message is listed. */
+/** Returns the hint to print if no messages match. */
 function hintFor({ kind, origin, conversation }: FilterFlags): string {
   if (kind === 'private' || conversation !== undefined)
     return `no private messages yet; send one with "peerster send --to ${conversation ?? 'NAME'} TEXT"`;
@@ -91,20 +92,21 @@ function messageCells(message: NodeMessage, { kind }: MessageFilter): string[] {
   return [String(message.offset), formatTimeOfDay(message), message.origin, fourth, from, message.text];
 }
 
-/** A message as a line of proto3 JSON. */
+/** Formats a message as one line of proto3 JSON. */
 export function formatMessageJson(message: NodeMessage): string {
   return `${JSON.stringify(NodeMessage.toJSON(message))}\n`;
 }
 
-/** A message as a line of text. */
+/** Formats a message as one line of text. */
 function formatMessage(message: NodeMessage): string {
   const { origin, id, text, destination, node } = message;
-  const where = node === '' ? '' : `${escapeName(node)}  `; // one of all nodes of a network
+  // The node name is set when watching all nodes of a network.
+  const where = node === '' ? '' : `${escapeName(node)}  `;
   const to = destination === '' ? '' : ` to ${escapeName(destination)}`;
   return `${escapeUnprintable(`${formatTimeOfDay(message)}  ${where}${escapeName(origin)}${id === 0 ? '' : ` ${id}`}${to}: ${text}`)}\n`;
 }
 
-/** The time of day, UTC, to the millisecond. */
+/** Formats the time at which a message was accepted as HH:MM:SS.mmm in UTC. */
 function formatTimeOfDay({ acceptTime }: NodeMessage): string {
   if (acceptTime === undefined) return '-';
   return new Date(fromTimestamp(acceptTime)).toISOString().slice(11, 23);
@@ -125,7 +127,7 @@ const SEND_EXAMPLES = [
   'git log -1 --format=%s | peerster send -',
 ];
 
-/** `peerster send TEXT`. */
+/** The `peerster send TEXT` command. */
 export const sendCommand = commanderCommand((io) =>
   nodeClientParser('send', 'Publishes a message as a rumor, or sends a private message to one node.', SEND_EXAMPLES)
     .argument('<text...>', 'message text, or - for standard input')
@@ -148,7 +150,9 @@ function singleText(words: readonly string[]): string {
   throw new UsageError(`quote messages that contain spaces: peerster send "${words.join(' ')}"`);
 }
 
-/** Sends a text, with `-` that of standard input, through a node and prints its origin and id. */
+/**
+ * Sends a message through a node and prints a confirmation. If `argument` is `-`, the text is read from standard input.
+ */
 async function sendText(argument: string, flags: SendFlags, io: Io): Promise<void> {
   const text = await readArgument(argument, io, 'the message');
   const requestId = flags.requestId ?? (flags.minReplicas === undefined ? undefined : randomUUID().slice(0, 8));
@@ -162,7 +166,10 @@ async function sendText(argument: string, flags: SendFlags, io: Io): Promise<voi
     );
 }
 
-/** Names the id by which a repeat goes on waiting for copies: the same command would publish the text once more. */
+/**
+ * Rethrows an error. If the wait for replicas timed out, adds the request ID to retry with, because a retry without
+ * that ID would publish the message again.
+ */
 function throwWait(error: unknown, requestId: string | undefined): never {
   if (!(error instanceof PeersterError) || error.reason !== 'TIMED_OUT' || requestId === undefined) throw error;
   const without = error.metadata['id'] === '0' ? '' : '; otherwise the message will be published again';
@@ -184,7 +191,7 @@ const WATCH_EXAMPLES = [
   "peerster watch --node '*'   # all nodes of a network",
 ];
 
-/** `peerster watch`. */
+/** The `peerster watch` command. */
 export const watchCommand = commanderCommand((io) =>
   nodeClientParser(
     'watch',
@@ -214,7 +221,7 @@ async function watchMessages(flags: WatchFlags, io: Io): Promise<void> {
       resumeToken: flags.resumeToken,
       filter,
       signal,
-      advanceTime: false, // an emulated network stands still, or goes at its speed, while a terminal looks on
+      advanceTime: false, // Watching from a terminal must not advance the clock of an emulated network.
       onSubscribed: (isReconnect) => {
         isCut = false;
         io.err(isReconnect ? 'peerster watch: reconnected\n' : `peerster watch: watching ${flags.address}\n`);
@@ -234,7 +241,7 @@ const PEERS_EXAMPLES = [
   'peerster peers remove 127.0.0.1:5001 --address 127.0.0.1:10001',
 ];
 
-/** `peerster peers [list|add|remove]`. */
+/** The `peerster peers [list|add|remove]` command. */
 export const peersCommand = commanderCommand((io) =>
   nodeClientParser('peers', "Lists, adds or removes a node's peers.", PEERS_EXAMPLES)
     .addArgument(new Argument('[action]', 'action to perform').choices(['list', 'add', 'remove']).default('list'))
@@ -283,7 +290,7 @@ const NO_ROUTES =
   'no routes yet; routes are learned from rumors, so publish a message on another node or start that node with -rtimer=SECONDS';
 const ROUTES_EXAMPLES = ['peerster routes', 'peerster routes --address 127.0.0.1:10001 --json'];
 
-/** `peerster routes`. */
+/** The `peerster routes` command. */
 export const routesCommand = commanderCommand((io) =>
   nodeClientParser('routes', "Shows a node's routing table: each known destination and its next hop.", ROUTES_EXAMPLES)
     .option(...JSON_OPTION)

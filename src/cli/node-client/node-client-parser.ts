@@ -1,3 +1,5 @@
+// The connection options and error handling shared by the commands that call a single node.
+
 import { Command as Parser } from 'commander';
 import { Status } from 'nice-grpc';
 import { isUnreachable, PeersterError } from '../../../clients/typescript/src/errors.js';
@@ -10,7 +12,7 @@ import {
   readCredentials,
 } from '../commander-command.js';
 
-/** The address of a node; on a server of networks also its name and network. */
+/** The options that identify a node: its address and, on a network server, its name and network. */
 interface ConnectionFlags extends CredentialFlags {
   readonly address: string;
   readonly node?: string;
@@ -21,7 +23,7 @@ export interface NodeClientFlags extends ConnectionFlags {
   readonly json?: boolean;
 }
 
-/** The parser of a command that calls a node, with the options that all of these have. */
+/** Creates the parser for a command that calls a node, including the connection and credential options. */
 export function nodeClientParser(name: string, about: string, examples: readonly string[]): Parser {
   const parser = new Parser(`peerster ${name}`)
     .description(about)
@@ -34,10 +36,14 @@ export function nodeClientParser(name: string, about: string, examples: readonly
   );
 }
 
-/** The option of commands that print text by default. */
+/** Definition of the --json option, for commands that print text by default. */
 export const JSON_OPTION = ['--json', 'print JSON, one value per line'] as const;
 
-/** Calls a node and closes the connection. Throws an Error of one line, with a remedy, for an error of the node or the connection. */
+/**
+ * Connects to a node, runs `call` and closes the connection.
+ *
+ * @throws Error with a one-line description if the connection or the call fails.
+ */
 export async function withNode<T>(flags: ConnectionFlags, call: (node: Node) => Promise<T>): Promise<T> {
   let node: Node | undefined;
   try {

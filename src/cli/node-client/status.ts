@@ -25,7 +25,7 @@ const EXAMPLES = [
   'peerster status --json | jq .peerCount',
 ];
 
-/** `peerster status`. */
+/** The `peerster status` command. */
 export const statusCommand = commanderCommand((io) =>
   nodeClientParser('status', "Shows a node's configuration, state and traffic counters.", EXAMPLES)
     .option('--json', 'print the status as one JSON object')
@@ -37,7 +37,10 @@ export const statusCommand = commanderCommand((io) =>
 
 interface NodeStatus {
   readonly info: NodeInfo;
-  /** Undefined for a node without an API address of its own, because such a node may run in virtual time. */
+  /**
+   * Uptime of the node. Undefined if the node has no API address of its own, because such a node may run in virtual
+   * time.
+   */
   readonly uptimeSeconds: number | undefined;
   readonly peerCount: number;
   readonly routeCount: number;

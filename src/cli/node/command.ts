@@ -1,3 +1,7 @@
+// `peerster node`: runs one gossip node with its gRPC API and, optionally, its web UI and metrics server.
+//
+// The node prints protocol events to standard output and logs to standard error. The flags are parsed in flags.ts.
+
 import { serveWeb, type WebServer } from '../../api/gateway/web-server.js';
 import { detailsOf } from '../../api/messages/event-messages.js';
 import type { NodeMetricsServer } from '../../api/metrics/serve-node-metrics.js';
@@ -36,7 +40,7 @@ import {
   parseNodeArguments,
 } from './flags.js';
 
-/** `peerster node`: one node with its gRPC API, until a signal or a Shutdown call. */
+/** The `peerster node` command, which runs until it receives a stop signal or a Shutdown call. */
 export const nodeCommand = goCommand({
   usage: NODE_USAGE,
   flagGroups: NODE_FLAG_GROUPS,
@@ -74,21 +78,29 @@ async function run(values: FlagValues, io: Io): Promise<number> {
   }
 }
 
-/** Ms after the stop signal for which the node waits for a slow reader of its lines: it must end within 0.3 s of SIGTERM. */
+/**
+ * Maximum time after a stop request to wait for a slow reader of the node's output. The process must exit within 300 ms
+ * of SIGTERM.
+ */
 const DRAIN_TIMEOUT = 200;
-/** The same for a reader that reads nothing at all, ms. */
+/** Maximum time to wait at shutdown for a reader that consumes no output at all. */
 const STALLED_TIMEOUT = 80;
 
 /**
- * Runs a node until a signal or a Shutdown call. One that others may take into their runs (-allow-attach) begins anew for each of them: its process, its ports and its
- * API stay, and one node after another stands behind them.
+ * Runs a node and its servers until a stop signal or a Shutdown call.
+ *
+ * With -allow-attach, the node is replaced with a fresh instance for each run that attaches to it. The process, the
+ * ports and the API server stay the same across instances.
  */
 class NodeProgram {
   private readonly stopped: Promise<undefined>;
   private server: (ListeningServer & Partial<AttachableServer>) | undefined;
   private web: WebServer | undefined;
 
-  /** `options`: once the first node has a name and ports, those are the ones of all. `onEnd`: called before a node closes. */
+  /**
+   * @param options Updated with the name and ports of the first instance, so that later instances reuse them.
+   * @param onEnd Called just before each instance closes.
+   */
   constructor(
     private options: NodeArguments,
     private readonly outputs: Outputs,
@@ -108,7 +120,10 @@ class NodeProgram {
     }
   }
 
-  /** Runs one node until another one takes its place. Returns whether there is none. */
+  /**
+   * Opens a node instance and runs it until it ends. Returns true if the program should exit, and false if another
+   * instance follows.
+   */
   private async playNext(): Promise<boolean> {
     const { attachable, options, outputs } = this;
     const isOfRun = attachable?.isAttached === true;
@@ -123,7 +138,7 @@ class NodeProgram {
       return true;
     } catch (error) {
       if (!isOfRun) throw error;
-      attachable.fail(error as Error); // the fault of the run, not of the node
+      attachable.fail(error as Error); // Fail only the attached run, and keep the process running.
       return false;
     }
   }
@@ -133,32 +148,35 @@ class NodeProgram {
     let metrics: NodeMetricsServer | undefined;
     let isOver = false;
     try {
-      failed.throwIfAborted(); // its own strategy is refused when it is made: such a node must not say that it is ready
+      // A custom strategy can fail during construction, and the node must not report readiness in that case.
+      failed.throwIfAborted();
       writeEvents(node, options.output, outputs.lineWriter);
       node.onEvent(loggedKinds(outputs.logger), createEventLogger(outputs.logger));
       if (options.metrics !== undefined) {
-        const { serveNodeMetrics } = await import('../../api/metrics/serve-node-metrics.js'); // only here: it is large
+        // Imported on demand because the module is large.
+        const { serveNodeMetrics } = await import('../../api/metrics/serve-node-metrics.js');
         metrics = await serveNodeMetrics(node, options.metrics, () => attachable?.isSuspended === true);
       }
       const ended = Promise.race([this.stopped, whenAborted(node.closing), whenAborted(failed)]);
       await this.serve(node, metrics, ended);
       await Promise.race([ended, attachable?.begin(node) ?? ended]);
       isOver = this.stop.aborted || node.closing.aborted;
-      failed.throwIfAborted(); // a node whose own strategy has failed spreads nothing any more
+      failed.throwIfAborted(); // A node cannot disseminate rumors after its custom strategy has failed.
     } finally {
       this.onEnd();
       node.close();
       outputs.lineWriter.flush();
-      // The server of one in a run would wait for the run's watch: `run` ends both together.
+      // With -allow-attach, closing the server here would block on the attached run's watch stream, so `run` closes
+      // both together.
       if (isOver && attachable === undefined) await Promise.all([this.server?.close(), this.web?.close()]);
       await node.closed;
-      await metrics?.close(); // the last one: until then probes are told that the node is closing
+      await metrics?.close(); // Close this server last so that probes can report the shutdown.
     }
     if (node.failure !== undefined) throw new Error(node.failure.message);
     return isOver;
   }
 
-  /** Lets the API lead to the node. The first one is announced. */
+  /** Routes the API to a node instance. For the first instance, also starts the servers and announces readiness. */
   private async serve(node: UdpNode, metrics: NodeMetricsServer | undefined, ended: Promise<unknown>): Promise<void> {
     const { options, attachable } = this;
     const isFirst = this.server === undefined;
@@ -168,7 +186,8 @@ class NodeProgram {
     node.info.uiAddress = server.address;
     if (!isFirst) return;
     this.web = await this.servePage(server);
-    // That others know a route to it precedes the announcement that it is up. It fails only where the node is closing.
+    // Wait for the initial route rumor before announcing readiness, so that other nodes have a route to this node.
+    // `ready` rejects only if the node is closing.
     if (options.settings['routeRumorInterval'] !== 0) await Promise.race([node.ready().catch(() => {}), ended]);
     this.announce(node, server, metrics);
     if (attachable === undefined) return;
@@ -197,7 +216,10 @@ class NodeProgram {
     return serveAttachableNode(this.attachable, options);
   }
 
-  /** Serves the web page if the node has a GUIPort. One that cannot be had is only a warning: old scripts give the same to all their nodes. */
+  /**
+   * Serves the web UI if a GUIPort is set. A failure is only a warning, because existing course scripts pass the same
+   * GUIPort to all their nodes.
+   */
   private async servePage(server: ListeningServer): Promise<WebServer | undefined> {
     const { guiPort, ui, origins } = this.options;
     if (guiPort === undefined) return undefined;
@@ -209,7 +231,7 @@ class NodeProgram {
     }
   }
 
-  /** Says that the node is up, in each way that its user has asked for. */
+  /** Announces that the node is ready, with the startup log line and the output for -v and -ready. */
   private announce(node: UdpNode, { access }: ListeningServer, metrics: NodeMetricsServer | undefined): void {
     const { format, output, verbose, ready, logsStartup, strategy } = this.options;
     const { lineWriter, logWriter, isInteractive } = this.outputs;
@@ -245,7 +267,12 @@ class NodeProgram {
   }
 }
 
-/** Opens the node of the arguments. `onFailure`: called with the first error of a user's dissemination strategy. Throws UsageError, and Error for what is not the user's fault. */
+/**
+ * Opens a node with the given options.
+ *
+ * @param onFailure Called with the first error that a custom strategy throws.
+ * @throws UsageError if an option is invalid, or Error if a socket or disk operation fails.
+ */
 async function startNode(
   options: NodeArguments & Pick<UdpNodeOptions, 'wrapSocket'>,
   logger: Logger,
@@ -265,7 +292,10 @@ async function startNode(
   }
 }
 
-/** UsageError for a bad argument; Error for an address that is busy or not of this machine, or a directory that fails. */
+/**
+ * Converts a startup error to a plain Error for a disk or system failure, such as a port in use, and to a UsageError
+ * otherwise.
+ */
 function toStartError({ code, message, metadata }: PeersterError): Error {
   if (code === 'DISK_FAILED') return new Error(message);
   if (metadata.system === undefined) return new UsageError(message);
@@ -274,18 +304,18 @@ function toStartError({ code, message, metadata }: PeersterError): Error {
 
 const SECOND_NODE_HINT = 'each node on a machine needs its own -gossipAddr and -UIPort (port 0 picks a free port)';
 
-/** Where a node writes. */
+/** The output destinations of a node. */
 interface Outputs {
-  /** Standard output: what harnesses grep. */
+  /** Writer for standard output, which carries the event lines that test harnesses search. */
   readonly lineWriter: LineWriter;
-  /** Standard error, and the logger that writes there. */
+  /** Writer for standard error, which `logger` also writes to. */
   readonly logWriter: LineWriter;
   readonly logger: Logger;
   /** Whether standard error is a terminal, which gets hints that a harness does not need. */
   readonly isInteractive: boolean;
 }
 
-/** Writes the events of a node on standard output, in the format that its user has chosen. */
+/** Subscribes to a node's events and writes them in the format selected by -output. */
 function writeEvents(node: UdpNode, output: Output, writer: LineWriter): void {
   if (output === 'none') return;
   if (output === 'text') {
@@ -299,19 +329,22 @@ function writeEvents(node: UdpNode, output: Output, writer: LineWriter): void {
   );
 }
 
-/** The line that -v asks for. */
+/** Formats the "Gossiper running" line that -v prints. */
 function formatRunning(node: string, output: Output): string {
   const message = 'Gossiper running';
   return output === 'json' ? `${formatJsonLine({ node, level: 'info', message })}\n` : `${message}\n`;
 }
 
-/** The line that -ready asks for. It is JSON in every format, and always begins with `{"ready":true`. */
+/** Formats the line that -ready prints. It is JSON in every output format and always starts with `{"ready":true`. */
 function formatReady(name: string, facts: object, output: Output): string {
   const common = output === 'json' ? lineFields({ node: name, level: 'info', message: 'ready' }) : {};
   return `${JSON.stringify({ ready: true, name, ...facts, pid: process.pid, ...common })}\n`;
 }
 
-/** Settings of other strategies than the node's are not refused: a network gives its settings to all its nodes. */
+/**
+ * Warns about settings that the node's strategy does not use. They are not errors because a network passes the same
+ * settings to all its nodes.
+ */
 function warnOfIdleSettings({ strategy, settings }: NodeArguments, logger: Logger): void {
   const { path } = parseStrategyReference(strategy);
   for (const idle of findUnusedSettings(settings, [path])) {

@@ -1,4 +1,5 @@
-// The flags of `peerster node`, in the manner of the course's Go programs, and what they mean together.
+// The flags of `peerster node` and their conversion to `NodeArguments`. The flags use Go syntax for compatibility with
+// the programs of the EPFL course (CS-438).
 import { createHash, randomBytes } from 'node:crypto';
 import { hostname, networkInterfaces } from 'node:os';
 import { resolve } from 'node:path';
@@ -86,7 +87,7 @@ export const NODE_FLAG_GROUPS: FlagGroups = {
     {
       name: 'tls',
       value: 'DIR',
-      variable: 'PEERSTER_NODE_TLS', // PEERSTER_TLS is the copy of who calls
+      variable: 'PEERSTER_NODE_TLS', // PEERSTER_TLS is reserved for the client's certificates.
       about:
         'serve UIPort and GUIPort over mutual TLS with the certificates in this directory (created if missing; see docs/remote.md)',
     },
@@ -216,7 +217,12 @@ Exit status: 0 after SIGTERM, Ctrl-C or a Shutdown call; 1 if the node cannot
 start (for example, because a port is in use); 2 for invalid flags.
 `;
 
-/** What the flags for retention say; undefined: no limit. `dashes`: how the command's flags begin. Throws UsageError. */
+/**
+ * Parses the retention flags. An undefined value means no limit.
+ *
+ * @param dashes The flag prefix of the calling command, for error messages.
+ * @throws UsageError if a limit is invalid.
+ */
 export function parseRetention(dashes: '-' | '--', size: string | undefined, age: string | undefined): Retention {
   return {
     bytes: parseLimit(`${dashes}retention-size`, size, SIZE_UNITS, '500MB or 10GiB'),
@@ -234,38 +240,38 @@ function parseLimit(flag: string, text: string | undefined, units: Units, exampl
   );
 }
 
-/** The arguments of `peerster node`, checked as far as possible without opening anything. */
+/** The options of `peerster node`, validated as far as possible without opening sockets or files. */
 export interface NodeArguments
   extends Omit<UdpNodeOptions, 'connections' | 'memoryLimitBytes' | 'onDiagnostic' | 'strategy' | 'wrapSocket'> {
   readonly defaultName: string;
   readonly peers: readonly string[];
   readonly settings: Readonly<Record<string, number>>;
   readonly ui: Omit<BindOptions, 'labels'>;
-  /** Where the web page is; undefined: nowhere. */
+  /** Port of the web UI, or undefined if the web UI is disabled. */
   readonly guiPort: number | undefined;
-  /** Where else browsers find it. */
+  /** Public origins of the web UI behind a reverse proxy. */
   readonly origins: readonly string[];
-  /** The name of a dissemination strategy, or the absolute path of a user's module. */
+  /** Name of a built-in strategy, or the absolute path of a custom strategy module. */
   readonly strategy: string;
   readonly verbose: boolean;
   readonly ready: boolean;
-  /** What standard output has. */
+  /** Format of the events on standard output. */
   readonly output: Output;
   readonly level: LogLevel;
   /** Whether to log the startup line. Only an explicit log level of warn or error suppresses it. */
   readonly logsStartup: boolean;
   readonly format: LogFormat;
-  /** Where Prometheus and probes ask; undefined: nowhere. */
+  /** Address on which to serve Prometheus metrics and health probes, or undefined if they are disabled. */
   readonly metrics: MetricsAddress | undefined;
-  /** Whether others may take the node into their runs. */
+  /** Whether `peerster network run --attach` may take control of the node. */
   readonly allowsAttach: boolean;
 }
 
-/** What a node writes on standard output: the lines of the course programs, the same events as JSON, or none. */
+/** Formats for the events on standard output. `text` is the line format of the course's programs. */
 const OUTPUTS = ['text', 'json', 'none'] as const;
 export type Output = (typeof OUTPUTS)[number];
 
-/** Throws UsageError. */
+/** Converts the parsed flags to node options. Throws UsageError if a value is invalid or flags conflict. */
 export function parseNodeArguments(values: FlagValues): NodeArguments {
   const output = parseChoice('output', OUTPUTS, values);
   const metrics = values.text('metrics') ?? '';
@@ -315,7 +321,10 @@ export function parseNodeArguments(values: FlagValues): NodeArguments {
   };
 }
 
-/** Without a log on disk these flags would promise what the node does not do. Variables may be meant for other nodes. */
+/**
+ * Rejects storage flags that would have no effect without a data directory. Environment variables are exempt because
+ * they may be intended for other nodes.
+ */
 function checkLogFlags(values: FlagValues): void {
   const flag = ['sync', 'retention-size', 'retention-age', 'forget-peers'].find((name) => values.isTyped(name));
   if (flag !== undefined && values.text('data') === undefined)
@@ -333,8 +342,9 @@ function parseUi(values: FlagValues): NodeArguments['ui'] {
 }
 
 /**
- * The gossip port, which people know, and a hash that distinguishes machines and addresses: two nodes of one name publish over one another.
- * The same in the next run; random where the system chooses the port.
+ * Returns the default node name, `node-PORT-HASH`. The hash covers the machine and the gossip address, because two
+ * nodes with the same name would publish conflicting rumors. The name is stable across restarts, except with port 0,
+ * where it is random.
  */
 function defaultName(gossipAddress: string): string {
   const port = gossipAddress.slice(gossipAddress.lastIndexOf(':') + 1);
@@ -345,7 +355,12 @@ function defaultName(gossipAddress: string): string {
   return `node-${port}-${place.slice(0, 6)}`;
 }
 
-/** The name of a strategy as it is, or where the module is. Throws UsageError, also for settings that do nothing without another strategy. */
+/**
+ * Returns the name of a built-in strategy, or the absolute path of a custom strategy module.
+ *
+ * @throws UsageError if the strategy is invalid or conflicts with -simple, or if -strategy is omitted and a setting
+ *   requires another strategy.
+ */
 function parseStrategy(values: FlagValues): string {
   const [strategy, isTyped] = [values.text('strategy') as string, values.isTyped('strategy')];
   if (values.isOn('simple') && isTyped && strategy !== 'simple')
@@ -364,7 +379,7 @@ function parseStrategy(values: FlagValues): string {
   return checked;
 }
 
-/** Whoever names a file of keys wants signatures. */
+/** Reports whether signing is enabled. Setting -sign-key or -trusted-keys implies -sign. */
 function isSigning(values: FlagValues): boolean {
   return values.isOn('sign') || values.text('sign-key') !== undefined || values.text('trusted-keys') !== undefined;
 }
@@ -385,7 +400,7 @@ function parseSeconds(name: string, values: FlagValues): number {
     throw new UsageError(
       `invalid -${name} value "${text}": must be between 0 and 3600 seconds, for example 10 or 500ms`,
     );
-  return Number(ms.toPrecision(12)); // removes the floating-point error of the unit conversion
+  return Number(ms.toPrecision(12)); // Rounding removes the floating-point error of the unit conversion.
 }
 
 function parseSettings(lists: readonly string[]): Record<string, number> {
@@ -398,7 +413,8 @@ function parseChange(pair: string): [string, number] {
   if (name === undefined || value === undefined)
     throw new UsageError(`invalid -set value "${pair}": must be NAME=VALUE, for example -set=coin=80%`);
   const setting = SETTING_NAMES.find((each) => each === name);
-  return [name, setting === undefined ? Number.NaN : withUsageErrors(() => parseSetting(setting, value))]; // a node refuses other names
+  // An unknown name is passed through, and the node rejects it at startup.
+  return [name, setting === undefined ? Number.NaN : withUsageErrors(() => parseSetting(setting, value))];
 }
 
 function parseChoice<T extends string>(name: string, choices: readonly T[], values: FlagValues): T {

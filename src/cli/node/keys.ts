@@ -18,7 +18,7 @@ Give each node its own private key and the shared list of public keys:
 Existing keys are kept, so you can add names at any time. Running nodes pick up
 the new public keys automatically.`;
 
-/** `peerster keys`: makes the keys of a network whose nodes sign. */
+/** The `peerster keys` command, which generates signing keys for a set of nodes and a list of their public keys. */
 export const keysCommand = commanderCommand((io) =>
   new Parser('peerster keys')
     .description(

@@ -1,4 +1,7 @@
 // `peerster log`: checks, exports, compacts, backs up and restores the log of a node.
+//
+// `check`, `export` and `backup` only read the data directory, so they are safe while the node is running. `compact`
+// and `restore` lock the directory and fail if a node is using it.
 import { randomInt } from 'node:crypto';
 import { closeSync, existsSync, readdirSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
@@ -30,7 +33,7 @@ import { parseRetention } from './flags.js';
 interface Subcommand {
   readonly name: string;
   readonly about: string;
-  /** The data directory of the node, unless they say otherwise. */
+  /** The positional arguments. The default is a single argument for the data directory. */
   readonly directories?: readonly (readonly [form: string, about: string])[];
   readonly options: readonly (readonly [form: string, about: string])[];
   readonly examples: readonly string[];
@@ -99,7 +102,7 @@ const RESTORE: Subcommand = {
   run: restore,
 };
 
-/** `peerster log check|export|compact|backup|restore`. */
+/** The `peerster log` command and its subcommands. */
 export const logCommand = commanderCommand((io) =>
   new Parser('peerster log')
     .description(
@@ -125,7 +128,7 @@ function subcommandParser(
 
 const NO_READER: LogReader = { onStart() {}, onMessage() {} };
 
-/** Prints what a log holds. Throws an Error of one line for one that is damaged or in doubt. */
+/** Verifies a log and prints a summary. Throws if the log is damaged, or if a data directory may have lost data. */
 async function checkLog(directory: string, _flags: object, io: Io): Promise<void> {
   if (isBackup(directory))
     io.out(`The backup is intact: verified checksums for ${formatCount(verifyBackup(directory).length, 'file')}.\n`);
@@ -143,7 +146,9 @@ async function checkLog(directory: string, _flags: object, io: Io): Promise<void
   io.out(`The log is intact: ${messages} from ${formatCount(state.nextIds.size, 'origin')}${rest}.\n`);
 }
 
-/** Shows also what is readable of a damaged log, before it throws. */
+/**
+ * Reads a log. If the log is damaged, prints the damaged ranges and the number of readable messages before rethrowing.
+ */
 function readOrExplain(disk: LogDisk, io: Io): LogContents {
   try {
     return readLog(disk, NO_READER);
@@ -180,7 +185,7 @@ interface CompactFlags {
   readonly skipDamaged?: boolean;
 }
 
-/** Writes the log of a data directory anew. Throws an Error of one line. */
+/** Rewrites the log in a data directory without obsolete records, applying the retention limits. */
 async function compact(
   directory: string,
   { retentionSize, retentionAge, skipDamaged }: CompactFlags,
@@ -198,7 +203,7 @@ async function compact(
   });
 }
 
-/** Keeps nodes out of a data directory meanwhile. Throws an Error of one line where one is running. */
+/** Runs `action` while holding the lock on a data directory. Throws if a running node holds the lock. */
 async function whileLocked(directory: string, act: () => Promise<void>): Promise<void> {
   const lock = await openLocked(join(directory, 'chunks'));
   if (lock === undefined) throw new Error(`${directory} is in use by a running node; stop the node first`);
@@ -209,7 +214,10 @@ async function whileLocked(directory: string, act: () => Promise<void>): Promise
   }
 }
 
-/** `error`: of a compaction. It has a cause where the new log could not be written. */
+/**
+ * Rethrows a compaction error. An error with a cause means that the new log could not be written, and gets a clearer
+ * message.
+ */
 function explainUnwritten(error: Error): never {
   if (!(error.cause instanceof Error)) throw error;
   throw new Error(`cannot write the compacted log (the existing log is unchanged): ${error.cause.message}`);
@@ -220,7 +228,7 @@ function sizeOf(dataDirectory: string): number {
   return readdirSync(directory).reduce((sum, name) => sum + statSync(join(directory, name)).size, 0);
 }
 
-/** Makes a backup of a data directory. Throws an Error of one line. */
+/** Copies the log and keys to a new backup directory and verifies the copy. */
 async function backUp(directory: string, _flags: object, io: Io, backup: string): Promise<void> {
   findLog(directory);
   if (existsSync(backup)) throw new Error(`${backup} already exists; specify a new directory`);
@@ -228,12 +236,12 @@ async function backUp(directory: string, _flags: object, io: Io, backup: string)
   try {
     await checkLog(backup, {}, io);
   } catch (error) {
-    rmSync(backup, { recursive: true }); // of a damaged log
+    rmSync(backup, { recursive: true }); // Do not leave a backup of a damaged log behind.
     throw error;
   }
 }
 
-/** Puts a backup into a data directory. Throws an Error of one line. */
+/** Restores a backup to a data directory. An existing log is overwritten only if `replace` is set. */
 async function restore(
   backup: string,
   { replace = false }: { readonly replace?: boolean },
@@ -261,7 +269,7 @@ interface ExportFlags {
   readonly skipDamaged?: boolean;
 }
 
-/** Prints the messages of a log, or its metadata records. Throws an Error of one line. */
+/** Prints the messages of a log, or its metadata records, as JSON Lines. */
 async function exportLog(
   directory: string,
   { metadata = false, skipDamaged = false }: ExportFlags,
@@ -288,12 +296,13 @@ function formatStored(stored: StoredMessage, position: number): string {
   return formatMessageJson({ ...message, receivedFrom: stored.receivedFrom ?? '' });
 }
 
-/** The log of a data directory, to be read only: a node may be writing it. Throws an Error of one line where there is none. */
+/** Opens the log in a data directory read-only, because a node may be writing to it. Throws if there is no log. */
 function findLog(dataDirectory: string): LogDisk {
   const disk = new DirectoryDisk(logDirectory(dataDirectory), { isReadOnly: true });
   if (listSegments(disk).length > 0) return disk;
   if (existsSync(logDirectory(dataDirectory, 'written'))) {
-    const isRestored = existsSync(logDirectory(dataDirectory)); // into a directory that had no log: what is written is not whole
+    // An empty log directory means that a restore into a new directory was interrupted, so the new log is incomplete.
+    const isRestored = existsSync(logDirectory(dataDirectory));
     const advice = isRestored ? 'restore the backup again' : 'start the node to finish the replacement, then try again';
     throw new Error(`a process was killed while replacing the log in ${dataDirectory}; ${advice}`);
   }

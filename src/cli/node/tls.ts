@@ -1,4 +1,4 @@
-// `peerster tls`: makes, shows and renews the certificates of nodes.
+// `peerster tls`: issues, lists and renews the TLS certificates of servers and their clients.
 import { X509Certificate } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { Option, Command as Parser } from 'commander';
@@ -27,7 +27,7 @@ See docs/remote.md for more about remote access.`;
 
 const DIRECTORY = ['<dir>', "the server's certificate directory, as passed to -tls"] as const;
 
-/** `peerster tls`. */
+/** The `peerster tls` command and its subcommands. */
 export const tlsCommand = commanderCommand((io) =>
   new Parser('peerster tls')
     .description(

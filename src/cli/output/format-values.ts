@@ -1,3 +1,5 @@
+// Formatting helpers and the progress line that commands share. Tables are in table.ts.
+
 import type { PortAccess } from '../../api/access/port-access.js';
 import { formatBytes, formatNumber } from '../../core/format.js';
 import { formatShellWord } from '../../testbed/scenario/programs/commands.js';
@@ -5,31 +7,33 @@ import type { Io } from '../io.js';
 
 const BAR_LEVELS = '▁▂▃▄▅▆▇█';
 
-/** A number rounded to a whole one, as `12,345`. */
+/** Rounds a number to an integer and formats it with thousands separators, for example `12,345`. */
 export function formatWhole(value: number): string {
   return formatNumber(Math.round(value));
 }
 
-/** A whole number as `12,345`, any other as `1.50`. */
+/** Formats an integer with thousands separators (`12,345`) and any other number with two decimal places (`1.50`). */
 export function formatDecimal(value: number): string {
   return Number.isFinite(value) && !Number.isInteger(value) ? value.toFixed(2) : formatNumber(value);
 }
 
-/** `45 s`, `12 min`, `3 h 20 min`. */
+/** Formats a duration in seconds with a suitable unit, for example `45 s`, `12 min` or `3 h 20 min`. */
 export function formatMinutes(seconds: number): string {
   if (seconds < 99.5) return `${Math.round(seconds)} s`;
   const minutes = Math.round(seconds / 60);
   return minutes < 100 ? `${minutes} min` : `${Math.floor(minutes / 60)} h ${minutes % 60} min`;
 }
 
-/** Shares from 0 to 1 as bars of one character each. */
+/** Formats fractions between 0 and 1 as a sparkline with one character per value. */
 export function formatCurve(shares: readonly number[]): string {
   return shares
     .map((share) => BAR_LEVELS[Math.min(BAR_LEVELS.length - 1, Math.floor(share * BAR_LEVELS.length))])
     .join('');
 }
 
-/** Prints a table. In place of an empty one standard error shows what to do next, so that a script reads nothing. */
+/**
+ * Prints a table. If there are no rows, prints `hint` to standard error instead, so that scripts receive empty output.
+ */
 export async function printList(
   headings: readonly string[],
   rows: readonly (readonly string[])[],
@@ -42,17 +46,23 @@ export async function printList(
   io.out(formatTable(headings, rows));
 }
 
-/** A message of the API as a line of proto3 JSON. */
+/** Formats an API message as one line of proto3 JSON. */
 export function formatJsonMessage<Message>(type: { toJSON(message: Message): unknown }, message: Message): string {
   return `${JSON.stringify(type.toJSON(message))}\n`;
 }
 
-/** The command that starts the program `file` from any directory. One that npm has installed for a project only is not on the PATH. */
+/**
+ * Returns the command that starts the program `file` from any directory. A .cjs file or a project-local npm
+ * installation is not on the PATH, so its path is returned instead of `peerster`.
+ */
 export function programName(file = ''): string {
   return /\.cjs$|\/\.bin\//.test(file) ? formatShellWord(file) : 'peerster';
 }
 
-/** The options by which a command on this machine reaches a server: ` --tls DIR`; empty where it needs none. */
+/**
+ * Formats the credential options that a local client needs to reach a server, for example ` --tls DIR`. Returns an
+ * empty string if none are needed.
+ */
 export function formatCredentials(access: PortAccess | undefined): string {
   const { tls, tokenFile } = access ?? {};
   const options = [
@@ -62,18 +72,20 @@ export function formatCredentials(access: PortAccess | undefined): string {
   return options.map((word) => ` ${formatShellWord(word)}`).join('');
 }
 
-/** Ms between two updates. */
+/** Minimum interval between updates of a progress line. */
 const UPDATE_INTERVAL = 200;
-/** Characters of a bar. */
+/** Width of a progress bar, in characters. */
 const WIDTH = 30;
 
-/** A line on standard error that is overwritten with each update. Nothing is shown unless standard error is a terminal. */
+/**
+ * A line on standard error that is overwritten with each update. Nothing is shown unless standard error is a terminal.
+ */
 export class ProgressLine {
   private shownAt = 0;
 
   constructor(private readonly io: Io) {}
 
-  /** Whether it is time for an update. */
+  /** Reports whether enough time has passed since the last update to show another. */
   isDue(): boolean {
     return performance.now() - this.shownAt >= UPDATE_INTERVAL;
   }
@@ -88,7 +100,7 @@ export class ProgressLine {
   }
 }
 
-/** A progress bar with percentage and rate. `rate`: bytes a second. */
+/** Formats a progress bar with a percentage and a transfer rate, given in bytes per second. */
 export function formatProgressBar(done: number, all: number, rate: number, rest = ''): string {
   const part = all === 0 ? 0 : Math.min(1, done / all);
   const full = Math.round(part * WIDTH);

@@ -2,7 +2,10 @@ import { formatJsonLine } from '../../node/logging/json-line.js';
 import type { LineWriter } from '../../node/logging/line-writer.js';
 import type { LogLevel } from '../../node/logging/log-options.js';
 
-/** Writes warnings of Node.js, and an error that ends the process, as lines of JSON: Node.js itself would print them as text. */
+/**
+ * Logs Node.js warnings and uncaught exceptions as JSON lines, replacing the default plain text output. An uncaught
+ * exception still exits the process.
+ */
 export function logFailures(node: string | undefined, writer: LineWriter): void {
   const log = (level: LogLevel, { message, stack }: Error): void =>
     writer.write(`${formatJsonLine({ node, level, message }, { cause: stack })}\n`);

@@ -5,7 +5,10 @@ import { escapeName } from '../../core/protocol/names.js';
 import { escapeUnprintable } from '../../node/logging/line-formatter.js';
 import { alignLeft, alignRight, displayWidth } from '../../testbed/report/terminal/width.js';
 
-/** A text table: columns under their headings. What a cell hides is shown: names come from strangers. Only texts stay as they were written, but for control characters. */
+/**
+ * Formats a table with left-aligned columns. Invisible and look-alike characters are escaped because names come from
+ * untrusted nodes. In the TEXT column, only control characters are escaped.
+ */
 export function formatTable(headings: readonly string[], rows: readonly (readonly string[])[]): string {
   const cells = [headings, ...rows].map((row) =>
     row.map((cell, column) => (headings[column] === 'TEXT' ? escapeUnprintable : escapeName)(cell)),
@@ -15,7 +18,10 @@ export function formatTable(headings: readonly string[], rows: readonly (readonl
   return lines.map((line) => `${line.trimEnd()}\n`).join('');
 }
 
-/** Lines of a table of numbers: the first `names` columns begin at the left, the others end at the right. */
+/**
+ * Formats the lines of a numeric table. The first `labelColumns` columns are left-aligned and the rest are
+ * right-aligned.
+ */
 export function formatColumns(rows: readonly (readonly string[])[], names = 1): string[] {
   const widths = (rows[0] as readonly string[]).map((_, column) => columnWidth(rows, column));
   return rows.map((row) =>
@@ -30,7 +36,10 @@ export function formatColumns(rows: readonly (readonly string[])[], names = 1): 
   );
 }
 
-/** Does not spread the rows into `Math.max`, which overflows the stack at about 120,000 arguments. */
+/**
+ * Returns the width of the widest cell in a column. Avoids spreading the rows into `Math.max`, which overflows the
+ * stack at about 120,000 arguments.
+ */
 function columnWidth(rows: readonly (readonly string[])[], column: number): number {
   return rows.reduce((width, row) => Math.max(width, displayWidth(row[column] ?? '')), 0);
 }

@@ -1,4 +1,6 @@
-/** Builds classic captures for tests. */
+// Builders for classic pcap files and for the link-layer, IP and UDP headers of their frames.
+
+/** The byte order, timestamp resolution and link type of a capture file. */
 interface CaptureFormat {
   readonly little: boolean;
   readonly nanoseconds: boolean;
@@ -41,7 +43,9 @@ export function udp(from: number, to: number, payload: Uint8Array): number[] {
   return [...bytes(from, 2), ...bytes(to, 2), ...bytes(payload.length + 8, 2), 0, 0, ...payload];
 }
 
-/** `fragment`: the two bytes of flags and offset. */
+/**
+ * Builds an IPv4 packet. `fragment` is the 16-bit flags and offset field, and `options` is the number of option words.
+ */
 export function ipv4(segment: readonly number[], { protocol = 17, fragment = 0x4000, options = 0 } = {}): number[] {
   const header = [
     0x45 + options,
@@ -61,7 +65,9 @@ export function ipv4(segment: readonly number[], { protocol = 17, fragment = 0x4
 const LOOPBACK = [...Array<number>(15).fill(0), 1];
 const LINK_LOCAL = [0xfe, 0x80, ...Array<number>(13).fill(0), 2];
 
-/** `before`: extension headers, and the number of the first of them. */
+/**
+ * Builds an IPv6 packet with the given extension headers. `nextHeader` is the type of the first header that follows.
+ */
 export function ipv6(segment: readonly number[], before: readonly number[] = [], first = 17): number[] {
   return [
     0x60,
@@ -84,11 +90,12 @@ export function ethernet(packet: readonly number[], type = 0x0800, tags: readonl
   return [...MACS, ...tags, ...bytes(type, 2), ...packet];
 }
 
-/** Linux cooked captures, version 1 and 2. */
+/** Builds a Linux cooked capture frame, version 1. */
 export function cooked1(packet: readonly number[], type = 0x0800): number[] {
   return [...Array<number>(14).fill(0), ...bytes(type, 2), ...packet];
 }
 
+/** Builds a Linux cooked capture frame, version 2. */
 export function cooked2(packet: readonly number[], type = 0x0800): number[] {
   return [...bytes(type, 2), ...Array<number>(18).fill(0), ...packet];
 }

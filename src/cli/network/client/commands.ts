@@ -1,4 +1,7 @@
-// What the commands for a served network do: they call its server, and print what it answers, in words or as JSON.
+// Handlers for the `peerster network` subcommands that call a network server, such as `create`, `fault` and `watch`.
+//
+// Each handler calls NetworkService and either prints the response itself or returns it for `callServer` to print as
+// text or JSON. The arguments and options are defined in parsers.ts.
 import { Status } from 'nice-grpc';
 import { connectToServer, type ServerConnection } from '../../../../clients/typescript/src/connect.js';
 import { fromDuration, toDuration } from '../../../../clients/typescript/src/durations.js';
@@ -22,14 +25,14 @@ import { formatDecimal, printList } from '../../output/format-values.js';
 import { formatTable } from '../../output/table.js';
 import { parseScenario, readAttachedNodes, readNetworkText } from '../read-network-file.js';
 
-/** The options of all commands for a served network. */
+/** The options shared by all commands that call a network server. */
 export interface NetworkClientFlags extends CredentialFlags {
   readonly address: string;
   readonly network?: string;
   readonly json?: boolean;
 }
 
-/** What a command works with: the client of the server, the name of the network ('' for the only one), and its own options, too. */
+/** The inputs of a handler. An empty `network` selects the server's only network. */
 interface Context<Options = object> {
   readonly networks: api.NetworkServiceClient;
   readonly network: string;
@@ -37,12 +40,18 @@ interface Context<Options = object> {
   readonly io: Io;
 }
 
-/** What is printed with --json, and the same in words; undefined: the command has printed all there is. */
+/**
+ * The output of a handler, both as the value for --json and as text. Undefined if the handler printed its own output.
+ */
 type Answer = readonly [json: unknown, text: string] | undefined;
 
 export type Handler<Options = object> = (context: Context<Options>, words: readonly string[]) => Promise<Answer | void>;
 
-/** Calls a server of networks, and prints its answer. Throws an Error of one line, with a remedy, for an error of the server. */
+/**
+ * Connects to a network server, runs a handler and prints its output.
+ *
+ * @throws Error with a one-line description if the call fails.
+ */
 export async function callServer(
   flags: NetworkClientFlags,
   io: Io,
@@ -61,7 +70,7 @@ export async function callServer(
   }
 }
 
-/** Without a reason the error comes from a server that does not know the method. */
+/** Describes a failed call. UNIMPLEMENTED without a reason means that the server does not offer NetworkService. */
 function describeFailure(error: PeersterError, { address }: NetworkClientFlags): string {
   const { code, message, reason, metadata } = error;
   if (isUnreachable(error))
@@ -75,10 +84,13 @@ function formatMs(time: Duration | undefined): string {
   return time === undefined ? '-' : `${formatNumber(fromDuration(time))} ms`;
 }
 
-/** Fields of messages that are durations. */
+/** Names of the API fields whose values are durations. */
 const DURATION_FIELDS = new Set(['time', 'begin', 'end', 'duration', 'delay', 'nextAntiEntropy', ...FAULT_DURATIONS]);
 
-/** A line of JSON with durations as in proto3 JSON: 1.5s. `message`: from `toJSON`. */
+/**
+ * Formats the result of a generated `toJSON` method as one line, writing durations in proto3 JSON style, such as
+ * `1.5s`.
+ */
 function formatJsonLine(message: unknown): string {
   return `${JSON.stringify(message, (key, value: unknown) => (DURATION_FIELDS.has(key) ? formatJsonDuration(value) : value))}\n`;
 }
@@ -104,7 +116,7 @@ interface CreateFlags {
   readonly strategy?: string;
 }
 
-/** Creates a network from a file or a topology by name, with the name of `--network`. */
+/** Creates a network from a network file or a named topology. --network sets the name of the new network. */
 export async function create(
   { networks, network, flags, io }: Context<CreateFlags>,
   [file]: readonly string[],
@@ -137,14 +149,14 @@ export async function create(
   return [api.Network.toJSON(created), `${created.name}: ${facts.join(', ')}, seed ${created.seed}`];
 }
 
-/** A network file with the files that it names. Throws UsageError. */
+/** Reads and validates a network file and the files that it references. Throws UsageError if any of them is invalid. */
 async function readShape(file: string, io: Io): Promise<Pick<api.CreateNetworkRequest, 'shape' | 'files'>> {
   const source = await readNetworkText(file, io);
   await parseScenario(source, [], io);
   return { shape: { $case: 'networkFile', value: source.text }, files: Object.fromEntries(source.sources.slice(1)) };
 }
 
-/** Deletes a network, or cancels one that is being set up. */
+/** Deletes a network, or cancels its creation if it is still being set up. */
 export async function remove(
   { networks, network, flags, io }: Context,
   [name = network]: readonly string[],
@@ -155,7 +167,7 @@ export async function remove(
 
 type NodesMethod = 'crashNodes' | 'pauseNodes' | 'resumeNodes' | 'removeNodes';
 
-/** A handler that calls `method` for the given nodes and prints their names. */
+/** Returns a handler that calls `method` for the given nodes and prints the names of the affected nodes. */
 export function nodesHandler(method: NodesMethod, pastTense: string) {
   return async ({ networks, network }: Context, words: readonly string[]): Promise<Answer> => {
     const { names } = await networks[method]({ network, nodes: selectNodes(words) });
@@ -178,7 +190,7 @@ export async function restart(
 
 const MAX_LISTED = 20;
 
-/** Lets time pass. */
+/** Runs a network for the given duration and returns the new network time. */
 export async function advance({ networks, network, io }: Context, [duration = '']: readonly string[]): Promise<Answer> {
   const answer = await networks.advance(
     { network, duration: toDuration(parseMs(duration, 'duration')) },
@@ -187,7 +199,11 @@ export async function advance({ networks, network, io }: Context, [duration = ''
   return [api.AdvanceResponse.toJSON(answer), `network time: ${formatMs(answer.time)}`];
 }
 
-/** Lets time pass until a condition holds. Throws an Error with the reason if it does not within the time. */
+/**
+ * Runs a network until a condition is met.
+ *
+ * @throws ExplainedError that explains the missing deliveries if the timeout expires first.
+ */
 export async function runUntil(
   { networks, network, flags, io }: Context<{ readonly timeout: string; readonly at?: string }>,
   words: readonly string[],
@@ -199,7 +215,7 @@ export async function runUntil(
   else if (answer.conditionMet) io.out(`condition met at network time ${formatMs(answer.time)}\n`);
   if (answer.conditionMet) return;
   const { description, missingCount } = await networks.explain({ network });
-  // The rumor of the condition may be one that was never published.
+  // If no deliveries are missing, no node has the rumor, for example because it was never published.
   const isUnpublished = condition.$case === 'delivered' && missingCount === 0n;
   throw new ExplainedError(
     `timed out after ${flags.timeout} waiting for the condition`,
@@ -227,7 +243,7 @@ function readCondition([kind, origin, id = '']: readonly string[], at: string | 
   return { $case: 'delivered', value: { ...nodes, versionVector: [{ origin, lastId: Number(id) }] } };
 }
 
-/** How long a fault lasts, and its name. */
+/** The options that set the ID and the duration of a fault. */
 interface CommonFaultFlags {
   readonly id?: string;
   readonly for?: string;
@@ -239,13 +255,13 @@ interface FaultFlags extends CommonFaultFlags {
   readonly outOf?: string;
 }
 
-/** Adds a fault. */
+/** Injects a fault into the selected links. */
 export function fault(context: Context<FaultFlags>, [kind = '', value]: readonly string[]): Promise<Answer> {
   const kindMessage = toKindMessage(fromFile(kind, () => parseFault(kind, value)));
   return addFault(context, { kind: kindMessage, selection: readSelection(context.flags) });
 }
 
-/** Cuts groups of nodes off from one another, a single group from all other nodes. */
+/** Partitions groups of nodes from each other. A single group is partitioned from all other nodes. */
 export function partition(
   context: Context<CommonFaultFlags & { readonly oneWay?: boolean }>,
   words: readonly string[],
@@ -257,7 +273,7 @@ export function partition(
   });
 }
 
-/** Heals some faults, or all. */
+/** Heals the faults with the given IDs, or all faults if no IDs are given. */
 export async function heal({ networks, network }: Context, words: readonly string[]): Promise<Answer> {
   const { ids } = await networks.healFaults({ network, ids: [...words] });
   return [ids, ids.length === 0 ? 'no active faults to heal' : `healed: ${ids.join(', ')}`];
@@ -276,7 +292,12 @@ function readNodes(text: string): api.DeepPartial<api.NodeSelection> {
   return selectNodes(text.split(',').map((name) => name.trim()));
 }
 
-/** One of the flags, or none for all links. `--on` may be what a network file has. Throws UsageError. */
+/**
+ * Converts --on, --into or --out-of to a link selection. If none is set, all links are selected. --on also accepts a
+ * selector in network file syntax.
+ *
+ * @throws UsageError if more than one of the options is set or the selector is invalid.
+ */
 function readSelection({ on, into, outOf }: FaultFlags): api.DeepPartial<api.LinkSelection> {
   const given = [on, into, outOf].filter((flag) => flag !== undefined);
   if (given.length > 1) throw new UsageError('--on, --into and --out-of are mutually exclusive');
@@ -286,7 +307,7 @@ function readSelection({ on, into, outOf }: FaultFlags): api.DeepPartial<api.Lin
   return outOf === undefined ? {} : { senders: readNodes(outOf), oneWay: true };
 }
 
-/** What is written as in a network file. Throws UsageError with the name of what is wrong. */
+/** Runs a parser for network file syntax, and rethrows its first problem as a UsageError prefixed with `name`. */
 function fromFile<T>(name: string, parse: () => T): T {
   try {
     return parse();
@@ -297,7 +318,7 @@ function fromFile<T>(name: string, parse: () => T): T {
 
 const PAGE_SIZE = 10_000;
 
-/** Prints all networks of a server. */
+/** Prints all networks on the server. */
 export async function list({ networks, flags, io }: Context): Promise<void> {
   const all = await readAll((page) => networks.listNetworks(page), 'networks');
   if (flags.json) return io.out(all.map((each) => formatJsonLine(api.Network.toJSON(each))).join(''));
@@ -314,13 +335,16 @@ export async function list({ networks, flags, io }: Context): Promise<void> {
   await printList(['NAME', 'ENGINE', 'NODES', 'LINKS', 'TIME', 'FAULTS', 'SEED'], rows, hint, io);
 }
 
-/** `speed`: in times real time; 0 where time stands still between calls. */
+/**
+ * Formats the speed of a network, given as a multiple of real time. A speed of 0 means that time advances only during
+ * API calls, and is not shown.
+ */
 function formatSpeed(speed: number): string {
   if (speed === 0) return '';
   return speed === 1 ? ', running in real time' : `, running at ${speed}x real time`;
 }
 
-/** Prints one network, or its nodes. */
+/** Describes a network, or lists its nodes if --nodes is set. */
 export async function get({ networks, network, flags, io }: Context<{ readonly nodes?: boolean }>): Promise<Answer> {
   if (flags.nodes) return listNodes({ networks, network, flags, io });
   const answer = await networks.getNetwork({ network });
@@ -356,7 +380,7 @@ async function listNodes({ networks, network, flags, io }: Context): Promise<und
   );
 }
 
-/** Prints why a node lacks a rumor, or which rumors all nodes lack. */
+/** Explains why one node is missing a rumor or, without arguments, which rumors are missing across the network. */
 export async function explain({ networks, network }: Context, words: readonly string[]): Promise<Answer> {
   const [origin = '', id = '', node = ''] = words;
   if (words.length !== 0 && (words.length !== 3 || !/^[1-9]\d{0,9}$/.test(id)))
@@ -368,7 +392,7 @@ export async function explain({ networks, network }: Context, words: readonly st
   return [api.ExplainResponse.toJSON(answer), answer.description];
 }
 
-/** Prints the report of a network. Its JSON is that of `peerster network run --json`. */
+/** Prints the metrics of a network, as a table or as the JSON report that the server produces. */
 export async function report({ networks, network, flags, io }: Context): Promise<void> {
   const answer = await networks.getReport({ network });
   io.out(flags.json ? `${answer.json}\n` : formatReport(answer.report as api.NetworkReport));
@@ -417,7 +441,7 @@ interface WatchFlags {
 
 const KINDS = ['packet', 'accepted', 'node', 'link', 'fault'];
 
-/** Prints the events of a network, one per line, until Ctrl-C or the end of the network. */
+/** Prints the events of a network, one per line, until the user presses Ctrl-C or the network is deleted. */
 export async function watch({ networks, network, flags, io }: Context<WatchFlags>): Promise<void> {
   const { node, kind, fromBeginning, aggregate, json } = flags;
   const signal = io.stopSignal();

@@ -1,3 +1,6 @@
+// The arguments, options and help of the `peerster network` subcommands that call a network server. The handlers are in
+// commands.ts, which is loaded only when one of these commands runs.
+
 import { Option, Command as Parser } from 'commander';
 import { FAULT_NAMES } from '../../../testbed/scenario/faults/fault.js';
 import { ENGINE_KINDS } from '../../../testbed/scenario/scenario-node.js';
@@ -6,13 +9,13 @@ import type { Io } from '../../io.js';
 import { attachOption, DEFAULT_PORTS, GENERAL_OPTIONS, strategyOption } from '../options.js';
 import type { Handler, NetworkClientFlags } from './commands.js';
 
-/** A command for a served network. Its handler is loaded only when it runs. */
+/** The definition of a subcommand that calls a network server. */
 interface CommandDefinition {
   readonly name: string;
   /** Heading under which `peerster network --help` lists the command. */
   readonly group: string;
   readonly about: string;
-  /** Arguments in the syntax of commander, each with its description. */
+  /** Positional arguments in commander syntax, each with its description. */
   readonly args?: readonly (readonly [form: string, about: string])[];
   readonly options?: readonly Option[];
   readonly examples: readonly string[];
@@ -31,7 +34,7 @@ const FAULT_OPTIONS = [
 
 const loadCommands = () => import('./commands.js');
 
-/** In the order of the help. */
+/** The subcommands, in the order in which the help lists them. */
 const COMMANDS: readonly CommandDefinition[] = [
   {
     name: 'create',
@@ -230,7 +233,7 @@ const COMMANDS: readonly CommandDefinition[] = [
   },
 ];
 
-/** The parsers of all commands for a server of networks. */
+/** Creates the parsers of all subcommands that call a network server. */
 export function networkClientParsers(io: Io): Parser[] {
   return COMMANDS.map((command) => toParser(command, io));
 }

@@ -1,5 +1,6 @@
-// The results of `peerster network run` in each format. The text stands here; JSON, JUnit and HTML are made by the room `report`. What the runs were
-// made of (command and files) goes into each, so that they can be repeated.
+// Writes the results of `peerster network run`. This file formats the text output, and src/testbed/report produces
+// JSON, JUnit XML and HTML. The text, JSON and HTML reports include provenance, such as the command line, so that the
+// runs can be reproduced.
 
 import { formatCount, formatNumber, formatPercent } from '../../../core/format.js';
 import { formatSeconds } from '../../../testbed/checker/format.js';
@@ -53,7 +54,7 @@ import type { RunFlags } from '../read-network-file.js';
 
 type AllStrategies = readonly [StrategyRuns, ...StrategyRuns[]];
 
-/** Writes the formats that the flags ask for: the runs by one dissemination strategy, or with --compare those of several side by side. */
+/** Writes the reports in the requested formats. With --compare, the reports show the strategies side by side. */
 export async function writeReports(
   strategies: AllStrategies,
   provenance: Provenance,
@@ -76,7 +77,7 @@ async function formatPage(strategies: AllStrategies, provenance: Provenance, isO
   return (await import('../../../testbed/report/html/sections.js')).reportPage(strategies[0], provenance);
 }
 
-/** The same for external programs that do not build or start. */
+/** Writes failure reports in the requested formats for external programs that failed to build or start. */
 export function writeUnstarted(
   scenario: Scenario,
   reason: string,
@@ -94,7 +95,10 @@ type FormatValue = (value: number) => string;
 
 const formatMs: FormatValue = (value) => `${formatNumber(value)} ms`;
 
-/** The results of runs as text: medians, means and percentiles where there are several runs, and theoretical lower bounds. */
+/**
+ * Formats the results for one strategy as text, with theoretical lower bounds. For several runs, each metric has a
+ * median, a mean and percentiles.
+ */
 function formatRuns(strategy: StrategyRuns, provenance: Provenance): string {
   const { scenario, runs } = strategy;
   const deliveries = [
@@ -173,7 +177,10 @@ function formatCells(
   return [appendUnreachedCount(median, values), ...others, last];
 }
 
-/** Over all runs. Where nothing was delivered, as in simple mode, there is nothing to divide by. */
+/**
+ * Formats the traffic per delivery across all runs. If there were no deliveries, as in simple mode, the table shows
+ * totals instead.
+ */
 function formatTraffic({ runs }: ScenarioRuns): string[] {
   const isDelivered = runs.some(({ report }) => report.deliveries > 0);
   const rows = trafficPerDelivery(runs).map((each) => {
@@ -189,7 +196,7 @@ function formatCoverage({ runs, summary: { curve } }: ScenarioRuns): string {
     : `${formatCurve(curve.mean)}  coverage over the first ${formatMs(curve.step * curve.mean.length)} after publication`;
 }
 
-/** How exact times are where each node has a clock of its own. */
+/** Formats a note on the accuracy of the measured times if the nodes have separate clocks. */
 function formatClocks({ runs }: ScenarioRuns): string[] {
   const errors = runs.flatMap(({ report }) => report.clockError ?? []);
   return errors.length === 0
@@ -197,7 +204,7 @@ function formatClocks({ runs }: ScenarioRuns): string[] {
     : [`after correcting for node clock offsets, times are accurate to ${Math.max(...errors).toFixed(1)} ms`];
 }
 
-/** What stands in the place of a curve of coverage that would have no width. */
+/** Returns the explanation that replaces the coverage curve when the curve would span no time. */
 function explainNoCurve(runs: Reports): string {
   if (runs.some(({ report }) => report.deliveries > 0))
     return 'all messages were delivered instantly because links have no delay by default; to add one, set links: { delay: 20-50 ms }';
@@ -231,13 +238,13 @@ function formatRow(name: string, cells: readonly string[]): string {
   return (name.padEnd(20) + cells.map((cell) => cell.padStart(15)).join('')).trimEnd();
 }
 
-/** Runs without PASS whose reasons are shown; the JSON has all. */
+/** Maximum number of failed or invalid runs whose reasons are printed. The JSON report includes all runs. */
 const MAX_RUNS = 5;
 
-/** Datagrams shown for a broken requirement. */
+/** Maximum number of datagrams to print as evidence for a violation. */
 const MAX_EVIDENCE = 4;
 
-/** The outcome of the runs with its reasons. */
+/** Formats the overall outcome, followed by the reasons for the runs that did not pass. */
 export function formatResults({ runs, passRate }: ScenarioRuns): string[] {
   const others = runs.filter(({ result }) => result.outcome !== 'PASS');
   const { remark } = runs[0].result;
@@ -251,7 +258,7 @@ export function formatResults({ runs, passRate }: ScenarioRuns): string[] {
   ];
 }
 
-/** Where texts are missing, and nobody has asked that they arrive. */
+/** Suggests adding an assertion if messages were not delivered. Called only for network files without assertions. */
 function adviseToAssert(runs: readonly ScenarioRun[]): string[] {
   const incomplete = runs.filter(({ report }) => report.residue > 0).length;
   if (incomplete === 0) return [];
@@ -262,7 +269,7 @@ function adviseToAssert(runs: readonly ScenarioRun[]): string[] {
   ];
 }
 
-/** As `passed 48 of 50, 2 more INVALID; 95 % interval 87 % to 99 %`. */
+/** Formats a pass rate, for example `passed 48 of 50, 2 more INVALID; 95% confidence interval 87% to 99%`. */
 function formatRate({ passed, failed, invalid, fraction, low, high }: PassRate): string {
   const more = invalid === 0 ? '' : `, ${invalid} more INVALID`;
   if (fraction === undefined) return `all ${invalid} INVALID`;
@@ -308,12 +315,15 @@ function formatRun(
   ];
 }
 
-/** Whether it is the first violation of its requirement. Only that one has details: nodes of one program mostly break the same. */
+/**
+ * Reports whether a violation is the first for its requirement. Only the first is printed in detail, because nodes that
+ * run the same program tend to violate the same requirements.
+ */
 function isFirstOfRequirement({ requirement }: Violation, at: number, all: readonly Violation[]): boolean {
   return all.findIndex((violation) => violation.requirement === requirement) === at;
 }
 
-/** A broken requirement; with details also what it says, and the last datagrams of the evidence. */
+/** Formats a violation. The detailed form adds the text of the requirement and the end of the evidence. */
 export function formatViolation(violation: Violation, isDetailed: boolean): string[] {
   const { requirement, statement, node, at, description, count } = violation;
   const head = `  ${requirement}  ${node} ${description} (${formatSeconds(at)}, ${formatCount(count, 'occurrence')})`;
@@ -324,10 +334,10 @@ export function formatViolation(violation: Violation, isDetailed: boolean): stri
   return [head, `      docs/protocol.md ${requirement}: ${statement}`, ...shown];
 }
 
-/** Stands behind the better value. */
+/** Suffix that marks the best value in a row of the comparison table. */
 const BEST = ' *';
 
-/** Dissemination strategies side by side as text: a column for each strategy, then the results of each. */
+/** Formats a comparison as text: a table with one column per strategy, followed by the outcome of each strategy. */
 function formatComparison(strategies: AllStrategies, provenance: Provenance): string {
   const [first] = strategies;
   const rows = compareStrategies(strategies);
@@ -352,7 +362,7 @@ function toCells({ measure, values, bound }: ComparisonRow): string[] {
   return [measure.name, ...shown, bound === undefined ? '' : formatMetric(measure, bound)];
 }
 
-/** The curves of all strategies to the same scale. */
+/** Formats the coverage curves of all strategies on a common time scale. */
 function formatCurves(strategies: readonly StrategyRuns[]): string[] {
   const end = curveEnd(strategies);
   if (end === 0) return [explainNoCurve(strategies.flatMap(({ runs }) => runs))];
@@ -368,10 +378,10 @@ function formatOutcome(strategy: StrategyRuns): string[] {
   return [...formatAssertions(strategy), ...formatResults(strategy), ...formatDigests(strategy)];
 }
 
-/** The operations of Maelstrom's broadcast workload for each broadcast: every second one is a read. */
+/** Number of operations per broadcast in Maelstrom's broadcast workload, where half of the operations are reads. */
 const OPERATIONS_PER_BROADCAST = 2;
 
-/** The numbers by which Maelstrom's users compare their nodes, named as Maelstrom names them. Means over the runs. */
+/** Formats the metrics that Maelstrom reports, under Maelstrom's names and averaged over the runs. */
 function formatMaelstromNumbers({ runs }: ScenarioRuns): string[] {
   const perBroadcast = meanOf(runs, messagesPerBroadcast);
   return [
@@ -386,7 +396,7 @@ function messagesPerBroadcast({ traffic, rumors }: NetworkReport): number {
   return traffic.reduce((sum, { packets }) => sum + packets, 0) / rumors;
 }
 
-/** As `0: 210 ms, 0.5: 380 ms, 1: 420 ms`. */
+/** Formats the latency quantiles, for example `0: 210 ms, 0.5: 380 ms, 1: 420 ms`. */
 function formatLatencies(runs: ScenarioRuns['runs']): string {
   return runs[0].report.propagation
     .map(({ fraction }, at) => {

@@ -1,6 +1,9 @@
-// `peerster network run`: reads a network file with its flags, plays it as often as they say, by one dissemination strategy or by several, writes the reports that
-// are asked for, and ends with the outcome: PASS, FAIL with the first broken run and how to see and shrink it, or INVALID. With --sandbox this process only
-// builds the programs, and an isolated one plays them.
+// `peerster network run` and `peerster network check`.
+//
+// `run` executes a network file the requested number of times for each dissemination strategy, writes the reports, and
+// exits with status 0 for PASS, 1 for FAIL or 3 for INVALID. After a failure, it prints how to reproduce, replay and
+// shrink the first failed run. With --sandbox, this process only builds the external programs, and an isolated child
+// process executes the runs.
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { toDuration } from '../../../../clients/typescript/src/durations.js';
@@ -50,7 +53,12 @@ import {
 import { formatShrinkCommand } from '../shrink.js';
 import { writeReports, writeUnstarted } from './reports.js';
 
-/** Runs a network file. Throws an Error of one line for the outcome FAIL, and ExitError for INVALID. */
+/**
+ * Runs a network file and writes the reports.
+ *
+ * @throws ExplainedError if the outcome is FAIL.
+ * @throws ExitError if the outcome is INVALID.
+ */
 export async function runFile(file: string, given: RunFlags, io: Io): Promise<void> {
   io.keepStatus();
   const source = await readNetworkText(file, io);
@@ -78,7 +86,7 @@ export async function runFile(file: string, given: RunFlags, io: Io): Promise<vo
   await checkOutcome(strategies, flags, source, io);
 }
 
-/** Plays the scenario by each strategy. */
+/** Executes the runs of each variant, one variant after another. */
 async function playAll(
   variants: Variants,
   flags: ResolvedRunFlags,
@@ -100,7 +108,7 @@ async function playAll(
   }
 }
 
-/** Creates the file at once, so that one that cannot be written is reported before the runs. */
+/** Creates an output file up front, so that an unwritable path is reported before the runs start. */
 function createEmptyFile(file: string): void {
   try {
     writeFileSync(file, '');
@@ -109,7 +117,11 @@ function createEmptyFile(file: string): void {
   }
 }
 
-/** Runs a scenario as often as the flags say. `rows`: gets a CSV row for each delivery if they are asked for. */
+/**
+ * Executes all runs of one variant and shows their progress.
+ *
+ * @param rows Receives one CSV row per delivery if --deliveries is set.
+ */
 async function playRuns(
   { title, scenario }: Variant,
   flags: ResolvedRunFlags,
@@ -156,10 +168,15 @@ function formatProgress({ ms, limit, rumors, deliveries }: RunProgress): string 
   return `${formatWhole(ms)} ms elapsed (limit: ${formatWhole(limit)} ms), ${formatWhole(rumors)} rumors, ${formatWhole(deliveries)} deliveries`;
 }
 
-/** The exit status of an INVALID run. */
+/** Exit status for an INVALID outcome. */
 const INVALID_STATUS = 3;
 
-/** Throws an Error of one line if the runs by any of the strategies have the outcome FAIL, else ExitError if some are INVALID. */
+/**
+ * Returns normally only if all strategies passed.
+ *
+ * @throws ExplainedError if the outcome of any strategy is FAIL.
+ * @throws ExitError if no outcome is FAIL but some outcome is INVALID.
+ */
 export async function checkOutcome(
   strategies: readonly StrategyRuns[],
   flags: ResolvedRunFlags,
@@ -189,7 +206,10 @@ export async function checkOutcome(
   throw new ExitError(INVALID_STATUS);
 }
 
-/** Where the first failed run is shown. Empty if no page can play it. */
+/**
+ * Returns a line with a link that replays the first failed run in the playground, or an empty string if there is no
+ * link.
+ */
 async function explainFailure(strategy: StrategyRuns, sources: readonly ReadFile[]): Promise<string> {
   const page = findPlayground();
   const link =
@@ -200,11 +220,17 @@ async function explainFailure(strategy: StrategyRuns, sources: readonly ReadFile
     : `simulate the same network in a browser: ${link}`;
 }
 
-/** For a program that failed only in a later run: a reusable one is the same process there, and the command for one seed starts another. */
+/**
+ * Hint for an external program that failed only in a later run. Its process may have been reused from earlier runs,
+ * whereas the command for a single seed starts a fresh process.
+ */
 const IF_IT_PASSES =
   'if this seed passes on its own, the program may not be resetting its state when it receives "start"';
 
-/** The command that finds the smallest case of the first failed run. Empty where it cannot: only virtual time goes the same way again, and it has no sandbox. */
+/**
+ * Returns a hint with the command that shrinks the first failed run. The hint is empty if shrinking is not possible: it
+ * requires the deterministic emulated engine and a file on disk, and does not support the sandbox.
+ */
 function adviseToShrink(
   file: string,
   strategy: StrategyRuns,
@@ -212,7 +238,7 @@ function adviseToShrink(
 ): string {
   if (engine !== 'emulated' || sandbox === true || file === '-') return '';
   const isLater = strategy.runs[0] !== firstFailed(strategy);
-  if (flags.sameSeed && isLater) return ''; // a program does not do the same again
+  if (flags.sameSeed && isLater) return ''; // The same seed passed earlier, so the program is nondeterministic.
   const chosen = compare === undefined ? flags.strategy : strategy.title;
   const advice = `to find a minimal reproduction, run: ${formatShrinkCommand(file, firstFailed(strategy).seed, { ...flags, strategy: chosen })}`;
   return isLater && strategy.scenario.programs.length > 0 ? `${advice}\n${IF_IT_PASSES}` : advice;
@@ -244,7 +270,10 @@ function formatReplayCommand(file: string, strategy: StrategyRuns, flags: Resolv
   return `to reproduce the first failure, run: ${formatRunCommand(file, seed, alone)}`;
 }
 
-/** What to do about runs that ended with INVALID. What a node seems to break can be judged without a network, on a busy machine, too. */
+/**
+ * Suggests what to do after an INVALID outcome. Suspected violations can be checked with `peerster conform`, which
+ * tests a single node and therefore tolerates a busy machine.
+ */
 export function adviseAfterInvalid({ runs }: Pick<ScenarioRuns, 'runs'>): string {
   const requirements = new Set(runs.flatMap(({ result }) => result.violations.map(({ requirement }) => requirement)));
   const again = 'try again when the machine is idle';
@@ -253,12 +282,19 @@ export function adviseAfterInvalid({ runs }: Pick<ScenarioRuns, 'runs'>): string
     : `${again}, or test a single node with: peerster conform --only ${[...requirements].join()} -- COMMAND`;
 }
 
-/** Characters of a link. Browsers take more, but an argument of a command, by which many programs open one, has at most 128 KiB. */
+/**
+ * Maximum length of a replay link, in characters. Browsers accept more, but links are often opened through a
+ * command-line argument, which is limited to 128 KiB.
+ */
 const LONGEST_LINK = 100_000;
 
 /**
- * The address at which a page plays a run again, in virtual time. Undefined where it cannot: it has neither programs nor strategies of a user, and a link
- * cannot be of any length. `page`: its address. `files`: the network file, and those that it names.
+ * Creates a link that replays a run in the playground, in virtual time.
+ *
+ * @param page URL of the playground.
+ * @param files The network file, followed by the files that it references.
+ * @returns The link, or undefined if it would be too long or if the scenario uses external programs, custom strategies
+ *   or packet captures.
  */
 export async function linkToReplay(
   page: string,
@@ -295,7 +331,11 @@ function toRequest(
   };
 }
 
-/** The scenario with its external programs in a sandbox; in an isolated run as they were built outside. Throws UsageError. */
+/**
+ * Applies --sandbox to the external programs. In the isolated process, substitutes the programs that the parent built.
+ *
+ * @throws UsageError if no sandbox is available or the programs cannot run in one.
+ */
 function withSandbox(scenario: Scenario, { sandbox, directory, node }: RunFlags, io: Io): Scenario {
   if (sandbox !== true) return scenario;
   const built = readIsolated(io) as readonly ProgramAssignment[] | undefined;
@@ -317,14 +357,19 @@ function withSandbox(scenario: Scenario, { sandbox, directory, node }: RunFlags,
   };
 }
 
-/** Builds the programs, which may need a network for that, and runs this command again without one. Throws PROGRAM_FAILED, ExitError. */
+/**
+ * Builds the external programs, which may require network access, then reruns this command in an isolated process.
+ *
+ * @throws PeersterError with code PROGRAM_FAILED if a build fails.
+ * @throws ExitError if the isolated process exits with a nonzero status.
+ */
 function runWithSandbox({ programs }: Scenario, { file, sources: [first] }: NetworkFileText, io: Io): Promise<void> {
   return withBuiltPrograms(showRecipes(programs, io), io.stopSignal(), (built) =>
     isolate(built, io, file === '-' ? first?.[1] : undefined),
   );
 }
 
-/** Prints a summary of a network file, or its mistakes. What is written there and has no effect is a note on standard error. */
+/** Validates a network file and prints a summary. Notes about entries that have no effect go to standard error. */
 export async function checkFile(file: string, io: Io): Promise<void> {
   const scenario = await parseScenario(await readNetworkText(file, io), [], io);
   const { nodes, engine, timeline, assertions } = scenario;
@@ -335,7 +380,10 @@ export async function checkFile(file: string, io: Io): Promise<void> {
   for (const note of notesOf(scenario)) io.err(`note: ${note}\n`);
 }
 
-/** The parts of a graph that was given link by link, between nodes that stay where they are. Graphs with a name are in one part. */
+/**
+ * Describes the connected components of a topology that is given as a list of links. Returns an empty string for named
+ * topologies and for networks with mobility.
+ */
 function describeGraph({ topology, nodes, mobility }: Scenario): string {
   if (typeof topology === 'string' || topology.length === 0 || mobility !== undefined) return '';
   const { components, largestComponent } = findComponents(resolveLinks(topology, nodes, new Random(0)));
@@ -346,17 +394,24 @@ function describeGraph({ topology, nodes, mobility }: Scenario): string {
   return `  ${formatCount(topology.length, 'link')}, ${parts}\n`;
 }
 
-/** Most nodes of a log for ShiViz, which draws a column for each. An event has an entry for each, too. */
+/**
+ * Maximum number of nodes in a ShiViz log. ShiViz draws one column per node, and each vector clock has one entry per
+ * node.
+ */
 const MOST_LOGGED_NODES = 1_000;
 
-/** The files that are written while runs last: captures, and a log for ShiViz. */
+/** The files that are written during the runs: packet captures and the ShiViz log. */
 interface TrafficFiles {
-  /** The writers for a run. `strategy`: the dissemination strategy as the user writes it; `number`: of the run, from 0. */
+  /** Returns the observers that record one run, given the title of its strategy and the zero-based run number. */
   observersOf(strategy: string, number: number): readonly RunObserverFactory[];
   close(): void;
 }
 
-/** The code for each file is loaded when it is asked for. Throws UsageError where the log cannot be written, or the network is too large for one. */
+/**
+ * Opens the requested traffic files, loading their writers on demand.
+ *
+ * @throws UsageError if the ShiViz log cannot be written or the network is too large for it.
+ */
 async function openTrafficFiles(
   { name, nodes, pcap }: Scenario,
   { pcap: directory = pcap, shiviz, compare, seed, sameSeed, runs }: ResolvedRunFlags,
@@ -366,7 +421,8 @@ async function openTrafficFiles(
   const clockLog = shiviz === undefined ? undefined : await openClockLog(shiviz, nodes.length);
   const capturesOf = (strategy: string, number: number): RunObserverFactory[] => {
     if (capture === undefined || directory === undefined) return [];
-    const path = compare === undefined ? directory : join(directory, encodeURIComponent(strategy)); // all strategies have the same seeds
+    // Strategies share their seeds and thus their file names, so each strategy gets a subdirectory.
+    const path = compare === undefined ? directory : join(directory, encodeURIComponent(strategy));
     const file = `${toFileName(name)}-${seed}${runs > 1 ? `-run${number + 1}` : ''}`;
     return [(observed) => new capture.TrafficCapture(path, file, observed)];
   };

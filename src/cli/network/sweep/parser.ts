@@ -1,3 +1,6 @@
+// The options and help of `peerster network sweep`. The implementation in sweep.ts is loaded only when the command
+// runs.
+
 import { InvalidArgumentError, Option, Command as Parser } from 'commander';
 import type { SweepShard } from '../../../testbed/runner/sweep/sweep-directory.js';
 import { parseText } from '../../../testbed/scenario/yaml/shape/scalars.js';
@@ -31,7 +34,7 @@ Exit status: 0 if all runs completed, regardless of their outcomes; 1 if the swe
 interrupted or a run could not be executed; 2 for an invalid file, a usage error, or an
 output directory that belongs to another sweep.`;
 
-/** `peerster network sweep`. Its work is loaded only when it runs. */
+/** Creates the parser for `peerster network sweep`. */
 export function sweepParser(io: Io): Parser {
   return new Parser('sweep')
     .summary('run a network file for every combination of parameter values')
@@ -81,7 +84,7 @@ function mergeParser(io: Io): Parser {
     .action(async (directory: string) => (await import('./sweep.js')).merge(directory, io));
 }
 
-/** A process that plays runs for `peerster network sweep`. */
+/** Creates the parser for the hidden `sweep-worker` command, which executes runs for a parent sweep process. */
 export function sweepWorkerParser(): Parser {
   return new Parser('sweep-worker').action(async () => {
     if (process.send === undefined)
@@ -90,7 +93,7 @@ export function sweepWorkerParser(): Parser {
   });
 }
 
-/** Half the width of an interval, as a share of the median. */
+/** Parses `ci=FRACTION`, the target half-width of the confidence interval as a fraction of the median. */
 function parsePrecision(text: string): number {
   const share = text.startsWith('ci=') ? parseText(fraction, text.slice(3)) : undefined;
   if (share === undefined || share === 0)
@@ -98,7 +101,9 @@ function parsePrecision(text: string): number {
   return share;
 }
 
-/** Machines of an array count from 0 or from 1: the last shard is also number 0. */
+/**
+ * Parses INDEX/COUNT. Job schedulers number their tasks from 0 or from 1, so index 0 is an alias for the last shard.
+ */
 function parseShard(text: string): SweepShard {
   const [, shard, shards] = /^(\d{1,7})\/(\d{1,7})$/.exec(text)?.map(Number) ?? [];
   if (shard === undefined || shards === undefined || shards === 0 || shard > shards)

@@ -1,4 +1,8 @@
-// `peerster network sweep`: plays the runs that a directory still lacks, on as many processes as there are cores, or one shard of them, and puts the tables together.
+// `peerster network sweep`: runs a network file for every combination of parameter values.
+//
+// Results are recorded in the output directory, and only the missing runs are executed, so a sweep can be resumed or
+// split into shards. Emulated runs execute in parallel worker processes. When all runs are complete, or on
+// `sweep merge`, the results are combined into tables and charts.
 import { availableParallelism } from 'node:os';
 import { formatCount, formatNumber } from '../../../core/format.js';
 import { formatValue } from '../../../testbed/report/format.js';
@@ -58,15 +62,20 @@ import {
   resolveFlags,
 } from '../read-network-file.js';
 
-/** The runs of a shard. */
+/** The runs that belong to one shard, and which of them are still missing. */
 interface ShardRuns {
   readonly needed: readonly PlannedRun[];
   readonly missing: readonly PlannedRun[];
-  /** Those of all shards; the ones that are played are added. */
+  /** Finished runs of all shards. New results are added as they arrive. */
   readonly finished: FinishedRuns;
 }
 
-/** Plays the runs of a sweep, or of a shard of it, that its directory has not yet. Throws an Error of one line when it is stopped. */
+/**
+ * Executes the runs of a sweep, or of one shard, that are missing from the output directory. Writes the tables if the
+ * whole sweep is then complete.
+ *
+ * @throws Error if the sweep is interrupted or a run cannot be executed.
+ */
 export async function sweep(file: string, flags: SweepFlags, io: Io): Promise<void> {
   const read = await readSweep(file, flags, io);
   const { shard, shards } = flags.shard ?? { shard: 1, shards: 1 };
@@ -127,7 +136,7 @@ async function play(
   throwFirst(errors, read.sweep, flags.outputDir);
 }
 
-/** Throws nothing if all runs were played. */
+/** Throws an error that describes the first run that could not be executed, if there is one. */
 function throwFirst({ first, count }: RunErrors, sweep: SweepProvenance, directory: string): void {
   if (first === undefined) return;
   const { error, run } = first;
@@ -138,7 +147,12 @@ function throwFirst({ first, count }: RunErrors, sweep: SweepProvenance, directo
   );
 }
 
-/** Each run by itself; where it depends on the runs before it whether it is needed, each combination. `onEnd`: called with how many of it were not. */
+/**
+ * Groups the runs into jobs. Normally each run is a separate job. With --until, each combination is one job, because
+ * earlier results determine whether a run is needed.
+ *
+ * @param onEnd With --until, called after each combination with the number of its runs that have no result.
+ */
 function jobsOf(
   { needed, missing, finished }: ShardRuns,
   until: number | undefined,
@@ -152,8 +166,10 @@ function jobsOf(
 }
 
 /**
- * A process for each processor, or so many as `jobs` says. Networks on real sockets are played one after another in this process, because they would
- * take each other's time; `signal` ends them.
+ * Starts up to `jobs` worker processes, by default one per CPU core. Networks on real sockets instead run sequentially
+ * in this process, because parallel runs would distort each other's timing.
+ *
+ * @param signal Aborts the runs that execute in this process.
  */
 function openPlayers(
   read: ReadSweep,
@@ -173,10 +189,13 @@ function openPlayers(
   return Array.from({ length: Math.min(runs, jobs) }, () => createProcessExecutor(program, requestOf));
 }
 
-/** Ms between two lines in the log of a scheduler. */
+/** Interval between progress lines if standard error is not a terminal, for example in a job scheduler's log. */
 const LOG_INTERVAL = 300_000;
 
-/** Shows how many runs are over, and how long the others will take: always on a terminal, and every few minutes in a log. */
+/**
+ * Shows the number of completed runs and the estimated time remaining, continuously on a terminal and every five
+ * minutes otherwise.
+ */
 export class SweepDisplay {
   done = 0;
   private readonly line: ProgressLine;
@@ -185,7 +204,7 @@ export class SweepDisplay {
 
   constructor(
     private readonly io: Io,
-    /** Runs that are not over. */
+    /** Number of runs that have not finished yet. */
     private left: number,
   ) {
     this.line = new ProgressLine(io);
@@ -202,7 +221,7 @@ export class SweepDisplay {
     }
   }
 
-  /** So many runs are not needed. */
+  /** Removes runs that are no longer needed from the remaining count. */
   leaveOut(runs: number): void {
     this.left -= runs;
   }
@@ -212,21 +231,22 @@ export class SweepDisplay {
   }
 
   private describe(): string {
-    const seconds = ((performance.now() - this.startedAt) / 1_000 / this.done) * this.left; // slow and quick combinations take turns
+    // A simple average is good enough because slow and fast combinations are interleaved.
+    const seconds = ((performance.now() - this.startedAt) / 1_000 / this.done) * this.left;
     return `${formatNumber(this.done)} of ${formatNumber(this.done + this.left)} runs, about ${formatMinutes(seconds)} left`;
   }
 }
 
-/** Shards whose commands are written out. */
+/** Maximum number of incomplete shards for which a command is printed. */
 const MOST_COMMANDS = 20;
 
-/** What a sweep lacks, in words, and the commands that play it. */
+/** A summary of the runs that a sweep is missing, and the commands that execute them. */
 interface MissingRuns {
   readonly summary: string;
   readonly commands: readonly string[];
 }
 
-/** undefined: the sweep is complete. */
+/** Describes the missing runs of a sweep. Returns undefined if the sweep is complete. */
 function describeMissing({ sweep, shards, path }: SweepDirectory, finished: FinishedRuns): MissingRuns | undefined {
   const missing = neededRuns(sweep, finished).filter(({ number }) => !finished.has(number));
   if (missing.length === 0) return undefined;
@@ -244,7 +264,12 @@ function describeMissing({ sweep, shards, path }: SweepDirectory, finished: Fini
   };
 }
 
-/** Makes one table of all shards. Throws an Error that names what is missing, and the commands that play it; the table has the other runs then. */
+/**
+ * Merges the results of all shards into one set of tables.
+ *
+ * @throws ExplainedError with the commands to run if runs are missing. The tables are still written for the finished
+ *   runs.
+ */
 export async function merge(path: string, io: Io): Promise<void> {
   const directory = withUsageErrors(() => SweepDirectory.open(path));
   const runs = withUsageErrors(() => directory.readRuns());
@@ -253,7 +278,7 @@ export async function merge(path: string, io: Io): Promise<void> {
   if (missing !== undefined) throw new ExplainedError(missing.summary, missing.commands.join('\n'));
 }
 
-/** Writes the tables and the page of these runs into their directory, and prints the medians. */
+/** Writes the CSV tables and the HTML charts to the sweep directory, and prints the medians. */
 async function writeTables(directory: SweepDirectory, finished: FinishedRuns, io: Io): Promise<void> {
   const results = collectSweepResults(directory.sweep, finished);
   const medians = mediansOf(results);
@@ -262,11 +287,12 @@ async function writeTables(directory: SweepDirectory, finished: FinishedRuns, io
   io.out(formatMedians(medians));
   const played = results.combinations.reduce((sum, { runs }) => sum + runs.length, 0);
   io.out(`${path}: ${formatCount(played, 'run')}${describeFailures(directory, results)}\n`);
-  const { sweepPage } = await import('../../../testbed/report/sweep/page.js'); // Loads Observable Plot.
+  // Imported on demand because the module loads Observable Plot.
+  const { sweepPage } = await import('../../../testbed/report/sweep/page.js');
   io.out(`${directory.write('sweep.html', sweepPage(medians))}: charts\n`);
 }
 
-/** How many runs failed, with the command that plays the first one of the table. Empty if none did. */
+/** Describes how many runs failed and how to reproduce the first failure. Returns an empty string if none failed. */
 function describeFailures({ sweep }: SweepDirectory, { combinations }: SweepResults): string {
   const failed = combinations.flatMap(({ values, runs }) =>
     runs.filter(({ outcome }) => outcome === 'FAIL').map(({ seed }) => ({ values, seed })),
@@ -276,7 +302,7 @@ function describeFailures({ sweep }: SweepDirectory, { combinations }: SweepResu
   return `, ${formatNumber(failed.length)} failed; to reproduce the first failure, run: ${formatSweepRun(sweep, first.values, first.seed)}`;
 }
 
-/** The most important measures with short names. medians.csv has all. */
+/** Headings of the metrics to print, by CSV column. The file medians.csv contains all metrics. */
 const SHOWN: Readonly<Record<string, string>> = {
   pass_rate: 'passed',
   time_to_100_ms: 'time to 100%',
@@ -285,7 +311,7 @@ const SHOWN: Readonly<Record<string, string>> = {
 };
 const MOST_ROWS = 40;
 
-/** The medians of a sweep as text: a row for each combination, with the intervals of the medians. */
+/** Formats the medians and their confidence intervals as a table with one row per combination. */
 function formatMedians(sweep: SweepMedians): string {
   const { parameters, combinations } = sweep;
   const shown = { ...SHOWN, ...Object.fromEntries(sweep.recorded.map(({ column }) => [column, column])) };
@@ -314,7 +340,7 @@ function formatMedians(sweep: SweepMedians): string {
   ].join('\n');
 }
 
-/** The command that plays a run of a sweep alone. `values`: of its parameters. */
+/** Formats the command line that reproduces one run of a sweep, given its parameter values and seed. */
 function formatSweepRun(
   { parameters, files, engine }: SweepProvenance,
   values: readonly string[],
@@ -326,20 +352,23 @@ function formatSweepRun(
   });
 }
 
-/** More would not fit into memory. */
+/** Maximum total number of runs in a sweep. More would not fit in memory. */
 const MOST_RUNS = 10_000_000;
-/** Of a combination, where the user names no number: as they are, and where they end once they are precise. */
+/** Default number of runs per combination. */
 const DEFAULT_RUNS = 10;
+/** Default maximum number of runs per combination if --until is set. */
 const DEFAULT_RUNS_UNTIL = 1_000;
 
-/** A sweep that can be played. */
+/** A validated sweep and its scenarios. */
 export interface ReadSweep {
   readonly sweep: SweepProvenance;
-  /** By combination. */
+  /** The scenario of each combination, by combination index. */
   readonly scenarios: readonly [Scenario, ...Scenario[]];
 }
 
-/** Reads a network file for a sweep. Throws UsageError where a combination of the varied values cannot be played. */
+/**
+ * Reads a network file and builds the scenario for every combination. Throws UsageError if any combination is invalid.
+ */
 export async function readSweep(file: string, flags: SweepFlags, io: Io): Promise<ReadSweep> {
   const runs = chooseRuns(flags);
   const parameters = parseParameters(flags.vary, runs);
@@ -358,7 +387,7 @@ export async function readSweep(file: string, flags: SweepFlags, io: Io): Promis
   return { sweep, scenarios };
 }
 
-/** The scenario of each combination. */
+/** Parses and validates the scenario of each combination. */
 async function readScenarios(
   source: NetworkFileText,
   parameters: readonly SweepParameter[],
@@ -382,7 +411,7 @@ async function readScenarios(
     progress.clear();
   }
   for (const note of new Set(scenarios.flatMap((scenario) => notesOf(scenario)))) io.err(`note: ${note}\n`);
-  return scenarios as [Scenario, ...Scenario[]]; // without parameters there is one
+  return scenarios as [Scenario, ...Scenario[]]; // There is always at least one combination.
 }
 
 function chooseRuns({ runs, until }: SweepFlags): number {
@@ -418,10 +447,10 @@ async function checkPlayable(scenario: Scenario, flags: SweepFlags): Promise<voi
 
 /** The options of `peerster network sweep`. */
 export interface SweepFlags {
-  /** As they are typed. */
+  /** Unparsed --vary values, each in the form NAME=VALUES. */
   readonly vary?: readonly string[];
   readonly runs?: number;
-  /** Half the width of an interval, as a share of the median. */
+  /** Target half-width of the confidence interval, as a fraction of the median. */
   readonly until?: number;
   readonly seed?: number;
   readonly outputDir: string;
@@ -430,7 +459,7 @@ export interface SweepFlags {
   readonly engine?: EngineKind;
 }
 
-/** The command for all shards, without its directory. */
+/** Formats the command line that runs the whole sweep, without --shard and --output-dir. */
 function formatSweepCommand(file: string, { vary, runs, until, seed, engine }: SweepFlags): string {
   const options = formatOptions({ vary, runs, until: until === undefined ? undefined : `ci=${until}`, seed, engine });
   return `peerster network sweep ${formatShellWord(file)}${options}`;
