@@ -49,7 +49,7 @@ export const callCommand = commanderCommand((io) =>
 );
 
 function formatMethod(method: DescMethod): string {
-  const { path, requestStream, responseStream } = definitionOf(method);
+  const { path, requestStream, responseStream } = getDefinition(method);
   const stream = (streams: boolean) => (streams ? 'stream ' : '');
   return `${path.slice(1)} (${stream(requestStream)}${method.input.name}) returns (${stream(responseStream)}${method.output.name})\n`;
 }
@@ -64,9 +64,15 @@ async function callMethod(method: DescMethod, json: string, flags: CallFlags, io
   const { channel, options, metadata } = toGrpcCredentials(await readCredentials(flags));
   const client = new Client(flags.address, channel, { 'grpc.enable_http_proxy': 0, ...options });
   const toLine = (bytes: Buffer): string => `${formatMessage(method.output, bytes)}\n`;
-  const { path } = definitionOf(method);
+  const { path } = getDefinition(method);
   const toBuffer = (bytes: Uint8Array): Buffer => Buffer.from(bytes);
-  const stream = client.makeBidiStreamRequest(path, toBuffer, toLine, metadataOf(flags, metadata), deadlineOf(flags));
+  const stream = client.makeBidiStreamRequest(
+    path,
+    toBuffer,
+    toLine,
+    buildMetadata(flags, metadata),
+    parseDeadline(flags),
+  );
   stop.addEventListener('abort', () => stream.cancel());
   try {
     for (const request of requests) stream.write(request);
@@ -83,7 +89,7 @@ async function callMethod(method: DescMethod, json: string, flags: CallFlags, io
  * Builds the call metadata: the credentials, and the node and network that a network server routes the call to. Names
  * are percent-encoded because gRPC metadata must be ASCII.
  */
-function metadataOf({ node, network }: CallFlags, credentials: Readonly<Record<string, string>>): Metadata {
+function buildMetadata({ node, network }: CallFlags, credentials: Readonly<Record<string, string>>): Metadata {
   const metadata = new Metadata();
   for (const [name, value] of Object.entries(credentials)) metadata.set(name, value);
   if (node !== undefined) metadata.set('peerster-node', encodeURIComponent(node));
@@ -97,15 +103,15 @@ function metadataOf({ node, network }: CallFlags, credentials: Readonly<Record<s
  */
 function readRequests(method: DescMethod, json: string, { network = '' }: CallFlags): Uint8Array[] {
   const { input } = method;
-  const texts = definitionOf(method).requestStream ? json.split('\n').filter((line) => line.trim() !== '') : [json];
-  return texts.map((text) => {
+  const lines = getDefinition(method).requestStream ? json.split('\n').filter((line) => line.trim() !== '') : [json];
+  return lines.map((text) => {
     const request: Message & { network?: string } = withUsageErrors(() => readRequest(input, text));
     if (request.network === '') request.network = network;
     return toBinary(input, request);
   });
 }
 
-function deadlineOf({ timeout }: CallFlags): { deadline?: number } {
+function parseDeadline({ timeout }: CallFlags): { deadline?: number } {
   if (timeout === undefined) return {};
   const ms = parseQuantity(timeout, DURATION_UNITS, 's');
   if (ms === undefined || ms === 0)
@@ -145,7 +151,7 @@ function formatMessage(type: DescMessage, bytes: Uint8Array): string {
 /** Service definitions in the format that grpc-js uses, by full service name. */
 const definitions = loadFileDescriptorSetFromBuffer(Buffer.from(DESCRIPTOR_SET, 'base64'));
 
-function definitionOf({ parent, name }: DescMethod): MethodDefinition<object, object> {
+function getDefinition({ parent, name }: DescMethod): MethodDefinition<object, object> {
   return (definitions[parent.typeName] as ServiceDefinition)[name] as MethodDefinition<object, object>;
 }
 
@@ -170,11 +176,11 @@ export function findMethod(name: string): DescMethod {
     `.${method.parent.typeName}.${method.name}`.toLowerCase().endsWith(`.${normalized}`),
   );
   if (found !== undefined) return found;
-  const near = suggestSpelling(
+  const suggestion = suggestSpelling(
     name,
     methods.map((method) => method.name),
   );
   throw new UsageError(
-    `unknown method "${name}"; ${near === undefined ? 'run "peerster call" for a list of methods' : `did you mean "${near}"?`}`,
+    `unknown method "${name}"; ${suggestion === undefined ? 'run "peerster call" for a list of methods' : `did you mean "${suggestion}"?`}`,
   );
 }

@@ -11,20 +11,20 @@ import { type Flag, type FlagValues, goCommand, parseInteger } from './go-flags.
 import type { Io } from './io.js';
 
 async function run(values: FlagValues, io: Io): Promise<number> {
-  const port = parseInteger('-UIPort', values.text('UIPort') as string, 1, 65_535);
+  const port = parseInteger('-UIPort', values.get('UIPort') as string, 1, 65_535);
   const request = parseClientRequest(values);
   if (typeof request === 'string') {
     io.out(`${request}\n`);
-    if (request === BAD_COMBINATION)
+    if (request === BAD_COMBINATION_MESSAGE)
       io.err(
         'peerster client: specify an action, for example -msg=hello; use -help to list the valid flag combinations\n',
       );
     return 1;
   }
-  const host = values.text('UIAddr') as string;
+  const host = values.get('UIAddr') as string;
   const address = `${host.includes(':') && !host.startsWith('[') ? `[${host}]` : host}:${port}`;
   try {
-    const response = await call({ address, tls: values.text('tls'), tokenFile: values.text('token-file') }, request);
+    const response = await call({ address, tls: values.get('tls'), tokenFile: values.get('token-file') }, request);
     if (io.isInteractive && 'file' in response && response.file !== undefined)
       io.err(`peerster client: shared ${response.file.name} with metahash ${response.file.metahash}\n`);
     return 0;
@@ -48,30 +48,55 @@ function reportFailure(error: ServiceError, address: string, values: FlagValues,
  */
 function warn(message: string, values: FlagValues, io: Io): number {
   io.err(`peerster client: ${message}\n`);
-  return values.isOn('strict') ? 1 : 0;
+  return values.isEnabled('strict') ? 1 : 0;
 }
 
 export const CLIENT_FLAGS: readonly Flag[] = [
-  { name: 'UIPort', value: 'PORT', fallback: '10000', about: "the node's UIPort" },
-  { name: 'UIAddr', value: 'ADDRESS', fallback: '127.0.0.1', about: "the node's host name or IP address" },
-  { name: 'tls', value: 'DIR', about: 'connect over TLS with the certificates in this directory (see docs/remote.md)' },
-  { name: 'token-file', value: 'FILE', about: 'authenticate with the bearer token in this file' },
-  { name: 'msg', value: 'TEXT', about: 'message to publish, or to send privately with -dest' },
-  { name: 'dest', alias: 'Dest', value: 'NAME', about: 'recipient of a private message, or the node to download from' },
+  { name: 'UIPort', placeholder: 'PORT', defaultValue: '10000', description: "the node's UIPort" },
+  {
+    name: 'UIAddr',
+    placeholder: 'ADDRESS',
+    defaultValue: '127.0.0.1',
+    description: "the node's host name or IP address",
+  },
+  {
+    name: 'tls',
+    placeholder: 'DIR',
+    description: 'connect over TLS with the certificates in this directory (see docs/remote.md)',
+  },
+  { name: 'token-file', placeholder: 'FILE', description: 'authenticate with the bearer token in this file' },
+  { name: 'msg', placeholder: 'TEXT', description: 'message to publish, or to send privately with -dest' },
+  {
+    name: 'dest',
+    alias: 'Dest',
+    placeholder: 'NAME',
+    description: 'recipient of a private message, or the node to download from',
+  },
   {
     name: 'file',
-    value: 'NAME',
-    about: 'file in _SharedFiles to share; with -request, the name to save the download as',
+    placeholder: 'NAME',
+    description: 'file in _SharedFiles to share; with -request, the name to save the download as',
   },
-  { name: 'index', value: 'NAME', about: 'share this file from _SharedFiles; same as -file without -request' },
-  { name: 'request', value: 'HASH', about: 'download the file with this metahash (64 hex digits)' },
+  {
+    name: 'index',
+    placeholder: 'NAME',
+    description: 'share this file from _SharedFiles; same as -file without -request',
+  },
+  { name: 'request', placeholder: 'HASH', description: 'download the file with this metahash (64 hex digits)' },
   {
     name: 'keywords',
-    value: 'A,B',
-    about: 'search for files whose names contain any of these keywords; * is a wildcard',
+    placeholder: 'A,B',
+    description: 'search for files whose names contain any of these keywords; * is a wildcard',
   },
-  { name: 'budget', value: 'N', about: 'maximum number of nodes to search (default: expand the search automatically)' },
-  { name: 'strict', about: 'exit with status 1 if the command had no effect, instead of only printing a warning' },
+  {
+    name: 'budget',
+    placeholder: 'N',
+    description: 'maximum number of nodes to search (default: expand the search automatically)',
+  },
+  {
+    name: 'strict',
+    description: 'exit with status 1 if the command had no effect, instead of only printing a warning',
+  },
 ];
 
 const CLIENT_USAGE = `Usage: peerster client [FLAGS]
@@ -108,7 +133,7 @@ export const clientCommand = goCommand({
   usage: CLIENT_USAGE,
   flagGroups: { Flags: CLIENT_FLAGS },
   notes: CLIENT_NOTES,
-  isDeployed: false,
+  showsVariables: false,
   run,
 });
 
@@ -118,16 +143,16 @@ interface NodeTarget extends CredentialFlags {
 }
 
 /** Time to wait for a node to accept the connection, and then to respond. The node may still be starting. */
-const NODE_TIMEOUT = 3_000;
+const NODE_TIMEOUT_MS = 3_000;
 
 /** Timeout of a ShareFile call, which must be long enough for the node to read a 1 GiB file. */
-const SHARE_TIMEOUT = 600_000;
+const SHARE_TIMEOUT_MS = 600_000;
 
 /**
  * Options for the gRPC channel. The reconnect backoff is short because the timeout is short and the node is usually
  * local.
  */
-const CHANNEL = {
+const CHANNEL_OPTIONS = {
   'grpc.initial_reconnect_backoff_ms': 50,
   'grpc.max_reconnect_backoff_ms': 200,
   'grpc.enable_http_proxy': 0,
@@ -150,11 +175,11 @@ async function call(node: NodeTarget, { method, request }: ClientRequest): Promi
   const serialize = (message: object): Buffer =>
     Buffer.from(requestType.encode(requestType.fromPartial(message) as never).finish());
   const deserialize = (bytes: Buffer): Response => responseType.decode(bytes);
-  const connectedBy = Date.now() + NODE_TIMEOUT;
+  const connectDeadline = Date.now() + NODE_TIMEOUT_MS;
   return new Promise<Response>((resolve, reject) => {
-    client.waitForReady(connectedBy, (timeoutError) => {
-      const limit = method === 'shareFile' ? SHARE_TIMEOUT : NODE_TIMEOUT;
-      const options = { deadline: timeoutError === undefined ? Date.now() + limit : connectedBy };
+    client.waitForReady(connectDeadline, (timeoutError) => {
+      const limit = method === 'shareFile' ? SHARE_TIMEOUT_MS : NODE_TIMEOUT_MS;
+      const options = { deadline: timeoutError === undefined ? Date.now() + limit : connectDeadline };
       const path = `/${api.NodeServiceDefinition.fullName}/${name}`;
       const stream = client.makeServerStreamRequest(path, serialize, deserialize, request, metadata, options);
       // Canceling the stream also emits an error, which has no effect because the promise is already resolved.
@@ -171,12 +196,12 @@ async function call(node: NodeTarget, { method, request }: ClientRequest): Promi
 async function connect({ address, ...credentials }: NodeTarget): Promise<readonly [Client, Metadata]> {
   const metadata = new Metadata();
   if (credentials.tls === undefined && credentials.tokenFile === undefined)
-    return [new Client(address, ChannelCredentials.createInsecure(), CHANNEL), metadata];
+    return [new Client(address, ChannelCredentials.createInsecure(), CHANNEL_OPTIONS), metadata];
   const { toGrpcCredentials } = await import('../../clients/typescript/src/credentials.js');
   const { readCredentials } = await import('./commander-command.js');
   const { channel, options, metadata: added } = toGrpcCredentials(await readCredentials(credentials));
   for (const [name, value] of Object.entries(added)) metadata.set(name, value);
-  return [new Client(address, channel, { ...CHANNEL, ...options }), metadata];
+  return [new Client(address, channel, { ...CHANNEL_OPTIONS, ...options }), metadata];
 }
 
 /** The gRPC method and request that the command-line flags translate to. */
@@ -186,9 +211,9 @@ interface ClientRequest {
 }
 
 /** The error line that the course's client prints, byte for byte, for an invalid combination of flags. */
-export const BAD_COMBINATION = 'ERROR (Bad argument combination)';
+export const BAD_COMBINATION_MESSAGE = 'ERROR (Bad argument combination)';
 /** The error line that the course's client prints, byte for byte, for an invalid metahash. */
-export const BAD_HASH = 'ERROR (Unable to decode hex hash)';
+export const BAD_HASH_MESSAGE = 'ERROR (Unable to decode hex hash)';
 
 const FLAG_ORDER = ['msg', 'dest', 'file', 'index', 'request', 'keywords', 'budget'] as const;
 
@@ -198,8 +223,10 @@ const FLAG_ORDER = ['msg', 'dest', 'file', 'index', 'request', 'keywords', 'budg
  * @returns The request, or the error line to print.
  * @throws UsageError if -budget is invalid.
  */
-export function parseClientRequest(values: FlagValues): ClientRequest | typeof BAD_COMBINATION | typeof BAD_HASH {
-  const valueOf = (name: (typeof FLAG_ORDER)[number]) => values.text(name) ?? '';
+export function parseClientRequest(
+  values: FlagValues,
+): ClientRequest | typeof BAD_COMBINATION_MESSAGE | typeof BAD_HASH_MESSAGE {
+  const valueOf = (name: (typeof FLAG_ORDER)[number]) => values.get(name) ?? '';
   switch (FLAG_ORDER.filter((name) => valueOf(name) !== '').join(' ')) {
     case 'msg':
     case 'msg dest':
@@ -212,7 +239,7 @@ export function parseClientRequest(values: FlagValues): ClientRequest | typeof B
       };
     case 'file request':
     case 'dest file request':
-      return requestDownload(valueOf('request'), valueOf('file'), valueOf('dest'));
+      return buildDownloadRequest(valueOf('request'), valueOf('file'), valueOf('dest'));
     case 'keywords':
     case 'keywords budget': {
       const budget = parseInteger('-budget', valueOf('budget') || '0', 0, Number.MAX_SAFE_INTEGER);
@@ -222,12 +249,12 @@ export function parseClientRequest(values: FlagValues): ClientRequest | typeof B
       };
     }
     default:
-      return BAD_COMBINATION;
+      return BAD_COMBINATION_MESSAGE;
   }
 }
 
-function requestDownload(hash: string, name: string, source: string): ClientRequest | typeof BAD_HASH {
-  if (!/^[0-9a-fA-F]{64}$/.test(hash)) return BAD_HASH;
+function buildDownloadRequest(hash: string, name: string, source: string): ClientRequest | typeof BAD_HASH_MESSAGE {
+  if (!/^[0-9a-fA-F]{64}$/.test(hash)) return BAD_HASH_MESSAGE;
   return {
     method: 'downloadFile',
     request: { metahash: hash.toLowerCase(), name, sources: source === '' ? [] : [source] },

@@ -15,8 +15,8 @@ import type { DelayRange } from '../testbed/scenario/faults/fault.js';
 import type { ProgramInterface } from '../testbed/scenario/programs/external-program.js';
 import { parseText } from '../testbed/scenario/yaml/shape/scalars.js';
 import { duration, fraction, linkDelayRange } from '../testbed/scenario/yaml/shape/units.js';
-import { parseSwitch, readVariable, variableName } from './go-flags.js';
-import { type Command, checkTyped, checkTypedPath, type Io, UsageError } from './io.js';
+import { parseBoolean, readVariable, variableName } from './go-flags.js';
+import { type Command, checkNotEmpty, checkPathValue, type Io, UsageError } from './io.js';
 
 /**
  * An option that selects the server, network, node or credentials for a call. All commands share the option's
@@ -25,7 +25,7 @@ import { type Command, checkTyped, checkTypedPath, type Io, UsageError } from '.
 export class ConnectionOption extends Option {}
 
 /** The command that deployments run. Its help lists the environment variable of every option. */
-const DEPLOYED = 'peerster network serve';
+const DEPLOYED_COMMAND = 'peerster network serve';
 
 /**
  * Creates a command from a commander parser and its subcommands. Actions report failure by throwing.
@@ -38,9 +38,9 @@ const DEPLOYED = 'peerster network serve';
 export function commanderCommand(build: (io: Io) => Parser): Command {
   const run = async (argv: readonly string[], io: Io): Promise<number> => {
     const parser = build(io);
-    for (const command of withSubcommands(parser)) configure(command, io);
+    for (const command of listCommandTree(parser)) configure(command, io);
     parser.hook('preAction', (_, command) => {
-      checkWords(command);
+      checkCommandLineValues(command);
       readEnvironment(command, io);
     });
     try {
@@ -54,8 +54,8 @@ export function commanderCommand(build: (io: Io) => Parser): Command {
   return Object.assign(run, { parser: build });
 }
 
-function withSubcommands(parser: Parser): Parser[] {
-  return [parser, ...parser.commands.flatMap((command) => withSubcommands(command))];
+function listCommandTree(parser: Parser): Parser[] {
+  return [parser, ...parser.commands.flatMap((command) => listCommandTree(command))];
 }
 
 /** Configures the output and help of a parser, and prevents commander from exiting the process. */
@@ -66,13 +66,13 @@ function configure(parser: Parser, io: Io): void {
     outputError: (text, write) => write(formatError(parser, text)),
   });
   parser.helpOption('-h, --help', 'show this help').helpCommand(false);
-  takeNegativeValues(parser);
-  const namesVariables = (title: string): boolean =>
+  allowNegativeArguments(parser);
+  const showsVariables = (title: string): boolean =>
     parser.options.some(
-      (option) => (option.helpGroupHeading ?? 'Options:') === title && isVariableNamed(option, parser),
+      (option) => (option.helpGroupHeading ?? 'Options:') === title && isVariableInHelp(option, parser),
     );
   const styleTitle = (title: string): string =>
-    namesVariables(title) ? title.replace(/:$/, ' [and environment variables]:') : title;
+    showsVariables(title) ? title.replace(/:$/, ' [and environment variables]:') : title;
   parser.configureHelp({ styleTitle, optionDescription: (option) => formatOption(option, parser) });
 }
 
@@ -80,7 +80,7 @@ function configure(parser: Parser, io: Io): void {
  * Makes the parser treat a word such as `-5%` as an argument, so that the command can report the valid range. By
  * default, commander does this only for plain numbers such as `-5`. No option name starts with a digit.
  */
-function takeNegativeValues(parser: Parser): void {
+function allowNegativeArguments(parser: Parser): void {
   const parseOptions = parser.parseOptions.bind(parser);
   parser.parseOptions = (argv) => {
     const { operands, unknown } = parseOptions(argv);
@@ -104,8 +104,8 @@ function optionVariable(option: Option, command: Parser): string {
  * Reports whether the help lists the option's environment variable. Only connection options and the options that
  * deployments set are listed.
  */
-function isVariableNamed(option: Option, command: Parser): boolean {
-  return hasVariable(option, command) && (option instanceof ConnectionOption || fullName(command) === DEPLOYED);
+function isVariableInHelp(option: Option, command: Parser): boolean {
+  return hasVariable(option, command) && (option instanceof ConnectionOption || fullName(command) === DEPLOYED_COMMAND);
 }
 
 /**
@@ -113,17 +113,17 @@ function isVariableNamed(option: Option, command: Parser): boolean {
  *
  * @throws UsageError if a value is empty, or if the value of a path option looks like another option.
  */
-function checkWords(command: Parser): void {
+function checkCommandLineValues(command: Parser): void {
   for (const option of command.options) {
     const name = option.attributeName();
     if (command.getOptionValueSource(name) !== 'cli') continue;
-    const check = /<(file|dir)>/.test(option.flags) ? checkTypedPath : checkTyped;
+    const check = /<(file|dir)>/.test(option.flags) ? checkPathValue : checkNotEmpty;
     for (const value of [command.getOptionValue(name)].flat())
       if (typeof value === 'string') check(option.long as string, value);
   }
   for (const [i, argument] of command.registeredArguments.entries())
     if (/^(file|dir)$/.test(argument.name()) && [command.processedArgs[i]].flat().includes(''))
-      checkTyped(`<${argument.name()}>`, '');
+      checkNotEmpty(`<${argument.name()}>`, '');
 }
 
 /**
@@ -138,8 +138,8 @@ function readEnvironment(command: Parser, { env }: Io): void {
   for (const option of command.options.filter((each) => hasVariable(each, command))) {
     const variable = optionVariable(option, command);
     const text = readVariable(env, variable);
-    const isGiven = command.getOptionValueSource(option.attributeName()) === 'cli';
-    if (text !== undefined && !isGiven)
+    const isOnCommandLine = command.getOptionValueSource(option.attributeName()) === 'cli';
+    if (text !== undefined && !isOnCommandLine)
       command.setOptionValueWithSource(option.attributeName(), parseValue(option, variable, text), 'env');
   }
 }
@@ -150,7 +150,7 @@ function readEnvironment(command: Parser, { env }: Io): void {
  */
 function parseValue(option: Option, variable: string, text: string): unknown {
   if (option.variadic) return text.split(/[\s,]+/).filter((value) => value !== '');
-  const value = option.required ? parseArgument(option, variable, text) : parseSwitch(text);
+  const value = option.required ? parseArgument(option, variable, text) : parseBoolean(text);
   if (value === undefined) throw new UsageError(`invalid ${variable} value "${text}": must be true or false`);
   return value;
 }
@@ -168,14 +168,14 @@ function parseArgument({ parseArg }: Option, variable: string, text: string): un
 function formatOption(option: Option, parser: Parser): string {
   if (option.long === '--help') return option.description;
   const value = option.negate ? '' : (option.defaultValueDescription ?? String(option.defaultValue ?? ''));
-  const facts = [
+  const details = [
     option.argChoices === undefined ? '' : `choices: ${option.argChoices.join(', ')}`,
     value === '' ? '' : `default: ${value}`,
-  ].filter((fact) => fact !== '');
-  const variable = isVariableNamed(option, parser)
+  ].filter((detail) => detail !== '');
+  const variable = isVariableInHelp(option, parser)
     ? ` [${optionVariable(option, parser)}${option.negate ? '=false' : ''}]`
     : '';
-  return `${option.description}${facts.length === 0 ? '' : ` (${facts.join('; ')})`}${variable}`;
+  return `${option.description}${details.length === 0 ? '' : ` (${details.join('; ')})`}${variable}`;
 }
 
 /** Formats a commander error as one line, and reports invalid values in the same form as the other commands. */
@@ -224,8 +224,8 @@ export async function readCredentials({ tls = '', tokenFile = '' }: CredentialFl
 }
 
 /** Collects the values of a repeatable option into an array. */
-export function addText(text: string, texts: readonly string[] = []): readonly string[] {
-  return [...texts, text];
+export function collectValues(text: string, previous: readonly string[] = []): readonly string[] {
+  return [...previous, text];
 }
 
 /** Returns a value parser that accepts a non-negative integer between `min` and `max`, inclusive. */
@@ -265,15 +265,15 @@ export function parseTimeLimit(text: string): number {
  * @param label Name of the option or argument, for the error message.
  * @throws UsageError if the duration is invalid.
  */
-export function parseMs(text: string, label: string): number {
+export function parseDurationMs(text: string, label: string): number {
   const ms = parseText(duration, text);
   if (ms === undefined) throw new UsageError(`invalid ${label} value "${text}": must be ${duration.title}`);
   return ms;
 }
 
 /** Creates the --address option for a command that calls a node or a network server. */
-export function addressOption(about: string, port: number): ConnectionOption {
-  return new ConnectionOption('-a, --address <host:port>', `${about}; the host defaults to 127.0.0.1`)
+export function addressOption(description: string, port: number): ConnectionOption {
+  return new ConnectionOption('-a, --address <host:port>', `${description}; the host defaults to 127.0.0.1`)
     .default(`127.0.0.1:${port}`)
     .argParser(parseUiAddress);
 }
@@ -297,7 +297,7 @@ export function parseUiAddress(text: string): string {
 }
 
 /** Hints that are appended to the error for an unsupported --interface value, by interface name. */
-const ADVICE: ReadonlyMap<string, string> = new Map([
+const INTERFACE_HINTS: ReadonlyMap<string, string> = new Map([
   [
     'stdio',
     '; omit this option for nodes built with gossipnode, which also support sockets, or use "peerster conform" for other stdio nodes (see docs/stdio-nodes.md)',
@@ -316,9 +316,11 @@ const ADVICE: ReadonlyMap<string, string> = new Map([
  * Creates an --interface option that accepts only the `supported` interfaces. For other interfaces, the error suggests
  * which command to use instead.
  */
-export function interfaceOption(about: string, ...known: readonly ProgramInterface[]): Option {
-  return new Option('--interface <name>', about).argParser((name) => {
-    if (known.some((each) => each === name)) return name;
-    throw new InvalidArgumentError(`this command supports only ${known.join(' or ')}${ADVICE.get(name) ?? ''}`);
+export function interfaceOption(description: string, ...supported: readonly ProgramInterface[]): Option {
+  return new Option('--interface <name>', description).argParser((name) => {
+    if (supported.some((each) => each === name)) return name;
+    throw new InvalidArgumentError(
+      `this command supports only ${supported.join(' or ')}${INTERFACE_HINTS.get(name) ?? ''}`,
+    );
   });
 }

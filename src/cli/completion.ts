@@ -94,65 +94,66 @@ const SHELLS: Readonly<Record<'bash' | 'zsh' | 'fish', Shell>> = {
   bash: { script: BASH, format: ({ word }) => escapeWord(word) },
   zsh: {
     script: ZSH,
-    format: ({ word, about }) => `${word.replaceAll(':', String.raw`\:`)}${about === '' ? '' : `:${about}`}`,
+    format: ({ word, description }) =>
+      `${word.replaceAll(':', String.raw`\:`)}${description === '' ? '' : `:${description}`}`,
   },
-  fish: { script: FISH, format: ({ word, about }) => `${word}\t${about}` },
+  fish: { script: FISH, format: ({ word, description }) => `${word}\t${description}` },
 };
 
 /** A possible completion of the word at the cursor. */
 interface Candidate {
   readonly word: string;
-  readonly about: string;
+  readonly description: string;
 }
 
 /** Returns the completions for the last word of a line. The result is empty if a file name or free text is expected. */
 async function findCandidates(line: string, load: LoadCommand, io: Io): Promise<readonly Candidate[]> {
-  const words = wordsOf(line);
+  const words = splitLine(line);
   if (words === undefined) return [];
   const [name = '', ...rest] = words[0] === 'help' ? words.slice(1) : words;
-  const typed = rest.at(-1);
-  const all = COMMANDS.map(([word, about]) => ({ word, about }));
-  if (typed === undefined) return startingWith(name, all);
+  const prefix = rest.at(-1);
+  const all = COMMANDS.map(([word, description]) => ({ word, description }));
+  if (prefix === undefined) return filterByPrefix(name, all);
   const command = await load(name);
   if (command === undefined) return [];
-  const place = findPlace(await command.parser(io), rest.slice(0, -1));
-  return startingWith(typed, await candidatesAt(place, typed, io));
+  const context = parseCursorContext(await command.parser(io), rest.slice(0, -1));
+  return filterByPrefix(prefix, await listCandidates(context, prefix, io));
 }
 
-function startingWith(typed: string, candidates: readonly Candidate[]): readonly Candidate[] {
-  return candidates.filter(({ word }) => word.startsWith(typed));
+function filterByPrefix(prefix: string, candidates: readonly Candidate[]): readonly Candidate[] {
+  return candidates.filter(({ word }) => word.startsWith(prefix));
 }
 
-async function candidatesAt(place: Place, typed: string, io: Io): Promise<readonly Candidate[]> {
-  const { parser, takesOption, value } = place;
-  const [, name = ''] = /^(--?[^=]+)=/.exec(typed) ?? [];
-  const option = takesOption ? findOption(parser, name) : undefined;
+async function listCandidates(context: CursorContext, prefix: string, io: Io): Promise<readonly Candidate[]> {
+  const { parser, allowsOption, value } = context;
+  const [, name = ''] = /^(--?[^=]+)=/.exec(prefix) ?? [];
+  const option = allowsOption ? findOption(parser, name) : undefined;
   if (option?.required === true)
-    return (await valuesOf(option, place, io)).map((each) => ({ word: `${name}=${each}`, about: '' }));
+    return (await listValues(option, context, io)).map((each) => ({ word: `${name}=${each}`, description: '' }));
   const help = parser.createHelp();
-  if (takesOption && typed.startsWith('-'))
+  if (allowsOption && prefix.startsWith('-'))
     return help
       .visibleOptions(parser)
-      .flatMap((each) => namesOf(each).map((word) => ({ word, about: each.description })));
-  const subcommands = takesOption ? help.visibleCommands(parser) : [];
-  const values = value === undefined ? [] : await valuesOf(value, place, io);
+      .flatMap((each) => getOptionNames(each).map((word) => ({ word, description: each.description })));
+  const subcommands = allowsOption ? help.visibleCommands(parser) : [];
+  const values = value === undefined ? [] : await listValues(value, context, io);
   return [
-    ...subcommands.map((each) => ({ word: each.name(), about: each.summary() || each.description() })),
-    ...values.map((word) => ({ word, about: '' })),
+    ...subcommands.map((each) => ({ word: each.name(), description: each.summary() || each.description() })),
+    ...values.map((word) => ({ word, description: '' })),
   ];
 }
 
 /** Returns the long and short names of an option, including their dashes. */
-function namesOf({ long, short }: Option): readonly string[] {
+function getOptionNames({ long, short }: Option): readonly string[] {
   return [long, short].filter((name) => name !== undefined);
 }
 
 function findOption({ options }: Parser, name: string): Option | undefined {
-  return options.find((option) => namesOf(option).includes(name));
+  return options.find((option) => getOptionNames(option).includes(name));
 }
 
 /** Loaders for the possible values of an option or argument, by its placeholder in the help, such as `<fault>`. */
-const VALUES: Readonly<Record<string, () => Promise<readonly string[]>>> = {
+const VALUE_LOADERS: Readonly<Record<string, () => Promise<readonly string[]>>> = {
   condition: async () => ['converged', 'rumor'],
   fault: async () => (await import('../testbed/scenario/faults/fault.js')).FAULT_NAMES,
   topology: async () => Object.keys((await import('../testbed/scenario/topology/registry.js')).TOPOLOGY_GENERATORS),
@@ -163,33 +164,33 @@ const VALUES: Readonly<Record<string, () => Promise<readonly string[]>>> = {
   method: async () => (await import('./call.js')).listMethods().map(({ name }) => name),
 };
 
-async function valuesOf(value: Option | Argument, place: Place, io: Io): Promise<readonly string[]> {
+async function listValues(value: Option | Argument, context: CursorContext, io: Io): Promise<readonly string[]> {
   if (value.argChoices !== undefined) return value.argChoices;
   const kind = 'flags' in value ? (/<([\w-]+)/.exec(value.flags)?.[1] ?? '') : value.name();
-  if (kind === 'network') return servedNames('networks', place, io);
-  if (kind === 'node' || kind === 'nodes' || kind === 'groups') return servedNames('nodes', place, io);
-  return Object.hasOwn(VALUES, kind) ? ((await VALUES[kind]?.()) ?? []) : [];
+  if (kind === 'network') return fetchServerNames('networks', context, io);
+  if (kind === 'node' || kind === 'nodes' || kind === 'groups') return fetchServerNames('nodes', context, io);
+  return Object.hasOwn(VALUE_LOADERS, kind) ? ((await VALUE_LOADERS[kind]?.()) ?? []) : [];
 }
 
 /** Maximum time to wait for a server after the user presses Tab. */
-const PATIENCE = 500;
+const SERVER_TIMEOUT_MS = 500;
 /** Maximum number of node names to fetch for a completion. */
-const MOST_NAMES = 200;
+const MAX_NODE_NAMES = 200;
 
 /**
  * Fetches the network names, or the node names of one network, from the server that the command would call. Returns an
  * empty list if the server does not respond in time or the call fails.
  */
-async function servedNames(
+async function fetchServerNames(
   what: 'networks' | 'nodes',
-  { parser, given }: Place,
+  { parser, optionValues }: CursorContext,
   { env }: Io,
 ): Promise<readonly string[]> {
-  const valueOf = (option: string, variable: string) => given.get(option) ?? readVariable(env, variable);
+  const valueOf = (option: string, variable: string) => optionValues.get(option) ?? readVariable(env, variable);
   const address: unknown = valueOf('--address', 'PEERSTER_ADDRESS') ?? findOption(parser, '--address')?.defaultValue;
   if (typeof address !== 'string') return [];
   const { connectToServer } = await import('../../clients/typescript/src/connect.js');
-  const options = { signal: AbortSignal.timeout(PATIENCE) };
+  const options = { signal: AbortSignal.timeout(SERVER_TIMEOUT_MS) };
   const credentials = {
     tls: valueOf('--tls', 'PEERSTER_TLS'),
     tokenFile: valueOf('--token-file', 'PEERSTER_TOKEN_FILE'),
@@ -199,7 +200,9 @@ async function servedNames(
     server = connectToServer(parseUiAddress(address), await readCredentials(credentials));
     if (what === 'networks') return (await server.networks.listNetworks({}, options)).networks.map(({ name }) => name);
     const network = valueOf('--network', 'PEERSTER_NETWORK') ?? '';
-    return (await server.networks.listNodes({ network, pageSize: MOST_NAMES }, options)).nodes.map(({ name }) => name);
+    return (await server.networks.listNodes({ network, pageSize: MAX_NODE_NAMES }, options)).nodes.map(
+      ({ name }) => name,
+    );
   } catch {
     return [];
   } finally {
@@ -211,7 +214,7 @@ async function servedNames(
  * Splits a line into shell words, omitting the program name. The last word is the one being typed and may be empty.
  * Returns undefined if the line ends inside a quote.
  */
-function wordsOf(line: string): readonly string[] | undefined {
+function splitLine(line: string): readonly string[] | undefined {
   try {
     const words = splitShellWords(line).slice(1);
     return /(?<!\\)\s$/.test(line) ? [...words, ''] : words;
@@ -221,35 +224,40 @@ function wordsOf(line: string): readonly string[] | undefined {
 }
 
 /** The parser state at the cursor, which determines the possible completions. */
-interface Place {
+interface CursorContext {
   readonly parser: Parser;
   /** The option whose value is expected, or otherwise the next positional argument. */
   readonly value: Option | Argument | undefined;
   /** Whether an option is allowed at the cursor. */
-  readonly takesOption: boolean;
+  readonly allowsOption: boolean;
   /** Values of the options before the cursor, by long name. */
-  readonly given: ReadonlyMap<string, string>;
+  readonly optionValues: ReadonlyMap<string, string>;
 }
 
 /** Returns the parser state after `words`, following subcommands and options as the command's parser would. */
-function findPlace(command: Parser, words: readonly string[]): Place {
-  const given = new Map<string, string>();
-  let [parser, position, takesOnlyArguments] = [command, 0, false];
-  let open: Option | undefined; // An option whose value is the next word.
+function parseCursorContext(command: Parser, words: readonly string[]): CursorContext {
+  const optionValues = new Map<string, string>();
+  let [parser, position, isAfterDoubleDash] = [command, 0, false];
+  let pendingOption: Option | undefined; // An option whose value is the next word.
   for (const word of words) {
     const [name = '', value] = word.split(/=(.*)/s);
-    const option = takesOnlyArguments ? undefined : findOption(parser, name);
+    const option = isAfterDoubleDash ? undefined : findOption(parser, name);
     const subcommand = parser.commands.find((each) => each.name() === word);
-    if (open !== undefined) {
-      given.set(open.long as string, word);
-      open = undefined;
-    } else if (word === '--') takesOnlyArguments = true;
-    else if (option?.required === true && value === undefined) open = option;
-    else if (option?.required === true) given.set(option.long as string, value as string);
+    if (pendingOption !== undefined) {
+      optionValues.set(pendingOption.long as string, word);
+      pendingOption = undefined;
+    } else if (word === '--') isAfterDoubleDash = true;
+    else if (option?.required === true && value === undefined) pendingOption = option;
+    else if (option?.required === true) optionValues.set(option.long as string, value as string);
     else if (subcommand !== undefined) parser = subcommand;
-    else if (takesOnlyArguments || !word.startsWith('-')) position++;
+    else if (isAfterDoubleDash || !word.startsWith('-')) position++;
   }
   const last = parser.registeredArguments.at(-1);
   const next = parser.registeredArguments[position] ?? (last?.variadic === true ? last : undefined);
-  return { parser, value: open ?? next, takesOption: open === undefined && !takesOnlyArguments, given };
+  return {
+    parser,
+    value: pendingOption ?? next,
+    allowsOption: pendingOption === undefined && !isAfterDoubleDash,
+    optionValues,
+  };
 }

@@ -37,12 +37,12 @@ import {
 import { splitFailure } from '../testbed/supervisor/process-handle.js';
 import { commanderCommand, integerParser, interfaceOption } from './commander-command.js';
 import {
+  applyAndPrintRecipes,
   checkSandboxAvailable,
-  commandWords,
-  isolate,
-  readIsolated,
-  showRecipes,
-  withAbsoluteFiles,
+  parseCommandWords,
+  readIsolationPayload,
+  rerunIsolated,
+  resolveProgramFiles,
 } from './external-programs.js';
 import { allowsColor, type Io, UsageError, withUsageErrors, writeOutput } from './io.js';
 import { ProgressLine } from './output/format-values.js';
@@ -69,7 +69,7 @@ failed, or nothing could be tested; 2 usage error.
 
 See docs/conform.md for details of the checks.`;
 
-const INTERFACE =
+const INTERFACE_HELP =
   'how to run the node: sockets, or stdio in virtual time with sockets only for the checks that require them (default: sockets)';
 
 /** The `peerster conform` command. */
@@ -113,7 +113,7 @@ export const conformCommand = commanderCommand((io: Io) =>
       3,
     )
     .option('--jobs <number>', 'number of checks to run in parallel', integerParser(1, 64), 6)
-    .addOption(interfaceOption(INTERFACE, 'sockets', 'stdio'))
+    .addOption(interfaceOption(INTERFACE_HELP, 'sockets', 'stdio'))
     .option('--strict', 'treat warnings as failures')
     .option('--verbose', 'list every requirement and show the evidence for every failure')
     .option('--json <file>', 'write the results as JSON (use - for standard output)')
@@ -132,8 +132,8 @@ async function conform(command: readonly string[], flags: ConformFlags, io: Io):
   const { directory, sandbox = false } = flags;
   if (directory !== undefined && statSync(directory, { throwIfNoEntry: false })?.isDirectory() !== true)
     throw new UsageError(`invalid --directory value "${directory}": no such directory`);
-  const program = programOf(command, flags);
-  if (directory !== undefined || sandbox) return checkBuilt(program, flags, io);
+  const program = createProgram(command, flags);
+  if (directory !== undefined || sandbox) return buildAndCheck(program, flags, io);
   if (command.length === 0)
     throw new UsageError(
       'missing node command; pass it after --, as in "peerster conform -- ./Peerster", or use --directory',
@@ -142,21 +142,21 @@ async function conform(command: readonly string[], flags: ConformFlags, io: Io):
 }
 
 async function check(command: readonly string[], program: ExternalProgram, flags: ConformFlags, io: Io): Promise<void> {
-  const findFiles = () => (program.directory === undefined ? withAbsoluteFiles(program) : program);
+  const findFiles = () => (program.directory === undefined ? resolveProgramFiles(program) : program);
   const harnessOptions = withUsageErrors(
     () => createHarnessOptions(findFiles(), flags.profile, io.stopSignal()),
     'INVALID_SETTING',
   );
-  io.keepStatus();
+  io.preserveExitStatus();
   const results = await runChecks(harnessOptions, flags, io);
   const format = process.stdout.isTTY && allowsColor(io) ? paint : plainText;
   if (flags.json !== '-')
     for (const line of formatConformanceReport(results, flags.verbose === true)) io.out(`${format(line)}\n`);
   if (flags.json !== undefined) writeOutput(flags.json, conformanceToJson(command, results), io);
   if (flags.junit !== undefined) writeOutput(flags.junit, conformanceToJunit(command, results), io);
-  const broken = results.requirements.flatMap(({ requirement, state }) => (state === 'failed' ? [requirement] : []));
+  const failed = results.requirements.flatMap(({ requirement, state }) => (state === 'failed' ? [requirement] : []));
   const reasons = results.failures.slice(0, 1).map((failure) => splitFailure(failure).title);
-  if (broken.length > 0) reasons.push(`${formatCount(broken.length, 'requirement')} failed: ${broken.join(', ')}`);
+  if (failed.length > 0) reasons.push(`${formatCount(failed.length, 'requirement')} failed: ${failed.join(', ')}`);
   if (reasons.length > 0) throw new Error(reasons.join('; '));
   if (results.requirements.every(({ state }) => state === 'skipped'))
     throw new Error(`no requirements could be tested: ${results.requirements[0]?.note ?? 'none were selected'}`);
@@ -179,25 +179,25 @@ async function runChecks(harnessOptions: HarnessOptions, flags: ConformFlags, io
  * @throws PeersterError with code PROGRAM_FAILED if the build fails.
  * @throws ExitError if the isolated process exits with a nonzero status.
  */
-async function checkBuilt(program: ExternalProgram, flags: ConformFlags, io: Io): Promise<void> {
-  const checkHere = (built: ExternalProgram) => check(splitShellWords(built.node), built, flags, io);
-  const isolated = readIsolated(io) as ExternalProgram | undefined;
-  if (isolated !== undefined) return checkHere(isolated);
+async function buildAndCheck(program: ExternalProgram, flags: ConformFlags, io: Io): Promise<void> {
+  const checkInProcess = (built: ExternalProgram) => check(splitShellWords(built.node), built, flags, io);
+  const isolated = readIsolationPayload(io) as ExternalProgram | undefined;
+  if (isolated !== undefined) return checkInProcess(isolated);
   if (program.isSandboxed) checkSandboxAvailable();
-  return withBuiltPrograms(showRecipes([{ nodes: ['*'], program }], io), io.stopSignal(), async ([first]) => {
+  return withBuiltPrograms(applyAndPrintRecipes([{ nodes: ['*'], program }], io), io.stopSignal(), async ([first]) => {
     const { program: built } = first as ProgramAssignment;
     if (!courseOf(built).usesPeersterProtocol)
       throw new UsageError(`${UNSUPPORTED_COURSE_MESSAGE}; use "peerster network run" instead`);
-    await (program.isSandboxed ? isolate(built, io) : checkHere(built));
+    await (program.isSandboxed ? rerunIsolated(built, io) : checkInProcess(built));
   });
 }
 
-function programOf(command: readonly string[], flags: ConformFlags): ExternalProgram {
+function createProgram(command: readonly string[], flags: ConformFlags): ExternalProgram {
   const { directory = '.', client, sandbox = false, interface: connection = 'sockets' } = flags;
   return {
     ...DEFAULT_PROGRAM,
     interface: connection,
-    node: commandWords(command).map(quoteShellWord).join(' '),
+    node: parseCommandWords(command).map(quoteShellWord).join(' '),
     client,
     directory: resolve(directory),
     isSandboxed: sandbox,
@@ -224,11 +224,11 @@ interface ConformFlags extends Omit<ConformanceOptions, 'onProgress'> {
 export function parseRequirements(text: string): ReadonlySet<Requirement> {
   const named = (part: string) => [part.toUpperCase(), part.toLowerCase()].flatMap(selectRequirements);
   const parts = text.split(',').map((part) => part.trim());
-  const wrong = parts.find((part) => named(part).length === 0);
-  if (wrong === undefined) return new Set(parts.flatMap(named));
+  const unknown = parts.find((part) => named(part).length === 0);
+  if (unknown === undefined) return new Set(parts.flatMap(named));
   const chapters = CHAPTERS.map(({ name }) => name).join(', ');
   throw new InvalidArgumentError(
-    `unknown requirement "${wrong}"; use a requirement from docs/protocol.md (such as G5), a section (such as G) or a guide chapter (${chapters})`,
+    `unknown requirement "${unknown}"; use a requirement from docs/protocol.md (such as G5), a section (such as G) or a guide chapter (${chapters})`,
   );
 }
 

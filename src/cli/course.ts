@@ -15,7 +15,7 @@ import { whenAborted } from '../node/when-aborted.js';
 import { VERSION } from '../version.js';
 import { commanderCommand, integerParser, parseFraction } from './commander-command.js';
 import type { Io } from './io.js';
-import { findPage } from './page-file.js';
+import { findWebUiFile } from './page-file.js';
 
 const EXAMPLES = `
 The course's integration tests run the program at PEER_BIN_PATH with the argument
@@ -37,21 +37,21 @@ export const courseCommand = commanderCommand((io: Io) =>
         .option('--nodeaddr <address>', 'UDP address to listen on', '127.0.0.1:0')
         .option('--proxyaddr <address>', 'address of the HTTP control API', '127.0.0.1:0')
         .addOption(
-          duration(
+          durationOption(
             '--antientropy',
             'interval between Status messages to a random neighbor; 0 disables anti-entropy',
             '0s',
           ),
         )
         .addOption(
-          duration(
+          durationOption(
             '--heartbeat',
             'interval between heartbeats, which announce a route to this node; 0 disables them',
             '0s',
           ),
         )
         .addOption(
-          duration(
+          durationOption(
             '--acktimeout',
             'time to wait for an acknowledgment before sending a rumor to another neighbor',
             '3s',
@@ -65,7 +65,7 @@ export const courseCommand = commanderCommand((io: Io) =>
         )
         .option('--storagefolder <dir>', 'directory in which to store file chunks and names (default: in memory)')
         .option('--chunksize <bytes>', 'size of a file chunk, in bytes', integerParser(1, 48_000), 8_192)
-        .addOption(duration('--backoffinitial', 'time to wait before the first retry of a chunk request', '2s'))
+        .addOption(durationOption('--backoffinitial', 'time to wait before the first retry of a chunk request', '2s'))
         .option(
           '--backofffactor <number>',
           'factor by which the wait increases after each retry',
@@ -82,7 +82,7 @@ export const courseCommand = commanderCommand((io: Io) =>
     .addHelpText('after', EXAMPLES),
 );
 
-function duration(flag: string, about: string, value: string): Option {
+function durationOption(flag: string, description: string, value: string): Option {
   const parse = (text: string): number => {
     try {
       return parseGoDuration(text);
@@ -90,7 +90,7 @@ function duration(flag: string, about: string, value: string): Option {
       throw new InvalidArgumentError((error as Error).message);
     }
   };
-  return new Option(`${flag} <duration>`, about).default(parse(value), value).argParser(parse);
+  return new Option(`${flag} <duration>`, description).default(parse(value), value).argParser(parse);
 }
 
 interface StartFlags extends Course2021NodeOptions {
@@ -102,7 +102,7 @@ async function start(flags: StartFlags, io: Io): Promise<void> {
   const stopped = whenAborted(io.stopSignal());
   const node = await Course2021Node.open(flags);
   const http = createHttpProxy(node);
-  const files = ['proxyaddress', 'socketaddress'].map((name) => addressFile(io, name));
+  const files = ['proxyaddress', 'socketaddress'].map((name) => addressFilePath(io, name));
   try {
     const { host, port } = parseAddress(flags.proxyaddr, 'bind');
     const bound = await openPort(http, host, port).catch((error: unknown) => {
@@ -112,7 +112,7 @@ async function start(flags: StartFlags, io: Io): Promise<void> {
       );
     });
     const proxy = formatAddress({ host, port: bound });
-    const page = flags.uiport === undefined ? undefined : await servePage(node, flags.uiport);
+    const page = flags.uiport === undefined ? undefined : await serveWebUi(node, flags.uiport);
     for (const [at, address] of [proxy, node.address].entries()) replaceFile(files[at] as string, address, 0o644);
     io.out(`${node.address} is controlled at http://${proxy}${page === undefined ? '' : `, and watched at ${page}`}\n`);
     await stopped;
@@ -124,26 +124,26 @@ async function start(flags: StartFlags, io: Io): Promise<void> {
   }
 }
 
-const NO_FILES =
+const NO_FILES_MESSAGE =
   'this node supports file sharing, search and downloads only through the /datasharing endpoints at --proxyaddr; see docs/course-since-2021.md';
 
 /**
  * Serves the gRPC API and the web UI, and returns the URL of the web UI. The server code is loaded on demand because
  * the course's tests start many nodes at once and allow each only five seconds to start.
  */
-async function servePage({ core }: Course2021Node, port: number): Promise<string> {
+async function serveWebUi({ core }: Course2021Node, port: number): Promise<string> {
   const [{ serveNode }, { serveWeb }] = await Promise.all([
     import('../api/serve-node.js'),
     import('../api/gateway/web-server.js'),
   ]);
-  const options = { host: '127.0.0.1', port, insecure: false, version: VERSION, noFiles: NO_FILES };
+  const options = { host: '127.0.0.1', port, insecure: false, version: VERSION, noFiles: NO_FILES_MESSAGE };
   const server = await serveNode(core, { ...options, labels: { ...UI_PORT, port: 'web UI', portFlag: '--uiport' } });
   core.info.uiAddress = server.address;
-  return (await serveWeb(server, { page: findPage(), port: server.port })).url;
+  return (await serveWeb(server, { page: findWebUiFile(), port: server.port })).url;
 }
 
 /** Returns the path of the file from which the course's tests read one of the node's addresses. */
-function addressFile({ env }: Io, name: string): string {
+function addressFilePath({ env }: Io, name: string): string {
   const directory = process.platform === 'win32' ? tmpdir() : env['TMPDIR'] || '/tmp'; // Matches Go's os.TempDir.
   return join(directory, `${name}_${process.pid}`);
 }

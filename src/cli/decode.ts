@@ -14,7 +14,7 @@ import { type Explanation, explain } from '../wire/explain.js';
 import { formatExplanation } from '../wire/explain-text.js';
 import { readRumorSignature, signatureBytes, signedBytes } from '../wire/rumor-signatures.js';
 import { commanderCommand, integerParser } from './commander-command.js';
-import { type Io, readInput, standardInput, UsageError } from './io.js';
+import { type Io, openStandardInput, readInput, UsageError } from './io.js';
 
 interface DecodeFlags {
   readonly pcap?: string;
@@ -92,7 +92,7 @@ function describeError(error: unknown): string {
 /** Explains each line of hex on standard input, skipping blank lines and lines that start with #. */
 async function* explainLines(flags: DecodeFlags, io: Io): AsyncGenerator<ExplainedDatagram> {
   let number = 0;
-  for await (const line of linesOf(standardInput(io, 'hex-encoded datagrams'))) {
+  for await (const line of readLines(openStandardInput(io, 'hex-encoded datagrams'))) {
     number++;
     if (line.trim() !== '' && !line.startsWith('#')) yield explainHex(line, `line ${number}`, flags);
   }
@@ -109,15 +109,15 @@ function explainHex(hex: string, location: string, flags: DecodeFlags): Explaine
  */
 function parseHex(hex: string): Uint8Array | string {
   const digits = hex.replace(/^\s*0x/i, '').replace(/[\s:]/g, '');
-  const wrong = /[^0-9a-f]/i.exec(digits)?.[0];
-  if (wrong !== undefined)
-    return `${JSON.stringify(wrong)} is not a hex digit; pass a datagram in hex, for example 1a021200, or use --pcap to read a capture`;
+  const invalidDigit = /[^0-9a-f]/i.exec(digits)?.[0];
+  if (invalidDigit !== undefined)
+    return `${JSON.stringify(invalidDigit)} is not a hex digit; pass a datagram in hex, for example 1a021200, or use --pcap to read a capture`;
   if (digits.length % 2 === 1) return `odd number of hex digits (${digits.length}); each byte requires two`;
   return Uint8Array.from(digits.match(/../g) ?? [], (pair) => Number.parseInt(pair, 16));
 }
 
 /** Decodes a byte stream as text and splits it at each newline. */
-async function* linesOf(input: AsyncIterable<Uint8Array>): AsyncGenerator<string> {
+async function* readLines(input: AsyncIterable<Uint8Array>): AsyncGenerator<string> {
   let decoder: TextDecoder | undefined;
   let rest = '';
   for await (const chunk of input) {
@@ -143,11 +143,11 @@ async function* explainCapture(
   /** The dialect of each source address, as detected from its most recent Status packet. */
   const dialects = new Map<string, Dialect>();
   for (const frame of capture.frames) {
-    const packet = packetOf(frame.bytes, layer);
+    const packet = extractIpPacket(frame.bytes, layer);
     const datagram = packet && extractDatagram(packet);
     if (datagram === 'fragment') skipped.fragments++;
     else if (datagram !== undefined && (port === undefined || datagram.ports.includes(port))) {
-      if (datagram.isWhole) yield explainDatagram(datagram, frame, dialects, dialect);
+      if (datagram.isComplete) yield explainDatagram(datagram, frame, dialects, dialect);
       else skipped.truncated++;
     }
   }
@@ -178,7 +178,7 @@ interface CapturedDatagram {
   readonly ports: readonly [from: number, to: number];
   readonly payload: Uint8Array;
   /** Whether the capture contains the entire datagram. */
-  readonly isWhole: boolean;
+  readonly isComplete: boolean;
 }
 
 /**
@@ -186,8 +186,8 @@ interface CapturedDatagram {
  */
 type ExtractionResult = CapturedDatagram | 'fragment' | undefined;
 
-const UDP = 17;
-const UDP_HEADER = 8;
+const IP_PROTOCOL_UDP = 17;
+const UDP_HEADER_BYTES = 8;
 
 /** Extracts the UDP datagram from an IPv4 or IPv6 packet. Never throws, even if the packet is malformed. */
 export function extractDatagram(packet: DataView): ExtractionResult {
@@ -199,13 +199,13 @@ export function extractDatagram(packet: DataView): ExtractionResult {
 
 function readIpv4(packet: DataView): ExtractionResult {
   const header = (packet.getUint8(0) & 15) * 4;
-  if (header < 20 || packet.byteLength < header || packet.getUint8(9) !== UDP) return undefined;
+  if (header < 20 || packet.byteLength < header || packet.getUint8(9) !== IP_PROTOCOL_UDP) return undefined;
   // A fragment has the More Fragments flag set or a nonzero fragment offset.
   if ((packet.getUint16(6) & 0x3fff) !== 0) return 'fragment';
   return readUdp(subview(packet, header), formatIpv4(packet, 12), formatIpv4(packet, 16));
 }
 
-const IPV6_HEADER = 40;
+const IPV6_HEADER_BYTES = 40;
 /**
  * The IPv6 hop-by-hop, routing and destination options headers (RFC 8200). Each starts with the next header type and
  * its own length in 8-byte units, excluding the first 8 bytes.
@@ -214,36 +214,42 @@ const IPV6_OPTIONS = new Set([0, 43, 60]);
 const IPV6_FRAGMENT = 44;
 
 function readIpv6(packet: DataView): ExtractionResult {
-  if (packet.byteLength < IPV6_HEADER) return undefined;
+  if (packet.byteLength < IPV6_HEADER_BYTES) return undefined;
   let next = packet.getUint8(6);
-  let at = IPV6_HEADER;
-  while (IPV6_OPTIONS.has(next) && at + 2 <= packet.byteLength) {
-    next = packet.getUint8(at);
-    at += (packet.getUint8(at + 1) + 1) * 8;
+  let offset = IPV6_HEADER_BYTES;
+  while (IPV6_OPTIONS.has(next) && offset + 2 <= packet.byteLength) {
+    next = packet.getUint8(offset);
+    offset += (packet.getUint8(offset + 1) + 1) * 8;
   }
   if (next === IPV6_FRAGMENT) return 'fragment';
-  if (next !== UDP || at > packet.byteLength) return undefined;
-  return readUdp(subview(packet, at), formatIpv6(packet, 8), formatIpv6(packet, 24));
+  if (next !== IP_PROTOCOL_UDP || offset > packet.byteLength) return undefined;
+  return readUdp(subview(packet, offset), formatIpv6(packet, 8), formatIpv6(packet, 24));
 }
 
 /** Parses a UDP segment. The payload length comes from the UDP header because Ethernet pads short frames. */
 function readUdp(segment: DataView, source: string, target: string): CapturedDatagram | undefined {
-  if (segment.byteLength < UDP_HEADER) return undefined;
+  if (segment.byteLength < UDP_HEADER_BYTES) return undefined;
   const ports = [segment.getUint16(0), segment.getUint16(2)] as const;
   const end = segment.getUint16(4);
-  if (end < UDP_HEADER) return undefined;
-  const here = Math.min(end, segment.byteLength);
-  const payload = new Uint8Array(segment.buffer, segment.byteOffset + UDP_HEADER, here - UDP_HEADER);
-  return { from: `${source}:${ports[0]}`, to: `${target}:${ports[1]}`, ports, payload, isWhole: here === end };
+  if (end < UDP_HEADER_BYTES) return undefined;
+  const capturedEnd = Math.min(end, segment.byteLength);
+  const payload = new Uint8Array(segment.buffer, segment.byteOffset + UDP_HEADER_BYTES, capturedEnd - UDP_HEADER_BYTES);
+  return {
+    from: `${source}:${ports[0]}`,
+    to: `${target}:${ports[1]}`,
+    ports,
+    payload,
+    isComplete: capturedEnd === end,
+  };
 }
 
-function formatIpv4(packet: DataView, at: number): string {
-  return [0, 1, 2, 3].map((i) => packet.getUint8(at + i)).join('.');
+function formatIpv4(packet: DataView, offset: number): string {
+  return [0, 1, 2, 3].map((i) => packet.getUint8(offset + i)).join('.');
 }
 
 /** Formats an IPv6 address in brackets. The URL parser compresses the longest run of zeros. */
-function formatIpv6(packet: DataView, at: number): string {
-  const groups = [0, 2, 4, 6, 8, 10, 12, 14].map((i) => packet.getUint16(at + i).toString(16));
+function formatIpv6(packet: DataView, offset: number): string {
+  const groups = [0, 2, 4, 6, 8, 10, 12, 14].map((i) => packet.getUint16(offset + i).toString(16));
   return new URL(`http://[${groups.join(':')}]`).hostname;
 }
 
@@ -262,20 +268,20 @@ const LINK_LAYERS: ReadonlyMap<number, LinkLayer> = new Map([
   [276, [20, 0]],
 ]);
 
-const IP_TYPES = new Set([0x0800, 0x86dd]);
+const IP_ETHER_TYPES = new Set([0x0800, 0x86dd]);
 const VLAN_TAGS = new Set([0x8100, 0x88a8, 0x9100]);
 
 /** Strips the link-layer header and any VLAN tags from a frame. Returns undefined if the frame carries no IP packet. */
-function packetOf(frame: DataView, [header, typeAt]: LinkLayer): DataView | undefined {
-  if (typeAt === undefined) return frame.byteLength < header ? undefined : subview(frame, header);
+function extractIpPacket(frame: DataView, [header, typeOffset]: LinkLayer): DataView | undefined {
+  if (typeOffset === undefined) return frame.byteLength < header ? undefined : subview(frame, header);
   let tags = 0;
   while (
-    typeAt === header - 2 &&
-    typeAt + tags + 2 <= frame.byteLength &&
-    VLAN_TAGS.has(frame.getUint16(typeAt + tags))
+    typeOffset === header - 2 &&
+    typeOffset + tags + 2 <= frame.byteLength &&
+    VLAN_TAGS.has(frame.getUint16(typeOffset + tags))
   )
     tags += 4;
-  if (frame.byteLength < header + tags || !IP_TYPES.has(frame.getUint16(typeAt + tags))) return undefined;
+  if (frame.byteLength < header + tags || !IP_ETHER_TYPES.has(frame.getUint16(typeOffset + tags))) return undefined;
   return subview(frame, header + tags);
 }
 
@@ -294,37 +300,38 @@ interface Capture {
   readonly frames: Iterable<CapturedFrame>;
 }
 
-const FILE_HEADER = 24;
-const FRAME_HEADER = 16;
-const MICROSECONDS = 0xa1b2_c3d4;
-const NANOSECONDS = 0xa1b2_3c4d;
-const PCAPNG = 0x0a0d_0d0a;
+const FILE_HEADER_BYTES = 24;
+const FRAME_HEADER_BYTES = 16;
+const MICROSECOND_MAGIC = 0xa1b2_c3d4;
+const NANOSECOND_MAGIC = 0xa1b2_3c4d;
+const PCAPNG_MAGIC = 0x0a0d_0d0a;
 
 /** Parses the header of a classic pcap file. Throws if the file has another format, including pcapng. */
 export function openCapture(file: Uint8Array): Capture {
   const view = new DataView(file.buffer, file.byteOffset, file.byteLength);
-  if (view.byteLength >= 4 && view.getUint32(0) === PCAPNG) {
+  if (view.byteLength >= 4 && view.getUint32(0) === PCAPNG_MAGIC) {
     throw new Error(
       'pcapng files are not supported; convert the file with "tcpdump -r FILE -w FILE.pcap" or "editcap -F pcap FILE FILE.pcap"',
     );
   }
-  if (view.byteLength < FILE_HEADER) throw new Error('not a pcap file: too short to contain a pcap header');
-  const isLittleEndian = [MICROSECONDS, NANOSECONDS].includes(view.getUint32(0, true));
+  if (view.byteLength < FILE_HEADER_BYTES) throw new Error('not a pcap file: too short to contain a pcap header');
+  const isLittleEndian = [MICROSECOND_MAGIC, NANOSECOND_MAGIC].includes(view.getUint32(0, true));
   const magic = view.getUint32(0, isLittleEndian);
-  if (magic !== MICROSECONDS && magic !== NANOSECONDS) throw new Error('not a pcap file: unrecognized magic number');
+  if (magic !== MICROSECOND_MAGIC && magic !== NANOSECOND_MAGIC)
+    throw new Error('not a pcap file: unrecognized magic number');
   const linkType = view.getUint32(20, isLittleEndian) & 0xffff;
-  return { linkType, frames: readFrames(view, isLittleEndian, magic === NANOSECONDS ? 1e-9 : 1e-6) };
+  return { linkType, frames: readFrames(view, isLittleEndian, magic === NANOSECOND_MAGIC ? 1e-9 : 1e-6) };
 }
 
 function* readFrames(view: DataView, isLittleEndian: boolean, unit: number): Generator<CapturedFrame> {
-  for (let at = FILE_HEADER; at < view.byteLength; ) {
-    if (view.byteLength - at < FRAME_HEADER) throw new Error('unexpected end of file in a frame header');
-    const time = view.getUint32(at, isLittleEndian) + view.getUint32(at + 4, isLittleEndian) * unit;
-    const length = view.getUint32(at + 8, isLittleEndian);
-    at += FRAME_HEADER;
-    if (length > view.byteLength - at) throw new Error('unexpected end of file in a frame');
-    yield { time, bytes: subview(view, at, at + length) };
-    at += length;
+  for (let offset = FILE_HEADER_BYTES; offset < view.byteLength; ) {
+    if (view.byteLength - offset < FRAME_HEADER_BYTES) throw new Error('unexpected end of file in a frame header');
+    const time = view.getUint32(offset, isLittleEndian) + view.getUint32(offset + 4, isLittleEndian) * unit;
+    const length = view.getUint32(offset + 8, isLittleEndian);
+    offset += FRAME_HEADER_BYTES;
+    if (length > view.byteLength - offset) throw new Error('unexpected end of file in a frame');
+    yield { time, bytes: subview(view, offset, offset + length) };
+    offset += length;
   }
 }
 

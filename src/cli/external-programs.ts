@@ -13,13 +13,13 @@ import { ExitError, type Io, UsageError } from './io.js';
  * Environment variable that marks a process as isolated. Its value is the JSON payload that was passed to
  * `rerunIsolated`.
  */
-const VARIABLE = 'PEERSTER_ISOLATED';
+const ISOLATION_VARIABLE = 'PEERSTER_ISOLATED';
 
 /**
  * Returns the payload that the parent process passed to `rerunIsolated`, or undefined if this process is not isolated.
  */
-export function readIsolated({ env }: Pick<Io, 'env'>): unknown {
-  const text = env[VARIABLE];
+export function readIsolationPayload({ env }: Pick<Io, 'env'>): unknown {
+  const text = env[ISOLATION_VARIABLE];
   return text === undefined ? undefined : JSON.parse(text);
 }
 
@@ -37,9 +37,9 @@ export function checkSandboxAvailable(): void {
  * @param input Standard input for the child. By default, the child inherits standard input.
  * @throws ExitError with the child's exit status if that status is nonzero.
  */
-export async function isolate(handedOn: unknown, io: Io, input?: Uint8Array): Promise<void> {
+export async function rerunIsolated(payload: unknown, io: Io, input?: Uint8Array): Promise<void> {
   const argv = [process.execPath, ...process.execArgv, ...process.argv.slice(1)];
-  const env = { ...process.env, [VARIABLE]: JSON.stringify(handedOn) };
+  const env = { ...process.env, [ISOLATION_VARIABLE]: JSON.stringify(payload) };
   const status = await runIsolated(argv, { env, input, signal: io.stopSignal() });
   if (status !== 0) throw new ExitError(status);
 }
@@ -49,7 +49,10 @@ export async function isolate(handedOn: unknown, io: Io, input?: Uint8Array): Pr
  *
  * @throws PeersterError with code PROGRAM_FAILED if the commands cannot be detected.
  */
-export function showRecipes(programs: readonly ProgramAssignment[], io: Pick<Io, 'err'>): readonly ProgramAssignment[] {
+export function applyAndPrintRecipes(
+  programs: readonly ProgramAssignment[],
+  io: Pick<Io, 'err'>,
+): readonly ProgramAssignment[] {
   return programs.map(({ nodes, program: given }) => {
     const { program, steps } = applyRecipe(given);
     const directory = relative('', given.directory ?? '') || '.';
@@ -62,7 +65,7 @@ export function showRecipes(programs: readonly ProgramAssignment[], io: Pick<Io,
  * Returns the words of a command that was passed as arguments. A single argument is split as a quoted command line,
  * unless it is the path of an existing file, which may contain spaces.
  */
-export function commandWords(words: readonly string[]): readonly string[] {
+export function parseCommandWords(words: readonly string[]): readonly string[] {
   const [first = ''] = words;
   return words.length === 1 && !existsSync(first) ? splitShellWords(first) : words;
 }
@@ -76,7 +79,7 @@ export function resolveFiles(words: readonly string[]): readonly string[] {
 }
 
 /** Applies `resolveFiles` to the node and client commands of a program, so that they work from any directory. */
-export function withAbsoluteFiles(program: ExternalProgram): ExternalProgram {
+export function resolveProgramFiles(program: ExternalProgram): ExternalProgram {
   const find = (command: string) => resolveFiles(splitShellWords(command)).map(quoteShellWord).join(' ');
   return {
     ...program,

@@ -5,7 +5,7 @@
 
 import type { Command as Parser } from 'commander';
 import { suggestSpelling } from '../core/protocol/spelling.js';
-import { type Command, checkTypedPath, type Io, UsageError } from './io.js';
+import { type Command, checkPathValue, type Io, UsageError } from './io.js';
 
 /**
  * Converts a command and option name to an environment variable name. For example, `peerster network up nodes` becomes
@@ -34,11 +34,11 @@ export interface Flag {
    * Placeholder for the value in the help, for example `PORT`. A flag without a placeholder is boolean, and is written
    * alone or with =true or =false.
    */
-  readonly value?: string;
-  readonly fallback?: string;
+  readonly placeholder?: string;
+  readonly defaultValue?: string;
   /** Name of the environment variable. By default, it is derived from the flag name. */
   readonly variable?: string;
-  readonly about: string;
+  readonly description: string;
 }
 
 /** Flags by help heading, in help order. */
@@ -47,26 +47,26 @@ export type FlagGroups = Readonly<Record<string, readonly Flag[]>>;
 /** The parsed values of Go-style flags, including values from environment variables. */
 export interface FlagValues {
   /** Returns the last value of a flag, or its default if the flag is unset. Boolean values are 'true' or 'false'. */
-  text(name: string): string | undefined;
-  isOn(name: string): boolean;
+  get(name: string): string | undefined;
+  isEnabled(name: string): boolean;
   /** Returns all values of a repeatable flag, in order. */
-  list(name: string): readonly string[];
+  getAll(name: string): readonly string[];
   /** Reports whether the flag was set on the command line. The environment may have been set up for other nodes. */
-  isTyped(name: string): boolean;
+  isOnCommandLine(name: string): boolean;
 }
 
-function isSwitch({ value }: Flag): boolean {
-  return value === undefined;
+function isBooleanFlag({ placeholder }: Flag): boolean {
+  return placeholder === undefined;
 }
 
 /** Thrown by `parseFlags` when it finds `-h`, `-help` or `--help` in place of a flag. */
-export class HelpRequested extends Error {}
+export class HelpRequestedError extends Error {}
 
 /** Placeholders of the flags whose values are paths. */
-const PATHS = new Set(['FILE', 'DIR']);
+const PATH_PLACEHOLDERS = new Set(['FILE', 'DIR']);
 
-const TRUE = new Set(['1', 't', 'T', 'true', 'TRUE', 'True']);
-const FALSE = new Set(['0', 'f', 'F', 'false', 'FALSE', 'False']);
+const TRUE_VALUES = new Set(['1', 't', 'T', 'true', 'TRUE', 'True']);
+const FALSE_VALUES = new Set(['0', 'f', 'F', 'false', 'FALSE', 'False']);
 
 /**
  * Parses flags of the form `-x=v`, `-x v`, `--x=v` and `--x v`. Flags that are not in `argv` are read from `env`.
@@ -82,15 +82,15 @@ export function parseFlags(
   argv: readonly string[],
   env: Readonly<Record<string, string | undefined>>,
 ): FlagValues {
-  const given = new Map<string, readonly string[]>();
-  for (let i = 0; i < argv.length; ) i += readFlag(flags, argv, i, given);
-  const typed = new Set(given.keys());
-  for (const flag of flags) if (!given.has(flag.name)) given.set(flag.name, readEnvironment(flag, env));
+  const values = new Map<string, readonly string[]>();
+  for (let i = 0; i < argv.length; ) i += readFlag(flags, argv, i, values);
+  const commandLineFlags = new Set(values.keys());
+  for (const flag of flags) if (!values.has(flag.name)) values.set(flag.name, readEnvironment(flag, env));
   return {
-    text: (name) => given.get(name)?.at(-1) ?? flags.find((flag) => flag.name === name)?.fallback,
-    isOn: (name) => given.get(name)?.at(-1) === 'true',
-    list: (name) => given.get(name) ?? [],
-    isTyped: (name) => typed.has(name),
+    get: (name) => values.get(name)?.at(-1) ?? flags.find((flag) => flag.name === name)?.defaultValue,
+    isEnabled: (name) => values.get(name)?.at(-1) === 'true',
+    getAll: (name) => values.get(name) ?? [],
+    isOnCommandLine: (name) => commandLineFlags.has(name),
   };
 }
 
@@ -110,53 +110,53 @@ function readFlag(
   flags: readonly Flag[],
   argv: readonly string[],
   i: number,
-  given: Map<string, readonly string[]>,
+  values: Map<string, readonly string[]>,
 ): number {
   const match = /^--?([^-=][^=]*)(?:=(.*))?$/s.exec(argv[i] as string);
   if (match === null) throw new UsageError(`unexpected argument "${argv[i]}": flags must have the form -name=value`);
   const [, name, attached] = match as unknown as [string, string, string | undefined];
   const flag = flags.find((candidate) => candidate.name === name || candidate.alias === name);
-  if (flag === undefined && (name === 'h' || name === 'help')) throw new HelpRequested();
+  if (flag === undefined && (name === 'h' || name === 'help')) throw new HelpRequestedError();
   if (flag === undefined) throw new UsageError(describeUnknownFlag(flags, name));
-  const value = attached ?? (isSwitch(flag) ? 'true' : argv[i + 1]);
-  if (value === undefined) throw new UsageError(`-${name} requires a value: use -${name}=${flag.value}`);
-  if (PATHS.has(flag.value ?? '')) checkTypedPath(`-${name}`, value);
-  given.set(flag.name, [...(given.get(flag.name) ?? []), checkValue(flag, value, `-${name}`)]);
-  return attached === undefined && !isSwitch(flag) ? 2 : 1;
+  const value = attached ?? (isBooleanFlag(flag) ? 'true' : argv[i + 1]);
+  if (value === undefined) throw new UsageError(`-${name} requires a value: use -${name}=${flag.placeholder}`);
+  if (PATH_PLACEHOLDERS.has(flag.placeholder ?? '')) checkPathValue(`-${name}`, value);
+  values.set(flag.name, [...(values.get(flag.name) ?? []), checkValue(flag, value, `-${name}`)]);
+  return attached === undefined && !isBooleanFlag(flag) ? 2 : 1;
 }
 
 function checkValue(flag: Flag, value: string, label: string): string {
-  if (!isSwitch(flag)) return value;
-  const isOn = parseSwitch(value);
+  if (!isBooleanFlag(flag)) return value;
+  const isOn = parseBoolean(value);
   if (isOn !== undefined) return String(isOn);
   throw new UsageError(`invalid ${label} value "${value}": must be true or false`);
 }
 
 /** Parses a boolean as Go's strconv.ParseBool does. Returns undefined if the text is not a boolean. */
-export function parseSwitch(text: string): boolean | undefined {
-  if (TRUE.has(text)) return true;
-  return FALSE.has(text) ? false : undefined;
+export function parseBoolean(text: string): boolean | undefined {
+  if (TRUE_VALUES.has(text)) return true;
+  return FALSE_VALUES.has(text) ? false : undefined;
 }
 
 function describeUnknownFlag(flags: readonly Flag[], name: string): string {
   const names = flags.map((flag) => flag.name);
-  const near = suggestSpelling(name, names);
-  return `unknown flag -${name}; ${near === undefined ? 'use -help for a list of flags' : `did you mean -${near}?`}`;
+  const suggestion = suggestSpelling(name, names);
+  return `unknown flag -${name}; ${suggestion === undefined ? 'use -help for a list of flags' : `did you mean -${suggestion}?`}`;
 }
 
 /**
  * Formats each flag as a line with its syntax and, optionally, its environment variable, followed by its description.
  */
-export function formatFlags(flags: readonly Flag[], namesVariables: boolean): string {
-  return flags.map((flag) => formatFlag(flag, namesVariables)).join('');
+export function formatFlags(flags: readonly Flag[], showsVariables: boolean): string {
+  return flags.map((flag) => formatFlag(flag, showsVariables)).join('');
 }
 
-function formatFlag(flag: Flag, namesVariables: boolean): string {
+function formatFlag(flag: Flag, showsVariables: boolean): string {
   const spellings = [flag.name, flag.alias ?? []]
     .flat()
-    .map((name) => `-${name}${isSwitch(flag) ? '' : `=${flag.value}`}`);
-  const fallback = flag.fallback === undefined ? '' : ` (default: ${flag.fallback})`;
-  return `  ${spellings.join(', ')}${namesVariables ? `  [${flagVariable(flag)}]` : ''}\n${wrapDescription(`${flag.about}${fallback}`)}`;
+    .map((name) => `-${name}${isBooleanFlag(flag) ? '' : `=${flag.placeholder}`}`);
+  const fallback = flag.defaultValue === undefined ? '' : ` (default: ${flag.defaultValue})`;
+  return `  ${spellings.join(', ')}${showsVariables ? `  [${flagVariable(flag)}]` : ''}\n${wrapDescription(`${flag.description}${fallback}`)}`;
 }
 
 const HELP_WIDTH = 80;
@@ -173,12 +173,12 @@ function wrapDescription(description: string): string {
   return `${lines.join('\n')}\n`;
 }
 
-function formatFlagGroups(groups: FlagGroups, namesVariables: boolean): string {
+function formatFlagGroups(groups: FlagGroups, showsVariables: boolean): string {
   const syntax = `Flags can be written as -name=value, -name value or --name=value. Boolean flags
 can be written as -name, -name=true or -name=false.
-${namesVariables ? 'The environment variable for each flag is shown in brackets.\n' : ''}`;
+${showsVariables ? 'The environment variable for each flag is shown in brackets.\n' : ''}`;
   const sections = Object.entries(groups).map(
-    ([heading, flags]) => `${heading}:\n${formatFlags(flags, namesVariables)}`,
+    ([heading, flags]) => `${heading}:\n${formatFlags(flags, showsVariables)}`,
   );
   return [syntax, ...sections].join('\n');
 }
@@ -204,31 +204,34 @@ interface GoCommandOptions {
   /** Help text that follows the list of flags. */
   readonly notes: string;
   /** Whether the help lists each flag's environment variable, which is useful for commands that deployments run. */
-  readonly isDeployed: boolean;
+  readonly showsVariables: boolean;
   readonly run: (values: FlagValues, io: Io) => Promise<number>;
 }
 
 /** Creates a command that parses Go-style flags and prints its help on request. */
-export function goCommand({ usage, flagGroups, notes, isDeployed, run }: GoCommandOptions): Command {
+export function goCommand({ usage, flagGroups, notes, showsVariables, run }: GoCommandOptions): Command {
   const flags = Object.values(flagGroups).flat();
   const command = async (argv: readonly string[], io: Io): Promise<number> => {
     try {
       return await run(parseFlags(flags, argv, io.env), io);
     } catch (error) {
-      if (!(error instanceof HelpRequested)) throw error;
-      io.out(`${usage}\n${formatFlagGroups(flagGroups, isDeployed)}\n${notes}`);
+      if (!(error instanceof HelpRequestedError)) throw error;
+      io.out(`${usage}\n${formatFlagGroups(flagGroups, showsVariables)}\n${notes}`);
       return 0;
     }
   };
-  return Object.assign(command, { parser: () => parserOf(flags) });
+  return Object.assign(command, { parser: () => toCompletionParser(flags) });
 }
 
 /** Describes the flags as a commander parser with single-dash options. The result is used only for shell completion. */
-async function parserOf(flags: readonly Flag[]): Promise<Parser> {
+async function toCompletionParser(flags: readonly Flag[]): Promise<Parser> {
   const { Command: Parser, Option } = await import('commander');
   const parser = new Parser().helpOption(false);
-  for (const { name, alias, value, about } of flags) {
-    const option = new Option(`--${name}${value === undefined ? '' : ` <${value.toLowerCase()}>`}`, about);
+  for (const { name, alias, placeholder, description } of flags) {
+    const option = new Option(
+      `--${name}${placeholder === undefined ? '' : ` <${placeholder.toLowerCase()}>`}`,
+      description,
+    );
     parser.addOption(Object.assign(option, { long: `-${name}`, short: alias && `-${alias}` }));
   }
   return parser;

@@ -56,7 +56,7 @@ import { YamlFileError } from '../testbed/scenario/yaml/yaml-file.js';
 import { findBuiltProgram } from '../testbed/supervisor/built-program.js';
 import { sandboxUnavailableReason } from '../testbed/supervisor/isolated-run.js';
 import { SupervisorClient } from '../testbed/supervisor/process-handle.js';
-import { addText, commanderCommand, integerParser, interfaceOption } from './commander-command.js';
+import { collectValues, commanderCommand, integerParser, interfaceOption } from './commander-command.js';
 import { type Command, ExitError, type Io, UsageError } from './io.js';
 import { programFromFlags } from './network/options.js';
 import { formatMinutes, ProgressLine } from './output/format-values.js';
@@ -115,7 +115,7 @@ const gradeSubmissions = commanderCommand((io: Io) =>
       'number of submissions to grade in parallel (default: based on available CPUs and memory)',
       integerParser(1, 1_000),
     )
-    .option('--regrade <name>', 'regrade this student even if the submission is unchanged (repeatable)', addText)
+    .option('--regrade <name>', 'regrade this student even if the submission is unchanged (repeatable)', collectValues)
     .option('--build <command>', 'shell command that builds each submission (default: detected automatically)')
     .option(
       '--node <command>',
@@ -138,7 +138,7 @@ const gradeSubmissions = commanderCommand((io: Io) =>
 export const gradeCommand: Command = Object.assign(
   async (argv: readonly string[], io: Io) => {
     const [first, directory] = argv;
-    if (first !== WORKER) return gradeSubmissions(argv, io);
+    if (first !== WORKER_FLAG) return gradeSubmissions(argv, io);
     if (directory === undefined) throw new UsageError('--worker is for internal use by peerster grade');
     await (await import('../coursework/grader/grading-worker.js')).runWorker(directory, io.stopSignal());
     return 0;
@@ -153,7 +153,7 @@ export const gradeCommand: Command = Object.assign(
  * @throws ExitError if a submission needs review.
  */
 async function grade(paths: readonly string[], flags: GradeFlags, io: Io): Promise<void> {
-  io.keepStatus();
+  io.preserveExitStatus();
   const missing = paths.find((path) => !existsSync(path));
   if (missing !== undefined) throw new UsageError(`cannot read ${missing}: no such directory or archive`);
   const { build, node, client } = flags;
@@ -164,13 +164,13 @@ async function grade(paths: readonly string[], flags: GradeFlags, io: Io): Promi
     programIn('.', getCommandOverrides(grading, student), false),
   );
   const clients = programs.flatMap(({ client }) => (client === undefined ? [] : parseClientTemplate(client)));
-  const { ui: _, ...asked } = COURSE_2018.programs.clientFlags;
-  const unasked = Object.keys(asked).flatMap((each) =>
+  const { ui: _, ...placeholders } = COURSE_2018.programs.clientFlags;
+  const missingPlaceholders = Object.keys(placeholders).flatMap((each) =>
     clients.some((client) => !client.has(each)) ? `{${each}}` : [],
   );
-  if (unasked.length > 0 && grading.conformance !== undefined)
+  if (missingPlaceholders.length > 0 && grading.conformance !== undefined)
     io.err(
-      `warning: a client command is missing the placeholders ${unasked.join(', ')}; checks that need them are skipped and cost no points\n`,
+      `warning: a client command is missing the placeholders ${missingPlaceholders.join(', ')}; checks that need them are skipped and cost no points\n`,
     );
   const isSandboxed = shouldSandbox(flags, io);
   const program = findBuiltProgram();
@@ -181,31 +181,31 @@ async function grade(paths: readonly string[], flags: GradeFlags, io: Io): Promi
   setMaxListeners(0, signal); // Each running submission adds a listener, and Node.js warns about more than ten.
   const grader = {
     ...{ grading, isSandboxed, supervisor, scratch, signal, outage: { fault: '', until: 0 } },
-    workerCommand: (directory: string) => [process.execPath, program, 'grade', WORKER, directory],
+    workerCommand: (directory: string) => [process.execPath, program, 'grade', WORKER_FLAG, directory],
     createProgram: (directory: string, given: CommandOverrides) => programIn(directory, given, isSandboxed),
   };
   try {
-    await gradeFound(paths, grader, flags, io);
+    await findAndGrade(paths, grader, flags, io);
   } finally {
     await supervisor.close();
   }
 }
 
-async function gradeFound(paths: readonly string[], grader: GraderOptions, flags: GradeFlags, io: Io): Promise<void> {
-  const { outputDir: to } = flags;
+async function findAndGrade(paths: readonly string[], grader: GraderOptions, flags: GradeFlags, io: Io): Promise<void> {
+  const { outputDir } = flags;
   const { grading, scratch } = grader;
-  const except = createDirectory(to);
+  const except = createDirectory(outputDir);
   if (paths.some((path) => realpathSync(path) === except))
     throw new UsageError(
-      `cannot write grades to ${to} because it contains the submissions; choose another directory with --output-dir`,
+      `cannot write grades to ${outputDir} because it contains the submissions; choose another directory with --output-dir`,
     );
   const found = await findSubmissions(paths, { scratch, except });
-  checkSubmissions(found.submissions, to);
-  showFound(found, io);
+  checkSubmissions(found.submissions, outputDir);
+  printSubmissions(found, io);
   for (const { student } of grading.programs)
     if (!found.submissions.some(({ name }) => belongsToStudent(student, name)))
       io.err(`warning: the grading file has commands for "${student}", but no such submission was found\n`);
-  await reportGrades(to, await gradeAll(found.submissions, grader, flags, io), io);
+  await reportGrades(outputDir, await gradeAll(found.submissions, grader, flags, io), io);
 }
 
 /** Creates the program for a submission directory. Throws UsageError if the commands are invalid. */
@@ -245,19 +245,19 @@ function createDirectory(directory: string): string {
  * Throws UsageError if no submission contains a program, or if the output directory is inside a submission, where
  * writing the grades would modify that submission.
  */
-function checkSubmissions(submissions: readonly Submission[], to: string): void {
+function checkSubmissions(submissions: readonly Submission[], outputDir: string): void {
   if (submissions.every(({ directory }) => directory === undefined)) {
     const [first] = submissions;
     throw new UsageError(
       `no submission contains a program${first === undefined ? '' : ` (${first.name}: ${first.problem})`}`,
     );
   }
-  const around = submissions.find(
-    ({ directory }) => directory !== undefined && !relative(directory, realpathSync(to)).startsWith('..'),
+  const enclosing = submissions.find(
+    ({ directory }) => directory !== undefined && !relative(directory, realpathSync(outputDir)).startsWith('..'),
   );
-  if (around !== undefined)
+  if (enclosing !== undefined)
     throw new UsageError(
-      `the output directory ${to} is inside the submission of ${around.name}; choose another directory with --output-dir`,
+      `the output directory ${outputDir} is inside the submission of ${enclosing.name}; choose another directory with --output-dir`,
     );
 }
 
@@ -311,7 +311,7 @@ function readText(path: string): string {
 }
 
 /** Exit status if a submission needs review. `network run` uses the same status for an INVALID outcome. */
-const UNDECIDED_STATUS = 3;
+const NEEDS_REVIEW_STATUS = 3;
 
 /** Loads the report writers on demand, because they import Observable Plot, which workers and `--help` do not need. */
 const loadReports = () => import('../coursework/grader/grade-reports.js');
@@ -337,7 +337,7 @@ async function reportGrades(directory: string, graded: ClassGrades, io: Io): Pro
     );
     io.out(`needs review  ${students.join(', ')}: ${doubt}\n`);
   }
-  if (doubts.size > 0) throw new ExitError(UNDECIDED_STATUS);
+  if (doubts.size > 0) throw new ExitError(NEEDS_REVIEW_STATUS);
 }
 
 /** The options of `peerster grade`. */
@@ -364,21 +364,21 @@ async function gradeAll(
   flags: GradeFlags,
   io: Io,
 ): Promise<ClassGrades> {
-  const { outputDir: to, jobs = getDefaultJobCount(), regrade = [] } = flags;
-  const store = new ResultStore(join(to, 'results'));
+  const { outputDir, jobs = getDefaultJobCount(), regrade = [] } = flags;
+  const store = new ResultStore(join(outputDir, 'results'));
   const candidates = await findCandidates(submissions, store, grader, regrade);
   const results = new Map<string, SubmissionResult>();
   for (const { cachedResult: known } of candidates)
     if (known !== undefined && known.isTimedOut !== true) results.set(known.submission, known);
-  const judged = () => judgeTogether(submissions, results, grader.grading);
-  const before = judged();
+  const currentResults = () => attributeSharedFailures(submissions, results, grader.grading);
+  const before = currentResults();
   const remaining = candidates
     .map((candidate, at) => ({ ...candidate, cachedResult: candidate.cachedResult && before[at] }))
     .filter(({ cachedResult }) => cachedResult === undefined || shouldRetry(cachedResult));
-  const grades = () => gradeClass(grader.grading, judged());
+  const grades = () => gradeClass(grader.grading, currentResults());
   io.out(describeWork(remaining.length, candidates.length - remaining.length, jobs));
   const { writeReports, writeTextReports: writeTexts } = await loadReports();
-  await writeReports(to, grades());
+  await writeReports(outputDir, grades());
   const queue = new GradingQueue({
     jobs,
     signal: grader.signal,
@@ -386,15 +386,15 @@ async function gradeAll(
     onResult: (result, isFinal) => {
       store.write(result);
       if (result.isTimedOut !== true) results.set(result.submission, result);
-      writeTexts(to, grades(), result.submission);
+      writeTexts(outputDir, grades(), result.submission);
       if (isFinal) display.showResult(grades(), result.submission);
     },
   });
-  const display = new ClassDisplay(io, queue, remaining.length);
+  const display = new GradingProgress(io, queue, remaining.length);
   await queue.run(remaining).finally(() => display.close());
   if (grader.signal.aborted) {
-    await writeReports(to, grades());
-    const { length } = judged().filter((result) => !shouldRetry(result));
+    await writeReports(outputDir, grades());
+    const { length } = currentResults().filter((result) => !shouldRetry(result));
     throw new Error(
       `interrupted after grading ${length} of ${submissions.length} submissions; run the same command again to resume`,
     );
@@ -406,7 +406,7 @@ async function gradeAll(
  * Returns the results in submission order. Unless `penalizeSharedFailures` is set, an identical failure in several
  * submissions is attributed to the grader. That attribution is not stored, because each new result can change it.
  */
-function judgeTogether(
+function attributeSharedFailures(
   submissions: readonly Submission[],
   results: ReadonlyMap<string, SubmissionResult>,
   { penalizeSharedFailures }: GradingConfig,
@@ -439,9 +439,11 @@ async function findCandidates(
 ): Promise<readonly QueuedSubmission[]> {
   const names = submissions.flatMap(({ name }) => [name, dirname(name)]);
   const unknown = regrade.find((student) => !names.some((name) => belongsToStudent(student, name)));
-  const near = suggestSpelling(unknown ?? '', names);
+  const suggestion = suggestSpelling(unknown ?? '', names);
   if (unknown !== undefined)
-    throw new UsageError(`unknown submission "${unknown}"${near === undefined ? '' : `; did you mean "${near}"?`}`);
+    throw new UsageError(
+      `unknown submission "${unknown}"${suggestion === undefined ? '' : `; did you mean "${suggestion}"?`}`,
+    );
   const program = createHash('sha256').update(readFileSync(findBuiltProgram())).digest('hex');
   const candidates: QueuedSubmission[] = [];
   for (const submission of submissions) {
@@ -455,13 +457,13 @@ async function findCandidates(
 }
 
 /** Interval between updates of the progress line. */
-const UPDATE_INTERVAL = 1_000;
+const UPDATE_INTERVAL_MS = 1_000;
 
 /**
  * Prints one line for each graded submission. On a terminal, it also shows a progress line with the running submissions
  * and the estimated time remaining.
  */
-class ClassDisplay {
+class GradingProgress {
   private readonly progressLine: ProgressLine;
   private readonly timer: NodeJS.Timeout;
   /** Grading time of each submission that ran without a failure, in seconds. */
@@ -472,16 +474,16 @@ class ClassDisplay {
     private readonly io: Io,
     private readonly queue: Pick<GradingQueue, 'state'>,
     /** Number of submissions to grade. */
-    private readonly all: number,
+    private readonly total: number,
   ) {
     this.progressLine = new ProgressLine(io);
-    this.timer = setInterval(() => this.update(), UPDATE_INTERVAL);
+    this.timer = setInterval(() => this.update(), UPDATE_INTERVAL_MS);
   }
 
   /** Prints the grade of a finished submission. */
   showResult({ grading, grades }: ClassGrades, submission: string): void {
     const grade = grades.find(({ result }) => result.submission === submission) as Grade;
-    const place = `${String(++this.done).padStart(String(this.all).length)}/${this.all}`;
+    const place = `${String(++this.done).padStart(String(this.total).length)}/${this.total}`;
     const points = `${String(grade.total ?? '-').padStart(5)} of ${grading.maxPoints}`;
     if (grade.result.failure === undefined) this.seconds.push(grade.result.seconds);
     this.progressLine.clear();
@@ -505,18 +507,18 @@ class ClassDisplay {
     const { waiting, pendingRetries: undecided, active } = this.queue.state;
     const now = performance.now();
     const running = [...active]
-      .map(([{ submission }, beganAt]) => `${submission.name} (${formatMinutes((now - beganAt) / 1_000)})`)
+      .map(([{ submission }, startedAt]) => `${submission.name} (${formatMinutes((now - startedAt) / 1_000)})`)
       .join(', ');
     const mean = this.seconds.reduce((sum, each) => sum + each, 0) / this.seconds.length;
     // Assume that the running submissions are half done.
     const left = mean * ((waiting + undecided) / active.size + 1 / 2);
     const end = Number.isFinite(left) ? `, about ${formatMinutes(left)} left` : '';
-    return `${this.done} of ${this.all} graded${end}; ${waiting === 0 && undecided > 0 ? 'retrying one at a time: ' : 'grading: '}${running}`;
+    return `${this.done} of ${this.total} graded${end}; ${waiting === 0 && undecided > 0 ? 'retrying one at a time: ' : 'grading: '}${running}`;
   }
 }
 
 /** Prints the submissions that were found, the paths that were skipped and the submissions that contain no program. */
-function showFound({ submissions, skipped }: ClassSubmissions, io: Io): void {
+function printSubmissions({ submissions, skipped }: ClassSubmissions, io: Io): void {
   const { length } = submissions;
   io.out(`found ${formatCount(length, 'submission')}: ${submissions.map(({ name }) => name).join(', ')}\n`);
   for (const { path, reason } of skipped) io.out(`skipped     ${path}: ${reason}\n`);
@@ -524,4 +526,4 @@ function showFound({ submissions, skipped }: ClassSubmissions, io: Io): void {
 }
 
 /** Internal flag that makes `peerster grade` run as a worker for a single submission. It must be the first argument. */
-const WORKER = '--worker';
+const WORKER_FLAG = '--worker';

@@ -91,10 +91,10 @@ Exit status: 0 success, 1 failure, 2 usage error.
 `;
 
 /** Formats the error line for an unknown command, suggesting a similar command name if there is one. */
-export function unknownCommand(name: string): string {
+export function formatUnknownCommand(name: string): string {
   const names = COMMANDS.map(([command]) => command);
-  const near = suggestSpelling(name, names);
-  return `peerster: unknown command "${name}"; ${near === undefined ? 'run "peerster help" for a list of commands' : `did you mean "${near}"?`}\n`;
+  const suggestion = suggestSpelling(name, names);
+  return `peerster: unknown command "${name}"; ${suggestion === undefined ? 'run "peerster help" for a list of commands' : `did you mean "${suggestion}"?`}\n`;
 }
 
 /**

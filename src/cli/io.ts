@@ -23,7 +23,7 @@ export interface Io {
    * Makes the command run to completion even if the reader of standard output closes the pipe. Commands whose exit
    * status is a result call this method. By default, a broken pipe exits the process silently with status 0.
    */
-  keepStatus(): void;
+  preserveExitStatus(): void;
   /** Whether standard error is a terminal. */
   readonly isInteractive: boolean;
   /** File descriptor of standard output. A node writes to the descriptors directly, bypassing the streams. */
@@ -52,7 +52,7 @@ export interface Command {
 
 interface SystemIo extends Io {
   /** Calls `callback` once everything passed to `out` has been written. */
-  written(callback: () => void): void;
+  onFlushed(callback: () => void): void;
 }
 
 /**
@@ -83,10 +83,10 @@ export function systemIo(): SystemIo {
   };
 }
 
-function standardOutput(): Pick<SystemIo, 'out' | 'written' | 'keepStatus'> {
-  let [isOpen, keepsStatus] = [false, false];
+function standardOutput(): Pick<SystemIo, 'out' | 'onFlushed' | 'preserveExitStatus'> {
+  let [isOpen, preservesStatus] = [false, false];
   const onError = (error: NodeJS.ErrnoException) => {
-    if (error.code !== 'EPIPE' || !keepsStatus) endByWriteError(error);
+    if (error.code !== 'EPIPE' || !preservesStatus) exitOnWriteError(error);
   };
   return {
     out(text) {
@@ -94,10 +94,10 @@ function standardOutput(): Pick<SystemIo, 'out' | 'written' | 'keepStatus'> {
       isOpen = true;
       process.stdout.write(text);
     },
-    keepStatus() {
-      keepsStatus = true;
+    preserveExitStatus() {
+      preservesStatus = true;
     },
-    written(callback) {
+    onFlushed(callback) {
       if (!isOpen) return callback();
       // If a write failed, this callback runs before the stream emits 'error'.
       process.stdout.write('', (error) => {
@@ -109,7 +109,7 @@ function standardOutput(): Pick<SystemIo, 'out' | 'written' | 'keepStatus'> {
 }
 
 /** Exits after a failed write to standard output. A broken pipe, as in `peerster messages | head`, is not an error. */
-function endByWriteError({ code, message }: NodeJS.ErrnoException): void {
+function exitOnWriteError({ code, message }: NodeJS.ErrnoException): void {
   if (code === 'EPIPE') process.exit(0);
   process.stderr.write(`peerster: cannot write to standard output: ${message}\n`);
   process.exit(1);
@@ -159,7 +159,7 @@ type Input = Pick<Io, 'stdin' | 'isInputTerminal' | 'err'>;
  *
  * @param content Description of the expected input, for the prompt.
  */
-export function standardInput(io: Input, content: string): AsyncIterable<Uint8Array> {
+export function openStandardInput(io: Input, content: string): AsyncIterable<Uint8Array> {
   if (io.isInputTerminal) io.err(`reading ${content} from standard input; press Ctrl-D on an empty line to finish\n`);
   return io.stdin;
 }
@@ -167,7 +167,7 @@ export function standardInput(io: Input, content: string): AsyncIterable<Uint8Ar
 /** Reads standard input to the end. */
 export async function readInput(io: Input, content: string): Promise<Uint8Array> {
   const chunks: Uint8Array[] = [];
-  for await (const chunk of standardInput(io, content)) chunks.push(chunk);
+  for await (const chunk of openStandardInput(io, content)) chunks.push(chunk);
   return Buffer.concat(chunks);
 }
 
@@ -188,7 +188,7 @@ export class UsageError extends Error {}
  *
  * @throws UsageError if the value is empty.
  */
-export function checkTyped(option: string, value: string): void {
+export function checkNotEmpty(option: string, value: string): void {
   if (value === '')
     throw new UsageError(`${option} is empty; provide a value or omit it (check for an unset shell variable)`);
 }
@@ -199,8 +199,8 @@ export function checkTyped(option: string, value: string): void {
  *
  * @throws UsageError if the path is rejected.
  */
-export function checkTypedPath(option: string, path: string): void {
-  checkTyped(option, path);
+export function checkPathValue(option: string, path: string): void {
+  checkNotEmpty(option, path);
   if (/^-./.test(path))
     throw new UsageError(`invalid ${option} value "${path}": looks like an option; if it is a path, use ./${path}`);
 }

@@ -2,7 +2,7 @@
 // message and an exit status.
 import { PeersterError } from '../core/protocol/errors.js';
 import { escapeInvisibleCharacters } from '../core/protocol/names.js';
-import { type CommandName, tryFastPath, unknownCommand } from './help.js';
+import { type CommandName, formatUnknownCommand, tryFastPath } from './help.js';
 import { type Command, ExitError, ExplainedError, type Io, UsageError } from './io.js';
 
 /** Loaders by command name. Commands are loaded on demand because test harnesses start hundreds of processes. */
@@ -44,7 +44,7 @@ export async function main(argv: readonly string[], io: Io): Promise<number> {
   if (fastStatus !== undefined) return fastStatus;
   if (name === 'help') return main([...rest, '--help'], io);
   if (isLoadable(name as string)) return runCommand(name as keyof typeof LOADERS, rest, io);
-  io.err(unknownCommand(name as string));
+  io.err(formatUnknownCommand(name as string));
   return 2;
 }
 

@@ -7,7 +7,7 @@ import { findBuiltProgram } from '../testbed/supervisor/built-program.js';
  * Returns the path of the web UI's HTML file, which is built next to the program. If the program has not been built,
  * returns an empty string, and the web server reports the problem.
  */
-export function findPage(): string {
+export function findWebUiFile(): string {
   try {
     return join(dirname(findBuiltProgram()), 'page.html');
   } catch {
@@ -18,7 +18,7 @@ export function findPage(): string {
 /**
  * Returns the file URL of the playground, which is built next to the program, or undefined if it has not been built.
  */
-export function findPlayground(): string | undefined {
+export function findPlaygroundUrl(): string | undefined {
   try {
     const path = join(dirname(findBuiltProgram()), 'playground.html');
     return existsSync(path) ? pathToFileURL(path).href : undefined;

@@ -50,8 +50,8 @@ describe('readRequest', () => {
     ['SendMessage', '[]', 'invalid value []: must be a JSON object (SendMessageRequest)'],
     ['SendMessage', 'hello', 'invalid JSON for SendMessageRequest: '],
     ['SendMessage', '', 'invalid JSON for SendMessageRequest: '],
-  ])('rejects the %s request %s with an error that explains the problem', (method, json, complaint) => {
-    expect(() => read(method, json)).toThrow(complaint);
+  ])('rejects the %s request %s with an error that explains the problem', (method, json, message) => {
+    expect(() => read(method, json)).toThrow(message);
   });
 
   test('accepts both JSON and proto field names, and treats null as unset', () => {

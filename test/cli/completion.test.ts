@@ -76,8 +76,8 @@ describe('peerster completion', () => {
  * Runs the completion script in bash with a stub `peerster` function that prints `candidates`. Returns the registered
  * completion, the line passed to the stub, and the resulting completions.
  */
-function bashProposes(line: string, script: string, answers: string): readonly string[] {
-  const program = `peerster() { printf '%s\\n' "$4" >&3; printf -- '${answers}'; }`;
+function completeInBash(line: string, script: string, candidates: string): readonly string[] {
+  const program = `peerster() { printf '%s\\n' "$4" >&3; printf -- '${candidates}'; }`;
   const words = line.split(/(?<=[=:])|(?=[=:])| /);
   const typed = `COMP_LINE='${line}' COMP_POINT=${line.length} COMP_WORDS=(${words.map((word) => `'${word}'`).join(' ')}) COMP_CWORD=${words.length - 1}`;
   const code = `${program}\n${script}\n${typed}\nexec 3>&1\ncomplete -p peerster\n_peerster\nprintf '%s\\n' "\${COMPREPLY[@]}"`;
@@ -87,12 +87,12 @@ function bashProposes(line: string, script: string, answers: string): readonly s
 test('the bash script passes the command line to peerster and offers the returned completions', async () => {
   const { io } = await run('completion', 'bash');
   const registered = 'complete -o bashdefault -o default -F _peerster peerster';
-  expect(bashProposes('peerster network cr', io.stdout, 'create\\ncrash\\n')).toEqual([
+  expect(completeInBash('peerster network cr', io.stdout, 'create\\ncrash\\n')).toEqual([
     registered,
     'peerster network cr',
     'create',
     'crash',
   ]);
   const engine = 'peerster network create --engine=l';
-  expect(bashProposes(engine, io.stdout, '--engine=local\\n')).toEqual([registered, engine, 'local']);
+  expect(completeInBash(engine, io.stdout, '--engine=local\\n')).toEqual([registered, engine, 'local']);
 });

@@ -190,21 +190,21 @@ describe('peerster decode --pcap', () => {
   });
 
   test("decodes private messages in the dialect of the sender's most recent Status packet", async () => {
-    const said = [PRIVATE, REFERENCE_STATUS, PRIVATE, '1a00', PRIVATE].map((hex) =>
+    const packets = [PRIVATE, REFERENCE_STATUS, PRIVATE, '1a00', PRIVATE].map((hex) =>
       at(ethernet(ipv4(udp(5_000, 5_001, bytesOf(hex))))),
     );
     const other = at(ethernet(ipv4(udp(6_000, 5_001, bytesOf(PRIVATE)))));
-    const file = store(createCapture(plain, [...said.slice(0, 3), other, ...said.slice(3)]));
-    const forms = (await runJson(['--pcap', file])).map((one) => one['dialect']);
-    expect(forms).toEqual(['course', 'course', 'reference', 'course', 'reference', 'course']);
+    const file = store(createCapture(plain, [...packets.slice(0, 3), other, ...packets.slice(3)]));
+    const dialects = (await runJson(['--pcap', file])).map((one) => one['dialect']);
+    expect(dialects).toEqual(['course', 'course', 'reference', 'course', 'reference', 'course']);
   });
 
   test('reports the number of skipped IP fragments and truncated datagrams', async () => {
     const first = at(ethernet(ipv4(rumor, { fragment: 0x2000 })));
     const later = at(ethernet(ipv4([1, 2, 3], { fragment: 5 })));
-    const ofSix = at(ethernet(ipv6(rumor, [17, 0, 0, 1, 0, 0, 0, 0], 44), 0x86dd));
-    const cut = at(ethernet(ipv4(rumor)).slice(0, -3));
-    const { out, err } = await run(['--pcap', store(createCapture(plain, [first, later, ofSix, cut]))]);
+    const ipv6Fragment = at(ethernet(ipv6(rumor, [17, 0, 0, 1, 0, 0, 0, 0], 44), 0x86dd));
+    const truncated = at(ethernet(ipv4(rumor)).slice(0, -3));
+    const { out, err } = await run(['--pcap', store(createCapture(plain, [first, later, ipv6Fragment, truncated]))]);
     expect(out).toBe('');
     expect(err).toMatch(/skipped 3 IP fragments;.*\n.*skipped 1 truncated datagram;/);
   });

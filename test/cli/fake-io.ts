@@ -24,7 +24,7 @@ export class FakeIo implements Io {
     this.stderr += text;
   }
 
-  keepStatus(): void {}
+  preserveExitStatus(): void {}
 
   stopSignal(): AbortSignal {
     return this.stop.signal;

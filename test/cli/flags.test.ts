@@ -1,12 +1,12 @@
 import { resolve } from 'node:path';
 import { assert, property, string } from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { BAD_COMBINATION, BAD_HASH, CLIENT_FLAGS, parseClientRequest } from '../../src/cli/client.js';
+import { BAD_COMBINATION_MESSAGE, BAD_HASH_MESSAGE, CLIENT_FLAGS, parseClientRequest } from '../../src/cli/client.js';
 import {
   type Flag,
   flagVariable,
   formatFlags,
-  HelpRequested,
+  HelpRequestedError,
   parseFlags,
   parseInteger,
 } from '../../src/cli/go-flags.js';
@@ -15,11 +15,11 @@ import { NODE_FLAGS, parseNodeArguments } from '../../src/cli/node/flags.js';
 import { run } from './fake-io.js';
 
 const FLAGS: readonly Flag[] = [
-  { name: 'UIPort', value: 'PORT', fallback: '10000', about: 'a port' },
-  { name: 'dest', alias: 'Dest', value: 'NAME', about: 'a name' },
-  { name: 'simple', about: 'a mode' },
-  { name: 'log-level', value: 'LEVEL', about: 'a level' },
-  { name: 'set', value: 'A=1', about: 'constants' },
+  { name: 'UIPort', placeholder: 'PORT', defaultValue: '10000', description: 'a port' },
+  { name: 'dest', alias: 'Dest', placeholder: 'NAME', description: 'a name' },
+  { name: 'simple', description: 'a mode' },
+  { name: 'log-level', placeholder: 'LEVEL', description: 'a level' },
+  { name: 'set', placeholder: 'A=1', description: 'constants' },
 ];
 
 const parse = (argv: readonly string[], env: Record<string, string> = {}) => parseFlags(FLAGS, argv, env);
@@ -28,22 +28,22 @@ describe('parseFlags', () => {
   test.each([['-UIPort=7'], ['--UIPort=7'], ['-UIPort', '7'], ['--UIPort', '7']])(
     'parses the flag value from %s %s',
     (...argv) => {
-      expect(parse(argv.filter((argument) => argument !== undefined)).text('UIPort')).toBe('7');
+      expect(parse(argv.filter((argument) => argument !== undefined)).get('UIPort')).toBe('7');
     },
   );
 
   test('preserves any value in both the -name=value and -name value forms', () => {
     assert(
       property(string(), (value) => {
-        expect(parse([`-dest=${value}`]).text('dest')).toBe(value);
-        expect(parse(['-dest', value]).text('dest')).toBe(value);
+        expect(parse([`-dest=${value}`]).get('dest')).toBe(value);
+        expect(parse(['-dest', value]).get('dest')).toBe(value);
       }),
     );
   });
 
   test('returns the default for an unset flag, or no value if the flag has no default', () => {
     const values = parse([]);
-    expect([values.text('UIPort'), values.text('dest'), values.isOn('simple'), values.list('set')]).toEqual([
+    expect([values.get('UIPort'), values.get('dest'), values.isEnabled('simple'), values.getAll('set')]).toEqual([
       '10000',
       undefined,
       false,
@@ -59,25 +59,25 @@ describe('parseFlags', () => {
     [['-simple=F'], false],
     [['-simple', '-dest=x'], true],
   ])('parses the boolean flag in %j as %j', (argv, on) => {
-    expect(parse(argv).isOn('simple')).toBe(on);
+    expect(parse(argv).isEnabled('simple')).toBe(on);
   });
 
   test('treats an alias as the same flag and uses the last value', () => {
-    expect(parse(['-Dest=a', '-dest=b']).text('dest')).toBe('b');
+    expect(parse(['-Dest=a', '-dest=b']).get('dest')).toBe('b');
   });
 
   test('collects all values of a repeated flag', () => {
-    expect(parse(['-set=a=1', '-set', 'b=2']).list('set')).toEqual(['a=1', 'b=2']);
+    expect(parse(['-set=a=1', '-set', 'b=2']).getAll('set')).toEqual(['a=1', 'b=2']);
   });
 
   test('reads flags that are not on the command line from environment variables', () => {
     const env = { PEERSTER_UIPORT: '8', PEERSTER_LOG_LEVEL: 'debug', PEERSTER_SIMPLE: 'true', PEERSTER_SET: 'a=1' };
-    expect(parse([], env).text('UIPort')).toBe('8');
-    expect(parse(['-UIPort=9'], env).text('UIPort')).toBe('9');
-    expect(parse([], env).text('log-level')).toBe('debug');
-    expect(parse([], env).isOn('simple')).toBe(true);
-    expect(parse(['-simple=false'], env).isOn('simple')).toBe(false);
-    expect(parse(['-set=b=2'], env).list('set')).toEqual(['b=2']);
+    expect(parse([], env).get('UIPort')).toBe('8');
+    expect(parse(['-UIPort=9'], env).get('UIPort')).toBe('9');
+    expect(parse([], env).get('log-level')).toBe('debug');
+    expect(parse([], env).isEnabled('simple')).toBe(true);
+    expect(parse(['-simple=false'], env).isEnabled('simple')).toBe(false);
+    expect(parse(['-set=b=2'], env).getAll('set')).toEqual(['b=2']);
   });
 
   test.each([
@@ -96,8 +96,8 @@ describe('parseFlags', () => {
   test.each([['-h'], ['-help'], ['--help']])(
     'treats %s as a request for help unless it is the value of another flag',
     (argument) => {
-      expect(() => parse([argument])).toThrow(HelpRequested);
-      expect(parse(['-dest', argument]).text('dest')).toBe(argument);
+      expect(() => parse([argument])).toThrow(HelpRequestedError);
+      expect(parse(['-dest', argument]).get('dest')).toBe(argument);
     },
   );
 
@@ -113,9 +113,9 @@ describe('parseFlags', () => {
   });
 });
 
-const readIn = (env: Record<string, string>, ...argv: string[]) =>
+const readWithEnv = (env: Record<string, string>, ...argv: string[]) =>
   parseNodeArguments(parseFlags(NODE_FLAGS, argv, env));
-const read = (...argv: string[]) => readIn({}, ...argv);
+const read = (...argv: string[]) => readWithEnv({}, ...argv);
 
 describe('peerster node flags', () => {
   test("node flags have the same defaults as the course's programs", () => {
@@ -170,14 +170,14 @@ describe('peerster node flags', () => {
   });
 
   test('-simple overrides PEERSTER_STRATEGY', () => {
-    expect(readIn({ PEERSTER_STRATEGY: 'tree' }).strategy).toBe('tree');
-    expect(readIn({ PEERSTER_STRATEGY: 'tree' }, '-simple').strategy).toBe('simple');
+    expect(readWithEnv({ PEERSTER_STRATEGY: 'tree' }).strategy).toBe('tree');
+    expect(readWithEnv({ PEERSTER_STRATEGY: 'tree' }, '-simple').strategy).toBe('simple');
   });
 
   test('rejects a setting that the strategy ignores unless -strategy is set explicitly', () => {
     const message =
       'setting coin applies only to the mongering strategy, but nodes use tree by default; add -strategy=mongering';
-    expect(() => readIn({ PEERSTER_STRATEGY: 'tree' }, '-set=coin=0.3')).toThrow(message);
+    expect(() => readWithEnv({ PEERSTER_STRATEGY: 'tree' }, '-set=coin=0.3')).toThrow(message);
     expect(() => read('-set=treeGraftTimeout=20')).toThrow(
       /^setting treeGraftTimeout applies only to the tree strategy, .*; add -strategy=tree$/,
     );
@@ -245,7 +245,7 @@ describe('peerster node flags', () => {
   );
 
   test('treats an empty environment variable as unset', () => {
-    expect(readIn({ PEERSTER_NODE_TLS: '', PEERSTER_DATA: '' })).toMatchObject({
+    expect(readWithEnv({ PEERSTER_NODE_TLS: '', PEERSTER_DATA: '' })).toMatchObject({
       ui: { tls: undefined },
       directories: { data: undefined },
     });
@@ -265,7 +265,7 @@ describe('peerster node flags', () => {
 });
 
 const HASH = 'ab'.repeat(32);
-const order = (...argv: string[]) => parseClientRequest(parseFlags(CLIENT_FLAGS, argv, {}));
+const parseRequest = (...argv: string[]) => parseClientRequest(parseFlags(CLIENT_FLAGS, argv, {}));
 
 describe('parseClientRequest', () => {
   test.each([
@@ -285,7 +285,7 @@ describe('parseClientRequest', () => {
     [['-keywords=a', '-budget=7'], 'searchFiles', { keywords: ['a'], budget: 7n }],
     [['-keywords=a', '-budget=0'], 'searchFiles', { keywords: ['a'], budget: 0n }],
   ])('translates the client flags %j into the matching gRPC request', (argv, method, request) => {
-    expect(order(...argv)).toEqual({ method, request });
+    expect(parseRequest(...argv)).toEqual({ method, request });
   });
 
   test.each([
@@ -300,11 +300,11 @@ describe('parseClientRequest', () => {
     [['-budget=3']],
     [['-keywords=a', '-file=b']],
   ])('reports a bad argument combination for the client flags %j', (argv) => {
-    expect(order(...argv)).toBe(BAD_COMBINATION);
+    expect(parseRequest(...argv)).toBe(BAD_COMBINATION_MESSAGE);
   });
 
   test.each(['12', `${HASH}00`, 'zz'.repeat(32)])('rejects the invalid metahash %s', (hash) => {
-    expect(order('-file=a', `-request=${hash}`)).toBe(BAD_HASH);
+    expect(parseRequest('-file=a', `-request=${hash}`)).toBe(BAD_HASH_MESSAGE);
   });
 });
 

@@ -21,7 +21,7 @@ async function run(argv: readonly string[], input?: Uint8Array, isTerminal = fal
   const io = new FakeIo({ PEERSTER_ADDRESS: server.address, PEERSTER_NODE: 'n1' }, stdin);
   io.isInputTerminal = isTerminal;
   const status = await main(argv, io);
-  return { status, printed: io.stdout, complained: io.stderr };
+  return { status, stdout: io.stdout, stderr: io.stderr };
 }
 
 const RUMOR = '120c0a014110011a0548656c6c6f\n';
@@ -35,22 +35,22 @@ describe('reading from standard input', () => {
     const file = encoding === 'UTF-8' ? Buffer.from(PAIR) : utf16(PAIR);
     expect(await run(['network', 'check', '-'], file)).toMatchObject({
       status: 0,
-      printed: expect.stringMatching(/^standard input: 2 nodes/),
+      stdout: expect.stringMatching(/^standard input: 2 nodes/),
     });
     expect(await run(['network', 'create', '-', '--network', encoding], file)).toMatchObject({
       status: 0,
-      complained: '',
+      stderr: '',
     });
     const to = ['--network', encoding];
     expect(await run(['send', '-', ...to], text)).toEqual({
       status: 0,
-      printed: 'published as rumor 1 from n1\n',
-      complained: '',
+      stdout: 'published as rumor 1 from n1\n',
+      stderr: '',
     });
-    const { printed } = await run(['messages', '--json', ...to]);
-    expect((JSON.parse(printed) as { text: string }).text.replace('\r', '')).toBe('grüezi\nmitenand');
+    const { stdout } = await run(['messages', '--json', ...to]);
+    expect((JSON.parse(stdout) as { text: string }).text.replace('\r', '')).toBe('grüezi\nmitenand');
     const request = encoding === 'UTF-8' ? Buffer.from('{"text": "x"}') : utf16('{"text": "x"}');
-    expect(await run(['call', 'SendMessage', '-', ...to], request)).toMatchObject({ status: 0, complained: '' });
+    expect(await run(['call', 'SendMessage', '-', ...to], request)).toMatchObject({ status: 0, stderr: '' });
   });
 
   test.each([
@@ -60,13 +60,13 @@ describe('reading from standard input', () => {
   ])('decode reads %s from standard input', async (_what, argv, input) => {
     expect(await run(argv, input)).toMatchObject({
       status: 0,
-      printed: expect.stringContaining('"Hello"'),
-      complained: '',
+      stdout: expect.stringContaining('"Hello"'),
+      stderr: '',
     });
   });
 
   test('decode --pcap rejects standard input that is not a pcap file', async () => {
-    expect((await run(['decode', '--pcap', '-'], Buffer.from('x'))).complained).toContain('not a pcap file');
+    expect((await run(['decode', '--pcap', '-'], Buffer.from('x'))).stderr).toContain('not a pcap file');
   });
 
   test.each([
@@ -76,8 +76,8 @@ describe('reading from standard input', () => {
     [['share', '-', '--as', 'x'], 'the file'],
     [['network', 'check', '-'], 'a network file'],
   ])('the command %j prints a prompt if standard input is a terminal', async (argv, content) => {
-    const { complained } = await run(argv, undefined, true);
-    expect(complained).toMatch(new RegExp(`^reading ${content} from standard input; press Ctrl-D `));
+    const { stderr } = await run(argv, undefined, true);
+    expect(stderr).toMatch(new RegExp(`^reading ${content} from standard input; press Ctrl-D `));
   });
 });
 
@@ -85,8 +85,8 @@ test('share rejects empty standard input', async () => {
   await run(['network', 'create', '-', '--network', 'files'], Buffer.from(PAIR));
   expect(await run(['share', '-', '--as', 'film', '--network', 'files'])).toEqual({
     status: 1,
-    printed: '',
-    complained: 'peerster share: cannot share film: the file is empty\n',
+    stdout: '',
+    stderr: 'peerster share: cannot share film: the file is empty\n',
   });
 });
 
@@ -99,7 +99,7 @@ test.each([
     ['network', 'check', '-'],
     'cannot read standard input: the file is not valid UTF-8 text; decompress it if necessary and save it as UTF-8',
   ],
-])('the command %j rejects unusable input with status 2 and suggests a fix', async (argv, complaint) => {
-  const { status, complained } = await run(argv, Buffer.of(0x61, 0xff));
-  expect([status, complained]).toEqual([2, `peerster ${argv[0]}: ${complaint}\n`]);
+])('the command %j rejects unusable input with status 2 and suggests a fix', async (argv, message) => {
+  const { status, stderr } = await run(argv, Buffer.of(0x61, 0xff));
+  expect([status, stderr]).toEqual([2, `peerster ${argv[0]}: ${message}\n`]);
 });

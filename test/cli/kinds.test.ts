@@ -65,7 +65,7 @@ end: 2 s
 `;
 const BASE = parseNetworkFile(NETWORK, 'kinds.yaml');
 /** Time at which the tests inject a fault or action. Nothing else is scheduled at this time. */
-const AT = 450;
+const ACTION_TIME_MS = 450;
 
 /**
  * Sample values by unit. A unit has alternatives if a value can be invalid for some actions, such as restarting a
@@ -101,30 +101,30 @@ const VALUES: { readonly [U in keyof UnitValues]: readonly UnitValues[U][] } = {
  * Generates three candidate values for the fields of a kind. Numbers increase with the field position, so that ranges
  * are ascending.
  */
-function valuesOf(fields: KindFields): readonly object[] {
+function generateValues(fields: KindFields): readonly object[] {
   return Array.from({ length: 3 }, (_, choice) =>
     Object.fromEntries(
-      Object.entries(fields).map(([name, { unit }], place) => {
+      Object.entries(fields).map(([name, { unit }], index) => {
         if (name === 'requirement') return [name, 'G5'];
         const value = VALUES[unit][Math.min(choice, VALUES[unit].length - 1)];
-        return [name, typeof value !== 'number' ? value : Number.isInteger(value) ? value + place : value + place / 10];
+        return [name, typeof value !== 'number' ? value : Number.isInteger(value) ? value + index : value + index / 10];
       }),
     ),
   );
 }
 
-const valueOf = (fields: KindFields) => valuesOf(fields)[0] as object;
+const generateValue = (fields: KindFields) => generateValues(fields)[0] as object;
 
 const { write: file } = makeTestDirectory();
 const flow = (value: unknown) => stringify(value, { collectionStyle: 'flow', lineWidth: 0 }).trim();
-const withParts = (parts: Partial<Scenario>) => formatNetworkFile({ ...BASE, ...parts });
+const formatBaseWith = (parts: Partial<Scenario>) => formatNetworkFile({ ...BASE, ...parts });
 
 let server: TestServer;
 /** Digest of a run of the unmodified base scenario. */
-let usualRun: string;
+let baselineDigest: string;
 beforeAll(async () => {
   server = await openTestServer();
-  ({ digest: usualRun } = await play(NETWORK));
+  ({ digest: baselineDigest } = await runOverApi(NETWORK));
   return async () => {
     server.channel.close();
     await server.close();
@@ -135,13 +135,13 @@ beforeAll(async () => {
  * Runs a network file through the API, calling `act` at `ACTION_TIME_MS`. Returns the digest, the result and the faults
  * that are active at the end, excluding the fault of the base scenario.
  */
-async function play(text: string, act: (network: string) => Promise<unknown> = async () => {}) {
+async function runOverApi(text: string, act: (network: string) => Promise<unknown> = async () => {}) {
   const { networks } = server;
   const { network } = await networks.createNetwork({ shape: { $case: 'networkFile', value: text }, digest: true });
   const name = network?.name as string;
-  await networks.advance({ network: name, duration: toDuration(AT) });
+  await networks.advance({ network: name, duration: toDuration(ACTION_TIME_MS) });
   await act(name);
-  await networks.advance({ network: name, duration: toDuration(2_000 - AT) });
+  await networks.advance({ network: name, duration: toDuration(2_000 - ACTION_TIME_MS) });
   const { faults } = await networks.listFaults({ network: name });
   const { digest, result } = await networks.getReport({ network: name });
   await networks.deleteNetwork({ network: name });
@@ -154,9 +154,9 @@ async function play(text: string, act: (network: string) => Promise<unknown> = a
 
 const FAULTS = FAULT_NAMES.flatMap((kind): Fault[] => {
   const { fields, distributions = {} } = faultDefinition({ kind });
-  if (fields !== undefined) return [{ kind, ...valueOf(fields) } as Fault];
+  if (fields !== undefined) return [{ kind, ...generateValue(fields) } as Fault];
   return Object.entries(distributions).map(
-    ([name, each]) => ({ kind, distribution: name, ...valueOf(each.fields) }) as Fault,
+    ([name, each]) => ({ kind, distribution: name, ...generateValue(each.fields) }) as Fault,
   );
 });
 const SELECTIONS = Object.entries<SelectionDefinition>(LINK_SELECTIONS).map(
@@ -178,22 +178,22 @@ test.each<LinkFault>([
   ...FAULTS.map((fault) => ({ on: { links: 'all' }, fault }) as const),
   ...SELECTIONS.map((on) => ({ on, fault: { kind: 'linkFailure' } }) as const),
 ])('the fault %j produces the same run from a network file, the API and the command line', async (linkFault) => {
-  const fromFile = await play(
-    withParts({ timeline: [...BASE.timeline, { at: AT, action: { do: 'fault', fault: linkFault } }] }),
+  const fromFile = await runOverApi(
+    formatBaseWith({ timeline: [...BASE.timeline, { at: ACTION_TIME_MS, action: { do: 'fault', fault: linkFault } }] }),
   );
   expect(fromFile).toMatchObject({ digest: expect.stringMatching(/^[0-9a-f]{64}$/), faults: [linkFault] });
-  expect(fromFile.digest).not.toBe(usualRun);
+  expect(fromFile.digest).not.toBe(baselineDigest);
   const overApi = (network: string) => server.networks.addFaults({ network, faults: [toFaultMessage('', linkFault)] });
-  expect(await play(NETWORK, overApi)).toEqual(fromFile);
+  expect(await runOverApi(NETWORK, overApi)).toEqual(fromFile);
   const [[kind, value]] = Object.entries(writeFault(linkFault.fault)) as [[string, unknown]];
   const on = writeSelector(linkFault.on);
   expect(
-    await play(NETWORK, command('fault', kind, flow(value), ...(on === undefined ? [] : ['--on', flow(on)]))),
+    await runOverApi(NETWORK, command('fault', kind, flow(value), ...(on === undefined ? [] : ['--on', flow(on)]))),
   ).toEqual(fromFile);
 });
 
 /** Converts action fields to their API representation, by unit. Fields with other units need no conversion. */
-const MESSAGES: { readonly [U in keyof UnitValues]?: (value: UnitValues[U]) => unknown } = {
+const API_CONVERTERS: { readonly [U in keyof UnitValues]?: (value: UnitValues[U]) => unknown } = {
   nodes: (names) => ({ names }),
   ends: ([a, b]) => ({ a, b }),
   ids: (ids) => ({ ids }),
@@ -209,20 +209,23 @@ function toCommand({
     const { unit } = definitions[name] as KindFields[string];
     return [
       name === 'from' ? 'node' : name,
-      name === 'neighbors' ? value : (MESSAGES[unit]?.(value as never) ?? value),
+      name === 'neighbors' ? value : (API_CONVERTERS[unit]?.(value as never) ?? value),
     ] as const;
   });
   return { $case: kind, value: values.length === 1 ? values[0]?.[1] : Object.fromEntries(values) };
 }
 
 /** Returns the first generated action of a kind that is valid at `ACTION_TIME_MS` in the base scenario. */
-function possibleAction(kind: keyof typeof ACTION_KINDS) {
-  const actions = valuesOf(ACTION_KINDS[kind].fields).map(
+function findValidAction(kind: keyof typeof ACTION_KINDS) {
+  const actions = generateValues(ACTION_KINDS[kind].fields).map(
     (value) => ({ do: kind, ...value }) as Exclude<TimelineAction, { do: 'fault' }>,
   );
   const isPossible = (action: TimelineAction) => {
     try {
-      return parseNetworkFile(withParts({ timeline: [...BASE.timeline, { at: AT, action }] }), 'tried') !== undefined;
+      return (
+        parseNetworkFile(formatBaseWith({ timeline: [...BASE.timeline, { at: ACTION_TIME_MS, action }] }), 'tried') !==
+        undefined
+      );
     } catch {
       return false;
     }
@@ -233,15 +236,15 @@ function possibleAction(kind: keyof typeof ACTION_KINDS) {
 test.each(Object.keys(ACTION_KINDS) as (keyof typeof ACTION_KINDS)[])(
   'the action %s produces the same run from a network file, the API and the command line',
   async (kind) => {
-    const action = possibleAction(kind);
-    const timeline = [...BASE.timeline, { at: AT, action }];
-    const text = withParts({ timeline });
+    const action = findValidAction(kind);
+    const timeline = [...BASE.timeline, { at: ACTION_TIME_MS, action }];
+    const text = formatBaseWith({ timeline });
     expect(parseNetworkFile(text, 'written').timeline).toEqual(timeline);
-    const { digest } = await play(text);
-    expect(digest).not.toBe(usualRun);
+    const { digest } = await runOverApi(text);
+    expect(digest).not.toBe(baselineDigest);
     const overApi = (network: string) =>
       server.networks.runTimeline({ network, entries: [{ action: toCommand(action) }] });
-    expect((await play(NETWORK, overApi)).digest).toBe(digest);
+    expect((await runOverApi(NETWORK, overApi)).digest).toBe(digest);
     const { io } = await run(
       'network',
       'run',
@@ -255,7 +258,7 @@ test.each(Object.keys(ACTION_KINDS) as (keyof typeof ACTION_KINDS)[])(
 );
 
 /** Runs `peerster network run` and returns the result of the first run. */
-async function judge(
+async function runOnCommandLine(
   ...argv: readonly string[]
 ): Promise<{ readonly outcome: string; readonly reasons: readonly string[] }> {
   return JSON.parse((await run('network', 'run', ...argv, '--json', '-')).io.stdout).runs[0].result;
@@ -264,17 +267,17 @@ async function judge(
 test.each(Object.entries<{ readonly fields: KindFields }>(ASSERTION_KINDS))(
   'the assertion %s has the same result from a network file, the API and the command line',
   async (kind, { fields }) => {
-    const assertion = { kind, ...valueOf(fields) } as Assertion;
-    const text = withParts({ assertions: [assertion] });
+    const assertion = { kind, ...generateValue(fields) } as Assertion;
+    const text = formatBaseWith({ assertions: [assertion] });
     expect(parseNetworkFile(text, 'written').assertions).toEqual([assertion]);
-    const { outcome, reasons } = await judge(file('whole.yaml', text));
-    expect(await judge(file('base.yaml', NETWORK), '--set', `assert=${flow(writeAssertion(assertion))}`)).toMatchObject(
-      {
-        outcome,
-        reasons,
-      },
-    );
-    expect((await play(text)).result).toMatchObject({
+    const { outcome, reasons } = await runOnCommandLine(file('whole.yaml', text));
+    expect(
+      await runOnCommandLine(file('base.yaml', NETWORK), '--set', `assert=${flow(writeAssertion(assertion))}`),
+    ).toMatchObject({
+      outcome,
+      reasons,
+    });
+    expect((await runOverApi(text)).result).toMatchObject({
       outcome: Outcome[`OUTCOME_${outcome}` as keyof typeof Outcome],
       reasons,
     });

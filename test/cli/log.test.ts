@@ -44,7 +44,7 @@ async function run(...argv: string[]) {
 }
 
 /** Flips one bit in the text of the first message in the log. */
-function damage(): void {
+function corruptLog(): void {
   const file = join(data, 'log', readdirSync(join(data, 'log'))[0] as string);
   const bytes = readFileSync(file);
   const at = bytes.indexOf('text 1');
@@ -67,7 +67,7 @@ describe('peerster log', () => {
   });
 
   test('log check reports the damaged byte range and the number of readable messages', async () => {
-    damage();
+    corruptLog();
     const { status, err } = await run('check', data);
     expect(err).toMatch(/^00000001\.segment: skipped damaged bytes \d+ to \d+\n2 messages are readable\n$/);
     expect(status).toMatch(/is damaged at byte \d+, .*peerster log compact --skip-damaged/);
@@ -94,7 +94,7 @@ describe('peerster log', () => {
   });
 
   test('log export and log compact accept a damaged log only with --skip-damaged', async () => {
-    damage();
+    corruptLog();
     expect((await run('export', data)).status).toMatch(/is damaged/);
     expect((await run('export', data, '--skip-damaged')).out).toMatch(/^.*text 2.*\n.*text 3.*\n$/);
     expect((await run('compact', data)).status).toMatch(/is damaged/);
@@ -109,7 +109,7 @@ describe('peerster log', () => {
     const { store } = openLog(openLogDirectory(data));
     store.setMetadata('request/r3', JSON.stringify([fingerprint('text 3'), 3, 2]));
     await new Promise((resolve) => store.close(resolve));
-    damage();
+    corruptLog();
     await run('compact', data, '--skip-damaged');
     const node = await openUdpNode({
       name: 'Ann',
@@ -170,7 +170,7 @@ describe('peerster log', () => {
         'key tls/ca.pem',
       ]);
       writeFileSync(join(data, 'sign-key.pem'), 'another key');
-      damage();
+      corruptLog();
       expect((await run('restore', backup, data)).status).toMatch(
         /already contains a log; specify a new directory, or use --replace to overwrite the log/,
       );
@@ -210,7 +210,7 @@ describe('peerster log', () => {
       ])
         expect((await run(...argv)).status).toMatch(/ca\.pem is missing or does not match its checksum/);
       expect(textsIn(data)).toHaveLength(3);
-      damage();
+      corruptLog();
       expect((await run('backup', data, `${backup}-2`)).status).toMatch(/is damaged at byte/);
       expect((await run('restore', `${backup}-2`, data)).status).toMatch(/is not a complete backup/);
     });

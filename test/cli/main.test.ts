@@ -60,11 +60,11 @@ describe('peerster', () => {
     ['client', CLIENT_FLAGS, false],
   ])(
     '"help %s" lists every flag, with environment variables only for commands used in deployments',
-    async (name, flags, isDeployed) => {
+    async (name, flags, showsVariables) => {
       const { io } = await run('help', name);
       for (const flag of flags)
         expect(io.stdout).toMatch(
-          new RegExp(`^  -${flag.name}.*${isDeployed ? `\\[${flagVariable(flag)}\\]` : '(?<!])'}$`, 'm'),
+          new RegExp(`^  -${flag.name}.*${showsVariables ? `\\[${flagVariable(flag)}\\]` : '(?<!])'}$`, 'm'),
         );
     },
   );
@@ -234,7 +234,7 @@ describe('peerster', () => {
 });
 
 /** Returns the string literals in source code that contain a space, which approximates the set of error messages. */
-function messagesIn(code: string): readonly string[] {
+function findMessageLiterals(code: string): readonly string[] {
   const lines = code.split('\n').filter((line) => !/^\s*(\/?\*|\/\/)/.test(line));
   const texts = lines.flatMap((line) =>
     [...line.matchAll(/'([^']*)'|`([^`]*)`/g)].map(([, plain, template]) => (plain ?? template) as string),
@@ -254,8 +254,8 @@ test('server error messages do not show gRPC method names to command-line users'
   );
   const messages = files
     .filter((file) => file.endsWith('.ts'))
-    .flatMap((file) => messagesIn(readFileSync(file, 'utf8')));
+    .flatMap((file) => findMessageLiterals(readFileSync(file, 'utf8')));
   // Exempt `say(...)` in apiError, which substitutes a command, and hints to use `peerster call`.
-  const saidOtherwise = /say\('[^']*'\)|peerster call \w+/g;
-  expect(messages.filter((message) => methods.test(message.replaceAll(saidOtherwise, '')))).toEqual([]);
+  const exempt = /say\('[^']*'\)|peerster call \w+/g;
+  expect(messages.filter((message) => methods.test(message.replaceAll(exempt, '')))).toEqual([]);
 });

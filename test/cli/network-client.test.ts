@@ -17,21 +17,21 @@ beforeEach(async () => {
 });
 afterEach(() => server.close());
 
-async function run(...argv: readonly string[]): Promise<{ status: number; printed: string; complained: string }> {
+async function run(...argv: readonly string[]): Promise<{ status: number; stdout: string; stderr: string }> {
   const io = new FakeIo({ PEERSTER_ADDRESS: server.address });
   const status = await main(argv, io);
-  return { status, printed: io.stdout, complained: io.stderr };
+  return { status, stdout: io.stdout, stderr: io.stderr };
 }
 
 /** Runs a `peerster network` subcommand, expects it to succeed and returns its standard output. */
-async function said(...argv: readonly string[]): Promise<string> {
-  const { status, printed, complained } = await run('network', ...argv);
-  expect([status, complained]).toEqual([0, '']);
-  return printed;
+async function outputOf(...argv: readonly string[]): Promise<string> {
+  const { status, stdout, stderr } = await run('network', ...argv);
+  expect([status, stderr]).toEqual([0, '']);
+  return stdout;
 }
 
 /** Resolves when the command next writes text that contains `part` to the stream. */
-function called(io: FakeIo, stream: 'out' | 'err', part = ''): Promise<void> {
+function waitForOutput(io: FakeIo, stream: 'out' | 'err', part = ''): Promise<void> {
   const write = io[stream].bind(io);
   return new Promise((resolve) => {
     io[stream] = (text) => {
@@ -41,30 +41,30 @@ function called(io: FakeIo, stream: 'out' | 'err', part = ''): Promise<void> {
   });
 }
 
-const say = (text: string, node: string) => run('send', '--address', server.address, '--node', node, text);
+const publish = (text: string, node: string) => run('send', '--address', server.address, '--node', node, text);
 
 describe('network server commands', () => {
   test('create, list, get and delete manage the networks on a server', async () => {
-    expect(await said('create', '--topology', 'ring', '--nodes', '4', '--seed', '7')).toBe(
+    expect(await outputOf('create', '--topology', 'ring', '--nodes', '4', '--seed', '7')).toBe(
       'net1: 4 nodes, 4 links, emulated, seed 7\n',
     );
     const file = write('pair.yaml', 'nodes: [ann, bob]\ntopology: [[ann, bob]]\nseed: 3\n');
-    expect(await said('create', file, '--network', 'pair')).toBe('pair: 2 nodes, 1 link, emulated, seed 3\n');
-    expect((await said('list')).split('\n')[2]).toMatch(/^pair +emulated +2 of 2 up +1 +0 ms +0 +3$/);
-    expect(JSON.parse((await said('list', '--json')).split('\n')[0] as string)).toMatchObject({
+    expect(await outputOf('create', file, '--network', 'pair')).toBe('pair: 2 nodes, 1 link, emulated, seed 3\n');
+    expect((await outputOf('list')).split('\n')[2]).toMatch(/^pair +emulated +2 of 2 up +1 +0 ms +0 +3$/);
+    expect(JSON.parse((await outputOf('list', '--json')).split('\n')[0] as string)).toMatchObject({
       name: 'net1',
       seed: '7',
       time: '0s',
     });
-    expect(await said('get', '--network', 'pair', '--nodes')).toMatch(/^NAME +STATE .*\nann +up +1 /);
-    await said('delete', 'pair');
-    expect(await said('get')).toBe(
+    expect(await outputOf('get', '--network', 'pair', '--nodes')).toMatch(/^NAME +STATE .*\nann +up +1 /);
+    await outputOf('delete', 'pair');
+    expect(await outputOf('get')).toBe(
       'net1: emulated, strategy tree, seed 7, time 0 ms\n4 of 4 nodes up, 4 links, 0 scheduled actions\n',
     );
   });
 
   test('create --storage warns that the network will be lost if the server has no data directory', async () => {
-    const { status, complained } = await run(
+    const { status, stderr } = await run(
       'network',
       'create',
       '--topology',
@@ -75,17 +75,18 @@ describe('network server commands', () => {
       'local',
       '--storage',
     );
-    expect([status, complained]).toEqual([
+    expect([status, stderr]).toEqual([
       0,
       expect.stringMatching(/^note: this network and its data will be lost when the server stops; .* --data DIR\n$/),
     ]);
   });
 
   test('call --network selects the network for both network and node methods', async () => {
-    for (const name of ['one', 'two']) await said('create', '--topology', 'ring', '--nodes', '3', '--network', name);
+    for (const name of ['one', 'two'])
+      await outputOf('create', '--topology', 'ring', '--nodes', '3', '--network', name);
     const call = (...argv: readonly string[]) => run('call', '--address', server.address, '--network', 'two', ...argv);
-    expect(JSON.parse((await call('GetNetwork')).printed)).toMatchObject({ network: { name: 'two' } });
-    expect(JSON.parse((await call('GetNetwork', '{"network": "one"}')).printed)).toMatchObject({
+    expect(JSON.parse((await call('GetNetwork')).stdout)).toMatchObject({ network: { name: 'two' } });
+    expect(JSON.parse((await call('GetNetwork', '{"network": "one"}')).stdout)).toMatchObject({
       network: { name: 'one' },
     });
     expect(await call('--node', 'n1', 'GetNode')).toMatchObject({ status: 0 });
@@ -99,9 +100,9 @@ describe('network server commands', () => {
   });
 
   test('send publishes a message only once if it is repeated with the same --request-id', async () => {
-    await said('create', '--topology', 'line', '--nodes', '2');
+    await outputOf('create', '--topology', 'line', '--nodes', '2');
     const send = () => run('send', 'hello', '--node', 'n1', '--request-id', 'once');
-    for (const { printed } of [await send(), await send()]) expect(printed).toBe('published as rumor 1 from n1\n');
+    for (const { stdout } of [await send(), await send()]) expect(stdout).toBe('published as rumor 1 from n1\n');
   });
 
   test('create uploads the files that a network file references', async () => {
@@ -110,88 +111,90 @@ describe('network server commands', () => {
       'topology: { file: edges.txt }\nworkload: { once: 0, messages: 1 }\nseed: 4\n',
     );
     write('edges.txt', 'x1 x2\nx2 x3\n');
-    expect(await said('create', file)).toBe('net1: 3 nodes, 2 links, emulated, seed 4\n');
+    expect(await outputOf('create', file)).toBe('net1: 3 nodes, 2 links, emulated, seed 4\n');
     write('from-edges.yaml', 'topology: { file: none.txt }\n');
-    const { status, complained } = await run('network', 'create', file);
-    expect([status, complained]).toEqual([2, expect.stringContaining('from-edges.yaml:1:11: none.txt: no such file')]);
+    const { status, stderr } = await run('network', 'create', file);
+    expect([status, stderr]).toEqual([2, expect.stringContaining('from-edges.yaml:1:11: none.txt: no such file')]);
   });
 
   test('create --strategy accepts a built-in strategy but rejects a custom strategy by default', async () => {
     const create = ['create', '--topology', 'ring', '--nodes', '3', '--strategy'];
-    await said(...create, 'mongering');
-    expect(await said('get')).toMatch(/^net1: emulated, strategy mongering, /);
-    const { status, complained } = await run('network', ...create, './my-strategy.ts');
-    expect([status, complained]).toEqual([
+    await outputOf(...create, 'mongering');
+    expect(await outputOf('get')).toMatch(/^net1: emulated, strategy mongering, /);
+    const { status, stderr } = await run('network', ...create, './my-strategy.ts');
+    expect([status, stderr]).toEqual([
       1,
       expect.stringMatching(/^peerster network: cannot run custom strategy \/.*\/my-strategy\.ts: the server runs /),
     ]);
   });
 
   test('fault and partition inject faults, and heal removes them', async () => {
-    await said('create', '--topology', 'ring', '--nodes', '6');
-    expect(await said('fault', 'loss', '20%', '--id', 'lossy')).toBe('injected: lossy\n');
-    await said('fault', 'delay', '20-80ms', '--on', 'n1,n2', '--for', '5s');
-    await said('fault', 'linkFailure', '--into', 'n6');
-    await said('fault', 'slow', '50ms', '--out-of', 'n5');
-    await said('partition', 'n1..n3');
-    expect((await said('get')).split('\n').slice(2, -1)).toEqual([
+    await outputOf('create', '--topology', 'ring', '--nodes', '6');
+    expect(await outputOf('fault', 'loss', '20%', '--id', 'lossy')).toBe('injected: lossy\n');
+    await outputOf('fault', 'delay', '20-80ms', '--on', 'n1,n2', '--for', '5s');
+    await outputOf('fault', 'linkFailure', '--into', 'n6');
+    await outputOf('fault', 'slow', '50ms', '--out-of', 'n5');
+    await outputOf('partition', 'n1..n3');
+    expect((await outputOf('get')).split('\n').slice(2, -1)).toEqual([
       'fault lossy: 20% packet loss on all links',
       'fault delay-1: delay of 20-80 ms to or from n1, n2',
       'fault linkFailure-1: link failure into n6',
       'fault slow-1: slowdown of 50 ms out of n5',
       'fault linkFailure-2: link failure between n1, n2, n3 and all other nodes',
     ]);
-    expect(await said('heal', 'lossy')).toBe('healed: lossy\n');
-    expect(await said('heal')).toBe('healed: delay-1, linkFailure-1, slow-1, linkFailure-2\n');
-    expect(await said('heal')).toBe('no active faults to heal\n');
+    expect(await outputOf('heal', 'lossy')).toBe('healed: lossy\n');
+    expect(await outputOf('heal')).toBe('healed: delay-1, linkFailure-1, slow-1, linkFailure-2\n');
+    expect(await outputOf('heal')).toBe('no active faults to heal\n');
   });
 
   test('explain and run-until report missing deliveries until crashed and paused nodes recover', async () => {
-    await said('create', '--topology', 'line', '--nodes', '4', '--seed', '1');
-    expect(await said('crash', 'n4')).toBe('crashed: n4\n');
-    expect(await said('pause', 'n3')).toBe('paused: n3\n');
-    await say('hello', 'n1');
-    expect(await said('advance', '2s')).toMatch(/^network time: 2,\d\d\d ms\n$/);
-    expect(await said('explain')).toContain('n4 is missing rumor 1 from n1: the node is down until it is restarted\n');
+    await outputOf('create', '--topology', 'line', '--nodes', '4', '--seed', '1');
+    expect(await outputOf('crash', 'n4')).toBe('crashed: n4\n');
+    expect(await outputOf('pause', 'n3')).toBe('paused: n3\n');
+    await publish('hello', 'n1');
+    expect(await outputOf('advance', '2s')).toMatch(/^network time: 2,\d\d\d ms\n$/);
+    expect(await outputOf('explain')).toContain(
+      'n4 is missing rumor 1 from n1: the node is down until it is restarted\n',
+    );
     const early = await run('network', 'run-until', 'rumor', 'n1', '1', '--at', 'n3', '--timeout', '1s');
-    expect([early.status, early.printed]).toEqual([1, '']);
-    expect(early.complained).toMatch(
+    expect([early.status, early.stdout]).toEqual([1, '']);
+    expect(early.stderr).toMatch(
       /^peerster network: timed out after 1s waiting for the condition\nn3 is missing .*\nn4 is missing /,
     );
-    expect(await said('resume', 'n3')).toBe('resumed: n3\n');
-    expect(await said('restart', 'n4', '--memory', 'lost')).toBe('restarted (memory lost): n4 (up)\n');
-    expect(await said('run-until', 'converged')).toMatch(/^condition met at network time [\d,]+ ms\n$/);
+    expect(await outputOf('resume', 'n3')).toBe('resumed: n3\n');
+    expect(await outputOf('restart', 'n4', '--memory', 'lost')).toBe('restarted (memory lost): n4 (up)\n');
+    expect(await outputOf('run-until', 'converged')).toMatch(/^condition met at network time [\d,]+ ms\n$/);
     const unpublished = await run('network', 'run-until', 'rumor', 'n1', '2', '--timeout', '1s');
-    expect(unpublished.complained).toBe(
+    expect(unpublished.stderr).toBe(
       'peerster network: timed out after 1s waiting for the condition\nno node has rumor 2 from n1\n',
     );
-    expect(await said('explain', 'n1', '1', 'n4')).toBe('n4 has rumor 1 from n1\n');
-    expect(await said('report')).toMatch(/\nrumors +1\ndeliveries +3 +lower bound 3\n/);
-    expect(JSON.parse(await said('report', '--json'))).toMatchObject({ rumors: 1, deliveries: 3 });
+    expect(await outputOf('explain', 'n1', '1', 'n4')).toBe('n4 has rumor 1 from n1\n');
+    expect(await outputOf('report')).toMatch(/\nrumors +1\ndeliveries +3 +lower bound 3\n/);
+    expect(JSON.parse(await outputOf('report', '--json'))).toMatchObject({ rumors: 1, deliveries: 3 });
   });
 
   test('messages --kind private shows the destination of each private message', async () => {
-    await said('create', '--topology', 'line', '--nodes', '2');
+    await outputOf('create', '--topology', 'line', '--nodes', '2');
     const to = await run('send', '--to', 'n2', 'psst', '--node', 'n1');
-    expect([to.status, (await run('messages', '--kind', 'private', '--node', 'n1')).printed]).toEqual([
+    expect([to.status, (await run('messages', '--kind', 'private', '--node', 'n1')).stdout]).toEqual([
       0,
       expect.stringMatching(/ TO .*\n.* n1 +n2 +- +psst\n$/),
     ]);
   });
 
   test('files shows the number of stored chunks of a partial download', async () => {
-    await said('create', write('slow.yaml', 'nodes: 2\ntopology: line\nsettings: { uploadRate: 100 }\n'));
+    await outputOf('create', write('slow.yaml', 'nodes: 2\ntopology: line\nsettings: { uploadRate: 100 }\n'));
     const [, metahash = ''] = (
       await run('share', write('film', Buffer.from(seededBytes(409_600)).toString('hex')), '--node', 'n1')
-    ).printed.split('\n');
+    ).stdout.split('\n');
     await using node = Node.connect(server.address, { node: 'n2' });
     for await (const { storedChunkCount } of node.download(metahash, 'film', { sources: ['n1'] }))
       if (storedChunkCount > 0) break;
-    expect((await run('files', '--node', 'n2')).printed).toMatch(/^film .* \d+ of 100 /m);
+    expect((await run('files', '--node', 'n2')).stdout).toMatch(/^film .* \d+ of 100 /m);
   });
 
   test('list commands print a hint to standard error for an empty list, except with --json', async () => {
-    await said('create', '--topology', 'line', '--nodes', '2');
+    await outputOf('create', '--topology', 'line', '--nodes', '2');
     const at = ['--node', 'n1'];
     for (const [argv, hint] of [
       [['messages'], 'no messages yet; publish one with "peerster send TEXT"'],
@@ -200,18 +203,18 @@ describe('network server commands', () => {
       [['files'], 'no files yet; share one with "peerster share FILE"'],
       [['routes'], 'no routes yet; routes are learned'],
     ] as const) {
-      const { status, printed, complained } = await run(...argv, ...at);
-      expect([status, printed, complained]).toEqual([0, '', expect.stringContaining(hint)]);
-      expect(await run(...argv, ...at, '--json')).toEqual({ status: 0, printed: '', complained: '' });
+      const { status, stdout, stderr } = await run(...argv, ...at);
+      expect([status, stdout, stderr]).toEqual([0, '', expect.stringContaining(hint)]);
+      expect(await run(...argv, ...at, '--json')).toEqual({ status: 0, stdout: '', stderr: '' });
     }
   });
 
   test('run-until summarizes the reasons for a timeout in one line, even if many links are down', async () => {
-    await said('create', '--topology', 'regular:4', '--nodes', '20', '--seed', '7');
-    await said('partition', 'n1..n10', '--id', 'split');
-    for (const node of ['n1', 'n2']) await say('hello', node);
-    const { complained } = await run('network', 'run-until', 'converged', '--timeout', '10s');
-    expect(complained.trim().split('\n')).toEqual([
+    await outputOf('create', '--topology', 'regular:4', '--nodes', '20', '--seed', '7');
+    await outputOf('partition', 'n1..n10', '--id', 'split');
+    for (const node of ['n1', 'n2']) await publish('hello', node);
+    const { stderr } = await run('network', 'run-until', 'converged', '--timeout', '10s');
+    expect(stderr.trim().split('\n')).toEqual([
       'peerster network: timed out after 10s waiting for the condition',
       expect.stringMatching(
         /^n.* are missing rumor 1 from n1, rumor 1 from n2: the link from n\d+ to n\d+ is down \(fault split\) \(and \d+ similar cases\)$/,
@@ -220,16 +223,16 @@ describe('network server commands', () => {
   });
 
   test('network watch streams fault events until it is stopped', async () => {
-    await said('create', '--topology', 'ring', '--nodes', '3');
+    await outputOf('create', '--topology', 'ring', '--nodes', '3');
     const io = new FakeIo({ PEERSTER_ADDRESS: server.address });
-    const begins = called(io, 'err');
+    const started = waitForOutput(io, 'err');
     const watching = main(['network', 'watch', '--kind', 'fault'], io);
-    await begins;
+    await started;
     expect(io.stderr).toBe(`peerster network watch: watching ${server.address}\n`);
-    const told = called(io, 'out', 'ended');
-    await said('partition', 'n1', '--id', 'c\u0430t'); // The ID contains a Cyrillic letter that looks like "a".
-    await said('heal', 'c\u0430t');
-    await told;
+    const ended = waitForOutput(io, 'out', 'ended');
+    await outputOf('partition', 'n1', '--id', 'c\u0430t'); // The ID contains a Cyrillic letter that looks like "a".
+    await outputOf('heal', 'c\u0430t');
+    await ended;
     io.stop.abort();
     expect(await watching).toBe(0);
     expect(io.stdout).toBe('       0 ms  fault c\\u0430t started\n       0 ms  fault c\\u0430t ended\n');
@@ -280,37 +283,37 @@ describe('network server commands', () => {
     ['a port that is out of range', ['serve', '--port', '65536'], /integer between 0 and 65535/],
     ['an extra argument', ['serve', 'extra'], /too many arguments/],
     ['an unknown engine', ['create', '--topology', 'ring', '--engine', 'cloud'], /emulated, local, processes/],
-  ])('exits with status 2 and a one-line error for %s', async (_name, argv, complaint) => {
-    const { status, complained } = await run('network', ...argv);
-    expect([status, complained.trim().split('\n')]).toEqual([2, [expect.stringMatching(complaint)]]);
+  ])('exits with status 2 and a one-line error for %s', async (_name, argv, message) => {
+    const { status, stderr } = await run('network', ...argv);
+    expect([status, stderr.trim().split('\n')]).toEqual([2, [expect.stringMatching(message)]]);
   });
 
   test('error messages suggest commands instead of gRPC methods, and leave user-supplied names unchanged', async () => {
-    await said('create', '--topology', 'ring', '--nodes', '3');
-    await said('pause', 'n1');
-    expect((await say('hello', 'n1')).complained).toBe(
+    await outputOf('create', '--topology', 'ring', '--nodes', '3');
+    await outputOf('pause', 'n1');
+    expect((await publish('hello', 'n1')).stderr).toBe(
       'peerster send: n1 is paused; use peerster network resume to resume it\n',
     );
-    const { complained } = await run('network', 'get', '--network', 'AddLinks');
-    expect(complained).toBe('peerster network: unknown network "AddLinks"; available networks: net1\n');
+    const { stderr } = await run('network', 'get', '--network', 'AddLinks');
+    expect(stderr).toBe('peerster network: unknown network "AddLinks"; available networks: net1\n');
   });
 
   test('prints a one-line hint if no network exists or the server is unreachable', async () => {
     expect(await run('network', 'get')).toEqual({
       status: 1,
-      printed: '',
-      complained: 'peerster network: no network exists yet; create one with peerster network create\n',
+      stdout: '',
+      stderr: 'peerster network: no network exists yet; create one with peerster network create\n',
     });
     expect(await run('network', 'list')).toEqual({
       status: 0,
-      printed: '',
-      complained: 'no networks yet; create one with peerster network create --topology ring --nodes 10\n',
+      stdout: '',
+      stderr: 'no networks yet; create one with peerster network create --topology ring --nodes 10\n',
     });
-    expect(await run('network', 'list', '--json')).toEqual({ status: 0, printed: '', complained: '' });
+    expect(await run('network', 'list', '--json')).toEqual({ status: 0, stdout: '', stderr: '' });
     await server.close();
-    const { status, complained } = await run('network', 'list');
+    const { status, stderr } = await run('network', 'list');
     expect(status).toBe(1);
-    expect(complained).toMatch(
+    expect(stderr).toMatch(
       /^peerster network: cannot connect to a network server at .*; start one with "peerster network serve", or specify its address/,
     );
   });

@@ -253,9 +253,9 @@ describe('peerster network run --compare', () => {
       ['--compare', 'tree,mongering', '--node', 'sleep {ui} {gossip} {name} {peers}'],
       /all nodes are external programs/,
     ],
-  ])('exits with status 2 before running anything for the options %j', async (flags, complaint) => {
+  ])('exits with status 2 before running anything for the options %j', async (flags, message) => {
     const { status, io } = await run(file('wrong.yaml', NETWORK), ...flags);
     expect([status, io.stdout]).toEqual([2, '']);
-    expect(io.stderr).toMatch(complaint);
+    expect(io.stderr).toMatch(message);
   });
 });

@@ -14,7 +14,7 @@ import { DeliveryBoard } from '../../src/testbed/report/terminal/board.js';
 import { type Display, plainDisplay } from '../../src/testbed/report/terminal/display.js';
 import { startTestNetwork } from '../testbed/server/test-server.js';
 
-const nodesOf = (count: number) =>
+const createNodes = (count: number) =>
   Array.from({ length: count }, (_, node) => ({
     name: `n${node + 1}`,
     gossipAddress: '127.0.0.1:1',
@@ -22,7 +22,7 @@ const nodesOf = (count: number) =>
   }));
 
 describe('plainDisplay', () => {
-  function told(
+  function captureLines(
     act: (note: (node: number, origin: string) => void, display: Display, at: (ms: number) => void) => void,
   ): string[] {
     let [now, text] = [0, ''];
@@ -41,7 +41,7 @@ describe('plainDisplay', () => {
   }
 
   test('prints one line when a rumor is published and another when it reaches all nodes', () => {
-    const lines = told((note, display, at) => {
+    const lines = captureLines((note, display, at) => {
       display.explain('It begins.');
       for (const [node, ms] of [
         [0, 100],
@@ -61,7 +61,7 @@ describe('plainDisplay', () => {
   });
 
   test('prints a line when a rumor reaches every node on its side of a partition', () => {
-    const lines = told((note, display) => {
+    const lines = captureLines((note, display) => {
       display.setPartition([0, 0, 1, 1]);
       note(0, 'n1');
       note(1, 'n1');
@@ -78,14 +78,14 @@ describe('plainDisplay', () => {
 describe('example commands after the demo', () => {
   test.each([2, 10, 300])("example commands use the nodes' addresses and fit in 80 columns with %i nodes", (count) => {
     const program = '/home/ann/projects/systems/peerster/dist/peerster.cjs';
-    const lines = formatCommandHints(nodesOf(count), '127.0.0.1:10100', program);
+    const lines = formatCommandHints(createNodes(count), '127.0.0.1:10100', program);
     expect(Math.max(...lines.map((line) => line.length))).toBeLessThanOrEqual(80);
     expect(lines.length).toBeLessThanOrEqual(15);
     expect(lines.join('\n')).toContain(`${program} \\\n     send --address 127.0.0.1:40001 "hello"`);
   });
 
   test('example commands use the network API address if the nodes have no UIPorts', () => {
-    const nodes = nodesOf(3).map((node) => ({ ...node, uiAddress: undefined }));
+    const nodes = createNodes(3).map((node) => ({ ...node, uiAddress: undefined }));
     const text = formatCommandHints(nodes, '127.0.0.1:10100', 'peerster').join('\n');
     expect(text).toContain('peerster send --address 127.0.0.1:10100 --node n1 "hello"');
     expect(text).not.toContain('UIPorts');

@@ -9,7 +9,7 @@ import { run } from './fake-io.js';
 const { path: directory, write: file } = makeTestDirectory();
 const network = (...argv: readonly string[]) => run('network', ...argv);
 
-const KEPT = `
+const PASSING_NETWORK = `
 nodes: 8
 topology: ring
 links: {delay: 20 ms}
@@ -19,7 +19,7 @@ assert: [inOrder, noneLost, {delivered: {within: 5 s}}]
 
 describe('peerster network run', () => {
   test('prints the metrics with lower bounds and exits with status 0 if all assertions pass', async () => {
-    const path = file('kept.yaml', KEPT);
+    const path = file('kept.yaml', PASSING_NETWORK);
     const { status, io } = await network('run', path, '--seed', '3');
     expect([status, io.stderr]).toEqual([0, '']);
     expect(io.stdout).toMatch(/^kept: 8 nodes, ring, emulated, 1 run\n/);
@@ -68,8 +68,11 @@ describe('peerster network run', () => {
   });
 
   test('--set overrides settings in the run, the report and the reproduction command', async () => {
-    const path = file('set.yaml', `${KEPT}strategy: mongering\nsettings: {coin: 25%, antiEntropy: 700 ms}\n`);
-    const withoutStrategy = file('no-strategy.yaml', `${KEPT}settings: {fanOut: &two 2}\n`);
+    const path = file(
+      'set.yaml',
+      `${PASSING_NETWORK}strategy: mongering\nsettings: {coin: 25%, antiEntropy: 700 ms}\n`,
+    );
+    const withoutStrategy = file('no-strategy.yaml', `${PASSING_NETWORK}settings: {fanOut: &two 2}\n`);
     expect((await network('run', withoutStrategy, '--strategy', 'mongering', '--set', 'coin=0.3')).status).toBe(0);
     const { status, io } = await network(
       'run',
@@ -102,18 +105,25 @@ describe('peerster network run', () => {
     ],
     ['antiEntropy=often', 'antiEntropy=often: invalid value "often": must be a duration between'],
   ])('exits with status 2 before running anything for --set %s', async (setting, message) => {
-    const { status, io } = await network('run', file('kept.yaml', KEPT), '--set', setting);
+    const { status, io } = await network('run', file('kept.yaml', PASSING_NETWORK), '--set', setting);
     expect([status, io.stdout]).toEqual([2, '']);
     expect(io.stderr).toMatch(new RegExp(message));
   });
 
   test('reports all invalid --set values in one error', async () => {
-    const { io } = await network('run', file('kept.yaml', KEPT), '--set', 'delay=2 h', '--set', 'bandwidth=0');
+    const { io } = await network(
+      'run',
+      file('kept.yaml', PASSING_NETWORK),
+      '--set',
+      'delay=2 h',
+      '--set',
+      'bandwidth=0',
+    );
     expect(io.stderr).toMatch(/delay=2 h: invalid value "2 h": must be .*; bandwidth=0: invalid value 0: must be /);
   });
 
   test('exits with status 1 if an assertion fails, and prints the command that reproduces the failure', async () => {
-    const path = file('broken.yaml', KEPT.replace('5 s', '70 ms'));
+    const path = file('broken.yaml', PASSING_NETWORK.replace('5 s', '70 ms'));
     const { status, io } = await network('run', path, '--runs', '3');
     expect(status).toBe(1);
     expect(io.stdout).toMatch(/ {2}FAILED {2}delivered to all within 70 ms {2}\(.*in 3 of 3 runs, first with seed 1\)/);
@@ -144,30 +154,30 @@ describe('peerster network run', () => {
       ['run', file('many.yaml', 'nodes: 5000\ntopology: ring\n'), '--engine', 'local'],
       /too many nodes \(5000\) for the local engine/,
     ],
-    [['run', file('some.yaml', KEPT), '--json', join(directory, 'no/such/directory')], /cannot write/],
+    [['run', file('some.yaml', PASSING_NETWORK), '--json', join(directory, 'no/such/directory')], /cannot write/],
     [
-      ['run', file('some.yaml', KEPT), '--attach', 'nodes.yaml', '--engine', 'local'],
+      ['run', file('some.yaml', PASSING_NETWORK), '--attach', 'nodes.yaml', '--engine', 'local'],
       /--attach cannot be combined with --engine local/,
     ],
     [
-      ['run', file('some.yaml', KEPT), '--attach', 'nodes.yaml', '--node', 'Peerster'],
+      ['run', file('some.yaml', PASSING_NETWORK), '--attach', 'nodes.yaml', '--node', 'Peerster'],
       /cannot be combined with external programs/,
     ],
     [['up', '--attach', 'nodes.yaml', '--engine', 'local'], /--attach cannot be combined with --engine local/],
     [['up', '--attach', 'nodes.yaml', '--node', 'Peerster'], /cannot be combined with external programs/],
-  ])('exits with status 2 for the invalid arguments %j', async (argv, complaint) => {
+  ])('exits with status 2 for the invalid arguments %j', async (argv, message) => {
     const { status, io } = await network(...argv);
     expect(status).toBe(2);
-    expect(io.stderr).toMatch(complaint);
+    expect(io.stderr).toMatch(message);
   });
 
   test('names the report file in the error if the disk is full', async () => {
-    const { status, io } = await network('run', file('full.yaml', KEPT), '--json', '/dev/full');
+    const { status, io } = await network('run', file('full.yaml', PASSING_NETWORK), '--json', '/dev/full');
     expect([status, io.stderr]).toEqual([1, expect.stringContaining('cannot write /dev/full: ENOSPC')]);
   });
 
   test('--digest prints the same digest for the same seed, with or without --invariants', async () => {
-    const path = file('digest.yaml', KEPT.replace('20 ms', '20-80 ms'));
+    const path = file('digest.yaml', PASSING_NETWORK.replace('20 ms', '20-80 ms'));
     const digests = async (...flags: string[]) => {
       const { status, io } = await network('run', path, '--runs', '2', '--digest', ...flags);
       expect(status).toBe(0);
@@ -183,7 +193,7 @@ describe('peerster network run', () => {
 
   test('--json writes the summary, the report of each run and the provenance', async () => {
     const out = join(directory, 'out.json');
-    await network('run', file('json.yaml', KEPT), '--runs', '2', '--json', out);
+    await network('run', file('json.yaml', PASSING_NETWORK), '--runs', '2', '--json', out);
     const json = JSON.parse(readFileSync(out, 'utf8'));
     expect(json).toMatchObject({
       name: 'json',
@@ -234,7 +244,7 @@ describe('peerster network run', () => {
 
   test('--junit writes one test suite per run and one test case per assertion, including failures', async () => {
     const out = join(directory, 'out.xml');
-    await network('run', file('junit.yaml', KEPT.replace('5 s', '70 ms')), '--runs', '2', '--junit', out);
+    await network('run', file('junit.yaml', PASSING_NETWORK.replace('5 s', '70 ms')), '--runs', '2', '--junit', out);
     const xml = readFileSync(out, 'utf8');
     expect(xml.match(/<testsuite /g)).toHaveLength(2);
     expect(xml.match(/<testcase /g)).toHaveLength(6);
@@ -243,7 +253,7 @@ describe('peerster network run', () => {
   });
 
   test('the local engine checks protocol requirements, reports them in every format and captures packets', async () => {
-    const real = `${KEPT}strategy: mongering\nwarmUp: 100 ms\nengine: local\n`;
+    const real = `${PASSING_NETWORK}strategy: mongering\nwarmUp: 100 ms\nengine: local\n`;
     const [json, junit, html, pcap] = ['real.json', 'real.xml', 'real.html', 'captures'].map((name) =>
       join(directory, name),
     ) as [string, string, string, string];
@@ -252,11 +262,11 @@ describe('peerster network run', () => {
     expect([status, io.stderr]).toEqual([0, '']);
     expect(io.stdout).toMatch(/outcome {2}PASS {2}\(passed 2 of 2; 95% confidence interval 34\.\d+% to 100%\)/);
     expect(io.stdout).toMatch(/successful checks per requirement: .*G2 \d/);
-    const told = JSON.parse(readFileSync(json, 'utf8')) as {
+    const report = JSON.parse(readFileSync(json, 'utf8')) as {
       outcome: string;
       runs: { seed: number; result: { outcome: string } }[];
     };
-    expect([told.outcome, ...told.runs.map(({ seed, result }) => `${seed} ${result.outcome}`)]).toEqual([
+    expect([report.outcome, ...report.runs.map(({ seed, result }) => `${seed} ${result.outcome}`)]).toEqual([
       'PASS',
       '1 PASS',
       '1 PASS',
@@ -268,14 +278,23 @@ describe('peerster network run', () => {
   });
 
   test('rejects --repeat on the emulated engine or in combination with --runs', async () => {
-    const { status, io } = await network('run', file('again.yaml', KEPT), '--repeat', '3');
+    const { status, io } = await network('run', file('again.yaml', PASSING_NETWORK), '--repeat', '3');
     expect([status, io.stderr]).toEqual([2, expect.stringMatching(/emulated runs are deterministic; use --runs/)]);
-    const both = await network('run', file('again.yaml', KEPT), '--repeat', '3', '--runs', '2', '--engine', 'local');
+    const both = await network(
+      'run',
+      file('again.yaml', PASSING_NETWORK),
+      '--repeat',
+      '3',
+      '--runs',
+      '2',
+      '--engine',
+      'local',
+    );
     expect(both.io.stderr).toMatch(/mutually exclusive/);
   });
 
   test('the emulated engine captures datagrams with virtual timestamps without changing the digest', async () => {
-    const rough = `${KEPT}pcap: virtual\nsettings: { signatures: 1 }\nlinks: { delay: 20 ms, loss: 20%, corruption: 10%, duplication: 10% }\n`;
+    const rough = `${PASSING_NETWORK}pcap: virtual\nsettings: { signatures: 1 }\nlinks: { delay: 20 ms, loss: 20%, corruption: 10%, duplication: 10% }\n`;
     const path = file('rough.yaml', rough.replace('links: {delay: 20 ms}\n', ''));
     const json = join(directory, 'rough.json');
     const { io } = await network('run', path, '--digest', '--json', json);
@@ -303,7 +322,16 @@ describe('peerster network run', () => {
 
   test('--shiviz writes one section per run and rejects networks with more than 1,000 nodes', async () => {
     const log = join(directory, 'clocks.log');
-    await network('run', file('clocks.yaml', KEPT), '--compare', 'tree,mongering', '--runs', '2', '--shiviz', log);
+    await network(
+      'run',
+      file('clocks.yaml', PASSING_NETWORK),
+      '--compare',
+      'tree,mongering',
+      '--runs',
+      '2',
+      '--shiviz',
+      log,
+    );
     expect(readFileSync(log, 'utf8').match(/^=== .* ===$/gm)).toEqual(
       ['tree', 'mongering'].flatMap((strategy) => [1, 2].map((seed) => `=== ${strategy}, seed ${seed} ===`)),
     );
@@ -327,10 +355,10 @@ describe('peerster network check', () => {
   });
 
   test.each([
-    ['utf-16le', Buffer.from(`\uFEFF${KEPT}`, 'utf16le')],
-    ['utf-16le without a byte order mark', Buffer.from(KEPT.trimStart(), 'utf16le')],
-    ['utf-16be', Buffer.from(`\uFEFF${KEPT}`, 'utf16le').swap16()],
-    ['utf-8 with a byte order mark', Buffer.from(`\uFEFF${KEPT}`)],
+    ['utf-16le', Buffer.from(`\uFEFF${PASSING_NETWORK}`, 'utf16le')],
+    ['utf-16le without a byte order mark', Buffer.from(PASSING_NETWORK.trimStart(), 'utf16le')],
+    ['utf-16be', Buffer.from(`\uFEFF${PASSING_NETWORK}`, 'utf16le').swap16()],
+    ['utf-8 with a byte order mark', Buffer.from(`\uFEFF${PASSING_NETWORK}`)],
   ])('reads a network file encoded as %s', async (name, bytes) => {
     const path = file(`${name}.yaml`, bytes);
     expect((await network('check', path)).io.stdout).toContain(': 8 nodes, emulated;');
@@ -345,7 +373,7 @@ describe('peerster network check', () => {
   });
 
   test('prints a summary of a valid network file', async () => {
-    const { status, io } = await network('check', file('check.yaml', KEPT));
+    const { status, io } = await network('check', file('check.yaml', PASSING_NETWORK));
     expect(status).toBe(0);
     expect(io.stdout).toMatch(/check\.yaml: 8 nodes, emulated; 0 timeline entries, 3 assertions\n$/);
   });

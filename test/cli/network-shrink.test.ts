@@ -8,7 +8,7 @@ import { run } from './fake-io.js';
 const { path: directory, write: file } = makeTestDirectory();
 const network = (...argv: readonly string[]) => run('network', ...argv);
 
-const FAILS = `
+const FAILING_NETWORK = `
 nodes: 8
 topology: ring
 links: {delay: 20 ms}
@@ -19,7 +19,7 @@ assert: [inOrder, {delivered: {within: 1 s}}]
 
 describe('peerster network shrink', () => {
   test('the shrink command suggested by a failed run writes a smaller file that fails the same way', async () => {
-    const path = file('fails.yaml', FAILS);
+    const path = file('fails.yaml', FAILING_NETWORK);
     const failed = await network('run', path, '--seed', '5', '--set', 'antiEntropy=700');
     const command = /^to find a minimal reproduction, run: peerster network (shrink .*)\n$/m.exec(
       failed.io.stderr,
@@ -84,7 +84,7 @@ assert: {delivered: {within: 1 s}}
   test('reports that there is nothing to shrink if the run passes', async () => {
     const { status, io } = await network(
       'shrink',
-      file('kept.yaml', FAILS.replace('300 ms, part', '2.9 s, part')),
+      file('kept.yaml', FAILING_NETWORK.replace('300 ms, part', '2.9 s, part')),
       '--output',
       '-',
     );
@@ -93,7 +93,7 @@ assert: {delivered: {within: 1 s}}
   });
 
   test('rejects an output path that is unwritable or is the input file', async () => {
-    const path = file('kept-whole.yaml', FAILS);
+    const path = file('kept-whole.yaml', FAILING_NETWORK);
     const nowhere = await network('shrink', path, '--output', join(directory, 'nowhere', 'small.yaml'));
     expect([nowhere.status, nowhere.io.stderr]).toEqual([2, expect.stringContaining('cannot write')]);
     const itself = await network('shrink', path, '--output', `${directory}/./kept-whole.yaml`);
@@ -101,17 +101,24 @@ assert: {delivered: {within: 1 s}}
       2,
       expect.stringContaining('refusing to overwrite the input file'),
     ]);
-    expect(readFileSync(path, 'utf8')).toBe(FAILS);
+    expect(readFileSync(path, 'utf8')).toBe(FAILING_NETWORK);
   });
 
   test('writes a valid network file even if the network name contains a newline', async () => {
     const to = join(directory, 'small-named.yaml');
-    await network('shrink', file('named.yaml', `name: "two\\nlines: 2"${FAILS}`), '--seed', '5', '--output', to);
+    await network(
+      'shrink',
+      file('named.yaml', `name: "two\\nlines: 2"${FAILING_NETWORK}`),
+      '--seed',
+      '5',
+      '--output',
+      to,
+    );
     expect((await network('check', to)).status).toBe(0);
   });
 
   test('rejects external programs that run in real time', async () => {
-    const path = file('programs.yaml', `${FAILS}programs: {node: cat}\n`);
+    const path = file('programs.yaml', `${FAILING_NETWORK}programs: {node: cat}\n`);
     const { status, io } = await network('shrink', path);
     expect([status, io.stderr]).toEqual([2, expect.stringContaining('shrinking requires "interface: stdio"')]);
   });

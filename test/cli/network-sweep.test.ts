@@ -1,7 +1,7 @@
 import { mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
-import { SweepDisplay } from '../../src/cli/network/sweep/sweep.js';
+import { SweepProgress } from '../../src/cli/network/sweep/sweep.js';
 import { makeTestDirectory } from '../support/test-directory.js';
 import { FakeIo, run } from './fake-io.js';
 
@@ -124,7 +124,7 @@ test('repeating a sweep executes only the missing runs', async () => {
 });
 
 test('the tables and summary of a sweep follow the most recent --runs value, with or without shards', async () => {
-  const play = async (...flags: readonly string[]) => {
+  const runSweep = async (...flags: readonly string[]) => {
     const { status, io } = await sweep(file, '--output-dir', results(), ...flags);
     return [
       status,
@@ -135,15 +135,15 @@ test('the tables and summary of a sweep follow the most recent --runs value, wit
     ];
   };
   const complete = (runs: number) => [0, `${results()}/runs.csv: ${runs} runs`];
-  expect(await play('--runs', '9', '--shard', '1/3')).toEqual([
+  expect(await runSweep('--runs', '9', '--shard', '1/3')).toEqual([
     0,
     'lab, shard 1 of 3: complete; missing: 6 runs in shards 2, 3 of 3',
   ]);
-  expect(await play('--runs', '2')).toEqual(complete(2));
+  expect(await runSweep('--runs', '2')).toEqual(complete(2));
   expect((await sweep('merge', results())).status).toBe(0);
-  expect(await play('--runs', '5')).toEqual(complete(5));
-  expect(await play('--runs', '3', '--shard', '2/2')).toEqual(complete(3));
-  expect(await play('--runs', '9', '--shard', '1/3')).toEqual([
+  expect(await runSweep('--runs', '5')).toEqual(complete(5));
+  expect(await runSweep('--runs', '3', '--shard', '2/2')).toEqual(complete(3));
+  expect(await runSweep('--runs', '9', '--shard', '1/3')).toEqual([
     0,
     expect.stringMatching(/complete; missing: \d runs? in shards? /),
   ]);
@@ -151,7 +151,7 @@ test('the tables and summary of a sweep follow the most recent --runs value, wit
     ['--seed', '2'],
     ['--vary', 'loss=0'],
   ])
-    expect(await play('--runs', '2', ...other)).toEqual([2, undefined]);
+    expect(await runSweep('--runs', '2', ...other)).toEqual([2, undefined]);
   expect(table()).toHaveLength(1 + 3);
 });
 
@@ -294,7 +294,7 @@ test('sweep prints a reproduction command for runs that throw an error and compl
 function showRuns(io: FakeIo, count: number, seconds: number): void {
   vi.useFakeTimers({ toFake: ['performance'] });
   onTestFinished(() => void vi.useRealTimers());
-  const display = new SweepDisplay(io, 1_000);
+  const display = new SweepProgress(io, 1_000);
   for (let run = 0; run < count; run++) {
     vi.advanceTimersByTime(seconds * 500);
     display.onRunEnd();

@@ -1,13 +1,13 @@
 import { join, resolve } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { parseProfile, parseRequirements } from '../../src/cli/conform.js';
-import { commandWords } from '../../src/cli/external-programs.js';
+import { parseCommandWords } from '../../src/cli/external-programs.js';
 import { UsageError } from '../../src/cli/io.js';
 import {
   formatProgramFlags,
   type ProgramFlags,
-  programChoicesFromFlags,
   programFromFlags,
+  resolveProgramAssignments,
 } from '../../src/cli/network/options.js';
 import { selectRequirements } from '../../src/coursework/conformance/checks/all.js';
 import { parseClientCommand, parseNodeCommand } from '../../src/testbed/scenario/programs/commands.js';
@@ -24,11 +24,11 @@ const NODE = './Peerster -gossipAddr={gossip} -name={name} -peers={peers}';
 describe('external node options', () => {
   test('selects no external program if no external node option is set', () => {
     expect(programFromFlags({})).toBeUndefined();
-    expect(programChoicesFromFlags({})).toEqual([]);
+    expect(resolveProgramAssignments({})).toEqual([]);
   });
 
   test('applies --node to all nodes and resolves --directory against the working directory', () => {
-    const [choice] = programChoicesFromFlags({
+    const [choice] = resolveProgramAssignments({
       node: NODE,
       directory: 'submission',
       build: 'go build',
@@ -78,17 +78,17 @@ describe('external node options', () => {
     const built = { directory, build: ['make'], node: expect.stringMatching(/^\.\/Peerster -UIPort=/) };
     expect(programFromFlags({ directory: 'submission', build: 'make' })).toMatchObject(built);
     const fromFile = [{ nodes: ['*'], program: programFromFlags({ directory: 'other' }) as ExternalProgram }];
-    expect(programChoicesFromFlags({ directory: 'submission', build: 'make' }, fromFile)).toMatchObject([
+    expect(resolveProgramAssignments({ directory: 'submission', build: 'make' }, fromFile)).toMatchObject([
       { program: built },
     ]);
   });
 
   test('--directory modifies the programs in the network file, whereas --node replaces them', () => {
-    const said = programChoicesFromFlags({ node: NODE, directory: 'other', build: 'make' });
-    expect(programChoicesFromFlags({ directory: 'submission' }, said)).toMatchObject([
+    const fromFile = resolveProgramAssignments({ node: NODE, directory: 'other', build: 'make' });
+    expect(resolveProgramAssignments({ directory: 'submission' }, fromFile)).toMatchObject([
       { program: { directory: resolve('submission'), build: ['make'] } },
     ]);
-    expect(programChoicesFromFlags({ directory: 'submission', node: `${NODE} -v` }, said)).toMatchObject([
+    expect(resolveProgramAssignments({ directory: 'submission', node: `${NODE} -v` }, fromFile)).toMatchObject([
       { program: { node: `${NODE} -v`, build: [] } },
     ]);
   });
@@ -115,9 +115,9 @@ describe('external node options', () => {
       { node: './Peerster -name={name}', client: './client -dest={dest}', build: 'make' },
       /the node command must contain .*; the client command must contain \{text\}.*; file not found: \.\/Peerster.*; file not found: \.\/client.*; --build requires --directory/,
     ],
-  ])('throws a usage error for %s', (_what, flags, complaint) => {
+  ])('throws a usage error for %s', (_what, flags, message) => {
     expect(() => programFromFlags(flags)).toThrow(UsageError);
-    expect(() => programFromFlags(flags)).toThrow(complaint);
+    expect(() => programFromFlags(flags)).toThrow(message);
   });
 
   test('formatProgramFlags quotes the option values for a POSIX shell', () => {
@@ -134,8 +134,8 @@ describe('peerster conform', () => {
     ['G5,M', ['G5', 'M']],
     [' g5 , o1', ['G5', 'O1']],
     ['Anti-entropy,M', ['anti-entropy', 'M']],
-  ])('--only %s selects the named requirements, sections and chapters', (text, asked) => {
-    expect(parseRequirements(text)).toEqual(new Set(asked.flatMap(selectRequirements)));
+  ])('--only %s selects the named requirements, sections and chapters', (text, names) => {
+    expect(parseRequirements(text)).toEqual(new Set(names.flatMap(selectRequirements)));
   });
 
   test.each(['12', 'Z1', 'G5;M', 'gossip', ''])('--only rejects %j and quotes the value in the error', (text) => {
@@ -162,10 +162,10 @@ describe('peerster conform', () => {
 
   test('splits a single argument as a command line unless it is an existing path that contains spaces', () => {
     const file = join(directory, 'my programs', 'Peerster');
-    expect(commandWords([file])).toHaveLength(2);
+    expect(parseCommandWords([file])).toHaveLength(2);
     write('my programs/Peerster', '');
-    expect(commandWords([file])).toEqual([file]);
-    expect(commandWords([`'${file}' -rtimer=10`])).toEqual([file, '-rtimer=10']);
+    expect(parseCommandWords([file])).toEqual([file]);
+    expect(parseCommandWords([`'${file}' -rtimer=10`])).toEqual([file, '-rtimer=10']);
   });
 
   test.each([
@@ -180,9 +180,9 @@ describe('peerster conform', () => {
     [['--client', "'", '--', './Peerster'], 'unterminated quote'],
     [['--directory', 'no/such', '--', './Peerster'], 'invalid --directory value "no/such": no such directory'],
     [['--jobs', '0', '--', './Peerster'], 'between 1 and 64'],
-  ])('exits with status 2 and a one-line error for the arguments %j', async (argv, complaint) => {
+  ])('exits with status 2 and a one-line error for the arguments %j', async (argv, message) => {
     const { status, io } = await run('conform', ...argv);
     expect([status, io.stderr]).toEqual([2, expect.stringMatching(/^peerster conform: [^\n]+\n$/)]);
-    expect(io.stderr).toContain(complaint);
+    expect(io.stderr).toContain(message);
   });
 });

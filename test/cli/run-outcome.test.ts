@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import type { ReadFile, ResolvedRunFlags } from '../../src/cli/network/read-network-file.js';
-import { adviseAfterInvalid, checkOutcome, linkToReplay } from '../../src/cli/network/run/run-file.js';
+import type { InputFile, ResolvedRunFlags } from '../../src/cli/network/read-network-file.js';
+import { checkOutcome, createReplayLink, suggestAfterInvalid } from '../../src/cli/network/run/run-file.js';
 import { Random } from '../../src/core/protocol/random.js';
 import { Replay } from '../../src/gen/peerster/v1alpha/network.js';
 import type { StrategyRuns } from '../../src/testbed/report/comparison.js';
@@ -12,21 +12,21 @@ import { decodeReplay } from '../../src/web/network/replay.js';
 import { FakeIo } from './fake-io.js';
 
 const PAGE = 'file:///playground.html';
-const FILES: ReadFile[] = [
+const FILES: InputFile[] = [
   ['pair.yaml', 'topology: {file: pair.txt}\nworkload: {from: a, once: 0}\nend: 3 s\n'],
   ['pair.txt', 'a b\n'],
 ].map(([path, text]) => [path as string, new TextEncoder().encode(text)]);
 
-async function play(): Promise<{ readonly scenario: Scenario; readonly run: ScenarioRun }> {
-  const [[path, file], [, graph]] = FILES as [ReadFile, ReadFile];
+async function runPairNetwork(): Promise<{ readonly scenario: Scenario; readonly run: ScenarioRun }> {
+  const [[path, file], [, graph]] = FILES as [InputFile, InputFile];
   const scenario = parseNetworkFile(new TextDecoder().decode(file), path, () => new TextDecoder().decode(graph));
   const { runs } = await runAll(scenario, { engine: 'emulated', seed: 5, runs: 1, digest: true });
   return { scenario, run: runs[0] };
 }
 
 test('a replay link encodes the network file, its referenced files, the seed, the end time and the digest', async () => {
-  const { scenario, run } = await play();
-  const link = await linkToReplay(PAGE, scenario, FILES, run);
+  const { scenario, run } = await runPairNetwork();
+  const link = await createReplayLink(PAGE, scenario, FILES, run);
   expect(link).toMatch(/^file:\/\/\/playground\.html#[\w=-]+$/);
   const { network, endTime, digest } = Replay.decode(await decodeReplay(new URL(link ?? '').hash));
   expect(network).toMatchObject({
@@ -43,15 +43,15 @@ test.each<[string, Partial<Scenario>]>([
   ['external programs', { programs: [{ nodes: ['*'], program: {} as never }] }],
   ['packet captures', { pcap: 'captures' }],
 ])('no replay link is created for a network with %s', async (_, more) => {
-  const { scenario, run } = await play();
-  expect(await linkToReplay(PAGE, { ...scenario, ...more }, FILES, run)).toBeUndefined();
+  const { scenario, run } = await runPairNetwork();
+  expect(await createReplayLink(PAGE, { ...scenario, ...more }, FILES, run)).toBeUndefined();
 });
 
 test('no replay link is created if it would exceed the maximum length', async () => {
-  const { scenario, run } = await play();
+  const { scenario, run } = await runPairNetwork();
   const random = new Random(1);
   const large = Uint8Array.from({ length: 150_000 }, () => 33 + random.below(90));
-  expect(await linkToReplay(PAGE, scenario, [...FILES, ['large.txt', large]], run)).toBeUndefined();
+  expect(await createReplayLink(PAGE, scenario, [...FILES, ['large.txt', large]], run)).toBeUndefined();
 });
 
 function runWith(...requirements: readonly string[]): ScenarioRun {
@@ -89,8 +89,8 @@ test('checkOutcome exits with status 3 if the machine was overloaded', async () 
 });
 
 test('the hint after an INVALID outcome suggests an idle machine, and peerster conform for suspected violations', () => {
-  expect(adviseAfterInvalid({ runs: [runWith()] })).toBe('try again when the machine is idle');
-  expect(adviseAfterInvalid({ runs: [runWith('G3', 'G3'), runWith('G14')] })).toBe(
+  expect(suggestAfterInvalid({ runs: [runWith()] })).toBe('try again when the machine is idle');
+  expect(suggestAfterInvalid({ runs: [runWith('G3', 'G3'), runWith('G14')] })).toBe(
     'try again when the machine is idle, or test a single node with: peerster conform --only G3,G14 -- COMMAND',
   );
 });

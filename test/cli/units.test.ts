@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { Ajv2020 } from 'ajv/dist/2020.js';
 import { describe, expect, test } from 'vitest';
 import { parse } from 'yaml';
-import { parseDelayRange, parseMs, parseTimeLimit } from '../../src/cli/commander-command.js';
+import { parseDelayRange, parseDurationMs, parseTimeLimit } from '../../src/cli/commander-command.js';
 import { parseFlags } from '../../src/cli/go-flags.js';
 import { NODE_FLAGS, parseNodeArguments, parseRetention } from '../../src/cli/node/flags.js';
 import { DURATION_UNITS, SIZE_UNITS } from '../../src/core/units.js';
@@ -95,7 +95,7 @@ describe('units', () => {
     expect(parseNodeArguments(parseFlags(NODE_FLAGS, [`-rtimer=${time}`], {})).settings['routeRumorInterval']).toBe(
       54_000,
     );
-    expect(parseMs(time, '--for')).toBe(54_000);
+    expect(parseDurationMs(time, '--for')).toBe(54_000);
     expect(parseTimeLimit(time)).toBeCloseTo(54);
     expect(parseDelayRange(time)).toEqual({ min: 54_000, max: 54_000 });
     expect(parseSetting('antiEntropy', time)).toBe(54_000);

@@ -23,8 +23,8 @@ process.on('uncaughtException', (error: unknown) => {
 const io = systemIo();
 const argv = process.argv.slice(2);
 const status = tryFastPath(argv, {
-  out: writerTo(1, (text) => io.out(text)),
-  err: writerTo(2, (text) => io.err(text)),
+  out: createDirectWriter(1, (text) => io.out(text)),
+  err: createDirectWriter(2, (text) => io.err(text)),
 });
 if (status !== undefined) process.exitCode = status;
 else if (isSupervisor(argv)) void supervise();
@@ -32,7 +32,7 @@ else if (isSupervisor(argv)) void supervise();
 else
   void loadBundle(bundlePath)
     .main(argv, io)
-    .then((exitStatus) => io.written(() => process.exit(exitStatus)));
+    .then((exitStatus) => io.onFlushed(() => process.exit(exitStatus)));
 
 /** Reports whether this process was started over an IPC channel as the supervisor of a network's processes. */
 function isSupervisor([command, subcommand]: readonly string[]): boolean {
@@ -52,7 +52,7 @@ async function supervise(): Promise<void> {
  * Returns a function that writes directly to a file descriptor, and calls `fallback` if the write fails. Setting up a
  * stream would take longer than printing the help or the version.
  */
-function writerTo(fd: number, fallback: (text: string) => void): (text: string) => void {
+function createDirectWriter(fd: number, fallback: (text: string) => void): (text: string) => void {
   return (text) => {
     try {
       writeSync(fd, text);

@@ -4,24 +4,24 @@ import { Argument, InvalidArgumentError, Option, Command as Parser } from 'comma
 import { type MetricsAddress, parseMetricsAddress } from '../../api/metrics/metrics-server.js';
 import { PLATFORMS, type Platform } from '../../testbed/deploy/rendered-network.js';
 import { ENGINE_KINDS } from '../../testbed/scenario/scenario-node.js';
-import { addText, commanderCommand, integerParser, parseTimeLimit } from '../commander-command.js';
+import { collectValues, commanderCommand, integerParser, parseTimeLimit } from '../commander-command.js';
 import { type Command, type Io, UsageError } from '../io.js';
 import { networkClientParsers } from './client/parsers.js';
-import type { BothRuns, DiffFlags } from './diff.js';
+import type { DiffFlags, RunPair } from './diff.js';
 import {
+  addProgramOptions,
   attachOption,
-  changeOption,
   DEFAULT_PORTS,
   delayOption,
   EXTERNAL_NODE_OPTIONS,
   firstSeedOption,
   lossOption,
+  overrideOption,
   STRATEGY_HELP,
   seedOption,
   strategyOption,
-  TOPOLOGIES,
+  TOPOLOGIES_HELP,
   topologyOption,
-  withProgramFlags,
 } from './options.js';
 import type { RunFlags } from './read-network-file.js';
 import type { RenderFlags } from './render.js';
@@ -64,7 +64,7 @@ export const networkCommand: Command = Object.assign(
 /**
  * Maximum number of nodes for `network up`. By default, each node has its own sockets and gRPC server on this machine.
  */
-const MOST_REAL_NODES = 300;
+const MAX_UP_NODES = 300;
 
 const UP_EXAMPLES = `
 Examples:
@@ -75,18 +75,18 @@ Examples:
   peerster network up --engine emulated --nodes 50 --topology regular:4
   peerster network up --record demo.svg
 
-${TOPOLOGIES}
+${TOPOLOGIES_HELP}
 
 Exit status: 0 after the demo (--once, --record) or Ctrl-C; 1 if a message is
 not delivered in time or the network fails to start; 2 for a usage error.`;
 
 function parseNodeCount(text: string): number {
-  if (/^\d+$/.test(text) && Number(text) > MOST_REAL_NODES) {
+  if (/^\d+$/.test(text) && Number(text) > MAX_UP_NODES) {
     throw new InvalidArgumentError(
-      `must be an integer between 2 and ${MOST_REAL_NODES} because each node opens real sockets; to emulate a larger network, set "nodes: ${text}" in a network file and use "peerster network run"`,
+      `must be an integer between 2 and ${MAX_UP_NODES} because each node opens real sockets; to emulate a larger network, set "nodes: ${text}" in a network file and use "peerster network run"`,
     );
   }
-  return integerParser(2, MOST_REAL_NODES)(text);
+  return integerParser(2, MAX_UP_NODES)(text);
 }
 
 /** Creates the parser for `peerster network up`. */
@@ -135,7 +135,7 @@ function upParser(io: Io): Parser {
       `UIPort of the first node, with consecutive ports for the other nodes; 0 picks free ports; local engine only (default: ${DEFAULT_PORTS.uiPort}, or free ports if any is in use)`,
       integerParser(0, 65_535),
     );
-  return withProgramFlags(parser)
+  return addProgramOptions(parser)
     .addHelpText('after', UP_EXAMPLES)
     .action(async (flags: UpFlags) => (await import('./up.js')).runUp(flags, io));
 }
@@ -199,7 +199,7 @@ function serveParser(io: Io): Parser {
     )
     .addOption(new Option('--output <format>', 'output format').choices(['text', 'json', 'none']).default('text'))
     .option('--ready', 'print one line of JSON once the server is ready');
-  return withProgramFlags(parser)
+  return addProgramOptions(parser)
     .addHelpText('after', SERVE_EXAMPLES)
     .action(async (flags: ServeFlags) => (await import('./serve.js')).serve(flags, io));
 }
@@ -248,15 +248,19 @@ function diffParser(io: Io): Parser {
     .option(
       '--set <name=value>',
       'override a setting, link property or network file key, for example loss=5% for both runs or loss=0,5% for one value per run (repeatable)',
-      addText,
+      collectValues,
     )
     .option(
       '--node <command>',
       'command that starts an external node; specify twice to use different commands for A and B',
-      collect,
+      collectPerRun,
     )
-    .option('--directory <dir>', 'directory of the external program; specify twice for A and B', collect)
-    .option('--build <command>', 'shell command that builds the external program; specify twice for A and B', collect)
+    .option('--directory <dir>', 'directory of the external program; specify twice for A and B', collectPerRun)
+    .option(
+      '--build <command>',
+      'shell command that builds the external program; specify twice for A and B',
+      collectPerRun,
+    )
     .option(
       '--engine <name>',
       'engine that runs the nodes; only emulated runs can be compared (default: from the network file)',
@@ -270,19 +274,19 @@ function diffParser(io: Io): Parser {
 
 const parseSeed = integerParser(0, Number.MAX_SAFE_INTEGER);
 
-function parseSeeds(text: string): BothRuns<number> {
+function parseSeeds(text: string): RunPair<number> {
   const [a, b] = parsePair(text);
   return [parseSeed(a), parseSeed(b)];
 }
 
 /** Parses either one value that applies to both runs, or two comma-separated values for runs A and B. */
-function parsePair(text: string): BothRuns<string> {
+function parsePair(text: string): RunPair<string> {
   const [a = '', b = a, ...more] = text.split(',').map((value) => value.trim());
   if (a !== '' && b !== '' && more.length === 0) return [a, b];
   throw new InvalidArgumentError('must be one value for both runs, or two comma-separated values for runs A and B');
 }
 
-function collect(text: string, before: readonly string[] = []): readonly string[] {
+function collectPerRun(text: string, before: readonly string[] = []): readonly string[] {
   if (before.length < 2) return [...before, text];
   throw new InvalidArgumentError('this option can be specified at most twice, once per run');
 }
@@ -318,7 +322,7 @@ function shrinkParser(io: Io): Parser {
       integerParser(0, Number.MAX_SAFE_INTEGER),
     )
     .option('--strategy <strategy>', `${STRATEGY_HELP} (default: from the network file)`)
-    .addOption(changeOption())
+    .addOption(overrideOption())
     .option('--invariants', 'check invariants after every step of every node')
     .option('--timeout <duration>', 'time limit for the search', '1min')
     .optionsGroup('Output options:')
@@ -327,7 +331,7 @@ function shrinkParser(io: Io): Parser {
       '--diagram <file>',
       'write an SVG diagram of the events leading up to the first incorrect response from an external node',
     );
-  return withProgramFlags(parser)
+  return addProgramOptions(parser)
     .addHelpText('after', SHRINK_EXAMPLES)
     .action(async (file: string, flags: ShrinkFlags) => (await import('./shrink.js')).shrinkFile(file, flags, io));
 }
@@ -354,7 +358,7 @@ function renderParser(io: Io): Parser {
       '--output-dir <dir>',
       'write the manifests and the node list to this directory (default: print the manifests to standard output)',
     )
-    .addOption(changeOption())
+    .addOption(overrideOption())
     .option('--image <image>', 'name of the container image built from examples/containers/Dockerfile', 'peerster')
     .option(
       '--port <number>',
@@ -374,7 +378,7 @@ function renderParser(io: Io): Parser {
     );
 }
 
-const EXAMPLES = `
+const RUN_EXAMPLES = `
 Examples:
   peerster network run examples/networks/broadcast.yaml
   peerster network run examples/networks/cars.yaml --seed 7 --runs 20
@@ -426,7 +430,7 @@ export function runParser(io: Io): Parser {
       'run each of these dissemination strategies with the same seeds and compare the results, for example tree,mongering,./my-strategy.ts',
       parseStrategies,
     )
-    .addOption(changeOption())
+    .addOption(overrideOption())
     .addOption(
       new Option('--engine <name>', 'engine that runs the nodes; overrides the network file').choices(ENGINE_KINDS),
     )
@@ -448,14 +452,14 @@ export function runParser(io: Io): Parser {
     .option('--pcap <dir>', 'write packet captures of the datagrams sent and received on all links')
     .option('--shiviz <file>', 'write a vector clock log that ShiViz can display as a causality diagram')
     .option('--digest', 'print a SHA-256 digest of all packets and events in each run (emulated engine only)');
-  return withProgramFlags(parser)
+  return addProgramOptions(parser)
     .addOption(
       new Option(
         '--sandbox',
         'build and run external programs in a sandbox with access only to a copy of their directory and the loopback interface (Linux only)',
       ).helpGroup(EXTERNAL_NODE_OPTIONS),
     )
-    .addHelpText('after', EXAMPLES)
+    .addHelpText('after', RUN_EXAMPLES)
     .action(async (file: string, flags: RunFlags) => (await import('./run/run-file.js')).runFile(file, flags, io));
 }
 

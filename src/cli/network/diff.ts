@@ -22,24 +22,24 @@ import { hasExternalNodes } from '../../testbed/scenario/scenario.js';
 import type { EngineKind } from '../../testbed/scenario/scenario-node.js';
 import { notesOf } from '../../testbed/scenario/strategy.js';
 import { formatOverride, parseAssignment } from '../../testbed/scenario/yaml/overrides.js';
-import { showRecipes } from '../external-programs.js';
+import { applyAndPrintRecipes } from '../external-programs.js';
 import { ExitError, type Io, UsageError, withUsageErrors, writeOutput } from '../io.js';
-import { formatWhole, ProgressLine } from '../output/format-values.js';
+import { formatRounded, ProgressLine } from '../output/format-values.js';
 import { formatTable } from '../output/table.js';
 import {
   formatRunCommand,
+  type InputFile,
+  loadScenario,
+  loadVariants,
   type NetworkFileText,
-  type ReadFile,
   type RunFlags,
-  readChangedScenario,
   readNetworkText,
   resolveFlags,
-  variantsOf,
 } from './read-network-file.js';
 import { formatViolation } from './run/reports.js';
 
 /** Exit status if the runs differ, as in diff(1). */
-const DIFFERENT = 1;
+const RUNS_DIFFER_STATUS = 1;
 
 /**
  * Simulates two runs and prints where they diverge.
@@ -49,8 +49,8 @@ const DIFFERENT = 1;
  * @throws UsageError if the runs cannot be compared.
  */
 export async function diffFiles(file: string, other: string | undefined, flags: DiffFlags, io: Io): Promise<void> {
-  io.keepStatus();
-  if (other === undefined && JSON.stringify(runFlagsOf(flags, 0)) === JSON.stringify(runFlagsOf(flags, 1)))
+  io.preserveExitStatus();
+  if (other === undefined && JSON.stringify(selectRunFlags(flags, 0)) === JSON.stringify(selectRunFlags(flags, 1)))
     throw new UsageError(
       'runs A and B have identical inputs; specify a second file, or two values for an option, for example --seed 1,2',
     );
@@ -58,11 +58,11 @@ export async function diffFiles(file: string, other: string | undefined, flags: 
   const second = other === undefined || other === file ? first : await readNetworkText(other, io);
   const runs = await planRuns([first, second], flags, io);
   for (const note of notesOf(...runs.map(({ scenario }) => scenario))) io.err(`note: ${note}\n`);
-  const diff = await play(runs, io);
+  const diff = await simulateRuns(runs, io);
   if (flags.json !== '-') io.out(formatDiff(runs, diff));
   if (flags.json !== undefined)
     writeJson(flags.json, diffToJson(runs, diff, [...first.sources, ...second.sources]), io);
-  if (diff.runs[0].digest !== diff.runs[1].digest) throw new ExitError(DIFFERENT);
+  if (diff.runs[0].digest !== diff.runs[1].digest) throw new ExitError(RUNS_DIFFER_STATUS);
 }
 
 /** Writes the JSON output. A write error becomes a UsageError because exit status 1 would mean that the runs differ. */
@@ -74,7 +74,7 @@ function writeJson(file: string, text: string, io: Io): void {
   }
 }
 
-async function play(runs: BothRuns<AskedRun>, io: Io): Promise<RunsDiff> {
+async function simulateRuns(runs: RunPair<RequestedRun>, io: Io): Promise<RunsDiff> {
   const progressLine = new ProgressLine(io);
   const signal = io.stopSignal();
   try {
@@ -82,7 +82,7 @@ async function play(runs: BothRuns<AskedRun>, io: Io): Promise<RunsDiff> {
       signal,
       onProgress: ({ ms, limit }) => {
         if (progressLine.isDue())
-          progressLine.show(`simulated ${formatWhole(ms)} ms (limit: ${formatWhole(limit)} ms)`);
+          progressLine.show(`simulated ${formatRounded(ms)} ms (limit: ${formatRounded(limit)} ms)`);
       },
     });
   } catch (error) {
@@ -95,12 +95,12 @@ async function play(runs: BothRuns<AskedRun>, io: Io): Promise<RunsDiff> {
 }
 
 /** A pair of values, the first for run A and the second for run B. */
-export type BothRuns<Value> = readonly [Value, Value];
+export type RunPair<Value> = readonly [Value, Value];
 
 /** The options of `peerster network diff`. */
 export interface DiffFlags {
-  readonly seed?: BothRuns<number>;
-  readonly strategy?: BothRuns<string>;
+  readonly seed?: RunPair<number>;
+  readonly strategy?: RunPair<string>;
   /** Unparsed --set overrides, each with one value for both runs or one value per run. */
   readonly set?: readonly string[];
   /** Commands that start the external nodes: one for both runs, or one per run. */
@@ -114,7 +114,7 @@ export interface DiffFlags {
 /**
  * Returns the `peerster network run` options for one of the two runs. Throws UsageError if a --set value is invalid.
  */
-function runFlagsOf({ seed, strategy, set, engine, node, directory, build }: DiffFlags, side: Side): RunFlags {
+function selectRunFlags({ seed, strategy, set, engine, node, directory, build }: DiffFlags, side: Side): RunFlags {
   // An option that is given once applies to both runs.
   const choose = (values: readonly string[] = []): string | undefined => values[side] ?? values[0];
   return {
@@ -139,7 +139,7 @@ function chooseValue(text: string, side: Side): string {
 }
 
 /** One of the two runs to compare. */
-interface AskedRun extends RunToCompare {
+interface RequestedRun extends RunToCompare {
   /** The command line that reproduces this run on its own. */
   readonly command: string;
 }
@@ -149,13 +149,13 @@ interface AskedRun extends RunToCompare {
  * run has external nodes.
  */
 async function planRuns(
-  [first, second]: BothRuns<NetworkFileText>,
+  [first, second]: RunPair<NetworkFileText>,
   flags: DiffFlags,
   io: Io,
-): Promise<BothRuns<AskedRun>> {
+): Promise<RunPair<RequestedRun>> {
   const runs = [
-    await planRun(first, runFlagsOf(flags, 0), io),
-    await planRun(second, runFlagsOf(flags, 1), io),
+    await planRun(first, selectRunFlags(flags, 0), io),
+    await planRun(second, selectRunFlags(flags, 1), io),
   ] as const;
   const [a, b] = runs.map(({ scenario }) => hasExternalNodes(scenario));
   if (a === b) return runs;
@@ -164,18 +164,18 @@ async function planRuns(
   );
 }
 
-async function planRun(source: NetworkFileText, flags: RunFlags, io: Io): Promise<AskedRun> {
+async function planRun(source: NetworkFileText, flags: RunFlags, io: Io): Promise<RequestedRun> {
   const { file } = source;
-  const scenario = await readChangedScenario(source, flags, io);
+  const scenario = await loadScenario(source, flags, io);
   const { engine, seed } = resolveFlags(flags, scenario);
   if (engine !== 'emulated')
     throw new UsageError(
       `cannot compare runs of ${file} because the ${engine} engine is not deterministic; add --engine emulated, ` +
         'or compare packet captures with "peerster network run --pcap" and "peerster decode --pcap"',
     );
-  const [{ scenario: played }] = await variantsOf(scenario, flags, source);
+  const [{ scenario: variant }] = await loadVariants(scenario, flags, source);
   return {
-    scenario: { ...played, programs: showRecipes(played.programs, io) },
+    scenario: { ...variant, programs: applyAndPrintRecipes(variant.programs, io) },
     seed,
     command: formatRunCommand(file, seed, flags),
   };
@@ -184,28 +184,30 @@ async function planRun(source: NetworkFileText, flags: RunFlags, io: Io): Promis
 const SIDES = ['A', 'B'] as const;
 
 /** Number of trace entries to show before the first difference. */
-const SHOWN_BEFORE = 4;
+const MAX_ENTRIES_BEFORE = 4;
 /** Number of trace entries to show for each run, starting at the first difference. */
-const SHOWN_AFTER = 3;
+const MAX_ENTRIES_AFTER = 3;
 /** Maximum number of nodes to list after the first node that diverges. */
-const SHOWN_NODES = 8;
+const MAX_LISTED_NODES = 8;
 
 /**
  * Formats a comparison as text: the first difference, the nodes that diverged later, and the final results of both
  * runs.
  */
-function formatDiff(asked: BothRuns<AskedRun>, diff: RunsDiff): string {
+function formatDiff(requested: RunPair<RequestedRun>, diff: RunsDiff): string {
   const { runs, differences } = diff;
-  const heads = asked.map(({ command }, side) => `${SIDES[side]}  ${command}`);
+  const heads = requested.map(({ command }, side) => `${SIDES[side]}  ${command}`);
   const [first, ...others] = differences;
   const body =
-    first === undefined ? formatSame(diff) : [...formatFirst(first, others), ...formatOthers(others, diff.nodes)];
-  const remarks = asked[0].seed !== asked[1].seed && !diff.haveSameNeighbors ? OTHER_LINKS : [];
-  const ends = runs[0].digest === runs[1].digest ? '' : `\nFinal results\n${formatEnds(runs)}`;
+    first === undefined
+      ? formatMatchingRuns(diff)
+      : [...formatFirstDifference(first, others), ...formatLaterDifferences(others, diff.nodes)];
+  const remarks = requested[0].seed !== requested[1].seed && !diff.haveSameNeighbors ? DIFFERENT_LINKS_NOTE : [];
+  const ends = runs[0].digest === runs[1].digest ? '' : `\nFinal results\n${formatFinalResults(runs)}`;
   return `${[...heads, '', ...body, ...remarks, ...runs.flatMap(formatViolations)].map(escapeUnprintable).join('\n')}\n${ends}`;
 }
 
-const OTHER_LINKS = [
+const DIFFERENT_LINKS_NOTE = [
   '',
   'The links also differ because a random topology depends on the seed. To use the same links with both seeds,',
   'list them in the network file or choose a fixed topology such as ring or grid:5.',
@@ -224,7 +226,7 @@ function formatViolations({ result: { violations } }: ComparedRun, side: number)
 }
 
 /** Describes two runs in which every node behaved identically, at least until the shorter run ended. */
-function formatSame({ runs: [a, b], nodes }: RunsDiff): string[] {
+function formatMatchingRuns({ runs: [a, b], nodes }: RunsDiff): string[] {
   if (a.digest === b.digest)
     return [`The runs are identical: ${nodes} nodes, ${formatSeconds(a.endedAt)}, digest ${a.digest}`];
   if (a.endedAt === b.endedAt)
@@ -237,7 +239,7 @@ function formatSame({ runs: [a, b], nodes }: RunsDiff): string[] {
   ];
 }
 
-function formatFirst(difference: NodeDifference, others: readonly NodeDifference[]): string[] {
+function formatFirstDifference(difference: NodeDifference, others: readonly NodeDifference[]): string[] {
   const { node, at, before, after } = difference;
   const startOf = (side: Side): number => after[side][0]?.at ?? Number.POSITIVE_INFINITY;
   const sides: readonly Side[] = startOf(1) < startOf(0) ? [1, 0] : [0, 1];
@@ -245,9 +247,9 @@ function formatFirst(difference: NodeDifference, others: readonly NodeDifference
     before.length === 0 && at === 0
       ? `The runs diverge from the start, on node ${node}:`
       : `The runs diverge at ${formatSeconds(at)}, on node ${node}:`,
-    ...before.slice(-SHOWN_BEFORE).map((entry) => formatEntry(' ', node, entry)),
-    ...sides.flatMap((side) => formatSide(SIDES[side], node, after[side].slice(0, SHOWN_AFTER))),
-    ...explainFirst(difference, others),
+    ...before.slice(-MAX_ENTRIES_BEFORE).map((entry) => formatEntry(' ', node, entry)),
+    ...sides.flatMap((side) => formatSide(SIDES[side], node, after[side].slice(0, MAX_ENTRIES_AFTER))),
+    ...explainFirstDifference(difference, others),
   ];
 }
 
@@ -255,7 +257,7 @@ function formatFirst(difference: NodeDifference, others: readonly NodeDifference
  * Returns a note on the cause of the first difference. If a datagram arrives in only one run and its sender had not
  * diverged yet, the datagram was sent in both runs, so the link caused the difference.
  */
-function explainFirst(
+function explainFirstDifference(
   { node, at, after, differsOnlyInOrder }: NodeDifference,
   others: readonly NodeDifference[],
 ): string[] {
@@ -278,24 +280,24 @@ function formatEntry(side: string, node: string, entry: TraceEntry): string {
   return `${side}  ${formatSeconds(entry.at)}  ${node} ${describeEntry(entry)}`;
 }
 
-function formatOthers(others: readonly NodeDifference[], nodes: number): string[] {
+function formatLaterDifferences(others: readonly NodeDifference[], nodes: number): string[] {
   const last = others.at(-1);
   if (last === undefined) return ['', 'No other nodes were affected.'];
-  const more = others.length - SHOWN_NODES;
+  const more = others.length - MAX_LISTED_NODES;
   return [
     '',
     `Later differences: ${others.length} of the other ${nodes - 1} nodes diverged, the last at ${formatSeconds(last.at)}`,
-    ...others.slice(0, SHOWN_NODES).flatMap(formatOther),
+    ...others.slice(0, MAX_LISTED_NODES).flatMap(formatLaterDifference),
     ...(more > 0 ? [`   and ${more} more (use --json for the full list)`] : []),
   ];
 }
 
 /** Formats the trace entries at the time when a node diverged. There is an entry in one run or in both. */
-function formatOther({ node, at, after }: NodeDifference): string[] {
+function formatLaterDifference({ node, at, after }: NodeDifference): string[] {
   return after.flatMap(([entry], side) => (entry?.at === at ? [formatEntry(SIDES[side] as string, node, entry)] : []));
 }
 
-const MEASURES: readonly (readonly [string, SummaryMetric, string])[] = [
+const METRICS: readonly (readonly [string, SummaryMetric, string])[] = [
   ['rumors', 'rumors', ''],
   ['deliveries', 'deliveries', ''],
   ['time to 50%', 'timeTo50', ' ms'],
@@ -303,9 +305,9 @@ const MEASURES: readonly (readonly [string, SummaryMetric, string])[] = [
   ['packets per delivery', 'packetsPerDelivery', ''],
 ];
 
-function formatEnds(runs: BothRuns<ComparedRun>): string {
+function formatFinalResults(runs: RunPair<ComparedRun>): string {
   const row = (name: string, cell: (run: ComparedRun) => string): string[] => [name, ...runs.map(cell)];
-  const measures = MEASURES.map(([name, number, unit]) =>
+  const metrics = METRICS.map(([name, number, unit]) =>
     row(name, ({ report }) => formatValue(getMetric(report, number), unit)),
   );
   return formatTable(
@@ -313,7 +315,7 @@ function formatEnds(runs: BothRuns<ComparedRun>): string {
     [
       row('outcome', ({ result }) => result.outcome),
       row('end time', ({ endedAt }) => formatSeconds(endedAt)),
-      ...measures,
+      ...metrics,
     ],
   );
 }
@@ -324,9 +326,9 @@ function formatEnds(runs: BothRuns<ComparedRun>): string {
  * @param sources The input files of both runs, which are recorded as provenance.
  */
 function diffToJson(
-  asked: BothRuns<AskedRun>,
+  requested: RunPair<RequestedRun>,
   { runs, differences, nodes }: RunsDiff,
-  sources: readonly ReadFile[],
+  sources: readonly InputFile[],
 ): string {
   const [a, b] = runs;
   const result = {
@@ -339,8 +341,8 @@ function diffToJson(
       a: after[0].map(toJson),
       b: after[1].map(toJson),
     })),
-    a: { provenance: provenanceOf(asked[0].command, asked[0].scenario, sources), ...a },
-    b: { provenance: provenanceOf(asked[1].command, asked[1].scenario, sources), ...b },
+    a: { provenance: provenanceOf(requested[0].command, requested[0].scenario, sources), ...a },
+    b: { provenance: provenanceOf(requested[1].command, requested[1].scenario, sources), ...b },
   };
   return `${JSON.stringify(result, undefined, 2)}\n`;
 }

@@ -20,8 +20,8 @@ import {
 import { findProgramProblems } from '../../testbed/scenario/programs/program-check.js';
 import { mapStrategyPath } from '../../testbed/scenario/strategy-reference.js';
 import { describeTopologies } from '../../testbed/scenario/topology/registry.js';
-import { addText, integerParser, parseDelayRange, parseFraction } from '../commander-command.js';
-import { isPath, withAbsoluteFiles } from '../external-programs.js';
+import { collectValues, integerParser, parseDelayRange, parseFraction } from '../commander-command.js';
+import { isPath, resolveProgramFiles } from '../external-programs.js';
 import { UsageError, withUsageErrors } from '../io.js';
 
 /**
@@ -37,10 +37,10 @@ export const EXTERNAL_NODE_OPTIONS = 'External node options:';
 export const DEFAULT_PORTS = { uiPort: 10_000, apiPort: 10_100 };
 
 /** The help section that lists the available topologies. */
-export const TOPOLOGIES = ['Topologies:', ...describeTopologies().map((line) => `  ${line}`)].join('\n');
+export const TOPOLOGIES_HELP = ['Topologies:', ...describeTopologies().map((line) => `  ${line}`)].join('\n');
 
-export function topologyOption(fallback: string): Option {
-  return new Option('--topology <topology>', 'network topology, from the list below').default(fallback);
+export function topologyOption(defaultTopology: string): Option {
+  return new Option('--topology <topology>', 'network topology, from the list below').default(defaultTopology);
 }
 
 /**
@@ -49,10 +49,10 @@ export function topologyOption(fallback: string): Option {
  * @param range Example range for the help.
  * @param defaultText The default value, as the help describes it.
  */
-export function delayOption(range: string, fallback = range): Option {
+export function delayOption(range: string, defaultText = range): Option {
   return new Option(
     '--delay <ms>',
-    `link delay in milliseconds, either fixed or a random range, for example 50 or ${range} (default: ${fallback})`,
+    `link delay in milliseconds, either fixed or a random range, for example 50 or ${range} (default: ${defaultText})`,
   ).argParser(parseDelayRange);
 }
 
@@ -79,8 +79,8 @@ export function firstSeedOption(): Option {
 export const STRATEGY_HELP = 'dissemination strategy: tree, mongering, simple, or the path to a custom strategy module';
 
 /** Creates the --strategy option, appending `helpSuffix` to its description. */
-export function strategyOption(more = ''): Option {
-  return new Option('--strategy <strategy>', STRATEGY_HELP + more).argParser(parseStrategy);
+export function strategyOption(helpSuffix = ''): Option {
+  return new Option('--strategy <strategy>', STRATEGY_HELP + helpSuffix).argParser(parseStrategy);
 }
 
 /** Validates a strategy. Returns a built-in name unchanged, and makes the path of a custom strategy absolute. */
@@ -89,11 +89,11 @@ function parseStrategy(text: string): string {
   return isStrategyName(strategy) ? strategy : mapStrategyPath(strategy, resolve);
 }
 
-export function changeOption(): Option {
+export function overrideOption(): Option {
   return new Option(
     '--set <name=value>',
     'override a setting, link property or network file key, for example coin=0.8, loss=5% or topology=ring (repeatable)',
-  ).argParser(addText);
+  ).argParser(collectValues);
 }
 
 /** Returns the --attach option, whose meaning differs between commands. */
@@ -113,7 +113,7 @@ export interface ProgramFlags {
 }
 
 /** Adds the options for external nodes to a command, under their own heading in the help. */
-export function withProgramFlags(parser: Parser): Parser {
+export function addProgramOptions(parser: Parser): Parser {
   return parser
     .optionsGroup(EXTERNAL_NODE_OPTIONS)
     .option(
@@ -149,25 +149,25 @@ export function withProgramFlags(parser: Parser): Parser {
  * @throws UsageError that lists every problem with the options.
  */
 export function programFromFlags(flags: ProgramFlags): ExternalProgram | undefined {
-  if (flags.node === undefined && flags.directory === undefined) return refuseStrayFlags(flags);
+  if (flags.node === undefined && flags.directory === undefined) return rejectUnusedFlags(flags);
   const program = applyFlags({ ...DEFAULT_PROGRAM, node: '' }, flags);
   const { directory = process.cwd() } = program;
-  const problems = [...findProgramProblems({ ...program, directory }), ...directoryProblems(flags)];
+  const problems = [...findProgramProblems({ ...program, directory }), ...findDirectoryProblems(flags)];
   if (problems.length > 0) throw new UsageError(problems.join('; '));
-  return program.directory === undefined ? withAbsoluteFiles(program) : program;
+  return program.directory === undefined ? resolveProgramFiles(program) : program;
 }
 
 /** Matches the file name of a script that is passed to an interpreter, as in `python3 node.py`. */
-const SCRIPT = /^[^-].*\.(?:py|[cm]?js|sh|rb|jar)$/;
+const SCRIPT_PATTERN = /^[^-].*\.(?:py|[cm]?js|sh|rb|jar)$/;
 
 /**
  * Returns the problems that result from omitting --directory: the program files must then exist relative to the current
  * directory, and --build is not allowed.
  */
-function directoryProblems({ node = '', client = '', build, directory }: ProgramFlags): string[] {
+function findDirectoryProblems({ node = '', client = '', build, directory }: ProgramFlags): string[] {
   if (directory !== undefined) return [];
-  const isMissing = (word: string, place: number): boolean =>
-    (place === 0 ? isPath(word) : SCRIPT.test(word)) && !existsSync(word);
+  const isMissing = (word: string, index: number): boolean =>
+    (index === 0 ? isPath(word) : SCRIPT_PATTERN.test(word)) && !existsSync(word);
   const missing = withUsageErrors(() =>
     [node, client].flatMap((command) => splitShellWords(command).slice(0, 2).filter(isMissing)),
   );
@@ -183,7 +183,7 @@ function directoryProblems({ node = '', client = '', build, directory }: Program
  * @param fromFile The programs in the network file. --node replaces these programs, whereas the other options only
  *   override individual fields.
  */
-export function programChoicesFromFlags(
+export function resolveProgramAssignments(
   flags: ProgramFlags,
   fromFile: readonly ProgramAssignment[] = [],
 ): readonly ProgramAssignment[] {
@@ -224,7 +224,7 @@ export function formatProgramFlags({
   return commands + formatOptions({ 'in-place': inPlace, interface: connection });
 }
 
-function refuseStrayFlags({ client, build, inPlace, readyPattern, interface: connection }: ProgramFlags): undefined {
+function rejectUnusedFlags({ client, build, inPlace, readyPattern, interface: connection }: ProgramFlags): undefined {
   const given = {
     '--client': client,
     '--build': build,

@@ -41,23 +41,23 @@ import { parseSetting } from '../../testbed/scenario/yaml/shape/setting-value.js
 import { YamlFileError } from '../../testbed/scenario/yaml/yaml-file.js';
 import { findStrategy } from '../../testbed/strategies/find-strategy.js';
 import { type Io, readInput, UsageError, withUsageErrors } from '../io.js';
-import { formatProgramFlags, type ProgramFlags, programChoicesFromFlags } from './options.js';
+import { formatProgramFlags, type ProgramFlags, resolveProgramAssignments } from './options.js';
 
 /**
  * Parses a network file and applies all options except --strategy and --compare, which `loadVariants` applies.
  *
  * @throws UsageError if the file or an option is invalid.
  */
-export async function readChangedScenario(source: NetworkFileText, flags: ScenarioFlags, io: Io): Promise<Scenario> {
-  const changes = (flags.set ?? []).map(parseChange);
+export async function loadScenario(source: NetworkFileText, flags: ScenarioFlags, io: Io): Promise<Scenario> {
+  const overrides = (flags.set ?? []).map(parseOverride);
   const choosesStrategy = (flags.strategy ?? flags.compare) !== undefined;
-  if (choosesStrategy && changes.some(({ name }) => /^strategy\b/.test(name)))
+  if (choosesStrategy && overrides.some(({ name }) => /^strategy\b/.test(name)))
     throw new UsageError(
       "--set strategy cannot be combined with --strategy or --compare; append parameters to the module path instead, for example './my-strategy.ts?fanOut=2'",
     );
   // Built-in nodes use rumor mongering alongside external programs.
   const isStrategyReplaced = choosesStrategy || flags.attach !== undefined || formatProgramFlags(flags) !== '';
-  return applyFlags(await parseScenario(source, changes, io, isStrategyReplaced), flags);
+  return applyFlags(await parseScenario(source, overrides, io, isStrategyReplaced), flags);
 }
 
 /**
@@ -67,16 +67,16 @@ export async function readChangedScenario(source: NetworkFileText, flags: Scenar
  */
 export async function parseScenario(
   { file, text, sources }: NetworkFileText,
-  changes: readonly FileOverride[],
+  overrides: readonly FileOverride[],
   io: Io,
   isStrategyReplaced = false,
 ): Promise<Scenario> {
-  const [label, directory] = [labelOf(file), dirname(file)];
+  const [label, directory] = [describeInput(file), dirname(file)];
   try {
     const scenario = parseNetworkFileWithOverrides(
       text,
       label,
-      changes,
+      overrides,
       (path) => readReferencedFile(directory, path, sources),
       isStrategyReplaced,
     );
@@ -84,7 +84,7 @@ export async function parseScenario(
     const name = scenario.name === '' ? basename(label, extname(label)) : scenario.name;
     return { ...mapPaths(scenario, (path) => resolve(directory, path)), name };
   } catch (error) {
-    throw error instanceof YamlFileError ? reportProblems(error, text, changes, io) : error;
+    throw error instanceof YamlFileError ? reportProblems(error, text, overrides, io) : error;
   }
 }
 
@@ -112,24 +112,24 @@ export function mapPaths(scenario: Scenario, toPath: (path: string) => string): 
 function reportProblems(
   { message, file, problems }: YamlFileError,
   text: string,
-  changes: readonly FileOverride[],
+  overrides: readonly FileOverride[],
   io: Io,
 ): UsageError {
   const lines = text.split('\n').length;
-  const ofChanges = problems.flatMap(({ line, message: problem }) => {
-    const change = changes[line - lines - 1];
-    return change === undefined ? [] : [`${formatOverride(change)}: ${problem}`];
+  const overrideProblems = problems.flatMap(({ line, message: problem }) => {
+    const override = overrides[line - lines - 1];
+    return override === undefined ? [] : [`${formatOverride(override)}: ${problem}`];
   });
-  if (ofChanges.length > 0) return new UsageError(ofChanges.join('; '));
+  if (overrideProblems.length > 0) return new UsageError(overrideProblems.join('; '));
   io.err(`${message}\n`);
-  const subject = changes.length === 0 ? file : `${file} with ${changes.map(formatOverride).join(', ')}`;
+  const subject = overrides.length === 0 ? file : `${file} with ${overrides.map(formatOverride).join(', ')}`;
   return new UsageError(
     `${subject} has ${problems.length === 1 ? '1 error' : `${problems.length} errors`}; see docs/network-file.md for the file format`,
   );
 }
 
 /** An input file, with its path as written on the command line or in the network file. */
-export type ReadFile = readonly [path: string, bytes: Uint8Array];
+export type InputFile = readonly [path: string, bytes: Uint8Array];
 
 /** The unparsed text of a network file, and the input files read so far. */
 export interface NetworkFileText {
@@ -137,7 +137,7 @@ export interface NetworkFileText {
   readonly file: string;
   readonly text: string;
   /** The network file, followed by the files that were read for it. */
-  readonly sources: ReadFile[];
+  readonly sources: InputFile[];
 }
 
 /** Reads a network file, or standard input if `file` is `-`. Throws UsageError if the input cannot be read as text. */
@@ -149,7 +149,9 @@ export async function readNetworkText(file: string, io: Io): Promise<NetworkFile
     const { code, message } = error as NodeJS.ErrnoException;
     if (code === 'ENOENT') throw new UsageError(`cannot read ${file}: no such file`);
     throw new UsageError(
-      code === 'EISDIR' ? `${file} is a directory, not a network file` : `cannot read ${labelOf(file)}: ${message}`,
+      code === 'EISDIR'
+        ? `${file} is a directory, not a network file`
+        : `cannot read ${describeInput(file)}: ${message}`,
     );
   }
 }
@@ -157,7 +159,7 @@ export async function readNetworkText(file: string, io: Io): Promise<NetworkFile
 /**
  * Reads a text file that a network file references. The error message omits the path because the parser prepends it.
  */
-function readReferencedFile(directory: string, path: string, sources: ReadFile[]): string {
+function readReferencedFile(directory: string, path: string, sources: InputFile[]): string {
   try {
     return decodeText(readSource(directory, path, sources));
   } catch (error) {
@@ -168,7 +170,7 @@ function readReferencedFile(directory: string, path: string, sources: ReadFile[]
 }
 
 /** Returns the name by which messages refer to a network file. */
-export function labelOf(file: string): string {
+export function describeInput(file: string): string {
   return file === '-' ? 'standard input' : file;
 }
 
@@ -176,7 +178,7 @@ export function labelOf(file: string): string {
  * Reads a file and adds it to `sources`, unless it is already there. A sweep reads the same files for every
  * combination.
  */
-function readSource(directory: string, path: string, sources: ReadFile[]): Uint8Array {
+function readSource(directory: string, path: string, sources: InputFile[]): Uint8Array {
   const bytes = readFileSync(resolve(directory, path));
   if (!sources.some(([known, before]) => known === path && bytes.equals(before))) sources.push([path, bytes]);
   return bytes;
@@ -186,32 +188,32 @@ function readSource(directory: string, path: string, sources: ReadFile[]): Uint8
  * Applies --attach and the external node options. The interface of the external programs determines the default engine.
  */
 function applyFlags(scenario: Scenario, flags: ScenarioFlags): Scenario {
-  const programs = programChoicesFromFlags(flags, scenario.programs);
+  const programs = resolveProgramAssignments(flags, scenario.programs);
   const attached = readAttachedNodes(flags, programs);
   if (flags.attach !== undefined) return { ...scenario, engine: 'attached', attached };
   return programs.length === 0 ? scenario : { ...scenario, engine: defaultEngineFor(programs), programs };
 }
 
 /** The --set values, split into protocol settings and other network file overrides. */
-interface ChangedValues {
+interface ParsedOverrides {
   readonly settings: Readonly<Record<string, number>>;
-  readonly changes: readonly FileOverride[];
+  readonly overrides: readonly FileOverride[];
 }
 
 /** Parses the --set values. Throws UsageError if any of them is invalid. */
-function parseChangedValues(texts: readonly string[] = []): ChangedValues {
+function parseOverrides(texts: readonly string[] = []): ParsedOverrides {
   const settings: Record<string, number> = {};
-  const changes: FileOverride[] = [];
-  for (const { name, value } of texts.map(parseChange)) {
+  const overrides: FileOverride[] = [];
+  for (const { name, value } of texts.map(parseOverride)) {
     const path = findPath(name).join('.');
     const setting = SETTING_NAMES.find((each) => path === `settings.${each}`);
-    if (setting === undefined) changes.push({ name, value });
+    if (setting === undefined) overrides.push({ name, value });
     else settings[setting] = withUsageErrors(() => parseSetting(setting, value));
   }
-  return { settings, changes };
+  return { settings, overrides };
 }
 
-function parseChange(text: string): FileOverride {
+function parseOverride(text: string): FileOverride {
   const { name, values } = withUsageErrors(() => parseAssignment(text));
   const [value, ...more] = values as [string, ...string[]];
   if (more.length > 0)
@@ -222,9 +224,9 @@ function parseChange(text: string): FileOverride {
 }
 
 /** Parses the --set values of a command without a network file. Throws UsageError for a name that is not a setting. */
-export function parseChangedSettings(texts: readonly string[]): ChangedValues['settings'] {
-  const { settings, changes } = parseChangedValues(texts);
-  const [other] = changes;
+export function parseSettingOverrides(texts: readonly string[]): ParsedOverrides['settings'] {
+  const { settings, overrides } = parseOverrides(texts);
+  const [other] = overrides;
   if (other !== undefined)
     throw new UsageError(
       `unknown setting "${other.name}" in --set ${formatOverride(other)}; see docs/settings.md for the list of settings`,
@@ -235,7 +237,7 @@ export function parseChangedSettings(texts: readonly string[]): ChangedValues['s
 /**
  * Adds the modules of the custom strategies and their local imports to `sources`, with paths relative to `directory`.
  */
-async function readStrategies(strategies: readonly string[], directory: string, sources: ReadFile[]): Promise<void> {
+async function readStrategies(strategies: readonly string[], directory: string, sources: InputFile[]): Promise<void> {
   const modules = new Set(
     strategies.filter((strategy) => !isStrategyName(strategy)).map((strategy) => parseStrategyReference(strategy).path),
   );
@@ -250,12 +252,12 @@ async function readStrategies(strategies: readonly string[], directory: string, 
 }
 
 /** A scenario configured with one dissemination strategy, and the title that reports use for the strategy. */
-export type Variant = Pick<StrategyRuns, 'title' | 'scenario'>;
+export type ScenarioVariant = Pick<StrategyRuns, 'title' | 'scenario'>;
 
 /** The options that select dissemination strategies. */
 type StrategyFlags = Pick<ScenarioFlags, 'compare' | 'strategy' | 'set'>;
 
-export type Variants = readonly [Variant, ...Variant[]];
+export type ScenarioVariants = readonly [ScenarioVariant, ...ScenarioVariant[]];
 
 /**
  * Returns one variant of the scenario for each strategy in --compare, or a single variant with the strategy from
@@ -263,26 +265,28 @@ export type Variants = readonly [Variant, ...Variant[]];
  *
  * @throws UsageError if the options conflict or a strategy cannot be loaded.
  */
-export async function variantsOf(
+export async function loadVariants(
   scenario: Scenario,
   flags: StrategyFlags,
   { sources }: NetworkFileText,
-): Promise<Variants> {
+): Promise<ScenarioVariants> {
   const titles = chosenStrategies(flags, scenario).map((title) => withUsageErrors(() => checkStrategyName(title)));
   await readStrategies(titles, '.', sources);
   const [first = { title: strategyOf(scenario), scenario }, ...others] = titles.map((title) => ({
     title,
     scenario: {
       ...scenario,
-      strategy: isStrategyName(title) ? title : withParametersOf(strategyOf(scenario), mapStrategyPath(title, resolve)),
+      strategy: isStrategyName(title)
+        ? title
+        : mergeStrategyParameters(strategyOf(scenario), mapStrategyPath(title, resolve)),
     },
   }));
-  const variants: Variants = [first, ...others];
+  const variants: ScenarioVariants = [first, ...others];
   if (new Set(variants.map((variant) => variant.scenario.strategy)).size < variants.length)
     throw new UsageError('--compare lists the same strategy more than once');
   for (const variant of variants) await checkVariant(variant.scenario);
   if (!variants.some((variant) => strategiesOf(variant.scenario).some(isStrategyName)))
-    withUsageErrors(() => checkSettingsApply(parseChangedValues(flags.set).settings, relative('.', first.title)));
+    withUsageErrors(() => checkSettingsApply(parseOverrides(flags.set).settings, relative('.', first.title)));
   return variants;
 }
 
@@ -290,8 +294,8 @@ export async function variantsOf(
  * Returns the chosen strategy. If the network file uses the same module, the file's parameters are merged in, and the
  * parameters on the command line take precedence.
  */
-function withParametersOf(ofFile: string, chosen: string): string {
-  const [known, { path, parameters }] = [parseStrategyReference(ofFile), parseStrategyReference(chosen)];
+function mergeStrategyParameters(fileStrategy: string, chosen: string): string {
+  const [known, { path, parameters }] = [parseStrategyReference(fileStrategy), parseStrategyReference(chosen)];
   const isSame = [known.path, path].every(existsSync) && realpathSync(known.path) === realpathSync(path);
   return isSame ? formatStrategyReference(path, { ...known.parameters, ...parameters }) : chosen;
 }

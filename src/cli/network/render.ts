@@ -22,10 +22,10 @@ import { formatShellWord } from '../../testbed/scenario/programs/commands.js';
 import type { Scenario } from '../../testbed/scenario/scenario.js';
 import { type Io, UsageError, withUsageErrors } from '../io.js';
 import {
+  describeInput,
   formatScenarioFlags,
-  labelOf,
+  loadScenario,
   type NetworkFileText,
-  readChangedScenario,
   readNetworkText,
 } from './read-network-file.js';
 
@@ -41,7 +41,7 @@ export interface RenderFlags {
   readonly insecure?: boolean;
 }
 
-const FIRST_PORT = 20_001;
+const DEFAULT_FIRST_PORT = 20_001;
 
 /**
  * Renders a network file to standard output or to --output-dir. Throws UsageError if the file or the options are
@@ -49,12 +49,12 @@ const FIRST_PORT = 20_001;
  */
 export async function renderFile(platform: Platform, file: string, flags: RenderFlags, io: Io): Promise<void> {
   checkAccess(platform, flags);
-  const read = await readNetworkText(file, io);
-  const scenario = await readChangedScenario(read, { set: flags.set }, io);
-  const access = await accessOf(flags);
+  const source = await readNetworkText(file, io);
+  const scenario = await loadScenario(source, { set: flags.set }, io);
+  const access = await preparePodAccess(flags);
   const network = withUsageErrors(() => render(platform, scenario, flags, access));
   if (flags.outputDir === undefined) return io.out(network.files[network.manifest] as string);
-  writeFiles(flags.outputDir, network.files, read);
+  writeFiles(flags.outputDir, network.files, source);
   io.out(formatNextSteps(network, flags.outputDir, file, flags.set));
 }
 
@@ -91,7 +91,7 @@ function formatNextSteps(
 function render(
   platform: Platform,
   scenario: Scenario,
-  { image, port = FIRST_PORT, insecure }: RenderFlags,
+  { image, port = DEFAULT_FIRST_PORT, insecure }: RenderFlags,
   access: PodAccess,
 ): RenderedNetwork {
   if (platform === 'kubernetes') return renderKubernetes(scenario, { image, access });
@@ -99,7 +99,12 @@ function render(
   return platform === 'compose' ? renderCompose(scenario, options) : renderPodman(scenario, options);
 }
 
-async function accessOf({ tls, insecure, port = FIRST_PORT, outputDir: to = '.' }: RenderFlags): Promise<PodAccess> {
+async function preparePodAccess({
+  tls,
+  insecure,
+  port = DEFAULT_FIRST_PORT,
+  outputDir: to = '.',
+}: RenderFlags): Promise<PodAccess> {
   if (insecure === true) return { kind: 'insecure' };
   if (tls === undefined) return { kind: 'forwarded', firstPort: port };
   const directory = new CertificateDirectory(tls);
@@ -122,13 +127,13 @@ function writeFiles(directory: string, files: Readonly<Record<string, string>>, 
   const source = from.file === '-' ? `standard input, ${hash(from.text)}` : relative(directory, from.file);
   const paths = Object.entries(files).map(([name, text]) => ({
     path: join(directory, name),
-    text: withSource(text, source),
+    text: appendSourceComment(text, source),
   }));
   try {
-    const other = paths.find(({ path }) => existsSync(path) && !isFrom(source, readFileSync(path, 'utf8')));
+    const other = paths.find(({ path }) => existsSync(path) && !isRenderedFrom(source, readFileSync(path, 'utf8')));
     if (other !== undefined)
       throw new UsageError(
-        `${other.path} already exists and was modified or not generated from ${labelOf(from.file)}; delete it or choose a different --output-dir`,
+        `${other.path} already exists and was modified or not generated from ${describeInput(from.file)}; delete it or choose a different --output-dir`,
       );
     ensureDirectory(directory);
     for (const { path, text } of paths) replaceFile(path, text);
@@ -138,15 +143,15 @@ function writeFiles(directory: string, files: Readonly<Record<string, string>>, 
   }
 }
 
-const SOURCE = '# Rendered from ';
+const SOURCE_PREFIX = '# Rendered from ';
 
 /** Appends a comment line with the source file and a checksum of the text, which reveals later edits. */
-function withSource(text: string, source: string): string {
-  return `${text}${SOURCE}${JSON.stringify(source)}; SHA-256 of the lines above: ${hash(text)}\n`;
+function appendSourceComment(text: string, source: string): string {
+  return `${text}${SOURCE_PREFIX}${JSON.stringify(source)}; SHA-256 of the lines above: ${hash(text)}\n`;
 }
 
-function isFrom(source: string, text: string): boolean {
-  return text === withSource(text.slice(0, Math.max(0, text.lastIndexOf(SOURCE))), source);
+function isRenderedFrom(source: string, text: string): boolean {
+  return text === appendSourceComment(text.slice(0, Math.max(0, text.lastIndexOf(SOURCE_PREFIX))), source);
 }
 
 function hash(text: string): string {

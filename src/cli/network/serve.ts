@@ -7,11 +7,11 @@ import { LineWriter } from '../../node/logging/line-writer.js';
 import type { LogLevel } from '../../node/logging/log-options.js';
 import { whenAborted } from '../../node/when-aborted.js';
 import { NETWORK_PORT, type NetworkServer, serveNetworks } from '../../testbed/server/serve-networks.js';
-import { showRecipes } from '../external-programs.js';
+import { applyAndPrintRecipes } from '../external-programs.js';
 import { ExitError, type Io, UsageError, withUsageErrors } from '../io.js';
 import { formatCredentials, programName } from '../output/format-values.js';
-import { logFailures } from '../output/log-failures.js';
-import { findPage } from '../page-file.js';
+import { logProcessErrorsAsJson } from '../output/log-failures.js';
+import { findWebUiFile } from '../page-file.js';
 import { type ProgramFlags, programFromFlags } from './options.js';
 import { readNodeList } from './read-network-file.js';
 
@@ -43,7 +43,7 @@ export async function serve(flags: ServeFlags, io: Io): Promise<void> {
   if (flags.output !== 'json') return serveUntilStopped(flags, io, (text) => io.err(`${text}\n`));
   const log = (message: string, level: LogLevel): void =>
     io.err(`${formatJsonLine({ node: undefined, level, message })}\n`);
-  logFailures(undefined, new LineWriter(io.errFd));
+  logProcessErrorsAsJson(undefined, new LineWriter(io.errFd));
   try {
     await serveUntilStopped(flags, io, log);
   } catch (error) {
@@ -74,7 +74,7 @@ async function serveUntilStopped(
   const defaultProgram = programFromFlags(flags);
   // The recipe is only printed here. Each network applies the recipe again when it is created.
   if (defaultProgram !== undefined)
-    showRecipes([{ nodes: ['*'], program: defaultProgram }], { err: (line) => log(line.trimEnd(), 'info') });
+    applyAndPrintRecipes([{ nodes: ['*'], program: defaultProgram }], { err: (line) => log(line.trimEnd(), 'info') });
   const server = await serveNetworks({
     host,
     port,
@@ -85,7 +85,7 @@ async function serveUntilStopped(
     onAdvice: (advice) => log(`peerster network: ${advice}`, 'info'),
     onInternalError: (message, error) =>
       log(`peerster network: ${message}: ${error instanceof Error ? error.stack : String(error)}`, 'error'),
-    page: findPage(),
+    page: findWebUiFile(),
     origins: withUsageErrors(() => readOrigins(flags.publicUrl ?? [])),
     metrics,
     programs: {
@@ -111,18 +111,18 @@ function formatStart(server: NetworkServer, { ready = false, output, data }: Ser
   return `${JSON.stringify({ ready: true, address, ...served, pid: process.pid, ...common })}\n`;
 }
 
-function formatWelcome({ address, pageUrl, access }: NetworkServer, areKept: boolean): string {
-  const stopHint = areKept
+function formatWelcome({ address, pageUrl, access }: NetworkServer, isPersistent: boolean): string {
+  const stopHint = isPersistent
     ? 'Press Ctrl-C to stop. Networks on real sockets are restored on restart; emulated networks are discarded.'
     : 'Press Ctrl-C to stop the server and all its networks.';
-  const kept = areKept ? ' --engine local --storage' : '';
+  const storageFlags = isPersistent ? ' --engine local --storage' : '';
   const program = programName(process.argv[1]);
   const server = `--address ${address}${formatCredentials(access)}`;
   return [
     `Serving the network API at ${address} and the web UI at ${pageUrl}`,
     stopHint,
     'Try these commands in another terminal:',
-    `  ${program} network create ${server} --topology ring --nodes 20${kept}`,
+    `  ${program} network create ${server} --topology ring --nodes 20${storageFlags}`,
     `  ${program} send ${server} --node n1 "hello"`,
     `  ${program} network run-until converged ${server}`,
     `  ${program} messages ${server} --node n11`,

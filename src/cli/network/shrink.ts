@@ -13,19 +13,19 @@ import { type ShrinkResult, shrink, sizeOf } from '../../testbed/runner/shrink/s
 import { formatShellWord } from '../../testbed/scenario/programs/commands.js';
 import type { Scenario } from '../../testbed/scenario/scenario.js';
 import { formatNetworkFile } from '../../testbed/scenario/yaml/write/network-file.js';
-import { parseMs } from '../commander-command.js';
-import { showRecipes } from '../external-programs.js';
+import { parseDurationMs } from '../commander-command.js';
+import { applyAndPrintRecipes } from '../external-programs.js';
 import { ExplainedError, type Io, UsageError, writeOutput } from '../io.js';
 import { ProgressLine } from '../output/format-values.js';
 import type { ProgramFlags } from './options.js';
 import type { RunFlags } from './read-network-file.js';
 import {
   formatScenarioFlags,
+  loadScenario,
+  loadVariants,
   mapPaths,
-  readChangedScenario,
   readNetworkText,
   toFileName,
-  variantsOf,
 } from './read-network-file.js';
 
 /**
@@ -35,10 +35,10 @@ import {
  * @throws Error if the run does not fail.
  */
 export async function shrinkFile(file: string, flags: ShrinkFlags, io: Io): Promise<void> {
-  const timeoutMs = parseMs(flags.timeout, '--timeout');
+  const timeoutMs = parseDurationMs(flags.timeout, '--timeout');
   const scenario = await readScenario(file, flags, io);
-  const to = flags.output ?? freeFile(`${toFileName(scenario.name)}-minimal.yaml`);
-  checkTarget(to, file);
+  const to = flags.output ?? requireUnusedPath(`${toFileName(scenario.name)}-minimal.yaml`);
+  checkOutputPath(to, file);
   const seed = flags.seed ?? scenario.seed ?? 1;
   const result = await search(scenario, { seed, timeoutMs, invariants: flags.invariants === true }, io);
   if (result === undefined) {
@@ -49,29 +49,29 @@ export async function shrinkFile(file: string, flags: ShrinkFlags, io: Io): Prom
   }
   const format = (found: Scenario, comments?: readonly string[]): string =>
     // Omit the name so that the network is named after the new file.
-    formatNetworkFile({ ...withPathsFrom(dirname(to), found), name: '' }, comments);
+    formatNetworkFile({ ...relativizePaths(dirname(to), found), name: '' }, comments);
   const isNew = flags.output !== undefined || format(result.smallest.scenario) !== format(scenario);
   if (isNew) write(to, format(result.smallest.scenario, formatComments(result, to, flags)), io);
   if (to !== '-') io.out(formatResult(result, isNew ? to : undefined, flags));
-  if (flags.diagram !== undefined) writePicture(flags.diagram, result, io);
+  if (flags.diagram !== undefined) writeDiagram(flags.diagram, result, io);
 }
 
 /** Reads the scenario to shrink. Throws UsageError if it has external nodes that run in real time. */
 async function readScenario(file: string, flags: ShrinkFlags, io: Io): Promise<Scenario> {
   const source = await readNetworkText(file, io);
-  const scenario = await readChangedScenario(source, flags, io);
+  const scenario = await loadScenario(source, flags, io);
   if (scenario.programs.some(({ program }) => program.interface !== 'stdio'))
     throw new UsageError(
       `cannot shrink ${file}: its external nodes run in real time and are not deterministic; shrinking requires "interface: stdio" (see docs/stdio-nodes.md)`,
     );
-  const [variant] = await variantsOf(scenario, flags, source);
-  return { ...variant.scenario, programs: showRecipes(variant.scenario.programs, io) };
+  const [variant] = await loadVariants(scenario, flags, source);
+  return { ...variant.scenario, programs: applyAndPrintRecipes(variant.scenario.programs, io) };
 }
 
 /**
  * Returns `file`, or throws UsageError if it exists, so that the default output path never overwrites a user's file.
  */
-function freeFile(file: string): string {
+function requireUnusedPath(file: string): string {
   if (existsSync(file))
     throw new UsageError(`${file} already exists; delete it or choose a different path with --output`);
   return file;
@@ -81,7 +81,7 @@ function freeFile(file: string): string {
  * Throws UsageError if the output file is not writable or is the input file. The check precedes the search, which can
  * take a long time.
  */
-function checkTarget(to: string, source: string): void {
+function checkOutputPath(to: string, source: string): void {
   if (to === '-') return;
   const isThere = existsSync(to);
   if (isThere && source !== '-' && realpathSync(to) === realpathSync(source))
@@ -127,10 +127,10 @@ async function search(
 }
 
 /** Returns a copy of the scenario with its paths made relative to `directory`. */
-function withPathsFrom(directory: string, scenario: Scenario): Scenario {
+function relativizePaths(directory: string, scenario: Scenario): Scenario {
   return mapPaths(scenario, (path) => {
-    const near = relative(resolve(directory), path);
-    return near.startsWith('.') ? near : `./${near}`;
+    const relativePath = relative(resolve(directory), path);
+    return relativePath.startsWith('.') ? relativePath : `./${relativePath}`;
   });
 }
 
@@ -170,8 +170,8 @@ function formatComments(
     `Minimal reproduction of the failure in ${name} with seed ${seed}: ${formatSize(smallest.scenario)} (originally ${formatSize(original.scenario)}).`,
     `Failure: ${smallest.failure.description}`,
     ...(moment === undefined ? [] : [`Failure became inevitable ${formatMoment(moment)}`]),
-    ...formatStory(story),
-    ...(file === '-' ? [] : [`To reproduce, run: ${playCommand(file, flags)}`]),
+    ...formatCounterexample(story),
+    ...(file === '-' ? [] : [`To reproduce, run: ${formatReproduceCommand(file, flags)}`]),
   ];
 }
 
@@ -185,13 +185,13 @@ function formatResult(result: ShrinkResult, file: string | undefined, flags: Shr
   return [
     `failure  ${smallest.failure.description}`,
     ...(moment === undefined ? [] : [`cause    ${formatMoment(moment)}`]),
-    ...formatStory(story),
+    ...formatCounterexample(story),
     `before   ${formatSize(original.scenario)}`,
     `after    ${formatSize(smallest.scenario)} (found in ${formatCount(trialCount, 'run')})`,
     ...(isDone ? [] : ['         the search stopped early; a longer --timeout may find a smaller network']),
     file === undefined
       ? 'output   no file written because no smaller network was found'
-      : `output   ${file}; to reproduce, run: ${playCommand(file, flags)}`,
+      : `output   ${file}; to reproduce, run: ${formatReproduceCommand(file, flags)}`,
     '',
   ].join('\n');
 }
@@ -200,7 +200,7 @@ function formatResult(result: ShrinkResult, file: string | undefined, flags: Shr
  * Formats a counterexample with one line per step, followed by the violated requirement. The diagram shows the same
  * steps.
  */
-function formatStory(story: Counterexample | undefined): readonly string[] {
+function formatCounterexample(story: Counterexample | undefined): readonly string[] {
   if (story === undefined) return [];
   const steps = story.steps.map(({ at, from, to, text, kind }) => {
     const who = to === undefined ? from : `${from} -> ${to} `;
@@ -210,13 +210,13 @@ function formatStory(story: Counterexample | undefined): readonly string[] {
 }
 
 /** Writes the diagram of the counterexample, or prints a note if there is no counterexample. */
-function writePicture(file: string, { smallest, counterexample: story }: ShrinkResult, io: Io): void {
+function writeDiagram(file: string, { smallest, counterexample: story }: ShrinkResult, io: Io): void {
   if (story === undefined)
     io.err(`${file} was not written because no incorrect response from an external node was found\n`);
   else writeOutput(file, renderCounterexample(story, smallest.failure.description), io);
 }
 
-function playCommand(file: string, { invariants }: ShrinkFlags): string {
+function formatReproduceCommand(file: string, { invariants }: ShrinkFlags): string {
   return `peerster network run ${formatShellWord(file)}${invariants === true ? ' --invariants' : ''}`;
 }
 

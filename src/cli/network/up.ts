@@ -35,11 +35,11 @@ import type { Topology } from '../../testbed/scenario/topology/links.js';
 import { bisect } from '../../testbed/scenario/topology/measures.js';
 import { makeTopology } from '../../testbed/scenario/topology/registry.js';
 import { type NetworkServer, serveNetworks } from '../../testbed/server/serve-networks.js';
-import { showRecipes } from '../external-programs.js';
+import { applyAndPrintRecipes } from '../external-programs.js';
 import { allowsColor, type Io, UsageError, withUsageErrors } from '../io.js';
 import { programName } from '../output/format-values.js';
-import { findPage } from '../page-file.js';
-import { DEFAULT_PORTS, type ProgramFlags, programChoicesFromFlags } from './options.js';
+import { findWebUiFile } from '../page-file.js';
+import { DEFAULT_PORTS, type ProgramFlags, resolveProgramAssignments } from './options.js';
 import { readAttachedNodes } from './read-network-file.js';
 import { chooseApiPort, chooseFirstUiPort, type PortChoice } from './up-ports.js';
 
@@ -47,13 +47,13 @@ const DEFAULT_DELAY = { min: 100, max: 300 };
 const NO_DELAY = { min: 0, max: 0 };
 
 /** Speed of an emulated network during the demo, as a multiple of real time. */
-const SPEED = { watched: 1, once: 20 };
+const DEMO_SPEED = { watched: 1, once: 20 };
 
 /**
  * Starts and serves a network and runs the demo. The network then runs until Ctrl-C, unless --once or --record is set.
  */
 export async function runUp(given: UpFlags, io: Io, preferredPorts = DEFAULT_PORTS): Promise<void> {
-  const programs = showRecipes(programChoicesFromFlags(given), io);
+  const programs = applyAndPrintRecipes(resolveProgramAssignments(given), io);
   const attached = readAttachedNodes(given, programs);
   const flags = { ...given, engine: chooseEngine(given, programs) };
   const seed = flags.seed ?? chooseDefaultSeed();
@@ -79,7 +79,7 @@ export async function runUp(given: UpFlags, io: Io, preferredPorts = DEFAULT_POR
       port: api.port,
       insecure: false,
       network: ['net1', network],
-      page: findPage(),
+      page: findWebUiFile(),
     });
     await runDemo({
       flags,
@@ -123,7 +123,7 @@ async function openDemoNetwork(
     { ...EMPTY_SCENARIO, ...given, engine, nodes, topology: pairs, links, strategy },
     { uiPort },
   );
-  if (network.engine.time.isVirtual) network.engine.time.setSpeed(once ? SPEED.once : SPEED.watched);
+  if (network.engine.time.isVirtual) network.engine.time.setSpeed(once ? DEMO_SPEED.once : DEMO_SPEED.watched);
   return network;
 }
 
@@ -131,9 +131,9 @@ async function openDemoNetwork(
 function chooseEngine({ engine, attach }: UpFlags, programs: readonly ProgramAssignment[]): EngineKind {
   if (attach !== undefined) return 'attached';
   if (programs.length === 0) return engine ?? 'local';
-  const own = defaultEngineFor(programs);
-  if (engine === undefined || engine === own) return own;
-  throw new UsageError(`these external nodes require --engine ${own}, not --engine ${engine}`);
+  const required = defaultEngineFor(programs);
+  if (engine === undefined || engine === required) return required;
+  throw new UsageError(`these external nodes require --engine ${required}, not --engine ${engine}`);
 }
 
 function linkFaults(delay: DelayRange, loss: number): LinkFault[] {
@@ -186,7 +186,7 @@ interface Demo {
   readonly connection: ServerConnection;
   readonly display: Display;
   readonly board: DeliveryBoard;
-  readonly pace: typeof WATCHED_PACE;
+  readonly pace: typeof NORMAL_PACE;
   readonly signal: AbortSignal;
 }
 
@@ -213,7 +213,7 @@ async function runDemo(options: Omit<Demo, 'connection' | 'display' | 'board' | 
   });
   const finished = new AbortController();
   const signal = AbortSignal.any([finished.signal, stop]);
-  const pace = flags.once ? FULL_SPEED : WATCHED_PACE;
+  const pace = flags.once ? FULL_SPEED : NORMAL_PACE;
   try {
     const watching = watchDeliveries(
       Node.fromConnection(connection, { node: '*' }),
@@ -223,10 +223,10 @@ async function runDemo(options: Omit<Demo, 'connection' | 'display' | 'board' | 
       signal,
     );
     const watched = Promise.race([watching, whenAborted(noneLeft.signal)]).then(() => !signal.aborted);
-    const playing = playDemo({ ...options, connection, display, board, pace, signal }).then(() => false);
-    const areNodesGone = await Promise.race([watched, playing]);
+    const running = runDemoAndWait({ ...options, connection, display, board, pace, signal }).then(() => false);
+    const areNodesGone = await Promise.race([watched, running]);
     finished.abort();
-    await playing.catch(() => undefined); // Wait for the demo so that its output cannot follow the final line.
+    await running.catch(() => undefined); // Wait for the demo so that its output cannot follow the final line.
     if (areNodesGone) display.explain('No nodes remain: they were all removed, or the network was deleted.');
   } catch (error) {
     if (!stop.aborted) throw error;
@@ -253,7 +253,7 @@ function openRecording({ record }: UpFlags): TimedFrame[] | undefined {
 /**
  * Runs the demo script and prints example commands, then waits for the stop signal unless --once or --record is set.
  */
-async function playDemo(demo: Demo): Promise<void> {
+async function runDemoAndWait(demo: Demo): Promise<void> {
   const { flags, network, server, display, signal } = demo;
   const endsAfterDemo = flags.once === true || flags.record !== undefined;
   const pageHint = ` Open the web UI to watch and inject faults: ${server.pageUrl}`;
@@ -261,7 +261,7 @@ async function playDemo(demo: Demo): Promise<void> {
   const notes = isLive(flags, demo.io) ? demo.notes.map((note) => ` ${note}`) : [];
   if (!endsAfterDemo) display.showCommands([pageHint, ...notes]);
   try {
-    await playScript(demo);
+    await runDemoScript(demo);
   } catch (error) {
     if (!(error instanceof NotConvergedError) || endsAfterDemo) throw error;
     display.explain(`${error.message}. The nodes will keep retrying.`);
@@ -302,16 +302,16 @@ function openDisplay(
  * Pace of the demo for a human viewer: the pauses, in milliseconds, and the number of messages before, during and after
  * the partition.
  */
-const WATCHED_PACE = {
-  messageInterval: 1_000,
-  readingTime: 2_000,
+const NORMAL_PACE = {
+  messageIntervalMs: 1_000,
+  readingTimeMs: 2_000,
   messagesBefore: 6,
   messagesDuring: 6,
   messagesAfter: 2,
 };
-const FULL_SPEED: typeof WATCHED_PACE = {
-  messageInterval: 0,
-  readingTime: 0,
+const FULL_SPEED: typeof NORMAL_PACE = {
+  messageIntervalMs: 0,
+  readingTimeMs: 0,
   messagesBefore: 4,
   messagesDuring: 4,
   messagesAfter: 0,
@@ -324,7 +324,7 @@ class NotConvergedError extends Error {}
  * Runs all phases of the demo. Throws NotConvergedError on a delivery timeout, and rejects if the demo's signal is
  * aborted.
  */
-async function playScript(demo: Demo): Promise<void> {
+async function runDemoScript(demo: Demo): Promise<void> {
   const { display, pace } = demo;
   const allNodes = demo.board.names.map((_, node) => node);
   display.explain(
@@ -333,16 +333,16 @@ async function playScript(demo: Demo): Promise<void> {
   await pauseToRead(demo);
   await sendMessages(demo, 0, pace.messagesBefore, () => allNodes);
   await waitForDelivery(demo, allNodes, () => true);
-  await playPartition(demo);
+  await runPartitionPhase(demo);
   display.explain('Demo complete: every message reached every node.');
 }
 
-async function playPartition(demo: Demo): Promise<void> {
+async function runPartitionPhase(demo: Demo): Promise<void> {
   const { display, pace, sides } = demo;
   const { names } = demo.board;
   const allNodes = names.map((_, node) => node);
   const halves = [0, 1].map((side) => allNodes.filter((node) => sides[node] === side)) as [number[], number[]];
-  const heal = cut(demo, halves);
+  const heal = partitionNetwork(demo, halves);
   display.setPartition(sides);
   display.explain(
     `The network is partitioned: ${formatSides(names, halves)} cannot reach each other. Both sides keep publishing messages.`,
@@ -365,7 +365,7 @@ async function playPartition(demo: Demo): Promise<void> {
  * Partitions the two halves from each other. Returns a function that heals the partition, unless a client has already
  * healed it.
  */
-function cut(
+function partitionNetwork(
   { network: { faults }, board, display, signal }: Demo,
   halves: readonly (readonly number[])[],
 ): () => void {
@@ -405,8 +405,8 @@ async function sendMessages(
   for (let n = first; n < first + count; n++) {
     const nodes = candidates(n).filter((node) => isUp(demo, node));
     const node = nodes[demo.random.below(Math.max(1, nodes.length))];
-    if (node !== undefined) await sendUnlessDown(demo, node, DEMO_TEXTS[n % DEMO_TEXTS.length] as string);
-    await pause(demo.pace.messageInterval, demo.signal);
+    if (node !== undefined) await sendUnlessDown(demo, node, DEMO_MESSAGES[n % DEMO_MESSAGES.length] as string);
+    await pause(demo.pace.messageIntervalMs, demo.signal);
   }
 }
 
@@ -425,13 +425,17 @@ function isUp({ network: { engine } }: Demo, node: number): boolean {
 }
 
 /** Waits until every running node in `nodes` has all rumors that match `isExpected`. */
-async function waitForDelivery(demo: Demo, nodes: readonly number[], of: (row: RumorRow) => boolean): Promise<void> {
+async function waitForDelivery(
+  demo: Demo,
+  nodes: readonly number[],
+  isExpected: (row: RumorRow) => boolean,
+): Promise<void> {
   const { board } = demo;
   const missing = () =>
     nodes
       .filter((node) => isUp(demo, node))
       .flatMap((node) =>
-        board.rows.filter((row) => of(row) && row.receivedAt[node] === undefined).map((row) => ({ node, row })),
+        board.rows.filter((row) => isExpected(row) && row.receivedAt[node] === undefined).map((row) => ({ node, row })),
       );
   if (await waitUntil(() => missing().length === 0, demo.flags.timeout * 1_000, demo.signal)) return;
   const all = missing().map(({ node, row }) => `${board.names[node]} is missing ${row.origin}:${row.id}`);
@@ -441,7 +445,7 @@ async function waitForDelivery(demo: Demo, nodes: readonly number[], of: (row: R
 }
 
 function pauseToRead(demo: Demo): Promise<void> {
-  return pause(demo.pace.readingTime, demo.signal);
+  return pause(demo.pace.readingTimeMs, demo.signal);
 }
 
 async function pause(ms: number, signal: AbortSignal): Promise<void> {
@@ -464,7 +468,7 @@ export function formatNodeRanges(names: readonly string[], nodes: readonly numbe
 }
 
 /** Messages that the demo publishes. They are short enough for a narrow terminal. */
-const DEMO_TEXTS = [
+const DEMO_MESSAGES = [
   'hello, anyone there?',
   'I heard it from a friend',
   'tell your neighbors',
@@ -504,12 +508,12 @@ export async function watchDeliveries(
 }
 
 /** Interval at which `waitUntil` checks its condition. */
-const LOOK_INTERVAL = 10;
+const POLL_INTERVAL_MS = 10;
 
 /** Polls a condition and reports whether it became true within `ms` milliseconds. Rejects if `signal` is aborted. */
 export async function waitUntil(condition: () => boolean, ms: number, signal: AbortSignal): Promise<boolean> {
   const end = performance.now() + ms;
-  while (!condition() && performance.now() < end) await setTimeout(LOOK_INTERVAL, undefined, { signal });
+  while (!condition() && performance.now() < end) await setTimeout(POLL_INTERVAL_MS, undefined, { signal });
   signal.throwIfAborted();
   return condition();
 }
@@ -543,22 +547,26 @@ function formatDelay({ min, max }: DelayRange): string[] {
 }
 
 /** The name and API address of a node. */
-interface ReachableNode {
+interface NodeAddressHint {
   readonly name: string;
   /** Address of the node's UIPort as ip:port, or undefined if the node has no UIPort. */
   readonly uiAddress: string | undefined;
 }
 
 /** Maximum number of nodes whose UIPorts are listed. */
-const MAX_LISTED = 20;
+const MAX_LISTED_NODES = 20;
 
 /**
  * Formats example commands to try in another terminal, wrapped for 80 columns.
  *
  * @param networkAddress Address of the network API as ip:port.
  */
-export function formatCommandHints(nodes: readonly ReachableNode[], networkAddress: string, program: string): string[] {
-  const [first, second] = [nodes[0], nodes[Math.floor(nodes.length / 2)]] as [ReachableNode, ReachableNode];
+export function formatCommandHints(
+  nodes: readonly NodeAddressHint[],
+  networkAddress: string,
+  program: string,
+): string[] {
+  const [first, second] = [nodes[0], nodes[Math.floor(nodes.length / 2)]] as [NodeAddressHint, NodeAddressHint];
   const method = 'peerster.v1.NodeService/SendMessage';
   const [address, header] =
     first.uiAddress === undefined ? [networkAddress, ` -H 'peerster-node: ${first.name}'`] : [first.uiAddress, ''];
@@ -583,16 +591,16 @@ function formatCommand(program: string, words: string): string[] {
 }
 
 /** Returns the --address value for a node, followed by --node if the node is reachable only through the network API. */
-function formatAddressFlags({ name, uiAddress }: ReachableNode, networkAddress: string): string {
+function formatAddressFlags({ name, uiAddress }: NodeAddressHint, networkAddress: string): string {
   return uiAddress ?? `${networkAddress} --node ${name}`;
 }
 
 function formatPorts(nodes: readonly { readonly name: string; readonly uiAddress: string }[]): string[] {
   const items = nodes
-    .slice(0, MAX_LISTED)
+    .slice(0, MAX_LISTED_NODES)
     .map(({ name, uiAddress }) => `${name} ${uiAddress.slice(uiAddress.lastIndexOf(':') + 1)}`);
   const lines: string[] = [];
-  for (const item of nodes.length > MAX_LISTED ? [...items, '…'] : items) {
+  for (const item of nodes.length > MAX_LISTED_NODES ? [...items, '…'] : items) {
     const last = lines.at(-1);
     if (last !== undefined && displayWidth(last) + displayWidth(item) + 2 <= 79)
       lines[lines.length - 1] = `${last}  ${item}`;

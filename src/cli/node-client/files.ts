@@ -16,7 +16,7 @@ import {
 } from '../../gen/peerster/v1/node.js';
 import { commanderCommand } from '../commander-command.js';
 import { parseInteger } from '../go-flags.js';
-import { type Io, standardInput, UsageError } from '../io.js';
+import { type Io, openStandardInput, UsageError } from '../io.js';
 import { formatJsonMessage, formatProgressBar, ProgressLine, printList } from '../output/format-values.js';
 import { JSON_OPTION, type NodeClientFlags, nodeClientParser, withNode } from './node-client-parser.js';
 
@@ -57,7 +57,7 @@ const SHARE_EXAMPLES = [
   'tar c . | peerster share - --as backup.tar --json',
 ];
 /** Size of each read from a local file that is being shared. */
-const READ_BYTES = 262_144;
+const READ_BUFFER_BYTES = 262_144;
 
 /** The `peerster share FILE` command. */
 export const shareCommand = commanderCommand((io) =>
@@ -74,10 +74,11 @@ export const shareCommand = commanderCommand((io) =>
 );
 
 async function shareFile(file: string, flags: ShareFlags, io: Io): Promise<void> {
-  const size = flags.shared || file === '-' ? 0 : await sizeOf(file);
+  const size = flags.shared || file === '-' ? 0 : await getFileSize(file);
   const shared = await withNode(flags, (node) => {
     if (flags.shared) return node.sharePath(file);
-    const bytes = file === '-' ? standardInput(io, 'the file') : createReadStream(file, { highWaterMark: READ_BYTES });
+    const bytes =
+      file === '-' ? openStandardInput(io, 'the file') : createReadStream(file, { highWaterMark: READ_BUFFER_BYTES });
     return node.share(flags.as ?? basename(file), withProgress(bytes, size, io));
   });
   if (flags.json) io.out(formatJsonMessage(NodeFile, shared));
@@ -85,7 +86,7 @@ async function shareFile(file: string, flags: ShareFlags, io: Io): Promise<void>
 }
 
 /** Returns the size of a local file in bytes. Throws for a missing file or a directory, before the node is called. */
-async function sizeOf(file: string): Promise<number> {
+async function getFileSize(file: string): Promise<number> {
   const stats = await stat(file);
   if (stats.isDirectory())
     throw new UsageError(
@@ -174,8 +175,8 @@ async function download(node: Node, metahash: string, { as, from }: DownloadFlag
 }
 
 function formatProgress({ storedChunkCount, chunkCount, bytesPerSecond, sources }: DownloadProgress): string {
-  const answering = sources.filter(({ unresponsive }) => !unresponsive).map(({ name }) => name);
-  const from = answering.length === 0 ? '  (no sources are responding)' : `  from ${answering.join(', ')}`;
+  const responsive = sources.filter(({ unresponsive }) => !unresponsive).map(({ name }) => name);
+  const from = responsive.length === 0 ? '  (no sources are responding)' : `  from ${responsive.join(', ')}`;
   return chunkCount === 0n
     ? `waiting for the metafile${from}`
     : formatProgressBar(Number(storedChunkCount), Number(chunkCount), bytesPerSecond, from);
@@ -231,10 +232,10 @@ function formatMatch({ fileName, node, metahash, chunks, chunkCount }: SearchMat
   return `${metahash}  ${escapeName(fileName)}  at ${escapeName(node)}: ${part}\n`;
 }
 
-function formatEnd({ reason: verdict, fullMatchCount }: SearchEnded): string {
+function formatEnd({ reason, fullMatchCount }: SearchEnded): string {
   const full = `${fullMatchCount} full ${fullMatchCount === 1 ? 'match' : 'matches'}`;
-  if (verdict === SearchEndReason.SEARCH_END_REASON_CANCELED) return `canceled after ${full}`;
-  return verdict === SearchEndReason.SEARCH_END_REASON_FOUND
+  if (reason === SearchEndReason.SEARCH_END_REASON_CANCELED) return `canceled after ${full}`;
+  return reason === SearchEndReason.SEARCH_END_REASON_FOUND
     ? `finished: ${full}`
     : `stopped with ${full}: no more replies`;
 }

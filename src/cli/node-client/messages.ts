@@ -57,12 +57,12 @@ async function printMessages(flags: NodeClientFlags & FilterFlags, io: Io): Prom
       'FROM',
       'TEXT',
     ];
-    if (!flags.json) await printList(headings, rows, hintFor(flags), io);
+    if (!flags.json) await printList(headings, rows, formatEmptyHint(flags), io);
   });
 }
 
 /** Returns the hint to print if no messages match. */
-function hintFor({ kind, origin, conversation }: FilterFlags): string {
+function formatEmptyHint({ kind, origin, conversation }: FilterFlags): string {
   if (kind === 'private' || conversation !== undefined)
     return `no private messages yet; send one with "peerster send --to ${conversation ?? 'NAME'} TEXT"`;
   return kind === undefined && origin === undefined
@@ -142,10 +142,10 @@ export const sendCommand = commanderCommand((io) =>
       'wait up to 10 s until this many nodes, including this one, have stored the message',
       integerParser(1, 1_000),
     )
-    .action((words: string[], flags: SendFlags) => sendText(singleText(words), flags, io)),
+    .action((words: string[], flags: SendFlags) => sendMessage(requireSingleArgument(words), flags, io)),
 );
 
-function singleText(words: readonly string[]): string {
+function requireSingleArgument(words: readonly string[]): string {
   if (words.length === 1) return words[0] as string;
   throw new UsageError(`quote messages that contain spaces: peerster send "${words.join(' ')}"`);
 }
@@ -153,16 +153,19 @@ function singleText(words: readonly string[]): string {
 /**
  * Sends a message through a node and prints a confirmation. If `argument` is `-`, the text is read from standard input.
  */
-async function sendText(argument: string, flags: SendFlags, io: Io): Promise<void> {
+async function sendMessage(argument: string, flags: SendFlags, io: Io): Promise<void> {
   const text = await readArgument(argument, io, 'the message');
   const requestId = flags.requestId ?? (flags.minReplicas === undefined ? undefined : randomUUID().slice(0, 8));
   const sent = (node: Node) => node.send(text, { to: flags.to, requestId, minReplicas: flags.minReplicas });
-  const answer = await withNode(flags, (node) => sent(node).catch((error: unknown) => throwWait(error, requestId)));
-  if (flags.json) io.out(formatJsonMessage(SendMessageResponse, answer));
-  else if (flags.to) io.out(`sent to ${escapeName(flags.to)} as a private message from ${escapeName(answer.origin)}\n`);
+  const response = await withNode(flags, (node) =>
+    sent(node).catch((error: unknown) => rethrowWithRetryHint(error, requestId)),
+  );
+  if (flags.json) io.out(formatJsonMessage(SendMessageResponse, response));
+  else if (flags.to)
+    io.out(`sent to ${escapeName(flags.to)} as a private message from ${escapeName(response.origin)}\n`);
   else
     io.out(
-      `published as ${answer.id === 0 ? 'a simple message' : `rumor ${answer.id}`} from ${escapeName(answer.origin)}\n`,
+      `published as ${response.id === 0 ? 'a simple message' : `rumor ${response.id}`} from ${escapeName(response.origin)}\n`,
     );
 }
 
@@ -170,7 +173,7 @@ async function sendText(argument: string, flags: SendFlags, io: Io): Promise<voi
  * Rethrows an error. If the wait for replicas timed out, adds the request ID to retry with, because a retry without
  * that ID would publish the message again.
  */
-function throwWait(error: unknown, requestId: string | undefined): never {
+function rethrowWithRetryHint(error: unknown, requestId: string | undefined): never {
   if (!(error instanceof PeersterError) || error.reason !== 'TIMED_OUT' || requestId === undefined) throw error;
   const without = error.metadata['id'] === '0' ? '' : '; otherwise the message will be published again';
   throw new ExplainedError(
@@ -214,7 +217,7 @@ export const watchCommand = commanderCommand((io) =>
 async function watchMessages(flags: WatchFlags, io: Io): Promise<void> {
   const filter = readFilter(flags);
   const signal = io.stopSignal();
-  let isCut = false;
+  let isDisconnected = false;
   await withNode(flags, async (node) => {
     const messages = node.watch({
       from: flags.fromBeginning ? 'beginning' : 'now',
@@ -223,12 +226,12 @@ async function watchMessages(flags: WatchFlags, io: Io): Promise<void> {
       signal,
       advanceTime: false, // Watching from a terminal must not advance the clock of an emulated network.
       onSubscribed: (isReconnect) => {
-        isCut = false;
+        isDisconnected = false;
         io.err(isReconnect ? 'peerster watch: reconnected\n' : `peerster watch: watching ${flags.address}\n`);
       },
       onDisconnected: () => {
-        if (!isCut) io.err('peerster watch: connection lost; reconnecting\n');
-        isCut = true;
+        if (!isDisconnected) io.err('peerster watch: connection lost; reconnecting\n');
+        isDisconnected = true;
       },
     });
     for await (const message of messages) io.out(flags.json ? formatMessageJson(message) : formatMessage(message));
@@ -257,12 +260,12 @@ export const peersCommand = commanderCommand((io) =>
     }),
 );
 
-const NO_PEERS = 'no peers yet; add one with "peerster peers add HOST:PORT"';
+const NO_PEERS_HINT = 'no peers yet; add one with "peerster peers add HOST:PORT"';
 
 async function listPeers({ json, ...to }: NodeClientFlags, io: Io): Promise<void> {
   const peers = await withNode(to, (node) => node.peers());
   if (json) io.out(peers.map((peer) => formatJsonMessage(Peer, peer)).join(''));
-  else await printList(['ADDRESS', 'SOURCE', 'LAST HEARD', 'DIALECT'], peers.map(peerCells), NO_PEERS, io);
+  else await printList(['ADDRESS', 'SOURCE', 'LAST HEARD', 'DIALECT'], peers.map(peerCells), NO_PEERS_HINT, io);
 }
 
 async function addPeer(peer: string, { json, ...to }: NodeClientFlags, io: Io): Promise<void> {
@@ -286,7 +289,7 @@ function formatAge(time: Peer['lastHeardTime']): string {
   return `${Math.max(0, seconds).toFixed(1)} s ago`;
 }
 
-const NO_ROUTES =
+const NO_ROUTES_HINT =
   'no routes yet; routes are learned from rumors, so publish a message on another node or start that node with -rtimer=SECONDS';
 const ROUTES_EXAMPLES = ['peerster routes', 'peerster routes --address 127.0.0.1:10001 --json'];
 
@@ -305,5 +308,5 @@ async function listRoutes({ json, ...to }: NodeClientFlags, io: Io): Promise<voi
     rumorId === 0 ? '-' : String(rumorId),
   ]);
   if (json) io.out(routes.map((route) => formatJsonMessage(Route, route)).join(''));
-  else await printList(['DESTINATION', 'NEXT HOP', 'RUMOR ID'], rows, NO_ROUTES, io);
+  else await printList(['DESTINATION', 'NEXT HOP', 'RUMOR ID'], rows, NO_ROUTES_HINT, io);
 }

@@ -24,9 +24,9 @@ export interface NodeClientFlags extends ConnectionFlags {
 }
 
 /** Creates the parser for a command that calls a node, including the connection and credential options. */
-export function nodeClientParser(name: string, about: string, examples: readonly string[]): Parser {
+export function nodeClientParser(name: string, description: string, examples: readonly string[]): Parser {
   const parser = new Parser(`peerster ${name}`)
-    .description(about)
+    .description(description)
     .addOption(addressOption("address of the node's gRPC API", 10_000))
     .addOption(new ConnectionOption('--node <node>', 'node to select if --address points to a network server'))
     .addOption(new ConnectionOption('--network <network>', 'network to select if the server has more than one'));
@@ -60,6 +60,7 @@ function describeFailure(error: PeersterError, { address, node }: ConnectionFlag
   const { code, message, metadata } = error;
   if (!isUnreachable(error) && (code !== Status.UNAVAILABLE || node !== undefined))
     return (metadata['commandLine'] ?? message) || Status[code];
-  const [who, command] = node === undefined ? ['node', 'peerster node'] : ['network server', 'peerster network serve'];
-  return `cannot reach a ${who} at ${address}; start one with "${command}" or specify a different --address`;
+  const [target, command] =
+    node === undefined ? ['node', 'peerster node'] : ['network server', 'peerster network serve'];
+  return `cannot reach a ${target} at ${address}; start one with "${command}" or specify a different --address`;
 }

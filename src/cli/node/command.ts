@@ -29,14 +29,14 @@ import { VERSION } from '../../version.js';
 import { type FlagValues, goCommand } from '../go-flags.js';
 import { type Io, UsageError } from '../io.js';
 import { formatCredentials, programName } from '../output/format-values.js';
-import { logFailures } from '../output/log-failures.js';
-import { findPage } from '../page-file.js';
+import { logProcessErrorsAsJson } from '../output/log-failures.js';
+import { findWebUiFile } from '../page-file.js';
 import {
   NODE_FLAG_GROUPS,
   NODE_NOTES,
   NODE_USAGE,
   type NodeArguments,
-  type Output,
+  type NodeOutputFormat,
   parseNodeArguments,
 } from './flags.js';
 
@@ -45,7 +45,7 @@ export const nodeCommand = goCommand({
   usage: NODE_USAGE,
   flagGroups: NODE_FLAG_GROUPS,
   notes: NODE_NOTES,
-  isDeployed: true,
+  showsVariables: true,
   run,
 });
 
@@ -57,7 +57,7 @@ async function run(values: FlagValues, io: Io): Promise<number> {
   const lineWriter = new LineWriter(io.outFd, (reason) =>
     logger.log('warn', `dropping lines written to standard output: ${reason}`),
   );
-  if (options.format === 'json') logFailures(options.name, logWriter);
+  if (options.format === 'json') logProcessErrorsAsJson(options.name, logWriter);
   let stopRequestedAt = performance.now();
   try {
     const outputs = { lineWriter, logWriter, logger, isInteractive: io.isInteractive };
@@ -65,7 +65,7 @@ async function run(values: FlagValues, io: Io): Promise<number> {
       ? await import('../../testbed/engines/attached/node/attachable-node.js')
       : undefined;
     const attachable = attached && new attached.AttachableNode(options.strategy);
-    await new NodeProgram(options, outputs, stop, () => (stopRequestedAt = performance.now()), attachable).run();
+    await new NodeRunner(options, outputs, stop, () => (stopRequestedAt = performance.now()), attachable).run();
     return 0;
   } catch (error) {
     if (options.format !== 'json') throw error;
@@ -74,7 +74,7 @@ async function run(values: FlagValues, io: Io): Promise<number> {
   } finally {
     await logger.flush();
     for (const writer of [lineWriter, logWriter])
-      writer.close(stopRequestedAt + DRAIN_TIMEOUT - performance.now(), STALLED_TIMEOUT);
+      writer.close(stopRequestedAt + DRAIN_TIMEOUT_MS - performance.now(), STALLED_TIMEOUT_MS);
   }
 }
 
@@ -82,9 +82,9 @@ async function run(values: FlagValues, io: Io): Promise<number> {
  * Maximum time after a stop request to wait for a slow reader of the node's output. The process must exit within 300 ms
  * of SIGTERM.
  */
-const DRAIN_TIMEOUT = 200;
+const DRAIN_TIMEOUT_MS = 200;
 /** Maximum time to wait at shutdown for a reader that consumes no output at all. */
-const STALLED_TIMEOUT = 80;
+const STALLED_TIMEOUT_MS = 80;
 
 /**
  * Runs a node and its servers until a stop signal or a Shutdown call.
@@ -92,7 +92,7 @@ const STALLED_TIMEOUT = 80;
  * With -allow-attach, the node is replaced with a fresh instance for each run that attaches to it. The process, the
  * ports and the API server stay the same across instances.
  */
-class NodeProgram {
+class NodeRunner {
   private readonly stopped: Promise<undefined>;
   private server: (ListeningServer & Partial<AttachableServer>) | undefined;
   private web: WebServer | undefined;
@@ -113,8 +113,8 @@ class NodeProgram {
 
   async run(): Promise<void> {
     try {
-      let isOver = false;
-      while (!isOver) isOver = await this.playNext();
+      let shouldExit = false;
+      while (!shouldExit) shouldExit = await this.runNextInstance();
     } finally {
       await Promise.all([this.attachable?.close(), this.server?.close(), this.web?.close()]);
     }
@@ -124,29 +124,29 @@ class NodeProgram {
    * Opens a node instance and runs it until it ends. Returns true if the program should exit, and false if another
    * instance follows.
    */
-  private async playNext(): Promise<boolean> {
+  private async runNextInstance(): Promise<boolean> {
     const { attachable, options, outputs } = this;
-    const isOfRun = attachable?.isAttached === true;
+    const isAttached = attachable?.isAttached === true;
     const failed = new AbortController();
     try {
       const opening = startNode(attachable?.takeOptions(options) ?? options, outputs.logger, (failure) =>
         failed.abort(failure),
       );
       const node = await Promise.race([opening, this.stopped]);
-      if (node !== undefined) return await this.play(node, failed.signal);
+      if (node !== undefined) return await this.runInstance(node, failed.signal);
       void opening.then((lateNode) => lateNode.close()).catch(() => {});
       return true;
     } catch (error) {
-      if (!isOfRun) throw error;
+      if (!isAttached) throw error;
       attachable.fail(error as Error); // Fail only the attached run, and keep the process running.
       return false;
     }
   }
 
-  private async play(node: UdpNode, failed: AbortSignal): Promise<boolean> {
+  private async runInstance(node: UdpNode, failed: AbortSignal): Promise<boolean> {
     const { options, outputs, attachable } = this;
     let metrics: NodeMetricsServer | undefined;
-    let isOver = false;
+    let shouldExit = false;
     try {
       // A custom strategy can fail during construction, and the node must not report readiness in that case.
       failed.throwIfAborted();
@@ -160,7 +160,7 @@ class NodeProgram {
       const ended = Promise.race([this.stopped, whenAborted(node.closing), whenAborted(failed)]);
       await this.serve(node, metrics, ended);
       await Promise.race([ended, attachable?.begin(node) ?? ended]);
-      isOver = this.stop.aborted || node.closing.aborted;
+      shouldExit = this.stop.aborted || node.closing.aborted;
       failed.throwIfAborted(); // A node cannot disseminate rumors after its custom strategy has failed.
     } finally {
       this.onEnd();
@@ -168,12 +168,12 @@ class NodeProgram {
       outputs.lineWriter.flush();
       // With -allow-attach, closing the server here would block on the attached run's watch stream, so `run` closes
       // both together.
-      if (isOver && attachable === undefined) await Promise.all([this.server?.close(), this.web?.close()]);
+      if (shouldExit && attachable === undefined) await Promise.all([this.server?.close(), this.web?.close()]);
       await node.closed;
       await metrics?.close(); // Close this server last so that probes can report the shutdown.
     }
     if (node.failure !== undefined) throw new Error(node.failure.message);
-    return isOver;
+    return shouldExit;
   }
 
   /** Routes the API to a node instance. For the first instance, also starts the servers and announces readiness. */
@@ -185,9 +185,9 @@ class NodeProgram {
     server.routeTo?.(node, metrics?.calls);
     node.info.uiAddress = server.address;
     if (!isFirst) return;
-    this.web = await this.servePage(server);
-    // Wait for the initial route rumor before announcing readiness, so that other nodes have a route to this node.
-    // `ready` rejects only if the node is closing.
+    this.web = await this.serveWebUi(server);
+    // With route rumors enabled, wait until the node can publish, so that its first route rumor precedes the
+    // announcement. `ready` rejects only if the node is closing.
     if (options.settings['routeRumorInterval'] !== 0) await Promise.race([node.ready().catch(() => {}), ended]);
     this.announce(node, server, metrics);
     if (attachable === undefined) return;
@@ -220,11 +220,15 @@ class NodeProgram {
    * Serves the web UI if a GUIPort is set. A failure is only a warning, because existing course scripts pass the same
    * GUIPort to all their nodes.
    */
-  private async servePage(server: ListeningServer): Promise<WebServer | undefined> {
+  private async serveWebUi(server: ListeningServer): Promise<WebServer | undefined> {
     const { guiPort, ui, origins } = this.options;
     if (guiPort === undefined) return undefined;
     try {
-      return await serveWeb(server, { page: findPage(), port: guiPort === ui.port ? server.port : guiPort, origins });
+      return await serveWeb(server, {
+        page: findWebUiFile(),
+        port: guiPort === ui.port ? server.port : guiPort,
+        origins,
+      });
     } catch (error) {
       this.outputs.logger.log('warn', `cannot serve the web UI on GUIPort ${guiPort}: ${reasonOf(error, '-GUIPort')}`);
       return undefined;
@@ -281,11 +285,11 @@ async function startNode(
   try {
     checkBindHost(options.ui);
     const strategy = await findStrategy(options.strategy, onFailure);
-    warnOfIdleSettings(options, logger);
+    warnAboutUnusedSettings(options, logger);
     return await openUdpNode({
       ...options,
       strategy,
-      onDiagnostic: (level, message, facts) => logger.log(level, message, facts),
+      onDiagnostic: (level, message, details) => logger.log(level, message, details),
     });
   } catch (error) {
     throw error instanceof PeersterError ? toStartError(error) : error;
@@ -316,7 +320,7 @@ interface Outputs {
 }
 
 /** Subscribes to a node's events and writes them in the format selected by -output. */
-function writeEvents(node: UdpNode, output: Output, writer: LineWriter): void {
+function writeEvents(node: UdpNode, output: NodeOutputFormat, writer: LineWriter): void {
   if (output === 'none') return;
   if (output === 'text') {
     const formatter = new LineFormatter(() => node.query((core) => core.neighbors));
@@ -330,25 +334,25 @@ function writeEvents(node: UdpNode, output: Output, writer: LineWriter): void {
 }
 
 /** Formats the "Gossiper running" line that -v prints. */
-function formatRunning(node: string, output: Output): string {
+function formatRunning(node: string, output: NodeOutputFormat): string {
   const message = 'Gossiper running';
   return output === 'json' ? `${formatJsonLine({ node, level: 'info', message })}\n` : `${message}\n`;
 }
 
 /** Formats the line that -ready prints. It is JSON in every output format and always starts with `{"ready":true`. */
-function formatReady(name: string, facts: object, output: Output): string {
+function formatReady(name: string, details: object, output: NodeOutputFormat): string {
   const common = output === 'json' ? lineFields({ node: name, level: 'info', message: 'ready' }) : {};
-  return `${JSON.stringify({ ready: true, name, ...facts, pid: process.pid, ...common })}\n`;
+  return `${JSON.stringify({ ready: true, name, ...details, pid: process.pid, ...common })}\n`;
 }
 
 /**
  * Warns about settings that the node's strategy does not use. They are not errors because a network passes the same
  * settings to all its nodes.
  */
-function warnOfIdleSettings({ strategy, settings }: NodeArguments, logger: Logger): void {
+function warnAboutUnusedSettings({ strategy, settings }: NodeArguments, logger: Logger): void {
   const { path } = parseStrategyReference(strategy);
-  for (const idle of findUnusedSettings(settings, [path])) {
-    const advice = `; to pass a parameter to a custom strategy, append it to the path: -strategy='${path}?${idle.name}=${settings[idle.name]}'`;
-    logger.log('warn', describeUnusedSetting(idle) + (isStrategyName(strategy) ? '' : advice));
+  for (const unused of findUnusedSettings(settings, [path])) {
+    const advice = `; to pass a parameter to a custom strategy, append it to the path: -strategy='${path}?${unused.name}=${settings[unused.name]}'`;
+    logger.log('warn', describeUnusedSetting(unused) + (isStrategyName(strategy) ? '' : advice));
   }
 }

@@ -21,177 +21,201 @@ export const NODE_FLAG_GROUPS: FlagGroups = {
   'Gossip flags': [
     {
       name: 'name',
-      value: 'NAME',
-      about:
+      placeholder: 'NAME',
+      description:
         'node name, used as the origin of its messages (default: node-PORT-HASH, derived from the machine and gossip address; random if the gossip port is 0)',
     },
     {
       name: 'gossipAddr',
-      value: 'IP:PORT',
-      fallback: '127.0.0.1:5000',
-      about:
+      placeholder: 'IP:PORT',
+      defaultValue: '127.0.0.1:5000',
+      description:
         'UDP address to listen on for gossip; use 0.0.0.0:5000 if peers run on other machines; port 0 picks a free port',
     },
     {
       name: 'advertise',
-      value: 'IP:PORT',
-      about: 'gossip address to advertise to other nodes, if different from -gossipAddr',
+      placeholder: 'IP:PORT',
+      description: 'gossip address to advertise to other nodes, if different from -gossipAddr',
     },
-    { name: 'peers', value: 'IP:PORT,…', about: 'comma-separated list of initial peers; host names are allowed' },
+    {
+      name: 'peers',
+      placeholder: 'IP:PORT,…',
+      description: 'comma-separated list of initial peers; host names are allowed',
+    },
   ],
   'Protocol flags': [
     {
       name: 'strategy',
-      value: 'STRATEGY',
-      fallback: 'mongering',
-      about:
+      placeholder: 'STRATEGY',
+      defaultValue: 'mongering',
+      description:
         'dissemination strategy: mongering, tree, simple, or the path to a custom strategy such as ./my-strategy.ts; see docs/strategies.md',
     },
     {
       name: 'simple',
-      about: 'broadcast every message to all peers, without rumor mongering; same as -strategy=simple',
+      description: 'broadcast every message to all peers, without rumor mongering; same as -strategy=simple',
     },
     {
       name: 'antiEntropy',
-      value: 'SECONDS',
-      fallback: '1',
-      about: 'interval between Status packets sent to a random peer; 0 disables anti-entropy',
+      placeholder: 'SECONDS',
+      defaultValue: '1',
+      description: 'interval between Status packets sent to a random peer; 0 disables anti-entropy',
     },
     {
       name: 'rtimer',
-      value: 'SECONDS',
-      fallback: '0',
-      about: 'interval between route rumors, which let other nodes learn a route to this node; 0 disables them',
+      placeholder: 'SECONDS',
+      defaultValue: '0',
+      description: 'interval between route rumors, which let other nodes learn a route to this node; 0 disables them',
     },
     {
       name: 'set',
-      value: 'NAME=VALUE,…',
-      about: 'override protocol settings, for example coin=80%; can be repeated (see docs/settings.md)',
+      placeholder: 'NAME=VALUE,…',
+      description: 'override protocol settings, for example coin=80%; can be repeated (see docs/settings.md)',
     },
   ],
   'API and web UI flags': [
-    { name: 'UIPort', value: 'PORT', fallback: '10000', about: 'TCP port for the gRPC API; 0 picks a free port' },
-    { name: 'UIAddr', value: 'ADDRESS', fallback: '127.0.0.1', about: 'bind address for UIPort and GUIPort' },
+    {
+      name: 'UIPort',
+      placeholder: 'PORT',
+      defaultValue: '10000',
+      description: 'TCP port for the gRPC API; 0 picks a free port',
+    },
+    {
+      name: 'UIAddr',
+      placeholder: 'ADDRESS',
+      defaultValue: '127.0.0.1',
+      description: 'bind address for UIPort and GUIPort',
+    },
     {
       name: 'GUIPort',
-      value: 'PORT',
-      about:
+      placeholder: 'PORT',
+      description:
         'TCP port for the web UI and the JSON API; can be the same as UIPort; 0 picks a free port (default: disabled)',
     },
     {
       name: 'public-url',
-      value: 'URL,…',
-      about:
+      placeholder: 'URL,…',
+      description:
         'public URLs of the web UI if GUIPort is behind a proxy, for example https://lab.example.org (see docs/remote.md)',
     },
     {
       name: 'tls',
-      value: 'DIR',
+      placeholder: 'DIR',
       variable: 'PEERSTER_NODE_TLS', // PEERSTER_TLS is reserved for the client's certificates.
-      about:
+      description:
         'serve UIPort and GUIPort over mutual TLS with the certificates in this directory (created if missing; see docs/remote.md)',
     },
     {
       name: 'token-file',
-      value: 'FILE',
+      placeholder: 'FILE',
       variable: 'PEERSTER_NODE_TOKEN_FILE',
-      about: 'accept the bearer tokens listed in this file (created if missing)',
+      description: 'accept the bearer tokens listed in this file (created if missing)',
     },
     {
       name: 'insecure',
-      about: 'allow UIPort and GUIPort to listen on a non-loopback address without TLS; use only in test environments',
+      description:
+        'allow UIPort and GUIPort to listen on a non-loopback address without TLS; use only in test environments',
     },
   ],
   'Storage flags': [
     {
       name: 'data',
-      value: 'DIR',
-      about: 'persist the log, peers and file chunks in this directory across restarts (default: no persistence)',
+      placeholder: 'DIR',
+      description: 'persist the log, peers and file chunks in this directory across restarts (default: no persistence)',
     },
     {
       name: 'sync',
-      value: 'MODE',
-      fallback: 'always',
-      about:
+      placeholder: 'MODE',
+      defaultValue: 'always',
+      description:
         'log sync mode: "always" syncs each message to disk before acknowledging it; "interval" syncs periodically, so a machine crash can lose the last 100 ms',
     },
     {
       name: 'retention-size',
-      value: 'SIZE',
-      about:
+      placeholder: 'SIZE',
+      description:
         'maximum size of the log on disk, for example 500MB or 10GiB; the oldest messages are deleted first (default: no limit)',
     },
     {
       name: 'retention-age',
-      value: 'DURATION',
-      about:
+      placeholder: 'DURATION',
+      description:
         'allow messages older than this to be deleted from the log on disk, for example 12h or 30d (default: no limit)',
     },
     {
       name: 'forget-peers',
-      about: 'ignore the peers stored in the data directory; useful if addresses change between runs',
+      description: 'ignore the peers stored in the data directory; useful if addresses change between runs',
     },
   ],
   'File sharing flags': [
     {
       name: 'shared',
-      value: 'DIR',
-      fallback: '_SharedFiles',
-      about: 'directory containing the files that can be shared',
+      placeholder: 'DIR',
+      defaultValue: '_SharedFiles',
+      description: 'directory containing the files that can be shared',
     },
-    { name: 'downloads', value: 'DIR', fallback: '_Downloads', about: 'directory for downloaded files' },
+    {
+      name: 'downloads',
+      placeholder: 'DIR',
+      defaultValue: '_Downloads',
+      description: 'directory for downloaded files',
+    },
   ],
   'Signing flags': [
     {
       name: 'sign',
-      about:
+      description:
         'sign outgoing messages and require valid signatures from nodes that sign theirs; same as -set=signatures=1',
     },
     {
       name: 'sign-key',
-      value: 'FILE',
-      about:
+      placeholder: 'FILE',
+      description:
         'private signing key, created if missing (default: sign-key.pem in the data directory, or a new key on each start without -data)',
     },
     {
       name: 'trusted-keys',
-      value: 'FILE',
-      about:
+      placeholder: 'FILE',
+      description:
         'accept only messages signed with the public keys in this file; see "peerster keys" (default: trust the first key seen for each name)',
     },
   ],
   'Output and monitoring flags': [
     {
       name: 'output',
-      value: 'FORMAT',
-      fallback: 'text',
-      about:
+      placeholder: 'FORMAT',
+      defaultValue: 'text',
+      description:
         "format of the events on standard output: text (the EPFL course's format), json (one object per line) or none",
     },
     {
       name: 'log-level',
-      value: 'LEVEL',
-      about: `minimum level to log to standard error: ${LOG_LEVELS.join(', ')} (default: warn, plus one info line at startup)`,
+      placeholder: 'LEVEL',
+      description: `minimum level to log to standard error: ${LOG_LEVELS.join(', ')} (default: warn, plus one info line at startup)`,
     },
     {
       name: 'log-format',
-      value: 'FORMAT',
-      about: `log format: ${LOG_FORMATS.join(' or ')} (default: json with -output=json, otherwise pretty)`,
+      placeholder: 'FORMAT',
+      description: `log format: ${LOG_FORMATS.join(' or ')} (default: json with -output=json, otherwise pretty)`,
     },
     {
       name: 'metrics',
-      value: '[ADDRESS:]PORT',
-      about:
+      placeholder: '[ADDRESS:]PORT',
+      description:
         'serve Prometheus metrics (/metrics) and health probes (/livez, /readyz) over HTTP; the address defaults to loopback, and port 0 picks a free port (see docs/monitoring.md)',
     },
-    { name: 'v', about: 'print "Gossiper running" when the node is ready' },
-    { name: 'ready', about: 'print a JSON line with the bound addresses when the node is ready' },
+    { name: 'v', description: 'print "Gossiper running" when the node is ready' },
+    { name: 'ready', description: 'print a JSON line with the bound addresses when the node is ready' },
   ],
   'Testing flags': [
-    { name: 'seed', value: 'NUMBER', about: "seed for the node's random number generator (default: random)" },
+    {
+      name: 'seed',
+      placeholder: 'NUMBER',
+      description: "seed for the node's random number generator (default: random)",
+    },
     {
       name: 'allow-attach',
-      about:
+      description:
         'allow "peerster network run --attach" to control this node and inject faults into its links; use only in test environments (see docs/attached.md)',
     },
   ],
@@ -256,7 +280,7 @@ export interface NodeArguments
   readonly verbose: boolean;
   readonly ready: boolean;
   /** Format of the events on standard output. */
-  readonly output: Output;
+  readonly output: NodeOutputFormat;
   readonly level: LogLevel;
   /** Whether to log the startup line. Only an explicit log level of warn or error suppresses it. */
   readonly logsStartup: boolean;
@@ -268,56 +292,56 @@ export interface NodeArguments
 }
 
 /** Formats for the events on standard output. `text` is the line format of the course's programs. */
-const OUTPUTS = ['text', 'json', 'none'] as const;
-export type Output = (typeof OUTPUTS)[number];
+const OUTPUT_FORMATS = ['text', 'json', 'none'] as const;
+export type NodeOutputFormat = (typeof OUTPUT_FORMATS)[number];
 
 /** Converts the parsed flags to node options. Throws UsageError if a value is invalid or flags conflict. */
 export function parseNodeArguments(values: FlagValues): NodeArguments {
-  const output = parseChoice('output', OUTPUTS, values);
-  const metrics = values.text('metrics') ?? '';
-  const level = values.text('log-level') === undefined ? undefined : parseChoice('log-level', LOG_LEVELS, values);
-  checkLogFlags(values);
+  const output = parseChoice('output', OUTPUT_FORMATS, values);
+  const metrics = values.get('metrics') ?? '';
+  const level = values.get('log-level') === undefined ? undefined : parseChoice('log-level', LOG_LEVELS, values);
+  checkStorageFlags(values);
   return {
-    name: values.text('name'),
-    defaultName: defaultName(values.text('gossipAddr') as string),
-    gossipAddress: values.text('gossipAddr') as string,
-    advertise: values.text('advertise'),
-    forgetPeers: values.isOn('forget-peers'),
-    peers: (values.text('peers') ?? '').split(',').filter((peer) => peer.trim() !== ''),
+    name: values.get('name'),
+    defaultName: defaultName(values.get('gossipAddr') as string),
+    gossipAddress: values.get('gossipAddr') as string,
+    advertise: values.get('advertise'),
+    forgetPeers: values.isEnabled('forget-peers'),
+    peers: (values.get('peers') ?? '').split(',').filter((peer) => peer.trim() !== ''),
     settings: {
       antiEntropy: parseSeconds('antiEntropy', values),
       routeRumorInterval: parseSeconds('rtimer', values),
       ...(isSigning(values) && { signatures: 1 }),
-      ...parseSettings(values.list('set')),
+      ...parseSettings(values.getAll('set')),
     },
-    signing: { key: toAbsolute(values.text('sign-key')), trustedKeys: toAbsolute(values.text('trusted-keys')) },
+    signing: { key: toAbsolute(values.get('sign-key')), trustedKeys: toAbsolute(values.get('trusted-keys')) },
     seed: parseOptionalNumber('seed', values, Number.MAX_SAFE_INTEGER),
     directories: {
-      shared: values.text('shared') as string,
-      downloads: values.text('downloads') as string,
-      data: toAbsolute(values.text('data')),
+      shared: values.get('shared') as string,
+      downloads: values.get('downloads') as string,
+      data: toAbsolute(values.get('data')),
     },
     sync: parseChoice('sync', SYNC_MODES, values),
-    retention: parseRetention('-', values.text('retention-size'), values.text('retention-age')),
+    retention: parseRetention('-', values.get('retention-size'), values.get('retention-age')),
     ui: parseUi(values),
     guiPort: parseOptionalNumber('GUIPort', values, 65_535),
     origins: withUsageErrors(() =>
-      readOrigins((values.text('public-url') ?? '').split(',').filter((origin) => origin !== '')),
+      readOrigins((values.get('public-url') ?? '').split(',').filter((origin) => origin !== '')),
     ),
     strategy: parseStrategy(values),
-    verbose: values.isOn('v'),
-    ready: values.isOn('ready'),
+    verbose: values.isEnabled('v'),
+    ready: values.isEnabled('ready'),
     output,
     level: level ?? 'warn',
     logsStartup: level !== 'warn' && level !== 'error',
     format:
-      values.text('log-format') === undefined
+      values.get('log-format') === undefined
         ? output === 'json'
           ? 'json'
           : 'pretty'
         : parseChoice('log-format', LOG_FORMATS, values),
     metrics: metrics === '' ? undefined : withUsageErrors(() => parseMetricsAddress(metrics, '-metrics')),
-    allowsAttach: values.isOn('allow-attach'),
+    allowsAttach: values.isEnabled('allow-attach'),
   };
 }
 
@@ -325,19 +349,19 @@ export function parseNodeArguments(values: FlagValues): NodeArguments {
  * Rejects storage flags that would have no effect without a data directory. Environment variables are exempt because
  * they may be intended for other nodes.
  */
-function checkLogFlags(values: FlagValues): void {
-  const flag = ['sync', 'retention-size', 'retention-age', 'forget-peers'].find((name) => values.isTyped(name));
-  if (flag !== undefined && values.text('data') === undefined)
+function checkStorageFlags(values: FlagValues): void {
+  const flag = ['sync', 'retention-size', 'retention-age', 'forget-peers'].find((name) => values.isOnCommandLine(name));
+  if (flag !== undefined && values.get('data') === undefined)
     throw new UsageError(`-${flag} requires a data directory; add -data=DIR`);
 }
 
 function parseUi(values: FlagValues): NodeArguments['ui'] {
   return {
-    host: values.text('UIAddr') as string,
-    port: parseInteger('-UIPort', values.text('UIPort') as string, 0, 65_535),
-    insecure: values.isOn('insecure'),
-    tls: toAbsolute(values.text('tls')),
-    tokenFile: toAbsolute(values.text('token-file')),
+    host: values.get('UIAddr') as string,
+    port: parseInteger('-UIPort', values.get('UIPort') as string, 0, 65_535),
+    insecure: values.isEnabled('insecure'),
+    tls: toAbsolute(values.get('tls')),
+    tokenFile: toAbsolute(values.get('token-file')),
   };
 }
 
@@ -349,10 +373,10 @@ function parseUi(values: FlagValues): NodeArguments['ui'] {
 function defaultName(gossipAddress: string): string {
   const port = gossipAddress.slice(gossipAddress.lastIndexOf(':') + 1);
   if (port === '0') return `node-${randomBytes(3).toString('hex')}`;
-  const cards = Object.values(networkInterfaces()).flatMap((each) => each ?? []);
-  const card = cards.find(({ internal }) => !internal);
-  const place = createHash('sha256').update(`${hostname()} ${card?.mac} ${gossipAddress}`).digest('hex');
-  return `node-${port}-${place.slice(0, 6)}`;
+  const interfaces = Object.values(networkInterfaces()).flatMap((each) => each ?? []);
+  const external = interfaces.find(({ internal }) => !internal);
+  const hash = createHash('sha256').update(`${hostname()} ${external?.mac} ${gossipAddress}`).digest('hex');
+  return `node-${port}-${hash.slice(0, 6)}`;
 }
 
 /**
@@ -362,16 +386,16 @@ function defaultName(gossipAddress: string): string {
  *   requires another strategy.
  */
 function parseStrategy(values: FlagValues): string {
-  const [strategy, isTyped] = [values.text('strategy') as string, values.isTyped('strategy')];
-  if (values.isOn('simple') && isTyped && strategy !== 'simple')
+  const [strategy, isExplicit] = [values.get('strategy') as string, values.isOnCommandLine('strategy')];
+  if (values.isEnabled('simple') && isExplicit && strategy !== 'simple')
     throw new UsageError(`-simple cannot be combined with -strategy=${strategy}`);
-  if (values.isOn('simple')) return 'simple';
+  if (values.isEnabled('simple')) return 'simple';
   const checked = withUsageErrors(() => checkStrategyName(strategy));
   if (!isStrategyName(checked)) return mapStrategyPath(checked, resolve);
-  if (!isTyped)
+  if (!isExplicit)
     withUsageErrors(() =>
       validateStrategySettings(
-        parseSettings(values.list('set')),
+        parseSettings(values.getAll('set')),
         checked,
         (needed) => `by default; add -strategy=${needed}`,
       ),
@@ -381,7 +405,7 @@ function parseStrategy(values: FlagValues): string {
 
 /** Reports whether signing is enabled. Setting -sign-key or -trusted-keys implies -sign. */
 function isSigning(values: FlagValues): boolean {
-  return values.isOn('sign') || values.text('sign-key') !== undefined || values.text('trusted-keys') !== undefined;
+  return values.isEnabled('sign') || values.get('sign-key') !== undefined || values.get('trusted-keys') !== undefined;
 }
 
 function toAbsolute(path: string | undefined): string | undefined {
@@ -389,12 +413,12 @@ function toAbsolute(path: string | undefined): string | undefined {
 }
 
 function parseOptionalNumber(name: string, values: FlagValues, max: number): number | undefined {
-  const text = values.text(name);
+  const text = values.get(name);
   return text === undefined || text === '' ? undefined : parseInteger(`-${name}`, text, 0, max);
 }
 
 function parseSeconds(name: string, values: FlagValues): number {
-  const text = values.text(name) as string;
+  const text = values.get(name) as string;
   const ms = parseQuantity(text, DURATION_UNITS, 's');
   if (ms === undefined || ms > 3_600_000)
     throw new UsageError(
@@ -405,10 +429,10 @@ function parseSeconds(name: string, values: FlagValues): number {
 
 function parseSettings(lists: readonly string[]): Record<string, number> {
   const pairs = lists.flatMap((list) => list.split(',')).filter((pair) => pair !== '');
-  return Object.fromEntries(pairs.map(parseChange));
+  return Object.fromEntries(pairs.map(parseSettingPair));
 }
 
-function parseChange(pair: string): [string, number] {
+function parseSettingPair(pair: string): [string, number] {
   const [, name, value] = /^\s*([^=]+?)\s*=\s*(.*\S)\s*$/.exec(pair) ?? [];
   if (name === undefined || value === undefined)
     throw new UsageError(`invalid -set value "${pair}": must be NAME=VALUE, for example -set=coin=80%`);
@@ -418,7 +442,7 @@ function parseChange(pair: string): [string, number] {
 }
 
 function parseChoice<T extends string>(name: string, choices: readonly T[], values: FlagValues): T {
-  const text = values.text(name) as string;
+  const text = values.get(name) as string;
   const choice = choices.find((each) => each === text);
   if (choice === undefined)
     throw new UsageError(`invalid -${name} value "${text}": must be one of ${choices.join(', ')}`);

@@ -27,10 +27,10 @@ export const keysCommand = commanderCommand((io) =>
     .argument('<dir>', 'directory to store the keys in')
     .argument('<name...>', 'node names')
     .addHelpText('after', NOTES)
-    .action((directory: string, names: string[]) => makeKeys(directory, names, io)),
+    .action((directory: string, names: string[]) => generateKeys(directory, names, io)),
 );
 
-function makeKeys(directory: string, names: readonly string[], io: Io): void {
+function generateKeys(directory: string, names: readonly string[], io: Io): void {
   withUsageErrors(() => names.forEach((name) => validateName(name)));
   const list = join(directory, 'trusted-keys');
   const keys = new Map(existsSync(list) ? readKeyList(list) : []);

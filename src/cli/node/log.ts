@@ -32,10 +32,10 @@ import { parseRetention } from './flags.js';
 
 interface Subcommand {
   readonly name: string;
-  readonly about: string;
+  readonly description: string;
   /** The positional arguments. The default is a single argument for the data directory. */
-  readonly directories?: readonly (readonly [form: string, about: string])[];
-  readonly options: readonly (readonly [form: string, about: string])[];
+  readonly directories?: readonly (readonly [form: string, description: string])[];
+  readonly options: readonly (readonly [form: string, description: string])[];
   readonly examples: readonly string[];
   readonly run: (directory: string, flags: object, io: Io, other: string) => Promise<void>;
 }
@@ -44,7 +44,7 @@ const DATA_DIRECTORY = ['<dir>', "the node's data directory"] as const;
 
 const CHECK: Subcommand = {
   name: 'check',
-  about:
+  description:
     'Verifies the log in a data directory or backup and summarizes its contents. Safe to use while the node is running.',
   options: [],
   examples: ['peerster log check /var/lib/peerster/alice'],
@@ -53,7 +53,7 @@ const CHECK: Subcommand = {
 
 const EXPORT: Subcommand = {
   name: 'export',
-  about:
+  description:
     'Prints the messages in a log as JSON Lines, oldest first, in the same format as "peerster messages --json". Safe to use while the node is running.',
   options: [
     ['--metadata', 'print metadata records, such as peers and request IDs, instead of messages'],
@@ -65,7 +65,7 @@ const EXPORT: Subcommand = {
 
 const COMPACT: Subcommand = {
   name: 'compact',
-  about:
+  description:
     "Rewrites a node's log without obsolete records. Stop the node first. The old log is deleted only after the new log is complete.",
   options: [
     [
@@ -85,7 +85,7 @@ const COMPACT: Subcommand = {
 
 const BACKUP: Subcommand = {
   name: 'backup',
-  about:
+  description:
     'Copies the log and keys of a node to a new directory. To verify the backup, run "sha256sum --check SHA256SUMS" in that directory. Safe to use while the node is running.',
   directories: [DATA_DIRECTORY, ['<backup>', 'backup directory to create']],
   options: [],
@@ -95,7 +95,7 @@ const BACKUP: Subcommand = {
 
 const RESTORE: Subcommand = {
   name: 'restore',
-  about: 'Verifies a backup and restores its log and keys to a data directory. Stop the node first.',
+  description: 'Verifies a backup and restores its log and keys to a data directory. Stop the node first.',
   directories: [['<backup>', 'directory created by "peerster log backup"'], DATA_DIRECTORY],
   options: [['--replace', 'overwrite the existing log and keys in the data directory']],
   examples: ['peerster log restore backups/monday data', 'peerster log restore backups/monday data --replace'],
@@ -116,17 +116,17 @@ export const logCommand = commanderCommand((io) =>
 );
 
 function subcommandParser(
-  { name, about, directories = [DATA_DIRECTORY], options, examples, run }: Subcommand,
+  { name, description: summary, directories = [DATA_DIRECTORY], options, examples, run }: Subcommand,
   io: Io,
 ): Parser {
-  const parser = new Parser(name).description(about);
+  const parser = new Parser(name).description(summary);
   for (const [form, description] of directories) parser.argument(form, description);
   for (const [form, description] of options) parser.option(form, description);
   parser.addHelpText('after', `\nExamples:\n${examples.map((example) => `  ${example}`).join('\n')}`);
   return parser.action((directory: string) => run(directory, parser.opts(), io, parser.args[1] ?? ''));
 }
 
-const NO_READER: LogReader = { onStart() {}, onMessage() {} };
+const NOOP_READER: LogReader = { onStart() {}, onMessage() {} };
 
 /** Verifies a log and prints a summary. Throws if the log is damaged, or if a data directory may have lost data. */
 async function checkLog(directory: string, _flags: object, io: Io): Promise<void> {
@@ -151,7 +151,7 @@ async function checkLog(directory: string, _flags: object, io: Io): Promise<void
  */
 function readOrExplain(disk: LogDisk, io: Io): LogContents {
   try {
-    return readLog(disk, NO_READER);
+    return readLog(disk, NOOP_READER);
   } catch (error) {
     if (error instanceof PeersterError) io.err(describeReadable(disk));
     throw error;
@@ -193,22 +193,22 @@ async function compact(
 ): Promise<void> {
   const retention = parseRetention('--', retentionSize, retentionAge);
   findLog(directory);
-  await whileLocked(directory, async () => {
-    const before = sizeOf(directory);
+  await withDirectoryLock(directory, async () => {
+    const before = getLogSize(directory);
     const onDamage = skipDamaged === true ? (damage: string) => io.err(`peerster log: ${damage}\n`) : undefined;
     await compactLog(directory, { retention, onDamage, now: Date.now, random: () => randomInt(2 ** 32) }).catch(
-      explainUnwritten,
+      rethrowCompactionError,
     );
-    io.out(`compacted the log from ${formatBytes(before)} to ${formatBytes(sizeOf(directory))}\n`);
+    io.out(`compacted the log from ${formatBytes(before)} to ${formatBytes(getLogSize(directory))}\n`);
   });
 }
 
 /** Runs `action` while holding the lock on a data directory. Throws if a running node holds the lock. */
-async function whileLocked(directory: string, act: () => Promise<void>): Promise<void> {
+async function withDirectoryLock(directory: string, action: () => Promise<void>): Promise<void> {
   const lock = await openLocked(join(directory, 'chunks'));
   if (lock === undefined) throw new Error(`${directory} is in use by a running node; stop the node first`);
   try {
-    await act();
+    await action();
   } finally {
     closeSync(lock);
   }
@@ -218,12 +218,12 @@ async function whileLocked(directory: string, act: () => Promise<void>): Promise
  * Rethrows a compaction error. An error with a cause means that the new log could not be written, and gets a clearer
  * message.
  */
-function explainUnwritten(error: Error): never {
+function rethrowCompactionError(error: Error): never {
   if (!(error.cause instanceof Error)) throw error;
   throw new Error(`cannot write the compacted log (the existing log is unchanged): ${error.cause.message}`);
 }
 
-function sizeOf(dataDirectory: string): number {
+function getLogSize(dataDirectory: string): number {
   const directory = logDirectory(dataDirectory);
   return readdirSync(directory).reduce((sum, name) => sum + statSync(join(directory, name)).size, 0);
 }
@@ -252,7 +252,7 @@ async function restore(
   if (isBackup(directory))
     throw new Error(`cannot restore to ${directory} because it is a backup; specify the node's data directory`);
   ensureDirectory(directory);
-  await whileLocked(directory, async () => {
+  await withDirectoryLock(directory, async () => {
     if (listSegments(openLogDirectory(directory)).length > 0 && !replace)
       throw new Error(
         `${directory} already contains a log; specify a new directory, or use --replace to overwrite the log`,

@@ -54,7 +54,7 @@ function clientParser(io: Io): Parser {
     )
     .addOption(daysOption(VALID_DAYS.client))
     .option('--output-dir <dir>', 'directory to write the certificates to (default: the client name)')
-    .action((directory, flags) => makeClient(directory, flags, io));
+    .action((directory, flags) => issueClientCertificate(directory, flags, io));
 }
 
 function showParser(io: Io): Parser {
@@ -77,9 +77,9 @@ function renewParser(io: Io): Parser {
     .action((directory, flags) => renewCertificate(directory, flags, io));
 }
 
-function daysOption(fallback: number): Option {
+function daysOption(defaultDays: number): Option {
   return new Option('--days <n>', 'validity period in days; 0 issues an expired certificate')
-    .default(fallback)
+    .default(defaultDays)
     .argParser(integerParser(0, VALID_DAYS.authority));
 }
 
@@ -92,25 +92,35 @@ interface RenewFlags {
   readonly days: number;
 }
 
-async function makeClient(directory: string, { outputDir: to, ...identity }: ClientFlags, io: Io): Promise<void> {
+async function issueClientCertificate(
+  directory: string,
+  { outputDir: to, ...identity }: ClientFlags,
+  io: Io,
+): Promise<void> {
   const { name, scope } = identity;
   if (name.trim() === '' || name.length > 64) throw new UsageError('--name must be 1 to 64 characters long');
   if (to === undefined && /[/\\]|^\.+$/.test(name))
     throw new UsageError(`cannot use "${name}" as a directory name; specify a directory with --output-dir`);
   const copy = new CertificateDirectory(to ?? name);
-  const certificate = await issueClient(open(directory), copy, identity);
+  const certificate = await issueClient(openCertificateDirectory(directory), copy, identity);
   io.out(
-    `wrote a certificate for ${name} to ${copy.path} (scope ${scope}, valid until ${dateOf(certificate)}); pass this directory to --tls or set PEERSTER_TLS\n`,
+    `wrote a certificate for ${name} to ${copy.path} (scope ${scope}, valid until ${formatExpiryDate(certificate)}); pass this directory to --tls or set PEERSTER_TLS\n`,
   );
 }
 
 async function showCertificates(path: string, io: Io): Promise<void> {
-  const directory = open(path);
+  const directory = openCertificateDirectory(path);
   const files = (['ca.pem', 'server.pem', 'client.pem'] as const).filter((file) => directory.has(file));
   const rows = files.map((file) => {
     const certificate = new X509Certificate(directory.read(file));
     const scope = subjectOf(certificate, 'OU') || '-';
-    return [file, subjectOf(certificate, 'CN'), scope, dateOf(certificate), hostsOf(certificate).join(' ') || '-'];
+    return [
+      file,
+      subjectOf(certificate, 'CN'),
+      scope,
+      formatExpiryDate(certificate),
+      hostsOf(certificate).join(' ') || '-',
+    ];
   });
   await printList(
     ['FILE', 'NAME', 'SCOPE', 'VALID UNTIL', 'HOSTS'],
@@ -121,17 +131,17 @@ async function showCertificates(path: string, io: Io): Promise<void> {
 }
 
 async function renewCertificate(path: string, { host = [], days }: RenewFlags, io: Io): Promise<void> {
-  const directory = open(path);
+  const directory = openCertificateDirectory(path);
   await renewServer(directory, days, host);
-  io.out(`server.pem is valid until ${dateOf(new X509Certificate(directory.read('server.pem')))}\n`);
+  io.out(`server.pem is valid until ${formatExpiryDate(new X509Certificate(directory.read('server.pem')))}\n`);
 }
 
-function open(path: string): CertificateDirectory {
+function openCertificateDirectory(path: string): CertificateDirectory {
   if (!existsSync(path))
     throw new Error(`directory ${path} does not exist; run "peerster node -tls=${path}" to create it`);
   return new CertificateDirectory(path);
 }
 
-function dateOf({ validTo }: X509Certificate): string {
+function formatExpiryDate({ validTo }: X509Certificate): string {
   return new Date(validTo).toISOString().slice(0, 10);
 }

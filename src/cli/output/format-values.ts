@@ -8,7 +8,7 @@ import type { Io } from '../io.js';
 const BAR_LEVELS = '▁▂▃▄▅▆▇█';
 
 /** Rounds a number to an integer and formats it with thousands separators, for example `12,345`. */
-export function formatWhole(value: number): string {
+export function formatRounded(value: number): string {
   return formatNumber(Math.round(value));
 }
 
@@ -25,9 +25,9 @@ export function formatMinutes(seconds: number): string {
 }
 
 /** Formats fractions between 0 and 1 as a sparkline with one character per value. */
-export function formatCurve(shares: readonly number[]): string {
-  return shares
-    .map((share) => BAR_LEVELS[Math.min(BAR_LEVELS.length - 1, Math.floor(share * BAR_LEVELS.length))])
+export function formatCurve(fractions: readonly number[]): string {
+  return fractions
+    .map((value) => BAR_LEVELS[Math.min(BAR_LEVELS.length - 1, Math.floor(value * BAR_LEVELS.length))])
     .join('');
 }
 
@@ -73,9 +73,9 @@ export function formatCredentials(access: PortAccess | undefined): string {
 }
 
 /** Minimum interval between updates of a progress line. */
-const UPDATE_INTERVAL = 200;
+const UPDATE_INTERVAL_MS = 200;
 /** Width of a progress bar, in characters. */
-const WIDTH = 30;
+const PROGRESS_BAR_WIDTH = 30;
 
 /**
  * A line on standard error that is overwritten with each update. Nothing is shown unless standard error is a terminal.
@@ -87,7 +87,7 @@ export class ProgressLine {
 
   /** Reports whether enough time has passed since the last update to show another. */
   isDue(): boolean {
-    return performance.now() - this.shownAt >= UPDATE_INTERVAL;
+    return performance.now() - this.shownAt >= UPDATE_INTERVAL_MS;
   }
 
   show(text: string): void {
@@ -101,8 +101,8 @@ export class ProgressLine {
 }
 
 /** Formats a progress bar with a percentage and a transfer rate, given in bytes per second. */
-export function formatProgressBar(done: number, all: number, rate: number, rest = ''): string {
-  const part = all === 0 ? 0 : Math.min(1, done / all);
-  const full = Math.round(part * WIDTH);
-  return `[${'#'.repeat(full)}${'-'.repeat(WIDTH - full)}] ${Math.floor(part * 100)}%  ${formatBytes(rate)}/s${rest}`;
+export function formatProgressBar(done: number, total: number, rate: number, rest = ''): string {
+  const fraction = total === 0 ? 0 : Math.min(1, done / total);
+  const full = Math.round(fraction * PROGRESS_BAR_WIDTH);
+  return `[${'#'.repeat(full)}${'-'.repeat(PROGRESS_BAR_WIDTH - full)}] ${Math.floor(fraction * 100)}%  ${formatBytes(rate)}/s${rest}`;
 }

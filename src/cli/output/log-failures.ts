@@ -6,7 +6,7 @@ import type { LogLevel } from '../../node/logging/log-options.js';
  * Logs Node.js warnings and uncaught exceptions as JSON lines, replacing the default plain text output. An uncaught
  * exception still exits the process.
  */
-export function logFailures(node: string | undefined, writer: LineWriter): void {
+export function logProcessErrorsAsJson(node: string | undefined, writer: LineWriter): void {
   const log = (level: LogLevel, { message, stack }: Error): void =>
     writer.write(`${formatJsonLine({ node, level, message }, { cause: stack })}\n`);
   process.removeAllListeners('warning').on('warning', (warning) => log('warn', warning));

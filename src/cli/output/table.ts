@@ -22,14 +22,16 @@ export function formatTable(headings: readonly string[], rows: readonly (readonl
  * Formats the lines of a numeric table. The first `labelColumns` columns are left-aligned and the rest are
  * right-aligned.
  */
-export function formatColumns(rows: readonly (readonly string[])[], names = 1): string[] {
+export function formatColumns(rows: readonly (readonly string[])[], labelColumns = 1): string[] {
   const widths = (rows[0] as readonly string[]).map((_, column) => columnWidth(rows, column));
   return rows.map((row) =>
     row
       .map(
         (cell, column) =>
           (column === 0 ? '' : '   ') +
-          (column < names ? alignLeft(cell, widths[column] as number) : alignRight(cell, widths[column] as number)),
+          (column < labelColumns
+            ? alignLeft(cell, widths[column] as number)
+            : alignRight(cell, widths[column] as number)),
       )
       .join('')
       .trimEnd(),

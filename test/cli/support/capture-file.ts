@@ -68,18 +68,18 @@ const LINK_LOCAL = [0xfe, 0x80, ...Array<number>(13).fill(0), 2];
 /**
  * Builds an IPv6 packet with the given extension headers. `nextHeader` is the type of the first header that follows.
  */
-export function ipv6(segment: readonly number[], before: readonly number[] = [], first = 17): number[] {
+export function ipv6(segment: readonly number[], extensionHeaders: readonly number[] = [], nextHeader = 17): number[] {
   return [
     0x60,
     0,
     0,
     0,
-    ...bytes(before.length + segment.length, 2),
-    first,
+    ...bytes(extensionHeaders.length + segment.length, 2),
+    nextHeader,
     64,
     ...LOOPBACK,
     ...LINK_LOCAL,
-    ...before,
+    ...extensionHeaders,
     ...segment,
   ];
 }

@@ -19,7 +19,7 @@ import type { EngineKind } from '../../../testbed/scenario/scenario-node.js';
 import { parseFault, parseSelector } from '../../../testbed/scenario/yaml/parts/timeline.js';
 import { YamlFileError } from '../../../testbed/scenario/yaml/yaml-file.js';
 import { toAttachedMessage } from '../../../testbed/server/network-messages.js';
-import { type CredentialFlags, parseMs, readCredentials } from '../../commander-command.js';
+import { type CredentialFlags, parseDurationMs, readCredentials } from '../../commander-command.js';
 import { ExplainedError, type Io, UsageError } from '../../io.js';
 import { formatDecimal, printList } from '../../output/format-values.js';
 import { formatTable } from '../../output/table.js';
@@ -33,7 +33,7 @@ export interface NetworkClientFlags extends CredentialFlags {
 }
 
 /** The inputs of a handler. An empty `network` selects the server's only network. */
-interface Context<Options = object> {
+interface HandlerContext<Options = object> {
   readonly networks: api.NetworkServiceClient;
   readonly network: string;
   readonly flags: NetworkClientFlags & Options;
@@ -43,9 +43,12 @@ interface Context<Options = object> {
 /**
  * The output of a handler, both as the value for --json and as text. Undefined if the handler printed its own output.
  */
-type Answer = readonly [json: unknown, text: string] | undefined;
+type HandlerOutput = readonly [json: unknown, text: string] | undefined;
 
-export type Handler<Options = object> = (context: Context<Options>, words: readonly string[]) => Promise<Answer | void>;
+export type NetworkCommandHandler<Options = object> = (
+  context: HandlerContext<Options>,
+  words: readonly string[],
+) => Promise<HandlerOutput | void>;
 
 /**
  * Connects to a network server, runs a handler and prints its output.
@@ -55,14 +58,14 @@ export type Handler<Options = object> = (context: Context<Options>, words: reado
 export async function callServer(
   flags: NetworkClientFlags,
   io: Io,
-  handler: Handler,
+  handler: NetworkCommandHandler,
   words: readonly string[],
 ): Promise<void> {
   let server: ServerConnection | undefined;
   try {
     server = connectToServer(flags.address, await readCredentials(flags));
-    const answer = await handler({ networks: server.networks, network: flags.network ?? '', flags, io }, words);
-    if (answer !== undefined) io.out(flags.json ? formatJsonLine(answer[0]) : `${answer[1]}\n`);
+    const response = await handler({ networks: server.networks, network: flags.network ?? '', flags, io }, words);
+    if (response !== undefined) io.out(flags.json ? formatJsonLine(response[0]) : `${response[1]}\n`);
   } catch (error) {
     throw error instanceof PeersterError ? new Error(describeFailure(error, flags)) : error;
   } finally {
@@ -118,9 +121,9 @@ interface CreateFlags {
 
 /** Creates a network from a network file or a named topology. --network sets the name of the new network. */
 export async function create(
-  { networks, network, flags, io }: Context<CreateFlags>,
+  { networks, network, flags, io }: HandlerContext<CreateFlags>,
   [file]: readonly string[],
-): Promise<Answer> {
+): Promise<HandlerOutput> {
   const { engine = 'unspecified', topology, nodes, seed, strategy = '' } = flags;
   if ((file === undefined) === (topology === undefined))
     throw new UsageError('specify either a network file or --topology (with optional --nodes)');
@@ -128,7 +131,7 @@ export async function create(
     throw new UsageError(`--nodes cannot be combined with a network file; set the number of nodes in ${file}`);
   if (file !== undefined && flags.storage)
     throw new UsageError(`--storage cannot be combined with a network file; set "storage: true" in ${file}`);
-  const answer = await networks.createNetwork({
+  const response = await networks.createNetwork({
     name: network,
     engine: toEnum(api.NetworkEngine, engine),
     ...(seed !== undefined && { seed: BigInt(seed) }),
@@ -137,20 +140,23 @@ export async function create(
     attached: readAttachedNodes(flags).map(toAttachedMessage),
     ...(file === undefined
       ? { shape: { $case: 'topology', value: { name: topology as string, nodes: nodes ?? 10 } } }
-      : await readShape(file, io)),
+      : await readNetworkFileRequest(file, io)),
   });
-  for (const note of answer.notes) io.err(`note: ${note}\n`);
-  const created = answer.network as api.Network;
-  const facts = [
+  for (const note of response.notes) io.err(`note: ${note}\n`);
+  const created = response.network as api.Network;
+  const details = [
     formatCount(created.nodeCount, 'node'),
     formatCount(Number(created.linkCount), 'link'),
     toWord(api.NetworkEngine, created.engine),
   ];
-  return [api.Network.toJSON(created), `${created.name}: ${facts.join(', ')}, seed ${created.seed}`];
+  return [api.Network.toJSON(created), `${created.name}: ${details.join(', ')}, seed ${created.seed}`];
 }
 
 /** Reads and validates a network file and the files that it references. Throws UsageError if any of them is invalid. */
-async function readShape(file: string, io: Io): Promise<Pick<api.CreateNetworkRequest, 'shape' | 'files'>> {
+async function readNetworkFileRequest(
+  file: string,
+  io: Io,
+): Promise<Pick<api.CreateNetworkRequest, 'shape' | 'files'>> {
   const source = await readNetworkText(file, io);
   await parseScenario(source, [], io);
   return { shape: { $case: 'networkFile', value: source.text }, files: Object.fromEntries(source.sources.slice(1)) };
@@ -158,7 +164,7 @@ async function readShape(file: string, io: Io): Promise<Pick<api.CreateNetworkRe
 
 /** Deletes a network, or cancels its creation if it is still being set up. */
 export async function remove(
-  { networks, network, flags, io }: Context,
+  { networks, network, flags, io }: HandlerContext,
   [name = network]: readonly string[],
 ): Promise<void> {
   await networks.deleteNetwork({ network: name });
@@ -168,35 +174,41 @@ export async function remove(
 type NodesMethod = 'crashNodes' | 'pauseNodes' | 'resumeNodes' | 'removeNodes';
 
 /** Returns a handler that calls `method` for the given nodes and prints the names of the affected nodes. */
-export function nodesHandler(method: NodesMethod, pastTense: string) {
-  return async ({ networks, network }: Context, words: readonly string[]): Promise<Answer> => {
+export function createNodesHandler(method: NodesMethod, pastTense: string) {
+  return async ({ networks, network }: HandlerContext, words: readonly string[]): Promise<HandlerOutput> => {
     const { names } = await networks[method]({ network, nodes: selectNodes(words) });
-    return [names, names.length === 0 ? 'nothing to do' : `${pastTense}: ${formatNames(names, MAX_LISTED)}`];
+    return [names, names.length === 0 ? 'nothing to do' : `${pastTense}: ${formatNames(names, MAX_LISTED_NODES)}`];
   };
 }
 
 export async function restart(
-  { networks, network, flags }: Context<{ readonly memory: 'kept' | 'lost' }>,
+  { networks, network, flags }: HandlerContext<{ readonly memory: 'kept' | 'lost' }>,
   words: readonly string[],
-): Promise<Answer> {
+): Promise<HandlerOutput> {
   const { nodes } = await networks.restartNodes({
     network,
     nodes: selectNodes(words),
     memory: toEnum(api.NodeMemory, flags.memory),
   });
   const restarted = nodes.map(({ name, state }) => `${name} (${toWord(api.NodeState, state)})`);
-  return [nodes.map(({ name }) => name), `restarted (memory ${flags.memory}): ${formatNames(restarted, MAX_LISTED)}`];
+  return [
+    nodes.map(({ name }) => name),
+    `restarted (memory ${flags.memory}): ${formatNames(restarted, MAX_LISTED_NODES)}`,
+  ];
 }
 
-const MAX_LISTED = 20;
+const MAX_LISTED_NODES = 20;
 
 /** Runs a network for the given duration and returns the new network time. */
-export async function advance({ networks, network, io }: Context, [duration = '']: readonly string[]): Promise<Answer> {
-  const answer = await networks.advance(
-    { network, duration: toDuration(parseMs(duration, 'duration')) },
+export async function advance(
+  { networks, network, io }: HandlerContext,
+  [duration = '']: readonly string[],
+): Promise<HandlerOutput> {
+  const response = await networks.advance(
+    { network, duration: toDuration(parseDurationMs(duration, 'duration')) },
     { signal: io.stopSignal() },
   );
-  return [api.AdvanceResponse.toJSON(answer), `network time: ${formatMs(answer.time)}`];
+  return [api.AdvanceResponse.toJSON(response), `network time: ${formatMs(response.time)}`];
 }
 
 /**
@@ -205,15 +217,15 @@ export async function advance({ networks, network, io }: Context, [duration = ''
  * @throws ExplainedError that explains the missing deliveries if the timeout expires first.
  */
 export async function runUntil(
-  { networks, network, flags, io }: Context<{ readonly timeout: string; readonly at?: string }>,
+  { networks, network, flags, io }: HandlerContext<{ readonly timeout: string; readonly at?: string }>,
   words: readonly string[],
 ): Promise<void> {
   const condition = readCondition(words, flags.at);
-  const limit = toDuration(parseMs(flags.timeout, '--timeout'));
-  const answer = await networks.runUntil({ network, condition, timeout: limit }, { signal: io.stopSignal() });
-  if (flags.json) io.out(formatJsonLine(api.RunUntilResponse.toJSON(answer)));
-  else if (answer.conditionMet) io.out(`condition met at network time ${formatMs(answer.time)}\n`);
-  if (answer.conditionMet) return;
+  const limit = toDuration(parseDurationMs(flags.timeout, '--timeout'));
+  const response = await networks.runUntil({ network, condition, timeout: limit }, { signal: io.stopSignal() });
+  if (flags.json) io.out(formatJsonLine(api.RunUntilResponse.toJSON(response)));
+  else if (response.conditionMet) io.out(`condition met at network time ${formatMs(response.time)}\n`);
+  if (response.conditionMet) return;
   const { description, missingCount } = await networks.explain({ network });
   // If no deliveries are missing, no node has the rumor, for example because it was never published.
   const isUnpublished = condition.$case === 'delivered' && missingCount === 0n;
@@ -256,16 +268,19 @@ interface FaultFlags extends CommonFaultFlags {
 }
 
 /** Injects a fault into the selected links. */
-export function fault(context: Context<FaultFlags>, [kind = '', value]: readonly string[]): Promise<Answer> {
-  const kindMessage = toKindMessage(fromFile(kind, () => parseFault(kind, value)));
+export function fault(
+  context: HandlerContext<FaultFlags>,
+  [kind = '', value]: readonly string[],
+): Promise<HandlerOutput> {
+  const kindMessage = toKindMessage(parseFileSyntax(kind, () => parseFault(kind, value)));
   return addFault(context, { kind: kindMessage, selection: readSelection(context.flags) });
 }
 
 /** Partitions groups of nodes from each other. A single group is partitioned from all other nodes. */
 export function partition(
-  context: Context<CommonFaultFlags & { readonly oneWay?: boolean }>,
+  context: HandlerContext<CommonFaultFlags & { readonly oneWay?: boolean }>,
   words: readonly string[],
-): Promise<Answer> {
+): Promise<HandlerOutput> {
   const groups = [...words.map(readNodes), ...(words.length === 1 ? [{ all: true }] : [])];
   return addFault(context, {
     kind: { $case: 'linkFailure', value: {} },
@@ -274,16 +289,16 @@ export function partition(
 }
 
 /** Heals the faults with the given IDs, or all faults if no IDs are given. */
-export async function heal({ networks, network }: Context, words: readonly string[]): Promise<Answer> {
+export async function heal({ networks, network }: HandlerContext, words: readonly string[]): Promise<HandlerOutput> {
   const { ids } = await networks.healFaults({ network, ids: [...words] });
   return [ids, ids.length === 0 ? 'no active faults to heal' : `healed: ${ids.join(', ')}`];
 }
 
 async function addFault(
-  { networks, network, flags: { id = '', for: lasts } }: Context<CommonFaultFlags>,
+  { networks, network, flags: { id = '', for: durationText } }: HandlerContext<CommonFaultFlags>,
   fault: api.DeepPartial<api.Fault>,
-): Promise<Answer> {
-  const duration = lasts === undefined ? undefined : toDuration(parseMs(lasts, '--for'));
+): Promise<HandlerOutput> {
+  const duration = durationText === undefined ? undefined : toDuration(parseDurationMs(durationText, '--for'));
   const { ids } = await networks.addFaults({ network, faults: [{ ...fault, id, duration }] });
   return [ids[0], `injected: ${ids[0]}`];
 }
@@ -301,14 +316,14 @@ function readNodes(text: string): api.DeepPartial<api.NodeSelection> {
 function readSelection({ on, into, outOf }: FaultFlags): api.DeepPartial<api.LinkSelection> {
   const given = [on, into, outOf].filter((flag) => flag !== undefined);
   if (given.length > 1) throw new UsageError('--on, --into and --out-of are mutually exclusive');
-  if (on?.startsWith('{') === true) return toLinkSelectionMessage(fromFile('--on', () => parseSelector(on)));
+  if (on?.startsWith('{') === true) return toLinkSelectionMessage(parseFileSyntax('--on', () => parseSelector(on)));
   if (on !== undefined) return { senders: readNodes(on) };
   if (into !== undefined) return { receivers: readNodes(into), oneWay: true };
   return outOf === undefined ? {} : { senders: readNodes(outOf), oneWay: true };
 }
 
 /** Runs a parser for network file syntax, and rethrows its first problem as a UsageError prefixed with `name`. */
-function fromFile<T>(name: string, parse: () => T): T {
+function parseFileSyntax<T>(name: string, parse: () => T): T {
   try {
     return parse();
   } catch (error) {
@@ -319,7 +334,7 @@ function fromFile<T>(name: string, parse: () => T): T {
 const PAGE_SIZE = 10_000;
 
 /** Prints all networks on the server. */
-export async function list({ networks, flags, io }: Context): Promise<void> {
+export async function list({ networks, flags, io }: HandlerContext): Promise<void> {
   const all = await readAll((page) => networks.listNetworks(page), 'networks');
   if (flags.json) return io.out(all.map((each) => formatJsonLine(api.Network.toJSON(each))).join(''));
   const rows = all.map((each) => [
@@ -345,24 +360,29 @@ function formatSpeed(speed: number): string {
 }
 
 /** Describes a network, or lists its nodes if --nodes is set. */
-export async function get({ networks, network, flags, io }: Context<{ readonly nodes?: boolean }>): Promise<Answer> {
+export async function get({
+  networks,
+  network,
+  flags,
+  io,
+}: HandlerContext<{ readonly nodes?: boolean }>): Promise<HandlerOutput> {
   if (flags.nodes) return listNodes({ networks, network, flags, io });
-  const answer = await networks.getNetwork({ network });
-  const summary = answer.network as api.Network;
+  const response = await networks.getNetwork({ network });
+  const summary = response.network as api.Network;
   const lines = [
     `${summary.name}: ${toWord(api.NetworkEngine, summary.engine)}, strategy ${summary.strategy}, seed ${summary.seed}, time ${formatMs(summary.time)}${formatSpeed(summary.speed)}`,
     `${formatNumber(summary.upNodeCount)} of ${formatCount(summary.nodeCount, 'node')} up, ${formatCount(Number(summary.linkCount), 'link')}, ${formatCount(summary.scheduledActionCount, 'scheduled action')}`,
     ...(summary.failure === '' ? [] : [`failed: ${summary.failure}`]),
-    ...answer.faults.map((fault) => `fault ${fault.id}: ${fault.description}`),
+    ...response.faults.map((fault) => `fault ${fault.id}: ${fault.description}`),
   ];
-  return [api.GetNetworkResponse.toJSON(answer), lines.join('\n')];
+  return [api.GetNetworkResponse.toJSON(response), lines.join('\n')];
 }
 
-async function listNodes({ networks, network, flags, io }: Context): Promise<undefined> {
+async function listNodes({ networks, network, flags, io }: HandlerContext): Promise<undefined> {
   const all: api.NetworkNode[] = [];
-  for await (const answer of pagesOf((page) => networks.listNodes({ network, pageSize: PAGE_SIZE, ...page }))) {
-    if (flags.json) io.out(formatJsonLine(api.ListNodesResponse.toJSON(answer)));
-    else all.push(...answer.nodes);
+  for await (const response of pagesOf((page) => networks.listNodes({ network, pageSize: PAGE_SIZE, ...page }))) {
+    if (flags.json) io.out(formatJsonLine(api.ListNodesResponse.toJSON(response)));
+    else all.push(...response.nodes);
   }
   if (flags.json) return;
   const rows = all.map(({ name, state, linkCount, gossipAddress, uiAddress }) => [
@@ -381,21 +401,21 @@ async function listNodes({ networks, network, flags, io }: Context): Promise<und
 }
 
 /** Explains why one node is missing a rumor or, without arguments, which rumors are missing across the network. */
-export async function explain({ networks, network }: Context, words: readonly string[]): Promise<Answer> {
+export async function explain({ networks, network }: HandlerContext, words: readonly string[]): Promise<HandlerOutput> {
   const [origin = '', id = '', node = ''] = words;
   if (words.length !== 0 && (words.length !== 3 || !/^[1-9]\d{0,9}$/.test(id)))
     throw new UsageError(
       'invalid arguments: expected ORIGIN ID NODE (for example "explain alice 1 n7"), or no arguments to explain the whole network',
     );
   const rumor = words.length === 0 ? undefined : { origin, id: Number(id), node };
-  const answer = await networks.explain({ network, rumor });
-  return [api.ExplainResponse.toJSON(answer), answer.description];
+  const response = await networks.explain({ network, rumor });
+  return [api.ExplainResponse.toJSON(response), response.description];
 }
 
 /** Prints the metrics of a network, as a table or as the JSON report that the server produces. */
-export async function report({ networks, network, flags, io }: Context): Promise<void> {
-  const answer = await networks.getReport({ network });
-  io.out(flags.json ? `${answer.json}\n` : formatReport(answer.report as api.NetworkReport));
+export async function report({ networks, network, flags, io }: HandlerContext): Promise<void> {
+  const response = await networks.getReport({ network });
+  io.out(flags.json ? `${response.json}\n` : formatReport(response.report as api.NetworkReport));
 }
 
 function formatReport(networkReport: api.NetworkReport): string {
@@ -439,10 +459,10 @@ interface WatchFlags {
   readonly aggregate?: string;
 }
 
-const KINDS = ['packet', 'accepted', 'node', 'link', 'fault'];
+const EVENT_KINDS = ['packet', 'accepted', 'node', 'link', 'fault'];
 
 /** Prints the events of a network, one per line, until the user presses Ctrl-C or the network is deleted. */
-export async function watch({ networks, network, flags, io }: Context<WatchFlags>): Promise<void> {
+export async function watch({ networks, network, flags, io }: HandlerContext<WatchFlags>): Promise<void> {
   const { node, kind, fromBeginning, aggregate, json } = flags;
   const signal = io.stopSignal();
   const filter = { nodes: node?.split(',') ?? [], kinds: kind?.split(',').map(readKind) ?? [] };
@@ -451,7 +471,7 @@ export async function watch({ networks, network, flags, io }: Context<WatchFlags
       network,
       filter,
       fromBeginning: fromBeginning === true,
-      ...(aggregate !== undefined && { aggregateInterval: toDuration(parseMs(aggregate, '--aggregate')) }),
+      ...(aggregate !== undefined && { aggregateInterval: toDuration(parseDurationMs(aggregate, '--aggregate')) }),
     },
     { signal },
   );
@@ -466,7 +486,8 @@ export async function watch({ networks, network, flags, io }: Context<WatchFlags
 }
 
 function readKind(name: string): api.NetworkEventKind {
-  if (!KINDS.includes(name)) throw new UsageError(`invalid --kind value "${name}": must be one of ${KINDS.join(', ')}`);
+  if (!EVENT_KINDS.includes(name))
+    throw new UsageError(`invalid --kind value "${name}": must be one of ${EVENT_KINDS.join(', ')}`);
   return toEnum(api.NetworkEventKind, name);
 }
 

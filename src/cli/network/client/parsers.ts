@@ -7,19 +7,19 @@ import { ENGINE_KINDS } from '../../../testbed/scenario/scenario-node.js';
 import { addCredentialOptions, addressOption, ConnectionOption, integerParser } from '../../commander-command.js';
 import type { Io } from '../../io.js';
 import { attachOption, DEFAULT_PORTS, GENERAL_OPTIONS, strategyOption } from '../options.js';
-import type { Handler, NetworkClientFlags } from './commands.js';
+import type { NetworkClientFlags, NetworkCommandHandler } from './commands.js';
 
 /** The definition of a subcommand that calls a network server. */
 interface CommandDefinition {
   readonly name: string;
   /** Heading under which `peerster network --help` lists the command. */
   readonly group: string;
-  readonly about: string;
+  readonly summary: string;
   /** Positional arguments in commander syntax, each with its description. */
-  readonly args?: readonly (readonly [form: string, about: string])[];
+  readonly args?: readonly (readonly [form: string, description: string])[];
   readonly options?: readonly Option[];
   readonly examples: readonly string[];
-  readonly loadHandler: () => Promise<Handler<never>>;
+  readonly loadHandler: () => Promise<NetworkCommandHandler<never>>;
 }
 
 const MANAGEMENT = 'Management commands:';
@@ -39,7 +39,7 @@ const COMMANDS: readonly CommandDefinition[] = [
   {
     name: 'create',
     group: MANAGEMENT,
-    about: 'create a network (use --network to name it)',
+    summary: 'create a network (use --network to name it)',
     args: [['[file]', 'network file, or - for standard input; omit when using --topology']],
     options: [
       new Option(
@@ -71,14 +71,14 @@ const COMMANDS: readonly CommandDefinition[] = [
   {
     name: 'list',
     group: MANAGEMENT,
-    about: 'list networks',
+    summary: 'list networks',
     examples: ['list', 'list --json | jq -r .name'],
     loadHandler: async () => (await loadCommands()).list,
   },
   {
     name: 'get',
     group: MANAGEMENT,
-    about: 'describe a network',
+    summary: 'describe a network',
     options: [new Option('--nodes', 'list the nodes of the network instead')],
     examples: ['get', 'get --network net2 --nodes'],
     loadHandler: async () => (await loadCommands()).get,
@@ -86,7 +86,7 @@ const COMMANDS: readonly CommandDefinition[] = [
   {
     name: 'delete',
     group: MANAGEMENT,
-    about: 'delete a network and all its nodes',
+    summary: 'delete a network and all its nodes',
     args: [['[network]', 'network to delete; required if the server has more than one']],
     examples: ['delete', 'delete net2'],
     loadHandler: async () => (await loadCommands()).remove,
@@ -94,7 +94,7 @@ const COMMANDS: readonly CommandDefinition[] = [
   {
     name: 'advance',
     group: MANAGEMENT,
-    about: 'run a network for a given duration',
+    summary: 'run a network for a given duration',
     args: [['<duration>', 'duration with a unit, for example 500ms or 2s']],
     examples: ['advance 2s'],
     loadHandler: async () => (await loadCommands()).advance,
@@ -102,7 +102,7 @@ const COMMANDS: readonly CommandDefinition[] = [
   {
     name: 'run-until',
     group: MANAGEMENT,
-    about: 'run a network until a condition is met',
+    summary: 'run a network until a condition is met',
     args: [
       ['<condition...>', '"converged" (every node has every rumor) or "rumor ORIGIN ID" (the nodes have that rumor)'],
     ],
@@ -119,7 +119,7 @@ const COMMANDS: readonly CommandDefinition[] = [
   {
     name: 'watch',
     group: INSPECTION,
-    about: 'stream node and link events until interrupted',
+    summary: 'stream node and link events until interrupted',
     options: [
       new Option('--node <nodes>', 'show only events from these nodes, for example n1,n2'),
       new Option('--kind <kinds>', 'show only these event kinds: packet, accepted, node, link or fault'),
@@ -132,7 +132,7 @@ const COMMANDS: readonly CommandDefinition[] = [
   {
     name: 'explain',
     group: INSPECTION,
-    about: 'explain which rumors have not been delivered and why',
+    summary: 'explain which rumors have not been delivered and why',
     args: [['[rumor...]', 'ORIGIN ID NODE, to explain why one node is missing one rumor']],
     examples: ['explain', 'explain n1 1 n7'],
     loadHandler: async () => (await loadCommands()).explain,
@@ -140,14 +140,14 @@ const COMMANDS: readonly CommandDefinition[] = [
   {
     name: 'report',
     group: INSPECTION,
-    about: "show a network's metrics next to their theoretical lower bounds",
+    summary: "show a network's metrics next to their theoretical lower bounds",
     examples: ['report', 'report --json > report.json'],
     loadHandler: async () => (await loadCommands()).report,
   },
   {
     name: 'fault',
     group: FAULT_INJECTION,
-    about: 'inject a fault, such as packet loss or delay',
+    summary: 'inject a fault, such as packet loss or delay',
     args: [
       ['<fault>', `${FAULT_NAMES.slice(0, -1).join(', ')} or ${FAULT_NAMES.at(-1)}`],
       [
@@ -175,7 +175,7 @@ const COMMANDS: readonly CommandDefinition[] = [
   {
     name: 'partition',
     group: FAULT_INJECTION,
-    about: 'partition a network into groups of nodes',
+    summary: 'partition a network into groups of nodes',
     args: [
       [
         '<groups...>',
@@ -189,7 +189,7 @@ const COMMANDS: readonly CommandDefinition[] = [
   {
     name: 'heal',
     group: FAULT_INJECTION,
-    about: 'remove active faults and partitions',
+    summary: 'remove active faults and partitions',
     args: [['[ids...]', 'IDs of the faults to heal (default: all)']],
     examples: ['heal', 'heal deaf'],
     loadHandler: async () => (await loadCommands()).heal,
@@ -197,15 +197,15 @@ const COMMANDS: readonly CommandDefinition[] = [
   {
     name: 'crash',
     group: FAULT_INJECTION,
-    about: 'stop nodes abruptly, simulating a crash',
+    summary: 'stop nodes abruptly, simulating a crash',
     args: NODES_ARGUMENT,
     examples: ['crash n3', 'crash n3..n7'],
-    loadHandler: async () => (await loadCommands()).nodesHandler('crashNodes', 'crashed'),
+    loadHandler: async () => (await loadCommands()).createNodesHandler('crashNodes', 'crashed'),
   },
   {
     name: 'restart',
     group: FAULT_INJECTION,
-    about: 'restart crashed nodes',
+    summary: 'restart crashed nodes',
     args: NODES_ARGUMENT,
     options: [
       new Option('--memory <mode>', 'whether the nodes keep or lose their state')
@@ -218,18 +218,18 @@ const COMMANDS: readonly CommandDefinition[] = [
   {
     name: 'pause',
     group: FAULT_INJECTION,
-    about: 'pause nodes until they are resumed',
+    summary: 'pause nodes until they are resumed',
     args: NODES_ARGUMENT,
     examples: ['pause n3'],
-    loadHandler: async () => (await loadCommands()).nodesHandler('pauseNodes', 'paused'),
+    loadHandler: async () => (await loadCommands()).createNodesHandler('pauseNodes', 'paused'),
   },
   {
     name: 'resume',
     group: FAULT_INJECTION,
-    about: 'resume paused nodes',
+    summary: 'resume paused nodes',
     args: NODES_ARGUMENT,
     examples: ['resume n3'],
-    loadHandler: async () => (await loadCommands()).nodesHandler('resumeNodes', 'resumed'),
+    loadHandler: async () => (await loadCommands()).createNodesHandler('resumeNodes', 'resumed'),
   },
 ];
 
@@ -239,14 +239,14 @@ export function networkClientParsers(io: Io): Parser[] {
 }
 
 function toParser(
-  { name, group, about, args = [], options = [], examples, loadHandler }: CommandDefinition,
+  { name, group, summary, args = [], options = [], examples, loadHandler }: CommandDefinition,
   io: Io,
 ): Parser {
   const parser = new Parser(name)
     .helpGroup(group)
-    .summary(about)
+    .summary(summary)
     .description(
-      `${about.charAt(0).toUpperCase()}${about.slice(1)}. Requires a server started by "peerster network serve" or "peerster network up".`,
+      `${summary.charAt(0).toUpperCase()}${summary.slice(1)}. Requires a server started by "peerster network serve" or "peerster network up".`,
     )
     .addHelpText('after', `\nExamples:\n${examples.map((example) => `  peerster network ${example}`).join('\n')}`);
   for (const [form, description] of args) parser.argument(form, description);
@@ -263,6 +263,6 @@ function toParser(
     const { callServer } = await loadCommands();
     const typed = given.slice(0, args.length).flat() as (string | undefined)[];
     const words = typed.filter((word) => word !== undefined);
-    await callServer(parser.opts<NetworkClientFlags>(), io, (await loadHandler()) as Handler, words);
+    await callServer(parser.opts<NetworkClientFlags>(), io, (await loadHandler()) as NetworkCommandHandler, words);
   });
 }

@@ -48,7 +48,7 @@ import { courseOfNetwork } from '../../../testbed/scenario/programs/external-pro
 import type { Scenario } from '../../../testbed/scenario/scenario.js';
 import { notesOf } from '../../../testbed/scenario/strategy.js';
 import { type Io, writeOutput } from '../../io.js';
-import { formatCurve, formatDecimal, formatWhole } from '../../output/format-values.js';
+import { formatCurve, formatDecimal, formatRounded } from '../../output/format-values.js';
 import { formatColumns } from '../../output/table.js';
 import type { RunFlags } from '../read-network-file.js';
 
@@ -63,22 +63,27 @@ export async function writeReports(
 ): Promise<void> {
   const { json, junit, html, compare } = flags;
   const [first] = strategies;
-  const isOne = compare === undefined;
-  if (json !== '-') io.out(isOne ? formatRuns(first, provenance) : formatComparison(strategies, provenance));
+  const isSingleStrategy = compare === undefined;
+  if (json !== '-') io.out(isSingleStrategy ? formatRuns(first, provenance) : formatComparison(strategies, provenance));
   if (json !== undefined)
-    writeOutput(json, isOne ? runsToJson(first, provenance) : comparisonToJson(strategies, provenance), io);
-  if (junit !== undefined) writeOutput(junit, isOne ? runsToJunit(first) : comparisonToJunit(strategies), io);
-  if (html !== undefined) writeOutput(html, await formatPage(strategies, provenance, isOne), io);
+    writeOutput(json, isSingleStrategy ? runsToJson(first, provenance) : comparisonToJson(strategies, provenance), io);
+  if (junit !== undefined)
+    writeOutput(junit, isSingleStrategy ? runsToJunit(first) : comparisonToJunit(strategies), io);
+  if (html !== undefined) writeOutput(html, await formatPage(strategies, provenance, isSingleStrategy), io);
 }
 
-async function formatPage(strategies: AllStrategies, provenance: Provenance, isOne: boolean): Promise<string> {
-  if (!isOne)
+async function formatPage(
+  strategies: AllStrategies,
+  provenance: Provenance,
+  isSingleStrategy: boolean,
+): Promise<string> {
+  if (!isSingleStrategy)
     return (await import('../../../testbed/report/html/comparison-page.js')).comparisonPage(strategies, provenance);
   return (await import('../../../testbed/report/html/sections.js')).reportPage(strategies[0], provenance);
 }
 
 /** Writes failure reports in the requested formats for external programs that failed to build or start. */
-export function writeUnstarted(
+export function writeStartFailureReports(
   scenario: Scenario,
   reason: string,
   provenance: Provenance,
@@ -102,22 +107,22 @@ const formatMs: FormatValue = (value) => `${formatNumber(value)} ms`;
 function formatRuns(strategy: StrategyRuns, provenance: Provenance): string {
   const { scenario, runs } = strategy;
   const deliveries = [
-    ...formatNumbers(strategy),
+    ...formatMetricsTable(strategy),
     '',
     ...formatTraffic(strategy),
     '',
     ...(courseOfNetwork(scenario.programs) === MAELSTROM && runs.every(({ report }) => report.rumors > 0)
-      ? formatMaelstromNumbers(strategy)
+      ? formatMaelstromMetrics(strategy)
       : []),
     formatCoverage(strategy),
-    ...formatClocks(strategy),
+    ...formatClockAccuracy(strategy),
     ...deliveryOrderNotes(runs),
     '',
   ];
   const lines = [
     formatTitle(strategy),
     '',
-    ...formatMeasures(strategy),
+    ...formatCustomMetrics(strategy),
     ...(hasOnlyCustomMetrics(strategy) ? [] : deliveries),
     ...formatOutcome(strategy),
     ...notesOf(scenario).map((note) => `note: ${note}`),
@@ -130,14 +135,14 @@ function formatTitle({ scenario: { name, nodes, topology }, engine, runs }: Stra
   return `${name}: ${formatCount(nodes.length, 'node')}, ${graph}, ${engine}, ${runs.length === 1 ? '1 run' : `${runs.length} runs`}`;
 }
 
-function formatMeasures({ runs }: ScenarioRuns): string[] {
+function formatCustomMetrics({ runs }: ScenarioRuns): string[] {
   const table = customMetricTable(runs);
   return table.length === 1 ? [] : [...formatColumns(table), ''];
 }
 
-function formatNumbers(strategy: ScenarioRuns): string[] {
+function formatMetricsTable(strategy: ScenarioRuns): string[] {
   const hasSeveralRuns = strategy.runs.length > 1;
-  const heads = hasSeveralRuns ? ['median', 'mean', 'p10', 'p90', 'lower bound'] : ['', 'lower bound'];
+  const headings = hasSeveralRuns ? ['median', 'mean', 'p10', 'p90', 'lower bound'] : ['', 'lower bound'];
   const lines: readonly [string, SummaryMetric, FormatValue, SummaryMetric | 1 | undefined][] = [
     ['time to 50%', 'timeTo50', formatMs, undefined],
     ['time to 99%', 'timeTo99', formatMs, undefined],
@@ -152,7 +157,7 @@ function formatNumbers(strategy: ScenarioRuns): string[] {
     ['max packets per node', 'maxPacketsPerNode', formatDecimal, undefined],
   ];
   return [
-    formatRow('', heads),
+    formatRow('', headings),
     ...lines.map(([name, quantity, format, bound]) =>
       formatRow(name, formatCells(strategy, quantity, format, resolveLowerBound(bound, strategy))),
     ),
@@ -197,7 +202,7 @@ function formatCoverage({ runs, summary: { curve } }: ScenarioRuns): string {
 }
 
 /** Formats a note on the accuracy of the measured times if the nodes have separate clocks. */
-function formatClocks({ runs }: ScenarioRuns): string[] {
+function formatClockAccuracy({ runs }: ScenarioRuns): string[] {
   const errors = runs.flatMap(({ report }) => report.clockError ?? []);
   return errors.length === 0
     ? []
@@ -217,16 +222,16 @@ function explainNoCurve(runs: Reports): string {
 }
 
 function formatAssertions({ runs }: ScenarioRuns): string[] {
-  const broken = findFailedAssertions(runs);
+  const failures = findFailedAssertions(runs);
   const lines = runs[0].assertionResults.map(({ assertion, measured }) => {
-    const failure = broken.find((each) => each.assertion === assertion);
+    const failure = failures.find((each) => each.assertion === assertion);
     if (failure === undefined) return `  passed  ${assertion}  (${measured})`;
     const { first, failed } = failure;
     const where =
       runs.length > 1 ? `; failed in ${failed.length} of ${runs.length} runs, first with seed ${first.seed}` : '';
     return `  FAILED  ${assertion}  (${first.measured}${where})`;
   });
-  return lines.length === 0 ? adviseToAssert(runs) : ['assertions', ...lines, ''];
+  return lines.length === 0 ? suggestAssertion(runs) : ['assertions', ...lines, ''];
 }
 
 function formatDigests({ runs }: ScenarioRuns): string[] {
@@ -239,27 +244,27 @@ function formatRow(name: string, cells: readonly string[]): string {
 }
 
 /** Maximum number of failed or invalid runs whose reasons are printed. The JSON report includes all runs. */
-const MAX_RUNS = 5;
+const MAX_LISTED_RUNS = 5;
 
 /** Maximum number of datagrams to print as evidence for a violation. */
-const MAX_EVIDENCE = 4;
+const MAX_EVIDENCE_DATAGRAMS = 4;
 
 /** Formats the overall outcome, followed by the reasons for the runs that did not pass. */
 export function formatResults({ runs, passRate }: ScenarioRuns): string[] {
   const others = runs.filter(({ result }) => result.outcome !== 'PASS');
   const { remark } = runs[0].result;
   return [
-    `outcome  ${outcomeOf(passRate)}${remark === undefined ? '' : `, ${remark}`}${runs.length > 1 ? `  (${formatRate(passRate)})` : ''}`,
-    ...formatChecked(runs),
-    ...formatMachine(runs),
-    ...others.slice(0, MAX_RUNS).flatMap((run) => formatRun(run, runs.length > 1)),
-    ...(others.length > MAX_RUNS ? [`  and ${others.length - MAX_RUNS} more`] : []),
+    `outcome  ${outcomeOf(passRate)}${remark === undefined ? '' : `, ${remark}`}${runs.length > 1 ? `  (${formatPassRate(passRate)})` : ''}`,
+    ...formatCheckCounts(runs),
+    ...formatMachineLoad(runs),
+    ...others.slice(0, MAX_LISTED_RUNS).flatMap((run) => formatRun(run, runs.length > 1)),
+    ...(others.length > MAX_LISTED_RUNS ? [`  and ${others.length - MAX_LISTED_RUNS} more`] : []),
     '',
   ];
 }
 
 /** Suggests adding an assertion if messages were not delivered. Called only for network files without assertions. */
-function adviseToAssert(runs: readonly ScenarioRun[]): string[] {
+function suggestAssertion(runs: readonly ScenarioRun[]): string[] {
   const incomplete = runs.filter(({ report }) => report.residue > 0).length;
   if (incomplete === 0) return [];
   const which = runs.length === 1 ? '' : ` in ${incomplete} of ${runs.length} runs`;
@@ -270,13 +275,13 @@ function adviseToAssert(runs: readonly ScenarioRun[]): string[] {
 }
 
 /** Formats a pass rate, for example `passed 48 of 50, 2 more INVALID; 95% confidence interval 87% to 99%`. */
-function formatRate({ passed, failed, invalid, fraction, low, high }: PassRate): string {
+function formatPassRate({ passed, failed, invalid, fraction, low, high }: PassRate): string {
   const more = invalid === 0 ? '' : `, ${invalid} more INVALID`;
   if (fraction === undefined) return `all ${invalid} INVALID`;
   return `passed ${passed} of ${passed + failed}${more}; 95% confidence interval ${formatPercent(low)} to ${formatPercent(high)}`;
 }
 
-function formatChecked(runs: readonly ScenarioRun[]): string[] {
+function formatCheckCounts(runs: readonly ScenarioRun[]): string[] {
   const all = new Map<string, number>();
   for (const { result } of runs)
     for (const [requirement, times] of Object.entries(result.checkCounts))
@@ -285,14 +290,14 @@ function formatChecked(runs: readonly ScenarioRun[]): string[] {
   return counts.length === 0 ? [] : [`  successful checks per requirement: ${counts.join(', ')}`];
 }
 
-function formatMachine(runs: readonly ScenarioRun[]): string[] {
+function formatMachineLoad(runs: readonly ScenarioRun[]): string[] {
   const machines = runs.flatMap(({ result: { machine } }) => (machine === undefined ? [] : [machine]));
   if (machines.length === 0) return [];
-  const most = (pick: (machine: MachineReport) => number) => Math.max(...machines.map(pick));
-  const late = Math.round(most(({ timerLag: { max: longest } }) => longest));
-  const slow = most(({ slowdown: { p90 } }) => p90).toFixed(1);
-  const starved = formatPercent(most((machine) => machine.cpuStarvation));
-  const drops = most(
+  const maxOf = (pick: (machine: MachineReport) => number) => Math.max(...machines.map(pick));
+  const late = Math.round(maxOf(({ timerLag: { max: maxLag } }) => maxLag));
+  const slow = maxOf(({ slowdown: { p90 } }) => p90).toFixed(1);
+  const starved = formatPercent(maxOf((machine) => machine.cpuStarvation));
+  const drops = maxOf(
     ({ drops: { proxy, nodes } }) => proxy + Object.values(nodes).reduce((sum, each) => sum + each, 0),
   );
   return [
@@ -328,25 +333,25 @@ export function formatViolation(violation: Violation, isDetailed: boolean): stri
   const { requirement, statement, node, at, description, count } = violation;
   const head = `  ${requirement}  ${node} ${description} (${formatSeconds(at)}, ${formatCount(count, 'occurrence')})`;
   if (!isDetailed) return [head];
-  const shown = evidenceItems(violation, MAX_EVIDENCE).map(
+  const shown = evidenceItems(violation, MAX_EVIDENCE_DATAGRAMS).map(
     ({ at: when, who, says }) => `      ${formatSeconds(when)}  ${who}  ${says}`,
   );
   return [head, `      docs/protocol.md ${requirement}: ${statement}`, ...shown];
 }
 
 /** Suffix that marks the best value in a row of the comparison table. */
-const BEST = ' *';
+const BEST_MARKER = ' *';
 
 /** Formats a comparison as text: a table with one column per strategy, followed by the outcome of each strategy. */
 function formatComparison(strategies: AllStrategies, provenance: Provenance): string {
   const [first] = strategies;
   const rows = compareStrategies(strategies);
-  const heads = ['', ...strategies.map(({ title }) => `${title}  `), 'lower bound'];
+  const headings = ['', ...strategies.map(({ title }) => `${title}  `), 'lower bound'];
   const lines = [
     `${formatTitle(first)} per strategy with the same ${first.runs.length === 1 ? 'seed' : 'seeds'}`,
     '',
-    ...formatColumns([heads, ...rows.map(toCells)]),
-    `${BEST.trim()} best value${first.runs.length === 1 ? '' : ' (median across runs)'}`,
+    ...formatColumns([headings, ...rows.map(toCells)]),
+    `${BEST_MARKER.trim()} best value${first.runs.length === 1 ? '' : ' (median across runs)'}`,
     '',
     ...formatCurves(strategies),
     ...strategies.flatMap(({ title, runs }) => deliveryOrderNotes(runs).map((remark) => `${title}: ${remark}`)),
@@ -358,7 +363,7 @@ function formatComparison(strategies: AllStrategies, provenance: Provenance): st
 }
 
 function toCells({ measure, values, bound }: ComparisonRow): string[] {
-  const shown = values.map(({ text, isBest }) => text + (isBest ? BEST : ' '.repeat(BEST.length)));
+  const shown = values.map(({ text, isBest }) => text + (isBest ? BEST_MARKER : ' '.repeat(BEST_MARKER.length)));
   return [measure.name, ...shown, bound === undefined ? '' : formatMetric(measure, bound)];
 }
 
@@ -367,11 +372,11 @@ function formatCurves(strategies: readonly StrategyRuns[]): string[] {
   const end = curveEnd(strategies);
   if (end === 0) return [explainNoCurve(strategies.flatMap(({ runs }) => runs))];
   const lines = strategies.map(({ title, runs }) => `${formatCurve(curveOf(runs, end).mean)}  ${title}`);
-  return [...lines, `coverage over the first ${formatWhole(end)} ms after publication`];
+  return [...lines, `coverage over the first ${formatRounded(end)} ms after publication`];
 }
 
 function formatStrategy(strategy: StrategyRuns): string[] {
-  return [`${strategy.title}:`, ...formatMeasures(strategy), ...formatOutcome(strategy)];
+  return [`${strategy.title}:`, ...formatCustomMetrics(strategy), ...formatOutcome(strategy)];
 }
 
 function formatOutcome(strategy: StrategyRuns): string[] {
@@ -382,7 +387,7 @@ function formatOutcome(strategy: StrategyRuns): string[] {
 const OPERATIONS_PER_BROADCAST = 2;
 
 /** Formats the metrics that Maelstrom reports, under Maelstrom's names and averaged over the runs. */
-function formatMaelstromNumbers({ runs }: ScenarioRuns): string[] {
+function formatMaelstromMetrics({ runs }: ScenarioRuns): string[] {
   const perBroadcast = meanOf(runs, messagesPerBroadcast);
   return [
     'Maelstrom metrics',
@@ -401,7 +406,7 @@ function formatLatencies(runs: ScenarioRuns['runs']): string {
   return runs[0].report.propagation
     .map(({ fraction }, at) => {
       const ms = meanOf(runs, ({ propagation }) => propagation[at]?.ms ?? Number.POSITIVE_INFINITY);
-      return `${fraction}: ${Number.isFinite(ms) ? `${formatWhole(ms)} ms` : 'never'}`;
+      return `${fraction}: ${Number.isFinite(ms) ? `${formatRounded(ms)} ms` : 'never'}`;
     })
     .join(', ');
 }

@@ -29,29 +29,34 @@ import { notesOf, strategiesOf } from '../../../testbed/scenario/strategy.js';
 import { findComponents } from '../../../testbed/scenario/topology/measures.js';
 import { resolveLinks } from '../../../testbed/scenario/topology/resolve-links.js';
 import { encodeReplay } from '../../../web/network/replay.js';
-import { checkSandboxAvailable, isolate, readIsolated, showRecipes } from '../../external-programs.js';
-import { ExitError, ExplainedError, type Io, UsageError, withUsageErrors, writeOutput } from '../../io.js';
-import { formatWhole, ProgressLine } from '../../output/format-values.js';
-import { findPlayground } from '../../page-file.js';
 import {
+  applyAndPrintRecipes,
+  checkSandboxAvailable,
+  readIsolationPayload,
+  rerunIsolated,
+} from '../../external-programs.js';
+import { ExitError, ExplainedError, type Io, UsageError, withUsageErrors, writeOutput } from '../../io.js';
+import { formatRounded, ProgressLine } from '../../output/format-values.js';
+import { findPlaygroundUrl } from '../../page-file.js';
+import {
+  describeInput,
   formatCommand,
   formatRunCommand,
-  labelOf,
+  type InputFile,
+  loadScenario,
+  loadVariants,
   type NetworkFileText,
   parseScenario,
-  type ReadFile,
   type ResolvedRunFlags,
   type RunFlags,
-  readChangedScenario,
   readNetworkText,
   resolveFlags,
+  type ScenarioVariant,
+  type ScenarioVariants,
   toFileName,
-  type Variant,
-  type Variants,
-  variantsOf,
 } from '../read-network-file.js';
 import { formatShrinkCommand } from '../shrink.js';
-import { writeReports, writeUnstarted } from './reports.js';
+import { writeReports, writeStartFailureReports } from './reports.js';
 
 /**
  * Runs a network file and writes the reports.
@@ -60,21 +65,22 @@ import { writeReports, writeUnstarted } from './reports.js';
  * @throws ExitError if the outcome is INVALID.
  */
 export async function runFile(file: string, given: RunFlags, io: Io): Promise<void> {
-  io.keepStatus();
+  io.preserveExitStatus();
   const source = await readNetworkText(file, io);
-  const scenario = withSandbox(await readChangedScenario(source, given, io), given, io);
+  const scenario = withSandbox(await loadScenario(source, given, io), given, io);
   const flags = resolveFlags(given, scenario);
-  const variants = await variantsOf(scenario, flags, source);
+  const variants = await loadVariants(scenario, flags, source);
   for (const out of [flags.json, flags.junit, flags.deliveries, flags.customMetrics, flags.html])
     if (out !== undefined && out !== '-') createEmptyFile(out);
   const provenance = provenanceOf(formatCommand(file, flags), scenario, source.sources);
   let strategies: readonly [StrategyRuns, ...StrategyRuns[]];
   try {
-    if (flags.sandbox === true && readIsolated(io) === undefined) return await runWithSandbox(scenario, source, io);
-    strategies = await playAll(variants, flags, io);
+    if (flags.sandbox === true && readIsolationPayload(io) === undefined)
+      return await runWithSandbox(scenario, source, io);
+    strategies = await runVariants(variants, flags, io);
   } catch (error) {
     if (error instanceof PeersterError && error.code === 'PROGRAM_FAILED')
-      writeUnstarted(scenario, error.message, provenance, flags, io);
+      writeStartFailureReports(scenario, error.message, provenance, flags, io);
     throw error;
   }
   await writeReports(strategies, provenance, flags, io);
@@ -87,8 +93,8 @@ export async function runFile(file: string, given: RunFlags, io: Io): Promise<vo
 }
 
 /** Executes the runs of each variant, one variant after another. */
-async function playAll(
-  variants: Variants,
+async function runVariants(
+  variants: ScenarioVariants,
   flags: ResolvedRunFlags,
   io: Io,
 ): Promise<readonly [StrategyRuns, ...StrategyRuns[]]> {
@@ -96,11 +102,11 @@ async function playAll(
   const rows: string[] = [];
   const trafficFiles = await openTrafficFiles(first.scenario, flags);
   try {
-    const programs = showRecipes(first.scenario.programs, io);
-    const play = ({ title, scenario }: Variant) =>
-      playRuns({ title, scenario: { ...scenario, programs } }, flags, rows, trafficFiles, io);
-    const strategies: [StrategyRuns, ...StrategyRuns[]] = [await play(first)];
-    for (const variant of others) strategies.push(await play(variant));
+    const programs = applyAndPrintRecipes(first.scenario.programs, io);
+    const runOne = ({ title, scenario }: ScenarioVariant) =>
+      runVariant({ title, scenario: { ...scenario, programs } }, flags, rows, trafficFiles, io);
+    const strategies: [StrategyRuns, ...StrategyRuns[]] = [await runOne(first)];
+    for (const variant of others) strategies.push(await runOne(variant));
     return strategies;
   } finally {
     trafficFiles.close();
@@ -122,8 +128,8 @@ function createEmptyFile(file: string): void {
  *
  * @param rows Receives one CSV row per delivery if --deliveries is set.
  */
-async function playRuns(
-  { title, scenario }: Variant,
+async function runVariant(
+  { title, scenario }: ScenarioVariant,
   flags: ResolvedRunFlags,
   rows: string[],
   trafficFiles: TrafficFiles,
@@ -139,12 +145,12 @@ async function playRuns(
   try {
     const runs = await runAll(scenario, {
       ...flags,
-      observersOf: (number) => trafficFiles.observersOf(title, number),
+      observersOf: (number) => trafficFiles.createObservers(title, number),
       signal: io.stopSignal(),
       onSetUpProgress: (run, { unit, count }) =>
         show(
           run,
-          () => `setting up ${formatWhole(scenario.nodes.length)} nodes (${formatWhole(count)} ${unit} processed)`,
+          () => `setting up ${formatRounded(scenario.nodes.length)} nodes (${formatRounded(count)} ${unit} processed)`,
         ),
       onProgress: (run, progress) => show(run, () => formatProgress(progress)),
       onRunEnd: (network, run) => {
@@ -165,7 +171,7 @@ async function playRuns(
 }
 
 function formatProgress({ ms, limit, rumors, deliveries }: RunProgress): string {
-  return `${formatWhole(ms)} ms elapsed (limit: ${formatWhole(limit)} ms), ${formatWhole(rumors)} rumors, ${formatWhole(deliveries)} deliveries`;
+  return `${formatRounded(ms)} ms elapsed (limit: ${formatRounded(limit)} ms), ${formatRounded(rumors)} rumors, ${formatRounded(deliveries)} deliveries`;
 }
 
 /** Exit status for an INVALID outcome. */
@@ -191,16 +197,16 @@ export async function checkOutcome(
     const failures = failed.map((each) => `${nameOf(each)}: ${describeFailure(each)}`);
     const message = [...failures, formatReplayCommand(file, first, flags)].join('; ');
     const explanation = [
-      flags.set === undefined ? await explainFailure(first, sources) : '',
-      adviseToShrink(file, first, flags),
+      flags.set === undefined ? await formatReplayHint(first, sources) : '',
+      suggestShrinking(file, first, flags),
     ];
     throw new ExplainedError(message, explanation.filter((line) => line !== '').join('\n'));
   }
   const invalid = strategies.find(({ passRate }) => outcomeOf(passRate) === 'INVALID');
   if (invalid === undefined) return;
-  const isUnfit = invalid.runs.some(({ result }) => (result.machine?.overloadReasons.length ?? 0) > 0);
-  const why = isUnfit
-    ? `the machine was too overloaded for a reliable result; ${adviseAfterInvalid(invalid)}`
+  const isOverloaded = invalid.runs.some(({ result }) => (result.machine?.overloadReasons.length ?? 0) > 0);
+  const why = isOverloaded
+    ? `the machine was too overloaded for a reliable result; ${suggestAfterInvalid(invalid)}`
     : 'the assertions could not be evaluated in this run';
   io.err(`peerster network: ${nameOf(invalid)}: INVALID: ${why}\n`);
   throw new ExitError(INVALID_STATUS);
@@ -210,10 +216,12 @@ export async function checkOutcome(
  * Returns a line with a link that replays the first failed run in the playground, or an empty string if there is no
  * link.
  */
-async function explainFailure(strategy: StrategyRuns, sources: readonly ReadFile[]): Promise<string> {
-  const page = findPlayground();
+async function formatReplayHint(strategy: StrategyRuns, sources: readonly InputFile[]): Promise<string> {
+  const page = findPlaygroundUrl();
   const link =
-    page === undefined ? undefined : await linkToReplay(page, strategy.scenario, sources, firstFailed(strategy));
+    page === undefined
+      ? undefined
+      : await createReplayLink(page, strategy.scenario, sources, findFirstFailedRun(strategy));
   if (link === undefined) return '';
   return strategy.engine === 'emulated'
     ? `replay the failure in a browser: ${link}`
@@ -224,27 +232,27 @@ async function explainFailure(strategy: StrategyRuns, sources: readonly ReadFile
  * Hint for an external program that failed only in a later run. Its process may have been reused from earlier runs,
  * whereas the command for a single seed starts a fresh process.
  */
-const IF_IT_PASSES =
+const STALE_STATE_HINT =
   'if this seed passes on its own, the program may not be resetting its state when it receives "start"';
 
 /**
  * Returns a hint with the command that shrinks the first failed run. The hint is empty if shrinking is not possible: it
  * requires the deterministic emulated engine and a file on disk, and does not support the sandbox.
  */
-function adviseToShrink(
+function suggestShrinking(
   file: string,
   strategy: StrategyRuns,
   { engine, compare, sandbox, ...flags }: ResolvedRunFlags,
 ): string {
   if (engine !== 'emulated' || sandbox === true || file === '-') return '';
-  const isLater = strategy.runs[0] !== firstFailed(strategy);
+  const isLater = strategy.runs[0] !== findFirstFailedRun(strategy);
   if (flags.sameSeed && isLater) return ''; // The same seed passed earlier, so the program is nondeterministic.
   const chosen = compare === undefined ? flags.strategy : strategy.title;
-  const advice = `to find a minimal reproduction, run: ${formatShrinkCommand(file, firstFailed(strategy).seed, { ...flags, strategy: chosen })}`;
-  return isLater && strategy.scenario.programs.length > 0 ? `${advice}\n${IF_IT_PASSES}` : advice;
+  const advice = `to find a minimal reproduction, run: ${formatShrinkCommand(file, findFirstFailedRun(strategy).seed, { ...flags, strategy: chosen })}`;
+  return isLater && strategy.scenario.programs.length > 0 ? `${advice}\n${STALE_STATE_HINT}` : advice;
 }
 
-function firstFailed({ runs }: ScenarioRuns): ScenarioRun {
+function findFirstFailedRun({ runs }: ScenarioRuns): ScenarioRun {
   return runs.find(({ result }) => result.outcome === 'FAIL') as ScenarioRun;
 }
 
@@ -265,7 +273,7 @@ function describeFailure({ scenario, runs }: StrategyRuns): string {
 }
 
 function formatReplayCommand(file: string, strategy: StrategyRuns, flags: ResolvedRunFlags): string {
-  const { seed } = firstFailed(strategy);
+  const { seed } = findFirstFailedRun(strategy);
   const alone = flags.compare === undefined ? flags : { ...flags, compare: undefined, strategy: strategy.title };
   return `to reproduce the first failure, run: ${formatRunCommand(file, seed, alone)}`;
 }
@@ -274,7 +282,7 @@ function formatReplayCommand(file: string, strategy: StrategyRuns, flags: Resolv
  * Suggests what to do after an INVALID outcome. Suspected violations can be checked with `peerster conform`, which
  * tests a single node and therefore tolerates a busy machine.
  */
-export function adviseAfterInvalid({ runs }: Pick<ScenarioRuns, 'runs'>): string {
+export function suggestAfterInvalid({ runs }: Pick<ScenarioRuns, 'runs'>): string {
   const requirements = new Set(runs.flatMap(({ result }) => result.violations.map(({ requirement }) => requirement)));
   const again = 'try again when the machine is idle';
   return requirements.size === 0
@@ -286,7 +294,7 @@ export function adviseAfterInvalid({ runs }: Pick<ScenarioRuns, 'runs'>): string
  * Maximum length of a replay link, in characters. Browsers accept more, but links are often opened through a
  * command-line argument, which is limited to 128 KiB.
  */
-const LONGEST_LINK = 100_000;
+const MAX_LINK_LENGTH = 100_000;
 
 /**
  * Creates a link that replays a run in the playground, in virtual time.
@@ -296,10 +304,10 @@ const LONGEST_LINK = 100_000;
  * @returns The link, or undefined if it would be too long or if the scenario uses external programs, custom strategies
  *   or packet captures.
  */
-export async function linkToReplay(
+export async function createReplayLink(
   page: string,
   scenario: Scenario,
-  files: readonly ReadFile[],
+  files: readonly InputFile[],
   run: ScenarioRun,
 ): Promise<string | undefined> {
   const { programs, pcap, warmUp } = scenario;
@@ -311,15 +319,15 @@ export async function linkToReplay(
     digest: run.digest ?? '',
   });
   const link = `${page}${await encodeReplay(Replay.encode(replay).finish())}`;
-  return link.length > LONGEST_LINK ? undefined : link;
+  return link.length > MAX_LINK_LENGTH ? undefined : link;
 }
 
 function toRequest(
   { name, strategy }: Scenario,
-  files: readonly ReadFile[],
+  files: readonly InputFile[],
   { seed, digest }: ScenarioRun,
 ): Partial<CreateNetworkRequest> {
-  const [[, file], ...named] = files as [ReadFile, ...ReadFile[]];
+  const [[, file], ...named] = files as [InputFile, ...InputFile[]];
   return {
     name,
     engine: NetworkEngine.NETWORK_ENGINE_EMULATED,
@@ -338,7 +346,7 @@ function toRequest(
  */
 function withSandbox(scenario: Scenario, { sandbox, directory, node }: RunFlags, io: Io): Scenario {
   if (sandbox !== true) return scenario;
-  const built = readIsolated(io) as readonly ProgramAssignment[] | undefined;
+  const built = readIsolationPayload(io) as readonly ProgramAssignment[] | undefined;
   if (built !== undefined) return { ...scenario, programs: built };
   if (scenario.programs.length === 0)
     throw new UsageError('--sandbox applies only to external programs; specify one with --directory');
@@ -364,8 +372,8 @@ function withSandbox(scenario: Scenario, { sandbox, directory, node }: RunFlags,
  * @throws ExitError if the isolated process exits with a nonzero status.
  */
 function runWithSandbox({ programs }: Scenario, { file, sources: [first] }: NetworkFileText, io: Io): Promise<void> {
-  return withBuiltPrograms(showRecipes(programs, io), io.stopSignal(), (built) =>
-    isolate(built, io, file === '-' ? first?.[1] : undefined),
+  return withBuiltPrograms(applyAndPrintRecipes(programs, io), io.stopSignal(), (built) =>
+    rerunIsolated(built, io, file === '-' ? first?.[1] : undefined),
   );
 }
 
@@ -374,7 +382,7 @@ export async function checkFile(file: string, io: Io): Promise<void> {
   const scenario = await parseScenario(await readNetworkText(file, io), [], io);
   const { nodes, engine, timeline, assertions } = scenario;
   io.out(
-    `${labelOf(file)}: ${formatNumber(nodes.length)} nodes, ${engine}; ${formatCount(timeline.length, 'timeline entry', 'timeline entries')}, ` +
+    `${describeInput(file)}: ${formatNumber(nodes.length)} nodes, ${engine}; ${formatCount(timeline.length, 'timeline entry', 'timeline entries')}, ` +
       `${formatCount(assertions.length, 'assertion')}\n${describeGraph(scenario)}`,
   );
   for (const note of notesOf(scenario)) io.err(`note: ${note}\n`);
@@ -398,12 +406,12 @@ function describeGraph({ topology, nodes, mobility }: Scenario): string {
  * Maximum number of nodes in a ShiViz log. ShiViz draws one column per node, and each vector clock has one entry per
  * node.
  */
-const MOST_LOGGED_NODES = 1_000;
+const MAX_SHIVIZ_NODES = 1_000;
 
 /** The files that are written during the runs: packet captures and the ShiViz log. */
 interface TrafficFiles {
   /** Returns the observers that record one run, given the title of its strategy and the zero-based run number. */
-  observersOf(strategy: string, number: number): readonly RunObserverFactory[];
+  createObservers(strategy: string, number: number): readonly RunObserverFactory[];
   close(): void;
 }
 
@@ -431,7 +439,7 @@ async function openTrafficFiles(
     return compare === undefined ? run : `${strategy}, ${run}`;
   };
   return {
-    observersOf: (strategy, number) => [
+    createObservers: (strategy, number) => [
       ...capturesOf(strategy, number),
       ...(clockLog === undefined ? [] : [clockLog.observerOf(titleOf(strategy, number))]),
     ],
@@ -441,9 +449,9 @@ async function openTrafficFiles(
 
 async function openClockLog(path: string, nodes: number): Promise<ShiVizLog> {
   if (path === '-') throw new UsageError('--shiviz cannot write to standard output; specify a file path');
-  if (nodes > MOST_LOGGED_NODES)
+  if (nodes > MAX_SHIVIZ_NODES)
     throw new UsageError(
-      `--shiviz supports at most ${formatNumber(MOST_LOGGED_NODES)} nodes because ShiViz draws one column per node; use fewer nodes or --pcap`,
+      `--shiviz supports at most ${formatNumber(MAX_SHIVIZ_NODES)} nodes because ShiViz draws one column per node; use fewer nodes or --pcap`,
     );
   const { ShiVizLog: Log } = await import('../../../testbed/recording/capture/shiviz-log.js');
   return withUsageErrors(() => new Log(path));

@@ -5,7 +5,7 @@ import { InvalidArgumentError, Option, Command as Parser } from 'commander';
 import type { SweepShard } from '../../../testbed/runner/sweep/sweep-directory.js';
 import { parseText } from '../../../testbed/scenario/yaml/shape/scalars.js';
 import { fraction } from '../../../testbed/scenario/yaml/shape/units.js';
-import { addText, integerParser } from '../../commander-command.js';
+import { collectValues, integerParser } from '../../commander-command.js';
 import { type Io, UsageError } from '../../io.js';
 import { firstSeedOption } from '../options.js';
 import type { SweepFlags } from './sweep.js';
@@ -43,7 +43,11 @@ export function sweepParser(io: Io): Parser {
         'Writes a table with one row per run.',
     )
     .argument('<file>', 'network file, or - for standard input')
-    .option('--vary <name=values>', 'parameter to vary and its values, for example loss=0,5% (repeatable)', addText)
+    .option(
+      '--vary <name=values>',
+      'parameter to vary and its values, for example loss=0,5% (repeatable)',
+      collectValues,
+    )
     .option(
       '--runs <number>',
       'number of runs per combination (default: 10, or up to 1000 with --until)',
@@ -95,10 +99,10 @@ export function sweepWorkerParser(): Parser {
 
 /** Parses `ci=FRACTION`, the target half-width of the confidence interval as a fraction of the median. */
 function parsePrecision(text: string): number {
-  const share = text.startsWith('ci=') ? parseText(fraction, text.slice(3)) : undefined;
-  if (share === undefined || share === 0)
+  const precision = text.startsWith('ci=') ? parseText(fraction, text.slice(3)) : undefined;
+  if (precision === undefined || precision === 0)
     throw new InvalidArgumentError('must be ci=FRACTION with a fraction greater than 0, for example ci=5%');
-  return share;
+  return precision;
 }
 
 /**

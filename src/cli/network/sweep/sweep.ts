@@ -77,18 +77,18 @@ interface ShardRuns {
  * @throws Error if the sweep is interrupted or a run cannot be executed.
  */
 export async function sweep(file: string, flags: SweepFlags, io: Io): Promise<void> {
-  const read = await readSweep(file, flags, io);
+  const loaded = await readSweep(file, flags, io);
   const { shard, shards } = flags.shard ?? { shard: 1, shards: 1 };
-  const directory = withUsageErrors(() => SweepDirectory.openOrCreate(flags.outputDir, read.sweep));
+  const directory = withUsageErrors(() => SweepDirectory.openOrCreate(flags.outputDir, loaded.sweep));
   const finished = withUsageErrors(() => directory.readRuns());
-  const needed = neededRuns(read.sweep, finished).filter((run) => shardOfRun(read.sweep, run, shards) === shard);
+  const needed = neededRuns(loaded.sweep, finished).filter((run) => shardOfRun(loaded.sweep, run, shards) === shard);
   const missing = needed.filter(({ number }) => !finished.has(number));
-  const subject = `${read.sweep.title}${shards > 1 ? `, shard ${shard} of ${shards}` : ''}`;
-  const most = read.sweep.until === undefined ? '' : 'up to ';
-  io.err(`${subject}: ${most}${formatCount(needed.length, 'run')}, ${formatNumber(missing.length)} remaining\n`);
+  const subject = `${loaded.sweep.title}${shards > 1 ? `, shard ${shard} of ${shards}` : ''}`;
+  const qualifier = loaded.sweep.until === undefined ? '' : 'up to ';
+  io.err(`${subject}: ${qualifier}${formatCount(needed.length, 'run')}, ${formatNumber(missing.length)} remaining\n`);
   if (missing.length > 0) {
     const recorder = withUsageErrors(() => new ShardRecorder(directory.pathOf({ shard, shards }), directory.header));
-    await play({ needed, missing, finished }, recorder, read, flags, io);
+    await executeRuns({ needed, missing, finished }, recorder, loaded, flags, io);
   }
   const runs = directory.readRuns();
   const others = describeMissing(directory, runs);
@@ -96,24 +96,24 @@ export async function sweep(file: string, flags: SweepFlags, io: Io): Promise<vo
   else io.out(`${subject}: complete; ${others.summary}\n`);
 }
 
-async function play(
+async function executeRuns(
   runs: ShardRuns,
   recorder: ShardRecorder,
-  read: ReadSweep,
+  loaded: LoadedSweep,
   flags: SweepFlags,
   io: Io,
 ): Promise<void> {
   const { needed, missing, finished } = runs;
   const signal = io.stopSignal();
-  const players = openPlayers(read, missing.length, flags.jobs, signal);
-  const close = (): void => players.forEach((player) => player.close());
+  const workers = startWorkers(loaded, missing.length, flags.jobs, signal);
+  const close = (): void => workers.forEach((worker) => worker.close());
   signal.addEventListener('abort', close, { once: true });
-  const display = new SweepDisplay(io, missing.length);
+  const display = new SweepProgress(io, missing.length);
   const errors = new RunErrors();
   for (const run of needed) if (finished.has(run.number)) errors.onCompleted(run);
-  const jobs = jobsOf(runs, read.sweep.until, (unplayed) => display.leaveOut(unplayed));
+  const jobs = createJobs(runs, loaded.sweep.until, (skipped) => display.skipRuns(skipped));
   try {
-    await runJobs(jobs, players, {
+    await runJobs(jobs, workers, {
       isNeeded: (run) => !recorder.has(run.number) && !finished.has(run.number) && !errors.isAbandoned(run),
       onRunEnd: (run, result) => {
         finished.set(run.number, result);
@@ -133,11 +133,11 @@ async function play(
     throw new Error(
       `interrupted after ${formatCount(display.done, 'run')}; the results are saved, so rerun the same command to resume`,
     );
-  throwFirst(errors, read.sweep, flags.outputDir);
+  throwFirstError(errors, loaded.sweep, flags.outputDir);
 }
 
 /** Throws an error that describes the first run that could not be executed, if there is one. */
-function throwFirst({ first, count }: RunErrors, sweep: SweepProvenance, directory: string): void {
+function throwFirstError({ first, count }: RunErrors, sweep: SweepProvenance, directory: string): void {
   if (first === undefined) return;
   const { error, run } = first;
   const command = formatSweepRun(sweep, combinationsOf(sweep.parameters)[run.combination] ?? [], run.seed);
@@ -153,10 +153,10 @@ function throwFirst({ first, count }: RunErrors, sweep: SweepProvenance, directo
  *
  * @param onEnd With --until, called after each combination with the number of its runs that have no result.
  */
-function jobsOf(
+function createJobs(
   { needed, missing, finished }: ShardRuns,
   until: number | undefined,
-  onEnd: (unplayed: number) => void,
+  onEnd: (skipped: number) => void,
 ): SweepJob[] {
   if (until === undefined) return missing.map((run) => [run]);
   return groupByCombination(needed).map(function* (runs) {
@@ -171,14 +171,14 @@ function jobsOf(
  *
  * @param signal Aborts the runs that execute in this process.
  */
-function openPlayers(
-  read: ReadSweep,
+function startWorkers(
+  loaded: LoadedSweep,
   runs: number,
   jobs = availableParallelism(),
   signal: AbortSignal,
 ): readonly RunExecutor[] {
-  const { scenarios } = read;
-  const { engine } = read.sweep;
+  const { scenarios } = loaded;
+  const { engine } = loaded.sweep;
   const requestOf = ({ combination, seed }: PlannedRun): SweepRunRequest => ({
     scenario: scenarios[combination] ?? scenarios[0],
     engine,
@@ -190,13 +190,13 @@ function openPlayers(
 }
 
 /** Interval between progress lines if standard error is not a terminal, for example in a job scheduler's log. */
-const LOG_INTERVAL = 300_000;
+const LOG_INTERVAL_MS = 300_000;
 
 /**
  * Shows the number of completed runs and the estimated time remaining, continuously on a terminal and every five
  * minutes otherwise.
  */
-export class SweepDisplay {
+export class SweepProgress {
   done = 0;
   private readonly line: ProgressLine;
   private readonly startedAt = performance.now();
@@ -205,25 +205,25 @@ export class SweepDisplay {
   constructor(
     private readonly io: Io,
     /** Number of runs that have not finished yet. */
-    private left: number,
+    private remaining: number,
   ) {
     this.line = new ProgressLine(io);
   }
 
   onRunEnd(): void {
     this.done++;
-    this.left--;
+    this.remaining--;
     if (this.io.isInteractive) {
       if (this.line.isDue()) this.line.show(this.describe());
-    } else if (performance.now() - this.loggedAt >= LOG_INTERVAL) {
+    } else if (performance.now() - this.loggedAt >= LOG_INTERVAL_MS) {
       this.loggedAt = performance.now();
       this.io.err(`${this.describe()}\n`);
     }
   }
 
   /** Removes runs that are no longer needed from the remaining count. */
-  leaveOut(runs: number): void {
-    this.left -= runs;
+  skipRuns(runs: number): void {
+    this.remaining -= runs;
   }
 
   close(): void {
@@ -232,13 +232,13 @@ export class SweepDisplay {
 
   private describe(): string {
     // A simple average is good enough because slow and fast combinations are interleaved.
-    const seconds = ((performance.now() - this.startedAt) / 1_000 / this.done) * this.left;
-    return `${formatNumber(this.done)} of ${formatNumber(this.done + this.left)} runs, about ${formatMinutes(seconds)} left`;
+    const seconds = ((performance.now() - this.startedAt) / 1_000 / this.done) * this.remaining;
+    return `${formatNumber(this.done)} of ${formatNumber(this.done + this.remaining)} runs, about ${formatMinutes(seconds)} left`;
   }
 }
 
 /** Maximum number of incomplete shards for which a command is printed. */
-const MOST_COMMANDS = 20;
+const MAX_LISTED_SHARDS = 20;
 
 /** A summary of the runs that a sweep is missing, and the commands that execute them. */
 interface MissingRuns {
@@ -259,7 +259,7 @@ function describeMissing({ sweep, shards, path }: SweepDirectory, finished: Fini
   return {
     summary: `missing: ${sweep.until === undefined ? '' : 'up to '}${formatCount(missing.length, 'run')}${names}`,
     commands: incomplete
-      .slice(0, MOST_COMMANDS)
+      .slice(0, MAX_LISTED_SHARDS)
       .map((shard) => (shards === 1 ? command : `${command} --shard ${shard}/${shards}`)),
   };
 }
@@ -285,8 +285,8 @@ async function writeTables(directory: SweepDirectory, finished: FinishedRuns, io
   const path = directory.write('runs.csv', runsCsv(results));
   directory.write('medians.csv', mediansCsv(medians));
   io.out(formatMedians(medians));
-  const played = results.combinations.reduce((sum, { runs }) => sum + runs.length, 0);
-  io.out(`${path}: ${formatCount(played, 'run')}${describeFailures(directory, results)}\n`);
+  const runCount = results.combinations.reduce((sum, { runs }) => sum + runs.length, 0);
+  io.out(`${path}: ${formatCount(runCount, 'run')}${describeFailures(directory, results)}\n`);
   // Imported on demand because the module loads Observable Plot.
   const { sweepPage } = await import('../../../testbed/report/sweep/page.js');
   io.out(`${directory.write('sweep.html', sweepPage(medians))}: charts\n`);
@@ -303,25 +303,25 @@ function describeFailures({ sweep }: SweepDirectory, { combinations }: SweepResu
 }
 
 /** Headings of the metrics to print, by CSV column. The file medians.csv contains all metrics. */
-const SHOWN: Readonly<Record<string, string>> = {
+const METRIC_HEADINGS: Readonly<Record<string, string>> = {
   pass_rate: 'passed',
   time_to_100_ms: 'time to 100%',
   residue: 'residue',
   packets_per_delivery: 'packets per delivery',
 };
-const MOST_ROWS = 40;
+const MAX_TABLE_ROWS = 40;
 
 /** Formats the medians and their confidence intervals as a table with one row per combination. */
 function formatMedians(sweep: SweepMedians): string {
   const { parameters, combinations } = sweep;
-  const shown = { ...SHOWN, ...Object.fromEntries(sweep.recorded.map(({ column }) => [column, column])) };
+  const shown = { ...METRIC_HEADINGS, ...Object.fromEntries(sweep.recorded.map(({ column }) => [column, column])) };
   const measures = selectDisplayedMetrics(sweep).filter(({ column }) => shown[column] !== undefined);
-  const heads = [
+  const headings = [
     ...parameters.map(({ name }) => name),
     'runs',
     ...measures.map(({ column }) => shown[column] as string),
   ];
-  const rows = combinations.slice(0, MOST_ROWS).map((combination) => {
+  const rows = combinations.slice(0, MAX_TABLE_ROWS).map((combination) => {
     const cells = measures.map(({ estimateOf, unit }) => {
       const estimate = estimateOf(combination);
       return Number.isNaN(estimate.value)
@@ -333,7 +333,7 @@ function formatMedians(sweep: SweepMedians): string {
   const rest = combinations.length - rows.length;
   const more = rest > 0 ? [`and ${rest} more combinations`] : [];
   return [
-    ...formatColumns([heads, ...rows], parameters.length),
+    ...formatColumns([headings, ...rows], parameters.length),
     ...more,
     'Values are medians with 95% confidence intervals.',
     '',
@@ -353,14 +353,14 @@ function formatSweepRun(
 }
 
 /** Maximum total number of runs in a sweep. More would not fit in memory. */
-const MOST_RUNS = 10_000_000;
+const MAX_RUNS = 10_000_000;
 /** Default number of runs per combination. */
 const DEFAULT_RUNS = 10;
 /** Default maximum number of runs per combination if --until is set. */
-const DEFAULT_RUNS_UNTIL = 1_000;
+const DEFAULT_MAX_RUNS_WITH_UNTIL = 1_000;
 
 /** A validated sweep and its scenarios. */
-export interface ReadSweep {
+export interface LoadedSweep {
   readonly sweep: SweepProvenance;
   /** The scenario of each combination, by combination index. */
   readonly scenarios: readonly [Scenario, ...Scenario[]];
@@ -369,7 +369,7 @@ export interface ReadSweep {
 /**
  * Reads a network file and builds the scenario for every combination. Throws UsageError if any combination is invalid.
  */
-export async function readSweep(file: string, flags: SweepFlags, io: Io): Promise<ReadSweep> {
+export async function readSweep(file: string, flags: SweepFlags, io: Io): Promise<LoadedSweep> {
   const runs = chooseRuns(flags);
   const parameters = parseParameters(flags.vary, runs);
   const source = await readNetworkText(file, io);
@@ -393,7 +393,7 @@ async function readScenarios(
   parameters: readonly SweepParameter[],
   flags: SweepFlags,
   io: Io,
-): Promise<ReadSweep['scenarios']> {
+): Promise<LoadedSweep['scenarios']> {
   const combinations = combinationsOf(parameters);
   const scenarios: Scenario[] = [];
   const progress = new ProgressLine(io);
@@ -404,7 +404,7 @@ async function readScenarios(
           `validated ${formatNumber(scenarios.length)} of ${formatNumber(combinations.length)} combinations`,
         );
       const scenario = await parseScenario(source, toFileOverrides(parameters, values), io);
-      await checkPlayable(scenario, flags);
+      await checkSweepScenario(scenario, flags);
       scenarios.push(scenario);
     }
   } finally {
@@ -418,21 +418,21 @@ function chooseRuns({ runs, until }: SweepFlags): number {
   if (until === undefined) return runs ?? DEFAULT_RUNS;
   if (runs !== undefined && runs < MIN_RUNS)
     throw new UsageError(`--until requires at least ${MIN_RUNS} runs per combination; increase or omit --runs`);
-  return runs ?? DEFAULT_RUNS_UNTIL;
+  return runs ?? DEFAULT_MAX_RUNS_WITH_UNTIL;
 }
 
 function parseParameters(vary: readonly string[] = [], runs: number): readonly SweepParameter[] {
   const parameters = withUsageErrors(() => vary.map(parseParameter));
   withUsageErrors(() => checkParameters(parameters));
   const count = countCombinations(parameters) * runs;
-  if (count > MOST_RUNS)
+  if (count > MAX_RUNS)
     throw new UsageError(
-      `the sweep has ${formatNumber(count)} runs, which exceeds the limit of ${formatNumber(MOST_RUNS)}; use fewer values or lower --runs`,
+      `the sweep has ${formatNumber(count)} runs, which exceeds the limit of ${formatNumber(MAX_RUNS)}; use fewer values or lower --runs`,
     );
   return parameters;
 }
 
-async function checkPlayable(scenario: Scenario, flags: SweepFlags): Promise<void> {
+async function checkSweepScenario(scenario: Scenario, flags: SweepFlags): Promise<void> {
   if (scenario.programs.length > 0)
     throw new UsageError('sweeps do not support external programs; use "peerster network run --runs" instead');
   const { engine } = resolveFlags({ ...flags, runs: 1 }, scenario);
