@@ -15,7 +15,7 @@ import { whenAborted } from '../node/when-aborted.js';
 import { VERSION } from '../version.js';
 import { commanderCommand, integerParser, parseFraction } from './commander-command.js';
 import type { Io } from './io.js';
-import { findWebUiFile } from './page-file.js';
+import { findWebUiFile } from './web-files.js';
 
 const EXAMPLES = `
 The course's integration tests run the program at PEER_BIN_PATH with the argument

@@ -4,7 +4,7 @@ import { COMMANDS } from '../../src/cli/help.js';
 import { main } from '../../src/cli/main.js';
 import { type NetworkServer, serveNetworks } from '../../src/testbed/server/serve-networks.js';
 import { FakeIo, inputChunks, run } from './fake-io.js';
-import './loaded-commands.js';
+import './preload-commands.js';
 
 let server: NetworkServer;
 let env: Record<string, string>;

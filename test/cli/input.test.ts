@@ -3,7 +3,7 @@ import { main } from '../../src/cli/main.js';
 import { type NetworkServer, serveNetworks } from '../../src/testbed/server/serve-networks.js';
 import { makeTestDirectory } from '../support/test-directory.js';
 import { FakeIo, inputChunks } from './fake-io.js';
-import './loaded-commands.js';
+import './preload-commands.js';
 
 const { path: directory } = makeTestDirectory();
 let server: NetworkServer;

@@ -43,7 +43,7 @@ import { formatNetworkFile } from '../../src/testbed/scenario/yaml/write/network
 import { makeTestDirectory } from '../support/test-directory.js';
 import { openTestServer, type TestServer } from '../testbed/server/test-server.js';
 import { FakeIo, run } from './fake-io.js';
-import './loaded-commands.js';
+import './preload-commands.js';
 import { toDuration } from '../../clients/typescript/src/durations.js';
 
 /**

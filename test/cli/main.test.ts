@@ -9,7 +9,7 @@ import { main } from '../../src/cli/main.js';
 import { NODE_FLAGS } from '../../src/cli/node/flags.js';
 import { ROOT } from '../architecture/sources.js';
 import { FakeIo, run } from './fake-io.js';
-import './loaded-commands.js';
+import './preload-commands.js';
 
 describe('peerster', () => {
   test.each(['help', '--help', '-help', '-h'])('"peerster %s" lists every command', async (word) => {

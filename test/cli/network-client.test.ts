@@ -7,7 +7,7 @@ import { serveNetworks } from '../../src/testbed/server/serve-networks.js';
 import { seededBytes } from '../support/bytes.js';
 import { makeTestDirectory } from '../support/test-directory.js';
 import { FakeIo } from './fake-io.js';
-import './loaded-commands.js';
+import './preload-commands.js';
 
 const { path: directory, write } = makeTestDirectory();
 

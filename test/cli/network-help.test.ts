@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { run } from './fake-io.js';
-import './loaded-commands.js';
+import './preload-commands.js';
 
 /** Returns the first word of each entry in the help of a network command, by heading. */
 async function readGroups(kind: 'commands' | 'options', ...command: string[]): Promise<Record<string, string[]>> {

@@ -9,7 +9,7 @@ import { runUp, type UpFlags } from '../../src/cli/network/up.js';
 import { chooseFirstUiPort } from '../../src/cli/network/up-ports.js';
 import { runCommand } from '../support/run-command.js';
 import { FakeIo } from './fake-io.js';
-import './loaded-commands.js';
+import './preload-commands.js';
 
 /** Listens on a port until the test ends, and returns a function that releases the port earlier. */
 async function occupy(port: number): Promise<() => Promise<unknown>> {

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { run } from './fake-io.js';
-import './loaded-commands.js';
+import './preload-commands.js';
 
 /** Runs a command line and returns its exit status, standard output and standard error. */
 async function peerster(...argv: readonly string[]): Promise<readonly [number, string, string]> {

@@ -2,7 +2,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { main } from '../../src/cli/main.js';
 import { type NetworkServer, serveNetworks } from '../../src/testbed/server/serve-networks.js';
 import { FakeIo } from './fake-io.js';
-import './loaded-commands.js';
+import './preload-commands.js';
 
 let server: NetworkServer;
 

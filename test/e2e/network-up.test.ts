@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
-import '../cli/loaded-commands.js';
+import '../cli/preload-commands.js';
 import { runCommand } from '../support/run-command.js';
 import { makeTestDirectory } from '../support/test-directory.js';
 import { thoroughly } from '../support/thorough.js';

@@ -173,7 +173,7 @@ test('client, helpers and library come with their types, and the examples of str
 });
 
 const isVitest = ({ text }: Piece): boolean => text.includes("from 'vitest'");
-/** test/cli/network-pages.test.ts plays them in the networks of their page. */
+/** test/cli/network-doc-examples.test.ts plays them in the networks of their page. */
 const isStrategy = ({ page }: Piece): boolean => page === 'docs/strategies.md';
 const TYPESCRIPT = piecesIn('ts').filter((piece) => !isStrategy(piece));
 

@@ -10,8 +10,8 @@ import { NETWORK_PORT, type NetworkServer, serveNetworks } from '../../testbed/s
 import { applyAndPrintRecipes } from '../external-programs.js';
 import { ExitError, type Io, UsageError, withUsageErrors } from '../io.js';
 import { formatCredentials, programName } from '../output/format-values.js';
-import { logProcessErrorsAsJson } from '../output/log-failures.js';
-import { findWebUiFile } from '../page-file.js';
+import { logProcessErrorsAsJson } from '../output/process-errors.js';
+import { findWebUiFile } from '../web-files.js';
 import { type ProgramFlags, programFromFlags } from './options.js';
 import { readNodeList } from './read-network-file.js';
 

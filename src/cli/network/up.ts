@@ -38,7 +38,7 @@ import { type NetworkServer, serveNetworks } from '../../testbed/server/serve-ne
 import { applyAndPrintRecipes } from '../external-programs.js';
 import { allowsColor, type Io, UsageError, withUsageErrors } from '../io.js';
 import { programName } from '../output/format-values.js';
-import { findWebUiFile } from '../page-file.js';
+import { findWebUiFile } from '../web-files.js';
 import { DEFAULT_PORTS, type ProgramFlags, resolveProgramAssignments } from './options.js';
 import { readAttachedNodes } from './read-network-file.js';
 import { chooseApiPort, chooseFirstUiPort, type PortChoice } from './up-ports.js';

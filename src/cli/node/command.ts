@@ -29,8 +29,8 @@ import { VERSION } from '../../version.js';
 import { type FlagValues, goCommand } from '../go-flags.js';
 import { type Io, UsageError } from '../io.js';
 import { formatCredentials, programName } from '../output/format-values.js';
-import { logProcessErrorsAsJson } from '../output/log-failures.js';
-import { findWebUiFile } from '../page-file.js';
+import { logProcessErrorsAsJson } from '../output/process-errors.js';
+import { findWebUiFile } from '../web-files.js';
 import {
   NODE_FLAG_GROUPS,
   NODE_NOTES,

@@ -37,7 +37,7 @@ import {
 } from '../../external-programs.js';
 import { ExitError, ExplainedError, type Io, UsageError, withUsageErrors, writeOutput } from '../../io.js';
 import { formatRounded, ProgressLine } from '../../output/format-values.js';
-import { findPlaygroundUrl } from '../../page-file.js';
+import { findPlaygroundUrl } from '../../web-files.js';
 import {
   describeInput,
   formatCommand,
