@@ -249,7 +249,7 @@ describe('peerster network run', () => {
     expect(xml.match(/<testsuite /g)).toHaveLength(2);
     expect(xml.match(/<testcase /g)).toHaveLength(6);
     expect(xml).toMatch(/<testsuite name="junit \(emulated, seed 1\)" tests="3" failures="1"/);
-    expect(xml).toMatch(/<failure message="measured: [\d.]+ %/);
+    expect(xml).toMatch(/<failure message="measured: [\d.]+%/);
   });
 
   test('the local engine checks protocol requirements, reports them in every format and captures packets', async () => {

@@ -15,7 +15,7 @@ describe('peerster network up', () => {
   test.each([
     [['--nodes', '1'], 'invalid --nodes value "1": must be an integer between 2 and 300'],
     [['--nodes', '1000000'], 'integer between 2 and 300.*set "nodes: 1000000" in a network file'],
-    [['--topology', 'rnig'], 'no topology "rnig"; there are: line, ring'],
+    [['--topology', 'rnig'], 'unknown topology "rnig"; valid topologies: line, ring'],
     [['--topology', 'regular:3', '--nodes', '5'], 'the node count or the degree must be even'],
     [['--delay', 'fast'], 'range in milliseconds, for example 50 or 100-300'],
     [['--delay', '300-100'], 'ascending range'],

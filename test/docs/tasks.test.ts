@@ -65,7 +65,7 @@ describe('task arguments', () => {
     ['screenshots', 'misspelled'],
     ['shrinking', 'misspelled'],
     ['studies', 'misspelled'],
-    ['sweep-resume', '--parts=0'],
+    ['sweep-resume', '--shards=0'],
   ])('%s rejects the argument %s instead of running nothing', (name, argument) => {
     const args = [...(tasks[name]?.script.split(' ') ?? []), argument];
     const { status, stderr } = spawnSync(process.execPath, args, { cwd: ROOT, encoding: 'utf8', timeout: 30_000 });

@@ -52,7 +52,7 @@ describe.concurrent('nodes by Maelstrom’s protocol', requires('python'), () =>
         `${NODE} --once`,
       );
       expect(stdout).toMatch(
-        /FAILED {2}no messages lost {2}\([\d.]+ %, \d+ of 30 deliveries missing: message \d+ from n\d never reached n\d/,
+        /FAILED {2}no messages lost {2}\([\d.]+%, \d+ of 30 deliveries missing: message \d+ from n\d never reached n\d/,
       );
       const [, outcome = ''] = /^outcome {2}(FAIL|INVALID), in real time/m.exec(stdout) ?? []; // the latter on a busy machine
       expect(status).toBe(outcome === 'INVALID' ? 3 : 1);

@@ -361,7 +361,7 @@ async function awaitMessage(
 ): Promise<api.ListMessagesResponse> {
   const { engine } = served;
   if (request.waitTimeout === undefined)
-    throw invalidRequest('cannot list the messages of all nodes; use WatchRumors with from_beginning instead');
+    throw invalidRequest('cannot list the messages of all nodes; watch them from the beginning instead');
   const limit = toMilliseconds(request.waitTimeout, 'wait_timeout');
   const isThere = engine.time.isVirtual
     ? await engine.time.until(makeCheck(engine, request), limit, AbortSignal.any([call.signal, served.closing]))

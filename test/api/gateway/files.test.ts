@@ -71,7 +71,7 @@ test('what cannot be shared or read is refused with a reason, also while a large
       path,
       { status: 400, text: expect.stringContaining('"reason":"INVALID_FILE"') },
     ]);
-  expect(await put(web.url, '%zz', 'x')).toMatchObject({ status: 400, text: expect.stringContaining('write %25') });
+  expect(await put(web.url, '%zz', 'x')).toMatchObject({ status: 400, text: expect.stringContaining('use %25') });
   expect(await ask(`${web.url}/files/none`)).toMatchObject({
     status: 404,
     text: expect.stringContaining('"reason":"UNKNOWN_FILE"'),

@@ -69,7 +69,7 @@ export interface DisplayedMetric extends MetricNames {
 const PASS_RATE: DisplayedMetric = {
   column: 'pass_rate',
   title: 'pass rate',
-  unit: ' %',
+  unit: '%',
   estimateOf: ({ rate }) => estimatePassRate(rate),
 };
 
