@@ -91,7 +91,8 @@ export function resolveLowerBound(bound: SummaryMetric | 1 | undefined, { summar
 }
 
 export function formatMetric({ unit }: ComparisonMetric, value: number): string {
-  return formatValue(unit === '%' ? 100 * value : value, unit === undefined ? '' : ` ${unit}`);
+  if (unit === '%') return formatValue(100 * value, '%');
+  return formatValue(value, unit === undefined ? '' : ` ${unit}`);
 }
 
 /** Returns the highest delivery latency of any strategy, in milliseconds. All coverage curves end at this time. */
