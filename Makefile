@@ -44,7 +44,7 @@ figures: need-node ## List the generated figures and studies (FIGURE=name regene
 	@node scripts/tasks/main.mjs figures '$(FIGURE)' $(ARGS)
 
 .PHONY: bench
-bench: dev-packages build ## Run the benchmarks and update docs/benchmarks.md (ARGS=--only=gossip runs one)
+bench: dev-packages build ## Run the benchmarks and update docs/studies/benchmarks.md (ARGS=--only=gossip runs one)
 	@node bench/run.mjs $(ARGS)
 
 .PHONY: bench-check

@@ -214,7 +214,7 @@ for (const [what, cost] of costs)
     `${what.padEnd(25)} ${(cost.bytes / cost.datagrams).toFixed(0).padStart(6)} bytes ${(cost.cpu / cost.datagrams).toFixed(0).padStart(6)} µs, ${ratio(cost).toFixed(1)} times an honest one`,
   );
 const bound = Number(
-  /^\| Total \|.* ([\d,]+) \|$/m.exec(readFileSync('docs/settings.md', 'utf8'))?.[1]?.replaceAll(',', ''),
+  /^\| Total \|.* ([\d,]+) \|$/m.exec(readFileSync('docs/reference/settings.md', 'utf8'))?.[1]?.replaceAll(',', ''),
 );
 const half = memory.slice(Math.floor(memory.length / 2));
 const figures: readonly (readonly [what: string, value: number, most: number])[] = [

@@ -18,7 +18,7 @@ networks:
         - { at: 4 s, restart: n3, memory: lost }
       assert: [inOrder, noneLost]
 
-# These points are divided evenly among the requirements in the listed chapters of docs/guide, except those listed below.
+# These points are divided evenly among the requirements in the listed chapters of docs/guides/write-a-node, except those listed below.
 conformance: { points: 40, only: [datagrams, rumors, status, coin, anti-entropy] }
 
 # Points for individual requirements. A violation in any test forfeits the points.

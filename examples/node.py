@@ -1,4 +1,4 @@
-"""A gossip node with rumor mongering, anti-entropy and private messages. See docs/writing-nodes.md for how to run
+"""A gossip node with rumor mongering, anti-entropy and private messages. See docs/guides/node-libraries.md for how to run
 it.
 """
 

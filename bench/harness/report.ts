@@ -10,7 +10,7 @@ export interface Section {
   readonly results: readonly RowResult[];
 }
 
-const DOCS = 'docs/benchmarks.md';
+const DOCS = 'docs/studies/benchmarks.md';
 const [BEGIN, END] = ['<!-- written by make bench -->', '<!-- end -->'];
 
 /** What the figures were measured on. */

@@ -2,7 +2,7 @@
 #
 #   docker build --file examples/containers/Dockerfile --tag peerster .
 #
-# docs/containers.md says how to use it.
+# docs/guides/containers.md says how to use it.
 ARG BASE=docker.io/library/node:22-slim
 FROM $BASE
 

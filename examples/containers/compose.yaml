@@ -2,7 +2,7 @@
 #
 #   docker compose --file examples/containers/compose.yaml up --build --detach
 #
-# docs/containers.md says how to reach them.
+# docs/guides/containers.md says how to reach them.
 name: peerster
 
 x-node: &node

@@ -1,4 +1,4 @@
-# Example of a custom dissemination strategy. See docs/strategies.md.
+# Example of a custom dissemination strategy. See docs/guides/custom-strategies.md.
 name: counter
 description: Rumor mongering with feedback and a counter. Demers et al. report a residue of 3.7% and 3.3 transmissions per node (table 1, k = 2).
 

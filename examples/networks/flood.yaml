@@ -1,4 +1,4 @@
-# Example of a custom dissemination strategy. See docs/strategies.md.
+# Example of a custom dissemination strategy. See docs/guides/custom-strategies.md.
 name: flood
 description: A minimal flooding strategy that sends each new rumor to every neighbor once.
 

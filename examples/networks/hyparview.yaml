@@ -1,4 +1,4 @@
-# Example of a custom dissemination strategy. See docs/strategies.md.
+# Example of a custom dissemination strategy. See docs/guides/custom-strategies.md.
 name: hyparview
 description: After half of the nodes crash, the survivors find new neighbors in their passive views. Leitão et al. (2007) show that messages still reach all surviving nodes.
 

@@ -1,4 +1,4 @@
-# Example of a custom dissemination strategy. See docs/strategies.md.
+# Example of a custom dissemination strategy. See docs/guides/custom-strategies.md.
 name: peer sampling
 description: Each node appears in about 30 views, which equals the view size. Jelasity et al. (2007) show that swapping keeps in-degrees more uniform than in a random graph.
 

@@ -1,4 +1,4 @@
-# Example of a custom dissemination strategy. See docs/strategies.md.
+# Example of a custom dissemination strategy. See docs/guides/custom-strategies.md.
 name: plumtree
 description: A self-organizing broadcast tree. After the first few messages, duplicates are rare, and the tree repairs itself after packet loss.
 

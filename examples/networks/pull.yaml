@@ -1,4 +1,4 @@
-# Example of a custom dissemination strategy. See docs/strategies.md.
+# Example of a custom dissemination strategy. See docs/guides/custom-strategies.md.
 name: pull
 description: Pull gossip with feedback and a counter. Demers et al. report a residue of 3.1% and 2.7 transmissions per node (table 3, k = 1).
 

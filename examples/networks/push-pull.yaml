@@ -1,4 +1,4 @@
-# Example of a custom dissemination strategy. See docs/strategies.md.
+# Example of a custom dissemination strategy. See docs/guides/custom-strategies.md.
 name: push-pull
 description: In each round, every node contacts a random node. Karp et al. (2000) show that this takes log3 n + O(ln ln n) rounds, or about 9 for this network.
 

@@ -1,4 +1,4 @@
-# Example of a custom dissemination strategy. See docs/strategies.md.
+# Example of a custom dissemination strategy. See docs/guides/custom-strategies.md.
 name: push-sum
 description: Every node estimates the mean of the numbers 1 to 100, which is 50.5. Kempe et al. (2003) show that the variance of the estimates halves in each round.
 

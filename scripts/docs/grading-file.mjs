@@ -13,6 +13,6 @@ export function gradingSchema() {
   return formatSchema(
     grading.schema,
     'Peerster grading file',
-    'Configuration for `peerster grade`. See docs/grading-file.md.',
+    'Configuration for `peerster grade`. See docs/reference/grading-file.md.',
   );
 }

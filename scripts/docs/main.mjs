@@ -15,13 +15,13 @@ import { vectorsReference } from './vectors.mjs';
 process.chdir(fileURLToPath(new URL('../..', import.meta.url)));
 
 const REFERENCES = {
-  'docs/api.md': apiReference,
-  'docs/cli.md': cliReference,
+  'docs/reference/api.md': apiReference,
+  'docs/reference/cli.md': cliReference,
   'docs/grading.schema.json': gradingSchema,
-  'docs/network-file.md': networkFileReference,
+  'docs/reference/network-file.md': networkFileReference,
   'docs/network.schema.json': networkSchema,
-  'docs/settings.md': settingsReference,
-  'docs/vectors.md': vectorsReference,
+  'docs/reference/settings.md': settingsReference,
+  'docs/reference/vectors.md': vectorsReference,
   ...guidePictures,
 };
 

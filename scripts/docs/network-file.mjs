@@ -21,7 +21,7 @@ export function networkSchema() {
   return formatSchema(
     network().schema,
     'Peerster network file',
-    'A scenario for `peerster network run FILE`. See docs/network-file.md.',
+    'A scenario for `peerster network run FILE`. See docs/reference/network-file.md.',
   );
 }
 

@@ -70,7 +70,8 @@ const CHECKS = {
     script: 'studies/measure.mjs studies/trees/main.ts',
   },
   'engine-agreement': {
-    summary: 'Checks that all engines give similar results for six network files, and writes docs/agreement.md.',
+    summary:
+      'Checks that all engines give similar results for six network files, and writes docs/studies/engine-agreement.md.',
     duration: '10 minutes',
     usage: '[--runs=10] [--only=NETWORK]',
     script: 'scripts/verify/engine-agreement.mjs --check',
@@ -153,7 +154,7 @@ const FIGURES = {
     script: 'scripts/media/million.mjs',
   },
   theory: {
-    summary: 'Compares rumor mongering with published results, and writes docs/theory.md and its figure.',
+    summary: 'Compares rumor mongering with published results, and writes docs/studies/theory.md and its figure.',
     duration: 'minutes',
     script: 'studies/measure.mjs studies/theory/main.ts',
   },

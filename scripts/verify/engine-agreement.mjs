@@ -101,7 +101,7 @@ ${rows.map(({ cells }) => `| ${cells.join(' | ')} |`).join('\n')}
 Measured on ${new Date().toISOString().slice(0, 10)}, Node ${process.version}, ${cpus().length} × ${cpus()[0]?.model.trim()}, by \`make verify CHECK=engine-agreement\`; load average ${Math.min(...loads)} to
 ${Math.max(...loads)}. Nodes in processes that wait for a busy machine are late: what they take is part of the times after publication.
 `;
-  if (values.only === undefined) writeFileSync('docs/agreement.md', page);
+  if (values.only === undefined) writeFileSync('docs/studies/engine-agreement.md', page);
   console.log(page);
   return rows.filter(({ isOff }) => isOff).length + [...found.values()].filter(({ broken }) => broken).length;
 }

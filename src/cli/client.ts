@@ -45,7 +45,11 @@ function warn(message: string, values: FlagValues, io: Io): number {
 export const CLIENT_FLAGS: readonly Flag[] = [
   { name: 'UIPort', value: 'PORT', fallback: '10000', about: "the node's UIPort" },
   { name: 'UIAddr', value: 'ADDRESS', fallback: '127.0.0.1', about: "the node's host name or IP address" },
-  { name: 'tls', value: 'DIR', about: 'connect over TLS with the certificates in this directory (see docs/remote.md)' },
+  {
+    name: 'tls',
+    value: 'DIR',
+    about: 'connect over TLS with the certificates in this directory (see docs/guides/secure-api.md)',
+  },
   { name: 'token-file', value: 'FILE', about: 'authenticate with the bearer token in this file' },
   { name: 'msg', value: 'TEXT', about: 'message to publish, or to send privately with -dest' },
   { name: 'dest', alias: 'Dest', value: 'NAME', about: 'recipient of a private message, or the node to download from' },

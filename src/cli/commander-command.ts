@@ -176,7 +176,7 @@ export function addCredentialOptions(parser: Parser): Parser {
     .addOption(
       new ConnectionOption(
         '--tls <dir>',
-        'connect over TLS with the certificates in this directory (see docs/remote.md)',
+        'connect over TLS with the certificates in this directory (see docs/guides/secure-api.md)',
       ),
     )
     .addOption(new ConnectionOption('--token-file <file>', 'authenticate with the bearer token in this file'));
@@ -256,15 +256,15 @@ export function parseUiAddress(text: string): string {
 const ADVICE: ReadonlyMap<string, string> = new Map([
   [
     'stdio',
-    '; omit this option for nodes built with gossipnode, which also support sockets, or use "peerster conform" for other stdio nodes (see docs/stdio-nodes.md)',
+    '; omit this option for nodes built with gossipnode, which also support sockets, or use "peerster conform" for other stdio nodes (see docs/reference/stdio-protocol.md)',
   ],
   [
     'maelstrom',
-    '; to run a Maelstrom node, use "peerster network run FILE --node COMMAND --interface maelstrom" (see docs/maelstrom.md)',
+    '; to run a Maelstrom node, use "peerster network run FILE --node COMMAND --interface maelstrom" (see docs/guides/maelstrom.md)',
   ],
   [
     'http',
-    '; to grade HTTP nodes, use "peerster grade --profile 2021" without this option (see docs/course-since-2021.md)',
+    '; to grade HTTP nodes, use "peerster grade --profile 2021" without this option (see docs/guides/epfl-course-2021.md)',
   ],
 ]);
 

@@ -64,7 +64,7 @@ Examples:
 Exit status: 0 no requirement failed; 1 a requirement failed, the node or its client
 failed, or nothing could be tested; 2 usage error.
 
-See docs/conform.md for details of the checks.`;
+See docs/guides/conformance.md for details of the checks.`;
 
 const INTERFACE =
   'how to run the node: sockets, or stdio in virtual time with sockets only for the checks that require them (default: sockets)';
@@ -73,7 +73,7 @@ const INTERFACE =
 export const conformCommand = commanderCommand((io: Io) =>
   new Parser('peerster conform')
     .description(
-      'Check a node against the numbered requirements in docs/protocol.md. Scripted peers exchange datagrams with the node and verify what it ' +
+      'Check a node against the numbered requirements in docs/reference/protocol.md. Scripted peers exchange datagrams with the node and verify what it ' +
         'sends and prints. Each requirement is reported as passed, failed (with the expected and actual datagrams) or not tested. ' +
         'Requirements that are not part of the course produce warnings, which do not affect the exit status.',
     )
@@ -100,7 +100,7 @@ export const conformCommand = commanderCommand((io: Io) =>
     )
     .option(
       '--only <names>',
-      'check only these requirements, sections or chapters of docs/guide, for example G5,M,rumors',
+      'check only these requirements, sections or chapters of docs/guides/write-a-node, for example G5,M,rumors',
       parseRequirements,
     )
     .option(
@@ -213,7 +213,7 @@ export function parseRequirements(text: string): ReadonlySet<Requirement> {
   if (wrong === undefined) return new Set(parts.flatMap(named));
   const chapters = CHAPTERS.map(({ name }) => name).join(', ');
   throw new InvalidArgumentError(
-    `unknown requirement "${wrong}"; use a requirement from docs/protocol.md (such as G5), a section (such as G) or a guide chapter (${chapters})`,
+    `unknown requirement "${wrong}"; use a requirement from docs/reference/protocol.md (such as G5), a section (such as G) or a guide chapter (${chapters})`,
   );
 }
 

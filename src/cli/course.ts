@@ -22,7 +22,7 @@ The course's integration tests run the program at PEER_BIN_PATH with the argumen
 
   exec peerster course "$@"
 
-See docs/course-since-2021.md for details.`;
+See docs/guides/epfl-course-2021.md for details.`;
 
 /** `peerster course`. */
 export const courseCommand = commanderCommand((io: Io) =>
@@ -124,7 +124,7 @@ async function start(flags: StartFlags, io: Io): Promise<void> {
 }
 
 const NO_FILES =
-  'this node supports file sharing, search and downloads only through the /datasharing endpoints at --proxyaddr; see docs/course-since-2021.md';
+  'this node supports file sharing, search and downloads only through the /datasharing endpoints at --proxyaddr; see docs/guides/epfl-course-2021.md';
 
 /** Returns the URL. What serves it is loaded only here: the tests give a program five seconds to start, and start many at once. */
 async function servePage({ core }: Course2021Node, port: number): Promise<string> {

@@ -75,8 +75,8 @@ Examples:
                 -request={request} -keywords={keywords} -budget={budget}'
 
 Run the same command again to resume after an interruption or to grade new and
-changed submissions. See docs/grading.md for the instructor's guide and
-docs/grading-file.md for how points are assigned.
+changed submissions. See docs/guides/grading.md for the instructor's guide and
+docs/reference/grading-file.md for how points are assigned.
 
 Exit status: 0 all submissions graded; 1 interrupted; 2 usage error; 3 a submission
 needs review because the machine was overloaded, a dependency is missing, or the
@@ -265,7 +265,7 @@ function readGrading(
     io.err(`${error.message}\n`);
     const count = error.problems.length;
     throw new UsageError(
-      `found ${formatCount(count, 'problem')} in ${file}; see docs/grading-file.md for the file format`,
+      `found ${formatCount(count, 'problem')} in ${file}; see docs/reference/grading-file.md for the file format`,
     );
   }
 }

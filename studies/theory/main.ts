@@ -19,10 +19,10 @@ function measure(k: number): Row {
 
 const rows = DEMERS.map(({ k }) => measure(k));
 mkdirSync('docs/media', { recursive: true });
-writeFileSync('docs/theory.md', formatPage(rows, { nodes: NODES, seeds: SEEDS }));
+writeFileSync('docs/studies/theory.md', formatPage(rows, { nodes: NODES, seeds: SEEDS }));
 writeFileSync(
   'docs/media/theory.svg',
   figure(rows, `One rumor, mongering alone, ${NODES.toLocaleString('en-GB')} nodes`),
 );
-console.log('docs/theory.md, docs/media/theory.svg');
+console.log('docs/studies/theory.md, docs/media/theory.svg');
 process.exit(agreesWithTheory(rows) ? 0 : 1);

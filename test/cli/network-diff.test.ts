@@ -38,8 +38,8 @@ describe('peerster network diff', () => {
     expect(io.stdout).toContain(/The runs are identical: 4 nodes, [\d.]+ s, digest (\w{64})\n/.exec(out)?.[1]);
   });
 
-  test('prints what docs/comparing-runs.md shows', async () => {
-    const page = readFileSync(join(ROOT, 'docs/comparing-runs.md'), 'utf8');
+  test('prints what docs/guides/debug-runs.md shows', async () => {
+    const page = readFileSync(join(ROOT, 'docs/guides/debug-runs.md'), 'utf8');
     const find = (pattern: RegExp) => pattern.exec(page)?.[1] as string;
     const whole = find(/```yaml\n(.*?)```/s);
     const cut = `${whole}${find(/`(timeline: .*?)`/)}\n`;

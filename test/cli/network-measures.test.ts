@@ -103,7 +103,9 @@ describe('what a dissemination strategy records', () => {
       expect.stringContaining('--custom-metrics requires the emulated or local engine'),
     ]);
     const { io } = await run('network', 'run', file, '--strategy', 'tree', '--custom-metrics', csv);
-    expect(io.stderr).toBe('no custom metrics were recorded by any dissemination strategy (see docs/strategies.md)\n');
+    expect(io.stderr).toBe(
+      'no custom metrics were recorded by any dissemination strategy (see docs/guides/custom-strategies.md)\n',
+    );
   });
 
   test('is there on real sockets, too', async () => {

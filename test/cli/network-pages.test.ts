@@ -5,7 +5,7 @@ import { runCommand } from '../support/run-command.js';
 import { makeTestDirectory } from '../support/test-directory.js';
 
 const directory = makeTestDirectory();
-const STRATEGIES = piecesIn('ts').filter(({ page }) => page === 'docs/strategies.md');
+const STRATEGIES = piecesIn('ts').filter(({ page }) => page === 'docs/guides/custom-strategies.md');
 
 test.each(piecesIn('yaml'))('the network file $name is played as its page shows it', async ({ name, text }) => {
   const path = directory.write(`${name}/network.yaml`, text);

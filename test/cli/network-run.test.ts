@@ -130,7 +130,7 @@ describe('peerster network run', () => {
       [
         `${path}:3:9: unknown key "dely" in a "links" entry; did you mean "delay"?`,
         `${path}:4:9: invalid value 3: must be a duration with a unit (ns, us, ms, s, min, h, d), for example 20 ms or 1.5 s`,
-        `peerster network: ${path} has 2 errors; see docs/network-file.md for the file format`,
+        `peerster network: ${path} has 2 errors; see docs/reference/network-file.md for the file format`,
         '',
       ].join('\n'),
     );

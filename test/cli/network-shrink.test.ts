@@ -41,8 +41,8 @@ describe('peerster network shrink', () => {
     expect(io.stdout).toMatch(`failure  ${assertion} ${measured}\n`);
   });
 
-  test('finds what docs/networks.md shows', async () => {
-    const page = readFileSync(join(ROOT, 'docs/networks.md'), 'utf8').split(
+  test('finds what docs/guides/control-networks.md shows', async () => {
+    const page = readFileSync(join(ROOT, 'docs/guides/control-networks.md'), 'utf8').split(
       '## The smallest case that fails',
     )[1] as string;
     const [large, small] = [...page.matchAll(/```yaml\n(.*?)```/gs)].map(([, text]) => text as string);

@@ -76,10 +76,10 @@ function expectFilesToAccept(size: string, time: string): void {
 }
 
 describe('units', () => {
-  test('the test cases and docs/units.md cover every unit', () => {
+  test('the test cases and docs/reference/units.md cover every unit', () => {
     expect(new Set(Object.keys(SIZES))).toEqual(new Set(SIZE_UNITS.factors.keys()));
     expect(new Set(Object.keys(DURATIONS))).toEqual(new Set(DURATION_UNITS.factors.keys()));
-    const page = readFileSync(join(ROOT, 'docs/units.md'), 'utf8');
+    const page = readFileSync(join(ROOT, 'docs/reference/units.md'), 'utf8');
     for (const unit of `${SIZE_UNITS.names}, ${DURATION_UNITS.names}`.split(', '))
       expect(page).toContain(`\`${unit}\``);
   });

@@ -9,14 +9,14 @@ import {
 import { REQUIREMENT_SOURCES } from '../../src/testbed/scenario/courses/peerster.js';
 import { GO_MUTANTS } from '../fixtures/mutants.js';
 
-const protocol = readFileSync(new URL('../../docs/protocol.md', import.meta.url), 'utf8');
+const protocol = readFileSync(new URL('../../docs/reference/protocol.md', import.meta.url), 'utf8');
 const goMutants = readFileSync(new URL('../fixtures/go-node/mutants.go', import.meta.url), 'utf8');
 const judged = new Set([
   ...CHECKS.flatMap(({ requirements }) => Object.keys(requirements)),
   ...Object.keys(PASSIVE_REQUIREMENTS),
 ]);
 
-test('a result is given for each requirement of docs/protocol.md, in its order, and for no other', () => {
+test('a result is given for each requirement of docs/reference/protocol.md, in its order, and for no other', () => {
   expect(REQUIREMENTS).toEqual(
     [...protocol.matchAll(/^- \*\*([A-Z]\d+)\.\*\*/gm)].map(([, requirement]) => requirement),
   );
@@ -26,8 +26,8 @@ test('no requirement that is judged has a reason why it is not', () => {
   expect(Object.keys(UNCHECKED_REQUIREMENTS).filter((requirement) => judged.has(requirement))).toEqual([]);
 });
 
-test('docs/conform.md names what stands behind each requirement that decides, and each is judged', () => {
-  const page = readFileSync(new URL('../../docs/conform.md', import.meta.url), 'utf8');
+test('docs/guides/conformance.md names what stands behind each requirement that decides, and each is judged', () => {
+  const page = readFileSync(new URL('../../docs/guides/conformance.md', import.meta.url), 'utf8');
   const rows = [...page.matchAll(/^\| .* \| ((?:[A-Z]\d+(?:, )?)+) \|$/gm)].map(([, names]) =>
     (names as string).split(', '),
   );

@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { ROOT } from '../architecture/sources.js';
 import { piecesIn } from '../support/pieces.js';
 
-const LINES = readFileSync(join(ROOT, 'docs/cli.md'), 'utf8').split('\n');
+const LINES = readFileSync(join(ROOT, 'docs/reference/cli.md'), 'utf8').split('\n');
 /** Characters of a line that most terminals show whole. */
 const WIDTH = 110;
 

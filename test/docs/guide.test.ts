@@ -5,7 +5,7 @@ import { CHAPTERS, SECTIONS, sectionLink } from '../../src/coursework/conformanc
 import { ROOT } from '../architecture/sources.js';
 
 const read = (path: string) => readFileSync(`${ROOT}${path}`, 'utf8');
-const index = read('docs/guide/README.md');
+const index = read('docs/guides/write-a-node/README.md');
 
 test('its chapters introduce each requirement once, and each is judged', () => {
   const introduced = CHAPTERS.flatMap(({ requirements }) => requirements);
@@ -22,15 +22,15 @@ test('its index lists the chapters in their order, with the number of their rule
   expect(rows).toEqual(CHAPTERS.map(({ name, requirements }, i) => [String(i + 1), name, String(requirements.length)]));
 });
 
-test('sections are called as in docs/protocol.md', () => {
-  const headings = [...read('docs/protocol.md').matchAll(/^## ([A-Z])\. (.*)$/gm)];
+test('sections are called as in docs/reference/protocol.md', () => {
+  const headings = [...read('docs/reference/protocol.md').matchAll(/^## ([A-Z])\. (.*)$/gm)];
   expect(Object.entries(SECTIONS)).toEqual(
     headings.map(([, letter, title = '']) => [letter, `${title.charAt(0).toLowerCase()}${title.slice(1)}`]),
   );
 });
 
 describe.each(CHAPTERS)('chapter $name', ({ name, requirements }) => {
-  const page = read(`docs/guide/${name}.md`);
+  const page = read(`docs/guides/write-a-node/${name}.md`);
   const program = read(`examples/guide/${name.replace('-', '_')}.py`);
 
   test('links each of its rules to the protocol, and no other', () => {

@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { readRequest } from '../../src/api/gateway/json.js';
 import { findMethod } from '../../src/cli/call.js';
 
-const PAGE = readFileSync(fileURLToPath(new URL('../../docs/networks.md', import.meta.url)), 'utf8');
+const PAGE = readFileSync(fileURLToPath(new URL('../../docs/guides/control-networks.md', import.meta.url)), 'utf8');
 const CALLS = [...PAGE.matchAll(/peerster call (?:--\S+ \S+ )*(\w+)(?:[ \n]+'([^']*)')?/g)].map(
   ([, method, json]) => [method, json ?? '{}'] as const,
 );
@@ -19,7 +19,7 @@ test.each(CALLS)('it calls %s with what that takes: %s', (method, json) => {
 
 test('every network of the examples has a page that explains it', () => {
   const directory = new URL('../../', import.meta.url);
-  const pages = readFileSync(new URL('docs/networks/README.md', directory), 'utf8');
+  const pages = readFileSync(new URL('docs/guides/network-files.md', directory), 'utf8');
   const files = readdirSync(new URL('examples/networks', directory)).filter((name) => name.endsWith('.yaml'));
   expect(files.filter((name) => !pages.includes(`examples/networks/${name}`))).toEqual([]);
 });

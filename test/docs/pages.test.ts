@@ -8,8 +8,8 @@ import { ROOT } from '../architecture/sources.js';
 const DIRECTORIES = [
   '.',
   'docs',
-  'docs/decisions',
-  'docs/guide',
+  'docs/design',
+  'docs/guides/write-a-node',
   'docs/networks',
   'docs/studies',
   'clients',

@@ -5,13 +5,13 @@ import { LIMITS } from '../../src/core/protocol/limits.js';
 import { DEFAULT_SETTINGS } from '../../src/core/protocol/settings.js';
 import { sourcesIn } from '../architecture/sources.js';
 
-const text = readFileSync(new URL('../../docs/protocol.md', import.meta.url), 'utf8');
+const text = readFileSync(new URL('../../docs/reference/protocol.md', import.meta.url), 'utf8');
 const requirements = [...text.matchAll(/^- \*\*([A-Z])(\d+)\.\*\*/gm)].map(
   ([, section, number]) => `${section}${number}`,
 );
 const headings = [...text.matchAll(/^## ([A-Z])\. (.*)$/gm)];
 
-describe('docs/protocol.md', () => {
+describe('docs/reference/protocol.md', () => {
   test('numbers the requirements of each section from 1 without a gap', () => {
     const counts = new Map<string, number>();
     for (const requirement of requirements) {

@@ -14,7 +14,7 @@ import { TestProcess } from './test-processes.js';
 /** The last, whose node has all of the others in it. */
 const PLAYED = sampleOf(CHAPTERS, ({ name }) => name === 'search');
 
-const readPage = (name: string) => readFileSync(`${ROOT}docs/guide/${name}.md`, 'utf8');
+const readPage = (name: string) => readFileSync(`${ROOT}docs/guides/write-a-node/${name}.md`, 'utf8');
 
 /** What a reader does: the commands of the pages, in a copy of the files that they name. */
 describe('the guide', requires('python'), () => {

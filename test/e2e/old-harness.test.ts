@@ -25,7 +25,7 @@ import { IS_THOROUGH } from '../support/thorough.js';
 
 /** The two lines that docs/harnesses.md tells its readers to write. */
 function readWrapper(command: 'node' | 'client'): string {
-  const page = readFileSync(new URL('../../docs/harnesses.md', import.meta.url), 'utf8');
+  const page = readFileSync(new URL('../../docs/guides/epfl-course.md', import.meta.url), 'utf8');
   const wrappers = [...page.matchAll(/```bash\n(.*?)```/gs)].map(([, lines]) => lines as string);
   return wrappers.find((lines) => lines.includes(`peerster.cjs ${command} "$@"`)) as string;
 }

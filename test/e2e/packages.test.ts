@@ -174,7 +174,7 @@ test('client, helpers and library come with their types, and the examples of str
 
 const isVitest = ({ text }: Piece): boolean => text.includes("from 'vitest'");
 /** test/cli/network-pages.test.ts plays them in the networks of their page. */
-const isStrategy = ({ page }: Piece): boolean => page === 'docs/strategies.md';
+const isStrategy = ({ page }: Piece): boolean => page === 'docs/guides/custom-strategies.md';
 const TYPESCRIPT = piecesIn('ts').filter((piece) => !isStrategy(piece));
 
 test.concurrent('scripts in TypeScript are modules that Node.js runs, too', async () => {

@@ -238,18 +238,18 @@ function nodeOf(page: string): string {
 }
 
 describe('the complete node', requires('python'), () => {
-  test('of docs/stdio-nodes.md passes where nothing is lost', async () => {
+  test('of docs/reference/stdio-protocol.md passes where nothing is lost', async () => {
     const { result } = await playOnce(withPrograms(`${FAIR}links: { delay: 5-30 ms }`, nodeOf('stdio-nodes.md')));
     expect(result.reasons).toEqual([]);
   });
 
-  test('of docs/stdio-nodes.md loses a text in the network of that page first with the seed that it names', async () => {
+  test('of docs/reference/stdio-protocol.md loses a text in the network of that page first with the seed that it names', async () => {
     const network = pieceOf('stdio-nodes.md', 'yaml').replace(/^programs: .*$/m, '');
     const runs = await play(withPrograms(network, nodeOf('stdio-nodes.md')), { runs: 3 });
     expect(runs.map(({ result }) => result.outcome)).toEqual(['PASS', 'PASS', 'FAIL']);
   });
 
-  test('of docs/any-protocol.md is known by its lines: what it holds, who brought it, and what a cut has kept from it', async () => {
+  test('of docs/guides/other-protocols.md is known by its lines: what it holds, who brought it, and what a cut has kept from it', async () => {
     const network = `${FAIR}links: { delay: 10 ms }\ntimeline: { at: 300 ms, partition: [n4, '*'], for: 200 ms }\ntimeout: 3 s`;
     const { result, report } = await playOnce(
       withPrograms(network, nodeOf('any-protocol.md'), ", deliveryPattern: '^HAVE (.*)'"),
@@ -261,7 +261,7 @@ describe('the complete node', requires('python'), () => {
     expect(report).toMatchObject({ rumors: 6, maxHops: 2 });
   });
 
-  test('of docs/any-protocol.md is not compared with one of another protocol when its network is shrunk', async () => {
+  test('of docs/guides/other-protocols.md is not compared with one of another protocol when its network is shrunk', async () => {
     const cut =
       'nodes: 2\ntopology: line\nworkload: { from: n1, once: 0 }\ntimeline: { at: 0, linkFailure: all }\ntimeout: 1 s\nassert: noneLost';
     const scenario = parseNetworkFile(

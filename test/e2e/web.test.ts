@@ -61,8 +61,8 @@ test('network up names the page of its network from the beginning, and SIGTERM e
   expect(await demo.stop()).toBe(0);
 });
 
-describe('docs/api.md', requires('curl'), () => {
-  const page = readFileSync(join(ROOT, 'docs/api.md'), 'utf8');
+describe('docs/reference/api.md', requires('curl'), () => {
+  const page = readFileSync(join(ROOT, 'docs/reference/api.md'), 'utf8');
   const [calls, files, network] = [...page.matchAll(/^```sh\n(.*?)^```$/gms)].map(([, block]) => block as string);
   const { path: directory } = makeTestDirectory();
   const run = async (script: string) => {

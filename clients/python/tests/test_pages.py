@@ -1,6 +1,6 @@
 """Runs every Python code block in the documentation: tests under pytest, and scripts in separate namespaces.
 
-A preceding ``<!-- not run: … -->`` comment excludes a block. The blocks in docs/guide are tested as the programs in
+A preceding ``<!-- not run: … -->`` comment excludes a block. The blocks in docs/guides/write-a-node are tested as the programs in
 examples/guide.
 """
 

@@ -182,7 +182,7 @@ class Callers {
     const name = parseUrl(`http://${host}`)?.hostname;
     if (name !== undefined && ((this.isOpen && LOCAL_NAME.test(name)) || isOwnHost(name) || this.hosts.has(name)))
       return undefined;
-    return `host "${host}" is not allowed; use this machine's IP address, localhost or ${hostname()}, or start the server with --public-url (see docs/remote.md)`;
+    return `host "${host}" is not allowed; use this machine's IP address, localhost or ${hostname()}, or start the server with --public-url (see docs/guides/secure-api.md)`;
   }
 
   /** Why a request is refused for where it comes from; undefined: it is not. Pages of other origins must not use the API of this machine. */
@@ -194,7 +194,7 @@ class Callers {
         ? /^(none|same-origin)$/.test(headers['sec-fetch-site'] ?? 'none')
         : parseUrl(origin)?.origin === parseUrl(`${scheme}://${headers.host}`)?.origin;
     if (isSame || (origin !== undefined && this.origins.has(origin))) return undefined;
-    return `cross-origin requests from ${origin ?? 'another site'} are not allowed; to allow them, start the server with --public-url (see docs/remote.md)`;
+    return `cross-origin requests from ${origin ?? 'another site'} are not allowed; to allow them, start the server with --public-url (see docs/guides/secure-api.md)`;
   }
 }
 

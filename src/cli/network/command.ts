@@ -93,7 +93,7 @@ function upParser(io: Io): Parser {
     .description(
       'Starts a network and runs a demo in which messages spread, the network is partitioned, and the partition heals. ' +
         'The nodes then keep running until you press Ctrl-C. By default, they run in this process on real sockets, each with its own UIPort. ' +
-        'You can control the network through its API at any time (see docs/networks.md).',
+        'You can control the network through its API at any time (see docs/guides/control-networks.md).',
     )
     .option('--once', 'run the demo at full speed with plain text output, then exit')
     .option(
@@ -120,7 +120,11 @@ function upParser(io: Io): Parser {
         'engine that runs the nodes; defaults to processes with --node, attached with --attach, and local otherwise',
       ).choices(ENGINE_KINDS),
     )
-    .addOption(attachOption('use the running nodes listed in this file; --nodes sets how many (see docs/attached.md)'))
+    .addOption(
+      attachOption(
+        'use the running nodes listed in this file; --nodes sets how many (see docs/guides/attached-nodes.md)',
+      ),
+    )
     .optionsGroup('Port options:')
     .option(
       '--port <port>',
@@ -145,7 +149,7 @@ Examples:
   peerster network run-until converged
   peerster watch --address 10100 --node n7 --from-beginning
 
-See docs/networks.md for how to control networks from the command line.
+See docs/guides/control-networks.md for how to control networks from the command line.
 
 Exit status: 0 after Ctrl-C; 1 if the port cannot be opened; 2 for a usage error.`;
 
@@ -162,7 +166,7 @@ function serveParser(io: Io): Parser {
     .option('--host <address>', 'address to listen on', '127.0.0.1')
     .option(
       '--public-url <url...>',
-      'public URL of the web UI behind a reverse proxy, for example https://lab.example.org (see docs/remote.md)',
+      'public URL of the web UI behind a reverse proxy, for example https://lab.example.org (see docs/guides/secure-api.md)',
     )
     .option(
       '--data <dir>',
@@ -170,13 +174,13 @@ function serveParser(io: Io): Parser {
     )
     .addOption(
       attachOption(
-        'use the running nodes listed in this file for networks that do not specify an engine (see docs/attached.md)',
+        'use the running nodes listed in this file for networks that do not specify an engine (see docs/guides/attached-nodes.md)',
       ),
     )
     .optionsGroup('Security options:')
     .option(
       '--tls <dir>',
-      'enable TLS and require a client certificate from this directory (created if missing; see docs/remote.md)',
+      'enable TLS and require a client certificate from this directory (created if missing; see docs/guides/secure-api.md)',
     )
     .option('--token-file <file>', 'accept bearer tokens listed in this file (created if missing)')
     .option('--insecure', 'allow a non-loopback --host without TLS (for test environments only)')
@@ -191,7 +195,7 @@ function serveParser(io: Io): Parser {
     .optionsGroup('Monitoring options:')
     .option(
       '--metrics <[address:]port>',
-      'serve Prometheus /metrics, /livez and /readyz over HTTP; listens on loopback if no address is given; port 0 picks a free port (see docs/monitoring.md)',
+      'serve Prometheus /metrics, /livez and /readyz over HTTP; listens on loopback if no address is given; port 0 picks a free port (see docs/guides/monitoring.md)',
       parseMetrics,
     )
     .addOption(new Option('--output <format>', 'output format').choices(['text', 'json', 'none']).default('text'))
@@ -221,8 +225,8 @@ Examples:
 Both runs are simulated side by side in virtual time. For each node, the command
 compares the datagrams sent and received, their timing, and user actions.
 
-External nodes must use the stdio interface (see docs/stdio-nodes.md). See
-docs/comparing-runs.md for details.
+External nodes must use the stdio interface (see docs/reference/stdio-protocol.md). See
+docs/guides/debug-runs.md for details.
 
 Exit status, as in diff(1): 0 if the runs are identical, 1 if they differ, 2 on error.`;
 
@@ -306,7 +310,7 @@ function shrinkParser(io: Io): Parser {
     .summary('reduce a failing run to a minimal reproduction')
     .description(
       'Simulates a network file with a failing seed and writes a new file with the fewest nodes, links, messages and steps that still ' +
-        'violate the same assertion, requirement or invariant. External stdio nodes are supported (see docs/stdio-nodes.md).',
+        'violate the same assertion, requirement or invariant. External stdio nodes are supported (see docs/reference/stdio-protocol.md).',
     )
     .argument('<file>', 'network file, or - for standard input')
     .option(
@@ -336,7 +340,7 @@ Examples:
   peerster network render compose broadcast.yaml --output-dir lab --image example.org/peerster:1.0
 
 With --output-dir, the command also writes a node list for "peerster network run
---attach" and prints the commands to run next. See docs/clusters.md.`;
+--attach" and prints the commands to run next. See docs/guides/kubernetes.md.`;
 
 /** `peerster network render`. */
 function renderParser(io: Io): Parser {
@@ -383,11 +387,11 @@ Examples:
       --client ./client/client
   peerster network check fire.yaml
 
-See docs/network-file.md for the file format, docs/network.schema.json for its
-JSON schema, and docs/external-nodes.md for running external programs as nodes.
+See docs/reference/network-file.md for the file format, docs/network.schema.json for its
+JSON schema, and docs/guides/external-nodes.md for running external programs as nodes.
 
 On real sockets, the traffic of every node is also checked against the
-requirements in docs/protocol.md (see docs/outcomes.md).
+requirements in docs/reference/protocol.md (see docs/concepts/outcomes.md).
 
 When a run fails, the command prints a link that replays it in a browser and shows
 which messages are missing and why. It also prints the command that shrinks the run.
@@ -428,7 +432,9 @@ export function runParser(io: Io): Parser {
       new Option('--engine <name>', 'engine that runs the nodes; overrides the network file').choices(ENGINE_KINDS),
     )
     .addOption(
-      attachOption('use the running nodes listed in this file; implies --engine attached (see docs/attached.md)'),
+      attachOption(
+        'use the running nodes listed in this file; implies --engine attached (see docs/guides/attached-nodes.md)',
+      ),
     )
     .optionsGroup('Output options:')
     .option('--json <file>', 'write the reports as JSON; - for standard output')

@@ -118,7 +118,7 @@ export function withProgramFlags(parser: Parser): Parser {
     .option('--build <command>', 'shell command that builds the program, run once before any node starts')
     .option(
       '--directory <dir>',
-      'directory of the external program, copied for each node; for course submissions, the commands are detected automatically (see docs/external-nodes.md)',
+      'directory of the external program, copied for each node; for course submissions, the commands are detected automatically (see docs/guides/external-nodes.md)',
     )
     .option('--in-place', 'run all nodes in the program directory instead of in separate copies')
     .option(

@@ -105,7 +105,7 @@ function reportProblems(
   io.err(`${message}\n`);
   const subject = changes.length === 0 ? file : `${file} with ${changes.map(formatOverride).join(', ')}`;
   return new UsageError(
-    `${subject} has ${problems.length === 1 ? '1 error' : `${problems.length} errors`}; see docs/network-file.md for the file format`,
+    `${subject} has ${problems.length === 1 ? '1 error' : `${problems.length} errors`}; see docs/reference/network-file.md for the file format`,
   );
 }
 
@@ -201,7 +201,7 @@ export function parseChangedSettings(texts: readonly string[]): ChangedValues['s
   const [other] = changes;
   if (other !== undefined)
     throw new UsageError(
-      `unknown setting "${other.name}" in --set ${formatOverride(other)}; see docs/settings.md for the list of settings`,
+      `unknown setting "${other.name}" in --set ${formatOverride(other)}; see docs/reference/settings.md for the list of settings`,
     );
   return settings;
 }

@@ -53,7 +53,7 @@ async function readScenario(file: string, flags: ShrinkFlags, io: Io): Promise<S
   const scenario = await readChangedScenario(source, flags, io);
   if (scenario.programs.some(({ program }) => program.interface !== 'stdio'))
     throw new UsageError(
-      `cannot shrink ${file}: its external nodes run in real time and are not deterministic; shrinking requires "interface: stdio" (see docs/stdio-nodes.md)`,
+      `cannot shrink ${file}: its external nodes run in real time and are not deterministic; shrinking requires "interface: stdio" (see docs/reference/stdio-protocol.md)`,
     );
   const [variant] = await variantsOf(scenario, flags, source);
   return { ...variant.scenario, programs: showRecipes(variant.scenario.programs, io) };

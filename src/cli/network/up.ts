@@ -533,7 +533,7 @@ export function formatCommandHints(nodes: readonly ReachableNode[], networkAddre
     `   buf curl --protocol grpc --http2-prior-knowledge \\`,
     `     -d '{"text":"hello"}'${header} \\`,
     `     http://${address}/${method}`,
-    ` Network API for all nodes: ${networkAddress} (see docs/networks.md)`,
+    ` Network API for all nodes: ${networkAddress} (see docs/guides/control-networks.md)`,
     ...formatPorts(nodes.flatMap(({ name, uiAddress }) => (uiAddress === undefined ? [] : { name, uiAddress }))),
   ];
 }

@@ -44,7 +44,7 @@ export const NODE_FLAG_GROUPS: FlagGroups = {
       value: 'STRATEGY',
       fallback: 'mongering',
       about:
-        'dissemination strategy: mongering, tree, simple, or the path to a custom strategy such as ./my-strategy.ts; see docs/strategies.md',
+        'dissemination strategy: mongering, tree, simple, or the path to a custom strategy such as ./my-strategy.ts; see docs/guides/custom-strategies.md',
     },
     {
       name: 'simple',
@@ -65,7 +65,7 @@ export const NODE_FLAG_GROUPS: FlagGroups = {
     {
       name: 'set',
       value: 'NAME=VALUE,…',
-      about: 'override protocol settings, for example coin=80%; can be repeated (see docs/settings.md)',
+      about: 'override protocol settings, for example coin=80%; can be repeated (see docs/reference/settings.md)',
     },
   ],
   'API and web UI flags': [
@@ -81,14 +81,14 @@ export const NODE_FLAG_GROUPS: FlagGroups = {
       name: 'public-url',
       value: 'URL,…',
       about:
-        'public URLs of the web UI if GUIPort is behind a proxy, for example https://lab.example.org (see docs/remote.md)',
+        'public URLs of the web UI if GUIPort is behind a proxy, for example https://lab.example.org (see docs/guides/secure-api.md)',
     },
     {
       name: 'tls',
       value: 'DIR',
       variable: 'PEERSTER_NODE_TLS', // PEERSTER_TLS is the copy of who calls
       about:
-        'serve UIPort and GUIPort over mutual TLS with the certificates in this directory (created if missing; see docs/remote.md)',
+        'serve UIPort and GUIPort over mutual TLS with the certificates in this directory (created if missing; see docs/guides/secure-api.md)',
     },
     {
       name: 'token-file',
@@ -181,7 +181,7 @@ export const NODE_FLAG_GROUPS: FlagGroups = {
       name: 'metrics',
       value: '[ADDRESS:]PORT',
       about:
-        'serve Prometheus metrics (/metrics) and health probes (/livez, /readyz) over HTTP; the address defaults to loopback, and port 0 picks a free port (see docs/monitoring.md)',
+        'serve Prometheus metrics (/metrics) and health probes (/livez, /readyz) over HTTP; the address defaults to loopback, and port 0 picks a free port (see docs/guides/monitoring.md)',
     },
     { name: 'v', about: 'print "Gossiper running" when the node is ready' },
     { name: 'ready', about: 'print a JSON line with the bound addresses when the node is ready' },
@@ -191,7 +191,7 @@ export const NODE_FLAG_GROUPS: FlagGroups = {
     {
       name: 'allow-attach',
       about:
-        'allow "peerster network run --attach" to control this node and inject faults into its links; use only in test environments (see docs/attached.md)',
+        'allow "peerster network run --attach" to control this node and inject faults into its links; use only in test environments (see docs/guides/attached-nodes.md)',
     },
   ],
 };

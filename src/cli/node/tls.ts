@@ -23,7 +23,7 @@ Examples:
   peerster tls show certificates
   peerster tls renew certificates --host node1.example.org
 
-See docs/remote.md for more about remote access.`;
+See docs/guides/secure-api.md for more about remote access.`;
 
 const DIRECTORY = ['<dir>', "the server's certificate directory, as passed to -tls"] as const;
 

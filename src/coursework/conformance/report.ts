@@ -209,17 +209,17 @@ export function suggestNextStep({ failures, requirements: results }: Conformance
   if (failed !== undefined)
     return `fix ${failed.requirement} first; see ${formatDocLinks(failed.requirement)}${results.length === 1 ? '' : ` (retest with --only ${failed.requirement})`}`;
   const tested = new Set(results.flatMap(({ requirement, state }) => (state === 'skipped' ? [] : requirement)));
-  if (tested.size === 0) return 'see docs/conform.md for how to start a node and its client';
+  if (tested.size === 0) return 'see docs/guides/conformance.md for how to start a node and its client';
   const [untested] = getUntestedResults(results);
   if (untested !== undefined) return `${untested.requirement} has not been tested yet; see the reason above`;
   if (results.length === REQUIREMENTS.length)
-    return 'run several of these nodes in a network with faults; see docs/external-nodes.md';
+    return 'run several of these nodes in a network with faults; see docs/guides/external-nodes.md';
   const last = CHAPTERS.findLastIndex(({ requirements }) =>
     requirements.every((requirement) => tested.has(requirement)),
   );
   const next = last < 0 ? undefined : CHAPTERS[last + 1];
   if (next === undefined) return 'run the same command without --only to test all requirements';
-  return `continue with chapter ${last + 2} of the guide, docs/guide/${next.name}.md (test it with --only ${next.name})`;
+  return `continue with chapter ${last + 2} of the guide, docs/guides/write-a-node/${next.name}.md (test it with --only ${next.name})`;
 }
 
 /** Returns the failed requirements in the order of the guide, so that the most fundamental failures come first. */
@@ -252,7 +252,7 @@ function formatDocLinks(requirement: Requirement): string {
   const chapter = CHAPTERS[getChapterIndex(requirement)];
   return chapter === undefined
     ? sectionLink(requirement)
-    : `${sectionLink(requirement)} and docs/guide/${chapter.name}.md`;
+    : `${sectionLink(requirement)} and docs/guides/write-a-node/${chapter.name}.md`;
 }
 
 /** Default maximum number of transcript entries to show as evidence. */
@@ -352,7 +352,7 @@ export function conformanceToJunit(command: readonly string[], { failures, requi
           },
         ];
   const cases = [...failed, ...requirements.map(toCase)];
-  return formatJunit('peerster conform', [{ name: command.join(' '), className: 'docs/protocol.md', cases }]);
+  return formatJunit('peerster conform', [{ name: command.join(' '), className: 'docs/reference/protocol.md', cases }]);
 }
 
 function toJunitFailure(lines: readonly string[]): NonNullable<JunitCase['failure']> {

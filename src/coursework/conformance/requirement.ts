@@ -112,7 +112,7 @@ export const SECTIONS: Readonly<Record<string, string>> = {
 /** Returns the link to the section of docs/protocol.md that defines a requirement. */
 export function sectionLink(requirement: string): string {
   const letter = requirement.charAt(0);
-  return `docs/protocol.md#${letter.toLowerCase()}-${(SECTIONS[letter] ?? '').replaceAll(' ', '-')}`;
+  return `docs/reference/protocol.md#${letter.toLowerCase()}-${(SECTIONS[letter] ?? '').replaceAll(' ', '-')}`;
 }
 
 /** A chapter of docs/guide. */

@@ -316,7 +316,7 @@ const entry = record('a graded network', {
   file: { shape: networkFile, about: 'Path of a network file, relative to this file.' },
   network: {
     shape: inlineNetwork,
-    about: 'Inline network definition, as an alternative to "file". See docs/network-file.md.',
+    about: 'Inline network definition, as an alternative to "file". See docs/reference/network-file.md.',
   },
   points: { shape: points, about: 'Points awarded if all assertions hold in all runs.', required: true },
   runs: {
@@ -373,7 +373,7 @@ function reportProblems(
 
 const names = [...CHAPTERS.map(({ name }) => name), ...Object.keys(SECTIONS), ...REQUIREMENTS];
 const requirementSelector = scalar(
-  'a chapter of docs/guide (such as rumors), or a section or requirement of docs/protocol.md (such as G or G5)',
+  'a chapter of docs/guides/write-a-node (such as rumors), or a section or requirement of docs/reference/protocol.md (such as G or G5)',
   { enum: names },
   (value) => names.find((name) => name === value),
 );
@@ -501,7 +501,7 @@ function* readGrading(contents: unknown, context: ParseContext): Incremental<Gra
   if (!isMap(contents)) {
     context.addProblemAt(
       0,
-      'a grading file must be a map with "networks", "conformance" or both; see docs/grading-file.md',
+      'a grading file must be a map with "networks", "conformance" or both; see docs/reference/grading-file.md',
     );
     return undefined;
   }

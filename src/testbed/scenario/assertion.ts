@@ -123,7 +123,7 @@ export const ASSERTION_KINDS = {
     fields: {
       requirement: {
         unit: 'name',
-        about: 'ID of a requirement in docs/protocol.md that can be checked from traffic, for example G5.',
+        about: 'ID of a requirement in docs/reference/protocol.md that can be checked from traffic, for example G5.',
       },
     },
     about:

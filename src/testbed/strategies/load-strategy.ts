@@ -49,7 +49,7 @@ export async function loadStrategy(
   const create = module['default'];
   if (typeof create !== 'function')
     throw invalidRequest(
-      `${displayPath(path)} does not export a strategy; add "export default (node) => ({ onRumor(rumor, from) { … } })" (see docs/strategies.md)`,
+      `${displayPath(path)} does not export a strategy; add "export default (node) => ({ onRumor(rumor, from) { … } })" (see docs/guides/custom-strategies.md)`,
     );
   // A module that never mentions `parameters` cannot use any, so all parameters are rejected.
   const defaults = /\bparameters\b/.test(compiled.code) ? module['parameters'] : {};

@@ -68,7 +68,7 @@ describe('conformance reports', () => {
       '',
       '1 passed, 1 failed, 2 not tested',
       'not tested  2 not required by the course (use --verbose to see the reasons)',
-      'next        fix G5 first; see docs/protocol.md#g-gossip and docs/guide/rumors.md (retest with --only G5)',
+      'next        fix G5 first; see docs/reference/protocol.md#g-gossip and docs/guides/write-a-node/rumors.md (retest with --only G5)',
     ]);
   });
 
@@ -113,7 +113,7 @@ describe('conformance reports', () => {
     expect(formatConformanceReport({ failures: [], requirements }, false).map(plainText).slice(-3)).toEqual([
       '12 passed, 0 failed, 1 warning, 0 not tested',
       'warnings    I2: not required by the course (use --strict to treat warnings as failures)',
-      'next        continue with chapter 3 of the guide, docs/guide/status.md (test it with --only status)',
+      'next        continue with chapter 3 of the guide, docs/guides/write-a-node/status.md (test it with --only status)',
     ]);
   });
 
@@ -178,7 +178,7 @@ describe('conformance reports', () => {
     expect(xml).toContain(
       '<testsuite name="./Peerster -x=&quot;1&quot;" tests="4" failures="1" errors="0" skipped="2">',
     );
-    expect(xml).toContain('<testcase classname="docs/protocol.md" name="G4 holds back"/>');
+    expect(xml).toContain('<testcase classname="docs/reference/protocol.md" name="G4 holds back"/>');
     expect(xml).toContain('name="G5 answers &lt;all&gt; rumors">');
     expect(xml).toContain('<failure message="expected  a Status">');
     expect(xml).toContain('<skipped message="advice"/>');
@@ -197,7 +197,7 @@ describe('suggestNextStep', () => {
     [
       'the next chapter after a chapter passes',
       chapter('rumors'),
-      'continue with chapter 3 of the guide, docs/guide/status.md (test it with --only status)',
+      'continue with chapter 3 of the guide, docs/guides/write-a-node/status.md (test it with --only status)',
     ],
     [
       'a full run after the last chapter passes',
@@ -212,7 +212,7 @@ describe('suggestNextStep', () => {
     [
       'a network test after all requirements pass',
       REQUIREMENT_NAMES,
-      'run several of these nodes in a network with faults; see docs/external-nodes.md',
+      'run several of these nodes in a network with faults; see docs/guides/external-nodes.md',
     ],
   ])('suggests %s', (_, names, step) => {
     expect(suggestNextStep(passing(...names))).toBe(step);
@@ -220,14 +220,14 @@ describe('suggestNextStep', () => {
 
   test('links to the documentation without a retest hint if the only selected requirement fails', () => {
     expect(suggestNextStep({ failures: [], requirements: [makeResult('G2', 'failed')] })).toBe(
-      'fix G2 first; see docs/protocol.md#g-gossip and docs/guide/rumors.md',
+      'fix G2 first; see docs/reference/protocol.md#g-gossip and docs/guides/write-a-node/rumors.md',
     );
   });
 
   test('links to the startup instructions if no requirement could be tested', () => {
     const requirements = [{ ...makeResult('G5', 'skipped'), note: 'the node is gone' }];
     expect(suggestNextStep({ failures: [], requirements })).toBe(
-      'see docs/conform.md for how to start a node and its client',
+      'see docs/guides/conformance.md for how to start a node and its client',
     );
   });
 });

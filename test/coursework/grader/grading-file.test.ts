@@ -130,7 +130,7 @@ describe('parseGradingFile', () => {
     [
       'a top-level list',
       '- a',
-      ['1: a grading file must be a map with "networks", "conformance" or both; see docs/grading-file.md'],
+      ['1: a grading file must be a map with "networks", "conformance" or both; see docs/reference/grading-file.md'],
     ],
   ])('reports the line number and an explanation for %s', (_, text, problems) => {
     expect(problemsOf(text)).toEqual(problems);
@@ -193,7 +193,7 @@ test('a grading file without points extends the default configuration, for examp
   expect(changed).toMatchObject({ maxPoints: 100, year: 2018, conformance: { points: 50 } });
   expect(
     grading(defaultGradingFile().replace('conformance: 50', 'conformance: 30\nrequirements: { G5: 20 }')).maxPoints,
-  ).toBe(100); // docs/grading.md shows this example.
+  ).toBe(100); // docs/guides/grading.md shows this example.
   expect(grading('requirements: { G12: 0 }')).toMatchObject({
     maxPoints: 100,
     networks: changed.networks,
@@ -237,8 +237,8 @@ test('the 2021 profile adds file-sharing networks starting with homework 2', () 
   expect(pointsIn(2)).toEqual({ ...pointsIn(1), files: 40, 'files-with-lost-reply': 10 });
 });
 
-test('docs/grading-file.md contains the default grading file', () => {
-  expect(readFileSync(join(ROOT, 'docs/grading-file.md'), 'utf8')).toContain(
+test('docs/reference/grading-file.md contains the default grading file', () => {
+  expect(readFileSync(join(ROOT, 'docs/reference/grading-file.md'), 'utf8')).toContain(
     `\`\`\`yaml\n${defaultGradingFile()}\`\`\``,
   );
 });

@@ -85,8 +85,8 @@ test('datagrams and printed lines are shown in one order of time', () => {
   expect(evidenceItems(one, 0).map(({ at }) => at)).toEqual([1_300, 1_450]);
 });
 
-test('every requirement that is judged is one of docs/protocol.md', () => {
-  const text = readFileSync(new URL('../../../docs/protocol.md', import.meta.url), 'utf8');
+test('every requirement that is judged is one of docs/reference/protocol.md', () => {
+  const text = readFileSync(new URL('../../../docs/reference/protocol.md', import.meta.url), 'utf8');
   expect(Object.keys(TRAFFIC_REQUIREMENTS).filter((name) => !text.includes(`- **${name}.**`))).toEqual([]);
 });
 

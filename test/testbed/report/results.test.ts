@@ -53,7 +53,7 @@ test('the table shows of the first node that broke a requirement what it got and
     '  successful checks per requirement: G5 7',
     '  n4 exited:\n      panic',
     '  G5  n2 answered nothing (1.500 s, 2 occurrences)',
-    '      docs/protocol.md G5: a rumor is answered',
+    '      docs/reference/protocol.md G5: a rumor is answered',
     '      1.400 s  n1 -> n2  rumor {}',
     '      1.401 s  n2 printed  RUMOR, says n2',
     '  G5  n3 answered nothing (1.500 s, 2 occurrences)',

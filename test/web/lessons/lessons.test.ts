@@ -17,7 +17,7 @@ test('a network shows by its name which lesson it belongs to', () => {
 });
 
 test('the page for teachers has a section for each lesson, in their order', () => {
-  const page = readFileSync(new URL('../../../docs/lessons.md', import.meta.url), 'utf8');
+  const page = readFileSync(new URL('../../../docs/guides/lessons.md', import.meta.url), 'utf8');
   const headings = [...page.matchAll(/^### \d\. (.*)$/gm)].map(([, heading]) => heading);
   expect(headings).toEqual(LESSONS.map(({ title }) => title));
 });

@@ -10,7 +10,7 @@ Example:
     run(Gossiper)
 
 The library depends only on the standard library, so you can copy this directory next to your program and submit both.
-See docs/writing-nodes.md.
+See docs/guides/node-libraries.md.
 """
 
 from ._host import Timer

@@ -1,7 +1,7 @@
 """Protobuf encoding that is compatible with the Go codec of the EPFL course (CS-438).
 
 A field's number is its position in its dataclass. Strings and integers are always written, even if they are empty or
-zero (docs/protocol.md, W5 to W14).
+zero (docs/reference/protocol.md, W5 to W14).
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""The output lines that the EPFL course requires for received messages (docs/protocol.md, section O)."""
+"""The output lines that the EPFL course requires for received messages (docs/reference/protocol.md, section O)."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Runs a node in virtual time, using the JSON Lines protocol in docs/stdio-nodes.md.
+"""Runs a node in virtual time, using the JSON Lines protocol in docs/reference/stdio-protocol.md.
 
 Each line on standard input is an event. The node handles the event in one step and writes its actions to standard
 output.

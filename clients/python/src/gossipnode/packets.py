@@ -1,4 +1,4 @@
-"""The messages of the gossip protocol (docs/protocol.md). Each datagram carries one message."""
+"""The messages of the gossip protocol (docs/reference/protocol.md). Each datagram carries one message."""
 
 from __future__ import annotations
 
@@ -201,7 +201,7 @@ def decode_packet(datagram: bytes) -> Message | None:
 
 
 def _is_valid(message: Message) -> bool:
-    """Returns whether the message's names and ID are valid (docs/protocol.md, I2 and M7)."""
+    """Returns whether the message's names and ID are valid (docs/reference/protocol.md, I2 and M7)."""
     names = [getattr(message, name) for name in ("origin", "destination") if hasattr(message, name)]
     has_id = not isinstance(message, RumorMessage) or 0 < message.id < 2**32 - 1
     return has_id and all(0 < len(name.encode("utf-8", "surrogateescape")) <= 255 for name in names)

@@ -46,7 +46,7 @@ class ExternalProgram:
     """A program that runs in place of Peerster's node, for example a student's submission.
 
     If only ``directory`` is set, the commands are detected from the files in that directory. Commands can contain
-    placeholders such as ``{name}``, which docs/external-nodes.md lists.
+    placeholders such as ``{name}``, which docs/guides/external-nodes.md lists.
 
     Attributes:
         node: Command that starts a node.
@@ -60,7 +60,7 @@ class ExternalProgram:
         interface: How the nodes communicate with the network. Defaults to sockets.
         sandboxed: If true, the build and the nodes run in a sandbox. Requires the stdio or maelstrom interface.
         delivery_pattern: Regular expression for the output line that reports a delivered message, for nodes that use a
-            custom protocol (docs/any-protocol.md).
+            custom protocol (docs/guides/other-protocols.md).
 
     Raises:
         ValueError: ``interface`` is unknown.

@@ -30,7 +30,7 @@ class Engine(_StrEnum):
     PROCESSES = "processes"
     """One operating system process per node."""
     ATTACHED = "attached"
-    """Nodes that are already running (docs/attached.md)."""
+    """Nodes that are already running (docs/guides/attached-nodes.md)."""
 
 
 class ProgramInterface(_StrEnum):
@@ -40,9 +40,9 @@ class ProgramInterface(_StrEnum):
     SOCKETS = "sockets"
     """UDP sockets, on the processes engine."""
     STDIO = "stdio"
-    """JSON Lines on standard input and output, on the emulated engine (docs/stdio-nodes.md)."""
+    """JSON Lines on standard input and output, on the emulated engine (docs/reference/stdio-protocol.md)."""
     MAELSTROM = "maelstrom"
-    """Maelstrom's protocol, on the processes engine (docs/maelstrom.md)."""
+    """Maelstrom's protocol, on the processes engine (docs/guides/maelstrom.md)."""
 
 
 class NodeState(_StrEnum):
@@ -238,7 +238,7 @@ class ObstacleKind(_StrEnum):
 
 
 class Outcome(_StrEnum):
-    """The outcome of a run (docs/outcomes.md)."""
+    """The outcome of a run (docs/concepts/outcomes.md)."""
 
     UNSPECIFIED = "UNSPECIFIED"
     PASS = "PASS"

@@ -27,7 +27,7 @@ class PeersterError(Exception):
 
     Attributes:
         code: The canonical gRPC status code.
-        reason: Machine-readable cause, for example ``"TEXT_TOO_LONG"`` or ``"UNKNOWN_NODE"`` (docs/api.md). The client
+        reason: Machine-readable cause, for example ``"TEXT_TOO_LONG"`` or ``"UNKNOWN_NODE"`` (docs/reference/api.md). The client
             adds NOT_STARTED, CLIENT_CLOSED, INVALID_CREDENTIALS, UNTRUSTED_SERVER and SWEEP_FAILED. Empty if the server
             did not respond.
         message: Human-readable description.

@@ -1,6 +1,6 @@
 """Result types returned by the client.
 
-The types are frozen dataclasses that mirror the messages in docs/api.md. Durations are seconds, timestamps are
+The types are frozen dataclasses that mirror the messages in docs/reference/api.md. Durations are seconds, timestamps are
 timezone-aware datetimes in UTC, and a version vector maps each origin to the highest ID up to which a node has every
 rumor.
 """
@@ -134,7 +134,7 @@ class DropCount:
     """The number of packets that a node dropped for one reason.
 
     Attributes:
-        reason: Reason, for example ``"malformed"``. See docs/protocol.md for the list.
+        reason: Reason, for example ``"malformed"``. See docs/reference/protocol.md for the list.
         count: Number of dropped packets.
     """
 
@@ -197,7 +197,7 @@ class NodeInfo:
         ui_address: Address of the node's own gRPC API. Empty if the node has none.
         version: Version of Peerster.
         strategy: Dissemination strategy: ``"tree"``, ``"mongering"``, ``"simple"`` or the path of a custom strategy.
-        settings: Protocol settings by name, in the units listed in docs/settings.md.
+        settings: Protocol settings by name, in the units listed in docs/reference/settings.md.
         start_time: Time at which the node started.
         counters: Traffic counters.
         resume_token: Opaque token that resumes a watch after the last message in the log.
@@ -423,7 +423,7 @@ class NetworkInfo:
         nodes: The first 1,000 nodes. ``Network.node_statuses`` returns all nodes.
         links: The first 10,000 links.
         faults: Active faults.
-        settings: Protocol settings by name, in the units listed in docs/settings.md.
+        settings: Protocol settings by name, in the units listed in docs/reference/settings.md.
     """
 
     name: str
@@ -632,7 +632,7 @@ class OutputLine:
 
 @dataclass(frozen=True)
 class Violation:
-    """A breach of a requirement in docs/protocol.md.
+    """A breach of a requirement in docs/reference/protocol.md.
 
     Attributes:
         requirement: Identifier of the requirement, for example ``"G5"``.
@@ -657,7 +657,7 @@ class Violation:
 
 @dataclass(frozen=True)
 class RunResult:
-    """The outcome of a run (docs/outcomes.md). ``str()`` returns the outcome and the reasons, one per line.
+    """The outcome of a run (docs/concepts/outcomes.md). ``str()`` returns the outcome and the reasons, one per line.
 
     Attributes:
         outcome: PASS, FAIL or INVALID.

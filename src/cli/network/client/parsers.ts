@@ -50,7 +50,7 @@ const COMMANDS: readonly CommandDefinition[] = [
         'persist messages across node restarts, and across server restarts if the server uses --data',
       ),
       attachOption(
-        'use the running nodes listed in this file; their addresses must be reachable from the server (see docs/attached.md)',
+        'use the running nodes listed in this file; their addresses must be reachable from the server (see docs/guides/attached-nodes.md)',
       ),
       new Option('--seed <number>', 'random seed (default: from the network file, or chosen at random)').argParser(
         integerParser(0, Number.MAX_SAFE_INTEGER),
@@ -149,7 +149,7 @@ const COMMANDS: readonly CommandDefinition[] = [
       ['<fault>', `${FAULT_NAMES.slice(0, -1).join(', ')} or ${FAULT_NAMES.at(-1)}`],
       [
         '[value]',
-        'fault parameters in network file syntax (see docs/network-file.md), for example 20%, 20-80ms, "{ goodToBad: 3%, badToGood: 20% }"',
+        'fault parameters in network file syntax (see docs/reference/network-file.md), for example 20%, 20-80ms, "{ goodToBad: 3%, badToGood: 20% }"',
       ],
     ],
     options: [

@@ -321,7 +321,7 @@ export function formatViolation(violation: Violation, isDetailed: boolean): stri
   const shown = evidenceItems(violation, MAX_EVIDENCE).map(
     ({ at: when, who, says }) => `      ${formatSeconds(when)}  ${who}  ${says}`,
   );
-  return [head, `      docs/protocol.md ${requirement}: ${statement}`, ...shown];
+  return [head, `      docs/reference/protocol.md ${requirement}: ${statement}`, ...shown];
 }
 
 /** Stands behind the better value. */

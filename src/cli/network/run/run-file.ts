@@ -73,7 +73,7 @@ export async function runFile(file: string, given: RunFlags, io: Io): Promise<vo
   if (flags.customMetrics !== undefined) {
     writeOutput(flags.customMetrics, measuresCsv(strategies), io);
     if (strategies.every((strategy) => measureTable(strategy.runs).length === 1))
-      io.err('no custom metrics were recorded by any dissemination strategy (see docs/strategies.md)\n');
+      io.err('no custom metrics were recorded by any dissemination strategy (see docs/guides/custom-strategies.md)\n');
   }
   await checkOutcome(strategies, flags, source, io);
 }

@@ -8,7 +8,7 @@ import { firstSeedOption } from '../options.js';
 import type { SweepFlags } from './sweep.js';
 
 const EXAMPLES = `
-You can vary settings (coin, fanOut, ackTimeout; see docs/settings.md), link properties
+You can vary settings (coin, fanOut, ackTimeout; see docs/reference/settings.md), link properties
 (loss, delay, duplication) and network file keys (nodes, topology, strategy). Use dots
 for nested keys, as in workload.every. Values use network file syntax. Enclose a value
 that contains a comma in brackets or quotes.
@@ -24,7 +24,7 @@ or you can copy their files into one directory afterward. Shards can be numbered
 or from 1: 0/20 is the same shard as 20/20.
 
 Rerunning the command executes only the missing runs. If you lower --runs, the extra
-results are kept but omitted from the tables. See docs/scale.md for examples with Slurm,
+results are kept but omitted from the tables. See docs/guides/sweeps.md for examples with Slurm,
 Kubernetes, GitHub Actions and GNU parallel.
 
 Exit status: 0 if all runs completed, regardless of their outcomes; 1 if the sweep was

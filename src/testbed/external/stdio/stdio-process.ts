@@ -167,7 +167,7 @@ function describeMistake(fields: Readonly<Record<string, unknown>>): string {
   const known = Object.keys(EXAMPLES).find((action) => Object.hasOwn(fields, action));
   if (known !== undefined)
     return `has a missing field or a value of the wrong type (expected format: ${EXAMPLES[known]})`;
-  return `is not a known action (valid actions: ${Object.keys(EXAMPLES).join(', ')}; see docs/stdio-nodes.md)`;
+  return `is not a known action (valid actions: ${Object.keys(EXAMPLES).join(', ')}; see docs/reference/stdio-protocol.md)`;
 }
 
 /** The line of an event, with its end. */

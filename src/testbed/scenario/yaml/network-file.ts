@@ -42,7 +42,7 @@ export function* readNetwork(
   if (!isMap(contents)) {
     context.addProblemAt(
       0,
-      'a network file must be a YAML map with at least "nodes" and "topology"; see docs/network-file.md',
+      'a network file must be a YAML map with at least "nodes" and "topology"; see docs/reference/network-file.md',
     );
     return undefined;
   }

@@ -127,7 +127,7 @@ test.each([
   ['fanout', 'did you mean "fanOut"'],
   ['los', 'did you mean "loss"'],
   ['topologie', 'did you mean "topology"'],
-  ['weather', 'docs/settings.md'],
+  ['weather', 'docs/reference/settings.md'],
 ])('findPath rejects the unknown name %s and suggests an alternative', (name, advice) => {
   expect(() => findPath(name)).toThrow(advice);
 });

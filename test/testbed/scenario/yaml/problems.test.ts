@@ -103,12 +103,12 @@ timeline:
     [
       'a string instead of a map',
       'just words',
-      '1: a network file must be a YAML map with at least "nodes" and "topology"; see docs/network-file.md',
+      '1: a network file must be a YAML map with at least "nodes" and "topology"; see docs/reference/network-file.md',
     ],
     [
       'an empty file',
       '',
-      '1: a network file must be a YAML map with at least "nodes" and "topology"; see docs/network-file.md',
+      '1: a network file must be a YAML map with at least "nodes" and "topology"; see docs/reference/network-file.md',
     ],
     ['a duplicate key', 'nodes: 3\nnodes: 4\ntopology: ring', '2: duplicate key "nodes"'],
     ['invalid YAML', 'nodes: [3\ntopology: ring', /^\d+: /],

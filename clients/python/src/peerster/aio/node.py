@@ -124,7 +124,7 @@ class Node:
             name: Name of the node. Defaults to a generated name.
             peers: Initial peers, as nodes or gossip addresses.
             strategy: Dissemination strategy: ``"tree"`` (the default), ``"mongering"``, ``"simple"`` or the path of a
-                custom strategy (docs/strategies.md).
+                custom strategy (docs/guides/custom-strategies.md).
             data: Directory in which the node persists its log. By default, the log is only in memory.
             tls: Certificate directory. If set, the API requires TLS. Missing certificates are created.
             flags: Additional command-line flags, for example ``["-antiEntropy=10"]``.

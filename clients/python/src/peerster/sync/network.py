@@ -140,22 +140,22 @@ class Network:
         The server and its nodes stop when the client is closed or when this Python process exits.
 
         Args:
-            topology: Name of a topology such as ``"ring"`` (docs/cli.md), or links such as ``[("a", "b")]``.
+            topology: Name of a topology such as ``"ring"`` (docs/reference/cli.md), or links such as ``[("a", "b")]``.
             nodes: Number of nodes in a named topology. The nodes are named n1, n2 and so on.
             file: Path of a network file, which replaces ``topology``, ``nodes``, ``settings``, ``delay`` and ``loss``.
             files: Additional files that the network file references, relative to the network file.
             engine: Engine that runs the nodes. Defaults to emulated, unless ``file`` or ``external`` implies another.
             seed: Seed for all randomness. Defaults to the network file's seed or a random seed.
-            settings: Protocol settings by name, in the units listed in docs/settings.md.
+            settings: Protocol settings by name, in the units listed in docs/reference/settings.md.
             strategy: Dissemination strategy: ``"tree"``, ``"mongering"`` or ``"simple"``. Defaults to the network
                 file's strategy, to mongering if there are external nodes, and to tree otherwise.
             delay: Latency of every link, in seconds.
             loss: Packet loss probability of every link, from 0 to 1.
             max_output_lines: Number of output lines to retain per node for ``output``.
-            external: External program that every node runs, or its directory (docs/external-nodes.md).
+            external: External program that every node runs, or its directory (docs/guides/external-nodes.md).
             interface: How the external program communicates with the network. Defaults to sockets.
             storage: If true, each node persists its log, so that its messages survive a restart.
-            attach: File that lists running nodes for the attached engine (docs/attached.md). Defaults to
+            attach: File that lists running nodes for the attached engine (docs/guides/attached-nodes.md). Defaults to
                 $PEERSTER_NETWORK_SERVE_ATTACH.
             tls: Certificate directory. If set, the API requires TLS. Missing certificates are created.
             directory: Working directory of the server, which contains ``_SharedFiles`` and ``_Downloads``.
@@ -206,7 +206,7 @@ class Network:
 
         Args:
             address: ``host:port`` of the server.
-            request: The protobuf request, which exposes every option in docs/api.md. ``open`` takes keyword arguments.
+            request: The protobuf request, which exposes every option in docs/reference/api.md. ``open`` takes keyword arguments.
             tls: Client certificate directory. See ``Node``.
             token: Bearer token. See ``Node``.
 
@@ -695,7 +695,7 @@ class Network:
         return _responses.report(self._call(self._rpc.GetReport, pb.GetReportRequest(network=self.name)))
 
     def result(self, *failures: str) -> models.RunResult:
-        """Returns the outcome of the run so far, including protocol violations (docs/outcomes.md).
+        """Returns the outcome of the run so far, including protocol violations (docs/concepts/outcomes.md).
 
         Args:
             *failures: Descriptions of failures that the caller found. They count as failed assertions.

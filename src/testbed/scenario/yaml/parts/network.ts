@@ -71,7 +71,7 @@ export function parseNodeList(content: string): readonly AttachedNode[] {
 
 function readList(contents: Node, context: ParseContext): readonly AttachedNode[] | undefined {
   if (!isMap(contents))
-    context.addProblemAt(0, 'a node list must be a YAML map with a "nodes" key; see docs/attached.md');
+    context.addProblemAt(0, 'a node list must be a YAML map with a "nodes" key; see docs/guides/attached-nodes.md');
   const list = isMap(contents) ? nodeList.read(contents, context) : undefined;
   if (list === undefined) return undefined;
   const nodes = list.nodes.map((node) => ({
@@ -276,7 +276,7 @@ const program = record('a program', {
   interface: {
     shape: choice(...PROGRAM_INTERFACES),
     about:
-      'Interface between the nodes and the testbed: `sockets` (UDP), `stdio` (JSON Lines in virtual time; see docs/stdio-nodes.md), `maelstrom` (see docs/maelstrom.md) or `http` (the 2021 course protocol; see docs/course-since-2021.md). Default: sockets.',
+      'Interface between the nodes and the testbed: `sockets` (UDP), `stdio` (JSON Lines in virtual time; see docs/reference/stdio-protocol.md), `maelstrom` (see docs/guides/maelstrom.md) or `http` (the 2021 course protocol; see docs/guides/epfl-course-2021.md). Default: sockets.',
   },
   directory: {
     shape: text,
@@ -305,7 +305,7 @@ const program = record('a program', {
   deliveryPattern: {
     shape: text,
     about:
-      'Regular expression for the output line that a node prints when it delivers a message, for nodes that use a custom protocol (see docs/any-protocol.md). The message text is the first capture group, or the whole match if there is no group.',
+      'Regular expression for the output line that a node prints when it delivers a message, for nodes that use a custom protocol (see docs/guides/other-protocols.md). The message text is the first capture group, or the whole match if there is no group.',
   },
   limits: { shape: fieldsShape('a map of resource limits', LIMIT_FIELDS), about: 'Resource limits for each node.' },
 });
@@ -363,7 +363,8 @@ const fields = record('a network definition', {
   },
   attach: {
     shape: attachedNodes,
-    about: 'Path to a list of nodes that are already running, relative to this file. See docs/attached.md.',
+    about:
+      'Path to a list of nodes that are already running, relative to this file. See docs/guides/attached-nodes.md.',
   },
   seed: {
     shape: integer(0, Number.MAX_SAFE_INTEGER),
@@ -376,7 +377,7 @@ const fields = record('a network definition', {
       'Number of nodes, or a list of node names. If the topology is loaded from a file, the default is the nodes of that graph.',
   },
   topology: { shape: topology, about: 'Graph that connects the nodes. Optional if `mobility` is set.' },
-  settings: { shape: nodeSettings, about: 'Settings for all nodes. See docs/settings.md for the defaults.' },
+  settings: { shape: nodeSettings, about: 'Settings for all nodes. See docs/reference/settings.md for the defaults.' },
   profile: {
     shape: profile,
     about:
@@ -389,12 +390,12 @@ const fields = record('a network definition', {
   programs: {
     shape: programs,
     about:
-      'External programs to run as nodes, with the commands that build, start and control them. See docs/external-nodes.md.',
+      'External programs to run as nodes, with the commands that build, start and control them. See docs/guides/external-nodes.md.',
   },
   strategy: {
     shape: strategy,
     about:
-      'Dissemination strategy: tree, mongering, simple, or a custom strategy module, for example ./my-strategy.ts or { module: ./my-strategy.ts, parameters: { fanOut: 3 } }. See docs/strategies.md. Default: tree, or mongering if there are external programs.',
+      'Dissemination strategy: tree, mongering, simple, or a custom strategy module, for example ./my-strategy.ts or { module: ./my-strategy.ts, parameters: { fanOut: 3 } }. See docs/guides/custom-strategies.md. Default: tree, or mongering if there are external programs.',
   },
   links: { shape: links, about: 'Link faults, such as delay and packet loss, that are active from the start.' },
   warmUp: {

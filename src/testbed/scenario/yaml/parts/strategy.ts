@@ -57,7 +57,7 @@ const strategyWithParameters = record('a strategy with parameters', {
 
 const customStrategy = checked(strategyWithParameters, ({ module, parameters: chosen }) =>
   isStrategyName(module) && chosen !== undefined
-    ? `the built-in ${module} strategy has no parameters; use "settings" instead (see docs/settings.md)`
+    ? `the built-in ${module} strategy has no parameters; use "settings" instead (see docs/reference/settings.md)`
     : undefined,
 );
 
