@@ -62,7 +62,7 @@ export const CLIENT_FLAGS: readonly Flag[] = [
   {
     name: 'tls',
     placeholder: 'DIR',
-    description: 'connect over TLS with the certificates in this directory (see docs/remote.md)',
+    description: 'connect over TLS with the certificates in this directory (see docs/guides/secure-api.md)',
   },
   { name: 'token-file', placeholder: 'FILE', description: 'authenticate with the bearer token in this file' },
   { name: 'msg', placeholder: 'TEXT', description: 'message to publish, or to send privately with -dest' },

@@ -23,7 +23,7 @@ The course's integration tests run the program at PEER_BIN_PATH with the argumen
 
   exec peerster course "$@"
 
-See docs/course-since-2021.md for details.`;
+See docs/guides/epfl-course-2021.md for details.`;
 
 /** The `peerster course` command. */
 export const courseCommand = commanderCommand((io: Io) =>
@@ -125,7 +125,7 @@ async function start(flags: StartFlags, io: Io): Promise<void> {
 }
 
 const NO_FILES_MESSAGE =
-  'this node supports file sharing, search and downloads only through the /datasharing endpoints at --proxyaddr; see docs/course-since-2021.md';
+  'this node supports file sharing, search and downloads only through the /datasharing endpoints at --proxyaddr; see docs/guides/epfl-course-2021.md';
 
 /**
  * Serves the gRPC API and the web UI, and returns the URL of the web UI. The server code is loaded on demand because

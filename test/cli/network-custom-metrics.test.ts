@@ -106,7 +106,9 @@ describe('custom metrics', () => {
       expect.stringContaining('--custom-metrics requires the emulated or local engine'),
     ]);
     const { io } = await run('network', 'run', file, '--strategy', 'tree', '--custom-metrics', csv);
-    expect(io.stderr).toBe('no custom metrics were recorded by any dissemination strategy (see docs/strategies.md)\n');
+    expect(io.stderr).toBe(
+      'no custom metrics were recorded by any dissemination strategy (see docs/guides/custom-strategies.md)\n',
+    );
   });
 
   test('the local engine reports custom metrics', async () => {

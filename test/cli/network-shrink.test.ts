@@ -41,8 +41,8 @@ describe('peerster network shrink', () => {
     expect(io.stdout).toMatch(`failure  ${assertion} ${measured}\n`);
   });
 
-  test('produces the minimal reproduction shown in docs/networks.md', async () => {
-    const page = readFileSync(join(ROOT, 'docs/networks.md'), 'utf8').split(
+  test('produces the minimal reproduction shown in docs/guides/control-networks.md', async () => {
+    const page = readFileSync(join(ROOT, 'docs/guides/control-networks.md'), 'utf8').split(
       '## The smallest case that fails',
     )[1] as string;
     const [large, small] = [...page.matchAll(/```yaml\n(.*?)```/gs)].map(([, text]) => text as string);

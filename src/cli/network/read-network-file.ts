@@ -124,7 +124,7 @@ function reportProblems(
   io.err(`${message}\n`);
   const subject = overrides.length === 0 ? file : `${file} with ${overrides.map(formatOverride).join(', ')}`;
   return new UsageError(
-    `${subject} has ${problems.length === 1 ? '1 error' : `${problems.length} errors`}; see docs/network-file.md for the file format`,
+    `${subject} has ${problems.length === 1 ? '1 error' : `${problems.length} errors`}; see docs/reference/network-file.md for the file format`,
   );
 }
 
@@ -229,7 +229,7 @@ export function parseSettingOverrides(texts: readonly string[]): ParsedOverrides
   const [other] = overrides;
   if (other !== undefined)
     throw new UsageError(
-      `unknown setting "${other.name}" in --set ${formatOverride(other)}; see docs/settings.md for the list of settings`,
+      `unknown setting "${other.name}" in --set ${formatOverride(other)}; see docs/reference/settings.md for the list of settings`,
     );
   return settings;
 }

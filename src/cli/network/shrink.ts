@@ -62,7 +62,7 @@ async function readScenario(file: string, flags: ShrinkFlags, io: Io): Promise<S
   const scenario = await loadScenario(source, flags, io);
   if (scenario.programs.some(({ program }) => program.interface !== 'stdio'))
     throw new UsageError(
-      `cannot shrink ${file}: its external nodes run in real time and are not deterministic; shrinking requires "interface: stdio" (see docs/stdio-nodes.md)`,
+      `cannot shrink ${file}: its external nodes run in real time and are not deterministic; shrinking requires "interface: stdio" (see docs/reference/stdio-protocol.md)`,
     );
   const [variant] = await loadVariants(scenario, flags, source);
   return { ...variant.scenario, programs: applyAndPrintRecipes(variant.scenario.programs, io) };

@@ -49,7 +49,7 @@ export const NODE_FLAG_GROUPS: FlagGroups = {
       placeholder: 'STRATEGY',
       defaultValue: 'mongering',
       description:
-        'dissemination strategy: mongering, tree, simple, or the path to a custom strategy such as ./my-strategy.ts; see docs/strategies.md',
+        'dissemination strategy: mongering, tree, simple, or the path to a custom strategy such as ./my-strategy.ts; see docs/guides/custom-strategies.md',
     },
     {
       name: 'simple',
@@ -70,7 +70,7 @@ export const NODE_FLAG_GROUPS: FlagGroups = {
     {
       name: 'set',
       placeholder: 'NAME=VALUE,…',
-      description: 'override protocol settings, for example coin=80%; can be repeated (see docs/settings.md)',
+      description: 'override protocol settings, for example coin=80%; can be repeated (see docs/reference/settings.md)',
     },
   ],
   'API and web UI flags': [
@@ -96,14 +96,14 @@ export const NODE_FLAG_GROUPS: FlagGroups = {
       name: 'public-url',
       placeholder: 'URL,…',
       description:
-        'public URLs of the web UI if GUIPort is behind a proxy, for example https://lab.example.org (see docs/remote.md)',
+        'public URLs of the web UI if GUIPort is behind a proxy, for example https://lab.example.org (see docs/guides/secure-api.md)',
     },
     {
       name: 'tls',
       placeholder: 'DIR',
       variable: 'PEERSTER_NODE_TLS', // PEERSTER_TLS is reserved for the client's certificates.
       description:
-        'serve UIPort and GUIPort over mutual TLS with the certificates in this directory (created if missing; see docs/remote.md)',
+        'serve UIPort and GUIPort over mutual TLS with the certificates in this directory (created if missing; see docs/guides/secure-api.md)',
     },
     {
       name: 'token-file',
@@ -202,7 +202,7 @@ export const NODE_FLAG_GROUPS: FlagGroups = {
       name: 'metrics',
       placeholder: '[ADDRESS:]PORT',
       description:
-        'serve Prometheus metrics (/metrics) and health probes (/livez, /readyz) over HTTP; the address defaults to loopback, and port 0 picks a free port (see docs/monitoring.md)',
+        'serve Prometheus metrics (/metrics) and health probes (/livez, /readyz) over HTTP; the address defaults to loopback, and port 0 picks a free port (see docs/guides/monitoring.md)',
     },
     { name: 'v', description: 'print "Gossiper running" when the node is ready' },
     { name: 'ready', description: 'print a JSON line with the bound addresses when the node is ready' },
@@ -216,7 +216,7 @@ export const NODE_FLAG_GROUPS: FlagGroups = {
     {
       name: 'allow-attach',
       description:
-        'allow "peerster network run --attach" to control this node and inject faults into its links; use only in test environments (see docs/attached.md)',
+        'allow "peerster network run --attach" to control this node and inject faults into its links; use only in test environments (see docs/guides/attached-nodes.md)',
     },
   ],
 };

@@ -25,7 +25,7 @@ test('parseLessonName extracts the lesson and the seed from a network name', () 
 });
 
 test('docs/lessons.md has one section for each lesson, in order', () => {
-  const page = readFileSync(new URL('../../../docs/lessons.md', import.meta.url), 'utf8');
+  const page = readFileSync(new URL('../../../docs/guides/lessons.md', import.meta.url), 'utf8');
   const headings = [...page.matchAll(/^### \d\. (.*)$/gm)].map(([, heading]) => heading);
   expect(headings).toEqual(LESSONS.map(({ title }) => title));
 });

@@ -336,7 +336,7 @@ export function formatViolation(violation: Violation, isDetailed: boolean): stri
   const shown = evidenceItems(violation, MAX_EVIDENCE_DATAGRAMS).map(
     ({ at: when, who, says }) => `      ${formatSeconds(when)}  ${who}  ${says}`,
   );
-  return [head, `      docs/protocol.md ${requirement}: ${statement}`, ...shown];
+  return [head, `      docs/reference/protocol.md ${requirement}: ${statement}`, ...shown];
 }
 
 /** Suffix that marks the best value in a row of the comparison table. */
