@@ -36,7 +36,15 @@ generate: dev-packages ## Regenerate src/gen and the client code from proto/
 	@node scripts/clients/main.mjs generate
 
 .PHONY: docs
-docs: dev-packages build ## Regenerate the reference pages in docs/
+docs: references ## Regenerate all reference pages and build the documentation site into .cache/site
+	@node scripts/docs/site.mjs
+
+.PHONY: docs-serve
+docs-serve: docs ## Build the documentation site and serve it at http://localhost:4173
+	@node docs/node_modules/vitepress/bin/vitepress.js preview docs
+
+.PHONY: references
+references: dev-packages build ## Regenerate the reference pages, except those of the clients
 	@node scripts/docs/main.mjs
 
 .PHONY: figures
@@ -61,7 +69,7 @@ release: dev-packages build ## Build the npm, Python and Go packages into releas
 
 .PHONY: clean
 clean: ## Remove build output, caches and installed packages
-	rm -rf dist release coverage .cache bench-results node_modules
+	rm -rf dist release coverage .cache bench-results node_modules docs/node_modules
 
 # These targets always run. The script compares package-lock.json with node_modules and installs only if they differ.
 .PHONY: run-packages dev-packages need-node

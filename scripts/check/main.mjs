@@ -28,8 +28,14 @@ async function runPrograms() {
   return [...built, ...first, ...(await Promise.all([runTests(['web']), testClients()])).flat()];
 }
 
+/** Builds the documentation site. Only .ci/run asks for this, so that `make test` does not install the site's tools. */
+function checkSite() {
+  return check('documentation site', 'node', ['scripts/docs/site.mjs', '--check']);
+}
+
 async function runAll() {
-  return (await Promise.all([runPrograms(), compute()])).flat();
+  const outcomes = (await Promise.all([runPrograms(), compute()])).flat();
+  return process.env.PEERSTER_CHECK_SITE ? [...outcomes, ...(await checkSite())] : outcomes;
 }
 
 async function runQuick() {

@@ -9,11 +9,15 @@ const FILES = [
     'Node API',
     'To try a method from a terminal, run `peerster call METHOD JSON`, or use `grpcurl` or `buf curl`.',
   ],
-  ['peerster/v1alpha/network.proto', 'Network API', 'For a walkthrough with examples, see [networks.md](networks.md).'],
+  [
+    'peerster/v1alpha/network.proto',
+    'Network API',
+    'For a walkthrough with examples, see [Control a network](../guides/control-networks.md).',
+  ],
   [
     'peerster/v1alpha/attachment.proto',
     'Attachment API',
-    'For an introduction to the `attached` engine, see [attached.md](attached.md).',
+    'For an introduction to the `attached` engine, see [Attach running nodes](../guides/attached-nodes.md).',
   ],
 ];
 // Field numbers of FileDescriptorProto and its nested messages, as used in SourceCodeInfo paths.

@@ -39,7 +39,7 @@ async function sections(helpOf, command) {
   const title = ['peerster', ...command].join(' ');
   const heading = `${'#'.repeat(Math.min(command.length + 1, 4))} ${command.length === 0 ? 'Command-line reference' : `\`${title}\``}`;
   const hint =
-    command.length === 0 ? 'See [how to install the `peerster` command](README.md#the-command-peerster).\n\n' : '';
+    command.length === 0 ? 'See [how to install the `peerster` command](../getting-started/installation.md).\n\n' : '';
   const text = `${heading}\n\n${hint}\`\`\`text\n${help.trimEnd()}\n\`\`\`\n`;
   const below = [];
   for (const name of commandsIn(help)) below.push(...(await sections(helpOf, [...command, name])));

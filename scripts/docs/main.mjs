@@ -2,7 +2,6 @@
 //
 //   node scripts/docs/main.mjs           writes them
 //   node scripts/docs/main.mjs --check   fails if one of them is not what would be written
-import { readFileSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { apiReference } from './api.mjs';
 import { cliReference } from './cli.mjs';
@@ -10,11 +9,12 @@ import { gradingSchema } from './grading-file.mjs';
 import { guidePictures } from './guide.mjs';
 import { networkFileReference, networkSchema } from './network-file.mjs';
 import { settingsReference } from './settings.mjs';
+import { updateFiles } from './update-files.mjs';
 import { vectorsReference } from './vectors.mjs';
 
 process.chdir(fileURLToPath(new URL('../..', import.meta.url)));
 
-const REFERENCES = {
+await updateFiles({
   'docs/reference/api.md': apiReference,
   'docs/reference/cli.md': cliReference,
   'docs/grading.schema.json': gradingSchema,
@@ -23,26 +23,4 @@ const REFERENCES = {
   'docs/reference/settings.md': settingsReference,
   'docs/reference/vectors.md': vectorsReference,
   ...guidePictures,
-};
-
-function isFresh(file, text) {
-  try {
-    return readFileSync(file, 'utf8') === text;
-  } catch {
-    return false;
-  }
-}
-
-const stale = [];
-for (const [file, make] of Object.entries(REFERENCES)) {
-  const text = await make();
-  if (isFresh(file, text)) continue;
-  stale.push(file);
-  if (!process.argv.includes('--check')) writeFileSync(file, text);
-}
-if (process.argv.includes('--check') && stale.length > 0) {
-  console.error(`generated files are out of date: ${stale.join(', ')}; run "make docs" and commit the result`);
-  process.exit(1);
-}
-if (!process.argv.includes('--check'))
-  console.log(stale.length > 0 ? `updated ${stale.join(', ')}` : 'generated files are up to date');
+});

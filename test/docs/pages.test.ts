@@ -1,17 +1,13 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { describe, expect, test } from 'vitest';
+import { listPages } from '../../docs/.vitepress/sidebar.mjs';
 import { formatCommandHints } from '../../src/cli/network/up.js';
 import { escapeMarkup } from '../../src/testbed/report/format.js';
 import { ROOT } from '../architecture/sources.js';
 
 const DIRECTORIES = [
   '.',
-  'docs',
-  'docs/design',
-  'docs/guides/write-a-node',
-  'docs/networks',
-  'docs/studies',
   'clients',
   'clients/go',
   'clients/grpcurl',
@@ -19,31 +15,36 @@ const DIRECTORIES = [
   'clients/typescript',
   'src/web',
 ];
-const PAGES = DIRECTORIES.flatMap((directory) =>
-  readdirSync(join(ROOT, directory))
-    .filter((name) => name.endsWith('.md'))
-    .map((name) => join(directory, name)),
-);
+const PAGES: readonly string[] = [
+  ...DIRECTORIES.flatMap((directory) =>
+    readdirSync(join(ROOT, directory))
+      .filter((name) => name.endsWith('.md'))
+      .map((name) => join(directory, name)),
+  ),
+  ...listPages().map((page: string) => join('docs', page)),
+];
 const read = (path: string) => readFileSync(join(ROOT, path), 'utf8');
+const withoutCodeBlocks = (page: string) => page.replaceAll(/^ *(```|~~~).*?^ *\1$/gms, '');
 
-/** As GitHub makes them. */
+/** Returns the explicit anchors of a page and those that GitHub derives from its headings. */
 function anchorsOf(page: string): readonly string[] {
-  return [...page.matchAll(/^#+ (.*)$/gm)].map(([, heading]) =>
-    (heading as string)
+  const slugs = [...withoutCodeBlocks(page).matchAll(/^#+ (.*)$/gm)].map(([, heading = '']) =>
+    heading
       .toLowerCase()
       .replaceAll(/[^\p{L}\p{N} _-]/gu, '')
       .replaceAll(' ', '-'),
   );
+  return [...slugs, ...[...page.matchAll(/<a id="([^"]+)">/g)].map(([, id = '']) => id)];
 }
 
 describe.each(PAGES)('%s', (path) => {
   const page = read(path);
 
   test('links to what is there', () => {
-    const targets = [...page.matchAll(/\]\(([^)\s]+)\)/g)]
+    const targets = [...withoutCodeBlocks(page).matchAll(/\]\(([^)\s]+)\)/g)]
       .map(([, target]) => target as string)
       .filter((target) => !/^https?:/.test(target));
-    const missing = targets.filter((target) => {
+    const missing = [...new Set(targets)].filter((target) => {
       const [file, anchor] = target.split('#') as [string, string | undefined];
       const full = file === '' ? path : join(dirname(path), file);
       if (!existsSync(join(ROOT, full))) return true;

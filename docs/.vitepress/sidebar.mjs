@@ -1,0 +1,77 @@
+// The order of the pages in the sidebar. Each entry's title is the H1 of its page.
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+
+const DOCS = fileURLToPath(new URL('..', import.meta.url));
+const inDirectory = (directory, names) => names.split(/\s+/).map((name) => `${directory}/${name}.md`);
+
+const SECTIONS = {
+  'Getting started': inDirectory(
+    'getting-started',
+    'installation quickstart playground harness-python harness-go harness-typescript',
+  ),
+  'Run nodes': inDirectory(
+    'guides',
+    'use-the-api generate-stubs embed persistence secure-api sign-messages monitoring containers troubleshooting',
+  ),
+  'Test networks': inDirectory(
+    'guides',
+    'control-networks network-files example-networks debug-runs sweeps attached-nodes custom-strategies',
+  ),
+  'Write a node': inDirectory(
+    'guides/write-a-node',
+    'README datagrams rumors status coin anti-entropy routing files search',
+  ),
+  'Teach and grade': inDirectory(
+    'guides',
+    'node-libraries external-nodes conformance maelstrom grading epfl-course epfl-course-2021 lessons',
+  ),
+  Concepts: inDirectory('concepts', 'gossip delivery-guarantees simulation outcomes threat-model comparison'),
+  Reference: inDirectory(
+    'reference',
+    `api cli settings network-file grading-file python-client go-client typescript-client
+    protocol stdio-protocol vectors units glossary`,
+  ),
+  Studies: inDirectory('studies', 'benchmarks engine-agreement theory dissemination protocols'),
+  // The decision records follow the order of their index page.
+  Design: ['design/README.md', ...linksIn('design/README.md').map((name) => `design/${name}`)],
+};
+
+function linksIn(page) {
+  const links = readFileSync(join(DOCS, page), 'utf8').matchAll(/\]\(([\w-]+\.md)\)/g);
+  return [...new Set([...links].map(([, name]) => name))];
+}
+
+/** Lists the Markdown pages below docs/, relative to that directory. */
+export function listPages(directory = '') {
+  return readdirSync(join(DOCS, directory), { withFileTypes: true }).flatMap((entry) => {
+    const path = join(directory, entry.name);
+    if (entry.name === 'node_modules' || entry.name.startsWith('.')) return [];
+    if (entry.isDirectory()) return listPages(path);
+    return path.endsWith('.md') ? [path] : [];
+  });
+}
+
+/** Returns a message for each page that is missing from the sidebar and for each entry that has no page. */
+export function checkSidebar(pages = listPages()) {
+  const listed = ['README.md', ...Object.values(SECTIONS).flat()];
+  return [
+    ...pages.filter((page) => !listed.includes(page)).map((page) => `${page} is missing from the sidebar`),
+    ...listed.filter((page) => !pages.includes(page)).map((page) => `${page} is in the sidebar but does not exist`),
+  ];
+}
+
+export function createSidebar() {
+  return Object.entries(SECTIONS).map(([text, pages], index) => ({
+    text,
+    collapsed: index > 0,
+    items: pages.filter((page) => existsSync(join(DOCS, page))).map(createItem),
+  }));
+}
+
+function createItem(page) {
+  const [, title] = /^# (.+)$/m.exec(readFileSync(join(DOCS, page), 'utf8')) ?? [];
+  if (title === undefined) throw new Error(`${page} has no H1 heading`);
+  return { text: title.replaceAll('`', ''), link: `/${page.replace(/(README)?\.md$/, '')}` };
+}

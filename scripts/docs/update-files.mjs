@@ -1,0 +1,21 @@
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+
+/**
+ * Rewrites the generated files that are out of date. `generators` maps each path to a function that returns its text.
+ * With the `--check` flag, writes nothing and exits with status 1 if a file is out of date.
+ */
+export async function updateFiles(generators) {
+  const checkOnly = process.argv.includes('--check');
+  const stale = [];
+  for (const [file, generate] of Object.entries(generators)) {
+    const text = await generate();
+    if (existsSync(file) && readFileSync(file, 'utf8') === text) continue;
+    stale.push(file);
+    if (!checkOnly) writeFileSync(file, text);
+  }
+  if (!checkOnly) console.log(stale.length > 0 ? `updated ${stale.join(', ')}` : 'generated files are up to date');
+  else if (stale.length > 0) {
+    console.error(`generated files are out of date: ${stale.join(', ')}; run "make docs" and commit the result`);
+    process.exit(1);
+  }
+}
