@@ -39,7 +39,9 @@ describe('peerster network diff', () => {
   });
 
   test('prints the output shown in docs/guides/debug-runs.md', async () => {
-    const page = readFileSync(join(ROOT, 'docs/guides/debug-runs.md'), 'utf8');
+    const page = readFileSync(join(ROOT, 'docs/guides/debug-runs.md'), 'utf8').split(
+      '## Find where two runs diverge',
+    )[1] as string;
     const find = (pattern: RegExp) => pattern.exec(page)?.[1] as string;
     const whole = find(/```yaml\n(.*?)```/s);
     const cut = `${whole}${find(/`(timeline: .*?)`/)}\n`;

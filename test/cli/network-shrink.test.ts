@@ -41,9 +41,9 @@ describe('peerster network shrink', () => {
     expect(io.stdout).toMatch(`failure  ${assertion} ${measured}\n`);
   });
 
-  test('produces the minimal reproduction shown in docs/guides/control-networks.md', async () => {
-    const page = readFileSync(join(ROOT, 'docs/guides/control-networks.md'), 'utf8').split(
-      '## The smallest case that fails',
+  test('produces the minimal reproduction shown in docs/guides/debug-runs.md', async () => {
+    const page = readFileSync(join(ROOT, 'docs/guides/debug-runs.md'), 'utf8').split(
+      '## Shrink a failure to a minimal reproduction',
     )[1] as string;
     const [large, small] = [...page.matchAll(/```yaml\n(.*?)```/gs)].map(([, text]) => text as string);
     const [, command, shown] = /^\$ peerster network (shrink .*?)\n(.*?)^output/ms.exec(page) as unknown as [
