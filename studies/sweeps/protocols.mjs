@@ -132,7 +132,7 @@ export function formatProtocolsPage(measured) {
   return `<!-- Made by \`make figures FIGURE=studies\`. Edit studies/sweeps. -->
 # Published protocols, played again
 
-Four protocols, each written as a [dissemination strategy](../strategies.md#a-strategy-of-your-own) and played in virtual time. What was published stands beside what was measured; peer sampling is compared with a random graph.
+Four protocols, each written as a [dissemination strategy](../strategies.md) and played in virtual time. What was published stands beside what was measured; peer sampling is compared with a random graph.
 
 ![Measured and published figures of pull with a counter, HyParView, push-sum and peer sampling](../media/protocols-study.svg)
 
