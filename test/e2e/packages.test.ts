@@ -246,7 +246,8 @@ test.concurrent('tests for Vitest pass; one that fails shows what its nodes and 
   };
   const results = testResults.flatMap(({ assertionResults }) => assertionResults);
   const [failed, ...others] = results.filter(({ status }) => status !== 'passed');
-  expect([results.length, others]).toEqual([tests.length + 2, []]);
+  const documented = tests.flatMap(({ text }) => text.match(/^test\(/gm) ?? []);
+  expect([results.length, others]).toEqual([documented.length + 2, []]);
   expect(failed?.failureMessages).toEqual([expect.stringContaining('expected false to be true')]);
   const [said] = failed?.failureMessages ?? [];
   expect(said).toMatch(/last output of alice:\n.* node started .*\n {2}CLIENT MESSAGE hello\n/);

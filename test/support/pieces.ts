@@ -16,12 +16,15 @@ const PAGES = ['README.md', ...['docs', 'clients'].flatMap(pagesBelow)];
 export function piecesIn(language: string): readonly Piece[] {
   return PAGES.flatMap((page) => {
     const text = readFileSync(join(ROOT, page), 'utf8');
-    return [...text.matchAll(new RegExp(`(?<! -->\\n)^\`\`\`${language}\\n(.*?)^\`\`\``, 'gms'))].map(
+    const pieces = [...text.matchAll(new RegExp(`(?<! -->\\n)^\`\`\`${language}\\n(.*?)^\`\`\``, 'gms'))].map(
       ({ 1: piece = '', index }) => {
         const line = text.slice(0, index).split('\n').length;
         return { name: `${page.replace('.md', '').replaceAll('/', '-')}-${line}`, page, text: piece };
       },
     );
+    // The blocks of a harness tutorial are parts of one file.
+    if (!page.startsWith('docs/getting-started/harness-') || language === 'sh') return pieces;
+    return pieces.slice(0, 1).map((first) => ({ ...first, text: pieces.map((piece) => piece.text).join('\n') }));
   });
 }
 

@@ -1,11 +1,13 @@
-// Runs the grpcurl, Python and Go sections of README.md as a reader pastes them. Only the ports, the install prefix and
-// the path of the clone are substituted.
-import { mkdirSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
+// Runs README.md, the tutorials and the API guide as a reader pastes them. Only the ports, the install prefix and the
+// path of the clone are substituted.
+import { mkdirSync, readFileSync, symlinkSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import { afterAll, describe, test } from 'vitest';
 import { freePorts } from '../../../scripts/lib/free-ports.mjs';
 import { ROOT } from '../../architecture/sources.js';
 import { TestProcess } from '../../e2e/test-processes.js';
+import { buildGrpcurl } from '../../e2e/tools.js';
+import { PROGRAM } from '../../support/build.js';
 import { requires } from '../../support/requires.js';
 import { makeTestDirectory } from '../../support/test-directory.js';
 
@@ -47,7 +49,7 @@ function runProject(heading: string, language: string) {
 }
 
 function maskVaryingFields(json: string): string {
-  return json.replaceAll(/"(resumeToken|acceptTime)": ".+"/g, '"$1": "…"');
+  return json.replaceAll(/"(resumeToken|acceptTime)": ?"[^"]+"/g, '"$1": "…"');
 }
 
 describe.concurrent('README.md', { timeout: TIMEOUT_MS }, () => {
@@ -76,4 +78,68 @@ describe.concurrent('README.md', { timeout: TIMEOUT_MS }, () => {
     expect(output).toMatch(/^PASS$/m);
     expect(output).not.toContain('no tests to run');
   });
+});
+
+function readPage(name: string): string {
+  return readFileSync(join(ROOT, `docs/${name}.md`), 'utf8').replaceAll('/path/to/peerster/', ROOT);
+}
+
+describe.concurrent('API walkthroughs', { timeout: TIMEOUT_MS, ...requires('go', 'curl') }, () => {
+  test.for(['getting-started/quickstart', 'guides/use-the-api'])(
+    'the commands in %s print the documented output',
+    async (name, { expect }) => {
+      const documentedPorts = ['5000', '5001', '10000', '10001'];
+      const ports = await freePorts(documentedPorts.length);
+      const page = readPage(name)
+        .replace(/^GOBIN=.*$/m, '') // The README test covers the installation.
+        .replaceAll(/\b\d{4,5}\b/g, (number) => String(ports[documentedPorts.indexOf(number)] ?? number));
+      const project = join(directory.path, name);
+      mkdirSync(project, { recursive: true });
+      symlinkSync(PROGRAM, join(project, 'peerster'));
+      const setup = `PATH='${project}:${dirname(buildGrpcurl())}':$PATH; trap 'kill $alice $bob 2>/dev/null' EXIT; trap exit TERM`;
+      const { status, stdout, output } = await runShell(project, `${setup}\n${joinBlocks(page, 'sh')}`);
+      const normalize = (text: string) => maskVaryingFields(text).replaceAll(/\s/g, '');
+      expect(normalize(stdout), output).toBe(normalize(joinBlocks(page, '(?:json|text)')));
+      expect(status, output).toBe(0);
+    },
+  );
+});
+
+/** Installs the TypeScript client with links, because the install script rebuilds `dist` while other tests use it. */
+const LINK_PACKAGES = `mkdir -p node_modules/.bin
+ln -s '${ROOT}' node_modules/peerster
+ln -s '${ROOT}node_modules/vitest' node_modules/vitest
+ln -s ../vitest/vitest.mjs node_modules/.bin/vitest
+echo 'export default { resolve: { preserveSymlinks: true }, test: { testTimeout: 60000 } };' >vitest.config.mjs
+`;
+
+describe.concurrent('harness tutorials', { timeout: TIMEOUT_MS }, () => {
+  for (const { language, fence, tools, passed } of [
+    { language: 'python', fence: 'python', tools: requires('python', 'make'), passed: /6 passed/ },
+    { language: 'go', fence: 'go', tools: requires('go', 'make'), passed: /^PASS$/m },
+    { language: 'typescript', fence: 'ts', tools: {}, passed: /6 passed/ },
+  ]) {
+    test(`the ${language} tests pass, and the documented seed reproduces the failure`, tools, async ({ expect }) => {
+      const page = readPage(`getting-started/harness-${language}`);
+      const [steps = '', replay = ''] = page.split(/^## Replay .*$/m);
+      const project = `harness-${language}`;
+      mkdirSync(join(directory.path, project));
+      const follow = (part: string) => {
+        const [, fileName = ''] = /^Create `(.+)`:$/m.exec(part) ?? [];
+        directory.write(join(project, fileName), joinBlocks(part, fence));
+        const commands = joinBlocks(part, 'sh').replace(/^.*install\.sh typescript\n.*\n/m, () => LINK_PACKAGES);
+        return runShell(join(directory.path, project), `set -e; export NO_COLOR=1\n${commands}`);
+      };
+
+      const passing = await follow(steps);
+      expect(passing.status, passing.output).toBe(0);
+      expect(passing.output).toMatch(passed);
+      expect(passing.output).not.toContain('no tests to run');
+
+      const failing = await follow(replay);
+      expect(failing.status, failing.output).toBe(1);
+      expect(failing.output).toContain('n3 is missing rumor 1 from n1: the rumor is in flight');
+      expect(failing.output).toMatch(/seed[ =:]+7\b/);
+    });
+  }
 });
