@@ -24,6 +24,7 @@ import { formatNetworkFile } from '../../src/testbed/scenario/yaml/write/network
 import { ROOT } from '../architecture/sources.js';
 import { GO_MUTANTS } from '../fixtures/mutants.js';
 import { fakePrograms } from '../support/fake-programs.js';
+import { piecesIn } from '../support/pieces.js';
 import { requires } from '../support/requires.js';
 
 const NODE = `node ${ROOT}test/fixtures/stdio-node/node.mjs`;
@@ -239,28 +240,31 @@ function pieceOf(page: string, language: string): string {
   return piece;
 }
 
-/** The command for the program in Python on a page. */
+/** Returns the command for the Python code block on a page that implements a stdio node. */
 function nodeOf(page: string): string {
-  const program = pieceOf(page, 'python');
+  const { text: program = '' } =
+    piecesIn('python').find((piece) => piece.page === `docs/${page}` && piece.text.includes('sys.stdin')) ?? {};
   return `python3 -c "import base64; exec(base64.b64decode(\\"${Buffer.from(program).toString('base64')}\\"))"`;
 }
 
 describe('the complete node', requires('python'), () => {
   test('of docs/reference/stdio-protocol.md passes where nothing is lost', async () => {
-    const { result } = await playOnce(withPrograms(`${FAIR}links: { delay: 5-30 ms }`, nodeOf('stdio-nodes.md')));
+    const { result } = await playOnce(
+      withPrograms(`${FAIR}links: { delay: 5-30 ms }`, nodeOf('reference/stdio-protocol.md')),
+    );
     expect(result.reasons).toEqual([]);
   });
 
   test('of docs/reference/stdio-protocol.md loses a text in the network of that page first with the seed that it names', async () => {
-    const network = pieceOf('stdio-nodes.md', 'yaml').replace(/^programs: .*$/m, '');
-    const runs = await play(withPrograms(network, nodeOf('stdio-nodes.md')), { runs: 3 });
+    const network = pieceOf('reference/stdio-protocol.md', 'yaml').replace(/^programs: .*$/m, '');
+    const runs = await play(withPrograms(network, nodeOf('reference/stdio-protocol.md')), { runs: 3 });
     expect(runs.map(({ result }) => result.outcome)).toEqual(['PASS', 'PASS', 'FAIL']);
   });
 
-  test('of docs/guides/other-protocols.md is known by its lines: what it holds, who brought it, and what a cut has kept from it', async () => {
+  test('of docs/guides/external-nodes.md is known by its lines: what it holds, who brought it, and what a cut has kept from it', async () => {
     const network = `${FAIR}links: { delay: 10 ms }\ntimeline: { at: 300 ms, partition: [n4, '*'], for: 200 ms }\ntimeout: 3 s`;
     const { result, report } = await playOnce(
-      withPrograms(network, nodeOf('any-protocol.md'), ", deliveryPattern: '^HAVE (.*)'"),
+      withPrograms(network, nodeOf('guides/external-nodes.md'), ", deliveryPattern: '^HAVE (.*)'"),
     );
     expect(result).toMatchObject({ outcome: 'FAIL', remark: 'using a custom protocol', violations: [] });
     expect(result.reasons).toEqual([
@@ -269,11 +273,11 @@ describe('the complete node', requires('python'), () => {
     expect(report).toMatchObject({ rumors: 6, maxHops: 2 });
   });
 
-  test('of docs/guides/other-protocols.md is not compared with one of another protocol when its network is shrunk', async () => {
+  test('of docs/guides/external-nodes.md is not compared with one of another protocol when its network is shrunk', async () => {
     const cut =
       'nodes: 2\ntopology: line\nworkload: { from: n1, once: 0 }\ntimeline: { at: 0, linkFailure: all }\ntimeout: 1 s\nassert: noneLost';
     const scenario = parseNetworkFile(
-      withPrograms(cut, nodeOf('any-protocol.md'), ", deliveryPattern: '^HAVE (.*)'"),
+      withPrograms(cut, nodeOf('guides/external-nodes.md'), ", deliveryPattern: '^HAVE (.*)'"),
       'file',
     );
     const { counterexample, failurePoint } = (await shrinkOnce(scenario)) as ShrinkResult;

@@ -1905,7 +1905,7 @@ type ExternalProgram struct {
 	Sandboxed bool `protobuf:"varint,9,opt,name=sandboxed,proto3" json:"sandboxed,omitempty"`
 	// Optional. For programs with a custom wire protocol, a regular expression that matches the line that a node prints
 	// when it receives a message. The first capture group, or the whole match if there is no group, is the message
-	// payload. See docs/any-protocol.md.
+	// payload. See docs/guides/external-nodes.md.
 	DeliveryPattern string `protobuf:"bytes,10,opt,name=delivery_pattern,json=deliveryPattern,proto3" json:"delivery_pattern,omitempty"`
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache

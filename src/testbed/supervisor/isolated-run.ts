@@ -123,6 +123,6 @@ function explain({ status, error, stderr }: SpawnSyncReturns<string>): string | 
 function advise(): string {
   const restricts = readProcFile('/proc/sys/kernel/apparmor_restrict_unprivileged_userns').trim() === '1';
   if (restricts)
-    return 'AppArmor restricts user namespaces to root, so run this command with sudo or see docs/guides/external-nodes.md#in-a-sandbox';
-  return 'if this is a container, start it with --privileged (see docs/guides/external-nodes.md#in-a-sandbox)';
+    return 'AppArmor restricts user namespaces to root, so run this command with sudo or see docs/guides/external-nodes.md#run-untrusted-code-in-a-sandbox';
+  return 'if this is a container, start it with --privileged (see docs/guides/external-nodes.md#run-untrusted-code-in-a-sandbox)';
 }

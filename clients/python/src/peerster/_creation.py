@@ -60,7 +60,7 @@ class ExternalProgram:
         interface: How the nodes communicate with the network. Defaults to sockets.
         sandboxed: If true, the build and the nodes run in a sandbox. Requires the stdio or maelstrom interface.
         delivery_pattern: Regular expression for the output line that reports a delivered message, for nodes that use a
-            custom protocol (docs/guides/other-protocols.md).
+            custom protocol (docs/guides/external-nodes.md).
 
     Raises:
         ValueError: ``interface`` is unknown.

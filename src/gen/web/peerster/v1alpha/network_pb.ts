@@ -851,7 +851,7 @@ export type ExternalProgram = Message<"peerster.v1alpha.ExternalProgram"> & {
   /**
    * Optional. For programs with a custom wire protocol, a regular expression that matches the line that a node prints
    * when it receives a message. The first capture group, or the whole match if there is no group, is the message
-   * payload. See docs/any-protocol.md.
+   * payload. See docs/guides/external-nodes.md.
    *
    * @generated from field: string delivery_pattern = 10;
    */

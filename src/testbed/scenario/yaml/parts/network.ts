@@ -305,7 +305,7 @@ const program = record('a program', {
   deliveryPattern: {
     shape: text,
     about:
-      'Regular expression for the output line that a node prints when it delivers a message, for nodes that use a custom protocol (see docs/guides/other-protocols.md). The message text is the first capture group, or the whole match if there is no group.',
+      'Regular expression for the output line that a node prints when it delivers a message, for nodes that use a custom protocol (see docs/guides/external-nodes.md). The message text is the first capture group, or the whole match if there is no group.',
   },
   limits: { shape: fieldsShape('a map of resource limits', LIMIT_FIELDS), about: 'Resource limits for each node.' },
 });
