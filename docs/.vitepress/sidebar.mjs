@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 const DOCS = fileURLToPath(new URL('..', import.meta.url));
+/** @type {(directory: string, names: string) => string[]} */
 const inDirectory = (directory, names) => names.split(/\s+/).map((name) => `${directory}/${name}.md`);
 
 const SECTIONS = {
@@ -38,12 +39,13 @@ const SECTIONS = {
   Design: ['design/README.md', ...linksIn('design/README.md').map((name) => `design/${name}`)],
 };
 
+/** @param {string} page */
 function linksIn(page) {
   const links = readFileSync(join(DOCS, page), 'utf8').matchAll(/\]\(([\w-]+\.md)\)/g);
   return [...new Set([...links].map(([, name]) => name))];
 }
 
-/** Lists the Markdown pages below docs/, relative to that directory. */
+/** @returns {string[]} The Markdown pages below docs/, relative to that directory. */
 export function listPages(directory = '') {
   return readdirSync(join(DOCS, directory), { withFileTypes: true }).flatMap((entry) => {
     const path = join(directory, entry.name);
@@ -70,6 +72,7 @@ export function createSidebar() {
   }));
 }
 
+/** @param {string} page */
 function createItem(page) {
   const [, title] = /^# (.+)$/m.exec(readFileSync(join(DOCS, page), 'utf8')) ?? [];
   if (title === undefined) throw new Error(`${page} has no H1 heading`);

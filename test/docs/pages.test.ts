@@ -21,7 +21,7 @@ const PAGES: readonly string[] = [
       .filter((name) => name.endsWith('.md'))
       .map((name) => join(directory, name)),
   ),
-  ...listPages().map((page: string) => join('docs', page)),
+  ...listPages().map((page) => join('docs', page)),
 ];
 const read = (path: string) => readFileSync(join(ROOT, path), 'utf8');
 const withoutCodeBlocks = (page: string) => page.replaceAll(/^ *(```|~~~).*?^ *\1$/gms, '');
