@@ -34,7 +34,7 @@ describe.each(CHAPTERS)('chapter $name', ({ name, requirements }) => {
   const program = read(`examples/guide/${name.replace('-', '_')}.py`);
 
   test('links each of its rules to the protocol, and no other', () => {
-    const links = [...page.matchAll(/\[([A-Z]\d+)\]\(\.\.\/(.*?)\)/g)].map(
+    const links = [...page.matchAll(/\[([A-Z]\d+)\]\(\.\.\/\.\.\/(.*?)\)/g)].map(
       ([, requirement, link]) => `${requirement} docs/${link}`,
     );
     const expected = requirements.map((requirement) => `${requirement} ${sectionLink(requirement)}`);
