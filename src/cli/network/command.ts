@@ -347,7 +347,7 @@ Examples:
   peerster network render compose broadcast.yaml --output-dir lab --image example.org/peerster:1.0
 
 With --output-dir, the command also writes a node list for "peerster network run
---attach" and prints the commands to run next. See docs/guides/kubernetes.md.`;
+--attach" and prints the commands to run next. See docs/guides/containers.md.`;
 
 /** Creates the parser for `peerster network render`. */
 function renderParser(io: Io): Parser {
