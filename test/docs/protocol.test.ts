@@ -69,36 +69,36 @@ describe('docs/reference/protocol.md', () => {
     const big = (value: number) => value.toLocaleString('en-US');
     const stated: readonly (readonly [string, string])[] = [
       ['X4', `up to ${big(is.maxBundleBytes)} bytes`],
-      ['X5', `this program: ${is.ackDelay} ms`],
+      ['X5', `a delay of ${is.ackDelay} ms`],
       ['X7', `larger than ${big(is.maxStatusPartBytes)} bytes`],
       ['P4', `for ${is.peerIdlePeriods} periods`],
       ['G7', `within ${is.ackTimeout / 1_000} s`],
       ['G15', `at least ${is.minStatusReplyInterval} ms apart`],
-      ['L2', `At most ${is.sendWindow} rumors`],
-      ['L2', `(${is.bundleWindow} to a peer with capability bit 1)`],
+      ['L2', `at most ${is.sendWindow} rumors`],
+      ['L2', `or ${is.bundleWindow} if the peer has the bundles capability`],
       [
         'L4',
-        `at least ${is.minRetransmitTimeout} ms and ${is.initialRetransmitTimeout} ms before anything was measured`,
+        `at least ${is.minRetransmitTimeout} ms, and is ${is.initialRetransmitTimeout} ms until the first measurement`,
       ],
-      ['L7', `this program: ${is.catchUpRate} on all of them`],
-      ['L8', `sends ${is.redundantRate} of them a second`],
+      ['L7', `at most ${is.catchUpRate} per second across all such peers`],
+      ['L8', `up to ${is.redundantRate} redundant copies per second`],
       ['A4', `of up to ${is.earlyStatusDelay} ms`],
       ['A1', `The period is ${is.antiEntropy / 1_000} s`],
       ['I5', `or ${is.idRecoveryTimeout} ms`],
       [
         'F5',
-        `at least ${is.minBlockTimeout} ms, ${is.initialBlockTimeout} ms before anything was measured and at most ${is.maxBlockTimeout / 1_000} s`,
+        `between ${is.minBlockTimeout} ms and ${is.maxBlockTimeout / 1_000} s, and is ${is.initialBlockTimeout} ms until the first measurement`,
       ],
       ['F5', `for ${is.downloadIdleTimeout / 1_000} s`],
-      ['F11', `up to ${is.downloadWindow} while`],
+      ['F11', `increases to ${is.downloadWindow} while`],
       [
         'Q4',
-        `starts with ${is.initialSearchBudget} and repeats every second with twice as much, up to ${is.maxSearchBudget}, until there are ${is.searchMatchThreshold} full`,
+        `starts with budget ${is.initialSearchBudget} and repeats every second with a doubled budget, up to ${is.maxSearchBudget}, until it has ${is.searchMatchThreshold} full`,
       ],
       ['Q6', `within ${is.searchDedupWindow / 1_000} s`],
       ['Q12', `at ${big(is.maxSearchReplyBytes)} bytes`],
-      ['Q15', `over ${is.searchTimeout / 1_000} s after`],
-      ['Q16', `at most ${is.searchRate} requests per second`],
+      ['Q15', `ends ${is.searchTimeout / 1_000} s after`],
+      ['Q16', `at most ${is.searchRate} search requests per second`],
       ['M2', `hop limit ${is.hopLimit}`],
       ['R11', `for ${is.returnRouteTimeout / 1_000} s after`],
     ];
@@ -109,7 +109,7 @@ describe('docs/reference/protocol.md', () => {
 
 /** One numbered requirement, on one line. */
 function textOf(number: string): string {
-  const [, words = ''] = new RegExp(`^- \\*\\*${number}\\.\\*\\* ((?:.|\\n(?=  ))*)`, 'm').exec(text) ?? [];
+  const [, words = ''] = new RegExp(`^- \\*\\*${number}\\.\\*\\* ((?:.|\\n+(?=  ))*)`, 'm').exec(text) ?? [];
   return words.replaceAll(/\s+/g, ' ');
 }
 
