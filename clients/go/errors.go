@@ -146,7 +146,7 @@ func retryAdvice(method string) string {
 	case "SendMessage":
 		advice = "a retry publishes a duplicate unless both calls have the same request ID"
 	case "CreateNetwork", "AddNodes", "AddFaults", "RunTimeline", "Advance", "RunUntil":
-		advice = "check before retrying, because a retry repeats the operation"
+		advice = "check whether it did before retrying, because a retry repeats the operation"
 	}
 	return "; the call may still take effect: " + advice
 }
@@ -154,7 +154,7 @@ func retryAdvice(method string) string {
 // handshakeFailures maps substrings of Go's TLS errors to actionable messages. The first match applies.
 var handshakeFailures = []struct{ substring, message string }{
 	{"x509: certificate signed by unknown authority", "the server's certificate is not signed by the authority in ca.pem: " + copyAdvice},
-	{"x509: certificate has expired or is not yet valid", "the server's certificate has expired, or a clock is wrong: run `peerster tls renew DIR` on the server"},
+	{"x509: certificate has expired or is not yet valid", "the server's certificate has expired or is not yet valid: check the clocks of both machines, or run `peerster tls renew DIR` on the server"},
 	{"not " + serverName, "the server's certificate is not valid for the required name " + serverName},
 	{"first record does not look like a TLS handshake", "the server does not use TLS: start it with -tls=DIR, or connect without a certificate directory"},
 }

@@ -61,7 +61,7 @@ func TestDeadlineErrorIncludesRetryAdvice(t *testing.T) {
 		"CrashNodes received no response within 50ms; the call may still take effect: it is safe to retry": func(ctx context.Context) error {
 			return network.Kill(ctx, "n1")
 		},
-		"AddFaults received no response within 50ms; the call may still take effect: check before retrying, because a retry repeats the operation": func(ctx context.Context) error {
+		"AddFaults received no response within 50ms; the call may still take effect: check whether it did before retrying, because a retry repeats the operation": func(ctx context.Context) error {
 			_, err := network.Partition(ctx, []string{"n1"})
 			return err
 		},

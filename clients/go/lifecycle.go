@@ -50,7 +50,7 @@ func (n *Node) Kill(ctx context.Context) error {
 		n.process.current().Kill()
 		return nil
 	}
-	return unsupported("cannot kill %v: it is not part of a network and StartNode did not start it; use Shutdown", n)
+	return unsupported("cannot kill %v: only nodes in a network or started by StartNode can be killed; use Shutdown instead", n)
 }
 
 // Restart starts the node again, after killing it if it is still running. Like a real process, the node loses its
@@ -68,9 +68,9 @@ func (n *Node) Restart(ctx context.Context, options ...RestartOption) error {
 		}
 		return n.network.restart(ctx, memory, []string{n.Name()})
 	case n.process == nil:
-		return unsupported("cannot restart %v: it is not part of a network and StartNode did not start it", n)
+		return unsupported("cannot restart %v: only nodes in a network or started by StartNode can be restarted", n)
 	case memory == npb.NodeMemory_NODE_MEMORY_KEPT:
-		return unsupported("cannot restart %v with KeepMemory: a killed process loses its memory; use -data=DIR", n)
+		return unsupported("cannot restart %v with KeepMemory: a process loses its in-memory state when it is killed; start the node with -data=DIR instead", n)
 	}
 	if err := n.process.restart(ctx); err != nil {
 		return err

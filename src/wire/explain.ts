@@ -78,7 +78,8 @@ function describeDecodeError(
   bytes: number,
 ): string {
   const messages = fields.filter((field) => 'message' in field.value).map((field) => field.name);
-  if (reason === 'oversize') return `${bytes} bytes exceeds the UDP datagram limit of ${LIMITS.datagramBytes} bytes`;
+  if (reason === 'oversize')
+    return `the packet size of ${bytes} bytes exceeds the UDP datagram limit of ${LIMITS.datagramBytes} bytes`;
   if (reason === 'malformed') return parseError;
   if (reason === 'bad-status') return 'a Status must not specify both a range and a list of origins';
   if (reason === 'unknown-kind')

@@ -93,7 +93,7 @@ describe('peerster network run', () => {
   });
 
   test.each([
-    ['viewSize=2', 'for a custom strategy parameter, use strategy.parameters.viewSize'],
+    ['viewSize=2', 'to set a custom strategy parameter, use strategy.parameters.viewSize'],
     ['conn=1', 'unknown parameter "conn"; did you mean "coin"'],
     ['anti-entropy=500', 'did you mean "antiEntropy"'],
     ['loss=5', 'loss=5: invalid value 5: must be a fraction'],
@@ -271,7 +271,9 @@ describe('peerster network run', () => {
       '1 PASS',
       '1 PASS',
     ]);
-    expect(readFileSync(junit, 'utf8')).toMatch(/name="G2: a version vector covers only stored rumors/);
+    expect(readFileSync(junit, 'utf8')).toMatch(
+      /name="G2: a node has stored every rumor that its version vector covers/,
+    );
     expect(readFileSync(html, 'utf8')).toContain('<h2>Machine</h2>');
     const { status: read, io: decoded } = await run('decode', '--pcap', join(pcap, 'real-1-run2.sent.pcap'));
     expect([read, decoded.stdout.includes('rumor')]).toEqual([0, true]);

@@ -78,8 +78,8 @@ func readFlags() *options {
 	flag.Int64Var(&o.seed, "seed", time.Now().UnixNano(), "random `seed`")
 	flag.BoolVar(&o.usesStdio, "stdio", false, "run in virtual time over standard input and output")
 	flag.StringVar(&o.command.Text, "msg", "", "client: message `text` to send")
-	flag.StringVar(&o.command.Destination, "dest", "", "client: `node` to send a private message to or download from")
-	flag.StringVar(&o.command.File, "file", "", "client: `name` of the file to share or to save a download as")
+	flag.StringVar(&o.command.Destination, "dest", "", "client: `node` that receives the private message or provides the download")
+	flag.StringVar(&o.command.File, "file", "", "client: file to share, or `name` under which to save a download")
 	flag.Func("request", "client: `metahash` of the file to download", func(text string) (err error) {
 		o.command.Request, err = hex.DecodeString(text)
 		return err

@@ -18,8 +18,8 @@ import (
 )
 
 var (
-	engineFlag = flag.String("peerster.engine", "", "engine for networks: emulated, local or processes (default: the network file's, or emulated)")
-	seedFlag   = flag.Uint64("peerster.seed", 0, "random seed for networks (default: the network file's, or a new seed for each run)")
+	engineFlag = flag.String("peerster.engine", "", "engine that runs test networks: emulated, local or processes (default: the engine in the network file, or emulated)")
+	seedFlag   = flag.Uint64("peerster.seed", 0, "random seed for test networks (default: the seed in the network file, or a new seed for each run)")
 )
 
 // defaultSeed is shared by all networks in the process, so that one seed reproduces a test with several networks.

@@ -101,7 +101,7 @@ def test_started_node_restarts_on_the_same_addresses_and_keeps_its_storage(
         info = node.info()
         assert (info.name, info.gossip_address, info.ui_address) == identity
         assert texts(node) == ["hello"]
-    with pytest.raises(PeersterError, match="cannot keep its memory"):
+    with pytest.raises(PeersterError, match="loses its in-memory state"):
         node.restart(keep_memory=True)
 
 

@@ -43,7 +43,7 @@ def test_timeout_message_states_whether_a_retry_is_safe() -> None:
         f"{warning}: a retry publishes a duplicate unless both calls use the same request_id"
     )
     assert describe_timeout("AddFaults", 30.0).endswith(
-        f"{warning}: check before retrying, because the call is not idempotent"
+        f"{warning}: check whether it did before retrying, because the call is not idempotent"
     )
 
 

@@ -35,12 +35,12 @@ export const UNMANAGED_LIFECYCLE: NodeLifecycle = {
 };
 
 function rejectUnmanaged(verb: string): Promise<never> {
-  const message = `cannot ${verb} a node that this client did not start; use startNode() or a node of a network`;
+  const message = `cannot ${verb} a node that this client did not start; the node must be started by startNode() or be part of a network`;
   return Promise.reject(unsupportedError(message));
 }
 
 function rejectOutsideNetwork(verb: string): Promise<never> {
-  return Promise.reject(unsupportedError(`cannot ${verb} a standalone node; use a node of a network`));
+  return Promise.reject(unsupportedError(`cannot ${verb} a standalone node; the node must be part of a network`));
 }
 
 /** Returns the lifecycle of the node `name` in a network. */

@@ -51,7 +51,8 @@ export function toCreateRequest(options: NetworkOptions): DeepPartial<CreateNetw
   if (engine !== undefined) request.engine = toEngine(engine);
   if (seed !== undefined) request.seed = BigInt(seed);
   if (topology === undefined && typeof nodes !== 'number') return request;
-  if (request.shape !== undefined) throw invalidRequest('shape cannot be combined with topology or a number of nodes');
+  if (request.shape !== undefined)
+    throw invalidRequest('the shape option cannot be combined with the topology option or a node count');
   const count = typeof nodes === 'number' ? nodes : request.names?.length;
   if (count === undefined) throw invalidRequest(`topology "${topology}" requires a number of nodes, such as nodes: 5`);
   return { ...request, shape: { $case: 'topology', value: { name: topology ?? 'ring', nodes: count } } };

@@ -28,7 +28,7 @@ interface IncomingCall {
 /** ms after which it is looked again whether a running call is still allowed. */
 const CHECK_INTERVAL = 1_000;
 
-const NO_TOKEN = "missing bearer token; send a token from the server's -token-file";
+const NO_TOKEN = "missing bearer token; send one of the tokens listed in the server's -token-file";
 const UNKNOWN_TOKEN = "invalid bearer token: not found in the server's -token-file";
 
 /** Decides who may call what: by certificates where a port speaks TLS, and by tokens where there is a file of them. */

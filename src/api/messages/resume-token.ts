@@ -60,7 +60,7 @@ export function readResumeToken(token: string, log: NumberedLog, incarnation: st
   const start = decodeResumeToken(token, log, incarnation);
   if (start.number < log.oldest)
     throw gone(
-      'resume_token has expired: the next message is no longer in the log; set from_beginning to start at the oldest message, or omit the token to receive only new messages',
+      'resume_token has expired: the next message is no longer in the log; omit the token to receive only new messages, or set from_beginning instead to start at the oldest message',
       log,
     );
   return start;

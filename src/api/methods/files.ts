@@ -36,7 +36,7 @@ export const shareFile: NodeMethod<'shareFile'> = async ({ control }, requests, 
   if (first?.$case === 'name')
     return { file: toFile(await control.files.shareBytes(first.value, dataOf(stream, call.signal))) };
   throw invalidRequest(
-    'the first request must contain either a file path, or a file name with the data in subsequent requests',
+    'the first request must contain a file path or a file name; after a file name, send the data in subsequent requests',
   );
 };
 
@@ -64,7 +64,8 @@ export async function* dataOf(
     const next = await stream.next();
     if (next.done === true) return signal.throwIfAborted(); // a call that breaks off ends its stream too
     const content = contentOf(next);
-    if (content?.$case !== 'data') throw invalidRequest('requests after the file name must contain only data');
+    if (content?.$case !== 'data')
+      throw invalidRequest('after the request with the file name, each request must contain only data');
     yield content.value;
   }
 }

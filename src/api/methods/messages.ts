@@ -244,7 +244,7 @@ function checkVector(origins: readonly VersionVectorEntry[]): void {
       throw invalidRequest(`invalid origin: a node name must be at most ${LIMITS.nameBytes} bytes long`);
     if (lastId === 0)
       throw invalidRequest(
-        `invalid last_id 0 for "${origin}": must be the ID of the last rumor to wait for, starting at 1; private messages have no ID, so watch for them at the destination`,
+        `invalid last_id 0 for "${origin}": rumor IDs start at 1; to wait for a private message, which has no ID, watch the destination node instead`,
       );
   }
 }

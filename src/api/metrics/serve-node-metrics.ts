@@ -48,7 +48,7 @@ export function healthOfNode(control: NodeControl, standsStill = (): boolean => 
       const isReady = control.query(({ isSettled }) => isSettled);
       return isReady
         ? undefined
-        : 'the node cannot publish yet: waiting for a peer to report which rumor IDs this node has already used';
+        : 'the node cannot publish until a peer reports which rumor IDs the node has already used';
     },
   };
 }

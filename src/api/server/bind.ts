@@ -46,7 +46,7 @@ export function checkBindHost({ host, insecure, tls, tokenFile, labels = UI_PORT
       : 'anyone on the network path could read the tokens';
   throw new PeersterError(
     'INVALID_ADDRESS',
-    `refusing to expose the ${port} on ${host} without TLS: ${danger}. Run "${command} ${hostFlag}=${host} ${tlsFlag}=certificates" with your other options (the directory is created if missing), or use ${insecureFlag} in a test environment`,
+    `refusing to expose the ${port} on ${host} without TLS: ${danger}. To enable TLS, run "${command} ${hostFlag}=${host} ${tlsFlag}=certificates" with your other options. The certificates directory is created if it is missing. In a test environment, you can use ${insecureFlag} instead`,
   );
 }
 

@@ -73,7 +73,7 @@ export function readHashBlock(bytes: Uint8Array, expected: ExpectedBlock | undef
   if (typeof block === 'string' || expected === undefined) return block;
   return block.level === expected.level && block.size === expected.size
     ? block
-    : 'a hash tree block does not have the level and size that its parent specifies';
+    : 'the level or size of a hash tree block does not match its parent block';
 }
 
 /** Encodes a tree block that covers `size` bytes of a file. `hashes` is the concatenation of the child hashes. */
@@ -96,7 +96,7 @@ function readMetafile(bytes: Uint8Array, size: number | undefined): HashBlock | 
   const count = bytes.length / HASH_BYTES;
   if (count === 0) return 'the metafile is empty';
   if (!Number.isInteger(count) || bytes.length > CHUNK_BYTES)
-    return `invalid metafile size of ${bytes.length} bytes: must contain 1 to 256 complete hashes`;
+    return `invalid metafile size of ${bytes.length} bytes: a metafile must contain 1 to 256 complete hashes`;
   if (size !== undefined && Math.ceil(size / CHUNK_BYTES) !== count)
     return 'a metafile in the hash tree lists the wrong number of chunks';
   return createHashBlock(0, size, bytes, 0);

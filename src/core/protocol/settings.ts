@@ -20,9 +20,11 @@ export const SETTING_DEFINITIONS = {
   ackTimeout: {
     unit: 'ms',
     description:
-      'Time to wait for a Status that acknowledges a rumor. After this time the node stops waiting and, with ' +
-      'rumor mongering, flips the coin. The value also caps the retransmission timeout. Lower values bypass failed ' +
-      'peers sooner, but the value should stay well above the round-trip time.',
+      'Time to wait for a Status that acknowledges a rumor. ' +
+      'If the timeout expires during rumor mongering, the node flips the coin. ' +
+      'This value also caps the retransmission timeout. ' +
+      'With a lower value, nodes skip failed peers sooner. ' +
+      'Keep it well above the round-trip time.',
     default: 1_000,
     min: 1,
     max: 3_600_000,
@@ -30,8 +32,8 @@ export const SETTING_DEFINITIONS = {
   coin: {
     unit: 'probability',
     description:
-      'Probability that a node sends a rumor to another peer after an acknowledgment or a timeout. Higher values ' +
-      'leave fewer nodes for anti-entropy to repair, at the cost of more duplicate rumors.',
+      'Probability that a node sends a rumor to another peer after an acknowledgment or a timeout. ' +
+      'With a higher value, rumors reach more nodes without anti-entropy, but nodes receive more duplicates.',
     default: 0.5,
     min: 0,
     max: 1,
@@ -40,8 +42,8 @@ export const SETTING_DEFINITIONS = {
   fanOut: {
     unit: 'peers',
     description:
-      'Number of random peers to which a node first sends each new rumor. Higher values spread rumors faster, at ' +
-      'the cost of more duplicate rumors.',
+      'Number of random peers to which a node first sends each new rumor. ' +
+      'Higher values spread rumors faster, at the cost of more duplicate rumors.',
     default: 1,
     min: 1,
     max: 64,
@@ -50,8 +52,9 @@ export const SETTING_DEFINITIONS = {
   antiEntropy: {
     unit: 'ms',
     description:
-      'Interval between anti-entropy exchanges, in which a node sends its Status to a random peer. Lower values ' +
-      'repair packet loss sooner, but increase the traffic of an idle network. 0 disables anti-entropy.',
+      'Interval between anti-entropy exchanges, in which a node sends its Status to a random peer. ' +
+      'With a lower value, nodes recover from packet loss sooner, but an idle network carries more traffic. ' +
+      'Set to 0 to disable anti-entropy.',
     default: 1_000,
     min: 0,
     max: 3_600_000,
@@ -59,8 +62,8 @@ export const SETTING_DEFINITIONS = {
   antiEntropyJitter: {
     unit: 'fraction',
     description:
-      'Maximum fraction by which each anti-entropy interval is randomly lengthened or shortened. Jitter keeps nodes ' +
-      'from sending in synchronized bursts, but makes the repair time less predictable.',
+      'Maximum fraction by which each anti-entropy interval is randomly lengthened or shortened. ' +
+      'Jitter keeps nodes from sending in synchronized bursts, but makes the repair time less predictable.',
     default: 0.1,
     min: 0,
     max: 0.9,
@@ -68,10 +71,11 @@ export const SETTING_DEFINITIONS = {
   earlyStatusDelay: {
     unit: 'ms',
     description:
-      'Maximum random delay before each early Status. After a node stops mongering a rumor, the node sends an early ' +
-      'Status to a few neighbors that may have missed the rumor. The maximum grows if mongering took longer than ' +
-      'this value. Lower values close gaps sooner, but send more unnecessary Status packets. 0 disables early ' +
-      'Status packets, as does disabling anti-entropy.',
+      'Maximum random delay before a node sends an early Status. ' +
+      'After a node stops mongering a rumor, it sends an early Status to a few neighbors that may have missed the rumor. ' +
+      'The delay can be longer if mongering took longer than this value. ' +
+      'With a lower value, missed rumors are recovered sooner, but nodes send more unnecessary Status packets. ' +
+      'No early Status is sent if this value is 0 or anti-entropy is disabled.',
     default: 30,
     min: 0,
     max: 60_000,
@@ -80,9 +84,9 @@ export const SETTING_DEFINITIONS = {
   peerIdlePeriods: {
     unit: 'periods',
     description:
-      'Number of anti-entropy intervals without a packet after which a discovered peer counts as idle. The longer a ' +
-      'peer is idle, the less often the node selects that peer. Lower values waste fewer packets on departed peers, ' +
-      'but can neglect peers that are only quiet.',
+      'Number of anti-entropy intervals that a discovered peer can stay silent before it is considered idle. ' +
+      'The longer a peer is idle, the less often the node selects it. ' +
+      'With a lower value, the node wastes fewer packets on peers that have left, but may neglect quiet peers that are still running.',
     default: 10,
     min: 1,
     max: 1_000_000,
@@ -90,8 +94,8 @@ export const SETTING_DEFINITIONS = {
   sendWindow: {
     unit: 'rumors',
     description:
-      'Maximum number of unacknowledged rumors in flight to a peer that does not support bundles. Higher values ' +
-      'increase throughput on links with high latency, but can overflow the receive buffer of the peer.',
+      'Maximum number of unacknowledged rumors in flight to a peer that does not support bundles. ' +
+      'Higher values increase throughput on links with high latency, but can overflow the receive buffer of the peer.',
     default: 8,
     min: 1,
     max: 1_024,
@@ -99,9 +103,9 @@ export const SETTING_DEFINITIONS = {
   bundleWindow: {
     unit: 'rumors',
     description:
-      'Maximum number of unacknowledged rumors in flight to a peer that supports bundles (several rumors in one ' +
-      'datagram). The window is smaller if signatures are enabled. Higher values increase throughput on links with ' +
-      'high latency, but can overflow the receive buffer of the peer.',
+      'Maximum number of unacknowledged rumors in flight to a peer that supports bundles (several rumors in one datagram). ' +
+      'The window is smaller if signatures are enabled. ' +
+      'Higher values increase throughput on links with high latency, but can overflow the receive buffer of the peer.',
     default: 192,
     min: 1,
     max: 65_536,
@@ -109,8 +113,9 @@ export const SETTING_DEFINITIONS = {
   maxBundleBytes: {
     unit: 'bytes',
     description:
-      'Maximum size of a bundle (several rumors in one datagram). Larger bundles reduce the overhead per rumor, but ' +
-      'IP fragments a datagram that exceeds the path MTU, and one lost fragment loses the whole bundle.',
+      'Maximum size of a bundle (several rumors in one datagram). ' +
+      'Larger bundles reduce the overhead per rumor. ' +
+      'However, a bundle that exceeds the path MTU is fragmented, and it is lost if any fragment is lost.',
     default: 1_400,
     min: 64,
     max: 65_000,
@@ -118,9 +123,9 @@ export const SETTING_DEFINITIONS = {
   ackDelay: {
     unit: 'ms',
     description:
-      'Maximum time for which a node under load delays an acknowledgment, so that one Status acknowledges several ' +
-      'rumors. Higher values send fewer Status packets, but keep the send window of the peer full for longer. 0 ' +
-      'disables delayed acknowledgments.',
+      'Maximum time that a node under load delays an acknowledgment so that one Status can acknowledge several rumors. ' +
+      "With a higher value, the node sends fewer Status packets, but the peer's send window stays full for longer. " +
+      'Set to 0 to disable delayed acknowledgments.',
     default: 5,
     min: 0,
     max: 1_000,
@@ -128,8 +133,9 @@ export const SETTING_DEFINITIONS = {
   maxStatusBytes: {
     unit: 'bytes',
     description:
-      'Maximum size of a Status. A node sends a larger version vector in parts. Higher values keep the version ' +
-      'vector in one packet, but large datagrams are fragmented and are lost more often.',
+      'Maximum size of a Status packet. ' +
+      'A version vector that exceeds this size is split across several packets. ' +
+      'A higher value avoids splitting, but large datagrams are more likely to be fragmented and lost.',
     default: 60_000,
     min: 64,
     max: 65_000,
@@ -137,8 +143,9 @@ export const SETTING_DEFINITIONS = {
   maxStatusPartBytes: {
     unit: 'bytes',
     description:
-      'Maximum size of each part of a version vector, for peers that support partial Status packets. Larger parts ' +
-      'reconcile many origins in fewer packets, but are fragmented and are lost more often.',
+      'Maximum size of a partial Status packet, which carries part of a version vector. ' +
+      'This limit applies only to peers that support partial Status packets. ' +
+      'A higher value reduces the number of packets, but large datagrams are more likely to be fragmented and lost.',
     default: 8_000,
     min: 64,
     max: 65_000,
@@ -146,9 +153,9 @@ export const SETTING_DEFINITIONS = {
   minRetransmitTimeout: {
     unit: 'ms',
     description:
-      'Lower limit of the retransmission timeout for rumors, which adapts to the measured round-trip time. Lower ' +
-      'values recover from packet loss sooner on fast links, but cause spurious retransmissions if the delay ' +
-      'varies.',
+      'Minimum retransmission timeout for rumors. ' +
+      'The actual timeout adapts to the measured round-trip time. ' +
+      'Lower values speed up recovery from packet loss on fast links, but cause spurious retransmissions if the delay varies.',
     default: 20,
     min: 1,
     max: 60_000,
@@ -156,8 +163,8 @@ export const SETTING_DEFINITIONS = {
   initialRetransmitTimeout: {
     unit: 'ms',
     description:
-      'Retransmission timeout for rumors until the round-trip time to a peer has been measured. Lower values ' +
-      'recover from early packet loss sooner, but cause spurious retransmissions on slow links.',
+      'Initial retransmission timeout for rumors, used until the round-trip time to a peer has been measured. ' +
+      'Lower values speed up recovery from early packet loss, but cause spurious retransmissions on slow links.',
     default: 250,
     min: 1,
     max: 60_000,
@@ -174,8 +181,9 @@ export const SETTING_DEFINITIONS = {
   redundantRate: {
     unit: 'rumors/s',
     description:
-      'Maximum total rate at which a node sends rumors to peers that are known to have those rumors already. Higher ' +
-      'values follow classic rumor mongering more closely. Lower values save bandwidth under load.',
+      'Maximum total rate at which a node sends rumors to peers that are known to have them already. ' +
+      'With a higher value, the node behaves more like classic rumor mongering. ' +
+      'A lower value saves bandwidth under load.',
     default: 10,
     min: 1,
     max: 1_000_000,
@@ -183,9 +191,10 @@ export const SETTING_DEFINITIONS = {
   suppressionDelay: {
     unit: 'ms',
     description:
-      'Time for which a node under load holds back missing rumors from a peer that has just received rumors of the ' +
-      'same origin from other nodes. Higher values avoid more duplicates, but delay the repair if the other nodes ' +
-      'stop sending. 0 disables this suppression.',
+      'Time that a node under load waits before sending missing rumors to a peer. ' +
+      'The delay applies only if the peer has just received rumors with the same origin from other nodes. ' +
+      'Higher values prevent more duplicates, but delay recovery if the other nodes stop sending. ' +
+      'Set to 0 to disable the delay.',
     default: 5,
     min: 0,
     max: 60_000,
@@ -193,8 +202,8 @@ export const SETTING_DEFINITIONS = {
   catchUpThreshold: {
     unit: 'rumors',
     description:
-      'Number of missing rumors above which a peer counts as catching up, so that catchUpRate applies. Higher ' +
-      'values repair larger gaps at full speed, at the cost of larger bursts.',
+      'Number of rumors that a peer can be missing before catchUpRate applies to it. ' +
+      'With a higher value, larger gaps are filled at full speed, which causes larger bursts of traffic.',
     default: 64,
     min: 0,
     max: 1_000_000,
@@ -202,8 +211,8 @@ export const SETTING_DEFINITIONS = {
   minStatusReplyInterval: {
     unit: 'ms',
     description:
-      'Minimum interval between the Status replies with which a node requests missing rumors from the same peer. ' +
-      'Lower values repeat a lost request sooner, but can request rumors that are already in flight.',
+      'Minimum interval between Status replies that request missing rumors from the same peer. ' +
+      'With a lower value, the node repeats a lost request sooner, but may request rumors that are already in flight.',
     default: 100,
     min: 0,
     max: 60_000,
@@ -211,9 +220,10 @@ export const SETTING_DEFINITIONS = {
   amplificationLimit: {
     unit: 'times',
     description:
-      'Maximum ratio of bytes sent to bytes received, including IP and UDP headers, for a discovered peer whose ' +
-      'address is not yet validated (RFC 9000, section 8). Higher values bring new peers up to date sooner, but ' +
-      'make the node more useful for reflection attacks with spoofed addresses. 0 disables address validation.',
+      'Maximum ratio of bytes sent to bytes received for a discovered peer whose address has not been validated (RFC 9000, section 8). ' +
+      'The byte counts include IP and UDP headers. ' +
+      'Higher values let new peers catch up sooner, but make the node easier to abuse in reflection attacks with spoofed addresses. ' +
+      'Set to 0 to disable address validation.',
     default: 3,
     min: 0,
     max: 1_000,
@@ -221,9 +231,9 @@ export const SETTING_DEFINITIONS = {
   startupStatusPeers: {
     unit: 'peers',
     description:
-      'Maximum number of peers to which a node sends its Status at startup. Higher values let a restarted node ' +
-      'catch up and recover its rumor IDs sooner, but cause a larger burst if many nodes start together. 0 leaves ' +
-      'the first contact to anti-entropy.',
+      'Maximum number of peers to which a node sends its Status at startup. ' +
+      'Higher values let a restarted node catch up and recover its rumor IDs sooner, but cause a larger burst if many nodes start together. ' +
+      'If the value is 0, the node first contacts its peers through anti-entropy.',
     default: 8,
     min: 0,
     max: 1_024,
@@ -231,10 +241,12 @@ export const SETTING_DEFINITIONS = {
   idRecoveryTimeout: {
     unit: 'ms',
     description:
-      'Time for which a starting node that has peers waits for a Status before it assigns its first rumor ID. The ' +
-      'Status shows which IDs the node used before a restart. The node waits up to 25 times as long while it ' +
-      'recovers earlier rumors, or if its log may have lost data. Higher values make ID reuse less likely, but ' +
-      'delay the first message if no peer replies. 0 disables the wait.',
+      'Time that a node waits at startup for a Status from a peer before assigning its first rumor ID. ' +
+      'The Status shows which IDs the node used before it restarted. ' +
+      'A node without peers does not wait. ' +
+      'The node waits up to 25 times as long if it is recovering earlier rumors or its log may have lost data. ' +
+      'Higher values make ID reuse less likely, but delay the first message if no peer replies. ' +
+      'Set to 0 to disable the wait.',
     default: 200,
     min: 0,
     max: 60_000,
@@ -242,9 +254,9 @@ export const SETTING_DEFINITIONS = {
   hopLimit: {
     unit: 'hops',
     description:
-      'Initial hop limit of the packets that a node routes to one destination: private messages, data requests, ' +
-      'data replies and search replies. The value must cover the longest route. Higher values let packets circulate ' +
-      'for longer in a routing loop.',
+      'Initial hop limit for private messages, data requests, data replies and search replies. ' +
+      'The value must be at least the length of the longest route. ' +
+      'Higher values let packets circulate for longer in a routing loop.',
     default: 10,
     min: 1,
     max: 4_294_967_295,
@@ -252,9 +264,9 @@ export const SETTING_DEFINITIONS = {
   returnRouteTimeout: {
     unit: 'ms',
     description:
-      'Idle time after which a return route may move to another neighbor. A return route leads to a node that has ' +
-      'published no rumor, and is learned from the packets of that node. Lower values adapt to topology changes ' +
-      'sooner, but make it easier to divert a route with forged packets.',
+      'Time that a return route must be idle before its next hop can change. ' +
+      'A return route is learned from the incoming packets of a node that has not published any rumors. ' +
+      'With a lower value, routes adapt to topology changes sooner, but are easier to hijack with forged packets.',
     default: 10_000,
     min: 0,
     max: 3_600_000,
@@ -262,8 +274,9 @@ export const SETTING_DEFINITIONS = {
   downloadWindow: {
     unit: 'blocks',
     description:
-      'Maximum number of outstanding block requests to each source of a download. The congestion window grows up to ' +
-      'this value. Higher values increase throughput on links with high latency, but cause larger bursts. ' +
+      'Maximum number of outstanding block requests to each source of a download. ' +
+      'The congestion window grows up to this value. ' +
+      'Higher values increase throughput on links with high latency, but cause larger bursts. ' +
       'Values below 16, the minimum window, have the same effect as 16.',
     default: 32,
     min: 1,
@@ -272,8 +285,8 @@ export const SETTING_DEFINITIONS = {
   initialBlockTimeout: {
     unit: 'ms',
     description:
-      'Time after which a node requests a block again, until the round-trip time to the source has been measured. ' +
-      'Lower values recover from early packet loss sooner, but cause duplicate requests on slow routes.',
+      'Initial timeout for a block request, used until the round-trip time to the source has been measured. ' +
+      'Lower values speed up recovery from early packet loss, but cause duplicate requests on slow routes.',
     default: 500,
     min: 1,
     max: 60_000,
@@ -281,8 +294,9 @@ export const SETTING_DEFINITIONS = {
   minBlockTimeout: {
     unit: 'ms',
     description:
-      'Lower limit of the timeout for a block request, which adapts to the measured round-trip time. Lower values ' +
-      'recover from packet loss sooner on fast routes, but cause duplicate requests if the delay varies.',
+      'Minimum timeout for a block request. ' +
+      'The actual timeout adapts to the measured round-trip time. ' +
+      'Lower values speed up recovery from packet loss on fast routes, but cause duplicate requests if the delay varies.',
     default: 30,
     min: 1,
     max: 60_000,
@@ -290,8 +304,9 @@ export const SETTING_DEFINITIONS = {
   maxBlockTimeout: {
     unit: 'ms',
     description:
-      'Upper limit of the timeout for a block request, which backs off after repeated losses. Lower values resume a ' +
-      'download sooner after an outage, but send more requests to unresponsive sources.',
+      'Maximum timeout for a block request. ' +
+      'The timeout grows up to this value after repeated losses. ' +
+      'With a lower value, downloads resume sooner after an outage, but unresponsive sources receive more requests.',
     default: 5_000,
     min: 1,
     max: 3_600_000,
@@ -299,8 +314,8 @@ export const SETTING_DEFINITIONS = {
   downloadIdleTimeout: {
     unit: 'ms',
     description:
-      'Time without a new block after which a download fails. Higher values let downloads survive longer outages, ' +
-      'but report unreachable sources later.',
+      'Time that a download waits for a new block before it fails. ' +
+      'With a higher value, downloads survive longer outages, but take longer to fail if the sources are unreachable.',
     default: 60_000,
     min: 1,
     max: 3_600_000,
@@ -308,7 +323,8 @@ export const SETTING_DEFINITIONS = {
   uploadRate: {
     unit: 'blocks/s',
     description:
-      'Maximum rate at which a node serves file blocks to each neighbor. The node drops requests above this rate. ' +
+      'Maximum rate at which a node serves file blocks to each neighbor. ' +
+      'The node drops requests above this rate. ' +
       'Lower values protect the disk and the uplink, but slow down the downloads of other nodes.',
     default: 50_000,
     min: 10,
@@ -317,8 +333,9 @@ export const SETTING_DEFINITIONS = {
   routeRumorInterval: {
     unit: 'ms',
     description:
-      'Interval between route rumors, from which other nodes learn a route to this node. Lower values update routes ' +
-      'sooner after a topology change, but every route rumor travels to every node. 0 disables route rumors.',
+      'Interval between route rumors, from which other nodes learn a route to this node. ' +
+      'Lower values update routes sooner after a topology change, but add traffic, because every route rumor is sent to every node. ' +
+      'Set to 0 to disable route rumors.',
     default: 0,
     min: 0,
     max: 3_600_000,
@@ -326,8 +343,9 @@ export const SETTING_DEFINITIONS = {
   initialSearchBudget: {
     unit: 'nodes',
     description:
-      'Budget (number of nodes to reach) of the first round of a search that specifies no budget. Each further ' +
-      'round doubles the budget. Higher values find distant files sooner, but query more nodes for nearby files.',
+      'Number of nodes to query in the first round of a search that has no explicit budget. ' +
+      'This number doubles in each subsequent round. ' +
+      'With a higher value, searches find distant files sooner, but query more nodes than necessary for nearby files.',
     default: 2,
     min: 1,
     max: 1_000_000,
@@ -335,8 +353,8 @@ export const SETTING_DEFINITIONS = {
   maxSearchBudget: {
     unit: 'nodes',
     description:
-      'Budget (number of nodes to reach) of the last round of a search that specifies no budget. Higher values find ' +
-      'more distant files, but make unsuccessful searches slower and more expensive.',
+      'Number of nodes to query in the last round of a search that has no explicit budget. ' +
+      'Higher values let searches reach more distant files, but make unsuccessful searches slower and more expensive.',
     default: 32,
     min: 1,
     max: 1_000_000,
@@ -344,8 +362,9 @@ export const SETTING_DEFINITIONS = {
   searchInterval: {
     unit: 'ms',
     description:
-      'Interval between the rounds of a search. Lower values widen the search sooner. The value should exceed the ' +
-      'searchDedupWindow of other nodes, which otherwise drop the next round as a duplicate.',
+      'Interval between the rounds of a search. ' +
+      'Lower values widen the search sooner. ' +
+      'Keep this value above the searchDedupWindow of other nodes, or they will drop the next round as a duplicate.',
     default: 1_000,
     min: 1,
     max: 3_600_000,
@@ -353,8 +372,8 @@ export const SETTING_DEFINITIONS = {
   searchTimeout: {
     unit: 'ms',
     description:
-      'Time for which a search waits for replies after its last round. Higher values include replies from slow or ' +
-      'distant nodes, but delay the end of an unsuccessful search.',
+      'Time that a search waits for replies after its last round. ' +
+      'Higher values give slow or distant nodes more time to reply, but delay the end of an unsuccessful search.',
     default: 2_000,
     min: 1,
     max: 3_600_000,
@@ -362,8 +381,9 @@ export const SETTING_DEFINITIONS = {
   searchMatchThreshold: {
     unit: 'full matches',
     description:
-      'Number of full matches at which a search ends. A full match is a file for which every chunk has been ' +
-      'located. Higher values return more results, but searches run for more rounds.',
+      'Number of full matches after which a search ends. ' +
+      'A full match is a file for which every chunk has been located. ' +
+      'With a higher value, searches return more results but take more rounds.',
     default: 2,
     min: 1,
     max: 1_000_000,
@@ -371,9 +391,10 @@ export const SETTING_DEFINITIONS = {
   searchDedupWindow: {
     unit: 'ms',
     description:
-      'Time during which a node drops search requests that repeat the origin and keywords of an earlier request. ' +
-      'Higher values suppress more duplicates, but a value above the searchInterval of other nodes also drops their ' +
-      'next round.',
+      'Time window for detecting duplicate search requests. ' +
+      'Within this window, a node drops requests that have the same origin and keywords as an earlier request. ' +
+      'Higher values suppress more duplicates. ' +
+      'If the value exceeds the searchInterval of other nodes, later rounds of their searches are dropped too.',
     default: 500,
     min: 0,
     max: 3_600_000,
@@ -381,8 +402,9 @@ export const SETTING_DEFINITIONS = {
   maxSearchReplyBytes: {
     unit: 'bytes',
     description:
-      'Maximum size of a search reply. A node splits more results across several replies. Higher values need fewer ' +
-      'packets, but large datagrams are fragmented and are lost more often.',
+      'Maximum size of a search reply. ' +
+      'Results that do not fit are split across several replies. ' +
+      'A higher value reduces the number of packets, but large datagrams are more likely to be fragmented and lost.',
     default: 8_000,
     min: 64,
     max: 65_000,
@@ -390,8 +412,8 @@ export const SETTING_DEFINITIONS = {
   searchRate: {
     unit: 'requests/s',
     description:
-      'Maximum rate at which a node accepts search requests from each neighbor. Lower values limit the load that ' +
-      'one neighbor can cause, but drop legitimate searches in a busy network.',
+      'Maximum rate at which a node accepts search requests from each neighbor. ' +
+      'Lower values limit the load that one neighbor can cause, but may block legitimate searches in a busy network.',
     default: 200,
     min: 1,
     max: 1_000_000,
@@ -399,8 +421,8 @@ export const SETTING_DEFINITIONS = {
   treeUpdateInterval: {
     unit: 'ms',
     description:
-      'Minimum interval between the packets that only announce to a neighbor which rumors a node has (the IHAVE ' +
-      'messages of Plumtree). Lower values detect a broken tree sooner, but send more control packets.',
+      'Minimum interval between announcements that tell a neighbor which rumors a node has (IHAVE messages in Plumtree). ' +
+      'With a lower value, nodes detect a broken tree sooner, but send more control packets.',
     default: 250,
     min: 1,
     max: 60_000,
@@ -409,9 +431,9 @@ export const SETTING_DEFINITIONS = {
   treeGraftTimeout: {
     unit: 'ms',
     description:
-      'Extra time for which a node waits for an announced rumor to arrive along the tree, before the node requests ' +
-      'the rumor from the announcing neighbor (the GRAFT message of Plumtree). Lower values repair a tree sooner, ' +
-      'but cause duplicate rumors if the delay varies.',
+      'Extra time that a node waits for an announced rumor to arrive through the tree. ' +
+      'The node then requests the rumor from the neighbor that announced it (a GRAFT message in Plumtree). ' +
+      'Lower values speed up tree repair, but cause duplicate rumors if the delay varies.',
     default: 50,
     min: 0,
     max: 60_000,
@@ -420,8 +442,9 @@ export const SETTING_DEFINITIONS = {
   signatures: {
     unit: '0 or 1',
     description:
-      'If 1, the node signs its rumors and requires valid signatures on the rumors of origins that sign. Signatures ' +
-      'prevent forgery, at the cost of CPU time and larger packets. Simple mode does not support signatures.',
+      'If 1, the node signs its own rumors and verifies the rumors of every origin that uses signatures. ' +
+      'Signatures prevent forgery, at the cost of CPU time and larger packets. ' +
+      'Simple mode does not support signatures.',
     default: 0,
     min: 0,
     max: 1,
@@ -429,8 +452,8 @@ export const SETTING_DEFINITIONS = {
   extensions: {
     unit: '0 or 1',
     description:
-      'If 1, the node announces and uses protocol extensions, for example bundles, with peers that support them. If ' +
-      '0, the node uses only the base protocol, which is less efficient under load.',
+      'If 1, the node announces and uses protocol extensions, for example bundles, with peers that support them. ' +
+      'If 0, the node uses only the base protocol, which is less efficient under load.',
     default: 1,
     min: 0,
     max: 1,

@@ -73,7 +73,7 @@ function noRoute(destination: string, ownName: string): PeersterError {
   const reason =
     destination === ownName
       ? 'the destination is this node'
-      : 'no packet from that node has been received yet; wait for it to publish, search or reply to a search, or start it with -rtimer';
+      : 'no packet from that node has been received yet; wait until it publishes a message or takes part in a search, or start it with -rtimer';
   return new PeersterError('NO_ROUTE', `no route to "${destination}": ${reason}`, { destination });
 }
 

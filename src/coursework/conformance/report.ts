@@ -213,7 +213,7 @@ export function suggestNextStep({ failures, requirements: results }: Conformance
   const [untested] = getUntestedResults(results);
   if (untested !== undefined) return `${untested.requirement} has not been tested yet; see the reason above`;
   if (results.length === REQUIREMENTS.length)
-    return 'run several of these nodes in a network with faults; see docs/external-nodes.md';
+    return 'test your node in a network with injected faults; see docs/external-nodes.md';
   const last = CHAPTERS.findLastIndex(({ requirements }) =>
     requirements.every((requirement) => tested.has(requirement)),
   );

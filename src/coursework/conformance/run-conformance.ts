@@ -184,7 +184,7 @@ function computeRequirementResult(
       requirement,
       state: 'warning',
       description,
-      note: 'not met, but not required by the course; use --strict to treat this as a failure',
+      note: 'the node does not meet this requirement, but the course does not require it; use --strict to treat this as a failure',
       evidence,
     };
   if (results.some((result) => wasInterruptedByFailure(requirement, result)))
@@ -219,7 +219,7 @@ function passedPassively(requirement: Requirement, results: readonly CheckResult
 }
 
 const REQUIRES_SOCKETS_NOTE =
-  'this check requires sockets; use --client to specify the client command of a node that supports them';
+  'this check requires sockets; if the node supports sockets, specify its client command with --client';
 
 /**
  * Returns the reason why a requirement was not tested. A passive requirement can take its reason from any check,

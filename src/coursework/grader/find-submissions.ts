@@ -125,7 +125,9 @@ class SubmissionFinder {
 
   private async searchArchive(location: SearchLocation): Promise<readonly Submission[]> {
     if (UNSUPPORTED_ARCHIVE_MAGIC.test(readMagicBytes(location.file)))
-      throw new Error('unsupported archive format; extract the archive into a directory of the same name next to it');
+      throw new Error(
+        'unsupported archive format; extract it next to the archive, into a directory with the same name',
+      );
     const directory = join(this.directories.scratch, String(this.unpacked++));
     const budget = location.budget ?? (await ExtractionBudget.forArchive(location.file));
     try {
@@ -212,7 +214,7 @@ class SubmissionFinder {
       if (!parts.includes(each))
         this.skipped.push({
           path: each.path,
-          reason: each.problem ?? 'contains no node program, but another part of the submission does',
+          reason: each.problem ?? 'contains no node program; the node was found elsewhere in the submission',
         });
     if (!hasSeparateClient) return selected;
     const directory = join(this.directories.scratch, String(this.unpacked++));

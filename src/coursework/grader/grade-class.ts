@@ -253,8 +253,9 @@ export function formatWaiverNotice(stats: readonly RequirementStats[]): string |
   const names = stats.flatMap(({ requirement, isWaived }) => (isWaived ? requirement : []));
   if (names.length === 0) return undefined;
   return (
-    `Most of the class failed ${names.join(', ')}, so no points were deducted. To deduct points, add ` +
-    `"required: [${names.join(', ')}]" to the grading file. If this was not part of the assignment, add "requirements: { ${names.map((name) => `${name}: 0`).join(', ')} }".`
+    `Most of the class failed ${names.join(', ')}, so no points were deducted. ` +
+    `To deduct points, add "required: [${names.join(', ')}]" to the grading file. ` +
+    `If this was not part of the assignment, add "requirements: { ${names.map((name) => `${name}: 0`).join(', ')} }".`
   );
 }
 

@@ -32,7 +32,7 @@ export interface GradingConfig {
    * conformance check reveals the violation.
    */
   readonly requirements: Readonly<Partial<Record<string, number>>>;
-  /** Requirements that cost points even if most of the class fails them. */
+  /** Requirements for which points are deducted even if most of the class fails them. */
   readonly required: ReadonlySet<Requirement>;
   /**
    * Whether to deduct points if many submissions fail with an identical error, instead of blaming the grading machine.
@@ -193,7 +193,7 @@ const sectionFields = Object.entries(SECTIONS)
         letter,
         {
           shape: points,
-          about: `Points for the section "${name}", split evenly among the requirements in it that the course assigns.`,
+          about: `Points for the section "${name}". The points are split evenly among the requirements in this section that are part of the course.`,
         },
       ] as const,
   );
@@ -321,7 +321,7 @@ const entry = record('a graded network', {
   points: { shape: points, about: 'Points awarded if all assertions hold in all runs.', required: true },
   runs: {
     shape: integer(1, 1_000),
-    about: `Number of runs, each with the next seed (default: ${DEFAULT_RUNS}).`,
+    about: `Number of runs, which use consecutive seeds (default: ${DEFAULT_RUNS}).`,
   },
   seed: {
     shape: integer(0, Number.MAX_SAFE_INTEGER - 1_000),
@@ -367,7 +367,7 @@ function reportProblems(
   const outside = included.find(({ path }) => posix.isAbsolute(path) || posix.normalize(path).startsWith('..'));
   if (outside !== undefined)
     addProblem(
-      `${outside.path} is outside the network file's directory; move it there so that students can download both files and reproduce a run`,
+      `${outside.path} is outside the network file's directory; move it into that directory so that students can download both files and reproduce a run`,
     );
 }
 
@@ -383,7 +383,7 @@ const conformance: Shape<ConformanceGrading> = withShorthand(
   record('a map of conformance options', {
     points: {
       shape: points,
-      about: 'Points to split evenly among the required checks that are not assigned points individually.',
+      about: 'Points to split evenly among all required checks that do not have their own point value.',
       required: true,
     },
     only: {
@@ -419,11 +419,11 @@ const fields = record('a grading file', {
   requirements: {
     shape: requirementPoints,
     about:
-      'Points for individual requirements or sections, for example { G5: 5, F: 10 }. Use 0 to exclude one from grading.',
+      'Points for individual requirements or sections, for example { G5: 5, F: 10 }. A value of 0 excludes the requirement or section from grading.',
   },
   required: {
     shape: listOf(requirementSelector),
-    about: 'Requirements that cost points even if most of the class fails them.',
+    about: 'Requirements for which points are deducted even if most of the class fails them.',
   },
   programs: {
     shape: listOf(program),
@@ -438,7 +438,7 @@ const fields = record('a grading file', {
   rounding: { shape: number(0.001, 1_000), about: 'Totals are rounded to a multiple of this value (default: 0.5).' },
   maxPoints: {
     shape: points,
-    about: 'Upper limit on the total, for assignments with bonus points (default: the sum of all points).',
+    about: 'Maximum total score, which is useful for assignments with bonus points (default: the sum of all points).',
   },
 });
 

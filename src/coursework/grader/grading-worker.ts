@@ -59,7 +59,7 @@ async function runSubmission(
  */
 function createMissingClientOutcome({ name }: GradingJob['networks'][number]): NetworkOutcome {
   const reason =
-    'no client found to send messages to the node: no separate program accepts -UIPort and -msg; specify the client command with --client or under "programs" in a grading file';
+    'no client found: the submission has no separate program that accepts -UIPort and -msg; specify the client command with --client or under "programs" in a grading file';
   return { result: { name, reasons: [reason], runs: [] } };
 }
 

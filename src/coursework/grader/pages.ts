@@ -122,7 +122,7 @@ export function renderStudentPage(grading: GradingConfig, grade: Grade): string 
 
 /** Message for a student whose submission cannot be graded until the instructor provides its commands. */
 const MISSING_COMMANDS_MESSAGE =
-  'Your instructor needs more information to grade this submission (see below). Please send the commands that you use to build and start your node and to run its client.';
+  'Your instructor needs more information to grade this submission (see below). Please send your instructor the commands that you use to build your node, start it and run its client.';
 
 function studentLead({ maxPoints }: GradingConfig, { result, total, failures, reviewNotes }: Grade): string {
   const { length } = failures.filter(({ cost }) => cost !== 0);
@@ -143,7 +143,7 @@ function failuresSection({ failures }: Grade): Section | undefined {
   return {
     heading: 'Problems',
     caption:
-      'To reproduce a problem, install Peerster and run the command shown below the problem in your submission directory.',
+      'To reproduce a problem, install Peerster, change to your submission directory and run the command shown below the problem.',
     content: failures.map((failure, at) => failureMarkup(failure, at < MAX_EXPANDED_FAILURES)).join(''),
   };
 }

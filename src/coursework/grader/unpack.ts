@@ -98,7 +98,7 @@ async function extractZip(archive: string, directory: string, budget: Extraction
     if (entry.isEncrypted())
       throw new PeersterError(
         'UNSUPPORTED',
-        'the archive is password-protected; extract it into a directory of the same name next to it',
+        'the archive is password-protected; extract it next to the archive, into a directory with the same name',
       );
     if (!budget.tryConsume(entry.uncompressedSize)) throw new Error(LIMIT_EXCEEDED_MESSAGE);
     if (name.endsWith('/')) ensureDirectory(path);

@@ -64,11 +64,12 @@ const WARNING_INTERVAL_MS = 60_000;
 const MAX_TRACKED_ORIGINS = 1_024;
 
 function signatureWarning(origin: string): string {
-  return `dropping messages from "${escapeName(origin)}" that have no valid signature: the messages are forged, the origin signs with a different key or does not sign, or the origin is missing from -trusted-keys`;
+  return `dropping messages from "${escapeName(origin)}" that have no valid signature; they may be forged, or the origin may be using a different key, not signing its messages, or missing from -trusted-keys`;
 }
 
 const WARNINGS = {
-  collision: 'received a rumor with the same origin and ID as a stored rumor but different text; keeping the first',
+  collision:
+    'received a rumor with the same origin and ID as a stored rumor but different text; keeping the stored rumor',
   'name-conflict':
     "another node is publishing under this node's name, or messages from an earlier run arrived late; give each node a unique -name",
 };

@@ -24,7 +24,7 @@ function addIdentity(metrics: MetricRegistry, control: NodeControl): void {
   metrics.gauge(
     {
       name: 'peerster_node_info',
-      help: 'A constant 1, labeled with the node name and the incarnation that identifies the log.',
+      help: 'Information about the node. The value is always 1, and the labels contain the node name and the log incarnation.',
       labelNames: ['name', 'incarnation'],
     },
     () => [{ labels: { name, incarnation }, value: 1 }],
@@ -32,7 +32,7 @@ function addIdentity(metrics: MetricRegistry, control: NodeControl): void {
   metrics.gauge(
     {
       name: 'peerster_ready',
-      help: 'Whether the node is ready to publish messages (1) or is still recovering its rumor IDs or shutting down (0).',
+      help: 'Whether the node is ready to publish messages. The value is 0 while the node is recovering its rumor IDs or shutting down, and 1 otherwise.',
     },
     () => control.query(({ isSettled }) => (isSettled && !control.closing.aborted ? 1 : 0)),
   );
@@ -65,7 +65,7 @@ function addTraffic(metrics: MetricRegistry, control: NodeControl): void {
   metrics.counter(
     {
       name: 'peerster_host_receive_buffer_errors_total',
-      help: 'Total number of UDP datagrams dropped since the node started because a receive buffer was full, across all sockets of the host. Linux only.',
+      help: 'Total number of UDP datagrams lost to receive buffer overflows since the node started. Includes all sockets on the host. Available only on Linux.',
     },
     () => control.receiveBufferErrorCount() ?? [],
   );
@@ -110,7 +110,7 @@ function addPeerMetrics(metrics: MetricRegistry, control: NodeControl): void {
   metrics.gauge(
     {
       name: 'peerster_peers',
-      help: 'Number of peers, by kind (configured or discovered) and state (active, or unresponsive if no datagram has arrived recently).',
+      help: 'Number of peers, by kind (configured or discovered) and state (active or unresponsive). A peer is unresponsive if no datagram has arrived from it recently.',
       labelNames: ['kind', 'state'],
     },
     () => countPeers(control),
@@ -173,7 +173,7 @@ function addLog(metrics: MetricRegistry, control: NodeControl): void {
     () => control.query((node) => node.vector().reduce((sum, { nextId }) => sum + nextId - 1, 0)),
   );
   metrics.gauge(
-    { name: 'peerster_log_next_offset', help: 'Offset that the next message in the log will have.' },
+    { name: 'peerster_log_next_offset', help: 'Log offset that will be assigned to the next message.' },
     () => log.end + 1,
   );
   metrics.gauge(
@@ -224,7 +224,7 @@ export function addProcessMetrics(metrics: MetricRegistry): void {
   for (const name of MISNAMED_METRICS) metrics.registry.removeSingleMetric(name);
   const description = {
     name: 'peerster_build_info',
-    help: 'A constant 1, labeled with the Peerster version.',
+    help: 'Build information. The value is always 1, and the label contains the Peerster version.',
     labelNames: ['version'],
   };
   metrics.gauge(description, () => [{ labels: { version: VERSION }, value: 1 }]);

@@ -241,8 +241,7 @@ export class UdpNode extends NodeControlBase implements NodeControl {
     this.hasReportedWithheld = true;
     const { origin } = withheld;
     const peer = formatAddress(withheld.peer);
-    const reason =
-      "the origin's rumor IDs have a large gap that only a signature can validate, and the peer does not verify signatures";
+    const reason = 'the origin skipped a large range of rumor IDs, which only peers that verify signatures can accept';
     this.parts.report(
       'warn',
       `not sending messages from "${origin}" to ${peer}: ${reason}; start the peer with -sign`,

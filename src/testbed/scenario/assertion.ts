@@ -97,7 +97,7 @@ export const ASSERTION_KINDS = {
         isOptional: true,
       },
     },
-    about: 'Asserts bounds on the fraction of (rumor, node) pairs that are delivered at a given time.',
+    about: 'Asserts that the fraction of (rumor, node) pairs delivered by a given time is within the given bounds.',
     deadline: ({ to, at }) => ({ to, fraction: 1, by: at }),
     describe: ({ to, at, ...bounds }) =>
       `coverage of ${describeNodes(to)} at ${formatMs(at)} ${describeBounds(bounds, formatPercent)}`,
@@ -127,38 +127,42 @@ export const ASSERTION_KINDS = {
       },
     },
     about:
-      'Asserts that external nodes never violate the given requirement. Without this assertion, most requirements fail only after repeated violations.',
+      'Asserts that external nodes never violate the given requirement. Without this assertion, most violations fail the run only if they occur repeatedly.',
     describe: ({ requirement }) => `every node conforms to ${requirement}`,
   }),
   residue: define({
     ...defineBounded(
       'fraction',
       'residue',
-      'Asserts bounds on the fraction of (rumor, running node) pairs that are undelivered at the end of the run.',
+      'Asserts that the fraction of (rumor, running node) pairs still undelivered at the end of the run is within the given bounds.',
     ),
     deadline: () => FULL_DELIVERY,
   }),
   packetsPerDelivery: defineBounded(
     'amount',
     'packets per delivery',
-    'Asserts bounds on the number of packets of all kinds, divided by the number of deliveries.',
+    'Asserts that the number of packets per delivery is within the given bounds. Packets of all kinds are counted.',
   ),
   bytesPerDelivery: defineBounded(
     'amount',
     'bytes per delivery',
-    'Asserts bounds on the number of bytes sent, excluding headers, divided by the number of deliveries.',
+    'Asserts that the number of bytes sent per delivery is within the given bounds. Headers are not counted.',
   ),
   redundancy: defineBounded(
     'amount',
     'redundant payloads per delivery',
-    'Asserts bounds on the number of received packets that carried only duplicate rumors, divided by the number of deliveries.',
+    'Asserts that the number of redundant packets per delivery is within the given bounds. A received packet is redundant if it contains only duplicate rumors.',
   ),
   maxHops: defineBounded(
     'amount',
     'maximum hop count',
-    'Asserts bounds on the number of hops in the longest path that any rumor traveled.',
+    'Asserts that the largest number of hops that any rumor traveled is within the given bounds.',
   ),
-  packetsLost: defineBounded('amount', 'packets lost', 'Asserts bounds on the number of packets that links dropped.'),
+  packetsLost: defineBounded(
+    'amount',
+    'packets lost',
+    'Asserts that the number of packets dropped by links is within the given bounds.',
+  ),
 } as const;
 
 type Definitions = typeof ASSERTION_KINDS;

@@ -1,6 +1,6 @@
 /** The addresses and credentials of a node that is already running. */
 export interface AttachedNode {
-  /** Name that the node was started with. */
+  /** Name of the node, as set when the node was started. */
   readonly name: string;
   /** Address of the node's API, as host:port. */
   readonly api: string;

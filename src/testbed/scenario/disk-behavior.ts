@@ -1,7 +1,7 @@
 import { defaultsOf, type KindFields, type KindValues } from './kinds.js';
 
 export const DISK_FIELDS = {
-  syncLatency: { unit: 'durations', about: 'Time that a disk sync takes.', default: { min: 1, max: 1 } },
+  syncLatency: { unit: 'durations', about: 'Duration of a disk sync.', default: { min: 1, max: 1 } },
   powerLoss: {
     unit: 'fraction',
     about: 'Probability that a crash is a power failure, which loses some or all unsynced data.',
@@ -12,11 +12,15 @@ export const DISK_FIELDS = {
     about: 'Probability that a power failure flips a bit in the most recently written data.',
     default: 0,
   },
-  syncErrors: { unit: 'fraction', about: 'Probability that a sync fails, which stops the node.', default: 0 },
+  syncErrors: {
+    unit: 'fraction',
+    about: 'Probability that a disk sync fails. A failed sync stops the node.',
+    default: 0,
+  },
   capacity: {
     unit: 'size',
     about:
-      'Disk capacity. A node with a full disk cannot publish. The same amount of space becomes available again after 10 s or a restart. Default: unlimited.',
+      'Disk capacity. A node with a full disk cannot publish. After 10 s or a restart, the free space is reset to this value. Default: unlimited.',
     default: Number.POSITIVE_INFINITY,
   },
 } as const satisfies KindFields;

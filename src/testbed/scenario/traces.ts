@@ -73,7 +73,7 @@ function sinceStart(rows: TraceRow[], addNote: AddNote, clock: WallClock): Trace
   if (at < start)
     throw lineError(
       earliest.line,
-      `"${earliest.text}" is ${start - at} ms earlier than the start of the first trace, which defines time 0; list this trace first`,
+      `"${earliest.text}" is ${start - at} ms before time 0, which is the start of the first trace; list this trace first`,
     );
   addNote(`times are Unix timestamps and are measured from the start of the first trace (${start} ms)`);
   return rows.map((row) => ({ ...row, at: row.at - start }));

@@ -238,7 +238,7 @@ function checkCounts(first: TextRow, others: readonly TextRow[], addNote: AddNot
   if (links > nodes)
     throw lineError(
       first.line,
-      `"${first.text}" looks like a node count and a link count; remove the line, or move it further down if it is a link`,
+      `"${first.text}" looks like a node count and a link count; remove the line or, if it is a link, move it further down in the file`,
     );
   addNote(`the first line, "${first.text}", is treated as a link; remove it if it contains the node and link counts`);
 }

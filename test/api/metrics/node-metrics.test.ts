@@ -158,7 +158,7 @@ describe('the probes of a node', () => {
     const settings = { idRecoveryTimeout: 60_000 };
     const { node, probe, scrape } = await start('ann', { peers: [`127.0.0.1:${silent.address().port}`], settings });
     expect(await probe('/livez')).toEqual([200, 'ok\n']);
-    expect(await probe('/readyz')).toEqual([503, expect.stringContaining('waiting for a peer')]);
+    expect(await probe('/readyz')).toEqual([503, expect.stringContaining('cannot publish until a peer reports')]);
     expect(valueOf(await scrape(), 'peerster_ready')).toBe(0);
     await start('bob', { peers: [node.info.gossipAddress] }); // it says at once what it holds: nothing of ann
     await node.ready();

@@ -109,7 +109,7 @@ describe('Network', () => {
 
   test.for([
     [{ topology: 'ring' }, 'requires a number of nodes'],
-    [{ nodes: 2, shape: { $case: 'graphml', value: '' } }, 'shape cannot be combined'],
+    [{ nodes: 2, shape: { $case: 'graphml', value: '' } }, 'the shape option cannot be combined'],
     [{ nodes: 2, engine: 'docker' as 'local' }, 'invalid engine "docker"'],
   ] as const)('rejects the options %j', async ([options, message]) => {
     await expect(library.createEmbeddedNetwork(options)).rejects.toThrow(message);

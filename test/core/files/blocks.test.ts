@@ -98,10 +98,10 @@ describe('metahashes', () => {
     const root = blocks.get(metahash) as Uint8Array;
     expect(readHashBlock(root, { level: 1, size: 5 * MiB })).toMatchObject({ level: 1, count: 3 });
     expect(readHashBlock(root, { level: 2, size: 5 * MiB })).toContain(
-      'does not have the level and size that its parent specifies',
+      'level or size of a hash tree block does not match its parent',
     );
     expect(readHashBlock(root, { level: 1, size: 5 * MiB - 1 })).toContain(
-      'does not have the level and size that its parent specifies',
+      'level or size of a hash tree block does not match its parent',
     );
     expect(readHashBlock(new Uint8Array(64), { level: 0, size: CHUNK })).toContain('lists the wrong number of chunks');
   });

@@ -212,7 +212,7 @@ describe('suggestNextStep', () => {
     [
       'a network test after all requirements pass',
       REQUIREMENT_NAMES,
-      'run several of these nodes in a network with faults; see docs/external-nodes.md',
+      'test your node in a network with injected faults; see docs/external-nodes.md',
     ],
   ])('suggests %s', (_, names, step) => {
     expect(suggestNextStep(passing(...names))).toBe(step);

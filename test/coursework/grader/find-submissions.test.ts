@@ -312,7 +312,7 @@ test('findSubmissions reports a problem for each student with no program or an u
     ann: 'ann/main.go',
     bob: 'no program found, only report.pdf',
     cleo: 'no program found: the directory is empty or contains only symbolic links',
-    dan: 'cannot read dan.rar: unsupported archive format; extract the archive into a directory of the same name next to it',
+    dan: 'cannot read dan.rar: unsupported archive format; extract it next to the archive, into a directory with the same name',
     eve: expect.stringMatching(/^cannot extract eve\.zip: /),
   });
   const locked = Buffer.from(encodeZip([{ name: 'main.go' }]))
@@ -320,7 +320,7 @@ test('findSubmissions reports a problem for each student with no program or an u
     .replace('\u001e\u0003\u0014\0\0\u0008\0', '\u001e\u0003\u0014\0\u0001\u0008\u0008');
   writeFileSync(join(directory, 'fay.zip'), locked, 'latin1');
   expect(await find(directory)).toMatchObject({
-    fay: 'cannot read fay.zip: the archive is password-protected; extract it into a directory of the same name next to it',
+    fay: 'cannot read fay.zip: the archive is password-protected; extract it next to the archive, into a directory with the same name',
   });
   const { skipped, submissions } = await findSubmissions([directory], { scratch: createFiles() });
   expect(submissions.flatMap(({ name, isGraderFailure }) => (isGraderFailure === true ? name : []))).toEqual([

@@ -186,8 +186,8 @@ describe('renderStudentPage', () => {
       });
       return renderStudentPage(GRADING, gradeClass(GRADING, [result]).grades[0] as Grade);
     };
-    expect(pageOf(true)).toContain('send the commands that you use to build and start your node');
-    expect(pageOf(false)).not.toContain('send the commands');
+    expect(pageOf(true)).toContain('send your instructor the commands that you use to build your node');
+    expect(pageOf(false)).not.toContain('send your instructor the commands');
   });
 });
 

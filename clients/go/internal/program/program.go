@@ -178,7 +178,7 @@ func find() ([]string, error) {
 	if configured := os.Getenv(programVariable); configured != "" {
 		path, err := filepath.Abs(configured)
 		if err == nil && !exists(path) {
-			err = notFound(path + " does not exist: correct " + programVariable + ", or unset it and " + installHint)
+			err = notFound(path + " does not exist: set " + programVariable + " to the path of the peerster program, or unset it and " + installHint)
 		}
 		return commandFor(path), err
 	}
@@ -192,7 +192,7 @@ func find() ([]string, error) {
 		return []string{path}, nil
 	}
 	return nil, notFound("cannot find the peerster program: " + installHint +
-		" (with -trimpath or vendoring, put peerster on the PATH)")
+		" (if you build with -trimpath or vendor this module, peerster must be on the PATH)")
 }
 
 const installHint = "run `/path/to/peerster/scripts/install.sh go` in your module"

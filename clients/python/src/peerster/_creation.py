@@ -157,7 +157,7 @@ def _interface_value(interface: str | None) -> pb.ProgramInterface.ValueType:
 def _program_message(external: ExternalProgramOrDirectory | None, interface: str | None) -> pb.ExternalProgram | None:
     if external is None:
         if interface is not None:
-            raise ValueError("interface applies only to an external program: pass external as well")
+            raise ValueError("the interface argument requires the external argument")
         return None
     if not isinstance(external, ExternalProgram):
         external = ExternalProgram(directory=external)

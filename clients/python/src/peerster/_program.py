@@ -44,7 +44,7 @@ def find_program(path_option: str | None = None) -> list[str]:
         problem = f"{named} does not exist" if named else "cannot find the peerster program"
         hint = "run `/path/to/peerster/scripts/install.sh python` in your project"
         if named:
-            hint = f"correct the path, or remove it (see PEERSTER_PROGRAM) and {hint}"
+            hint = f"correct the program path (see PEERSTER_PROGRAM), or unset it and {hint}"
         raise PeersterError(grpc.StatusCode.UNAVAILABLE, f"{problem}: {hint}", "NOT_STARTED")
     return [found]
 

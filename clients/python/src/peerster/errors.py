@@ -116,7 +116,7 @@ def describe_timeout(method: str, seconds: float | None) -> str:
     if method == "SendMessage":
         advice = "a retry publishes a duplicate unless both calls use the same request_id"
     elif method in _NON_IDEMPOTENT_METHODS:
-        advice = "check before retrying, because the call is not idempotent"
+        advice = "check whether it did before retrying, because the call is not idempotent"
     else:
         advice = "it is safe to retry"
     return f"{summary}; the call may still take effect: {advice}"

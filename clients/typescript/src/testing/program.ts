@@ -171,7 +171,9 @@ function findProgram(): string {
   const found = paths.find((path) => existsSync(path));
   if (found === undefined) {
     const install = 'run `/path/to/peerster/scripts/install.sh typescript` in your project';
-    const hint = override ? `correct PEERSTER_PROGRAM, or unset it and ${install}` : install;
+    const hint = override
+      ? `set PEERSTER_PROGRAM to the path of the peerster program, or unset it and ${install}`
+      : install;
     throw new Error(`${paths[0]} does not exist: ${hint}`);
   }
   return found;

@@ -105,7 +105,9 @@ function processLifecycle(program: Program, argv: readonly string[], rpc: NodeSe
     kill: () => program.kill(),
     restart: async ({ keepMemory = false, ...options }) => {
       if (keepMemory)
-        throw unsupportedError('a process cannot keep its memory; start the node with the data option instead');
+        throw unsupportedError(
+          'a process loses its in-memory state when it restarts; start the node with the data option to persist the state',
+        );
       const ready = await program.restart(argv);
       await awaitReconnected(rpc, options);
       return ready['gossipAddress'];

@@ -35,8 +35,8 @@ export const DEFAULT_CHECK: Check = HOP_LIMIT_CHECK;
  * Requirements that no check covers. Each key is a reason, and each value is a space-separated list of requirements.
  */
 const UNCHECKED_BY_REASON: Readonly<Record<string, string>> = {
-  'only a client that runs a search could observe this behavior': 'W10',
-  "the course's Go codec behaves differently, and nodes that use it are not at fault": 'W11',
+  'this behavior is visible only to a client that runs a search': 'W10',
+  "the course's Go codec does not meet this requirement, so nodes are not penalized for it": 'W11',
   'the requirement is optional (SHOULD or MAY)':
     'W13 W16 X2 X4 X5 X15 X16 X17 X20 P4 P7 G15 L1 L2 L3 L4 L5 L6 L7 L8 L9 A4 I7 I8 R10 R11 F11',
   'the requirement only explains how generated code satisfies W6': 'W18',
@@ -46,7 +46,7 @@ const UNCHECKED_BY_REASON: Readonly<Record<string, string>> = {
   'the requirement is specific to this implementation':
     'X6 X7 X9 X11 X12 X13 X14 X18 X21 X22 X23 P9 F12 F13 F16 F17 F18 Q12 Q14 Q15 Q16 Q18 Q19 K1 K2 K3 K4 K5 K6 K7 K8 K9 K10 K11 K12 K13 K14',
   'testing the requirement would take too much time or memory': 'P5 G17 R5 F5 B2',
-  'L4 allows a node to retransmit the rumor': 'G8',
+  'the requirement cannot be checked because L4 allows retransmissions': 'G8',
   'covered by G1, which checks that rumors carry the configured node name': 'I1',
   'the requirement concerns client calls, not traffic between nodes': 'I3',
   'the course provides no way to remove a peer': 'R8',
@@ -54,8 +54,8 @@ const UNCHECKED_BY_REASON: Readonly<Record<string, string>> = {
   "the requirement concerns the node's internal state": 'M7 F7 F8 Q8 Q9 Q10 Q17 C6',
   'the user chooses the name under which a download is saved': 'F9 B5',
   'the command template determines how the node is started': 'C1 C3',
-  'a violation would involve output lines that cannot be predicted': 'O2',
-  "the requirement concerns the node's drop counters; the drop itself is covered by the requirement that it cites":
+  'the checker cannot predict which output lines would violate the requirement': 'O2',
+  "the requirement concerns the node's internal drop counters; other requirements cover which packets must be dropped":
     'E1 E2 E3 E4 E5 E6 E7 E8 E9 E10 E11 E12 E13 E14 E15 E16 E17 E18 E19 E20 E21 E22 E23',
 };
 

@@ -24,7 +24,7 @@ const POLL_INTERVAL_MS = 150;
 const serveBlocksCheck: Check = {
   requirements: {
     F1: 'A node must split a file into chunks of 8,192 bytes.',
-    F2: 'A node must concatenate the chunk hashes into a metafile, whose hash identifies the file.',
+    F2: 'A node must concatenate the chunk hashes into a metafile and identify the file by the hash of that metafile.',
     F3: 'A node must answer a DataRequest with the requested block and a hop limit of 9 (or 10 in 2018).',
     F6: 'A node must not append an empty chunk if the file size is a multiple of 8,192 bytes.',
     F15: 'A node must not answer a request for data that it does not have.',
@@ -181,8 +181,8 @@ const SEARCH_RETRY_DELAY_MS = DUPLICATE_WINDOW_MS + 200;
 
 const searchResponseCheck: Check = {
   requirements: {
-    Q1: 'A node must match keywords anywhere in a file name, case-sensitively, with * as a wildcard.',
-    Q2: 'A node must answer a search with the file name, metahash, 1-based chunk map and chunk count, and still forward the request.',
+    Q1: 'A node must match keywords anywhere in a file name. Matching is case-sensitive, and * is a wildcard.',
+    Q2: 'A node must both answer and forward a matching search. The reply must contain the file name, metahash, 1-based chunk map and chunk count.',
     Q3: 'A node must decrement the search budget and split the remainder as evenly as possible among its other neighbors.',
     Q6: 'A node must drop a duplicate search request that arrives within 0.5 s.',
     W7: 'A node must encode chunk maps as packed repeated fields.',
@@ -309,7 +309,7 @@ async function checkPatterns(harness: Harness, ann: ScriptedPeer): Promise<void>
 
 const searchResultsCheck: Check = {
   requirements: {
-    Q3: 'A node must also decrement the budget of its own searches, so a budget of 5 leaves 4 for its neighbors.',
+    Q3: 'A node must decrement the budget of its own searches too. For example, a budget of 5 leaves 4 for its neighbors.',
     Q5: 'A node must count a search result as a full match if the replying node has every chunk of the file.',
     Q7: 'A node must print each match once per replying node, and print SEARCH FINISHED only once.',
     O16: 'A node must print a FOUND line for each search result.',

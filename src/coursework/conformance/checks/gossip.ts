@@ -35,7 +35,7 @@ const rumorIdCheck: Check = {
 
 const versionVectorCheck: Check = {
   requirements: {
-    G2: 'A node must list the next expected ID for each known origin in its Status, and no other origins.',
+    G2: 'The Status of a node must contain the next expected ID for every known origin and must not list unknown origins.',
   },
   async run(harness) {
     const a = harness.peer(0);
@@ -45,7 +45,10 @@ const versionVectorCheck: Check = {
     // any peer.
     const isAcknowledged = () =>
       harness.peers.some((peer) => peer.statuses().some((reply) => getNextId(reply, 'Ann') === 4));
-    const expected = ['a Status with next ID 4 for the origin of rumors 1 to 3', status([want('Ann', 4)])] as const;
+    const expected = [
+      'a Status with next ID 4 for the origin that sent rumors 1 to 3',
+      status([want('Ann', 4)]),
+    ] as const;
     await harness.expect('G2', expected, isAcknowledged).catch((error: Error) => {
       throw error instanceof ViolationError && a.statuses(mark).length === 0 ? createBlockedError('G5') : error;
     });
@@ -63,7 +66,7 @@ const versionVectorCheck: Check = {
  */
 const forwardingCheck: Check = {
   requirements: {
-    G3: 'A node must forward a new rumor unchanged to one random peer, and must not always choose the sender.',
+    G3: 'A node must forward each new rumor unchanged to one random peer. It must not always send the rumor back to the sender.',
   },
   async run(harness) {
     const peers = [0, 1, 2].map((number) => harness.peer(number));
@@ -103,10 +106,7 @@ const randomPeerCheck: Check = {
     for (let id = 1; id <= MAX_DRAWS && drawn.size < 2; id++)
       drawn.add(await syncedPeers.spread(rumor('Ann', id, `text ${id}`)));
     if (drawn.size < 2)
-      throw new ViolationError(
-        'P6',
-        `at least two different peers to be chosen as the first recipient across ${MAX_DRAWS} rumors`,
-      );
+      throw new ViolationError('P6', `the node not to send all ${MAX_DRAWS} rumors to the same peer first`);
   },
 };
 
@@ -181,8 +181,8 @@ const ANN_RUMORS = [1, 2, 3].map((id) => rumor('Ann', id, `text ${id}`));
 const missingRumorsCheck: Check = {
   requirements: {
     G9: "A node must compare version vectors in both directions and detect origins that the peer's Status omits.",
-    G10: 'A node must send a peer the rumors that it is missing, starting with the lowest ID.',
-    G16: 'A node must treat an empty Status as coming from a peer that has no rumors.',
+    G10: 'If a peer is missing rumors, a node must send them to that peer, starting with the lowest ID.',
+    G16: 'A node must interpret an empty Status to mean that the peer has no rumors.',
   },
   async run(harness) {
     await new SyncedPeers(harness).preloadRumors(...ANN_RUMORS);
@@ -210,7 +210,9 @@ const missingRumorsCheck: Check = {
 };
 
 const statusResponseCheck: Check = {
-  requirements: { G11: 'A node must send its Status to a peer that has more rumors and is missing none.' },
+  requirements: {
+    G11: 'If a peer has all of the rumors that a node has, plus others, the node must reply with its own Status.',
+  },
   async run(harness) {
     // An anti-entropy Status can imitate one prompt response, but not seven in a row.
     const peers = [0, 0, 1, 2, 0, 1, 2].map((number) => harness.peer(number));
@@ -318,7 +320,7 @@ const MAX_UINT32 = 4_294_967_295;
 const rumorValidationCheck: Check = {
   requirements: {
     I2: 'A node must drop a rumor if its origin is empty or longer than 255 bytes, or if its ID is 0 or 2³² − 1.',
-    I4: 'A node must track the ID of a rumor with empty text like any other ID.',
+    I4: 'A node must record a rumor in its version vector even if the text of the rumor is empty.',
   },
   async run(harness) {
     const a = harness.peer(0);
@@ -370,7 +372,9 @@ const restartCheck: Check = {
 const EARLIER_NEXT_ID = 8;
 
 const idCollisionCheck: Check = {
-  requirements: { I6: 'A node must keep the original text if a rumor ID arrives again with different text.' },
+  requirements: {
+    I6: 'A node must keep the original text if it receives another rumor with the same origin and ID but different text.',
+  },
   async run(harness) {
     const [a, requester] = [harness.peer(0), harness.peer(3)];
     await harness.sendAndAwaitAck(a, rumor('Ann', 1, 'the first text'));

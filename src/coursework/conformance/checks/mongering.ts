@@ -60,7 +60,7 @@ const ACKED_RUMOR_COUNT = 14;
 
 const singleFlipCheck: Check = {
   requirements: {
-    G13: 'A node must not flip the coin again for an acknowledged rumor when the acknowledgment timeout expires.',
+    G13: 'Once a rumor has been acknowledged, a node must not flip the coin again when the timeout expires.',
   },
   async run(harness) {
     const syncedPeers = new SyncedPeers(harness);

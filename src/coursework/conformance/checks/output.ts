@@ -29,7 +29,9 @@ const rumorLinesCheck: Check = {
 };
 
 const routeLinesCheck: Check = {
-  requirements: { O12: 'A node must print a DSDV line when a newer rumor updates a route, except for route rumors.' },
+  requirements: {
+    O12: 'A node must print a DSDV line when a newer rumor updates a route, unless that rumor is a route rumor.',
+  },
   async run(harness) {
     const [a, b] = [harness.peer(0), harness.peer(1)];
     await harness.sendAndAwaitAck(a, rumor('Ann', 1, 'hello Ann'));
@@ -77,7 +79,7 @@ const coinLineCheck: Check = {
 
 const lineOrderCheck: Check = {
   requirements: {
-    O18: 'A node must print lines in this order: RUMOR, PEERS, DSDV, MONGERING for a rumor, and STATUS, PEERS, IN SYNC WITH for a Status.',
+    O18: 'For a rumor, a node must print RUMOR, PEERS, DSDV and MONGERING lines, in that order. For a Status, the order is STATUS, PEERS and IN SYNC WITH.',
   },
   async run(harness) {
     const a = harness.peer(0);
@@ -141,7 +143,7 @@ const simpleLineCheck: Check = {
 
 const nodeFlagsCheck: Check = {
   requirements: {
-    C2: 'A node must start with the given flags and take part in gossip.',
+    C2: 'A node must accept the given command-line flags and take part in gossip.',
     P1: 'A node must send packets from its gossip address, because peers identify it by that address.',
   },
   needsSockets: true,

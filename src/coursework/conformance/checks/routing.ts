@@ -53,7 +53,7 @@ const routeRumorCheck: Check = {
 
 const routingTableCheck: Check = {
   requirements: {
-    R3: "A node must route to an origin through the neighbor that delivered the origin's newest rumor, ignoring older rumors.",
+    R3: "A node must route packets for an origin through the neighbor that delivered the origin's newest rumor. Older rumors must not change the route.",
     M1: 'A node must forward a private message to the next hop in its routing table.',
     M2: 'A node must decrement the hop limit of each packet that it forwards.',
   },

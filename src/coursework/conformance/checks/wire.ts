@@ -11,7 +11,9 @@ const LARGE_PAYLOAD = 'x'.repeat(3_000);
 
 /** Detects nodes that decode stale bytes that an earlier, longer datagram left in their receive buffer. */
 const staleBufferCheck: Check = {
-  requirements: { W8: 'A node must decode only the bytes that it received, not leftovers from an earlier datagram.' },
+  requirements: {
+    W8: 'A node must decode only the bytes of the current datagram and ignore any bytes left in the buffer by an earlier datagram.',
+  },
   async run(harness) {
     const [a, newcomer] = [harness.peer(0), harness.peer(3)];
     await harness.sendAndAwaitAck(a, rumor('Ann', 1, LARGE_PAYLOAD));
@@ -92,9 +94,9 @@ const RANDOM_DATAGRAM_COUNT = 200;
 
 const malformedInputCheck: Check = {
   requirements: {
-    B1: 'A node must keep running after any datagram, and must not store malformed data.',
+    B1: 'A node must not crash on any datagram and must not store malformed data.',
     W12: 'A node must ignore malformed datagrams.',
-    B3: 'A node must not turn a malformed byte into an empty message.',
+    B3: 'A node must not treat malformed input as an empty message.',
     B6: 'A node must not let IDs near 2³² wrap around.',
   },
   setup: { hasUnusualInput: true },
@@ -109,7 +111,7 @@ const malformedInputCheck: Check = {
     a.send(rumor('Ann', 4_294_967_294, 'near the maximum ID'));
     const answer = await waitUntilResponsive(harness);
     if (answer.want.some(({ identifier }) => identifier === 'Bad' || identifier === 'Cut')) {
-      throw new ViolationError('W12', 'a Status without the origin of a malformed rumor');
+      throw new ViolationError('W12', 'a Status that does not list the origin of the malformed rumor');
     }
     harness.markPassed('B1', 'W12');
     const empty = [0, 1, 2].some((number) =>
@@ -172,7 +174,7 @@ function hasProcessed(harness: Harness, text: string): boolean {
 }
 
 const unknownHashCheck: Check = {
-  requirements: { B4: 'A node must keep running after a request for data that it does not have.' },
+  requirements: { B4: 'A node must keep running after it receives a request for data that it does not have.' },
   violatedByCrash: 'B4',
   async run(harness) {
     const a = harness.peer(0);

@@ -18,7 +18,8 @@ export const CHURN_FIELDS = {
   until: { unit: 'time', about: 'Time at which churn ends. Nodes that are still down restart at this time.' },
   nodes: {
     unit: 'nodes',
-    about: 'Nodes that are subject to churn. For `joins`, the nodes that new nodes can link to.',
+    about:
+      'Nodes that churn applies to. In the `joins` model, this field instead selects the existing nodes that a new node can link to.',
     default: ['*'],
   },
   memory: {
@@ -28,7 +29,10 @@ export const CHURN_FIELDS = {
   },
 } as const satisfies KindFields;
 
-const EVERY = { unit: 'duration', about: 'Mean interval between events, which follow a Poisson process.' } as const;
+const EVERY = {
+  unit: 'duration',
+  about: 'Mean interval between churn events. The events follow a Poisson process.',
+} as const;
 
 /** The definition of each random churn model, keyed by its name in network files. */
 export const CHURN_KINDS = {
@@ -50,7 +54,8 @@ export const CHURN_KINDS = {
       uptime: { unit: 'length', about: 'Time that a new node runs before it leaves permanently.' },
       links: {
         unit: 'count',
-        about: 'Number of neighbors of each new node, chosen at random from `nodes` and the nodes that joined earlier.',
+        about:
+          'Number of neighbors that each new node links to. The neighbors are chosen at random from `nodes` and from the nodes that joined earlier.',
         default: 2,
         min: 1,
       },

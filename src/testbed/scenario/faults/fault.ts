@@ -102,10 +102,11 @@ const DELAYS = {
     },
   },
   exponential: {
-    about: 'Minimum delay plus an exponentially distributed delay, for example { min: 20 ms, scale: 10 ms }.',
+    about:
+      'Fixed minimum delay plus an exponentially distributed extra delay, for example { min: 20 ms, scale: 10 ms }.',
     fields: {
       min: { unit: 'ms', about: 'Minimum delay of every packet.' },
-      scale: { unit: 'ms', about: 'Mean of the delay that is added to the minimum.' },
+      scale: { unit: 'ms', about: 'Mean of the extra delay that is added to the minimum delay.' },
     },
   },
 } as const satisfies Distributions;
@@ -123,7 +124,7 @@ type DelayDistribution = Distributed<typeof DELAYS>;
 export const FAULT_KINDS = {
   linkFailure: withParameters({
     fields: {},
-    about: 'Drops all packets. A link failure across groups of nodes is a partition.',
+    about: 'Drops all packets. Applying this fault to the links between groups of nodes creates a partition.',
     effect: () => ({ rule: () => DROP }),
     describe: () => 'link failure',
     lossRate: () => 1,
@@ -178,7 +179,7 @@ export const FAULT_KINDS = {
         min: 1,
       },
     },
-    about: 'Slows down the nodes that `on` selects.',
+    about: 'Slows down the nodes selected by the `on` key.',
     effect: ({ delay, packetsPerSecond, queuePackets }, _random, { isSender, isReceiver }) => {
       const added = (from: number, to: number): number =>
         (isSender(from) ? delay : PASS) + (isReceiver(to) ? delay : PASS);
@@ -219,7 +220,7 @@ export const FAULT_KINDS = {
   }),
   delay: withDistributions(DELAYS, {
     about:
-      'Delays packets. Delays are rounded to milliseconds, or to microseconds if any parameter has a fractional millisecond. Variable delays can reorder packets.',
+      'Delays packets. Delays are rounded to milliseconds, or to microseconds if any parameter is not a whole number of milliseconds. Variable delays can reorder packets.',
     isHarmless: true,
     effect: (delay, random) => ({ rule: delayRule(delay, random) }),
     describe: (delay) => `delay of ${describeDelay(delay)}`,

@@ -10,7 +10,7 @@ import { matchesPatterns, type NodePatterns } from '../node-patterns.js';
 export const LIMIT_FIELDS = {
   build: { unit: 'duration', about: 'Timeout for each build command.', default: 120_000 },
   start: { unit: 'duration', about: 'Time allowed for a node to become ready.', default: 15_000 },
-  client: { unit: 'duration', about: 'Timeout for each client invocation.', default: 10_000 },
+  client: { unit: 'duration', about: 'Timeout for each run of the client command.', default: 10_000 },
   memory: { unit: 'size', about: 'Maximum memory use of a node, including its child processes.', default: 2 ** 30 },
   output: {
     unit: 'size',
@@ -90,7 +90,7 @@ export interface ExternalProgram {
    */
   readonly isSandboxed: boolean;
   /**
-   * Regular expression for the output line that indicates that a node is ready. If undefined, a node is ready when its
+   * Regular expression that matches the line that a node prints when it is ready. If undefined, a node is ready when its
    * ports are open.
    */
   readonly readyPattern: string | undefined;

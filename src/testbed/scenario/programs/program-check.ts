@@ -76,7 +76,7 @@ function checkDirectory({ node, client = '', build, directory }: ExternalProgram
 }
 
 export const MIXED_PROTOCOLS_MESSAGE =
-  'cannot mix protocols in one network; if any node uses the Maelstrom protocol, the 2021 course protocol or a custom protocol, all nodes must use the same "interface", and either all or none must set "deliveryPattern"';
+  'cannot mix protocols in one network. If any node uses the Maelstrom protocol, the 2021 course protocol or a custom protocol, all nodes must use the same "interface". If any node sets "deliveryPattern", all nodes must set it';
 
 /** Throws INVALID_SETTING if a node's program uses a different protocol than the other programs in the network. */
 export function checkSameProtocol(program: ExternalProgram, programs: readonly ProgramAssignment[]): void {

@@ -49,7 +49,7 @@ export const ACTION_KINDS = {
       nodes: { unit: 'nodes', about: 'Nodes to restart.' },
       memory: {
         unit: 'memory',
-        about: 'Whether a restarted node keeps or loses its in-memory state. Applies only to `restart`.',
+        about: 'Whether a restarted node keeps or loses its in-memory state. Applies only to the `restart` action.',
         default: 'kept',
       },
     },
@@ -84,7 +84,7 @@ export const ACTION_KINDS = {
       from: { unit: 'name', about: 'Node that publishes the message.' },
       text: { unit: 'text', about: 'Text of the message.' },
     },
-    about: 'Publishes one message in addition to the workload.',
+    about: 'Publishes a single message, independently of the workload.',
     describe: ({ from, text }) => `${from} published "${text}"`,
   }),
 } as const;

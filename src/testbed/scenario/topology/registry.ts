@@ -56,7 +56,12 @@ const fraction = (about: string, value: number): TopologyParameter => ({
 /** The topology generators, keyed by name. */
 export const TOPOLOGY_GENERATORS: Readonly<Record<string, TopologyGenerator>> = {
   line: define({ about: 'each node is linked to the next', minNodes: 1, parameters: NO_PARAMETERS, generate: line }),
-  ring: define({ about: 'a line whose ends are linked', minNodes: 3, parameters: NO_PARAMETERS, generate: ring }),
+  ring: define({
+    about: 'each node is linked to the next, and the last to the first',
+    minNodes: 3,
+    parameters: NO_PARAMETERS,
+    generate: ring,
+  }),
   star: define({
     about: 'the first node is linked to all other nodes',
     minNodes: 1,
@@ -160,7 +165,7 @@ function smallWorldProblem(nodes: number, degree: number): string | undefined {
   if (degree % 2 !== 0) return `invalid topology "small-world:${degree}": the number of links per node must be even`;
   return degree < nodes - 1
     ? undefined
-    : `${nodes} nodes with ${degree} links each leave no room for rewiring; use fewer links`;
+    : `${nodes} nodes with ${degree} links each are too densely connected to rewire; use fewer links per node`;
 }
 
 function clustersProblem(nodes: number, count: number, bridges: number, links: number): string | undefined {

@@ -176,7 +176,7 @@ export function findPath(name: string): readonly string[] {
   const near = suggestSpelling(first, [...SETTING_NAMES, ...FAULT_NAMES, ...KEYS]);
   const advice =
     near === undefined
-      ? `use a setting (see docs/settings.md), a link fault or a network file key (see docs/network-file.md); for a custom strategy parameter, use strategy.parameters.${first}`
+      ? `the name must be a setting (see docs/settings.md), a link fault or a network file key (see docs/network-file.md); to set a custom strategy parameter, use strategy.parameters.${first}`
       : `did you mean "${near}"?`;
   throw invalidRequest(`unknown parameter "${first}"; ${advice}`);
 }

@@ -15,7 +15,7 @@ describe('parseGraph with an edge list', () => {
       links: ['Lausanne-Geneva', 'Geneva-Nyon'],
       notes: [
         expect.stringMatching(
-          /^only the first two columns are used; add a header line such as "source,target,delay_ms/,
+          /^only the first two columns are used; to use the other columns, add a header line such as "source,target,delay_ms/,
         ),
       ],
     });

@@ -84,7 +84,7 @@ assert: {coverage: {at: 1 s, atLeast: 1, to: [007]}}`);
     };
     expect(read(1_700_000_300)).toMatchObject([{ entries: [{ at: 300_000 }] }]);
     expect(() => read(1_699_999_999)).toThrow(
-      'line 2: "1699999999 b down" is 1000 ms earlier than the start of the first trace',
+      'line 2: "1699999999 b down" is 1000 ms before time 0, which is the start of the first trace',
     );
   });
 

@@ -503,7 +503,7 @@ class Node:
             return
         process = self._require_process("restart")
         if keep_memory:
-            raise _unsupported("a process cannot keep its memory across a restart: use Node.start(data=...) instead")
+            raise _unsupported("a process loses its in-memory state on restart: use Node.start(data=...) instead")
         if self._closed:
             raise client_closed()
         await run_blocking(process.kill)

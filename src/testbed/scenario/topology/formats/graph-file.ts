@@ -64,7 +64,7 @@ function parseEdgeList(text: string, addNote: AddNote = () => {}): NamedGraph {
   if (neighbors !== undefined) return readAdjacencyList(neighbors, addNote);
   if (header === undefined && rows.some(({ fields }) => fields.length > 2))
     addNote(
-      'only the first two columns are used; add a header line such as "source,target,delay_ms" to name the other columns, or start each line with "NODE: " if they list neighbors',
+      'only the first two columns are used; to use the other columns, add a header line such as "source,target,delay_ms"; if the file is an adjacency list, start each line with "NODE: "',
     );
   if (header === undefined && mayHaveHeader(rows))
     addNote(
@@ -203,7 +203,7 @@ function readHeader([first, ...others]: readonly TextRow[]): Columns | undefined
   if (others.length === 0 || !first.fields.some(isHeading)) return undefined;
   throw lineError(
     first.line,
-    `"${first.text}" looks like a header; name the endpoint columns "source" and "target", or move the line further down if it is a link`,
+    `"${first.text}" looks like a header; name the endpoint columns "source" and "target", or, if the line is a link, move it further down in the file`,
   );
 }
 

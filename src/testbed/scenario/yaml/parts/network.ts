@@ -38,16 +38,19 @@ const credentials = {
   tls: {
     shape: text,
     about:
-      'Directory that contains ca.pem, client.pem and client-key.pem, relative to this file. Required if the API uses TLS.',
+      'Directory that contains ca.pem, client.pem and client-key.pem. The path is relative to this file. Required if the API uses TLS.',
   },
-  tokenFile: { shape: text, about: 'File that contains a bearer token for the API, relative to this file.' },
+  tokenFile: {
+    shape: text,
+    about: 'File that contains a bearer token for the API. The path is relative to this file.',
+  },
 } as const;
 
 const attachedNode = record('an attached node', {
-  name: { shape: nodeName, about: 'Name that the node was started with.', required: true },
+  name: { shape: nodeName, about: 'Name of the node, as set when the node was started.', required: true },
   api: {
     shape: address,
-    about: 'Address at which this machine can reach the API (UIPort) of the node.',
+    about: 'Address of the node API (UIPort). The address must be reachable from this machine.',
     required: true,
   },
   gossip: { shape: address, about: 'Address at which the other nodes can reach the node.', required: true },
@@ -224,13 +227,14 @@ const burst = record('a burst', {
 const COMMON = {
   from: {
     shape: nodeNames,
-    about: 'Nodes that publish, each at the given rate. Default: a random running node for each message.',
+    about:
+      'Nodes that publish messages. Each node publishes at the given rate. By default, each message is published by a random running node.',
   },
   start: { shape: duration, about: 'Time at which the workload starts. Default: 0.' },
   until: { shape: duration, about: 'Time after which no more messages are published.' },
   messages: {
     shape: integer(1, MAX_MESSAGES),
-    about: 'Number of messages per sender, or the total number if `from` is not set.',
+    about: 'Number of messages that each sender publishes. If `from` is not set, this is the total number of messages.',
   },
   size: {
     shape: byteRange,
@@ -281,11 +285,12 @@ const program = record('a program', {
   directory: {
     shape: text,
     about:
-      'Directory that contains the program, relative to this file. Each node runs in its own copy of the directory.',
+      'Directory that contains the program. The path is relative to this file. Each node runs in its own copy of the directory.',
   },
   inPlace: {
     shape: bool,
-    about: 'If true, the program is built and run in the directory itself instead of in copies.',
+    about:
+      'If true, the program is built and run in its original directory instead of in a separate copy for each node.',
   },
   build: {
     shape: listOf(text, 'one or more shell commands'),
@@ -294,18 +299,21 @@ const program = record('a program', {
   node: {
     shape: text,
     about:
-      'Command that starts a node, with the placeholders {gossip}, {name} and {peers}. If the command has no placeholders, the standard course flags are appended. If both `node` and `build` are omitted, the build, node and client commands are detected from the files in `directory`.',
+      'Command that starts a node. The command can contain placeholders such as {gossip}, {name} and {peers}. If the command has no placeholders, the standard course flags are appended. If both `node` and `build` are omitted, the build, node and client commands are detected from the files in `directory`.',
   },
-  client: { shape: text, about: 'Client command that sends a request to a node, with the placeholder {text}.' },
+  client: {
+    shape: text,
+    about: 'Client command that sends a request to a node. The command must contain the placeholder {text}.',
+  },
   readyPattern: {
     shape: text,
     about:
-      'Regular expression for the output line that indicates that a node is ready. By default, a node is ready when its ports are open.',
+      'Regular expression that matches the line that a node prints when it is ready. By default, a node is ready when its ports are open.',
   },
   deliveryPattern: {
     shape: text,
     about:
-      'Regular expression for the output line that a node prints when it delivers a message, for nodes that use a custom protocol (see docs/any-protocol.md). The message text is the first capture group, or the whole match if there is no group.',
+      'Regular expression that matches the line that a node prints when it delivers a message. Use this key for nodes that implement a custom protocol (see docs/any-protocol.md). The message text is the first capture group, or the whole match if there is no group.',
   },
   limits: { shape: fieldsShape('a map of resource limits', LIMIT_FIELDS), about: 'Resource limits for each node.' },
 });
@@ -359,16 +367,16 @@ const fields = record('a network definition', {
   engine: {
     shape: choice(...ENGINE_KINDS),
     about:
-      'Engine that runs the nodes. Default: attached if `attach` is set, processes if there are external programs other than stdio nodes, and emulated otherwise.',
+      'Engine that runs the nodes. The default is `attached` if `attach` is set, `processes` if any external program is not a stdio node, and `emulated` otherwise.',
   },
   attach: {
     shape: attachedNodes,
-    about: 'Path to a list of nodes that are already running, relative to this file. See docs/attached.md.',
+    about: 'File that lists the running nodes to attach to. The path is relative to this file. See docs/attached.md.',
   },
   seed: {
     shape: integer(0, Number.MAX_SAFE_INTEGER),
     about:
-      'Seed for all random choices. The --seed flag overrides this value. Default: 1, or a random seed on a server.',
+      'Seed for all random choices. The --seed flag overrides this value. The default is 1, except on a server, which picks a random seed.',
   },
   nodes: {
     shape: nodes,
@@ -380,11 +388,11 @@ const fields = record('a network definition', {
   profile: {
     shape: profile,
     about:
-      'Course year whose defaults to use. A profile selects the mongering strategy and sets the acknowledgment timeout and anti-entropy interval: 2018 (1 s each), 2019 (10 s each) or 2021 (3 s and 1 s). `settings` and `strategy` override the profile.',
+      'Course year that provides the default settings: 2018, 2019 or 2021. Every profile selects the mongering strategy. The acknowledgment timeout is 1 s in 2018, 10 s in 2019 and 3 s in 2021. The anti-entropy interval is 10 s in 2019 and 1 s in the other years. `settings` and `strategy` override the profile.',
   },
   overrides: {
     shape: overrides,
-    about: 'Settings for specific nodes, which override the network-wide settings. Later entries take precedence.',
+    about: 'Per-node settings that override the network-wide settings. Later entries take precedence.',
   },
   programs: {
     shape: programs,
@@ -400,14 +408,17 @@ const fields = record('a network definition', {
   warmUp: {
     shape: duration,
     about:
-      'Duration of the warm-up period. All times in this file are measured from the end of the warm-up, and reports exclude it. Default: 1 s.',
+      'Duration of the warm-up period. All times in this file are measured from the end of the warm-up. Reports exclude the warm-up. Default: 1 s.',
   },
-  workload: { shape: workload, about: 'Messages that the nodes publish, and their rate.' },
+  workload: {
+    shape: workload,
+    about: 'Messages that the nodes publish during the run, including how often they are published.',
+  },
   timeline: { shape: timeline, about: 'Faults and actions that are scheduled at specific times.' },
   churn: { shape: churn, about: 'Random crashes, restarts, joins and departures of nodes.' },
   mobility: {
     shape: mobility,
-    about: 'Node movement. Moving nodes are linked while they are within range of each other.',
+    about: 'Model that describes how nodes move. Moving nodes are linked while they are within range of each other.',
   },
   storage: {
     shape: storage,
@@ -416,7 +427,8 @@ const fields = record('a network definition', {
   },
   pcap: {
     shape: text,
-    about: 'Directory for packet captures of every link, relative to this file. The --pcap flag overrides this value.',
+    about:
+      'Directory in which to save packet captures of all links. The path is relative to this file. The --pcap flag overrides this value.',
   },
   end: {
     shape: duration,

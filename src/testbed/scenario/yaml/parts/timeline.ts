@@ -116,7 +116,7 @@ const linkSelector: Shape<LinkSelector> = withShorthand(
 
 const FAULT_FIELDS = {
   on: { shape: linkSelector, about: 'Links that the fault applies to. Default: all.' },
-  id: { shape: text, about: 'ID of the fault, for use with `heal`.' },
+  id: { shape: text, about: 'ID of the fault. A `heal` action can refer to the fault by this ID.' },
 } as const satisfies Record<string, Field<unknown>>;
 
 const linkSettings = record('a "links" entry', {
@@ -387,7 +387,8 @@ const movement = variant(
     },
     randomWaypoint: {
       shape: fieldsShape('a random waypoint model', RANDOM_WAYPOINT_FIELDS),
-      about: 'Random waypoint model: each node repeatedly picks a random destination, moves there and pauses.',
+      about:
+        'Uses the random waypoint model, in which each node repeatedly picks a random destination, moves there and pauses.',
     },
   },
 );

@@ -113,7 +113,7 @@ const BARE_RANGE = String.raw`^\d+ ?- ?\d+$`;
 
 /** An ascending, inclusive range of sizes. A single size is used for both ends. */
 export const byteRange: ScalarShape<Range> = quantity(
-  `a size or an ascending range in bytes or with a unit (${SIZE_UNITS.names}), for example 40, 20-100 or 1-2 kB`,
+  `a size or an ascending range of sizes, given in bytes or with a unit (${SIZE_UNITS.names}), for example 40, 20-100 or 1-2 kB`,
   {
     anyOf: [
       ...(bytes.schema.anyOf as readonly object[]),
