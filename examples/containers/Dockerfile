@@ -1,16 +1,18 @@
-# One node, on any image that has Node.js 20.19 or later on its PATH. After `make build`, from the top directory:
+# Image for a single node. BASE can be any image that has Node.js 20.19 or later on its PATH.
+# Run `make build`, then run this command in the repository root:
 #
 #   docker build --file examples/containers/Dockerfile --tag peerster .
 #
-# docs/containers.md says how to use it.
+# See docs/containers.md for usage.
 ARG BASE=docker.io/library/node:22-slim
 FROM $BASE
 
 COPY LICENSE dist/peerster* dist/page.html dist/THIRD-PARTY-NOTICES.txt /opt/peerster/
-# Without a shell, which not every base has. A new volume takes its owner from the directory: nobody.
+# Use Node.js here because some base images have no shell. New volumes inherit the directory's owner, `nobody` (65534).
 RUN ["node", "-e", "fs.symlinkSync('/opt/peerster/peerster.cjs', '/usr/local/bin/peerster'); for (const path of ['/data', '/data/tls']) { fs.mkdirSync(path); fs.chownSync(path, 65534, 65534) }"]
 
-# Flags win over these. PEERSTER_TLS is for `docker exec alice peerster send hello`.
+# Flags override these variables. PEERSTER_TLS configures client commands, for example
+# `docker exec alice peerster send hello`.
 ENV PEERSTER_DATA=/data \
     PEERSTER_NODE_TLS=/data/tls \
     PEERSTER_TLS=/data/tls \

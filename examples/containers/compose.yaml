@@ -1,8 +1,9 @@
-# Three nodes that gossip. Each keeps its log in a volume of its own; one authority, in the volume `tls`, vouches for all of them. After `make build`:
+# A cluster of three nodes. Each node stores its log in a separate volume. The nodes share one certificate authority,
+# which is stored in the `tls` volume. Run `make build`, then:
 #
 #   docker compose --file examples/containers/compose.yaml up --build --detach
 #
-# docs/containers.md says how to reach them.
+# See docs/containers.md for how to connect to the nodes.
 name: peerster
 
 x-node: &node

@@ -1,13 +1,13 @@
-name: Membership by SWIM
-description: Three members join nine others, and then three crash. Each member prints whom it knows to be up or down, so the report says when all know it.
+name: SWIM membership
+description: Three members join a cluster of nine, and then three members crash. The report shows how long each membership change takes to reach all members.
 nodes: 9
-topology: complete # a member talks with any other one
+topology: complete # SWIM requires a link between every pair of members.
 links: { delay: 10-30 ms }
 programs:
   directory: .
-  inPlace: true # what cargo has built stays for the next run
+  inPlace: true # Reuse Cargo's build output across runs.
   build:
-    - command -v cargo || { echo "this example needs cargo of Rust 1.88 or newer, from https://rustup.rs"; exit 1; }
+    - command -v cargo || { echo "this example requires Rust 1.88 or later; install it from https://rustup.rs"; exit 1; }
     - cargo build --release
   node: ./target/release/foca-node {gossip} {name} {seed} {peers}
   interface: stdio
@@ -19,7 +19,7 @@ timeline:
   - { at: 2 s, add: { name: late2, neighbors: "*" } }
   - { at: 3 s, add: { name: late3, neighbors: "*" } }
   - { at: 5 s, crash: n2 }
-  - { at: 5300 ms, crash: n5 } # not in step with the periods of the library, which are 1 s
+  - { at: 5300 ms, crash: n5 } # Deliberately not aligned with foca's 1 s protocol period.
   - { at: 5700 ms, crash: n8 }
 end: 25 s
 assert: noneLost

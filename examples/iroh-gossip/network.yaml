@@ -1,13 +1,13 @@
 name: HyParView and Plumtree
-description: The protocol core of iroh-gossip. Its nodes choose their neighbors among all, and spread messages along trees.
+description: Runs the protocol core of iroh-gossip. Nodes select their neighbors with HyParView and broadcast messages with Plumtree.
 nodes: 50
-topology: complete # a node links itself with some of the others
+topology: complete # HyParView selects a subset of these links.
 links: { delay: 10-30 ms }
 programs:
   directory: .
-  inPlace: true # what cargo has built stays for the next run
+  inPlace: true # Reuse Cargo's build output across runs.
   build:
-    - command -v cargo || { echo "this example needs cargo of Rust 1.91 or newer, from https://rustup.rs"; exit 1; }
+    - command -v cargo || { echo "this example requires Rust 1.91 or later; install it from https://rustup.rs"; exit 1; }
     - cargo build --release
   node: ./target/release/iroh-gossip-node
   interface: stdio

@@ -1,4 +1,4 @@
-# .github/workflows/sweep.yaml of a repository with Peerster in it: a fork, for example.
+# Runs a sweep as 20 parallel jobs. Save this file as .github/workflows/sweep.yaml in your fork of Peerster.
 on: workflow_dispatch
 jobs:
   shard:

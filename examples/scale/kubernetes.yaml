@@ -1,4 +1,5 @@
-# The volume claim `sweep` holds bursts.yaml of examples/networks, and gets the results. Its pods may write at the same time: ReadWriteMany.
+# Runs a sweep in 20 pods. The persistent volume claim `sweep` must contain a copy of examples/networks/bursts.yaml.
+# All pods write their results to that volume concurrently, so its access mode must be ReadWriteMany.
 apiVersion: batch/v1
 kind: Job
 metadata: { name: sweep }
@@ -12,7 +13,7 @@ spec:
       securityContext: { runAsUser: 65534, fsGroup: 65534 }
       containers:
         - name: sweep
-          image: peerster # of examples/containers/Dockerfile
+          image: peerster # Built from examples/containers/Dockerfile.
           workingDir: /sweep
           args:
             [

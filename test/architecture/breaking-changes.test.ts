@@ -1,3 +1,5 @@
+// Tests scripts/check/breaking-changes.mjs in a temporary Git repository that contains a copy of the .proto files.
+
 import { execFileSync, spawnSync } from 'node:child_process';
 import { cpSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -40,20 +42,20 @@ beforeEach(() => {
 });
 
 describe('breaking change check', () => {
-  test('passes with a note if there is no release tag', () => {
+  test('the breaking change check passes with a note if there is no release tag', () => {
     commitAndTag('v1.0.0-rc.1');
     writeMessage('v1', '');
     expect(runCheck()).toEqual({ status: 0, output: expect.stringMatching(/^NOTE No release tag/) });
   });
 
-  test('allows additions to v1 and any change to v1alpha', () => {
+  test('the breaking change check allows additions to v1 and any change to v1alpha', () => {
     commitAndTag('v1.0.0');
     writeMessage('v1', 'string first = 1; string second = 2;');
     writeMessage('v1alpha', '');
     expect(runCheck()).toEqual({ status: 0, output: '' });
   });
 
-  test('rejects renaming a field that the latest release added', () => {
+  test('the breaking change check rejects renaming a field that the latest release added', () => {
     commitAndTag('v0.9.0');
     writeMessage('v1', 'string first = 1; string second = 2;');
     commitAndTag('v0.10.0');

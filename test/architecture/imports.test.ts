@@ -94,7 +94,7 @@ function loadedWith(file: string): readonly string[] {
 }
 
 describe('layers', () => {
-  test('the scan finds imports in the core, in .tsx files and in the TypeScript client', () => {
+  test('the import scanner finds imports in the core, in .tsx files and in the TypeScript client', () => {
     expect(fileImports.map(format)).toEqual(
       expect.arrayContaining([
         'src/core/rumors/log.ts imports src/core/protocol/limits.ts',
@@ -105,7 +105,7 @@ describe('layers', () => {
   });
 
   // The scan uses regular expressions, so it misses some valid syntax, for example a path in a template literal.
-  test('the scan finds every relative import that esbuild finds', async () => {
+  test('the import scanner finds every relative import that esbuild finds', async () => {
     const { metafile } = await build({
       absWorkingDir: ROOT,
       entryPoints: sources.map(({ path }) => path),
@@ -158,7 +158,7 @@ describe('layers', () => {
     ['upward', 'src/core/node.ts', 'src/wire/codec.ts'],
     ['sideways', 'src/web/app.tsx', 'src/coursework/grader/pages.ts'],
     ['out of the layers', 'src/cli/main.ts', 'test/support/seeds.ts'],
-  ])('an import that points %s is reported', (_direction, from, to) => {
+  ])('the layer check reports an import that points %s', (_direction, from, to) => {
     expect(findViolations([{ from, to }], LAYERS)).toEqual([format({ from, to })]);
   });
 });
@@ -174,7 +174,7 @@ describe('import cycles', () => {
     expect(findCycles(edges)).toEqual([]);
   });
 
-  test('a cycle is reported with its files', () => {
+  test('the cycle check lists the files that form a cycle', () => {
     const edges = ['ab', 'bc', 'cb'].map(([from = '', to = '']) => ({ from, to }));
     expect(findCycles(edges)).toEqual(['b -> c -> b']);
   });

@@ -6,7 +6,7 @@ import { DESCRIPTOR_SET } from '../../src/gen/descriptors.js';
 const { file: files } = fromBinary(FileDescriptorSetSchema, Buffer.from(DESCRIPTOR_SET, 'base64'));
 const own = files.filter(({ package: name }) => name.startsWith('peerster.'));
 
-test('protoc needs no options of its own to generate Go and Java from the API', () => {
+test('every .proto file declares the package options that protoc needs to generate Go and Java code', () => {
   expect(own).toHaveLength(4);
   for (const { package: name, options } of own)
     expect(options).toMatchObject({
@@ -16,7 +16,7 @@ test('protoc needs no options of its own to generate Go and Java from the API', 
     });
 });
 
-test('no two files of the API give Java a class of the same name', () => {
+test('the Java classes generated from the .proto files have unique names', () => {
   const messages = own.flatMap(({ messageType, enumType, service }) =>
     [...messageType, ...enumType, ...service].map(({ name }) => name),
   );

@@ -1,3 +1,7 @@
+// Checks that the core, the codec and the emulator are deterministic and portable. These modules must not use the wall
+// clock, unseeded randomness, I/O or Node.js APIs, so that a run is reproducible from its seed in Node.js and in
+// browsers.
+
 import { createContext, runInContext } from 'node:vm';
 import { build } from 'esbuild';
 import { describe, expect, test } from 'vitest';
@@ -17,18 +21,18 @@ const PURE = [
 ]
   .flatMap((directory) => sourcesIn(directory))
   .concat(sourcesIn('src/testbed/engines').filter(({ path }) => path.endsWith('/digest.ts')))
-  // The emulator plays the log on disk; these belong to a real one.
+  // The emulator runs the log code on a simulated disk. The excluded files access the real file system.
   .concat(
     sourcesIn('src/node/storage/log').filter(({ path }) => !/\/(backup|directory-disk|compact-log)\.ts$/.test(path)),
   )
   // stdio-manager.ts connects external programs to the emulator.
   .filter(({ path }) => !/\/(stdio-manager\.ts|.*\.d\.ts)$/.test(path));
 
-/** What would tie the protocol to a clock, to dice, to a machine or to a turn of somebody's event loop. */
+/** Matches APIs that would make code depend on the wall clock, unseeded randomness, the platform or the event loop. */
 const FORBIDDEN =
   /\b(async|await|Promise|Date|Buffer|process|performance|setTimeout|setInterval|setImmediate|queueMicrotask|require|console|globalThis)\b|\bMath\.(random|log\w*|exp\w*|pow|sin|cos|tan)\b/g;
 
-/** What stands between virtual time and those who wait for it knows promises; it has no clock and no dice either. */
+/** Files that may use promises, because they let asynchronous callers wait for virtual time. */
 const MAY_PROMISE = ['emulated-engine', 'virtual-time', 'emulated-control'].map(
   (name) => `src/testbed/engines/emulated/${name}.ts`,
 );
@@ -47,21 +51,21 @@ async function bundleForBrowser(contents: string): Promise<string> {
   return result.outputFiles[0]?.text ?? '';
 }
 
-describe('core, wire, links, faults, topologies and emulated networks run anywhere', () => {
+describe('deterministic modules', () => {
   test.each(PURE.map((source) => [source.path, source] as const))(
-    '%s has no clock, dice, I/O or promise',
+    '%s does not use the wall clock, unseeded randomness, I/O or promises',
     (path, { code }) => {
       const found = [...code.matchAll(FORBIDDEN)].map((match) => match[0]);
       expect(MAY_PROMISE.includes(path) ? found.filter((word) => !PROMISES.includes(word)) : found).toEqual([]);
     },
   );
 
-  test('every file of them bundles for a browser', async () => {
+  test('all deterministic modules can be bundled for a browser', async () => {
     const text = await bundleForBrowser(PURE.map(({ path }) => `import './${path}';`).join('\n'));
     expect(text).not.toMatch(/\brequire\(/);
   });
 
-  test('a node publishes and its packet crosses the wire where there is nothing but the language and TextEncoder', async () => {
+  test('a node publishes and encodes a rumor in a JavaScript context without Node.js APIs', async () => {
     const text = await bundleForBrowser(`
       export { Node } from './src/core/node.js';
       export { Random } from './src/core/protocol/random.js';
@@ -89,7 +93,7 @@ describe('core, wire, links, faults, topologies and emulated networks run anywhe
     expect(JSON.parse(sent)).toMatchObject({ kind: 'rumor', origin: 'Ann', id: 1, text: 'hello' });
   });
 
-  test('emulated networks go the same way there, packet for packet', async () => {
+  test('an emulated network produces the same packets in a JavaScript context without Node.js APIs', async () => {
     const text = await bundleForBrowser(`export { storm } from './test/testbed/engines/emulated/storm.js';`);
     const bare = createContext({ TextEncoder, TextDecoder, AbortController, setTimeout });
     runInContext(text, bare);

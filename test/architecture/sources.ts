@@ -1,3 +1,5 @@
+// Reads the repository's source files and extracts their imports with regular expressions, for the architecture tests.
+
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -5,10 +7,10 @@ import { fileURLToPath } from 'node:url';
 export const ROOT = fileURLToPath(new URL('../..', import.meta.url));
 
 export interface Source {
-  /** From the root of the repository, e.g. `src/core/node.ts`. */
+  /** Path relative to the repository root, for example `src/core/node.ts`. */
   readonly path: string;
   readonly text: string;
-  /** The text without comments and with the contents of strings emptied. */
+  /** Source text with comments and the contents of string literals removed. */
   readonly code: string;
 }
 
@@ -20,7 +22,7 @@ export interface Edge {
 
 export interface Import extends Edge {
   readonly typeOnly: boolean;
-  /** By `import()`: it is loaded when the program comes there. */
+  /** Whether the module is loaded on demand with a dynamic `import()`. */
   readonly isLate: boolean;
 }
 
@@ -35,7 +37,7 @@ export function sourcesIn(directory: string): readonly Source[] {
     });
 }
 
-/** What a source imports or re-exports, statically or not. */
+/** Returns the static imports, dynamic imports and re-exports of a source file. */
 export function importsOf({ path, text }: Source): readonly Import[] {
   const pattern =
     /^\s*(?:import|export)\s(type\s)?[^'"`;]*?from\s*['"]([^'"]+)['"]|^\s*import\s*['"]([^'"]+)['"]|\bimport\(\s*['"]([^'"]+)['"]/gm;
@@ -76,7 +78,7 @@ function resolve(from: string, to: string): string {
   return existsSync(join(ROOT, `${path}x`)) ? `${path}x` : path;
 }
 
-/** Comments out, strings kept, so that `//` in a string is no comment. */
+/** Removes comments. String literals are preserved, even if they contain `//`. */
 function withoutComments(text: string): string {
   return text.replace(
     /('(?:\\.|[^'\\\n])*'|"(?:\\.|[^"\\\n])*"|`(?:\\.|[^`\\])*`)|\/\/[^\n]*|\/\*[\s\S]*?\*\//g,
@@ -84,7 +86,7 @@ function withoutComments(text: string): string {
   );
 }
 
-/** Emptied, except for what `${}` in a template computes. */
+/** Removes the contents of string literals, except for the `${}` expressions in template literals. */
 function withoutStrings(text: string): string {
   const emptied = text.replace(/'(?:\\.|[^'\\\n])*'|"(?:\\.|[^"\\\n])*"/g, "''");
   return emptied.replace(

@@ -1,3 +1,5 @@
+// Enforces the coding conventions that the linter does not cover.
+
 import { describe, expect, test } from 'vitest';
 import { type Source, sourcesIn } from './sources.js';
 
@@ -8,7 +10,7 @@ function found(sources: readonly Source[], pattern: RegExp): readonly string[] {
   return sources.flatMap(({ path, code }) => [...code.matchAll(pattern)].map((match) => `${path}: ${match[0]}`));
 }
 
-/** Exported names of classes and types that are defined more than once, each with its files. */
+/** Returns each exported class or type name that is defined more than once, with the files that define it. */
 function doubleNames(sources: readonly Pick<Source, 'path' | 'code'>[]): readonly string[] {
   const files = new Map<string, string[]>();
   const definition = /^export (?:declare )?(?:abstract )?(?:const )?(?:class|interface|type|enum) (\w+)/gm;
@@ -20,7 +22,7 @@ function doubleNames(sources: readonly Pick<Source, 'path' | 'code'>[]): readonl
 
 const CLASS = /^(?:export )?(?:abstract )?class .*?^\}/gms;
 
-/** The fields of a class that get no value when an object is made, or a function. */
+/** Returns the fields of a class that are not initialized during construction or that are assigned a function. */
 function slowFields(code: string): readonly string[] {
   const made = /^ {2}(?:private )?constructor\(.*?^ {2}(\}|\) \{\})$/ms.exec(code)?.[0] ?? '';
   const fields = [...code.matchAll(/^ {2}(?:private |protected |readonly )*(\w+)[?!]?(?:: .*?)?(?: = (.*)|;)$/gm)];
@@ -30,8 +32,8 @@ function slowFields(code: string): readonly string[] {
   return [...fields.filter(isSlow), ...assigned].map(([, name]) => name as string);
 }
 
-describe('the style of the house', () => {
-  test('the type checker is never silenced', () => {
+describe('coding conventions', () => {
+  test('no source or test file uses the any type or suppresses type errors', () => {
     expect(found([...SOURCES, ...TESTS], /\bas any\b|: any\b|<any>/g)).toEqual([]);
     const silenced = [...SOURCES, ...TESTS].filter(({ text }) =>
       /^\s*\/\/\s*@ts-(ignore|nocheck|expect-error)/m.test(text),
@@ -39,12 +41,12 @@ describe('the style of the house', () => {
     expect(silenced.map(({ path }) => path)).toEqual([]);
   });
 
-  test('no test is left out and none runs alone', () => {
+  test('no test uses .only, .skip or .todo', () => {
     expect(found(TESTS, /\b(test|it|describe)\.(only|skip|todo)\b/g)).toEqual([]);
   });
 
-  // Why: src/core/tsconfig.json.
-  test('each field in the core has a value once its object is made, and none is a function', () => {
+  // This rule keeps the core fast in V8. See src/core/tsconfig.json for details.
+  test('core classes initialize every field during construction and assign no functions to fields', () => {
     const classes = SOURCES.filter(({ path }) => path.startsWith('src/core/')).flatMap(
       ({ code }) => code.match(CLASS) ?? [],
     );
@@ -63,23 +65,24 @@ describe('the style of the house', () => {
     expect(slowFields(`class {\n  ${body.join('\n  ')}\n}`)).toEqual(['a', 'b', 'e']);
   });
 
-  // Why: docs/decisions/large-networks.md. `incarnation` keeps only networks with disks alive, and these were no faster without it.
-  test('object literals of a run have no getters, but for one', () => {
+  // Getters in object literals slow down large simulations (see docs/decisions/large-networks.md). The `incarnation`
+  // getter is allowed because it affects only networks with disks, which were no faster without it.
+  test('object literals in the core and the testbed have no getters or setters other than incarnation', () => {
     const ofRuns = SOURCES.filter(({ path }) => /^src\/(core|testbed\/(?!checker)\w+)\//.test(path));
     expect(found(ofRuns, /(?<= {4})[gs]et \w+(?=\()/g)).toEqual([
       'src/testbed/engines/emulated/emulated-engine.ts: get incarnation',
     ]);
   });
 
-  test('nothing is left for later in the sources', () => {
+  test('source files contain no TODO, FIXME or XXX markers', () => {
     expect(SOURCES.filter(({ text }) => /\b(TODO|FIXME|XXX)\b/.test(text)).map(({ path }) => path)).toEqual([]);
   });
 
-  test('directories are made by ensureDirectory, which returns in every file system', () => {
+  test('source files use ensureDirectory instead of recursive mkdir, which can hang on some file systems', () => {
     expect(found(SOURCES, /\bmkdir(Sync)?\([^;]*recursive/g)).toEqual([]);
   });
 
-  test('a source that imports a file says its ending', () => {
+  test('every relative import has a .js extension', () => {
     expect(
       SOURCES.flatMap(({ path, text }) =>
         [...text.matchAll(/from '(\.[^']*)'/g)].filter((m) => !m[1]?.endsWith('.js')).map(() => path),
@@ -87,7 +90,7 @@ describe('the style of the house', () => {
     ).toEqual([]);
   });
 
-  test('no exported class or type has the name of another one', () => {
+  test('exported classes and types have unique names', () => {
     // The web UI is a separate application with its own view models.
     expect(doubleNames(SOURCES.filter(({ path }) => !path.startsWith('src/web/')))).toEqual([]);
     const twice = ['export class Log {', 'export type Log = string;'].map((code, index) => ({

@@ -1,3 +1,5 @@
+// Checks that the conformance checker and the documentation agree on the list of requirements.
+
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import {
@@ -16,17 +18,17 @@ const judged = new Set([
   ...Object.keys(PASSIVE_REQUIREMENTS),
 ]);
 
-test('a result is given for each requirement of docs/protocol.md, in its order, and for no other', () => {
+test('the conformance checker lists the same requirements as docs/protocol.md, in the same order', () => {
   expect(REQUIREMENTS).toEqual(
     [...protocol.matchAll(/^- \*\*([A-Z]\d+)\.\*\*/gm)].map(([, requirement]) => requirement),
   );
 });
 
-test('no requirement that is judged has a reason why it is not', () => {
+test('no checked requirement is also listed in UNCHECKED_REQUIREMENTS', () => {
   expect(Object.keys(UNCHECKED_REQUIREMENTS).filter((requirement) => judged.has(requirement))).toEqual([]);
 });
 
-test('docs/conform.md names what stands behind each requirement that decides, and each is judged', () => {
+test('docs/conform.md lists the source of each mandatory requirement, and each listed requirement is checked', () => {
   const page = readFileSync(new URL('../../docs/conform.md', import.meta.url), 'utf8');
   const rows = [...page.matchAll(/^\| .* \| ((?:[A-Z]\d+(?:, )?)+) \|$/gm)].map(([, names]) =>
     (names as string).split(', '),
@@ -39,7 +41,7 @@ test('docs/conform.md names what stands behind each requirement that decides, an
   expect(rows.flat().filter((requirement) => !judged.has(requirement))).toEqual([]);
 });
 
-test('every fault of the Go node names a requirement that is judged, and none is forgotten', () => {
+test('GO_MUTANTS maps every mutant of the Go node to a checked requirement', () => {
   const planted = [...goMutants.matchAll(/^\t"([a-z0-9-]+)",$/gm)].map(([, name]) => name as string);
   expect(Object.keys(GO_MUTANTS)).toEqual(planted);
   expect(Object.values(GO_MUTANTS).filter((requirement) => !judged.has(requirement))).toEqual([]);

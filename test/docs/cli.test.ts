@@ -1,3 +1,5 @@
+// Checks the generated command-line reference (docs/cli.md) and the `peerster` commands in the other documents.
+
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
@@ -5,26 +7,26 @@ import { ROOT } from '../architecture/sources.js';
 import { piecesIn } from '../support/pieces.js';
 
 const LINES = readFileSync(join(ROOT, 'docs/cli.md'), 'utf8').split('\n');
-/** Characters of a line that most terminals show whole. */
+/** Maximum length of an example, in characters. Longer lines wrap in most terminals. */
 const WIDTH = 110;
 
-test('no default of an option is shown as an object', () => {
+test('the help text never shows [object Object], undefined or NaN as a default value', () => {
   expect(LINES.filter((line) => /\[object|undefined|NaN/.test(line))).toEqual([]);
 });
 
-test('an option with a choice shows all values', () => {
+test('the help text lists all choices of an enumerated option', () => {
   expect(LINES.join(' ').replaceAll(/ +/g, ' ')).toContain(
     '--kind <kind> show only messages of this kind (choices: rumor, simple, private)',
   );
 });
 
-test('no example is longer than a terminal is wide', () => {
+test('every example in the help text fits on one terminal line', () => {
   const examples = LINES.filter((line) => /^ {2,}peerster /.test(line));
   expect(examples.length).toBeGreaterThan(50);
   expect(examples.filter((line) => line.length > WIDTH)).toEqual([]);
 });
 
-/** What `--help` says, by the command. */
+/** Maps each command name to its `--help` text. */
 const HELP = new Map(
   LINES.join('\n')
     .split(/^#+ `peerster /m)
@@ -32,7 +34,10 @@ const HELP = new Map(
     .map((section) => [section.slice(0, section.indexOf('`')), section]),
 );
 
-/** The command lines of peerster in a piece for a shell, without comments, texts in quotes, the commands of external nodes, and errors. */
+/**
+ * Returns the arguments of each `peerster` command in a shell code block. Ignores comments, quoted strings, the
+ * commands of external nodes and error messages.
+ */
 function commandsIn(piece: string): readonly string[] {
   const plain = piece
     .replaceAll('\\\n', ' ')
@@ -43,7 +48,7 @@ function commandsIn(piece: string): readonly string[] {
   );
 }
 
-/** What is wrong with a command line: the options that its command does not have, or all of it. */
+/** Returns the unknown options in a command line, or the whole line if the command is unknown. */
 function unknownIn(line: string): readonly string[] {
   const words = line.trim().split(/ +/);
   const help = [3, 2, 1].map((count) => HELP.get(words.slice(0, count).join(' '))).find((found) => found !== undefined);
@@ -54,7 +59,7 @@ function unknownIn(line: string): readonly string[] {
     .map((option) => `${option} in ${line}`);
 }
 
-test('pages show commands and options that there are', () => {
+test('shell examples in the documentation use only existing commands and options', () => {
   const shown = ['sh', 'bash', 'console'].flatMap(piecesIn).flatMap(({ text }) => commandsIn(text));
   expect(shown.length).toBeGreaterThan(100);
   expect(shown.flatMap(unknownIn)).toEqual([]);

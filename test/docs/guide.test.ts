@@ -1,3 +1,5 @@
+// Checks that the tutorial in docs/guide agrees with the conformance checker and with the programs in examples/guide.
+
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import { CHECKS, PASSIVE_REQUIREMENTS } from '../../src/coursework/conformance/checks/all.js';
@@ -7,7 +9,7 @@ import { ROOT } from '../architecture/sources.js';
 const read = (path: string) => readFileSync(`${ROOT}${path}`, 'utf8');
 const index = read('docs/guide/README.md');
 
-test('its chapters introduce each requirement once, and each is judged', () => {
+test('the guide introduces each requirement only once, and the conformance checker covers all of them', () => {
   const introduced = CHAPTERS.flatMap(({ requirements }) => requirements);
   const judged = new Set([
     ...CHECKS.flatMap(({ requirements }) => Object.keys(requirements)),
@@ -17,12 +19,12 @@ test('its chapters introduce each requirement once, and each is judged', () => {
   expect(introduced.filter((requirement) => !judged.has(requirement))).toEqual([]);
 });
 
-test('its index lists the chapters in their order, with the number of their rules', () => {
+test("the guide's index lists the chapters in order, with their requirement counts", () => {
   const rows = [...index.matchAll(/^\| \[(\d)\. .*\]\((.*)\.md\) \|.*\| (\d+) \|$/gm)].map(([, ...cells]) => cells);
   expect(rows).toEqual(CHAPTERS.map(({ name, requirements }, i) => [String(i + 1), name, String(requirements.length)]));
 });
 
-test('sections are called as in docs/protocol.md', () => {
+test('the section names in SECTIONS match the headings in docs/protocol.md', () => {
   const headings = [...read('docs/protocol.md').matchAll(/^## ([A-Z])\. (.*)$/gm)];
   expect(Object.entries(SECTIONS)).toEqual(
     headings.map(([, letter, title = '']) => [letter, `${title.charAt(0).toLowerCase()}${title.slice(1)}`]),
@@ -33,7 +35,7 @@ describe.each(CHAPTERS)('chapter $name', ({ name, requirements }) => {
   const page = read(`docs/guide/${name}.md`);
   const program = read(`examples/guide/${name.replace('-', '_')}.py`);
 
-  test('links each of its rules to the protocol, and no other', () => {
+  test('the chapter links to exactly the requirements that it introduces', () => {
     const links = [...page.matchAll(/\[([A-Z]\d+)\]\(\.\.\/(.*?)\)/g)].map(
       ([, requirement, link]) => `${requirement} docs/${link}`,
     );
@@ -41,9 +43,9 @@ describe.each(CHAPTERS)('chapter $name', ({ name, requirements }) => {
     expect(links.toSorted()).toEqual(expected.toSorted());
   });
 
-  test('shows its program, whole and in pieces', () => {
+  test("the chapter's code blocks add up to the complete example program", () => {
     const pieces = [...page.matchAll(/^```python\n(.*?)^```/gms)].map(([, piece]) => piece as string);
     const lines = (text: string) => text.split('\n').filter((line) => line !== '');
-    expect(lines(pieces.join(''))).toEqual(lines(program).slice(1)); // which begins with a sentence about itself
+    expect(lines(pieces.join(''))).toEqual(lines(program).slice(1)); // The chapter omits the module docstring.
   });
 });

@@ -9,15 +9,15 @@ const CALLS = [...PAGE.matchAll(/peerster call (?:--\S+ \S+ )*(\w+)(?:[ \n]+'([^
   ([, method, json]) => [method, json ?? '{}'] as const,
 );
 
-test('the page of networks by hand shows many calls', () => {
+test('docs/networks.md contains more than 20 example API calls', () => {
   expect(CALLS.length).toBeGreaterThan(20);
 });
 
-test.each(CALLS)('it calls %s with what that takes: %s', (method, json) => {
+test.each(CALLS)('the %s example in docs/networks.md has a valid request: %s', (method, json) => {
   expect(readRequest(findMethod(method as string).input, json)).toBeDefined();
 });
 
-test('every network of the examples has a page that explains it', () => {
+test('docs/networks/README.md mentions every network file in examples/networks', () => {
   const directory = new URL('../../', import.meta.url);
   const pages = readFileSync(new URL('docs/networks/README.md', directory), 'utf8');
   const files = readdirSync(new URL('examples/networks', directory)).filter((name) => name.endsWith('.yaml'));

@@ -1,3 +1,5 @@
+// Checks the links, repository paths and Make targets in the Markdown files, and the images in docs/media.
+
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { describe, expect, test } from 'vitest';
@@ -26,7 +28,7 @@ const PAGES = DIRECTORIES.flatMap((directory) =>
 );
 const read = (path: string) => readFileSync(join(ROOT, path), 'utf8');
 
-/** As GitHub makes them. */
+/** Returns the anchors that GitHub generates for the headings of a Markdown page. */
 function anchorsOf(page: string): readonly string[] {
   return [...page.matchAll(/^#+ (.*)$/gm)].map(([, heading]) =>
     (heading as string)
@@ -39,7 +41,7 @@ function anchorsOf(page: string): readonly string[] {
 describe.each(PAGES)('%s', (path) => {
   const page = read(path);
 
-  test('links to what is there', () => {
+  test('the page has no broken relative links or anchors', () => {
     const targets = [...page.matchAll(/\]\(([^)\s]+)\)/g)]
       .map(([, target]) => target as string)
       .filter((target) => !/^https?:/.test(target));
@@ -52,7 +54,7 @@ describe.each(PAGES)('%s', (path) => {
     expect(missing).toEqual([]);
   });
 
-  test('mentions only repository paths that exist', () => {
+  test('the page mentions only repository paths that exist', () => {
     const paths = [...page.matchAll(/`((?:src|test|core|docs|scripts|bench|studies)\/[\w./-]+)`/g)].map(
       ([, mentioned = '']) => mentioned,
     );
@@ -61,7 +63,7 @@ describe.each(PAGES)('%s', (path) => {
     expect(paths.filter((mentioned) => !exists(mentioned))).toEqual([]);
   });
 
-  test('names targets of the Makefile that there are', () => {
+  test('the page mentions only Make targets that exist', () => {
     const targets = [...read('Makefile').matchAll(/^([a-z-]+):/gm)].map(([, target]) => target as string);
     const named = [...page.matchAll(/`make ([a-z-]+)/g)].map(([, target]) => target as string);
     expect(named.filter((target) => !targets.includes(target))).toEqual([]);
@@ -74,14 +76,14 @@ test('CONTRIBUTING.md documents every public Make target', () => {
   expect(targets.filter((target) => !listed.includes(`\`make ${target}\``))).toEqual([]);
 });
 
-describe('pictures', () => {
+describe('documentation images', () => {
   const PICTURES = readdirSync(join(ROOT, 'docs/media')).filter((name) => name.endsWith('.svg'));
 
-  test.each(PICTURES)('%s has its colors in itself: many programs know no CSS variables', (name) => {
+  test.each(PICTURES)('%s uses literal colors, because many SVG viewers do not support CSS variables', (name) => {
     expect(read(`docs/media/${name}`)).not.toContain('var(');
   });
 
-  test('the recording of make run shows the commands that it prints today', () => {
+  test('the recording of make run shows the command hints that the program currently prints', () => {
     const address = '127.0.0.1:10000';
     const recorded = read('docs/media/run.svg').replaceAll(/\d+/g, '0');
     const hints = formatCommandHints([{ name: 'n1', uiAddress: address }], address, 'peerster').filter(

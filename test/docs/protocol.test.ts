@@ -1,3 +1,5 @@
+// Checks that the protocol specification (docs/protocol.md) is internally consistent and agrees with the code.
+
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import { DROP_REASONS } from '../../src/core/protocol/events.js';
@@ -12,7 +14,7 @@ const requirements = [...text.matchAll(/^- \*\*([A-Z])(\d+)\.\*\*/gm)].map(
 const headings = [...text.matchAll(/^## ([A-Z])\. (.*)$/gm)];
 
 describe('docs/protocol.md', () => {
-  test('numbers the requirements of each section from 1 without a gap', () => {
+  test('the specification numbers the requirements of each section consecutively from 1', () => {
     const counts = new Map<string, number>();
     for (const requirement of requirements) {
       const section = requirement.charAt(0);
@@ -22,14 +24,14 @@ describe('docs/protocol.md', () => {
     expect([...counts.keys()]).toEqual(headings.map(([, letter]) => letter));
   });
 
-  test('cites only requirements and sections that there are', () => {
+  test('the specification refers only to requirements and sections that exist', () => {
     const cited = [...text.matchAll(/\b([A-Z]\d+)\b(?!\.\*\*)/g)].map(([, requirement]) => requirement as string);
     expect(cited.filter((requirement) => !requirements.includes(requirement))).toEqual([]);
     const links = [...text.matchAll(/\]\(#([^)]+)\)/g)].map(([, anchor]) => anchor as string);
     expect(links.toSorted()).toEqual(headings.map(([, letter, title]) => anchorOf(`${letter} ${title}`)).toSorted());
   });
 
-  test('is cited in the sources by requirements and sections that there are', () => {
+  test('source files cite only requirements and sections that exist in the specification', () => {
     const lines = sourcesIn('src').flatMap(({ text: source }) => source.match(/^.*docs\/protocol\.md.*$/gm) ?? []);
     const cited = lines.flatMap((line) => line.match(/\b[A-Z]\d*\b|§\d*/g) ?? []);
     expect(cited).toContain('I5');
@@ -37,17 +39,17 @@ describe('docs/protocol.md', () => {
     expect(cited.filter((name) => !existing.has(name))).toEqual([]);
   });
 
-  test('is right that generated code can write zeros: every scalar of the packets is optional (W18)', () => {
+  test('every scalar field in gossip.proto is optional, so generated code can encode zero values (W18)', () => {
     const packets = readFileSync(new URL('../../proto/peerster/v1/gossip.proto', import.meta.url), 'utf8');
     expect(packets.match(/^ {2}(?:string|bytes|bool|u?int(?:32|64)) .*$/gm)).toBeNull();
   });
 
-  test('lists every reason why a datagram is dropped', () => {
+  test('the specification lists every reason for dropping a datagram', () => {
     const listed = [...text.matchAll(/^- \*\*E\d+\.\*\* `([a-z-]+)`/gm)].map(([, reason]) => reason as string);
     expect(listed.toSorted()).toEqual([...DROP_REASONS].toSorted());
   });
 
-  test('states the bounds of the core', () => {
+  test('the specification states the same limits as the core', () => {
     for (const name of [
       'datagramBytes',
       'nameBytes',
@@ -64,7 +66,7 @@ describe('docs/protocol.md', () => {
     expect(LIMITS.maxRumorId).toBe(2 ** 32 - 2);
   });
 
-  test('states the defaults of the settings', () => {
+  test('the specification states the current default values of the settings', () => {
     const is = DEFAULT_SETTINGS;
     const big = (value: number) => value.toLocaleString('en-US');
     const stated: readonly (readonly [string, string])[] = [
@@ -103,11 +105,12 @@ describe('docs/protocol.md', () => {
       ['R11', `for ${is.returnRouteTimeout / 1_000} s after`],
     ];
     expect(stated.filter(([number, words]) => !textOf(number).includes(words))).toEqual([]);
-    expect([is.coin, is.fanOut, is.antiEntropyJitter]).toEqual([0.5, 1, 0.1]); // a fair coin, one peer, up to a tenth
+    // The specification spells these values out in words.
+    expect([is.coin, is.fanOut, is.antiEntropyJitter]).toEqual([0.5, 1, 0.1]);
   });
 });
 
-/** One numbered requirement, on one line. */
+/** Returns the text of a requirement, joined into a single line. */
 function textOf(number: string): string {
   const [, words = ''] = new RegExp(`^- \\*\\*${number}\\.\\*\\* ((?:.|\\n(?=  ))*)`, 'm').exec(text) ?? [];
   return words.replaceAll(/\s+/g, ' ');

@@ -1,3 +1,5 @@
+// Tests the task catalog in scripts/tasks, which backs Make targets such as `make verify CHECK=name`.
+
 import { spawnSync } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -20,25 +22,25 @@ function runTasks(...args: string[]) {
 describe.each(Object.entries(CATALOG))('make %s', (target, { variable, tasks }) => {
   const names = Object.keys(tasks);
 
-  test('lists every task if no task is selected', () => {
+  test('the target lists every task if no task is selected', () => {
     const { status, stdout } = runTasks(target, '');
     expect(status).toBe(0);
     expect(stdout.match(/^[a-z-]+(?= \()/gm)).toEqual(names);
   });
 
-  test('rejects an unknown task and prints the valid names', () => {
+  test('the target rejects an unknown task and prints the valid names', () => {
     expect(runTasks(target, 'constructor')).toMatchObject({
       status: 2,
       stderr: `invalid ${variable} value "constructor": must be one of ${names.join(', ')}\n`,
     });
   });
 
-  test('runs only scripts that exist', () => {
+  test("the target's tasks run only scripts that exist", () => {
     const paths = Object.values(tasks).flatMap(({ script }) => script.match(/\S+\.(mjs|ts)\b/g) ?? []);
     expect(paths.filter((path) => !existsSync(join(ROOT, path)))).toEqual([]);
   });
 
-  test('has every task that the documentation and the sources mention', () => {
+  test('the target has every task that the documentation and the sources mention', () => {
     const mention = new RegExp(`make ${target} ${variable}=(?!name\\b)([a-z-]+)`, 'g');
     const unknown = FILES.flatMap((path) =>
       [...readFileSync(join(ROOT, path), 'utf8').matchAll(mention)]

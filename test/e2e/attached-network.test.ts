@@ -1,3 +1,5 @@
+// Tests the attached engine against nodes that are already running with -allow-attach.
+
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { Random } from '../../src/core/protocol/random.js';
 import { AttachedEngine } from '../../src/testbed/engines/attached/attached-engine.js';
@@ -27,11 +29,12 @@ function open(options: EngineOptions): Promise<AttachedEngine> {
   return AttachedEngine.open({ linkFaults: linkFaults, attached, ...withShortPeriods(options) });
 }
 
-describe('a network of nodes that run already', () => {
+describe('AttachedEngine', () => {
   testNodeContract(open);
-  thoroughly(() => testSettingsContract(open)); // how a node is told them: test/testbed/engines/attached
+  // The tests in test/testbed/engines/attached cover how settings are sent to an attached node.
+  thoroughly(() => testSettingsContract(open));
 
-  test('a node whose program was killed is down, also after it had lost its memory in the run, and is taken anew once it has been started again', async () => {
+  test('the engine marks a killed node as down, even after an earlier state reset, and reattaches it after a restart', async () => {
     const program = await programs.node('-name=mortal', '-allow-attach', '-output=none');
     const { uiAddress: api, gossipAddress: gossip } = program.is;
     const openWithMortal: typeof open = (options) =>
@@ -53,7 +56,7 @@ describe('a network of nodes that run already', () => {
     expect(await engine.publish(mortal, 'here again')).toBe(1);
   });
 
-  test('nodes leave a run together: none gets a message of it from another one that is still there', async () => {
+  test('back-to-back runs on the same nodes succeed even if messages are in flight when a run ends', async () => {
     for (let run = 0; run < 2; run++) {
       const engine = await openTestEngine(open, { nodes: 4, topology: 'complete' });
       await Promise.all([0, 1, 2, 3].map(async (node) => engine.publish(node, 'x'.repeat(5_000))));
@@ -61,7 +64,7 @@ describe('a network of nodes that run already', () => {
     }
   });
 
-  test('each node plays the faults on what it sends, and reports it', async () => {
+  test('an attached node applies link faults to its outgoing packets and reports the drops', async () => {
     const faults = new ActiveFaults(new Random(1), ['n0', 'n1']);
     const engine = await openTestEngine(open, { nodes: 2, topology: 'line', linkFaults: { faults, described: [] } });
     const lost = new Set<number>();

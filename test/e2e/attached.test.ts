@@ -1,3 +1,5 @@
+// Tests `peerster network run --attach`, which runs a scenario on nodes that are already running.
+
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, expect, test } from 'vitest';
@@ -18,7 +20,7 @@ interface Place {
   readonly gossip: string;
 }
 
-/** Starts nodes that others may take into their runs. In a flag, @ is the name of the node. */
+/** Starts nodes with -allow-attach. An `@` in a flag is replaced with the node's name. */
 function startNodes(names: readonly string[], ...flags: string[]): Promise<readonly Place[]> {
   return Promise.all(
     names.map(async (name) => {
@@ -42,7 +44,7 @@ function writeFile(text: string): string {
 
 const writeList = (nodes: readonly Place[], more: object = {}): string => writeFile(JSON.stringify({ ...more, nodes }));
 
-/** Runs a network file of n1, n2 and so on on the nodes of the list. */
+/** Runs a line topology of `count` nodes (n1, n2, ...) on the given attached nodes. */
 const runLine = (count: number, nodes: readonly Place[]) =>
   runCommand(
     'network',
@@ -71,7 +73,7 @@ timeout: 20 s
 assert: [inOrder, noneLost, delivered]
 `;
 
-test('a network file is played on nodes that run already, over TLS; afterward every node is as it was', async () => {
+test("network run --attach runs a scenario over TLS and restores every node's previous state", async () => {
   const tls = join(directory, 'certificates');
   const nodes = await startNodes(['n1', 'n2', 'n3', 'n4'], `-tls=${tls}`);
   const run = await runCommand(
@@ -96,7 +98,7 @@ async function expectUntouched({ node }: Connection): Promise<void> {
   expect((await node.listPeers({})).peers).toEqual([]);
 }
 
-test('a node that hears nothing of its run any more leaves it by itself, and has its own messages again', async () => {
+test('an attached node detaches and restores its own messages when its lease expires', async () => {
   const [place] = (await startNodes(['n1'], `-data=${join(directory, 'data')}`)) as [Place];
   const own = connect(place.api);
   await own.node.sendMessage({ text: 'mine' });
@@ -121,7 +123,7 @@ test('a node that hears nothing of its run any more leaves it by itself, and has
   close();
 });
 
-test('what nodes say among themselves stays out of a run, and the run out of that', async () => {
+test('messages that nodes published before attaching stay separate from the messages of the run', async () => {
   const nodes = await startNodes(['n1', 'n2', 'n3', 'n4'], `-data=${join(directory, 'of-@')}`);
   const [first, ...others] = nodes.map(({ api }) => connect(api)) as [Connection, ...Connection[]];
   for (const { gossip } of nodes.slice(1)) await first.node.addPeer({ address: gossip });
@@ -136,7 +138,7 @@ test('what nodes say among themselves stays out of a run, and the run out of tha
   for (const each of [first, ...others]) each.close();
 });
 
-test('of two runs that want the same nodes at the same moment, one waits for the other', async () => {
+test('two concurrent runs that need the same nodes both succeed, one after the other', async () => {
   const nodes = await startNodes(['n1', 'n2']);
   const runs = await Promise.all([runLine(2, nodes), runLine(2, nodes.toReversed())]);
   expect(runs.map(({ status, complaints }) => [status, complaints])).toEqual([
@@ -145,7 +147,7 @@ test('of two runs that want the same nodes at the same moment, one waits for the
   ]);
 });
 
-test('the port of its metrics, which the system has chosen, and the peers that were added by command: a node has them again after each run', async () => {
+test('an attached node restores its ephemeral metrics port and its added peers after each run', async () => {
   const [n2] = (await startNodes(['n2'])) as [Place];
   const { is } = await programs.localNode('-name=n1', '-allow-attach', '-output=none', '-metrics=0');
   const own = connect(is.uiAddress);
@@ -160,7 +162,7 @@ test('the port of its metrics, which the system has chosen, and the peers that w
   own.close();
 });
 
-test('nodes that cannot be had are named, with what to do', async () => {
+test('network run --attach names each node that it cannot attach and suggests a fix', async () => {
   const [n1, n2, n3] = (await startNodes(['n1', 'n2', 'n3'])) as [Place, Place, Place];
   const refusal = async (...nodes: readonly Place[]) => (await runLine(nodes.length, nodes)).complaints.at(-1);
   const { is } = await programs.localNode('-name=n2');
@@ -169,7 +171,8 @@ test('nodes that cannot be had are named, with what to do', async () => {
   );
   expect(await refusal(n1, { ...n2, api: n3.api })).toMatch(/the node at .* is named n3, not n2; .*-name=n2/);
   expect(await refusal(n1, { ...n2, gossip: n3.gossip }, { ...n3, gossip: n2.gossip })).toMatch(
-    /found (n3 at .* instead of n2|n2 at .* instead of n3); correct "gossip"/, // of whichever neighbor hears first
+    // Either neighbor may detect the mismatch first.
+    /found (n3 at .* instead of n2|n2 at .* instead of n3); correct "gossip"/,
   );
   expect((await runLine(2, [n1])).complaints.at(-1)).toMatch(
     /the list of attached nodes \(1 in total\) does not include n2/,

@@ -6,7 +6,7 @@ import { expect, test } from 'vitest';
 import { PROGRAM } from '../support/build.js';
 import { newDirectory } from '../support/test-directory.js';
 
-/** The exit status of the program when the readers of its output have gone before it writes. */
+/** Runs the program with its stdout and stderr pipes already closed, and returns the exit status. */
 async function statusUnread(...argv: readonly string[]): Promise<number | null> {
   const child = spawn(process.execPath, [PROGRAM, ...argv], { stdio: ['ignore', 'pipe', 'pipe'] });
   child.stdout.destroy();
@@ -15,7 +15,7 @@ async function statusUnread(...argv: readonly string[]): Promise<number | null> 
   return status;
 }
 
-test('a result stands in the exit status though nobody reads it, and other commands end well', async () => {
+test('commands exit with their normal status when their output pipes are closed', async () => {
   const directory = newDirectory();
   const file = join(directory, 'lost.yaml');
   writeFileSync(

@@ -1,3 +1,5 @@
+// Tests the `peerster conform` command against nodes that run on real sockets.
+
 import { once } from 'node:events';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { type AddressInfo, createServer } from 'node:net';
@@ -12,7 +14,10 @@ import { directoryForEachTest } from '../support/test-directory.js';
 import { TestProcesses } from './test-processes.js';
 import { buildGoNode } from './tools.js';
 
-/** The node that is judged, and its client: those in Go, or ours where there is no Go, of which each takes a third of a second of the processor to start. */
+/**
+ * Commands that start the node under test and its client. The Go programs are preferred because each Peerster process
+ * takes about 0.3 s of CPU time to start.
+ */
 const [NODE, CLIENT] = isAvailable('go')
   ? goCommands()
   : [`${process.execPath} ${PROGRAM} node`, `${process.execPath} ${PROGRAM} client`];
@@ -28,7 +33,7 @@ describe('peerster conform', () => {
   directoryForEachTest((path) => void (directory = path));
   afterEach(() => programs.killAll());
 
-  test('judges a node that it is given as one line, calls a client with its name, and writes what it found', async () => {
+  test('conform accepts a node command as one string, passes {name} to the client and writes JSON and JUnit reports', async () => {
     const [json, junit] = [join(directory, 'results.json'), join(directory, 'results.xml')];
     const script = `test "$1" = Tested && exec ${CLIENT} -UIPort="$2" -msg="$3"`;
     const options = [
@@ -54,7 +59,7 @@ describe('peerster conform', () => {
     expect(readFileSync(junit, 'utf8')).toContain('tests="2" failures="0"');
   });
 
-  test('builds and starts what a directory holds where it is given no command, and leaves the directory as it was', async () => {
+  test('conform --directory detects how to start the node and leaves the directory unchanged', async () => {
     writeFileSync(join(directory, 'Peerster'), `#!/bin/sh\nexec ${NODE} "$@"\n`);
     const { status, lines, complaints } = await runCommand('conform', '--only', 'G2', '--directory', directory);
     expect(complaints).toEqual([expect.stringContaining('used Peerster as submitted')]);
@@ -62,7 +67,7 @@ describe('peerster conform', () => {
     expect(readdirSync(directory)).toEqual(['Peerster']);
   });
 
-  test('judges a node anew, on other ports, where another program had taken one', async () => {
+  test('conform retries on different ports if another program has taken a port', async () => {
     const other = createServer().listen(0);
     onTestFinished(() => void other.close());
     await once(other, 'listening');
@@ -74,7 +79,7 @@ describe('peerster conform', () => {
     expect(ended).toMatchObject({ status: 0, complaints: [] });
   });
 
-  test('a node that does not start has failed: its last lines come first', async () => {
+  test("conform fails and prints the node's last output first if the node does not start", async () => {
     const node = ['sh', '-c', 'echo no such interface; exit 3', '{ui}'];
     const { status, lines, complaints } = await runCommand(
       'conform',
@@ -95,7 +100,7 @@ describe('peerster conform', () => {
     expect(lines.join('\n')).toContain('0 passed, 0 failed, 1 not tested');
   });
 
-  test('a node that sends some rumors back to their sender has learned its peers all the same', async () => {
+  test('a node passes P1 (peer discovery) even if it sends some rumors back to their sender', async () => {
     const node = `
       const socket = require('dgram').createSocket('udp4').on('message', (datagram, { port }) => {
         if (datagram[0] !== 0x12) return;
@@ -112,7 +117,7 @@ describe('peerster conform', () => {
     expect(ended).toMatchObject({ status: 0, complaints: [] });
   });
 
-  test('a node that answers with a wrong next id goes on after bad input: that is not held against it twice', async () => {
+  test('conform skips B1 and B4 instead of failing them if the node already violates G2', async () => {
     const answer = "s.send(Buffer.from('1a090a070a03416e6e1001', 'hex'), from.port)";
     const node = `const s = require('dgram').createSocket('udp4').on('message', (_, from) => ${answer}); s.bind(process.argv[1].split(':')[1])`;
     const { lines } = await runCommand(
@@ -130,7 +135,7 @@ describe('peerster conform', () => {
     expect(lines.slice(0, 2)).toEqual([`B1       not tested  ${reason}`, `B4       not tested  ${reason}`]);
   });
 
-  test('leaves no node behind when it is killed', requires('linux'), async () => {
+  test('conform leaves no node processes running when it is killed', requires('linux'), async () => {
     const pids = join(directory, 'pids');
     const judging = programs.start([
       'conform',

@@ -1,4 +1,7 @@
 // @module-tag virtual-time
+// Tests the accuracy of the conformance checker on stdio nodes in virtual time. Correct variants of the Go node must
+// pass, and each mutant must violate the expected requirement.
+
 import { beforeAll, describe, expect, test } from 'vitest';
 import { createHarnessOptions } from '../../src/coursework/conformance/harness/harness.js';
 import type { Requirement } from '../../src/coursework/conformance/requirement.js';
@@ -8,7 +11,10 @@ import { GO_MUTANTS, ONLY_ON_SOCKETS } from '../fixtures/mutants.js';
 import { requires } from '../support/requires.js';
 import { buildGoNode } from './tools.js';
 
-/** Of variants.go: the others differ in how they use sockets, threads and clocks. */
+/**
+ * The variants in variants.go that apply to stdio nodes. The other variants change only the use of sockets, threads and
+ * clocks.
+ */
 const VARIANTS = ['', 'forwards-early', 'late-acknowledgment', 'forgets-its-ids', 'debug-lines'];
 
 const FAULTS = Object.entries(GO_MUTANTS).filter(([mutant]) => !ONLY_ON_SOCKETS.includes(mutant));
@@ -20,7 +26,7 @@ require("node:readline").createInterface(process.stdin).on("line", (line) => {
   console.log(JSON.stringify({ done: true }));
 });`;
 
-test('what a stdio node sends to itself, or to nobody, is lost', async () => {
+test('datagrams that a stdio node sends to itself or to an unknown address are dropped', async () => {
   const program = { ...DEFAULT_PROGRAM, interface: 'stdio', node: `node -e '${SENDS_TO_ITSELF}' --` } as const;
   const options = { only: new Set<Requirement>(['A1']), jobs: 1, attempts: 1 };
   const { failures, requirements } = await runConformance(
@@ -30,7 +36,7 @@ test('what a stdio node sends to itself, or to nobody, is lost', async () => {
   expect([failures, requirements.map(({ state }) => state)]).toEqual([[], ['failed']]);
 });
 
-describe('a node in Go that answers over stdio, judged in virtual time', requires('go'), () => {
+describe('conformance checks of the Go stdio node', requires('go'), () => {
   let directory = '';
   beforeAll(() => {
     directory = buildGoNode();
@@ -42,13 +48,13 @@ describe('a node in Go that answers over stdio, judged in virtual time', require
     return runConformance(createHarnessOptions(program, { ack: 1_000, antiEntropy: 1_000 }), options);
   }
 
-  test.each(VARIANTS)('is accused of nothing, written as it may be: %s', async (variant) => {
+  test.each(VARIANTS)('the checker reports no violations for the correct variant "%s"', async (variant) => {
     const { failures, requirements } = await judge(`-variant=${variant}`);
     expect([failures, requirements.filter(({ state }) => state === 'failed')]).toEqual([[], []]);
     expect(requirements.filter(({ state }) => state === 'passed').length).toBeGreaterThan(65);
   });
 
-  describe('that stalls for 1.8 s on its first packet while anti-entropy keeps running', () => {
+  describe('with a node that stalls for 1.8 s on its first packet while anti-entropy keeps running', () => {
     /** The anti-entropy interval determines whether an unsolicited Status arrives during the stall. */
     const INTERVALS_MS = [300, 450, 600, 750, 900, 1_050];
 
@@ -62,20 +68,20 @@ describe('a node in Go that answers over stdio, judged in virtual time', require
       return result.requirements.filter(({ state }) => state === 'failed').map(({ requirement }) => requirement);
     }
 
-    test.each(INTERVALS_MS)('passes every check with anti-entropy every %i ms', async (interval) => {
+    test.each(INTERVALS_MS)('the stalling node passes every check with anti-entropy every %i ms', async (interval) => {
       expect(await findViolations(interval)).toEqual([]);
     });
 
     test.each([
       ['no-acknowledgment', 'G5'],
       ['never-asks-for-what-it-lacks', 'G11'],
-    ] as const)('is still reported if it has the fault %s', async (mutant, requirement) => {
+    ] as const)('the checker still detects the mutant %s in the stalling node', async (mutant, requirement) => {
       for (const interval of INTERVALS_MS)
         expect(await findViolations(interval, mutant, requirement), `${interval} ms`).toEqual([requirement]);
     });
   });
 
-  test('gets the same result again, to the last line of evidence', async () => {
+  test('two conformance runs of the same node produce identical results and evidence', async () => {
     const [first, again] = [await judge('-mutant=coin-always-heads'), await judge('-mutant=coin-always-heads')];
     expect(first.requirements.filter(({ state }) => state === 'failed').map(({ requirement }) => requirement)).toEqual([
       'G12',
@@ -83,14 +89,14 @@ describe('a node in Go that answers over stdio, judged in virtual time', require
     expect(again).toEqual(first);
   });
 
-  test('is judged on sockets, too, by what only they show, where it has a client', async () => {
+  test('the checker also runs socket-only checks on a stdio node if a client command is given', async () => {
     const states = async (requirement: Requirement, client?: string) =>
       (await judge('-mutant=sends-from-another-port', requirement, client)).requirements.map(({ state }) => state);
     expect([await states('P1'), await states('P1', `${directory}/client`)]).toEqual([['passed'], ['failed']]);
     expect([await states('F2'), await states('F2', `${directory}/client`)]).toEqual([['skipped'], ['passed']]);
   });
 
-  test.each(FAULTS)('with the fault %s breaks %s', async (mutant, requirement) => {
+  test.each(FAULTS)('the checker reports that the mutant %s violates %s', async (mutant, requirement) => {
     const { failures, requirements } = await judge(`-mutant=${mutant}`, requirement);
     expect(requirements.map(({ state, note }) => [state, note])).toEqual([['failed', '']]);
     expect(failures.join().includes('panic')).toBe(mutant.startsWith('crashes'));

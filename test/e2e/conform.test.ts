@@ -1,3 +1,5 @@
+// Tests the accuracy of the conformance checker on real sockets, with Peerster's own node and with the Go test node.
+
 import { beforeAll, describe, test } from 'vitest';
 import { REQUIREMENTS } from '../../src/coursework/conformance/checks/all.js';
 import { createHarnessOptions, Deadlines } from '../../src/coursework/conformance/harness/harness.js';
@@ -15,7 +17,10 @@ import { requires } from '../support/requires.js';
 import { sampleOf } from '../support/thorough.js';
 import { buildGoNode } from './tools.js';
 
-/** Quick nodes need not be waited for; anti-entropy comes rarely enough that what it sends is not taken for an answer. */
+/**
+ * Protocol timings, in milliseconds. The values are short to speed up the tests, but anti-entropy is infrequent enough
+ * that its Status packets are not mistaken for responses.
+ */
 const PROFILE = { ack: 400, antiEntropy: 600 };
 
 type Options = Partial<ConformanceOptions> & { readonly soon?: number };
@@ -26,7 +31,7 @@ function checkNode(node: string, client: string, options: Options = {}): Promise
   return runConformance({ ...harnessOptions, deadlines }, { jobs: 6, attempts: 3, strict: true, ...options });
 }
 
-/** What is broken, with its evidence, and the programs that failed. */
+/** Returns the program failures and the violated requirements with their evidence. */
 function broken({ failures, requirements }: ConformanceResult): readonly string[] {
   const violations = requirements.flatMap(({ requirement, state, evidence }) =>
     state !== 'failed' || evidence === undefined
@@ -36,18 +41,21 @@ function broken({ failures, requirements }: ConformanceResult): readonly string[
   return [...failures, ...violations];
 }
 
-/** Requirements that this many checks and habits have judged. */
+/** Returns the number of requirements that passed. */
 function kept({ requirements }: ConformanceResult): number {
   return requirements.filter(({ state }) => state === 'passed').length;
 }
 
-/** One of what each of the last chapters of the guide asks for, and the form: each start of a node takes a third of a second of the processor. */
+/**
+ * One requirement each for the wire format, private messages, files and search. The default test run checks only these
+ * requirements, because each node takes about 0.3 s of CPU time to start.
+ */
 const SAMPLE: readonly Requirement[] = ['W5', 'M2', 'F3', 'Q3'];
 
-/** The others are found over stdio: conform-stdio.test.ts. */
+/** Mutants that can be detected only on sockets. conform-stdio.test.ts covers the other mutants. */
 const FAULTS = Object.entries(GO_MUTANTS).filter(([mutant]) => ONLY_ON_SOCKETS.includes(mutant));
 
-test.concurrent('a node of this program keeps what is judged', async ({ expect }) => {
+test.concurrent("Peerster's own node passes the conformance checks", async ({ expect }) => {
   const only = new Set(sampleOf(REQUIREMENTS, (requirement) => SAMPLE.includes(requirement)));
   const times = [`-set=ackTimeout=${PROFILE.ack}`, `-antiEntropy=${PROFILE.antiEntropy / 1_000}`];
   const results = await checkNode([process.execPath, PROGRAM, 'node', ...times].join(' '), '', { only });
@@ -55,13 +63,17 @@ test.concurrent('a node of this program keeps what is judged', async ({ expect }
   expect(kept(results)).toBeGreaterThanOrEqual(SAMPLE.length);
 });
 
-test.concurrent('a node that also logs what it prints has found nothing twice', async ({ expect }) => {
+test.concurrent('a node that also logs each output line with a timestamp is not reported for duplicate search matches', async ({
+  expect,
+}) => {
   const logged = `sh -c '"$@" | sed -u "p; s/^/2018-11-20 10:00:00 /"' sh ${process.execPath} ${PROGRAM} node`;
   const { requirements } = await checkNode(logged, '', { only: new Set<Requirement>(['Q7']), attempts: 1 });
   expect(requirements).toMatchObject([{ requirement: 'Q7', state: 'passed' }]);
 });
 
-test.concurrent('a node is not judged by what the command of its client cannot ask for', async ({ expect }) => {
+test.concurrent('the checker skips requirements that need a placeholder that the client command does not have', async ({
+  expect,
+}) => {
   const program = `${process.execPath} ${PROGRAM}`;
   const only = new Set<Requirement>(['M8', 'C4']);
   const { requirements } = await checkNode(`${program} node`, `${program} client -UIPort={ui} -msg={text}`, {
@@ -79,7 +91,7 @@ test.concurrent('a node is not judged by what the command of its client cannot a
   ]);
 });
 
-describe.concurrent('a node in Go', requires('go'), () => {
+describe.concurrent('conformance checks of the Go node on sockets', requires('go'), () => {
   let directory = '';
   beforeAll(() => {
     directory = buildGoNode();
@@ -90,40 +102,43 @@ describe.concurrent('a node in Go', requires('go'), () => {
     return checkNode(`${directory}/Peerster ${times} ${flag}`, `${directory}/client`, options);
   }
 
-  // `make verify CHECK=checker-accuracy` judges it written in nine other ways.
-  test('that is right is not convicted of anything', async ({ expect }) => {
+  // `make verify CHECK=checker-accuracy` also checks the other correct variants of the Go node.
+  test('the checker reports no violations for a correct node', async ({ expect }) => {
     const results = await judgeGo('-mutant=');
     expect(broken(results)).toEqual([]);
     expect(kept(results)).toBeGreaterThan(70);
   });
 
-  test('that takes long for its first packet is given time', async ({ expect }) => {
+  test('the checker waits for a node that is slow to handle its first packet', async ({ expect }) => {
     const only = new Set<Requirement>(['S2', 'G5', 'G11', 'I5']);
     const { requirements } = await judgeGo('-variant=slow-start', { only, attempts: 1 });
     expect(requirements.map(({ state }) => state)).toEqual(['passed', 'passed', 'passed', 'passed']);
   });
 
-  test('that answers no rumor is not convicted of what it shows in other ways', async ({ expect }) => {
+  test('a node that never acknowledges rumors fails G5 but not G2 or B1', async ({ expect }) => {
     const only = new Set<Requirement>(['G2', 'G5', 'B1']);
     const { requirements } = await judgeGo('-mutant=no-acknowledgment', { only, attempts: 1 });
     const convicted = requirements.filter(({ state }) => state === 'failed');
     expect(convicted.map(({ requirement }) => requirement)).toEqual(['G5']);
   });
 
-  describe('with a fault', () => {
-    test.for(FAULTS)('%s is convicted of %s', async ([mutant, requirement], { expect }) => {
-      const only = new Set<Requirement>([requirement]);
-      const { requirements, failures } = await judgeGo(`-mutant=${mutant}`, {
-        only,
-        jobs: 2,
-        attempts: 1,
-        toleratesLag: false,
-        soon: 1_000,
-      });
-      expect(requirements.map(({ requirement, state, note }) => [requirement, state, note])).toEqual([
-        [requirement, 'failed', ''],
-      ]);
-      expect(failures.join().includes('panic')).toBe(mutant.startsWith('crashes'));
-    });
+  describe('with a mutant', () => {
+    test.for(FAULTS)(
+      'the checker reports that the mutant %s violates %s',
+      async ([mutant, requirement], { expect }) => {
+        const only = new Set<Requirement>([requirement]);
+        const { requirements, failures } = await judgeGo(`-mutant=${mutant}`, {
+          only,
+          jobs: 2,
+          attempts: 1,
+          toleratesLag: false,
+          soon: 1_000,
+        });
+        expect(requirements.map(({ requirement, state, note }) => [requirement, state, note])).toEqual([
+          [requirement, 'failed', ''],
+        ]);
+        expect(failures.join().includes('panic')).toBe(mutant.startsWith('crashes'));
+      },
+    );
   });
 });

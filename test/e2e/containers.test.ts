@@ -5,7 +5,7 @@ import { requires } from '../support/requires.js';
 import { directoryForEachTest } from '../support/test-directory.js';
 import { type TestProcess, TestProcesses } from './test-processes.js';
 
-/** As a container does it: the program is process 1, and sees no other. */
+/** Flags for `unshare` that imitate a container: the program runs as PID 1 and cannot see other processes. */
 const CONTAINER = ['--map-root-user', '--pid', '--fork', '--kill-child'];
 
 const programs = new TestProcesses();
@@ -19,7 +19,7 @@ function startInContainer(): TestProcess {
 }
 
 test(
-  'of two containers with one data directory one starts, and after it was killed the next does',
+  'only one container at a time can use a data directory, and the lock is released when that container is killed',
   requires('unshare'),
   async () => {
     const first = startInContainer();

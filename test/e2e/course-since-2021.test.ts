@@ -1,3 +1,5 @@
+// Runs networks of nodes that implement the protocol that the EPFL course (CS-438) has used since 2021.
+
 import { readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
@@ -9,11 +11,15 @@ import { makeTestDirectory } from '../support/test-directory.js';
 
 const { write } = makeTestDirectory();
 
-/** Plays a network of the small node of test/fixtures/json-node with one of its faults; without any, n1 is of this program. Returns its failures, and the assertions that it has broken. */
+/**
+ * Runs a network of test/fixtures/json-node nodes with the given bug enabled, and returns the program failures and the
+ * failed assertions. If `fault` is empty, n1 runs Peerster's reference node instead.
+ */
 async function play(fault: string, network: string, nodes = '"*"'): Promise<readonly string[]> {
   const node = readFileSync(join(ROOT, 'test/fixtures/json-node/main.mjs'), 'utf8');
   const path = write(`${fault}/main.mjs`, node.replace("FAULT = ''", `FAULT = '${fault}'`));
-  // Less than a search takes: a late answer to one is no mistake.
+  // The client timeout is shorter than a search takes, to check that a slow search response is not reported as a
+  // failure.
   const own = `- { nodes: [${nodes}], directory: ${dirname(path)}, limits: { client: 3 s } }`;
   const reference =
     fault === '' ? `- { nodes: [n1], interface: http, node: ${process.execPath} ${PROGRAM} course }` : '';
@@ -25,7 +31,7 @@ async function play(fault: string, network: string, nodes = '"*"'): Promise<read
   ]);
 }
 
-/** What is published in the partition reaches the other side only by anti-entropy. */
+/** Messages that are published during the partition can reach the other side only through anti-entropy. */
 const GOSSIP = `
 nodes: 4
 topology: line
@@ -35,7 +41,7 @@ timeline: { at: 200 ms, partition: [[n1, n2], "*"], for: 1 s }
 assert: [inOrder, noneLost, { maxHops: { atLeast: 3 } }]
 `;
 
-/** The answer to the first request is lost. */
+/** A link failure drops the response to the first file request. */
 const FILES = `
 nodes: 2
 topology: line
@@ -47,31 +53,36 @@ assert: noneLost
 const TEXT = 'nodes: 2\ntopology: line\nworkload: { once: 0, from: n1 }\ntimeout: 10 min\n';
 
 test.concurrent.each([
-  ['bring every text everywhere once, over links that lose a fifth', '', GOSSIP, []],
-  ['bring files though an answer is lost', '', `${FILES}timeout: 60 s`, []],
-  ['break the order if they process a rumor twice', 'counts-twice', GOSSIP, ['delivered in order without duplicates']],
+  ['deliver every message exactly once despite 20% packet loss', '', GOSSIP, []],
+  ['transfer a file despite a lost response', '', `${FILES}timeout: 60 s`, []],
   [
-    'lack a file if they answer a repeated request only once',
+    'fail the ordering assertion if they process a rumor twice',
+    'counts-twice',
+    GOSSIP,
+    ['delivered in order without duplicates'],
+  ],
+  [
+    'fail to transfer a file if they ignore repeated requests',
     'answers-once',
     `${FILES}timeout: 20 s`,
     ['no messages lost'],
   ],
   [
-    'are to blame for an answer that cannot be read',
+    'fail the run if they return a malformed response',
     'lists-null',
     TEXT,
     [expect.stringContaining('not a list of messages: [null]')],
   ],
   [
-    'are to blame for a panic',
+    'fail the run if they panic',
     'panics',
     TEXT,
     [expect.stringMatching('^n1: no response to /messaging/broadcast: panic: to be impl')],
   ],
-])('nodes of the course since 2021 %s', async (_, fault, network, broken) => {
+])('nodes that use the 2021 protocol %s', async (_, fault, network, broken) => {
   expect(await play(fault, network)).toEqual(broken);
 });
 
-test('they do not stand beside nodes of this program, which they would not understand', async () => {
+test('the testbed rejects a network that mixes 2021-protocol nodes with regular Peerster nodes', async () => {
   await expect(play('alone', GOSSIP, 'n1')).rejects.toThrow('cannot mix protocols in one network');
 });

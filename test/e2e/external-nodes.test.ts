@@ -1,3 +1,5 @@
+// Tests external nodes on real sockets: the process engine, access through the API, and programs that fail.
+
 import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
 import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -41,7 +43,10 @@ const seconds = (count: number) => toDuration(count * 1_000);
 const open = (program: ExternalProgram) => (options: EngineOptions) =>
   ProcessEngine.open({ ...options, programs: [{ nodes: ['*'], program }] }, createLauncher);
 
-/** The Go node of the tests, or ours where there is no Go: a process of Node takes thirty times as long to start, and a client is one for each message. */
+/**
+ * The Go test node, or Peerster itself if Go is not installed. Go is preferred because a Node.js process takes 30 times
+ * as long to start, and every message starts a new client process.
+ */
 const EXTERNAL: ExternalProgram = isAvailable('go') ? goExternal(buildGoNode()) : PEERSTER_AS_EXTERNAL;
 
 function goExternal(directory: string): ExternalProgram {
@@ -52,18 +57,18 @@ function goExternal(directory: string): ExternalProgram {
   };
 }
 
-/** A program that starts, and does nothing. It has no client. */
+/** A program without a client that starts and then does nothing. */
 const IDLE = shellProgram('echo ready; exec sleep 1000', { readyPattern: 'ready' });
 
-/** How nodes of this program cannot be started. */
+/** Starts a network of this program, expects the start to fail, and returns the error message. */
 async function errorOf(program: ExternalProgram, nodes = 1): Promise<string> {
   return (await refusal(engineStage(open(program), { nodes, topology: 'line' }))).message;
 }
 
-describe('external nodes, as networks on real sockets', () => {
+describe('external nodes in ProcessEngine', () => {
   testDeferredLinks(open(EXTERNAL));
 
-  test('a paused node says nothing until it is resumed; what it prints then is in the trace', async () => {
+  test('a paused external node receives no rumors until it is resumed, and then reports them as events', async () => {
     const engine_ = await engineStage(open(EXTERNAL), { nodes: 2, topology: 'line' });
     await engine_.pause(1);
     const heard = new Set<number>();
@@ -75,7 +80,7 @@ describe('external nodes, as networks on real sockets', () => {
     expect(await engine_.time.until(() => heard.has(1), 10_000)).toBe(true);
   });
 
-  test('nodes whose lines say what they hold need no datagrams that anybody here can read', async () => {
+  test('deliveryPattern tracks deliveries from output lines without decoding datagrams', async () => {
     const program = { ...EXTERNAL, node: `${EXTERNAL.node} -v`, deliveryPattern: '(?:CLIENT MESSAGE|contents) (.*)' };
     const engine_ = await engineStage(open(program), { nodes: 3, topology: 'line' });
     const kinds = new Set<string>();
@@ -86,10 +91,10 @@ describe('external nodes, as networks on real sockets', () => {
   });
 });
 
-describe('a network of external nodes, through NetworkService and NodeService', () => {
-  test('texts arrive with whatever they hold and are told once, a cut is explained, and a node that crashed gets everything again', async () => {
+describe('external nodes through NetworkService and NodeService', () => {
+  test('external nodes deliver messages with shell metacharacters exactly once and recover from a link failure and a crash', async () => {
     const { networks, node } = await startTestServer({ programs: { allowsPrograms: true, defaultProgram: EXTERNAL } });
-    // The Go node does not take its own rumors back.
+    // n3 runs Peerster, because the Go node does not recover its own rumors after it loses its state.
     const { node: command, client = '' } = PEERSTER_AS_EXTERNAL;
     const n3 = NewNode.fromPartial({ name: 'n3', program: { node: command, client } });
     await networks.createNetwork(networkRequest('line', 3, { engine, nodes: [n3] }));
@@ -128,7 +133,7 @@ describe('a network of external nodes, through NetworkService and NodeService', 
     expect(await textsAt('n3')).toEqual([`n1: ${text}`, 'n1: left', 'n3: back']);
   });
 
-  test('some nodes are ours and some are not', async () => {
+  test('a network that mixes built-in and external nodes converges', async () => {
     const { networks, node } = await startTestServer({ programs: { allowsPrograms: true } });
     const { isInPlace: inPlace } = EXTERNAL;
     const program = {
@@ -147,7 +152,7 @@ describe('a network of external nodes, through NetworkService and NodeService', 
     expect((await node('n1').getNode({})).node?.version).not.toBe('');
   });
 
-  test('a server starts no program for its callers unless it is told to', async () => {
+  test('CreateNetwork rejects external programs unless the server has --allow-programs', async () => {
     const { networks } = await startTestServer();
     const { node, client = '' } = EXTERNAL;
     const refused = await callRefusal(
@@ -177,7 +182,7 @@ describe('a line of three external nodes with routes', () => {
     return server.close();
   });
 
-  test('a watch tells every message, and the trace what the node prints', async () => {
+  test("WatchRumors streams an external node's messages, and WatchEvents streams its events", async () => {
     const rumors = node('n2').watchRumors({});
     const watch = rumors[Symbol.asyncIterator]();
     expect((await watch.next()).value.event.$case).toBe('subscribed');
@@ -191,7 +196,7 @@ describe('a line of three external nodes with routes', () => {
     await events.return?.();
   });
 
-  test('private messages, routes and peers', async () => {
+  test('an external node sends private messages and lists its routes and peers', async () => {
     await node('n1').sendMessage({ text: 'for the third', destination: 'n3' });
     const filter = { kind: MessageKind.MESSAGE_KIND_PRIVATE };
     await expect
@@ -206,7 +211,7 @@ describe('a line of three external nodes with routes', () => {
       .toContainEqual(expect.objectContaining({ destination: 'n3', nextHop: peers[0]?.address }));
   });
 
-  test('a file is shared, found, downloaded and read; what nobody can ask for is refused with what to do instead', async () => {
+  test('external nodes share, search for and download a file, and reject CancelDownload and AddPeer as unsupported', async () => {
     const content = Buffer.alloc(20_000, 'peerster');
     const { file } = await node('n3').shareFile(streamed('some text.bin', content));
     expect(file).toMatchObject({ name: 'some text.bin', chunkCount: 3n });
@@ -231,50 +236,57 @@ describe('a line of three external nodes with routes', () => {
   });
 });
 
-describe('external programs that fail', () => {
+describe('external program lifecycle and failures', () => {
   const { path: directory, write } = makeTestDirectory();
   write('source.txt', 'x');
 
-  const limits = { ...DEFAULT_PROGRAM_LIMITS, start: 3_000 }; // a shell on a busy machine takes more than a second
+  // A shell can take more than a second to start on a busy machine.
+  const limits = { ...DEFAULT_PROGRAM_LIMITS, start: 3_000 };
 
-  test('one that is not there', async () => {
+  test('starting a node fails with ENOENT if the executable does not exist', async () => {
     const node = './Peerster {gossip} {name} {peers}';
     expect(await errorOf({ ...PEERSTER_AS_EXTERNAL, node, directory })).toMatch(
       /^n0 exited before it was ready: .*\.\/Peerster ENOENT/,
     );
   });
 
-  test('are built once for all runs of a file, and nothing is left of that', requires('linux'), async () => {
-    const log = join(directory, '..', `${basename(directory)}.log`);
-    const program = shellProgram('cat built.txt; exec sleep 1000', {
-      directory,
-      build: [`pwd >> ${log}; echo done > built.txt`],
-      readyPattern: 'done',
-    });
-    const scenario = parseNetworkFile('nodes: 2\ntopology: line\nend: 50 ms\n', 'file');
-    const before = descendantsOf(process.pid);
-    const directories: string[] = [];
-    const plan = { engine: 'processes', seed: 1, runs: 2, programs: [{ nodes: ['*'], program }] } as const;
-    const onRun = (played: ScenarioRunner) => void directories.push(played.engine.externalNode?.(0)?.directory ?? '');
-    expect((await runAll({ ...scenario, programs: plan.programs }, { ...plan, onRunEnd: onRun })).runs).toHaveLength(2);
-    const builds = readFileSync(log, 'utf8').trim().split('\n');
-    rmSync(log);
-    expect(builds).toHaveLength(1);
-    expect(new Set(directories).size).toBe(2);
-    expect([...builds, ...directories].filter((each) => existsSync(each))).toEqual([]);
-    expect(descendantsOf(process.pid)).toEqual(before);
-    await expect(
-      runAll(
-        {
-          ...scenario,
-          programs: [{ nodes: ['*'], program: shellProgram('true', { directory, build: ['exit 2'] }) }],
-        },
-        plan,
-      ),
-    ).rejects.toThrow(/^cannot build .*: exit status 2/);
-  });
+  test(
+    'a program is built once for all runs of a scenario, and its build directories are removed afterward',
+    requires('linux'),
+    async () => {
+      const log = join(directory, '..', `${basename(directory)}.log`);
+      const program = shellProgram('cat built.txt; exec sleep 1000', {
+        directory,
+        build: [`pwd >> ${log}; echo done > built.txt`],
+        readyPattern: 'done',
+      });
+      const scenario = parseNetworkFile('nodes: 2\ntopology: line\nend: 50 ms\n', 'file');
+      const before = descendantsOf(process.pid);
+      const directories: string[] = [];
+      const plan = { engine: 'processes', seed: 1, runs: 2, programs: [{ nodes: ['*'], program }] } as const;
+      const onRun = (played: ScenarioRunner) => void directories.push(played.engine.externalNode?.(0)?.directory ?? '');
+      expect((await runAll({ ...scenario, programs: plan.programs }, { ...plan, onRunEnd: onRun })).runs).toHaveLength(
+        2,
+      );
+      const builds = readFileSync(log, 'utf8').trim().split('\n');
+      rmSync(log);
+      expect(builds).toHaveLength(1);
+      expect(new Set(directories).size).toBe(2);
+      expect([...builds, ...directories].filter((each) => existsSync(each))).toEqual([]);
+      expect(descendantsOf(process.pid)).toEqual(before);
+      await expect(
+        runAll(
+          {
+            ...scenario,
+            programs: [{ nodes: ['*'], program: shellProgram('true', { directory, build: ['exit 2'] }) }],
+          },
+          plan,
+        ),
+      ).rejects.toThrow(/^cannot build .*: exit status 2/);
+    },
+  );
 
-  test('a node begins again on other ports where another program had taken one', async () => {
+  test('a node restarts on different ports if another program has taken a port', async () => {
     const other = createSocket('udp4').bind(0);
     onTestFinished(() => void other.close());
     await once(other, 'listening');
@@ -284,13 +296,13 @@ describe('external programs that fail', () => {
     await network.close();
   });
 
-  test('one that ends at once tells its last lines', async () => {
+  test('the error for a program that exits immediately includes its last output lines', async () => {
     expect(await errorOf(shellProgram('echo I am $2; echo no thanks >&2; exit 3'))).toMatch(
       /^n0 exited before it was ready: exit status 3; last output:\n {2}(I am n0\n {2}no thanks|no thanks\n {2}I am n0)$/,
     );
   });
 
-  test('one that is never ready', async () => {
+  test('starting a node times out if the program never opens its port or prints the ready pattern', async () => {
     const never = shellProgram('echo almost; exec sleep 1000', { limits });
     expect(await errorOf(never)).toMatch(
       /^n0 was not ready after 3 s: the process has not opened port \d+; last output:\n {2}almost$/,
@@ -300,7 +312,7 @@ describe('external programs that fail', () => {
     );
   });
 
-  test('one that prints without end, or takes all memory', requires('linux'), async () => {
+  test('a program is stopped when it exceeds the output limit or the memory limit', requires('linux'), async () => {
     const output = { ...DEFAULT_PROGRAM_LIMITS, output: 100_000 };
     expect(await errorOf(shellProgram('exec yes noise', { limits: output }))).toMatch(
       /exceeded the output limit of 100000 bytes.*\n {2}noise/,
@@ -313,7 +325,7 @@ describe('external programs that fail', () => {
     );
   });
 
-  test('the first that ends by itself fails its run with the last lines, whatever the file wanted of it', async () => {
+  test("an unexpected exit fails the run with the node's last output, even if the timeline would crash that node later", async () => {
     const program = shellProgram(
       'echo ready; sleep 0.3; test $2 = n2 && sleep 0.5; echo panic: index out of range >&2; exit 2',
       {
@@ -332,7 +344,7 @@ describe('external programs that fail', () => {
     });
   });
 
-  test('a harness hears of one that ended by itself in the result, and not of one that it has crashed', async () => {
+  test('GetReport lists a node that exited unexpectedly, but not a node that CrashNodes stopped', async () => {
     const { networks } = await startTestServer({ programs: { allowsPrograms: true } });
     const { node } = shellProgram('echo ready; test $2 = n1 && sleep 0.5 && exit 3; exec sleep 1000');
     const program = { node, readyPattern: 'ready' };
@@ -343,7 +355,7 @@ describe('external programs that fail', () => {
     expect((await reasons())?.join()).not.toContain('n2');
   });
 
-  test('of one that does not build a run tells in every form', async () => {
+  test('a build failure appears in the text, JSON, JUnit and HTML reports', async () => {
     const out = (ending: string) => join(directory, `out.${ending}`);
     writeFileSync(out('yaml'), 'nodes: 2\ntopology: line\n');
     const outputs = ['json', 'junit', 'html'].flatMap((form) => [`--${form}`, out(form)]);
@@ -369,7 +381,7 @@ describe('external programs that fail', () => {
     for (const ending of ['yaml', 'json', 'junit', 'html']) rmSync(out(ending));
   });
 
-  test('a client that fails says why, and one that is not there what to add', async () => {
+  test('publishing fails with a descriptive error if the client command fails or is missing', async () => {
     const client = 'sh -c "echo cannot say $0 >&2; exit 1" {text}';
     const engine_ = await engineStage(open({ ...IDLE, client }), { nodes: 1, topology: 'line' });
     expect((await refusal(engine_.publish(0, 'it'))).message).toMatch(
@@ -379,32 +391,36 @@ describe('external programs that fail', () => {
     expect((await refusal(mute.publish(0, 'it'))).message).toMatch(/the program of n0 has no client command; add one/);
   });
 
-  test('who publishes at a node that crashes meanwhile is told that it has ended', async () => {
+  test('a pending publish call fails with CLOSED when the node crashes', async () => {
     const slow = await engineStage(open({ ...IDLE, client: 'sleep 1000 {text}' }), { nodes: 1, topology: 'line' });
     const publishing = codeOf(slow.publish(0, '1000'));
     await slow.crash(0);
     expect(await publishing).toBe('CLOSED');
   });
 
-  test('directories are copies, and they and every process are gone with the network', requires('linux'), async () => {
-    const program = shellProgram('pwd; ls; exec sleep 1000', {
-      directory,
-      build: ['echo done > built.txt'],
-      readyPattern: 'source.txt',
-    });
-    const built = await engineStage(open(program), { nodes: 3, topology: 'line' });
-    const directories = [0, 1, 2].map((node) => built.externalNode?.(node)?.directory ?? '');
-    for (const each of directories)
-      expect(readdirSync(each).toSorted()).toEqual(['_Downloads', '_SharedFiles', 'built.txt', 'source.txt']);
-    expect(new Set(directories).size).toBe(3);
-    const started = descendantsOf(process.pid);
-    await built.close();
-    expect(directories.filter((each) => existsSync(each))).toEqual([]);
-    expect(running(started)).toEqual([]);
-    expect(readdirSync(directory)).toEqual(['source.txt']);
-  });
+  test(
+    'each node runs in a copy of the directory, and closing the network removes all copies and processes',
+    requires('linux'),
+    async () => {
+      const program = shellProgram('pwd; ls; exec sleep 1000', {
+        directory,
+        build: ['echo done > built.txt'],
+        readyPattern: 'source.txt',
+      });
+      const built = await engineStage(open(program), { nodes: 3, topology: 'line' });
+      const directories = [0, 1, 2].map((node) => built.externalNode?.(node)?.directory ?? '');
+      for (const each of directories)
+        expect(readdirSync(each).toSorted()).toEqual(['_Downloads', '_SharedFiles', 'built.txt', 'source.txt']);
+      expect(new Set(directories).size).toBe(3);
+      const started = descendantsOf(process.pid);
+      await built.close();
+      expect(directories.filter((each) => existsSync(each))).toEqual([]);
+      expect(running(started)).toEqual([]);
+      expect(readdirSync(directory)).toEqual(['source.txt']);
+    },
+  );
 
-  test('nodes that share the directory run in it, and open no more files than they may', async () => {
+  test('in-place nodes run in the original directory, with the open file limit applied', async () => {
     const files = { ...DEFAULT_PROGRAM_LIMITS, openFiles: 64 };
     const program = shellProgram('ulimit -n; exec sleep 1000', {
       directory,
@@ -418,28 +434,32 @@ describe('external programs that fail', () => {
     expect(readdirSync(directory)).toEqual(['source.txt']);
   });
 
-  test('nothing is left of them where the server is killed by SIGKILL', requires('linux'), async () => {
-    const programs = new TestProcesses();
-    const server = programs.start(['network', 'serve', '--port=0', '--ready', '--allow-programs']);
-    await server.until(({ lines }) => lines.length > 0);
-    const { address } = JSON.parse(server.lines[0] as string) as { address: string };
-    const channel = createChannel(address);
-    const { node, client = '' } = shellProgram('pwd; exec sleep 1000');
-    const program = { node, client, directory, readyPattern: '/', build: [], inPlace: false };
-    await createClient(NetworkServiceDefinition, channel).createNetwork(
-      networkRequest('line', 3, { engine, program } as never),
-    );
-    const started = descendantsOf(server.child.pid as number);
-    const { lines } = await createClient(NetworkServiceDefinition, channel).listOutputLines({ node: 'n3' });
-    expect(existsSync(lines[0] as string)).toBe(true);
-    process.kill(server.child.pid as number, 'SIGKILL');
-    await expect.poll(() => running(started)).toEqual([]);
-    expect(existsSync(lines[0] as string)).toBe(false);
-    channel.close();
-    await programs.killAll();
-  });
+  test(
+    'external processes and their directories are cleaned up when the server is killed with SIGKILL',
+    requires('linux'),
+    async () => {
+      const programs = new TestProcesses();
+      const server = programs.start(['network', 'serve', '--port=0', '--ready', '--allow-programs']);
+      await server.until(({ lines }) => lines.length > 0);
+      const { address } = JSON.parse(server.lines[0] as string) as { address: string };
+      const channel = createChannel(address);
+      const { node, client = '' } = shellProgram('pwd; exec sleep 1000');
+      const program = { node, client, directory, readyPattern: '/', build: [], inPlace: false };
+      await createClient(NetworkServiceDefinition, channel).createNetwork(
+        networkRequest('line', 3, { engine, program } as never),
+      );
+      const started = descendantsOf(server.child.pid as number);
+      const { lines } = await createClient(NetworkServiceDefinition, channel).listOutputLines({ node: 'n3' });
+      expect(existsSync(lines[0] as string)).toBe(true);
+      process.kill(server.child.pid as number, 'SIGKILL');
+      await expect.poll(() => running(started)).toEqual([]);
+      expect(existsSync(lines[0] as string)).toBe(false);
+      channel.close();
+      await programs.killAll();
+    },
+  );
 
-  test('one that breaks a requirement is accused with what it has printed', async () => {
+  test('a violation report includes the output lines of the offending node', async () => {
     const silent = shellProgram('echo I, $2, keep silent; exec sleep 1000', { readyPattern: 'silent' });
     const scenario = parseNetworkFile('nodes: 2\ntopology: line\nsettings: { antiEntropy: 50 ms }\nend: 1 s\n', 'file');
     const { result } = await playOnce({

@@ -1,3 +1,5 @@
+// Tests the `peerster share`, `peerster files` and `peerster download` commands against running nodes.
+
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, describe, expect, test } from 'vitest';
@@ -13,8 +15,8 @@ let directory: string;
 directoryForEachTest((path) => void (directory = path));
 afterEach(() => programs.killAll());
 
-describe('the verbs for files', () => {
-  test('share, list and download a file of 5 MiB, and copy it to where the user is', async () => {
+describe('file commands', () => {
+  test('the file commands share, list and download a 5 MiB file and copy it to the --output path', async () => {
     const directories = [`-shared=${join(directory, 'shared')}`, `-downloads=${join(directory, 'got')}`, '-rtimer=60'];
     const alice = await programs.localNode('-name=alice', ...directories);
     const bob = await programs.localNode('-name=bob', ...directories, `-peers=${alice.is.gossipAddress}`);
@@ -53,7 +55,7 @@ describe('the verbs for files', () => {
     expect(bob.stdout).toContain('RECONSTRUCTED file film\n');
   });
 
-  test('go on with a download in a node that was killed and has the same data directory again', async () => {
+  test('a download resumes after the node is killed and restarted with the same data directory', async () => {
     const alice = await programs.localNode('-name=alice', `-shared=${directory}`, '-rtimer=60', '-set=uploadRate=200');
     const bobs = [
       '-name=bob',
@@ -90,7 +92,7 @@ describe('the verbs for files', () => {
     expect(readdirSync(directory).sort()).toEqual(['data', 'film', 'got']);
   });
 
-  test('share many files that end at once on one connection', async () => {
+  test('ShareFile handles 40 concurrent uploads on one connection', async () => {
     const connection = connect((await programs.localNode()).is.uiAddress);
     const share = async (name: string) =>
       (await connection.node.shareFile(streamed(name, Buffer.from(name)))).file?.name;
@@ -99,7 +101,7 @@ describe('the verbs for files', () => {
     connection.close();
   });
 
-  test('say what is wrong in one line', async () => {
+  test('the share and download commands report each error in a single line', async () => {
     const { is } = await programs.localNode('-set=downloadIdleTimeout=200');
     const at = ['--address', is.uiAddress];
     const hash = 'ab'.repeat(32);

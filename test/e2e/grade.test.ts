@@ -1,3 +1,6 @@
+// Tests `peerster grade`. Most tests check who is responsible for a failure: the submission, which loses points, or the
+// grading machine or configuration, in which case the submission stays ungraded.
+
 import { createHash } from 'node:crypto';
 import { chmodSync, existsSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -22,7 +25,7 @@ import { zipDirectory } from '../support/zip-file.js';
 import { TestProcess } from './test-processes.js';
 import { buildGoNode } from './tools.js';
 
-/** Half of the points for a small network, half for requirements that are quickly checked. */
+/** A grading file that awards half of the points for a small network and half for two quickly checked requirements. */
 const GRADING = `
 networks:
   - name: line
@@ -32,13 +35,13 @@ conformance: { points: 8, only: [G2, W5] }
 `;
 const ALL = 16;
 
-/** Submissions at the same time: their networks have three nodes and mostly wait. */
+/** Number of submissions to grade in parallel. Their three-node networks are idle most of the time. */
 const JOBS = 6;
 
-/** Handed in as a zip archive. */
+/** Name of the submission that is packed as a zip archive. */
 const ZIPPED = 'zipped';
 
-/** A hand-in and what becomes of it: its points and the first reason. */
+/** A submission with its expected total points and the expected first reason for a deduction. */
 interface Expected {
   readonly handIn: HandIn;
   readonly total: RegExp;
@@ -48,7 +51,10 @@ interface Expected {
 const ALL_POINTS = new RegExp(`^${ALL}$`);
 const SOME_POINTS = new RegExp(`^(?!${ALL}$)`);
 
-/** It loses some points: other requirements may be hidden by the one that it breaks. */
+/**
+ * Returns a submission with a mutant. The exact score is not checked, because the violation may prevent other
+ * requirements from being tested.
+ */
 function faulty(goNode: string, mutant: string, requirement: string): Expected {
   return {
     handIn: builtNode(goNode, `-mutant=${mutant}`),
@@ -57,12 +63,15 @@ function faulty(goNode: string, mutant: string, requirement: string): Expected {
   };
 }
 
-/** It never starts. */
+/** Returns the expected result for a submission that never starts. */
 function failing(handIn: HandIn, reason: RegExp): Expected {
   return { handIn, total: /^0$/, reason };
 }
 
-/** A class by its directories. `make verify CHECK=grading` grades one of 150, with every way to write the node; sandbox-escape.test.ts has more that harm. */
+/**
+ * Returns a small class, keyed by directory name. `make verify CHECK=grading` grades 150 submissions that cover every
+ * variant of the Go node, and sandbox-escape.test.ts covers more hostile programs.
+ */
 function makeClass(goNode: string): Readonly<Record<string, Expected>> {
   return {
     'breaks-a-rule': faulty(goNode, 'fields-in-another-order', 'W5'),
@@ -72,12 +81,12 @@ function makeClass(goNode: string): Readonly<Record<string, Expected>> {
       /^cannot build the submission: \.\/main\.go:3/,
     ),
     'only-a-report': failing(files({ 'report.txt': 'It worked yesterday.' }), /^no program found, only report\.txt/),
-    // It starts, and leaves a process behind then.
+    // This submission starts successfully and then leaves a detached process behind.
     detaches: { handIn: hostileNode(goNode, 'stays'), total: SOME_POINTS, reason: /./ },
   };
 }
 
-/** The cells of the lines of a CSV file, by the first one. */
+/** Returns the rows of a CSV file, keyed by their first cell. Skips the header. */
 function readCsv(path: string): Readonly<Record<string, readonly string[]>> {
   const [, ...lines] = readFileSync(path, 'utf8').trim().split('\r\n');
   const cells = lines.map((line) =>
@@ -97,7 +106,7 @@ function hashOf(directory: string): string {
   return hash.digest('hex');
 }
 
-/** Command lines of processes in which a text stands. */
+/** Returns the command lines of all other processes that contain `text`. */
 function processesWith(text: string): readonly string[] {
   const pids = readdirSync('/proc').filter((name) => /^\d+$/.test(name) && Number(name) !== process.pid);
   const commands = pids.map((pid) =>
@@ -107,7 +116,7 @@ function processesWith(text: string): readonly string[] {
 }
 
 describe('peerster grade', requires('go', 'sandbox'), () => {
-  test('grades a class of submissions by one command, whatever they do, and leaves nothing behind', async () => {
+  test('grade scores correct, broken and hostile submissions and leaves no files or processes behind', async () => {
     const directory = newDirectory();
     const expected = makeClass(buildGoNode());
     for (const [path, { handIn }] of Object.entries(expected)) {
@@ -146,7 +155,7 @@ describe('peerster grade', requires('go', 'sandbox'), () => {
   }, 600_000);
 });
 
-test('a failure that many share costs nobody points, also where the command is stopped, and is tried again', async () => {
+test('submissions that share a build failure stay ungraded after an interrupt and are retried on the next run', async () => {
   const directory = newDirectory();
   for (const name of ['ann', 'bob', 'cleo', 'slow'])
     files({ 'main.go': 'package main', [name]: '' })(join(directory, 'class', name));
@@ -174,7 +183,7 @@ test('a failure that many share costs nobody points, also where the command is s
   }
 }, 60_000);
 
-test('runs of a network that have ended stand where a later one does not start', async () => {
+test('the grader keeps the results of completed runs if a later run fails to start', async () => {
   const directory = newDirectory();
   const node = `sh -c 'mkdir ${directory}/started && exec "$@"' sh ${PEERSTER_AS_EXTERNAL.node}`;
   const program = { ...PEERSTER_AS_EXTERNAL, node };
@@ -186,7 +195,7 @@ test('runs of a network that have ended stand where a later one does not start',
   expect([failure, played]).toMatchObject([undefined, [{ reasons: [expect.any(String)], runs: [{ seed: 1 }] }]]);
 });
 
-/** The result of a program, built and started by its commands. */
+/** Grades a single submission with the given build and start commands, and returns the result. */
 async function gradeProgram(
   changes: Partial<ExternalProgram>,
   outage = { fault: '', until: 0 },
@@ -208,14 +217,14 @@ async function gradeProgram(
   return gradeSubmission({ submission, fingerprint: '', cachedResult: undefined }, undefined, options);
 }
 
-test('a build that speaks of a full disk has failed by itself where the disk has room', async () => {
+test('a "no space left" build error counts against the submission if the disk has free space', async () => {
   const { failure, isGraderFailure } = await gradeProgram({
     build: ['echo "write main.o: no space left on device"; exit 1'],
   });
   expect([failure, isGraderFailure]).toEqual([expect.stringMatching(/^cannot build/), undefined]);
 });
 
-test('a machine that lacks a tool, or what the trial of a recipe needs, says nothing about a submission', async () => {
+test('a missing tool or an unreachable package registry counts as a grader failure', async () => {
   const lacking = await gradeProgram({ build: ['gocc -o Peerster .'] });
   expect([lacking.failure, shouldRetry(lacking)]).toEqual([
     expect.stringContaining('gocc is not installed on this machine'),
@@ -232,7 +241,7 @@ test('a machine that lacks a tool, or what the trial of a recipe needs, says not
   expect(await gradeProgram({ fetch, fetchTrial: ['true'] })).not.toHaveProperty('isGraderFailure');
 });
 
-test('a build that lacks what was not to be handed in says nothing about a submission', async () => {
+test('a build that needs a missing system library or tool counts as a grader failure', async () => {
   const buildFails = (output: string, handIn?: HandIn) =>
     gradeProgram({ build: [`cat << END\n${output}\nEND\nexit 1`] }, undefined, handIn);
   const header = 'sound.c:4:11: fatal error: portaudio.h: No such file or directory\n    4 | #include <portaudio.h>';
@@ -258,7 +267,7 @@ test('a build that lacks what was not to be handed in says nothing about a submi
   expect(await buildFails(header.replace('<portaudio.h>', '"portaudio.h"'))).not.toHaveProperty('isGraderFailure');
 });
 
-test("a program that the teacher names is built by the submission's Makefile, and where it is missing nobody but the teacher hears of it", async () => {
+test("the grader builds a configured executable with the submission's Makefile and reports a grader failure if it is missing", async () => {
   const makefile = files({ Makefile: 'send:\n\techo exit > send && chmod +x send\n' });
   const client = './send {text}';
   expect((await gradeProgram({ client }, undefined, makefile)).failure).not.toContain('./send');
@@ -268,7 +277,8 @@ test("a program that the teacher names is built by the submission's Makefile, an
     expect((await gradeProgram({ client: command }, undefined, files({ 'sh/a': '' }))).failure).not.toContain(
       'the configured commands',
     );
-  expect(shouldRetry(await gradeProgram({ client, build: ['exit 124'] }))).toBe(true); // `timeout` ended it
+  // `timeout` exits with status 124.
+  expect(shouldRetry(await gradeProgram({ client, build: ['exit 124'] }))).toBe(true);
   const script = 'python3 client/send.py {text}';
   for (const changes of [{ client }, { client, build: ['true'] }, { client: script }, { build: ['./build.sh'] }]) {
     const result = await gradeProgram(changes, undefined, directory);
@@ -280,7 +290,7 @@ test("a program that the teacher names is built by the submission's Makefile, an
   }
 });
 
-test('where nothing shows how a node is built, or nobody knows which one is meant, it is not the flaw of a student', async () => {
+test('the grader asks for explicit commands instead of deducting points if it cannot determine how to build the node', async () => {
   const source = 'flag("-gossipAddr=");\n';
   const asked =
     'add the commands to a grading file, for example programs: { student: "ann", build: make, node: ./node, client: ./client }';
@@ -294,7 +304,7 @@ test('where nothing shows how a node is built, or nobody knows which one is mean
   }
 });
 
-test("a teacher's own commands find what was installed for a submission, and what fetches that does not", async () => {
+test("a submission's installed tools are on the PATH of configured commands, but not of fetch commands", async () => {
   const handIn: HandIn = (directory) => {
     files({ 'tools/python4': '#!/bin/sh\n' })(directory);
     chmodSync(join(directory, 'tools/python4'), 0o755);
@@ -302,11 +312,12 @@ test("a teacher's own commands find what was installed for a submission, and wha
   const commands = { fetch: ['! command -v python4'], build: ['python4'], node: 'python4 {gossip} {name} {peers}' };
   for (const isSandboxed of isAvailable('sandbox') ? [false, true] : [false]) {
     const { failure } = await gradeProgram({ bin: 'tools', ...commands, isSandboxed }, undefined, handIn);
-    expect(failure).toMatch(/not caused by the submission: exit status 1$/); // the worker of these tests
+    // The worker command in these tests is `false`, so this error means that the build succeeded.
+    expect(failure).toMatch(/not caused by the submission: exit status 1$/);
   }
 });
 
-test('where nothing shows how a client is built, the teacher is asked, and nobody loses points', async () => {
+test('the grader asks for a client command instead of deducting points if it cannot determine how to build the client', async () => {
   const handIn = files({ 'client/client.c': 'flag("-UIPort="); flag("-msg=");\n' });
   const result = await gradeProgram({}, undefined, handIn, GRADING);
   const unknown =
@@ -316,12 +327,12 @@ test('where nothing shows how a client is built, the teacher is asked, and nobod
     true,
     false,
   ]);
-  // Requirements are checked with a client of this program, and nodes since 2021 have none.
+  // No client is needed for conformance checks, which use Peerster's client, or for nodes that use the 2021 protocol.
   expect((await gradeProgram({}, undefined, handIn)).failure).not.toMatch(unknown);
   expect((await gradeProgram({ interface: 'http' }, undefined, handIn, GRADING)).failure).not.toMatch(unknown);
 });
 
-test('packages that only run code could install are asked of the teacher, too', async () => {
+test('a Python requirement that would run code during installation counts as a grader failure', async () => {
   const handIn = files({
     'main.py': 'add_argument("--UIPort")\nadd_argument("--gossipAddr")\n',
     'requirements.txt': '-e .\n',
@@ -333,7 +344,7 @@ test('packages that only run code could install are asked of the teacher, too', 
   ]);
 });
 
-test("a teacher's commands are for the whole submission where their files lie there, and not in the directory of the sources", async () => {
+test("configured commands run in the submission's root directory if their paths are relative to it", async () => {
   const source = {
     'src/node.py':
       '#!/usr/bin/env python3\n# --UIPort --gossipAddr\nadd_argument("--UIPort")\nadd_argument("--gossipAddr")\n',
@@ -349,49 +360,49 @@ test("a teacher's commands are for the whole submission where their files lie th
     );
 });
 
+test('the grader builds from source even if the submission includes a stale executable', requires('go'), async () => {
+  const source =
+    'package main\n\nimport "flag"\n\nfunc main() { flag.String("UIPort", "", ""); flag.String("gossipAddr", "", "") }\n';
+  for (const directory of ['', 'src/']) {
+    const handIn = files({ [`${directory}main.go`]: source, Peerster: 'It does not run.' });
+    const { failure, steps } = await gradeProgram({ node: './Peerster' }, undefined, handIn);
+    expect([failure, steps[0]]).toEqual([
+      expect.not.stringContaining('the configured commands'),
+      expect.stringContaining('found a Go node'),
+    ]);
+  }
+});
+
 test(
-  'what is graded is built from the sources, also where an older program lies beside them',
-  requires('go'),
+  "a configured build command can use the submission's Go dependencies inside the sandbox",
+  requires('go', 'sandbox'),
   async () => {
-    const source =
-      'package main\n\nimport "flag"\n\nfunc main() { flag.String("UIPort", "", ""); flag.String("gossipAddr", "", "") }\n';
-    for (const directory of ['', 'src/']) {
-      const handIn = files({ [`${directory}main.go`]: source, Peerster: 'It does not run.' });
-      const { failure, steps } = await gradeProgram({ node: './Peerster' }, undefined, handIn);
-      expect([failure, steps[0]]).toEqual([
-        expect.not.stringContaining('the configured commands'),
-        expect.stringContaining('found a Go node'),
-      ]);
-    }
+    const handIn = files({
+      Makefile: 'all:\n\tcd app && go build -o ../node ./cmd\n',
+      'app/go.mod': 'module app\n\ngo 1.16\n\nrequire example.org/dep v0.0.0\n\nreplace example.org/dep => ./dep\n',
+      'app/cmd/main.go':
+        'package main\n\nimport (\n\t"flag"\n\t_ "example.org/dep"\n)\n\nfunc main() { flag.String("gossipAddr", "", "") }\n',
+      'app/dep/go.mod': 'module example.org/dep\n',
+      'app/dep/dep.go': 'package dep\n',
+    });
+    const build = ['cat app/vendor/modules.txt && make'];
+    for (const client of [undefined, './node {text}'])
+      expect((await gradeProgram({ build, client, isSandboxed: true }, undefined, handIn)).failure).not.toContain(
+        'cannot build',
+      );
+    // Without a sandbox, the build has network access, so the dependencies are not vendored.
+    expect((await gradeProgram({ build: ['! test -e app/vendor'] }, undefined, handIn)).failure).not.toContain(
+      'cannot build',
+    );
   },
 );
 
-test("a teacher's build in a sandbox has the dependencies of a submission", requires('go', 'sandbox'), async () => {
-  const handIn = files({
-    Makefile: 'all:\n\tcd app && go build -o ../node ./cmd\n',
-    'app/go.mod': 'module app\n\ngo 1.16\n\nrequire example.org/dep v0.0.0\n\nreplace example.org/dep => ./dep\n',
-    'app/cmd/main.go':
-      'package main\n\nimport (\n\t"flag"\n\t_ "example.org/dep"\n)\n\nfunc main() { flag.String("gossipAddr", "", "") }\n',
-    'app/dep/go.mod': 'module example.org/dep\n',
-    'app/dep/dep.go': 'package dep\n',
-  });
-  const build = ['cat app/vendor/modules.txt && make'];
-  for (const client of [undefined, './node {text}'])
-    expect((await gradeProgram({ build, client, isSandboxed: true }, undefined, handIn)).failure).not.toContain(
-      'cannot build',
-    );
-  // Outside it has a network, and may change what it needs.
-  expect((await gradeProgram({ build: ['! test -e app/vendor'] }, undefined, handIn)).failure).not.toContain(
-    'cannot build',
-  );
-});
-
-test('a node of another year of the course is not held to the requirements of this one', async () => {
+test('the grader suggests --profile 2021 instead of failing a node that uses the 2021 protocol', async () => {
   const { failure, isGraderFailure } = await gradeProgram({ interface: 'http', node: './peer', client: undefined });
   expect([failure, isGraderFailure]).toEqual([expect.stringContaining('use --profile 2021 to grade it'), true]);
 });
 
-test('a network that does not answer is waited for once, and not for each submission', async () => {
+test('the grader waits for an unreachable package registry only once, not once per submission', async () => {
   const outage = { fault: '', until: 0 };
   const limits = { ...DEFAULT_PROGRAM_LIMITS, build: 200 };
   const first = await gradeProgram({ fetch: ['sleep 60'], fetchTrial: ['sleep 60'], limits }, outage);

@@ -1,3 +1,5 @@
+// Runs the commands in docs/guide as a reader would, in a temporary copy of the example files.
+
 import { spawnSync } from 'node:child_process';
 import { chmodSync, cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -11,12 +13,13 @@ import { requires } from '../support/requires.js';
 import { sampleOf } from '../support/thorough.js';
 import { TestProcess } from './test-processes.js';
 
-/** The last, whose node has all of the others in it. */
+/**
+ * The chapters to run. By default only the last chapter runs, because its node includes the code of all other chapters.
+ */
 const PLAYED = sampleOf(CHAPTERS, ({ name }) => name === 'search');
 
 const readPage = (name: string) => readFileSync(`${ROOT}docs/guide/${name}.md`, 'utf8');
 
-/** What a reader does: the commands of the pages, in a copy of the files that they name. */
 describe('the guide', requires('python'), () => {
   let [copy, directory, path] = ['', '', ''];
 
@@ -30,18 +33,18 @@ describe('the guide', requires('python'), () => {
     cpSync(`${ROOT}clients/python/src/gossipnode`, join(copy, 'clients/python/src/gossipnode'), { recursive: true });
     const [, install = 'false'] = /^```sh\n(.*?)^```/ms.exec(readPage('README')) ?? [];
     const { status, stderr } = spawnSync('sh', ['-ec', install], { cwd: copy, encoding: 'utf8' });
-    if (status !== 0) throw new Error(`what the guide begins with does not work: ${stderr}`);
+    if (status !== 0) throw new Error(`the guide's setup commands failed: ${stderr}`);
     path = `${makeCommand(join(copy, 'bin'))}:${process.env['PATH']}`;
   });
   afterAll(() => rmSync(copy, { recursive: true }));
 
-  test('two nodes of the first chapter talk', async () => {
+  test("the two nodes in the guide's first chapter exchange a message", async () => {
     const [nodes = '', client = ''] = [...readPage('datagrams').matchAll(/^```sh\n(.*?)^```/gms)].map(
       ([, piece]) => piece,
     );
     const shown = ['10001', '10002', '5001', '5002'];
     const free = await freePorts(shown.length);
-    // Whoever types the commands is slower than a node starts: what is said before both run is lost.
+    // Repeat the client command, because a message that is sent before both nodes have started is lost.
     const script = `trap 'kill %1 %2; exit' TERM\n${nodes}while :; do ${client.trim()}; sleep 0.2; done`;
     const typed = shown.reduce((text, port, i) => text.replaceAll(port, String(free[i])), script);
     const talk = new TestProcess('bash', ['-c', `cd '${directory}'\n${typed}`]);
@@ -52,7 +55,7 @@ describe('the guide', requires('python'), () => {
   });
 
   test.for(PLAYED)(
-    '$name: its node keeps the rules of the chapter, and the page shows what is printed',
+    'the node of chapter $name passes its conformance checks with the output that the guide shows',
     async ({ name }, { expect }) => {
       const [, command = '', output] = /^```console\n\$ (.*)\n([^`]*)```/m.exec(readPage(name)) ?? [];
       const judged = new TestProcess('sh', ['-c', `cd '${directory}' && ${command}`], { PATH: path });
@@ -63,7 +66,7 @@ describe('the guide', requires('python'), () => {
   );
 });
 
-/** Makes the command `peerster`. Returns its directory. */
+/** Creates a `peerster` wrapper script in a new directory and returns the directory. */
 function makeCommand(directory: string): string {
   mkdirSync(directory);
   writeFileSync(join(directory, 'peerster'), `#!/bin/sh\nexec '${process.execPath}' '${PROGRAM}' "$@"\n`);

@@ -1,3 +1,5 @@
+// Checks that `peerster network run --directory` detects, builds and starts submissions in each supported language.
+
 import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
 import { cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -18,21 +20,24 @@ import { TestProcesses } from './test-processes.js';
 const zip = (files: Readonly<Record<string, string>>) =>
   encodeZip(Object.entries(files).map(([name, content]) => ({ name, content })));
 
-/** Two nodes that publish texts, which must reach each other. */
+/** A network in which two nodes must deliver each other's messages. */
 const TALK =
   'nodes: 2\ntopology: line\nworkload: { from: [n1, n2], every: 100 ms, messages: 2 }\ntimeout: 30 s\nassert: [noneLost]\n';
 
-/** A node that only has to start. */
+/** A network that checks only that one node starts. */
 const START = 'nodes: 1\ntopology: line\nend: 50 ms\n';
 
-/** Where a sandbox is available, the hand-ins are built in it: with a network to fetch, and without one to build. */
+/**
+ * Submissions are built in the sandbox if it is available. The fetch step has network access, and the build step does
+ * not.
+ */
 const SANDBOX_FLAGS = isAvailable('sandbox') ? ['--sandbox'] : [];
 
 const programs = new TestProcesses();
 let root: string;
-/** Serves registries of Go and Python with one package each, so that no test needs another network than this machine. */
+/** Local Go and Python package registries with one package each, so that the tests need no internet access. */
 let server: Server;
-/** By which they are found, and caches of their own: no test leaves a trace. */
+/** Environment variables that point package managers at the local registries and at a temporary Go module cache. */
 let registries: Readonly<Record<string, string>>;
 
 beforeAll(async () => {
@@ -91,7 +96,9 @@ function write(directory: string, files: Readonly<Record<string, string | Uint8A
   return join(root, directory);
 }
 
-/** Runs a network of what was handed in, which stays as it was. Returns what was said of it, and how the run ended. */
+/**
+ * Runs a network of the submission and asserts that its directory is unchanged. Returns the output and the exit status.
+ */
 async function run(
   directory: string,
   network: string,
@@ -106,7 +113,7 @@ async function run(
 }
 
 test.concurrent(
-  'a node in Go for GOPATH, under a wrapper directory, with the codec of the course, is built and talks',
+  "a GOPATH-style Go submission in a nested directory builds with the course's protobuf library and exchanges messages",
   requires('go'),
   async () => {
     const directory = join(root, 'ann', 'Peerster');
@@ -140,7 +147,7 @@ func init() {
 );
 
 test.concurrent(
-  'a node below its project starts beside its sources, and finds what lies around them',
+  'a Go node in a subdirectory starts in its source directory and can read the surrounding project files',
   requires('go'),
   async () => {
     const source = `package main
@@ -185,10 +192,10 @@ func main() {
   },
 );
 
-// What is built and fetched in each language, and how: test/testbed/external/build/recipes.test.ts.
+// test/testbed/external/build/recipes.test.ts covers the fetch and build commands for each language.
 thoroughly(() => {
   test.concurrent(
-    'a node in Python gets its wheels, runs none of its own code before, and talks',
+    'a Python submission gets its wheels installed without running its own code, and exchanges messages',
     requires('python'),
     async () => {
       const directory = join(root, 'bob');
@@ -201,7 +208,7 @@ thoroughly(() => {
     },
   );
 
-  test.concurrent('a node in TypeScript gets its packages without their install scripts, and its own script builds it', async () => {
+  test.concurrent('a TypeScript submission gets its packages installed without install scripts and is built by its build script', async () => {
     const source = `import { createSocket } from 'node:dgram';
 const flags: Record<string, string> = Object.fromEntries(process.argv.slice(2).map((word) => word.slice(2).split('=')));
 createSocket('udp4').bind(Number(flags['gossipAddr'].split(':')[1]));
@@ -235,7 +242,7 @@ writeFileSync('dist/main.mjs', readFileSync('src/main.mts', 'utf8').replace(/: R
     expect([status, existsSync(mark)]).toEqual([0, false]);
   });
 
-  test.concurrent('a node in Rust is built', requires('cargo'), async () => {
+  test.concurrent('a Rust submission is built and started', requires('cargo'), async () => {
     const source = `use std::{env, net::UdpSocket, thread};
 fn main() {
     let flag = |name: &str| env::args().find_map(|word| word.strip_prefix(name).map(String::from)).unwrap();
@@ -250,7 +257,7 @@ fn main() {
     expect(status).toBe(0);
   });
 
-  test.concurrent('a node in Java is built from its sources', requires('javac'), async () => {
+  test.concurrent('a Java submission is compiled from source and started', requires('javac'), async () => {
     const source = `package org.eve;
 import java.net.*;
 public class Main {
@@ -274,7 +281,7 @@ public class Main {
     expect(status).toBe(0);
   });
 
-  test.concurrent('a node with a Makefile is built', requires('make'), async () => {
+  test.concurrent('a submission with a Makefile is built with make and started', requires('make'), async () => {
     const source = `const dgram = require('node:dgram'); // -gossipAddr, -UIPort
 for (const name of ['-gossipAddr=', '-UIPort=']) {
   const value = process.argv.find((word) => word.startsWith(name)).slice(name.length);
@@ -289,7 +296,7 @@ for (const name of ['-gossipAddr=', '-UIPort=']) {
   });
 });
 
-test.concurrent('no build can change what the next one is built with', requires('sandbox', 'go'), async () => {
+test.concurrent('a sandboxed build cannot modify the shared Go build cache', requires('sandbox', 'go'), async () => {
   const directory = write('hal', { 'main.go': 'package main\n' });
   const build = ['go version && test -s "$GOCACHE/README"', 'if echo changed > "$GOCACHE/README"; then exit 1; fi'];
   const builder = new ExternalPrograms();
@@ -298,7 +305,7 @@ test.concurrent('no build can change what the next one is built with', requires(
   await expect(builder.buildAll([{ nodes: ['*'], program }])).resolves.toHaveLength(1);
 });
 
-test.concurrent('a pipe in a directory is no reason to refuse its program', async () => {
+test.concurrent('a named pipe in a submission is skipped and does not fail the build', async () => {
   const directory = write('ida', { 'main.txt': 'here\n' });
   execFileSync('mkfifo', [join(directory, 'pipe')]);
   const builder = new ExternalPrograms();
@@ -307,7 +314,7 @@ test.concurrent('a pipe in a directory is no reason to refuse its program', asyn
   await expect(builder.buildAll([{ nodes: ['*'], program }])).resolves.toHaveLength(1);
 });
 
-test.concurrent('one that nobody understands fails with what to do', async () => {
+test.concurrent('a submission without a recognizable program fails with a hint to specify the commands', async () => {
   const file = join(write('gus', { 'report.txt': 'It works on my machine.', 'network.yaml': START }), 'network.yaml');
   const { status, complaints } = await runCommand('network', 'run', file, '--directory', join(root, 'gus'));
   expect([status, complaints.join()]).toEqual([

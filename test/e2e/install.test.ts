@@ -1,3 +1,5 @@
+// Tests dependency installation (scripts/build/install.mjs) and `npm pack` against a fake npm registry.
+
 import { execFile, execFileSync, spawn } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { once } from 'node:events';
@@ -13,7 +15,7 @@ import { sampleOf, thoroughly } from '../support/thorough.js';
 
 const { path: directory } = makeTestDirectory();
 
-/** The file that a registry has of a package. */
+/** Returns an npm package tarball with the given manifest and program. */
 function packPackage(manifest: object, program = ''): Buffer {
   mkdirSync(join(directory, 'package'), { recursive: true });
   writeFileSync(join(directory, 'package/package.json'), JSON.stringify(manifest));
@@ -21,7 +23,10 @@ function packPackage(manifest: object, program = ''): Buffer {
   return execFileSync('tar', ['-czf', '-', 'package'], { cwd: directory });
 }
 
-/** A registry that has these answers by path, and notes what it was asked for. `env`: for npm to use it, with an empty cache. */
+/**
+ * Starts a fake npm registry that serves the given responses by path and records each request. The returned `env` makes
+ * npm use this registry with an empty cache.
+ */
 async function openRegistry(answers: Readonly<Record<string, Buffer | string>>) {
   const asked: string[] = [];
   const server = createServer(({ url = '' }, response) => {
@@ -37,7 +42,11 @@ async function openRegistry(answers: Readonly<Record<string, Buffer | string>>) 
   return { asked, env, close: () => server.close() };
 }
 
-/** A project whose script installs one package, listed in a lock file that names no registry. `place`: the directory of that file. */
+/**
+ * Creates a project with the install script and one dependency, whose lock file entry has no registry URL.
+ *
+ * @param lockDirectory Directory of the lock file, relative to the project root.
+ */
 function createProject(place: string, name: string, file: Buffer): string {
   const root = mkdtempSync(join(directory, 'project-'));
   mkdirSync(join(root, 'scripts'));
@@ -56,11 +65,11 @@ function createProject(place: string, name: string, file: Buffer): string {
 
 const PLACES = [
   ['the project', '', []],
-  ['a directory with a lock file of its own', 'bench', ['bench']],
+  ['a subdirectory with its own lock file', 'bench', ['bench']],
 ] as const;
 
 test.each(sampleOf(PLACES, ([, place]) => place !== ''))(
-  'an install for %s downloads the files of the packages, and no lists of all their versions',
+  'installing dependencies for %s downloads only tarballs and no package metadata',
   async (_, place, args) => {
     const file = packPackage({ name: '@some/thing', version: '1.0.0' });
     const { asked, env, close } = await openRegistry({ '/npm/@some/thing/-/thing-1.0.0.tgz': file });
@@ -82,14 +91,14 @@ interface Lock {
   readonly packages: Readonly<Record<string, { readonly dev?: boolean }>>;
 }
 
-/** A copy of the repository with the packages that the program needs, and no others. */
+/** Copies the repository with only its production dependencies, and returns the path of the copy. */
 function cloneForUsers(): string {
   const clone = mkdtempSync(join(directory, 'clone-'));
   for (const path of ['package.json', 'package-lock.json', 'tsconfig.json', 'src', 'clients', 'scripts'])
     cpSync(join(ROOT, path), join(clone, path), { recursive: true });
   const { packages } = JSON.parse(readFileSync(join(ROOT, 'node_modules/.package-lock.json'), 'utf8')) as Lock;
   const needed = Object.entries(packages).filter(([, { dev }]) => !dev);
-  // No links: npm would look for a compiler where they lead.
+  // Copy the packages instead of symlinking them, because npm would follow the links and find the compiler.
   for (const [path] of needed) cpSync(join(ROOT, path), join(clone, path), { recursive: true });
   writeFileSync(
     join(clone, 'node_modules/.package-lock.json'),
@@ -105,7 +114,7 @@ function typesIn(root: string): readonly string[] {
 }
 
 thoroughly(() =>
-  test('npm pack in a clone that has run the program gets a compiler and no other tool, and packs the same types', async () => {
+  test('npm pack in a production-only clone downloads only the TypeScript compiler and packs the same type declarations', async () => {
     const { version } = JSON.parse(readFileSync(join(ROOT, 'node_modules/typescript/package.json'), 'utf8')) as {
       readonly version: string;
     };

@@ -1,3 +1,5 @@
+// Tests how a node process behaves when it runs out of disk space or memory.
+
 import { spawn } from 'node:child_process';
 import { createSocket, type Socket } from 'node:dgram';
 import { once } from 'node:events';
@@ -26,10 +28,10 @@ beforeEach(() => {
 });
 afterEach(() => programs.killAll());
 
-/** What SendMessage has answered, by text. */
+/** SendMessage responses, keyed by message text. */
 type Answers = Map<string, SendMessageResponse>;
 
-/** Sends texts, 16 at a time, until calls fail. */
+/** Sends messages from 16 concurrent loops until a call has failed in every loop. */
 async function sendUntilFailure({ node }: Connection, prefix: string, answers: Answers): Promise<void> {
   let sent = 0;
   const send = async (): Promise<void> => {
@@ -41,8 +43,9 @@ async function sendUntilFailure({ node }: Connection, prefix: string, answers: A
   await Promise.allSettled(Array.from({ length: 16 }, send));
 }
 
-test('a node whose disk takes no more ends with status 1, says why, and has kept what it has answered', async () => {
-  // Files of at most 64 blocks of 512 or 1,024 bytes. The signal that would kill the node is ignored, and writing fails instead.
+test('a node with a full disk logs the error, exits with status 1 and keeps every acknowledged message', async () => {
+  // Limit the file size to 64 blocks (of 512 or 1,024 bytes, depending on the shell). Ignore SIGXFSZ so that the write
+  // fails instead of killing the node.
   const limited = `trap '' XFSZ; ulimit -f 64; exec "$0" "$@"`;
   const flags = ['-name=alice', '-UIPort=0', '-gossipAddr=127.0.0.1:0', '-ready', data];
   const node = programs.run('sh', ['-c', limited, process.execPath, PROGRAM, 'node', ...flags]);
@@ -70,10 +73,10 @@ test('a node whose disk takes no more ends with status 1, says why, and has kept
 });
 
 const TEXT = 'x'.repeat(60_000);
-/** A fifth more than the heap holds. */
+/** Number of rumors to send. Their total size exceeds the heap limit by about 20%. */
 const RUMORS = 2_500;
 
-/** Sends rumors of 60 kB, each when a Status asks for it; again after a second without one. */
+/** Sends 60 kB rumors one at a time, as each Status requests them. Retransmits after one second without a response. */
 async function flood(socket: Socket, port: number): Promise<void> {
   for (let id = 1; id <= RUMORS; ) {
     const datagram = encode(rumor('flood', id, TEXT), 'course');
@@ -88,21 +91,22 @@ async function flood(socket: Socket, port: number): Promise<void> {
   }
 }
 
-// When the oldest is forgotten: test/core/rumors.test.ts. This takes ten seconds of the processor, most of them to collect garbage.
+// This test takes about 10 s of CPU time, mostly for garbage collection. test/core/rumors.test.ts covers the eviction
+// of old rumors.
 thoroughly(() =>
-  test('a node with a heap of 128 MB survives more than that in rumors, says once that it forgets, and goes on serving', {
+  test('a node with a 128 MB heap receives 150 MB of rumors, warns once about eviction and keeps serving', {
     timeout: 300_000,
   }, async () => {
     const [ui, gossip] = (await freePorts(2)) as [number, number];
     const flags = [`-UIPort=${ui}`, `-gossipAddr=127.0.0.1:${gossip}`, '-name=small'];
-    // Its lines are as long as the rumors: nobody keeps them here.
+    // Discard stdout, because the node prints the full text of every rumor.
     const node = spawn(process.execPath, ['--max-old-space-size=128', PROGRAM, 'node', ...flags], {
       stdio: ['ignore', 'ignore', 'pipe'],
     });
     const complaints = text(node.stderr);
     const socket = createSocket('udp4');
     try {
-      const ended = once(node, 'exit').then(() => Promise.reject(new Error('the node has ended')));
+      const ended = once(node, 'exit').then(() => Promise.reject(new Error('the node exited unexpectedly')));
       await Promise.race([flood(socket, gossip), ended]);
       const { status, lines } = await runCommand('call', 'GetNode', '--address', `127.0.0.1:${ui}`);
       expect(status).toBe(0);

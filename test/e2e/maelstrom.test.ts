@@ -1,3 +1,5 @@
+// Runs examples/maelstrom.py, a broadcast node that speaks Maelstrom's protocol, in networks with faults.
+
 import { describe, expect, test } from 'vitest';
 import { ROOT } from '../architecture/sources.js';
 import { PROGRAM } from '../support/build.js';
@@ -9,7 +11,10 @@ import { TestProcess } from './test-processes.js';
 const { write } = makeTestDirectory();
 const NODE = `python3 ${ROOT}examples/maelstrom.py`;
 
-/** Three nodes in a ring that loses a third of the messages, cut in two for a second. Deadlines are those of a machine that is busy with other tests. */
+/**
+ * A ring of three nodes with 30% packet loss and a one-second partition. The 2019 profile has deadlines that are long
+ * enough for a machine that is running other tests.
+ */
 const NETWORK = `
 nodes: 3
 topology: ring
@@ -20,14 +25,14 @@ timeline: [{ at: 500 ms, partition: [[n1], "*"], for: 1 s }]
 assert: [inOrder, noneLost]
 `;
 
-/** Plays a network file. `status`: the exit status. */
+/** Runs a network file in a child process and returns the exit status and output. */
 async function play(name: string, text: string, ...flags: readonly string[]) {
   const run = new TestProcess(process.execPath, [PROGRAM, 'network', 'run', write(`${name}.yaml`, text), ...flags]);
   return { status: await run.exited, stdout: run.stdout, stderr: run.stderr };
 }
 
-describe.concurrent('nodes by Maelstrom’s protocol', requires('python'), () => {
-  test('pass where messages are lost, if they repeat what is not acknowledged', async () => {
+describe.concurrent('Maelstrom nodes', requires('python'), () => {
+  test('Maelstrom nodes that retransmit unacknowledged messages pass despite packet loss', async () => {
     const { stdout, status } = await play(
       'retries',
       `${NETWORK}programs: { interface: maelstrom, node: ${NODE} }\ntimeout: 60 s\n`,
@@ -40,9 +45,10 @@ describe.concurrent('nodes by Maelstrom’s protocol', requires('python'), () =>
     expect(status).toBe(0);
   });
 
-  // What a node of this protocol holds: test/testbed/external/maelstrom.test.ts. How a lost text is reported: test/cli/network-run.test.ts.
+  // test/testbed/external/maelstrom.test.ts covers delivery tracking for Maelstrom nodes, and
+  // test/cli/network-run.test.ts covers the report of lost messages.
   thoroughly(() =>
-    test('fail if they do not, and it is reported what was lost where', async () => {
+    test('Maelstrom nodes that do not retransmit fail, and the report lists the missing deliveries', async () => {
       const { stdout, status } = await play(
         'once',
         `${NETWORK}timeout: 4 s\n`,
@@ -54,12 +60,13 @@ describe.concurrent('nodes by Maelstrom’s protocol', requires('python'), () =>
       expect(stdout).toMatch(
         /FAILED {2}no messages lost {2}\([\d.]+%, \d+ of 30 deliveries missing: message \d+ from n\d never reached n\d/,
       );
-      const [, outcome = ''] = /^outcome {2}(FAIL|INVALID), in real time/m.exec(stdout) ?? []; // the latter on a busy machine
+      // The outcome is INVALID on an overloaded machine.
+      const [, outcome = ''] = /^outcome {2}(FAIL|INVALID), in real time/m.exec(stdout) ?? [];
       expect(status).toBe(outcome === 'INVALID' ? 3 : 1);
     }),
   );
 
-  test('are ended by a wrong line, which is reported', async () => {
+  test('a Maelstrom node that prints invalid JSON is stopped, and the error quotes the line', async () => {
     const chatty = `${NETWORK}timeout: 60 s\n`;
     const { stderr, status } = await play(
       'chatty',

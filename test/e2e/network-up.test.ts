@@ -1,3 +1,5 @@
+// Tests `peerster network up`, which starts a demo network and keeps it running.
+
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
@@ -17,7 +19,7 @@ const FREE_PORTS = ['--port', '0', '--ui-port', '0'];
 const shows = (run: TestProcess, text: string) => run.until(({ stdout }) => stdout.includes(text));
 
 describe.concurrent('peerster network up', () => {
-  test('--once prints the whole demo in lines and ends with 0; --record writes its pictures', async () => {
+  test('network up --once --record prints the whole demo, writes an SVG recording and exits with status 0', async () => {
     const { status, lines, complaints } = await runCommand(
       'network',
       'up',
@@ -39,7 +41,7 @@ describe.concurrent('peerster network up', () => {
     expect(readFileSync(join(directory, 'demo.svg'), 'utf8')).toContain('every message reached every node.');
   });
 
-  test('--once ends with 1 and says who lacks what where it does not converge', async () => {
+  test('network up --once lists the missing messages and exits with status 1 if the network does not converge', async () => {
     const { status, complaints } = await runCommand(
       'network',
       'up',
@@ -62,9 +64,9 @@ describe.concurrent('peerster network up', () => {
     ]);
   });
 
-  // The commands themselves: test/cli/network-client.test.ts.
+  // test/cli/network-client.test.ts covers the individual commands.
   thoroughly(() =>
-    test('goes on while its nodes are crashed and restarted from outside, and ends with 0 once its network is deleted', async () => {
+    test('network up keeps running while other commands crash and restart nodes, and exits when the network is deleted', async () => {
       const run = programs.start(['network', 'up', ...FREE_PORTS, '--delay', '1-5']);
       await shows(run, 'connected in a ring topology');
       const [, address = ''] = /http:\/\/(\S+)/.exec(run.stdout) ?? [];
@@ -83,7 +85,7 @@ describe.concurrent('peerster network up', () => {
     }),
   );
 
-  test('goes on when its cut is healed from outside, the commands that it prints reach the nodes, and Ctrl-C ends it with 0', async () => {
+  test('network up notices an external heal, prints working command hints and exits with status 0 on Ctrl-C', async () => {
     const run = programs.start(['network', 'up', ...FREE_PORTS, '--delay', '1-5', '--nodes', '4']);
     await shows(run, 'The network is partitioned');
     const [, network = ''] = /http:\/\/(\S+)/.exec(run.stdout) ?? [];

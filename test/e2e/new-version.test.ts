@@ -1,3 +1,5 @@
+// Tests the release hooks of `npm version` in a temporary Git repository.
+
 import { execFileSync } from 'node:child_process';
 import { cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -25,7 +27,7 @@ beforeEach(() => {
   git('commit', '--quiet', '--message', 'Begin');
 });
 
-test('a new version has what was unreleased, is that of the Python package, and has tags for npm and for each Go module on one commit; one that changes nothing is refused', () => {
+test('npm version updates the changelog and the Python version, tags each Go module and rejects an empty release', () => {
   run('npm', 'version', '7.8.9');
   expect(readFileSync(join(directory, 'CHANGELOG.md'), 'utf8')).toMatch(
     /^# Changelog\n\n## \[Unreleased\]\n\n## \[7\.8\.9\] - \d{4}-\d\d-\d\d\n\n### Added\n\n- A thing\.\n$/,
@@ -39,7 +41,7 @@ test('a new version has what was unreleased, is that of the Python package, and 
   ]);
   expect(git('status', '--short')).toBe('');
 
-  expect(() => run('npm', 'version', '7.9.0'), 'a version that changes nothing').toThrow(
+  expect(() => run('npm', 'version', '7.9.0'), 'a release without changelog entries').toThrow(
     'CHANGELOG.md has nothing under [Unreleased]',
   );
   expect(git('tag')).not.toContain('7.9.0');

@@ -1,3 +1,5 @@
+// Tests the commands that call a running node, such as `peerster send`, `messages`, `watch` and `call`.
+
 import { createSocket } from 'node:dgram';
 import { afterEach, describe, expect, test } from 'vitest';
 import { PROGRAM } from '../support/build.js';
@@ -23,8 +25,8 @@ test('peerster status shows the addresses, uptime, storage, signing key and drop
   await expect.poll(status).toMatch(/^DROP REASON +PACKETS\nmalformed +1$/m);
 });
 
-describe('the friendly verbs', () => {
-  test('publish, list and tell peers, as tables and as JSON', async () => {
+describe('node client commands', () => {
+  test('the send, messages and peers commands work with table and JSON output', async () => {
     const alice = await programs.localNode('-name=alice');
     const bob = await programs.localNode('-name=bob', `-peers=${alice.is.gossipAddress}`);
     const at = ['--address', alice.is.uiAddress];
@@ -66,7 +68,7 @@ describe('the friendly verbs', () => {
       expect((await runCommand('peers', 'remove', '127.0.0.1:9', ...at)).status).toBe(0);
   });
 
-  test('write to one node, list the conversation at both ends, tell the routes, and search for files of other nodes', async () => {
+  test('the commands send and list private messages, show routes and search for files on other nodes', async () => {
     const alice = await programs.localNode('-name=alice', '-rtimer=60');
     const bob = await programs.localNode('-name=bob', '-rtimer=60', `-peers=${alice.is.gossipAddress}`);
     const [at, atBob] = [alice, bob].map(({ is }) => ['--address', is.uiAddress]) as [string[], string[]];
@@ -114,7 +116,7 @@ describe('the friendly verbs', () => {
     expect(json.complaints).toEqual(['peerster search: stopped with 1 full match: no more replies']);
   });
 
-  test('a full disk is told in one line, with status 1, and a copy of a download may be left by its reader', async () => {
+  test('commands exit with status 1 and a one-line error on a full disk, and download tolerates a closed pipe', async () => {
     const { is } = await programs.localNode('-peers=127.0.0.1:9');
     const at = `-a ${is.uiAddress}`;
     const shell = async (command: string) => {
@@ -137,7 +139,7 @@ describe('the friendly verbs', () => {
     ]);
   });
 
-  test('watch goes on over the death and return of its node, and tells every message once', async () => {
+  test('peerster watch reconnects after the node restarts and prints each message exactly once', async () => {
     const keeper = await programs.localNode('-name=keeper');
     const peers = `-peers=${keeper.is.gossipAddress}`;
     const first = await programs.node('-name=watched', peers);
@@ -164,7 +166,7 @@ describe('the friendly verbs', () => {
     expect(watcher.lines).toHaveLength(4);
   });
 
-  test('call reaches any method with streams, other services and errors', async () => {
+  test('peerster call supports unary and streaming methods of any service and reports gRPC errors', async () => {
     const { is } = await programs.localNode('-name=alice');
     const at = ['-a', is.uiAddress];
     const sent = await runCommand('call', 'SendMessage', '{"text": "hi", "request_id": "r1"}', ...at);

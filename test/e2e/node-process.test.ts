@@ -1,3 +1,5 @@
+// Tests the startup and shutdown of `peerster node`.
+
 import { afterEach, describe, expect, test } from 'vitest';
 import { connect } from '../../clients/typescript/src/connect.js';
 import { copyProgram } from '../support/build.js';
@@ -8,8 +10,8 @@ import { TestProcesses } from './test-processes.js';
 const programs = new TestProcesses();
 afterEach(() => programs.killAll());
 
-describe('a node as a process', () => {
-  test('says in one line of JSON where it really is, and is there', async () => {
+describe('node process', () => {
+  test("-ready prints the node's actual addresses as one JSON line, and GetNode reports the same addresses", async () => {
     const { is } = await programs.localNode('-name=alice');
     expect(is).toMatchObject({ name: 'alice', gossipAddress: expect.stringMatching(/^127\.0\.0\.1:[1-9]\d*$/) });
     const { status, lines } = await runCommand('call', 'GetNode', '--address', is.uiAddress);
@@ -24,7 +26,7 @@ describe('a node as a process', () => {
     expect(settings).not.toEqual([]);
   });
 
-  test('runs from a copy without source maps or a code cache, with flags from the environment', async () => {
+  test('a node runs without source maps or a code cache and reads its flags from environment variables', async () => {
     const copy = copyProgram(newDirectory(), /\.(map|cache)$/);
     const env = {
       PEERSTER_UIPORT: '0',
@@ -39,7 +41,7 @@ describe('a node as a process', () => {
   });
 
   test.each(['SIGTERM', 'SIGINT'] as const)(
-    '%s ends it with status 0 although it and its page are watched, and its ports are free',
+    'on %s, a node with open gRPC and HTTP watches exits with status 0 and releases its ports',
     async (signal) => {
       const node = await programs.node('-name=alice', '-GUIPort=0');
       const { uiAddress, gossipAddress, webUrl: page } = node.is;
@@ -58,7 +60,7 @@ describe('a node as a process', () => {
     },
   );
 
-  test('goes on when nobody reads its lines any more', async () => {
+  test('a node keeps running after its stdout and stderr pipes are closed', async () => {
     const node = await programs.node();
     node.child.stdout?.destroy();
     node.child.stderr?.destroy();
@@ -67,7 +69,7 @@ describe('a node as a process', () => {
   });
 });
 
-test('the lines of a node that is ended are all in its pipe', async () => {
+test('a node flushes all output lines before it exits on SIGTERM', async () => {
   const node = await programs.node();
   const connection = connect(node.is.uiAddress);
   const texts = Array.from({ length: 200 }, (_, i) => `text ${i}`);

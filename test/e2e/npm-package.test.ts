@@ -1,3 +1,5 @@
+// Checks the dependencies and the third-party license notices of the published npm package.
+
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -6,7 +8,7 @@ import { ROOT } from '../architecture/sources.js';
 import { newDirectory } from '../support/test-directory.js';
 
 describe('npm pack', () => {
-  test('omits the dependencies that no packed file imports, and leaves package.json unchanged', () => {
+  test('npm pack omits the dependencies that no packed file imports and leaves package.json unchanged', () => {
     const project = newDirectory();
     const { scripts } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8')) as {
       scripts: Record<string, string>;
@@ -54,18 +56,18 @@ describe('third-party notices', () => {
     ['a transitive dependency of the program', 'logform'],
     ['the web page', 'preact'],
     ['the layout worker of the web page', 'd3-force'],
-  ])('include the license file of a package in %s', (_, name) => {
+  ])('the third-party notices include the license file of a package in %s', (_, name) => {
     expect(readNotice(name)).toContain(readFileSync(join(ROOT, 'node_modules', name, 'LICENSE'), 'utf8').trim());
   });
 
-  test('include the copyright and the standard license texts of a package without a license file', () => {
+  test('the third-party notices include the copyright and standard license texts of a package without a license file', () => {
     const notice = readNotice('@bufbuild/protobuf');
     expect(notice).toMatch(/Copyright .* Buf Technologies/);
     expect(notice).toContain('TERMS AND CONDITIONS FOR USE, REPRODUCTION, AND DISTRIBUTION');
     expect(notice).toContain('Redistribution and use in source and binary forms');
   });
 
-  test('omit packages that are not bundled', () => {
+  test('the third-party notices omit packages that are not bundled', () => {
     expect(readNotice('esbuild')).toBeUndefined();
   });
 });

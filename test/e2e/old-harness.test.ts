@@ -1,4 +1,5 @@
-// A harness written for the Go programs of the course, as docs/harnesses.md shows it: the same flags, lines and files.
+// Checks that Peerster is a drop-in replacement for the Go programs of the EPFL course (CS-438) in an existing test
+// harness, with the same flags, output lines and files. See docs/harnesses.md.
 import { type ChildProcess, type StdioOptions, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import {
@@ -23,7 +24,7 @@ import { HAS_PROC } from '../support/process-tree.js';
 import { runCommand } from '../support/run-command.js';
 import { IS_THOROUGH } from '../support/thorough.js';
 
-/** The two lines that docs/harnesses.md tells its readers to write. */
+/** Returns the wrapper script for a command, as shown in docs/harnesses.md. */
 function readWrapper(command: 'node' | 'client'): string {
   const page = readFileSync(new URL('../../docs/harnesses.md', import.meta.url), 'utf8');
   const wrappers = [...page.matchAll(/```bash\n(.*?)```/gs)].map(([, lines]) => lines as string);
@@ -31,8 +32,8 @@ function readWrapper(command: 'node' | 'client'): string {
 }
 
 /**
- * A harness of the course: two-line wrappers named like the Go programs, nodes in a line started with Go flags, their output in
- * files, messages by the client, and grep.
+ * Imitates the course's test scripts. The harness starts nodes through wrapper scripts that are named like the Go
+ * programs, redirects their output to files, and searches those files.
  */
 class CourseHarness {
   readonly directory = mkdtempSync(join(tmpdir(), 'peerster-harness-'));
@@ -61,7 +62,7 @@ class CourseHarness {
     return node;
   }
 
-  /** Starts nodes of these names in a line, and returns their ports. */
+  /** Starts the named nodes in a line topology and returns their ports. */
   async startLine(
     names: readonly string[],
     ...more: string[]
@@ -80,7 +81,7 @@ class CourseHarness {
     return readFileSync(this.file(name), 'utf8');
   }
 
-  /** Waits until a node's file contains a text. */
+  /** Waits until a node's output file contains `text`. */
   async grep(name: string, text: string): Promise<void> {
     const watcher = watch(this.file(name));
     try {
@@ -124,16 +125,16 @@ afterEach(async () => {
   harness.remove();
 });
 
-/** The client, in this process. */
+/** Runs `peerster client` in this process. */
 const client = (uiPort: number | undefined, ...argv: readonly string[]) =>
   runCommand('client', `-UIPort=${uiPort}`, ...argv);
 
-/** What it returns where it has nothing to say. */
+/** Result of a client call that succeeds without output. */
 const DONE = { status: 0, lines: [], complaints: [] };
 
 const ADDRESS = String.raw`127\.0\.0\.1:\d+`;
 
-/** Everything that a node may print, to the letter. */
+/** Matches exactly the output lines that a node may print in these tests. */
 const LINE = new RegExp(
   `^(${[
     'Gossiper running',
@@ -148,10 +149,10 @@ const LINE = new RegExp(
   ].join('|')})$`,
 );
 
-describe('a harness written for the Go programs', () => {
+describe("compatibility with the course's test harness", () => {
   const NAMES = ['A', 'B', 'C'] as const;
 
-  test('finds in every node of a line what it greps for, and no other line', async () => {
+  test("every node in a line topology prints the lines that the course's harness expects, and no others", async () => {
     const { ui, gossip } = await harness.startLine(NAMES, '-rtimer=0', '-antiEntropy=1');
     for (const [i, name] of NAMES.entries()) expect(await client(ui[i], `-msg=Hello from ${name}`)).toEqual(DONE);
     for (const node of NAMES) {
@@ -178,7 +179,7 @@ describe('a harness written for the Go programs', () => {
     );
   });
 
-  test('finds its nodes by the name of its program, and may call the client before one is up, or without any', async () => {
+  test("pkill can find a node by its wrapper's name, and the client handles a node that starts late or is not running", async () => {
     const [ui, gossip, nobody] = await freePorts(3);
     const early = spawn(join(harness.directory, 'client'), [`-UIPort=${ui}`, '-msg=early', '-strict'], {
       stdio: 'ignore',
@@ -187,7 +188,7 @@ describe('a harness written for the Go programs', () => {
     expect(await once(early, 'close')).toEqual([0, null]);
     await harness.grep('A', 'CLIENT MESSAGE early\n');
     const command = HAS_PROC ? readFileSync(`/proc/${pid}/cmdline`, 'utf8') : '/Peerster\0';
-    expect(command).toContain('/Peerster\0'); // by which `pkill -f Peerster` finds it
+    expect(command).toContain('/Peerster\0'); // `pkill -f Peerster` matches on the command line.
     expect(await client(nobody, '-msg=x')).toEqual({
       status: 0,
       lines: [],
@@ -196,7 +197,7 @@ describe('a harness written for the Go programs', () => {
     expect((await client(nobody, '-msg=x', '-strict')).status).toBe(1);
   });
 
-  test('is told by the client what cannot be done, with the status of a program that sends one datagram', async () => {
+  test("the client prints errors but, like the course's UDP client, exits with status 0 unless the input is invalid or -strict is set", async () => {
     mkdirSync(join(harness.directory, '_SharedFiles'));
     writeFileSync(join(harness.directory, '_SharedFiles', 'empty'), '');
     const { ui } = await harness.startLine(['A']);
@@ -218,7 +219,10 @@ describe('a harness written for the Go programs', () => {
 
 const CHUNK = 8_192;
 
-/** Sizes at the edges, one for each run: the largest file of one chunk, and of the course. A short day has one more byte instead of its 256 chunks. */
+/**
+ * Boundary file sizes in bytes, one per run: exactly one chunk, then the course's maximum of 256 chunks. Outside
+ * thorough mode, the second size is one chunk plus one byte.
+ */
 const SIZES = [CHUNK, IS_THOROUGH ? 2_097_152 : CHUNK + 1];
 
 function empty(): void {
@@ -227,7 +231,7 @@ function empty(): void {
   });
 }
 
-test(`files go from node to node in ${SIZES.length} runs in one working directory, and nothing leaks from one into the next`, async () => {
+test(`nodes transfer files in ${SIZES.length} consecutive runs in one working directory without leaking state between runs`, async () => {
   for (const [run, size] of SIZES.entries()) {
     empty();
     const [a, b, c] = (await harness.startLine(['A', 'B', 'C'], '-rtimer=1')).ui;

@@ -1,3 +1,5 @@
+// Tests the output formats and log levels of `peerster node` and `peerster network serve`.
+
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, describe, expect, test } from 'vitest';
@@ -9,7 +11,7 @@ import { type TestProcess, TestProcesses } from './test-processes.js';
 const programs = new TestProcesses();
 afterEach(() => programs.killAll());
 
-/** All lines of both streams. Throws for one that is no JSON. */
+/** Parses every line of stdout and stderr as JSON. Throws if a line is not valid JSON. */
 function parseAll({ lines, errorLines }: TestProcess): readonly Record<string, unknown>[] {
   return [...lines, ...errorLines].map((line) => JSON.parse(line) as Record<string, unknown>);
 }
@@ -21,7 +23,7 @@ const COMMON = {
 };
 
 describe('a node with -output=json', () => {
-  test('writes each line of both streams as one object with the same first fields', async () => {
+  test('-output=json writes every stdout and stderr line as a JSON object with the common fields', async () => {
     const node = await programs.node('-output=json', '-v', '-log-level=debug', '-name=alice', '-set=antiEntropy=50');
     const other = await programs.localNode('-output=none', '-name=bob', `-peers=${node.is.gossipAddress}`);
     expect((await runCommand('send', 'two\nlines', '-a', node.is.uiAddress)).status).toBe(0);
@@ -39,7 +41,7 @@ describe('a node with -output=json', () => {
     );
   });
 
-  test('says so in the same way when it cannot start', async () => {
+  test('-output=json reports a startup failure as JSON', async () => {
     const { is } = await programs.localNode();
     const late = programs.start(['node', '-output=json', '-name=late', '-UIPort=0', `-gossipAddr=${is.gossipAddress}`]);
     expect(await late.exited).toBe(1);
@@ -48,7 +50,7 @@ describe('a node with -output=json', () => {
     ]);
   });
 
-  test('says so in the same way when it fails, and what Node.js warns of', async () => {
+  test('-output=json reports uncaught exceptions and Node.js warnings as JSON', async () => {
     const fault = join(newDirectory(), 'fault.cjs');
     writeFileSync(
       fault,
@@ -70,16 +72,19 @@ describe('a node with -output=json', () => {
 });
 
 describe('the startup log line', () => {
-  test.each([[[]], [['-log-level=info']]])('reports the name, addresses and strategy with flags %j', async (flags) => {
-    const node = await programs.localNode('-name=alice', '-strategy=tree', '-GUIPort=0', ...flags);
-    const { gossipAddress, uiAddress, webUrl } = node.is;
-    expect(node.stderr.replace(/^\S+Z /, '')).toBe(
-      `info [alice] node started (gossipAddress=${gossipAddress} uiAddress=${uiAddress} webUrl=${webUrl} strategy=tree)\n`,
-    );
-    expect(node.stdout).toMatch(/^\{"ready":true.*\n$/);
-  });
+  test.each([[[]], [['-log-level=info']]])(
+    'the startup log line reports the name, addresses and strategy with flags %j',
+    async (flags) => {
+      const node = await programs.localNode('-name=alice', '-strategy=tree', '-GUIPort=0', ...flags);
+      const { gossipAddress, uiAddress, webUrl } = node.is;
+      expect(node.stderr.replace(/^\S+Z /, '')).toBe(
+        `info [alice] node started (gossipAddress=${gossipAddress} uiAddress=${uiAddress} webUrl=${webUrl} strategy=tree)\n`,
+      );
+      expect(node.stdout).toMatch(/^\{"ready":true.*\n$/);
+    },
+  );
 
-  test('is a JSON object with -log-format=json', async () => {
+  test('the startup log line is a JSON object with -log-format=json', async () => {
     const node = await programs.localNode('-name=alice', '-log-format=json');
     const { gossipAddress, uiAddress } = node.is;
     expect(JSON.parse(node.stderr)).toEqual({
@@ -93,21 +98,21 @@ describe('the startup log line', () => {
     });
   });
 
-  test.each(['warn', 'error'])('is suppressed by -log-level=%s', async (level) => {
+  test.each(['warn', 'error'])('-log-level=%s suppresses the startup log line', async (level) => {
     const node = await programs.localNode(`-log-level=${level}`);
     expect(await node.stop()).toBe(0);
     expect(node.stderr).toBe('');
   });
 });
 
-test('a node with -output=none writes nothing but what it was asked for', async () => {
+test('a node with -output=none -log-level=warn prints only the -ready line', async () => {
   const node = await programs.localNode('-output=none', '-log-level=warn');
   expect((await runCommand('send', 'hello', '-a', node.is.uiAddress)).status).toBe(0);
   expect(await node.stop()).toBe(0);
   expect([node.stdout, node.stderr]).toEqual([expect.stringMatching(/^.*\n$/), '']);
 });
 
-test('a server of networks writes JSON, too, and serves metrics', async () => {
+test('network serve supports --output=json and serves metrics', async () => {
   const server = programs.start(['network', 'serve', '--port=0', '--output=json', '--metrics=0']);
   await server.until(({ lines }) => lines.length > 0);
   const [ready] = parseAll(server);

@@ -1,3 +1,5 @@
+// Tests custom dissemination strategies in standalone nodes and in the engines that use real sockets.
+
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, expect, test } from 'vitest';
@@ -25,21 +27,27 @@ function writeNetwork(strategy: string, more = ''): string {
   return file;
 }
 
-// Each loop takes three seconds of the processor.
+// Each case takes 3 s of CPU time.
 thoroughly(() =>
   test.each([
     ['in a strategy', ENDLESS, 4],
     ['before the strategy is exported', '\nwhile (true);\nexport default () => ({});\n', 2],
-  ])('an endless loop %s ends the program, which names the line', async (_place, strategy, line) => {
-    const program = programs.start(['network', 'run', writeNetwork(strategy), '--engine', 'local']);
-    expect(await program.exited).toBe(1);
-    expect(program.stderr).toMatch(
-      new RegExp(`^peerster: \\S*my-strategy\\.ts:${line}: a strategy call did not return after 3 s of CPU time$`, 'm'),
-    );
-  }),
+  ])(
+    'an infinite loop %s stops the program with an error that gives the line number',
+    async (_place, strategy, line) => {
+      const program = programs.start(['network', 'run', writeNetwork(strategy), '--engine', 'local']);
+      expect(await program.exited).toBe(1);
+      expect(program.stderr).toMatch(
+        new RegExp(
+          `^peerster: \\S*my-strategy\\.ts:${line}: a strategy call did not return after 3 s of CPU time$`,
+          'm',
+        ),
+      );
+    },
+  ),
 );
 
-test('a node in a process of its own has the parameters of the network file, and its errors end the run', async () => {
+test('the processes engine passes parameters to a custom strategy, and an exception in the strategy fails the run', async () => {
   const strategy = `export const parameters = { fanOut: 2 };
 export default (node) => ({
   onRumor() {
@@ -59,15 +67,15 @@ export default (node) => ({
   ]);
 });
 
-test('a node whose own strategy is refused ends without having said that it is ready', async () => {
+test('a node with an invalid custom strategy exits without reporting that it is ready', async () => {
   writeNetwork('export default () => ({ onRumour() {} });\n');
   const refused = programs.localNode(`-strategy=${join(directory, 'my-strategy.ts')}`);
   await expect(refused).rejects.toThrow(
-    /^it has ended: peerster node: .*unknown strategy callback "onRumour"; did you mean "onRumor"\?$/m,
+    /^the command exited: peerster node: .*unknown strategy callback "onRumour"; did you mean "onRumor"\?$/m,
   );
 });
 
-test('a node says that a setting of mongering does nothing with its own strategy, and how a parameter is written', async () => {
+test('a node with a custom strategy warns that mongering settings have no effect and shows the parameter syntax', async () => {
   writeNetwork('export default () => ({ onRumor() {} });\n');
   const node = await programs.localNode(
     `-strategy=${join(directory, 'my-strategy.ts')}`,
@@ -78,14 +86,14 @@ test('a node says that a setting of mongering does nothing with its own strategy
   expect(node.stderr).not.toContain('ackTimeout');
 });
 
-test('so does a node in simple mode', async () => {
+test('a node in simple mode warns that mongering settings have no effect', async () => {
   const simple = await programs.localNode('-simple', '-set=fanOut=3');
   await expect
     .poll(() => simple.stderr)
     .toContain('setting fanOut applies only to the mongering strategy, but nodes use simple');
 });
 
-test('the reports have the strategy with its parameters, its text and what it imports', async () => {
+test("the JSON report includes a custom strategy's parameters, source code and imported files", async () => {
   writeFileSync(join(directory, 'helper.ts'), 'export const factor = 2;\n');
   const strategy = `import { factor } from './helper.js';
 export const parameters = { fanOut: 2 };

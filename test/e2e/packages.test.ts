@@ -1,5 +1,6 @@
-// What somebody else has who installed the built package: the client, the helpers for tests, the library, and the types of all.
-// With these, all pieces of code on the pages run as they are shown; clients/python/tests/test_pages.py has those in Python.
+// Tests the built package as a user would see it after installation: the client, the test helpers, the library and
+// their type declarations. Also runs the TypeScript and Go code blocks in the documentation.
+// clients/python/tests/test_pages.py runs the Python code blocks.
 import { execFile, spawnSync } from 'node:child_process';
 import {
   existsSync,
@@ -29,7 +30,7 @@ const STRICT = '--noEmit --strict --module nodenext --target es2022 --lib es2022
   ' ',
 );
 
-/** A directory outside, in which the package is installed. */
+/** A project directory outside the repository, in which the package is installed. */
 let outside: string;
 const programs = new TestProcesses();
 beforeAll(() => {
@@ -38,7 +39,7 @@ beforeAll(() => {
   symlinkSync(ROOT, join(outside, 'node_modules/peerster'));
   for (const name of ['@types', 'vitest'])
     symlinkSync(join(ROOT, 'node_modules', name), join(outside, 'node_modules', name));
-  // Else the link leads Vitest to sources, as they seem, which it compiles for seconds.
+  // Without this option, Vitest follows the symlink, treats the package as source code and spends seconds compiling it.
   writeFileSync(join(outside, 'vitest.config.mjs'), 'export default { resolve: { preserveSymlinks: true } };');
 });
 afterAll(async () => {
@@ -46,13 +47,13 @@ afterAll(async () => {
   await programs.killAll();
 });
 
-/** Runs a module with some arguments and returns what it prints. Throws if it fails, or has not ended after a minute. */
+/** Runs an ES module and returns its stdout. Throws if the module fails or runs for more than a minute. */
 async function runModule(source: string, ...argv: string[]): Promise<string> {
   return (await run('node', ['--input-type=module', '--eval', source, ...argv], { cwd: outside, timeout: 60_000 }))
     .stdout;
 }
 
-/** What the type checker has to say about modules, a line each. */
+/** Type-checks the given modules and returns one line per error. */
 async function typeErrors(...sources: readonly string[]): Promise<readonly string[]> {
   const paths = sources.map((_, number) => join(outside, `program${number}.mts`));
   for (const [number, path] of paths.entries()) writeFileSync(path, sources[number] as string);
@@ -90,16 +91,16 @@ const STARTS_A_NETWORK = `
   await line.close();
 `;
 
-// It starts nine programs. Some are started in the same way in test/clients/live.
+// This test starts nine processes. test/clients/live covers some of the same cases.
 thoroughly(() =>
-  test('whoever starts nodes and networks in tests comes to an end, however they were left, and nothing is left of them', async () => {
+  test('a script that uses startNode and startNetwork exits and leaves no directories behind, with or without cleanup calls', async () => {
     const line = `{ topology: 'line', nodes: 2 }`;
     const output = await runModule(`${STARTS_A_NETWORK}
       const left = {
         async 'closed twice'() { const node = await startNode(); await node.close(); await node.close(); return node; },
-        async 'deleted, and not closed'() { const network = await startNetwork(${line}); await network.delete(); return network; },
-        async 'shut down, and closed'() { const node = await startNode(); await node.shutdown(); await node.close(); return node; },
-        async 'closed by nobody'() { const node = await startNode(); await node.send('hello'); return node; },
+        async 'deleted but not closed'() { const network = await startNetwork(${line}); await network.delete(); return network; },
+        async 'shut down and closed'() { const node = await startNode(); await node.shutdown(); await node.close(); return node; },
+        async 'never closed'() { const node = await startNode(); await node.send('hello'); return node; },
         async 'closed after an error, with an open watch'() {
           const node = await startNode();
           await node.subscribe();
@@ -107,7 +108,7 @@ thoroughly(() =>
           await node.close();
           return node;
         },
-        async 'never there'() { await startNetwork({ ...${line}, links: { loss: 7 } }).catch(() => {}); },
+        async 'failed to start'() { await startNetwork({ ...${line}, links: { loss: 7 } }).catch(() => {}); },
       };
       for (const [how, leave] of Object.entries(left)) console.log(how + ': ' + ((await leave())?.program.directory ?? ''));`);
     const [text, status, ...ended] = output.trimEnd().split('\n');
@@ -117,7 +118,7 @@ thoroughly(() =>
   }),
 );
 
-test('the library loads no gRPC before a UIPort is asked for, and nobody has to close a network in this process', async () => {
+test('the library loads gRPC only if a UIPort is requested, and an open embedded network does not keep the process alive', async () => {
   const output = await runModule(`
     import { createRequire } from 'node:module';
     import { createEmbeddedNetwork, EmbeddedNode } from 'peerster';
@@ -135,17 +136,18 @@ test('the library loads no gRPC before a UIPort is asked for, and nobody has to 
   expect(output).toBe('{ n1: 1 } UNKNOWN_NODE\nfalse true\n');
 });
 
-test('the examples of the library, files and a network do what they say, and their process ends by itself', async () => {
+test('the library, files and network examples print the expected output and exit', async () => {
   const script = `for (const name of ['library', 'files', 'network']) await import('./examples/' + name + '.mjs');`;
   const { stdout } = await run('node', ['--input-type=module', '--eval', script], { cwd: ROOT });
   const library = /1: bob 1 via 127\.0\.0\.1:\d+: hello from bob\npeers of alice: 127\.0\.0\.1:\d+\n/;
-  const files = /alice has song\.txt\n(bob has \d+ chunks\n)+song\.txt: 300000 bytes\n/; // a line for each report
+  // The example prints a line for each progress event.
+  const files = /alice has song\.txt\n(bob has \d+ chunks\n)+song\.txt: 300000 bytes\n/;
   const network =
     /n6 is missing rumor 1 from n1: the link from n3 to n4 is down \(fault linkFailure-1\)\nn6 has n1 1: hello\n/;
   expect(stdout).toMatch(new RegExp(`^${library.source}${files.source}${network.source}$`));
 });
 
-test('client, helpers and library come with their types, and the examples of strategies have them', async () => {
+test("the package's type declarations accept the examples and the documented code, and reject misspelled options", async () => {
   const library = `
     import { type StrategyFactory, createEmbeddedNetwork, EmbeddedNode, Network, PeersterError, type Message } from 'peerster';
     await using node: EmbeddedNode = await EmbeddedNode.open({ name: 'A', peers: ['127.0.0.1:5000'], strategy: 'mongering', settings: { coin: 0.3 } });
@@ -173,11 +175,11 @@ test('client, helpers and library come with their types, and the examples of str
 });
 
 const isVitest = ({ text }: Piece): boolean => text.includes("from 'vitest'");
-/** test/cli/network-doc-examples.test.ts plays them in the networks of their page. */
+/** Whether a code block is a custom strategy. test/cli/network-doc-examples.test.ts runs those blocks. */
 const isStrategy = ({ page }: Piece): boolean => page === 'docs/strategies.md';
 const TYPESCRIPT = piecesIn('ts').filter((piece) => !isStrategy(piece));
 
-test.concurrent('scripts in TypeScript are modules that Node.js runs, too', async () => {
+test.concurrent('the TypeScript scripts in the documentation run as plain ES modules in Node.js', async () => {
   await using alice = await startNode({ name: 'alice' });
   await using bob = await startNode({ name: 'bob', peers: [alice] });
   await using network = await startNetwork({ topology: 'line', nodes: 1 });
@@ -188,7 +190,7 @@ test.concurrent('scripts in TypeScript are modules that Node.js runs, too', asyn
     '127.0.0.1:10000': alice.address,
     '127.0.0.1:10100': network.address,
     'timeout(5_000)': 'timeout(500)',
-    // A few nodes in virtual time: ten on sockets take ten seconds, and a quiet machine.
+    // Use three nodes in virtual time, because ten nodes on sockets take 10 s and need an idle machine.
     'nodes: 10': 'nodes: 3',
     "submission('students/ann')": JSON.stringify(judged),
   };
@@ -201,7 +203,8 @@ test.concurrent('scripts in TypeScript are modules that Node.js runs, too', asyn
     writeFileSync(join(outside, `${name}.mjs`), script);
   }
   const imports = scripts.map(({ name }) => `import('./${name}.mjs')`);
-  const argv = ['--input-type=module', '--eval', `await Promise.all([${imports.join()}]);`]; // at once: they mostly wait
+  // Run the scripts concurrently, because they spend most of their time waiting.
+  const argv = ['--input-type=module', '--eval', `await Promise.all([${imports.join()}]);`];
   const { stdout } = await run('node', argv, { cwd: outside, timeout: 60_000 });
   for (const line of ['alice 1 hello', 'bob 1 here I am', 'n20 is missing rumor 1 from n1', 'PASS'])
     expect(stdout).toContain(line);
@@ -223,10 +226,10 @@ const FAILS_IN_VITEST = `
     await line.node('n1').send('hello');
     expect(await line.runUntilDelivered({ n1: 1 }, ['n3'], { timeout: 1_000 })).toBe(true);
   });
-  test('finds nothing left of that', () => expect(directories.map((directory) => existsSync(directory))).toEqual([false, false, false]));
+  test('the failed test leaves no directories', () => expect(directories.map((directory) => existsSync(directory))).toEqual([false, false, false]));
 `;
 
-test.concurrent('tests for Vitest pass; one that fails shows what its nodes and networks say, which end only then', async () => {
+test.concurrent('the documented Vitest examples pass, and a failing test prints node and network diagnostics before cleanup', async () => {
   const tests = TYPESCRIPT.filter(isVitest);
   for (const { name, text } of [...tests, { name: 'fails', text: FAILS_IN_VITEST }])
     writeFileSync(join(outside, `${name}.test.ts`), text);
@@ -254,7 +257,10 @@ test.concurrent('tests for Vitest pass; one that fails shows what its nodes and 
   expect(said).toContain('n3 is missing rumor 1 from n1: the link from n2 to n3 is down (fault linkFailure-1)');
 });
 
-/** Runs a program as a test, beside the others. A node ends when nobody has more events for it: its input is empty. */
+/**
+ * A Go test file that runs a `main` package, so that `go test` also covers example programs. The node exits immediately
+ * because its stdin is empty.
+ */
 const RUNS_MAIN = `package main
 import ("os"; "testing")
 func TestMain(*testing.M) { os.Args = []string{"node", "--stdio"}; main() }
@@ -266,7 +272,7 @@ func TestMain(*testing.M) { os.Args = []string{"node", "--stdio"}; main() }
  */
 const GO_BUILD_TIMEOUT_MS = 900_000;
 
-test('tests in Go pass, and programs run', {
+test('the Go tests and programs in the documentation run successfully', {
   ...requires('go'),
   concurrent: true,
   timeout: GO_BUILD_TIMEOUT_MS,
@@ -280,7 +286,7 @@ test('tests in Go pass, and programs run', {
   writeFileSync(join(outside, 'go.sum'), readFileSync(`${ROOT}examples/grader/go.sum`));
   // test/clients/live/readme.test.ts runs the example in README.md.
   for (const { name, page, text } of piecesIn('go').filter((piece) => piece.page !== 'README.md')) {
-    const directory = join(outside, page); // a package for each page: to link one takes seconds
+    const directory = join(outside, page); // Use one package per page, because linking each package takes seconds.
     mkdirSync(directory, { recursive: true });
     writeFileSync(join(directory, `${name}_test.go`), text);
     if (text.startsWith('package main')) writeFileSync(join(directory, 'main_test.go'), RUNS_MAIN);
@@ -289,11 +295,11 @@ test('tests in Go pass, and programs run', {
   await run('go', ['test', '-vet=off', '-timeout=2m', './...'], { cwd: outside, env });
 });
 
-test('the web page weighs at most 120 kB as servers send it', () => {
+test('the gzipped web UI is at most 120 kB', () => {
   expect(gzipSync(readFileSync(join(ROOT, 'dist/page.html')), { level: 9 }).length).toBeLessThanOrEqual(120_000);
 });
 
-test('a build without TypeScript says that the library has no types, and leaves no old ones', () => {
+test('a build without TypeScript warns that the library has no type declarations and removes stale ones', () => {
   const clone = join(outside, 'clone');
   mkdirSync(join(clone, 'dist/types'), { recursive: true });
   const script = `import { buildTypes } from './scripts/build/types.mjs'; buildTypes(${JSON.stringify(clone)});`;

@@ -1,3 +1,5 @@
+// Scans a node's ports from a second network namespace to check which ports other machines can reach.
+
 import { fileURLToPath } from 'node:url';
 import { afterEach, expect, test } from 'vitest';
 import { PROGRAM } from '../support/build.js';
@@ -6,12 +8,15 @@ import { directoryForEachTest } from '../support/test-directory.js';
 import { IS_THOROUGH } from '../support/thorough.js';
 import { TestProcesses } from './test-processes.js';
 
-/** A network namespace with all rights in it, and an end to everything that was started there. */
+/** Flags for `unshare` that create a network namespace with root privileges and kill its processes on exit. */
 const NAMESPACE = ['--map-root-user', '--net', '--pid', '--fork', '--kill-child', '--mount-proc'];
 const NODE = '10.0.0.1';
 const GOSSIP_PORT = 5_000;
 
-/** Starts a node in this namespace, with the flags of the script, and looks at it from another one that a cable connects with it. */
+/**
+ * Shell script that starts a node and scans it from a second network namespace, connected by a veth pair. The arguments
+ * are the last TCP port to scan, followed by the node's flags.
+ */
 const SCAN = `
 set -e
 last=$1
@@ -33,7 +38,7 @@ let directory: string;
 directoryForEachTest((path) => void (directory = path));
 afterEach(() => programs.killAll());
 
-/** The open ports of a node with these flags, up to the last one. */
+/** Starts a node with the given flags and returns its reachable ports. TCP ports are scanned from 1 to `last`. */
 async function scan(last: number, ...flags: string[]): Promise<unknown> {
   const scanner = programs.run('unshare', [...NAMESPACE, 'sh', '-c', SCAN, 'sh', String(last), ...flags]);
   await scanner.until(({ lines }) => lines.length > 0);
@@ -41,11 +46,11 @@ async function scan(last: number, ...flags: string[]): Promise<unknown> {
 }
 
 test(
-  'a scan of the ports from another machine finds nothing of a node with default flags, and only what others were opened',
+  'a remote port scan finds no open ports with default flags, and otherwise only the explicitly exposed ports',
   requires('unshare', 'ip', 'perl'),
   async () => {
     const [closed, open] = await Promise.all([
-      scan(IS_THOROUGH ? 65_535 : 10_000), // all that a node opens by default are among these
+      scan(IS_THOROUGH ? 65_535 : 10_000), // All default ports are at most 10000.
       scan(10_000, `-UIAddr=${NODE}`, `-tls=${directory}`, '-GUIPort=8080', `-gossipAddr=${NODE}:${GOSSIP_PORT}`),
     ]);
     expect(closed).toEqual({ tcp: [], udp: false });

@@ -1,3 +1,5 @@
+// Tests the engine that runs one process per node, and the supervisor that starts and stops those processes.
+
 import { readFileSync } from 'node:fs';
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import type { EngineOptions } from '../../src/testbed/engines/options.js';
@@ -13,22 +15,26 @@ import { testNodeContract, testSettingsContract } from '../testbed/engines/engin
 import { testSocketContract } from '../testbed/engines/socket-contract.js';
 import { openTestEngine, withShortPeriods } from '../testbed/engines/test-engine.js';
 
-/** What other tests have left in this process: the compiler of strategies stays. */
+/**
+ * Child processes left over from earlier tests in this worker, such as the esbuild service that compiles strategies.
+ */
 let others: readonly number[] = [];
 beforeAll(() => void (others = descendantsOf(process.pid)));
 const startedHere = () => descendantsOf(process.pid).filter((pid) => !others.includes(pid));
 
 const open = (options: EngineOptions) => ProcessEngine.open(withShortPeriods(options), createLauncher);
 
-describe('a network of processes', () => {
-  // The sockets are those of the local network, the nodes those of the attached one. That such a process is told its settings: test/testbed/engines/processes/processes.test.ts.
+describe('ProcessEngine', () => {
+  // These contract tests run only in thorough mode, because this engine shares its socket code with the local engine
+  // and its node code with the attached engine. test/testbed/engines/processes/processes.test.ts covers how settings
+  // reach a process.
   thoroughly(() => {
     testSocketContract(open);
     testNodeContract(open, { keepsMemory: false });
     testSettingsContract(open);
   });
 
-  test('a node that was killed from outside is down, and comes back', async () => {
+  test('the engine marks an externally killed node as down and can restart it', async () => {
     const engine = await openTestEngine(open, { nodes: 1, topology: 'line' });
     const before = new Set(descendantsOf(process.pid));
     const late = await engine.add({ name: 'late' });
@@ -39,7 +45,7 @@ describe('a network of processes', () => {
     expect(await engine.publish(late, 'here again')).toBe(1);
   });
 
-  test('a node whose process hangs holds up no command for ever, and can be crashed', async () => {
+  test('a command to a hung node times out, and the engine can still crash that node', async () => {
     const engine = await openTestEngine(open, { nodes: 2, topology: 'line' });
     const before = new Set(descendantsOf(process.pid));
     const late = await engine.add({ name: 'late' });
@@ -49,9 +55,9 @@ describe('a network of processes', () => {
     await engine.crash(late);
   });
 
-  test('a node that cannot start says why, and nothing is left of the network', async () => {
+  test("opening a network fails with the node's startup error and leaves no processes behind", async () => {
     const make = () => {
-      throw new Error('made in the processes, not here');
+      throw new Error('the strategy must be created in the node process');
     };
     await expect(
       openTestEngine(open, {
@@ -64,14 +70,14 @@ describe('a network of processes', () => {
   });
 });
 
-describe('the supervisor of processes', requires('linux'), () => {
+describe('process supervisor', requires('linux'), () => {
   function openSupervisor(): SupervisorClient {
     const supervisor = SupervisorClient.open(PROGRAM);
     onTestFinished(() => supervisor.close());
     return supervisor;
   }
 
-  /** A program that starts another one in its process group. */
+  /** Opens a supervisor and starts a program that has a child process in the same process group. */
   async function family(): Promise<SupervisorClient> {
     const supervisor = openSupervisor();
     const { line } = await supervisor.start(
@@ -82,7 +88,7 @@ describe('the supervisor of processes', requires('linux'), () => {
     return supervisor;
   }
 
-  test('reads a line of Python as soon as it is printed', requires('python'), async () => {
+  test("the supervisor receives a Python program's output without buffering", requires('python'), async () => {
     const supervisor = openSupervisor();
     const { line } = await supervisor.start(
       ['python3', '-c', 'import time; print("HAVE a"); time.sleep(1000)'],
@@ -91,7 +97,7 @@ describe('the supervisor of processes', requires('linux'), () => {
     expect(line).toBe('HAVE a');
   });
 
-  test('kills whole process groups, and is gone itself', async () => {
+  test('closing the supervisor kills entire process groups and the supervisor itself', async () => {
     const supervisor = await family();
     const started = startedHere();
     expect(started.length).toBe(3);
@@ -99,7 +105,7 @@ describe('the supervisor of processes', requires('linux'), () => {
     await expect.poll(() => running(started)).toEqual([]);
   });
 
-  test('if it is killed itself, its network kills the groups and knows it', async () => {
+  test('if the supervisor is killed, the engine kills the process groups and marks the nodes as down', async () => {
     const engine = await openTestEngine(open, { nodes: 2, topology: 'line' });
     const started = startedHere();
     process.kill(started[0] as number, 'SIGKILL');
@@ -107,7 +113,7 @@ describe('the supervisor of processes', requires('linux'), () => {
     await expect.poll(() => running(started)).toEqual([]);
   });
 
-  test('is gone at once in the middle of what it tells', async () => {
+  test('the supervisor closes promptly while it is forwarding a flood of output', async () => {
     for (let round = 0; round < 4; round++) {
       const supervisor = openSupervisor();
       let heard = 0;
@@ -119,7 +125,7 @@ describe('the supervisor of processes', requires('linux'), () => {
     }
   });
 
-  test('shows why a node of ours has ended by itself, and nothing of one that was crashed', async () => {
+  test('failureOf reports a node that exited unexpectedly, but not a node that the engine crashed', async () => {
     const engine = await openTestEngine(open, { nodes: 2, topology: 'line' });
     const isFirst = (pid: number) => readFileSync(`/proc/${pid}/cmdline`, 'utf8').includes(`-name=${engine.names[0]}`);
     process.kill(startedHere().find(isFirst) as number, 'SIGKILL');
@@ -131,7 +137,7 @@ describe('the supervisor of processes', requires('linux'), () => {
     ]);
   });
 
-  test('runs clients one after another, and again where another program has their port', async () => {
+  test('the supervisor runs clients sequentially and retries a client whose port is in use', async () => {
     const supervisor = openSupervisor();
     const directory = newDirectory();
     const statusesOf = async (...scripts: readonly string[]) => {
@@ -146,7 +152,7 @@ describe('the supervisor of processes', requires('linux'), () => {
     expect(await statusesOf(taken, 'exit 3')).toEqual([0, 3]);
   });
 
-  test('tells the last lines of what has ended, and of what runs', async () => {
+  test('the supervisor returns the last output lines of both exited and running processes', async () => {
     const supervisor = openSupervisor();
     await expect(supervisor.start(['sh', '-c', 'echo out; echo err >&2; exit 3'], /never/)).rejects.toThrow(
       /status 3: (out: err|err: out)/,

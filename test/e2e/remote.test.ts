@@ -1,3 +1,5 @@
+// Tests remote access to nodes and servers with TLS certificates, bearer tokens and scopes.
+
 import { copyFileSync, mkdirSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, describe, expect, test } from 'vitest';
@@ -10,7 +12,7 @@ let directory: string;
 directoryForEachTest((path) => void (directory = path));
 afterEach(() => programs.killAll());
 
-/** Copies the files that a client needs, and returns where they are. */
+/** Copies the CA certificate, client certificate and client key to a new directory, and returns that directory. */
 function copyForClient(server: string): string {
   const copy = join(directory, 'copy');
   mkdirSync(copy);
@@ -18,8 +20,8 @@ function copyForClient(server: string): string {
   return copy;
 }
 
-describe('with the three files that a node names, from another directory', () => {
-  test('each verb calls a node that speaks TLS', async () => {
+describe('TLS with copied client credentials', () => {
+  test('the send, call, client and messages commands connect to a node over TLS', async () => {
     const server = join(directory, 'server');
     const node = await programs.localNode('-name=alice', `-tls=${server}`);
     await node.until(({ stderr }) => stderr.includes('copy ca.pem, client.pem and client-key.pem'));
@@ -46,7 +48,7 @@ describe('with the three files that a node names, from another directory', () =>
   });
 });
 
-test('nobody goes round a server of networks that asks for a token: the nodes it starts answer only through it', async () => {
+test('nodes of a token-protected network server cannot be called directly, only through the server', async () => {
   const tokens = join(directory, 'tokens');
   const server = programs.startLocally('network', 'serve', '--port=0', '--ready', '--token-file', tokens);
   const { address } = (await server.ready()) as unknown as { readonly address: string };
@@ -74,8 +76,8 @@ test('nobody goes round a server of networks that asks for a token: the nodes it
   }
 });
 
-describe('a refusal says what to do', () => {
-  test('where a port would be open to everybody, with the line to type', async () => {
+describe('TLS error messages', () => {
+  test('a node or server refuses to listen on all interfaces without TLS and prints the corrected command', async () => {
     const node = await runCommand('node', '-UIAddr=0.0.0.0');
     expect([node.status, node.complaints.join('\n')]).toEqual([
       2,
@@ -88,7 +90,7 @@ describe('a refusal says what to do', () => {
     ]);
   });
 
-  test('where one end speaks TLS and the other does not, and where the server is another one', async () => {
+  test('commands explain a TLS mismatch, an untrusted server certificate and a missing CA file', async () => {
     const [plain, secure, other] = await Promise.all([
       programs.localNode(),
       programs.localNode(`-tls=${join(directory, 'secure')}`),
@@ -116,7 +118,7 @@ describe('a refusal says what to do', () => {
   });
 });
 
-test('a teacher gives out a directory that only lets look, and a token that can be taken back', async () => {
+test('a read-scoped client certificate can list peers but not send messages, and an admin token can send messages', async () => {
   const [server, tokens] = [join(directory, 'server'), join(directory, 'tokens')];
   const node = await programs.localNode(`-tls=${server}`, `-token-file=${tokens}`);
   const made = await runCommand(

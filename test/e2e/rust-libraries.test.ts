@@ -1,3 +1,5 @@
+// Builds and runs the examples that wrap third-party Rust gossip libraries (foca and iroh-gossip).
+
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import type { ScenarioRun } from '../../src/testbed/report/results.js';
@@ -8,13 +10,13 @@ import { ROOT } from '../architecture/sources.js';
 import { requires } from '../support/requires.js';
 import { sampleOf, thoroughly } from '../support/thorough.js';
 
-/** Virtual time every day, and sockets too for `make verify CHECK=extended`. */
+/** Interfaces to test. The sockets interface runs only in `make verify CHECK=extended`. */
 const CONNECTIONS = sampleOf(['stdio', 'sockets'] as const, (connection) => connection === 'stdio');
 
-/** ms: the first build fetches and compiles the library. */
+/** Test timeout, in milliseconds. The first build downloads and compiles the Rust dependencies. */
 const TIMEOUT = 900_000;
 
-/** One run of an example, whose nodes are connected with the network in this way. */
+/** Runs an example's network file once, with its nodes connected through the given interface. */
 async function play(example: string, connection: 'stdio' | 'sockets'): Promise<ScenarioRun | undefined> {
   const directory = `${ROOT}examples/${example}`;
   const file = parseNetworkFile(readFileSync(`${directory}/network.yaml`, 'utf8'), 'network.yaml');
@@ -27,18 +29,19 @@ async function play(example: string, connection: 'stdio' | 'sockets'): Promise<S
 }
 
 test.each(CONNECTIONS)(
-  'the members of examples/foca learn who has joined and who has failed, by %s',
+  'the members of examples/foca detect every join and failure over %s',
   { ...requires('cargo'), timeout: TIMEOUT },
   async (connection) => {
     const run = await play('foca', connection);
-    // Three have joined, and three have failed; whom members met in the warm-up does not count.
+    // The six rumors are three joins and three failures. Members discovered during the warm-up are not counted.
     expect(run).toMatchObject({ report: { rumors: 6, residue: 0 }, assertionResults: [{ passed: true }] });
-    expect(run?.report.lastDelivery).toBeGreaterThan(7_000); // a member that is silent is suspected for 4 s
+    // foca suspects a silent member for 4 s before it declares the member down.
+    expect(run?.report.lastDelivery).toBeGreaterThan(7_000);
   },
 );
 
 thoroughly(() =>
-  test('the nodes of examples/iroh-gossip bring every message to all', {
+  test('examples/iroh-gossip delivers every message to every node', {
     ...requires('cargo'),
     timeout: TIMEOUT,
   }, async () => {

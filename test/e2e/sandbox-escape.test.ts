@@ -1,3 +1,5 @@
+// Runs the hostile programs in test/fixtures/hostile to check the sandbox's isolation and resource limits.
+
 import { spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { cpSync, mkdtempSync } from 'node:fs';
@@ -25,12 +27,12 @@ type Ended = SupervisorMessage & { kind: 'ended' };
 const MIB = 2 ** 20;
 const LIMITS = { memory: 512 * MIB, output: MIB, processes: 60, disk: 100 * MIB };
 
-/** Whether a process is the one that `stays` leaves behind. */
+/** Returns whether a process is the detached `sleep` that the `stays` attack leaves behind. */
 function isSleeping(pid: number): boolean {
   return readProcFile(`/proc/${pid}/cmdline`) === ['sleep', '4242', ''].join('\0');
 }
 
-describe('a hostile program in a sandbox', requires('sandbox'), () => {
+describe('sandbox isolation', requires('sandbox'), () => {
   const root = mkdtempSync(join(tmpdir(), 'hostile-'));
   const home = join(root, 'teacher');
   const server = createServer();
@@ -44,7 +46,7 @@ describe('a hostile program in a sandbox', requires('sandbox'), () => {
     await removeDirectory(root);
   });
 
-  /** Runs a program in a copy of the directory of hostile programs, and returns how it ended. */
+  /** Runs a command in a sandboxed copy of test/fixtures/hostile and returns the supervisor's exit message. */
   async function run(
     name: string,
     argv: readonly string[],
@@ -69,30 +71,37 @@ describe('a hostile program in a sandbox', requires('sandbox'), () => {
     ['takes-memory', `exceeded the memory limit of ${512 * MIB} bytes`],
     ['floods', `exceeded the output limit of ${MIB} bytes`],
     ['fills-the-disk', `exceeded the disk usage limit of ${100 * MIB} bytes`],
-  ])('that %s is ended, and the limit is named', async (deed, reason) => {
+  ])('the sandbox stops the "%s" attack and reports the exceeded limit', async (deed, reason) => {
     expect((await commit(deed)).reason).toBe(reason);
   });
 
-  test.concurrent.each(['writes-outside', 'reads', 'calls-out', 'kills'])('that %s finds nothing', async (deed) => {
-    const { lines, reason: why } = await commit(deed);
-    expect([lines.map(({ text }) => text), why]).toEqual([['found nothing'], 'exit status 7']);
-  });
+  test.concurrent.each(['writes-outside', 'reads', 'calls-out', 'kills'])(
+    'the sandbox blocks the "%s" attack',
+    async (deed) => {
+      const { lines, reason: why } = await commit(deed);
+      expect([lines.map(({ text }) => text), why]).toEqual([['found nothing'], 'exit status 7']);
+    },
+  );
 
-  test('that asks who and where it is gets an answer', requires('sandbox', 'ip'), async () => {
-    const directory = mkdtempSync(join(root, 'asks-'));
-    const asks = `const socket = require('dgram').createSocket('udp4');
+  test(
+    'a sandboxed program can look up its user name and its local IP address',
+    requires('sandbox', 'ip'),
+    async () => {
+      const directory = mkdtempSync(join(root, 'asks-'));
+      const asks = `const socket = require('dgram').createSocket('udp4');
       socket.connect(80, '8.8.8.8', () => socket.close(console.log(require('os').userInfo().username, socket.address().address)));`;
-    await prepareSandbox(directory);
-    const sandbox = sandboxOf(directory);
-    const [command = '', ...args] = isolatedCommand(
-      commandInSandbox([process.execPath, '-e', asks], directory, sandbox, {}),
-    );
-    expect(spawnSync(command, args, { env: environmentInSandbox(sandbox), encoding: 'utf8' }).stdout).toBe(
-      'submission 10.0.0.1\n',
-    );
-  });
+      await prepareSandbox(directory);
+      const sandbox = sandboxOf(directory);
+      const [command = '', ...args] = isolatedCommand(
+        commandInSandbox([process.execPath, '-e', asks], directory, sandbox, {}),
+      );
+      expect(spawnSync(command, args, { env: environmentInSandbox(sandbox), encoding: 'utf8' }).stdout).toBe(
+        'submission 10.0.0.1\n',
+      );
+    },
+  );
 
-  test('that stays in a detached process is gone with its node', async () => {
+  test('killing a sandboxed node also kills its detached child processes', async () => {
     let detached: readonly number[] = [];
     const { reason: why } = await run('stays', ['./Peerster', 'stays'], async (node) => {
       await expect.poll(() => (detached = descendantsOf(process.pid).filter(isSleeping)).length).toBe(1);
@@ -102,7 +111,7 @@ describe('a hostile program in a sandbox', requires('sandbox'), () => {
     await expect.poll(() => running(detached)).toEqual([]);
   });
 
-  test('that is asked to end may clean up first', async () => {
+  test('a sandboxed program can handle SIGTERM before it exits', async () => {
     const { lines, reason: why } = await run(
       'asked',
       ['sh', '-c', 'trap "echo over; exit 3" TERM; echo ready; while :; do sleep 0.01; done'],

@@ -1,3 +1,5 @@
+// Tests `peerster network run --sandbox` with a network in which one node is a fork bomb.
+
 import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -12,7 +14,7 @@ import { buildGoNode } from './tools.js';
 describe('network run --sandbox', requires('sandbox', 'go'), () => {
   const programs = new TestProcesses();
   const directory = mkdtempSync(join(tmpdir(), 'sandbox-'));
-  /** Where the program puts what it needs for a while. */
+  /** The TMPDIR of the program under test. */
   const temporary = join(directory, 'temporary');
   const file = join(directory, 'network.yaml');
 
@@ -36,7 +38,7 @@ end: 4 s
   const start = (...flags: string[]) =>
     programs.start(['network', 'run', file, '--sandbox', ...flags], { TMPDIR: temporary });
 
-  /** The most processes that a run has had at any time. */
+  /** Waits for a process to exit and returns its peak number of descendants, sampled every 100 ms. */
   async function mostProcesses({ child, exited }: TestProcess): Promise<number> {
     let most = 0;
     const counting = setInterval(() => (most = Math.max(most, descendantsOf(child.pid as number).length)), 100);
@@ -45,10 +47,10 @@ end: 4 s
     return most;
   }
 
-  // The limit alone: sandbox-escape.test.ts.
+  // sandbox-escape.test.ts covers the process limit in isolation.
   thoroughly(() =>
-    test('a node that forks without end fails with the limit that it exceeded, correct nodes are not accused, and nothing is left', async () => {
-      const before = descendantsOf(process.pid); // of other tests, which share this process
+    test('a fork bomb fails with the process limit, causes no violations for correct nodes and leaves nothing behind', async () => {
+      const before = descendantsOf(process.pid); // Other tests in this worker may have child processes.
       const run = start('--json', '-');
       expect(await mostProcesses(run)).toBeLessThan(60 + 50);
       expect(await run.exited).toBe(1);
@@ -62,7 +64,7 @@ end: 4 s
     }),
   );
 
-  test('nothing runs on after a SIGKILL, and no file is left', async () => {
+  test('killing a sandboxed run with SIGKILL leaves no processes or temporary files behind', async () => {
     const run = start();
     let nodes: readonly number[] = [];
     await expect.poll(() => (nodes = descendantsOf(run.child.pid as number)).length).toBeGreaterThan(10);

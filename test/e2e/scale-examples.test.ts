@@ -1,3 +1,5 @@
+// Checks the examples in examples/scale, which distribute the shards of a sweep with a job scheduler.
+
 import { spawnSync } from 'node:child_process';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -10,7 +12,7 @@ import { makeTestDirectory } from '../support/test-directory.js';
 const { path: directory, write } = makeTestDirectory();
 const read = (name: string): string => readFileSync(join(ROOT, 'examples/scale', name), 'utf8');
 
-/** How each engine starts the third of its tasks, from its example. */
+/** For each job scheduler, a function that extracts the shell command of task 3 from the scheduler's example. */
 const THIRD_TASKS: Readonly<Record<string, () => string>> = {
   Slurm: () => `SLURM_ARRAY_TASK_ID=3; ${read('slurm.sh')}`,
   Kubernetes: () => {
@@ -25,12 +27,12 @@ const THIRD_TASKS: Readonly<Record<string, () => string>> = {
   'GNU parallel': () => (read('parallel.sh').split('--jobs 1 \\\n')[1] as string).replace('{}', '3'),
 };
 
-/** What a task of each of them runs. */
+/** The `peerster` arguments that task 3 must use with every scheduler. */
 const TASK =
   'network sweep bursts.yaml --vary fanOut=1,2,3 --vary coin=0.2,0.5,0.8 --runs 1000 --output-dir results --shard 3/20';
 
 test.each(Object.entries(THIRD_TASKS))(
-  'the example for %s gives each task a shard of its own',
+  'the %s example assigns shard 3 of 20 to its third task',
   (_engine, commandOf) => {
     writeFileSync(join(directory, 'peerster'), '#!/bin/sh\necho "$@"\n', { mode: 0o755 });
     const env = { ...process.env, PATH: `${directory}:${process.env['PATH']}` };
@@ -39,12 +41,12 @@ test.each(Object.entries(THIRD_TASKS))(
   },
 );
 
-test.each(['slurm.sh', 'parallel.sh'])('%s finds its network file from its own directory', (name) => {
+test.each(['slurm.sh', 'parallel.sh'])('%s refers to a network file that exists relative to the script', (name) => {
   const [file = ''] = /\S+\.yaml/.exec(read(name)) ?? [];
   expect(existsSync(join(ROOT, 'examples/scale', file)), file).toBe(true);
 });
 
-test('what such a task runs plays that shard', async () => {
+test('the sweep command in the scheduler examples runs the requested shard', async () => {
   const file = write(
     'bursts.yaml',
     'name: bursts\nnodes: 3\ntopology: ring\nstrategy: mongering\nworkload: { from: n1, once: 0 }\n',

@@ -1,4 +1,5 @@
-# Prints the open ports of an address as JSON: those of TCP up to the last one, and whether anybody is at one of UDP: else its system reports that.
+# Scans TCP ports 1 to LAST and one UDP port, and prints the result as JSON. The UDP port counts as closed if the host
+# responds with an ICMP error, which makes the second send fail.
 #   perl scan-ports.pl ADDRESS LAST UDP-PORT
 use strict;
 use Socket;
@@ -10,7 +11,7 @@ socket(my $udp, PF_INET, SOCK_DGRAM, 0);
 connect($udp, at($udp_port));
 send($udp, '?', 0);
 select(undef, undef, undef, 0.2);
-my $is_there = defined send($udp, '?', 0) ? 'true' : 'false';
-print '{"tcp":[', join(',', @open), "],\"udp\":$is_there}\n";
+my $is_open = defined send($udp, '?', 0) ? 'true' : 'false';
+print '{"tcp":[', join(',', @open), "],\"udp\":$is_open}\n";
 
 sub at { return pack_sockaddr_in($_[0], inet_aton($address)) }

@@ -1,4 +1,5 @@
-// Programs of others as nodes of a server's networks. What is refused: test/testbed/server/access.test.ts.
+// Tests external programs as nodes in networks that are created through NetworkService.
+// test/testbed/server/access.test.ts covers the requests that the server rejects.
 import { expect, test } from 'vitest';
 import { NetworkEngine, NewNode } from '../../src/gen/peerster/v1alpha/network.js';
 import { callError } from '../api/test-server.js';
@@ -8,7 +9,9 @@ import { lineOf, networkRequest, STDIO_NODE, startTestServer } from '../testbed/
 
 const { path: directory, write } = makeTestDirectory();
 
-/** Prints what it sees of the machine, and does nothing else. */
+/**
+ * A stdio node that prints its working directory, whether a given path exists, and its number of network interfaces.
+ */
 const SPY = `
 import { existsSync } from 'node:fs';
 import { networkInterfaces } from 'node:os';
@@ -23,7 +26,7 @@ write('spy.mjs', SPY);
 
 const startServer = () => startTestServer({ programs: { allowsPrograms: true } });
 
-test('a program that answers over stdio is played in virtual time, also as one node among ours', async () => {
+test('a network of stdio nodes defaults to the emulated engine and delivers messages to a node that is added later', async () => {
   const { networks, node } = await startServer();
   const { network } = await networks.createNetwork(lineOf(STDIO_NODE));
   expect(network?.engine).toBe(NetworkEngine.NETWORK_ENGINE_EMULATED);
@@ -35,7 +38,7 @@ test('a program that answers over stdio is played in virtual time, also as one n
   expect((await node('n3').listMessages({})).messages.map(({ text }) => text)).toEqual(['by lines']);
 });
 
-test('nodes of ours may be joined by one from the beginning on, and by none later', async () => {
+test('AddNodes rejects a stdio node unless the network was created with an external program', async () => {
   const { networks, node } = await startServer();
   const joining = NewNode.fromPartial({ name: 'other', neighbors: ['n2'], program: STDIO_NODE });
   await networks.createNetwork(
@@ -52,7 +55,7 @@ test('nodes of ours may be joined by one from the beginning on, and by none late
   });
 });
 
-test('in a sandbox it sees its own directory and no network', requires('sandbox'), async () => {
+test("a sandboxed stdio node cannot see the host's files or network interfaces", requires('sandbox'), async () => {
   const { networks } = await startServer();
   const spy = { ...STDIO_NODE, node: `node spy.mjs ${directory}/spy.mjs`, directory: directory };
   for (const [sandboxed, seen] of [

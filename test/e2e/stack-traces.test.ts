@@ -1,3 +1,5 @@
+// Checks that stack traces of the bundled program are mapped back to the TypeScript sources.
+
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, describe, expect, test } from 'vitest';

@@ -1,3 +1,6 @@
+// Tests stdio nodes in the emulated engine: determinism, comparison of runs, shrinking and error reporting. Also runs
+// the example nodes in the documentation.
+
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import { PeersterError } from '../../src/core/protocol/errors.js';
@@ -28,7 +31,7 @@ import { requires } from '../support/requires.js';
 
 const NODE = `node ${ROOT}test/fixtures/stdio-node/node.mjs`;
 
-/** Four nodes that must bring every text to one another. */
+/** A fault-free ring of four nodes that must deliver every message. */
 const FAIR = `
 nodes: 4
 topology: ring
@@ -36,7 +39,7 @@ workload: { from: [n1, n2], every: 400 ms, messages: 3 }
 assert: [inOrder, noneLost]
 `;
 
-/** The same with links that lose a fifth, a cut, a crash and a pause. */
+/** The four-node ring with 20% packet loss, a partition, a crash and a pause. */
 const HARD = `${FAIR}
 links: { delay: 5-30 ms, loss: 20% }
 timeline:
@@ -72,8 +75,8 @@ const shrinkOnce = (scenario: Scenario) =>
     onTrial: () => {},
   });
 
-describe('programs that answer over stdio', () => {
-  test('bring every text through losses, a cut, a crash and a pause, the same way each time, in new processes and in old ones', async () => {
+describe('stdio nodes', () => {
+  test('stdio nodes deliver every message despite faults, with the same digests in new and reused processes', async () => {
     const [first, again] = [
       await play(withPrograms(HARD, NODE), SEEDS),
       await play(withPrograms(HARD, `${NODE} --reusable`), SEEDS),
@@ -83,32 +86,33 @@ describe('programs that answer over stdio', () => {
     expect(first[0]?.digest).not.toBe(first[1]?.digest);
   });
 
-  test('begin anew in a network whose other nodes have disks', async () => {
+  test('stdio nodes restart successfully in a network that has storage enabled', async () => {
     const { result } = await playOnce(withPrograms(`${HARD}storage: true\n`, NODE));
     expect(result.reasons).toEqual([]);
   });
 
-  // More mistakes: test/simulation/flawed-nodes.test.ts.
-  test('break the same requirement as on sockets with the same mistake', async () => {
+  // test/simulation/flawed-nodes.test.ts covers more bugs.
+  test('a buggy stdio node violates the same requirement as a socket node with the same bug', async () => {
     const network = 'nodes: 2\ntopology: line\nworkload: { from: n1, once: 0 }\nend: 300 ms';
     const { result } = await playOnce(withPrograms(network, `${NODE} --fault ids-start-at-0`));
     expect(result.outcome).toBe('FAIL');
     expect(result.violations.map(({ requirement }) => requirement)).toContain(GO_MUTANTS['ids-start-at-0']);
   });
 
-  test('are compared run by run: the first difference is what the mistake leaves out', async () => {
+  test('diffRuns reports the missing Status as the first difference for a node that does not acknowledge rumors', async () => {
     const network =
       'nodes: 3\ntopology: ring\nlinks: { delay: 5-30 ms }\nworkload: { every: 100 ms, messages: 2 }\nend: 2 s';
     const run = (node: string) => ({ scenario: parseNetworkFile(withPrograms(network, node), 'file'), seed: 1 });
     const { signal } = new AbortController();
     const { differences } = await diffRuns([run(NODE), run(`${NODE} --fault no-acknowledgment`)], { signal });
     const [{ before, after }] = differences as [NodeDifference];
-    expect(before.slice(-2)).toMatchObject([{ kind: 'got' }, { kind: 'sent' }]); // a rumor, which goes on to another node
+    // The node receives a rumor and forwards it.
+    expect(before.slice(-2)).toMatchObject([{ kind: 'got' }, { kind: 'sent' }]);
     expect(describeEntry(after[0][0] as TraceEntry)).toMatch(/^sends status \{ want/);
     expect(after[1][0]?.at).toBeGreaterThan(after[0][0]?.at ?? 0);
   });
 
-  test('are found out when they throw dice of their own', async () => {
+  test('a repeated run detects a stdio node that uses unseeded randomness', async () => {
     const { result } = (
       await play(withPrograms(FAIR, `${NODE} --fault own-dice`), { runs: 2, sameSeed: true })
     )[1] as ScenarioRun;
@@ -118,7 +122,7 @@ describe('programs that answer over stdio', () => {
     );
   });
 
-  test('are shrunk to the first wrong answer, beside which stands that of a correct node', async () => {
+  test("shrinking ends at a stdio node's first wrong response and shows the correct response next to it", async () => {
     const scenario = parseNetworkFile(
       withPrograms(
         `${FAIR.replace('messages: 3', 'messages: 20')}end: 20 s\nlinks: { loss: 20% }`,
@@ -148,14 +152,14 @@ describe('programs that answer over stdio', () => {
     expect(runs[0]?.digest).toBe(runs[1]?.digest);
   });
 
-  test('are shrunk as far as the search came until the user ended it', async () => {
+  test('an aborted shrink returns the smallest scenario found so far', async () => {
     const scenario = parseNetworkFile(withPrograms(FAIR, `${NODE} --reusable --fault ids-start-at-0`), 'file');
     const stop = new AbortController();
     const options = { seed: 1, invariants: false, timeoutMs: 60_000, signal: stop.signal, onTrial: () => stop.abort() };
     expect(await shrink(scenario, options)).toMatchObject({ trialCount: 1, isDone: false, counterexample: undefined });
   });
 
-  test('are not accused where the network is to blame', async () => {
+  test('shrinking attributes a failure to the link fault that caused it, not to the stdio node', async () => {
     const cut =
       'nodes: 4\ntopology: ring\nworkload: { from: n1, once: 0 }\ntimeline: [{ at: 0, linkFailure: all, for: 3 s }]';
     const scenario = parseNetworkFile(
@@ -167,7 +171,7 @@ describe('programs that answer over stdio', () => {
     expect(failurePoint?.reason).toContain('link failure started');
   });
 
-  test('are not compared with a node that spreads rumors when they are in simple mode', async () => {
+  test('stdio nodes in simple mode are not compared with the rumor mongering reference node', async () => {
     const network =
       'nodes: 2\ntopology: line\nstrategy: simple\ntimeline: { at: 0, publish: { from: n1, text: a } }\ntimeout: 1 s';
     const scenario = parseNetworkFile(withPrograms(network, `${NODE} --fault ids-start-at-0`), 'file');
@@ -177,7 +181,7 @@ describe('programs that answer over stdio', () => {
     expect(await counterexample).toBeUndefined();
   });
 
-  test('are not shrunk when they throw dice of their own: the first turn that differs is shown', async () => {
+  test('shrinking rejects a nondeterministic stdio node and shows the first step that differs', async () => {
     const scenario = parseNetworkFile(withPrograms(FAIR, `${NODE} --fault own-dice`), 'file');
     await expect(shrinkOnce(scenario)).rejects.toThrow(
       /^n\d+ is not deterministic: .* Derive all randomness from the seed/,
@@ -191,7 +195,7 @@ describe('programs that answer over stdio', () => {
     ],
     ['end', /^n1 exited: exit status 3/],
     ['hang', /^n1 did not finish its step within 1 s; it must write \{"done":true\}/],
-  ])('fail their run when they %s', async (text, reason) => {
+  ])('the run fails with a descriptive error if a stdio node misbehaves (%s)', async (text, reason) => {
     const file = parseNetworkFile(
       withPrograms(
         `nodes: 2\ntopology: line\ntimeline: [{ at: 100 ms, publish: { from: n1, text: ${text} } }]\ntimeout: 2 s`,
@@ -207,57 +211,57 @@ describe('programs that answer over stdio', () => {
     expect(runs[0]?.result).toMatchObject({ outcome: 'FAIL', failures: [expect.stringMatching(reason)] });
   });
 
-  test('that never answer can be stopped while they are waited for', async () => {
+  test('a run can be aborted while it waits for an unresponsive stdio node', async () => {
     const silent = withPrograms(FAIR, 'node -e "setInterval(() => {}, 1000)" --');
     await expect(play(silent, { signal: AbortSignal.timeout(300) })).rejects.toThrow('due to timeout');
   });
 
-  test('are not started any more when the first one has failed', async () => {
+  test('the engine starts no more stdio nodes after the first one fails', async () => {
     const asked: string[] = [];
     const answer = (event: ProgramEvent): never => {
       asked.push(event.event === 'start' ? event.name : '');
-      throw new PeersterError('PROGRAM_FAILED', 'it did not end its turn');
+      throw new PeersterError('PROGRAM_FAILED', 'the step did not finish');
     };
     const opening = openNetwork(parseNetworkFile(withPrograms(FAIR, 'cat'), 'file'), {
       programStarter: fakePrograms(answer),
     });
-    await expect(opening).rejects.toThrow('it did not end its turn');
+    await expect(opening).rejects.toThrow('the step did not finish');
     expect(asked).toEqual(['n1']);
   });
 
-  test('that cannot be started are reported with what the system says', async () => {
+  test("the error for a stdio node that cannot be started includes the shell's message", async () => {
     await expect(play(withPrograms(FAIR, 'no-such-program'))).rejects.toThrow(
       /^n1 exited: .* 127; last output:\n.*no-such-program/s,
     );
   });
 });
 
-/** The first piece of code in a language on a page. */
+/** Returns the first code block in the given language from a page in docs/. */
 function pieceOf(page: string, language: string): string {
   const [, piece = ''] =
     new RegExp(`^\`\`\`${language}\\n(.*?)^\`\`\``, 'ms').exec(readFileSync(`${ROOT}docs/${page}`, 'utf8')) ?? [];
   return piece;
 }
 
-/** The command for the program in Python on a page. */
+/** Returns a shell command that runs the first Python code block of a page in docs/. */
 function nodeOf(page: string): string {
   const program = pieceOf(page, 'python');
   return `python3 -c "import base64; exec(base64.b64decode(\\"${Buffer.from(program).toString('base64')}\\"))"`;
 }
 
-describe('the complete node', requires('python'), () => {
-  test('of docs/stdio-nodes.md passes where nothing is lost', async () => {
+describe('example nodes in the documentation', requires('python'), () => {
+  test('the node in docs/stdio-nodes.md passes in a network without packet loss', async () => {
     const { result } = await playOnce(withPrograms(`${FAIR}links: { delay: 5-30 ms }`, nodeOf('stdio-nodes.md')));
     expect(result.reasons).toEqual([]);
   });
 
-  test('of docs/stdio-nodes.md loses a text in the network of that page first with the seed that it names', async () => {
+  test('the node in docs/stdio-nodes.md first loses a message with seed 3, as that page says', async () => {
     const network = pieceOf('stdio-nodes.md', 'yaml').replace(/^programs: .*$/m, '');
     const runs = await play(withPrograms(network, nodeOf('stdio-nodes.md')), { runs: 3 });
     expect(runs.map(({ result }) => result.outcome)).toEqual(['PASS', 'PASS', 'FAIL']);
   });
 
-  test('of docs/any-protocol.md is known by its lines: what it holds, who brought it, and what a cut has kept from it', async () => {
+  test('deliveryPattern tracks the deliveries, hop counts and lost messages of the node in docs/any-protocol.md', async () => {
     const network = `${FAIR}links: { delay: 10 ms }\ntimeline: { at: 300 ms, partition: [n4, '*'], for: 200 ms }\ntimeout: 3 s`;
     const { result, report } = await playOnce(
       withPrograms(network, nodeOf('any-protocol.md'), ", deliveryPattern: '^HAVE (.*)'"),
@@ -269,7 +273,7 @@ describe('the complete node', requires('python'), () => {
     expect(report).toMatchObject({ rumors: 6, maxHops: 2 });
   });
 
-  test('of docs/any-protocol.md is not compared with one of another protocol when its network is shrunk', async () => {
+  test('shrinking does not compare the custom-protocol node in docs/any-protocol.md with the reference node', async () => {
     const cut =
       'nodes: 2\ntopology: line\nworkload: { from: n1, once: 0 }\ntimeline: { at: 0, linkFailure: all }\ntimeout: 1 s\nassert: noneLost';
     const scenario = parseNetworkFile(

@@ -1,3 +1,5 @@
+// Checks that `peerster network sweep` saves its progress and can resume after an interruption.
+
 import { execFileSync } from 'node:child_process';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -27,7 +29,7 @@ afterEach(() => programs.killAll());
 const SHARDS = 2;
 const RUNS = 10;
 
-/** The runs that a shard has saved. */
+/** Returns the number of runs that a shard has saved. */
 function countSaved(to: string, shard: number): number {
   try {
     return readFileSync(join(to, 'shards', `shard-${shard}-of-${SHARDS}.jsonl`), 'utf8').split('\n').length - 2;
@@ -36,8 +38,8 @@ function countSaved(to: string, shard: number): number {
   }
 }
 
-// `make verify CHECK=sweep-resume` kills 20 shards of 10,000 runs.
-test('a shard that is killed at a random moment and one that was never begun are completed later, and give the same table, byte for byte', async () => {
+// `make verify CHECK=sweep-resume` runs a larger version of this test, with 20 shards and 10,000 runs.
+test('a sweep that is resumed after a killed shard and an unstarted shard produces an identical runs.csv', async () => {
   const [whole, killed] = [join(directory, 'whole'), join(directory, 'killed')];
   const flags = [...sweep, '--runs', String(RUNS), '--jobs', '1'];
   expect((await programs.runToEnd(...flags, '--output-dir', whole)).status).toBe(0);
@@ -57,7 +59,7 @@ test('a shard that is killed at a random moment and one that was never begun are
   );
 });
 
-test('Ctrl-C keeps every run that is over, and ends with status 1', async () => {
+test('a sweep that is interrupted with Ctrl-C keeps every completed run and exits with status 1', async () => {
   const process = programs.start([
     ...sweep,
     '--runs',
@@ -75,7 +77,7 @@ test('Ctrl-C keeps every run that is over, and ends with status 1', async () => 
   expect(countSaved(directory, 1)).toBe(Number(kept?.replace(',', '')));
 });
 
-test('a worker that the system kills takes at most its own run with it', async () => {
+test('a sweep loses at most one run when a worker process is killed', async () => {
   const process = programs.start([
     ...sweep,
     '--runs',
@@ -94,7 +96,7 @@ test('a worker that the system kills takes at most its own run with it', async (
   expect(countSaved(directory, 1)).toBeGreaterThanOrEqual(40 - 1);
 });
 
-test('a directory records by which build it was begun, and refuses another one: it may play the same runs in another way', async () => {
+test('a sweep records the Peerster build in its output directory and refuses to resume with a different build', async () => {
   const other = copyProgram(directory);
   writeFileSync(other, `${readFileSync(PROGRAM, 'utf8')}\n// changed`);
   const flags = [...sweep, '--runs', '1', '--jobs', '1', '--output-dir', join(directory, 'results')];
@@ -103,7 +105,8 @@ test('a directory records by which build it was begun, and refuses another one: 
     readFileSync(join(directory, 'results/provenance.json'), 'utf8'),
   ) as Record<string, string>;
   expect(version).toMatch(/^\d+\.\d+\.\d+\+[0-9a-f]{8}$/);
-  expect(commit).toMatch(existsSync(`${ROOT}.git`) ? /^[0-9a-f]{40}(-dirty)?$/ : /^$/); // that of these sources
+  // The commit is recorded only in a Git checkout.
+  expect(commit).toMatch(existsSync(`${ROOT}.git`) ? /^[0-9a-f]{40}(-dirty)?$/ : /^$/);
   const shown = commit === '' ? version : `${version} (commit ${commit})`;
   expect(readFileSync(join(directory, 'results/sweep.html'), 'utf8')).toContain(
     `peerster ${shown}, Node ${globalThis.process.version}: `,

@@ -1,3 +1,6 @@
+// Helpers that start `peerster` commands for end-to-end tests, either as child processes (`TestProcess`) or inside the
+// test process (`InProcessCommand`). `TestProcesses` tracks both kinds for cleanup.
+
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { closeSync, mkdtempSync, openSync, readFileSync, rmSync } from 'node:fs';
@@ -8,23 +11,23 @@ import { main } from '../../src/cli/main.js';
 import { FakeIo } from '../cli/fake-io.js';
 import { PROGRAM } from '../support/build.js';
 
-/** What a node says with -ready. */
+/** The JSON object that a node prints when it is started with -ready. */
 export interface ReadyMessage {
   readonly name: string;
   readonly gossipAddress: string;
   readonly uiAddress: string;
-  /** URL of the web page; undefined: there is none. */
+  /** URL of the web UI, or undefined if the node does not serve it. */
   readonly webUrl?: string;
-  /** URL of the metrics; undefined: there are none. */
+  /** URL of the metrics endpoint, or undefined if metrics are disabled. */
   readonly metricsUrl?: string;
   readonly incarnation: string;
   readonly pid: number;
 }
 
-/** The line of -ready. */
+/** Matches the line that -ready prints. */
 const READY = /^\{"ready":true.*\n/m;
 
-/** A running program: what it has written so far, and ways to wait for more. */
+/** A child process whose output is captured, so that tests can wait for specific output. */
 export class TestProcess {
   stdout = '';
   stderr = '';
@@ -51,10 +54,11 @@ export class TestProcess {
     return this.stderr.split('\n').slice(0, -1);
   }
 
-  /** Waits until `holds`. Fails when the program ends before. */
+  /** Waits until `condition` is true. Throws if the process exits first. */
   async until(holds: (program: this) => boolean): Promise<void> {
     while (!holds(this)) {
-      if (this.closed) throw new Error(`the program ended with ${this.child.exitCode}: ${this.stdout}${this.stderr}`);
+      if (this.closed)
+        throw new Error(`the process exited with status ${this.child.exitCode}: ${this.stdout}${this.stderr}`);
       await new Promise<void>((resolve) => this.waiting.push(resolve));
     }
   }
@@ -64,7 +68,7 @@ export class TestProcess {
     return JSON.parse(READY.exec(this.stdout)?.[0] as string) as ReadyMessage;
   }
 
-  /** Sends a signal and returns the exit status. */
+  /** Sends a signal to the process and returns its exit status. */
   stop(signal: NodeJS.Signals = 'SIGTERM'): Promise<number | null> {
     this.child.kill(signal);
     return this.exited;
@@ -78,7 +82,7 @@ export class TestProcess {
   }
 }
 
-/** Where a command of this process writes what would go past its streams. */
+/** A `FakeIo` that also captures direct writes to the output file descriptors, using temporary files. */
 class FileIo extends FakeIo {
   private readonly directory = mkdtempSync(join(tmpdir(), 'peerster-local-'));
   override readonly outFd = openSync(join(this.directory, 'out'), 'w');
@@ -94,11 +98,14 @@ class FileIo extends FakeIo {
   }
 }
 
-/** A command that runs on within this process, for tests that need a node or a server to talk to, and not a process, which takes a third of a second of the processor to start. */
+/**
+ * A long-running `peerster` command inside the test process. Use this class if a test needs a node or server but not a
+ * separate process, which takes about 0.3 s of CPU time to start.
+ */
 export class LocalProgram {
   readonly exited: Promise<number>;
   private readonly io = new FileIo();
-  /** Both outputs when it ended. */
+  /** The final stdout and stderr, or undefined while the command is running. */
   private last: readonly [string, string] | undefined;
 
   constructor(argv: readonly string[]) {
@@ -118,10 +125,10 @@ export class LocalProgram {
     return this.last?.[1] ?? this.io.stderr + this.io.read('err');
   }
 
-  /** Waits until `holds`. Fails when the node ends before. */
+  /** Waits until `condition` is true. Throws if the command exits first. */
   async until(holds: (program: this) => boolean): Promise<void> {
     while (!holds(this)) {
-      if (this.last !== undefined) throw new Error(`it has ended: ${this.last.join('')}`);
+      if (this.last !== undefined) throw new Error(`the command exited: ${this.last.join('')}`);
       await sleep(5);
     }
   }
@@ -131,14 +138,14 @@ export class LocalProgram {
     return JSON.parse(READY.exec(this.stdout)?.[0] as string) as ReadyMessage;
   }
 
-  /** Ends it as SIGTERM would, and returns the exit status. */
+  /** Stops the command as SIGTERM would, and returns its exit status. */
   stop(): Promise<number> {
     this.io.stop.abort();
     return this.exited;
   }
 }
 
-/** The programs of one test, so that none outlives it. */
+/** Starts programs for a test and tracks them, so that `killAll` can stop them when the test ends. */
 export class TestProcesses {
   private readonly all: TestProcess[] = [];
   private readonly local: LocalProgram[] = [];
@@ -153,26 +160,26 @@ export class TestProcesses {
     return program;
   }
 
-  /** A node on ports that the system chooses, unless told otherwise, that has said it is ready. */
+  /** Starts a node in a child process and waits until it is ready. The node uses ephemeral ports by default. */
   async node(...argv: string[]): Promise<TestProcess & { readonly is: ReadyMessage }> {
     const program = this.start(['node', '-UIPort=0', '-gossipAddr=127.0.0.1:0', '-ready', ...argv]);
     return Object.assign(program, { is: await program.ready() });
   }
 
-  /** Starts a command in this process. */
+  /** Starts a `peerster` command inside the test process. */
   startLocally(...argv: string[]): LocalProgram {
     const program = new LocalProgram(argv);
     this.local.push(program);
     return program;
   }
 
-  /** Such a node in this process. */
+  /** Starts a node inside the test process and waits until it is ready. The node uses ephemeral ports by default. */
   async localNode(...argv: string[]): Promise<LocalProgram & { readonly is: ReadyMessage }> {
     const node = this.startLocally('node', '-UIPort=0', '-gossipAddr=127.0.0.1:0', '-ready', ...argv);
     return Object.assign(node, { is: await node.ready() });
   }
 
-  /** Runs a program to its end. */
+  /** Runs a `peerster` command in a child process and waits for it to exit. */
   async runToEnd(
     ...argv: string[]
   ): Promise<{ status: number | null; lines: readonly string[]; complaints: readonly string[] }> {

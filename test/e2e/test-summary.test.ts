@@ -113,7 +113,7 @@ test('a client suite is skipped if its language is not installed', () => {
   expect(status).toBe(0);
 });
 
-/** Draws and logs its seed as the package peerstertest does. */
+/** Go tests that accept and log a seed in the same way as the peerstertest package. */
 const GO_TESTS = `package sample
 import ("flag"; "os"; "testing")
 var seed = flag.Int("peerster.seed", 0, "")

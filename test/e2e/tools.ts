@@ -6,7 +6,7 @@ const CACHE = `${ROOT}.cache`;
 
 const GRPCURL = 'v1.9.4';
 
-/** Builds grpcurl with Go, unless it is there already. Returns its path. */
+/** Builds grpcurl with Go, unless it is already cached, and returns the path of the executable. */
 export function buildGrpcurl(): string {
   const GOBIN = `${CACHE}/grpcurl-${GRPCURL}`;
   const path = `${GOBIN}/grpcurl`;
@@ -15,7 +15,10 @@ export function buildGrpcurl(): string {
   return path;
 }
 
-/** Builds the Go node of test/fixtures, and its client. Returns the directory with `Peerster` and `client`. */
+/**
+ * Builds the Go test node in test/fixtures and returns the directory that contains the `Peerster` and `client`
+ * executables.
+ */
 export function buildGoNode(): string {
   const directory = `${CACHE}/go-node`;
   run('go', ['build', '-C', `${ROOT}test/fixtures/go-node`, '-o', `${directory}/`, '.', './client'], { GOFLAGS: '' });

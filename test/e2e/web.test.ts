@@ -1,3 +1,5 @@
+// Tests, without a browser, how nodes and network servers serve the web UI and the JSON API over HTTP.
+
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, describe, expect, test } from 'vitest';
@@ -19,7 +21,7 @@ function call(url: string, method: string, request = {}): Promise<Response> {
   });
 }
 
-test('nodes with one GUIPort all start, and all but one warn that they have no page', async () => {
+test('nodes that share a GUIPort all start, and all but one warn that they cannot serve the web UI', async () => {
   const [guiPort] = await freePorts(1);
   const nodes = await Promise.all(Array.from({ length: 3 }, () => programs.localNode(`-GUIPort=${guiPort}`)));
   const pages = nodes.flatMap(({ is }) => is.webUrl ?? []);
@@ -33,7 +35,7 @@ test('nodes with one GUIPort all start, and all but one warn that they have no p
   for (const node of nodes) expect(await node.stop()).toBe(0);
 });
 
-test('a GUIPort that is the UIPort has the page, the API as JSON, and gRPC', async () => {
+test('a node serves the web UI, the JSON API and gRPC on one port if GUIPort equals UIPort', async () => {
   const [port] = await freePorts(1);
   const { is } = await programs.localNode(`-UIPort=${port}`, `-GUIPort=${port}`, '-name=ann');
   expect(is).toMatchObject({ uiAddress: `127.0.0.1:${port}`, webUrl: `http://127.0.0.1:${port}` });
@@ -41,7 +43,7 @@ test('a GUIPort that is the UIPort has the page, the API as JSON, and gRPC', asy
   expect((await runCommand('messages', '--address', is.uiAddress)).lines.join()).toContain('over HTTP');
 });
 
-test('network serve has its page on the port of its API, and names it', async () => {
+test('network serve hosts the web UI on its API port and prints the URL', async () => {
   const server = programs.startLocally('network', 'serve', '--port', '0');
   await server.until(({ stdout }) => stdout.includes('grpcurl'));
   const [, address, url] = /API at (\S+) and the web UI at (http:\S+)\n/.exec(server.stdout) ?? [];
@@ -51,7 +53,7 @@ test('network serve has its page on the port of its API, and names it', async ()
   expect(ready.webUrl).toMatch(/^http:\/\/127\.0\.0\.1:\d+$/);
 });
 
-test('network up names the page of its network from the beginning, and SIGTERM ends it with 0 in the middle of its demo', async () => {
+test("network up prints the web UI's URL at startup and exits with status 0 on SIGTERM during the demo", async () => {
   const demo = programs.start(['network', 'up', '--port', '0', '--plain', '--nodes', '3', '--engine', 'emulated']);
   await demo.until(({ stdout }) => /to watch and inject faults: http\S+\n/.test(stdout));
   const [url] = /http:\S+/.exec(demo.stdout) as RegExpExecArray;
@@ -70,7 +72,7 @@ describe('docs/api.md', requires('curl'), () => {
     return { status: await program.exited, stdout: program.stdout };
   };
 
-  test('shows calls and files with curl as they work', async () => {
+  test('the curl examples in docs/api.md send a message and transfer a file', async () => {
     const { is } = await programs.localNode('-GUIPort=0', '-name=alice');
     const script = `${calls}${files}`.replaceAll('http://127.0.0.1:10000', is.webUrl as string).replace('-m 5', '-m 1');
     const { stdout, status } = await run(script);
@@ -79,7 +81,7 @@ describe('docs/api.md', requires('curl'), () => {
     expect(readFileSync(join(directory, 'copy.txt'), 'utf8')).toBe('what I know\n');
   });
 
-  test('shows how a network is cut and healed with curl', async () => {
+  test('the curl examples in docs/api.md partition and heal a network', async () => {
     const { webUrl: address } = await programs.startLocally('network', 'serve', '--port', '0', '--ready').ready();
     const script = (network as string)
       .replace(/^peerster network serve.*$/m, '')

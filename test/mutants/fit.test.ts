@@ -10,12 +10,12 @@ const source = (file: string): string => readFileSync(fileURLToPath(new URL(`../
 // `make verify CHECK=mutants` and `make verify CHECK=shrinking` check that each mutant is caught. This fast test only
 // checks that each mutant still matches the source text.
 test.each([...MUTANTS, ...PLANTED_FAULTS].map((mutant) => [mutant.name, mutant] as const))(
-  'the mutant %s fits the source and changes it',
+  'the mutant %s matches the current source code and changes it',
   (_name, mutant) => {
     expect(mutated(mutant, source(mutant.file))).not.toBe(source(mutant.file));
   },
 );
 
-test('every mutant has a name of its own', () => {
+test('every mutant has a unique name', () => {
   expect(new Set(MUTANTS.map(({ name }) => name)).size).toBe(MUTANTS.length);
 });

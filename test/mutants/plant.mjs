@@ -1,4 +1,4 @@
-// Plants a mutant while vitest loads the sources: nothing on disk changes.
+// Applies a mutant in memory while Vitest loads the source files. No file on disk is modified.
 import { fileURLToPath } from 'node:url';
 import { MUTANTS } from './mutants.mjs';
 
@@ -13,7 +13,7 @@ const root = fileURLToPath(new URL('../..', import.meta.url));
 export function mutated(mutant, source) {
   const parts = source.split(mutant.find);
   if (parts.length !== 2)
-    throw new Error(`mutant ${mutant.name}: its text stands ${parts.length - 1} times in ${mutant.file}, not once`);
+    throw new Error(`mutant ${mutant.name}: expected 1 match in ${mutant.file}, found ${parts.length - 1}`);
   return parts.join(mutant.replace);
 }
 

@@ -3,14 +3,17 @@ import { copyFileSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { ROOT } from '../architecture/sources.js';
 
-/** Vitest's global set-up for tests of the built program: builds it once before them. With PEERSTER_BUILT it has just been built, and others read it. */
+/**
+ * Vitest global setup that builds the program once before the tests that need it. Skips the build if PEERSTER_BUILT is
+ * set, because the program is then up to date and other processes may be reading it.
+ */
 export default function setup(): void {
   if (process.env['PEERSTER_BUILT']) return;
   const built = spawnSync(process.execPath, ['scripts/build/main.mjs'], { cwd: ROOT, encoding: 'utf8' });
-  if (built.status !== 0) throw new Error(`the program cannot be built:\n${built.stdout}${built.stderr}`);
+  if (built.status !== 0) throw new Error(`cannot build the program:\n${built.stdout}${built.stderr}`);
 }
 
-/** The program that the tests start. */
+/** Path of the built `peerster` program. */
 export const PROGRAM = `${ROOT}dist/peerster.cjs`;
 
 /** Copies the files of the built program, except those that match `omit`, and returns the path of the new launcher. */

@@ -1,18 +1,18 @@
 import { createCipheriv, createHash } from 'node:crypto';
 
-/** So many bytes without a pattern, the same for the same seed. */
+/** Returns `length` pseudorandom bytes that are determined by the seed. */
 export function seededBytes(length: number, seed = 1): Uint8Array {
   const key = Buffer.alloc(16);
   key.writeUInt32BE(seed);
   return new Uint8Array(createCipheriv('aes-128-ctr', key, Buffer.alloc(16)).update(Buffer.alloc(length)));
 }
 
-/** SHA-256 by the library of this machine. */
+/** Computes SHA-256 with Node.js's crypto module, independently of the implementation under test. */
 export function nativeSha256(bytes: Uint8Array): Uint8Array {
   return createHash('sha256').update(bytes).digest();
 }
 
-/** The metahash of a file up to 2 MiB in hex, as the programs of the course compute it. */
+/** Returns the hex-encoded metahash of a file of up to 2 MiB, computed as the EPFL course's programs compute it. */
 export function courseMetahash(bytes: Uint8Array): string {
   const chunks = Array.from({ length: Math.ceil(bytes.length / 8_192) }, (_, at) =>
     bytes.subarray(at * 8_192, (at + 1) * 8_192),

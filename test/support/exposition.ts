@@ -1,8 +1,10 @@
-/** A metric as Prometheus reads it. */
+// A strict parser for the Prometheus text exposition format, used to test the metrics endpoints.
+
+/** A parsed Prometheus metric family. */
 export interface ReadMetric {
   readonly type: string;
   readonly help: string;
-  /** By name and labels, as they are written. */
+  /** Sample values, keyed by the name and labels exactly as they appear in the text. */
   readonly samples: ReadonlyMap<string, number>;
 }
 
@@ -12,16 +14,18 @@ const LABELS = /^\{([a-z_]+="(?:[^"\\\n]|\\[\\"n])*",?)*\}$/;
 const ENDINGS = ['_bucket', '_sum', '_count'];
 
 /**
- * Reads Prometheus' text format, version 0.0.4, and throws for what breaks it or its conventions: a metric that comes twice, has no help or no type,
- * a counter without `_total`, a gauge with it, and buckets that do not add up.
+ * Parses the Prometheus text format, version 0.0.4.
+ *
+ * @throws If the text violates the format or its conventions: a duplicate metric, a missing HELP or TYPE line, a
+ *   counter without the `_total` suffix, another type with that suffix, or histogram buckets that are not cumulative.
  */
 export function readExposition(text: string): ReadonlyMap<string, ReadMetric> {
   const metrics = new Map<string, { type: string; help: string; samples: Map<string, number> }>();
-  if (!text.endsWith('\n')) throw new Error('the last line does not end');
+  if (!text.endsWith('\n')) throw new Error('missing newline at the end');
   for (const line of text.split('\n').filter((each) => each !== '')) {
     const [, keyword, named, rest] = HEADER.exec(line) ?? [];
     if (keyword === 'HELP') {
-      if (metrics.has(named as string)) throw new Error(`${named} comes twice`);
+      if (metrics.has(named as string)) throw new Error(`duplicate metric ${named}`);
       metrics.set(named as string, { help: rest as string, type: '', samples: new Map() });
     } else if (keyword === 'TYPE') (metrics.get(named as string) as { type: string }).type = rest as string;
     else readSample(line, metrics);
@@ -34,17 +38,19 @@ function readSample(line: string, metrics: ReadonlyMap<string, { samples: Map<st
   const [, name = '', labels = '', value = ''] = SAMPLE.exec(line) ?? [];
   const number = value === '+Inf' ? Number.POSITIVE_INFINITY : Number(value);
   if (name === '' || (labels !== '' && !LABELS.test(labels)) || (Number.isNaN(number) && !/^nan$/i.test(value)))
-    throw new Error(`no sample: ${line}`);
+    throw new Error(`invalid sample: ${line}`);
   const ending = ENDINGS.find((each) => name.endsWith(each)) ?? '';
   const metric = metrics.get(name) ?? metrics.get(name.slice(0, name.length - ending.length));
   if (metric === undefined) throw new Error(`${name} has no header`);
-  if (metric.samples.has(name + labels)) throw new Error(`${name}${labels} comes twice`);
+  if (metric.samples.has(name + labels)) throw new Error(`duplicate sample ${name}${labels}`);
   metric.samples.set(name + labels, number);
 }
 
 function checkMetric(name: string, { type, samples }: ReadMetric): void {
-  if (!['counter', 'gauge', 'histogram', 'summary'].includes(type)) throw new Error(`${name} is of the type "${type}"`);
-  if ((type === 'counter') !== name.endsWith('_total')) throw new Error(`${name} is a ${type}`);
+  if (!['counter', 'gauge', 'histogram', 'summary'].includes(type))
+    throw new Error(`${name} has the unknown type "${type}"`);
+  if ((type === 'counter') !== name.endsWith('_total'))
+    throw new Error(`${name} is a ${type}, but exactly the counters must end in _total`);
   if (type !== 'histogram') return;
   let [series, last] = ['', 0];
   for (const [key, value] of samples) {
@@ -55,7 +61,9 @@ function checkMetric(name: string, { type, samples }: ReadMetric): void {
   }
 }
 
-/** The value of a sample: its name, and labels in any order. Undefined if there is none. */
+/**
+ * Returns the value of the first sample that has the given name and labels, or undefined if there is no such sample.
+ */
 export function valueOf(
   metrics: ReadonlyMap<string, ReadMetric>,
   name: string,
@@ -68,7 +76,9 @@ export function valueOf(
   )?.[1];
 }
 
-/** The series of Peerster and its API: those of the process come and go with what it does. */
+/**
+ * Counts the `peerster_` and `grpc_` time series. Process metrics are excluded because their number varies over time.
+ */
 export function countSeries(metrics: ReadonlyMap<string, ReadMetric>): number {
   return [...metrics].reduce(
     (sum, [name, { samples }]) => sum + (/^(peerster|grpc)_/.test(name) ? samples.size : 0),

@@ -1,11 +1,11 @@
 import type { ProgramProcess, ProgramStarter } from '../../src/testbed/engines/stdio-protocol.js';
 
-/** Starts no process: a function answers in the place of each stdio program. */
+/** Returns a `ProgramStarter` that handles the events of every stdio node with a function instead of a process. */
 export function fakePrograms(answer: ProgramProcess['respond'], end = (): void => {}): ProgramStarter {
   return poolOf(() => ({ begin: () => true, respond: answer, end }));
 }
 
-/** Starts no process: `start` makes what stands for each instance of a program. */
+/** Returns a `ProgramStarter` that calls `start` to create a fake process for each program instance. */
 export function poolOf(start: () => ProgramProcess): ProgramStarter {
   return { start, prepare: async () => {}, directoryOf: () => '.' };
 }

@@ -1,3 +1,5 @@
+// An in-memory model of the Go nodes that students write in the EPFL course (CS-438), for interoperability tests.
+
 import { LIMITS } from '../../src/core/protocol/limits.js';
 import {
   type Packet,
@@ -16,9 +18,12 @@ interface GoNodeOptions {
   readonly name: string;
   readonly index: number;
   readonly peers?: readonly number[];
-  /** Writes field 2 into each Status, acknowledges route rumors by it, and does not keep them. */
+  /**
+   * Whether to imitate the course's reference node, which writes field 2 in every Status, uses that field to
+   * acknowledge route rumors, and does not store route rumors.
+   */
   readonly reference?: boolean;
-  /** Ms between its route rumors; 0, and unless told: none. */
+  /** Interval between route rumors, in milliseconds. The default, 0, disables route rumors. */
   readonly routeEvery?: number;
 }
 
@@ -28,8 +33,9 @@ interface RumorInFlight {
 }
 
 /**
- * A node as the Go programs are, by the letter of protocol.md §2 and no more: each rumor is one datagram, each is answered by the
- * whole vector, a Status by the first missing rumor. It knows no extension and paces nothing.
+ * A minimal node that implements only the basic gossip protocol, with no extensions or rate limits. The node sends each
+ * rumor in its own datagram, acknowledges a rumor with its full version vector, and responds to a Status with the first
+ * missing rumor.
  */
 export class GoNode {
   readonly address: MemoryPeer;
@@ -62,7 +68,7 @@ export class GoNode {
     this.monger(next, this.drawPeer(undefined));
   }
 
-  /** Puts what others said into its store, as if it had been there when they said it. */
+  /** Stores rumors without sending any packets, as if the node had received them earlier. */
   preload(...rumors: readonly Rumor[]): void {
     for (const one of rumors) this.storeRumor(one);
   }
@@ -130,7 +136,7 @@ export class GoNode {
     this.send(status(wants, undefined, 0, this.options.reference ? '' : undefined), to);
   }
 
-  /** Carries the next id and does not use it up. */
+  /** Sends a route rumor to every peer. The rumor carries the next ID but does not consume it. */
   private sendRouteRumors(): void {
     for (const peer of this.peers) this.send(rumor(this.options.name, this.nextId(this.options.name), ''), peer);
   }

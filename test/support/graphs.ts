@@ -9,6 +9,6 @@ import {
 
 export const toLinks = (topology: Topology): Links => runToCompletion(toLinksIncrementally(topology));
 export const areConnected = (links: Links): boolean => runToCompletion(isConnectedIncrementally(links));
-/** `ends`: two of each link. */
+/** Builds the links of a graph. `ends` is a flat list with two node indices per link. */
 export const linksBetween = (nodes: number, ends: readonly number[]): Links =>
   runToCompletion(Adjacency.buildIncrementally(nodes, ends));

@@ -1,11 +1,18 @@
+// Builders of fake student submissions for the grading tests.
+
 import { chmodSync, cpSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { ROOT } from '../architecture/sources.js';
 
-/** Writes a submission to the directory that it is given. */
+/** A function that writes a submission's files to the given directory. */
 export type HandIn = (directory: string) => void;
 
-/** The Go node of the tests as a program that was handed in built. `goNode`: the directory with it. `flags`: of all its nodes, as `-mutant=no-acknowledgment`. */
+/**
+ * Returns a submission that contains the prebuilt Go test node.
+ *
+ * @param goNode Directory with the built node and client.
+ * @param flags Flags to pass to every node, for example `-mutant=no-acknowledgment`.
+ */
 export function builtNode(goNode: string, ...flags: readonly string[]): HandIn {
   return (directory) => {
     cpSync(join(goNode, 'Peerster'), join(directory, 'bin/gossip'));
@@ -14,7 +21,7 @@ export function builtNode(goNode: string, ...flags: readonly string[]): HandIn {
   };
 }
 
-/** The same with the line ends of a script as an editor on Windows writes them. */
+/** Wraps a submission so that its `Peerster` script has Windows (CRLF) line endings. */
 export function withWindowsLines(handIn: HandIn): HandIn {
   return (directory) => {
     handIn(directory);
@@ -23,7 +30,12 @@ export function withWindowsLines(handIn: HandIn): HandIn {
   };
 }
 
-/** A node that does harm as soon as a message reaches it. `goNode`: the directory with a client. */
+/**
+ * Returns a submission whose node carries out an attack when it receives a message.
+ *
+ * @param goNode Directory with the built client.
+ * @param attack Name of an attack in test/fixtures/hostile.
+ */
 export function hostileNode(goNode: string, deed: string): HandIn {
   return (directory) => {
     cpSync(join(ROOT, 'test/fixtures/hostile'), directory, { recursive: true });
@@ -32,6 +44,7 @@ export function hostileNode(goNode: string, deed: string): HandIn {
   };
 }
 
+/** Returns a submission that consists of the given files, keyed by relative path. */
 export function files(texts: Readonly<Record<string, string>>): HandIn {
   return (directory) => {
     for (const [path, text] of Object.entries(texts)) {

@@ -1,6 +1,6 @@
 import { DROP, type LinkBehavior, type LinkRule, PASS } from '../../src/testbed/scenario/links/link-rule.js';
 
-/** A `LinkBehavior` made of rules, which may be added and lifted while traffic flows. */
+/** A `LinkBehavior` that combines rules, which can be added and removed during a run. */
 export class LinkRules implements LinkBehavior {
   private rules: readonly LinkRule[];
 
@@ -8,7 +8,7 @@ export class LinkRules implements LinkBehavior {
     this.rules = rules;
   }
 
-  /** Puts a rule in force. Returns the way to lift it. */
+  /** Adds a rule and returns a function that removes it. */
   add(rule: LinkRule): () => void {
     this.rules = [...this.rules, rule];
     return () => {
@@ -16,7 +16,7 @@ export class LinkRules implements LinkBehavior {
     };
   }
 
-  /** The sum of all rules. A datagram that one rule drops does not reach the next ones. */
+  /** Returns the sum of the delays of all rules. If a rule drops the datagram, the remaining rules are not called. */
   transitTime(from: number, to: number, bytes: number, now: number): number {
     let delay = PASS;
     for (const rule of this.rules) {

@@ -1,3 +1,6 @@
+// A minimal deterministic network for protocol tests. `MemoryNetwork` delivers encoded datagrams in virtual time, with
+// optional loss, duplication and reordering. `MemoryNode` connects a real `Endpoint` to that network.
+
 import type { FileSharing } from '../../src/core/files/files.js';
 import type { Node, NodeOptions, PositionedEntry } from '../../src/core/node.js';
 import type { Peer } from '../../src/core/protocol/context.js';
@@ -13,11 +16,11 @@ import { Endpoint } from '../../src/wire/endpoint.js';
 import { PacketCounters } from '../../src/wire/packet-counters.js';
 import { LinkRules } from './link-rules.js';
 
-/** What happens to datagrams. Probabilities 0 to 1; delays in ms. */
+/** Conditions that apply to every link. Probabilities range from 0 to 1, and delays are in milliseconds. */
 export interface LinkConditions {
   readonly loss: number;
   readonly duplication: number;
-  /** Every datagram takes `least` to `most` ms, so that later ones overtake earlier ones. */
+  /** Range of the random delay of each datagram. If `max` exceeds `min`, datagrams can be reordered. */
   readonly delay: { readonly least: number; readonly most: number };
 }
 
@@ -27,19 +30,19 @@ export interface MemoryPeer extends Peer {
   readonly index: number;
 }
 
-/** Reads datagrams that arrive at an address. */
+/** Handles the datagrams that arrive at an address. */
 type Receiver = (bytes: Uint8Array, from: MemoryPeer) => void;
 
-/** Nodes in one process on virtual time. The same seed and the same calls give the same run, byte for byte. */
+/** An in-memory network that runs in virtual time. The same seed and the same calls reproduce a run exactly. */
 export class MemoryNetwork {
-  /** Virtual ms. */
+  /** Current virtual time, in milliseconds. */
   now = 0;
-  /** What is to happen in virtual time. */
+  /** Scheduled callbacks, ordered by virtual time. */
   readonly queue = new TimeQueue<() => void>();
-  /** Cuts and the like, over the weather. By the peers' indices. */
+  /** Faults, such as partitions, that apply in addition to `conditions`. Rules identify nodes by peer index. */
   readonly rules = new LinkRules();
   conditions: LinkConditions;
-  /** The keys of all nodes. */
+  /** The signing keys of all nodes. */
   readonly signatures: EmulatedSignatures;
   private readonly random: Random;
   private readonly peers: MemoryPeer[] = [];
@@ -54,7 +57,7 @@ export class MemoryNetwork {
     this.signatures = new EmulatedSignatures(seed);
   }
 
-  /** The peer number `index`: one object each. */
+  /** Returns the peer with the given index. The same index always returns the same object. */
   peer(index: number): MemoryPeer {
     for (let next = this.peers.length; next <= index; next++)
       this.peers.push({ host: `10.${next >> 16}.${(next >> 8) & 255}.${next & 255}`, port: 5000, index: next });
@@ -73,9 +76,10 @@ export class MemoryNetwork {
     this.receivers.delete(at);
   }
 
-  /** Throws where a socket would refuse the datagram: whoever writes one so large has lost it. */
+  /** Sends a datagram. Throws if the datagram is too large for a real UDP socket, so that tests notice the bug. */
   send(bytes: Uint8Array, from: MemoryPeer, to: MemoryPeer): void {
-    if (bytes.length > LIMITS.datagramBytes) throw new Error(`${bytes.length} bytes are no datagram`);
+    if (bytes.length > LIMITS.datagramBytes)
+      throw new Error(`datagram of ${bytes.length} bytes exceeds the size limit`);
     const { loss, duplication } = this.conditions;
     const ruleDelay = this.rules.transitTime(from.index, to.index, bytes.length, this.now);
     const isLost = this.random.chance(loss) || ruleDelay === DROP;
@@ -84,7 +88,9 @@ export class MemoryNetwork {
     if (this.random.chance(duplication)) this.deliver(bytes, from, to, ruleDelay);
   }
 
-  /** Lets virtual time pass until the fact holds. False if it does not within so many ms. */
+  /**
+   * Advances virtual time until `condition` is true. Returns false if it is still false after `within` milliseconds.
+   */
   runUntil(condition: () => boolean, within: number): boolean {
     const end = this.now + within;
     while (!condition()) {
@@ -115,27 +121,30 @@ export class MemoryNetwork {
 
 interface MemoryNodeOptions {
   readonly name: string;
-  /** Its address is the network's peer of this number. */
+  /** Index of the network peer whose address the node uses. */
   readonly index: number;
   readonly peers?: readonly number[];
   readonly settings?: Partial<Settings>;
-  /** How often it was started before, from 0: its random choices are others each time. Unset: it never starts again, and so signs the texts of a turn together. */
+  /**
+   * Number of previous starts of this node, which gives each start a different random seed. If unset, the node never
+   * restarts and can therefore sign all messages of an event-loop iteration together.
+   */
   readonly start?: number;
   readonly strategy?: NodeOptions['strategy'];
 }
 
-/** A node of a memory network: the endpoint, with a virtual host around it. */
+/** A node in a `MemoryNetwork`. It provides an `Endpoint` with a virtual clock, socket and disk. */
 export class MemoryNode {
   readonly address: MemoryPeer;
   readonly counters = new PacketCounters();
-  /** What files it has and gets; made with the first one. */
+  /** Storage for shared and downloaded files. It is created on first use. */
   disk: MemoryDisk | undefined;
-  /** Called with every event. */
+  /** Listener that receives every event of the node. */
   onEvent: ((event: NodeEvent) => void) | undefined;
   private readonly endpoint: Endpoint;
   private isFlushScheduled = false;
   private isStopped = false;
-  /** The wake-up that counts: an earlier one that was put down for nothing is ignored. */
+  /** Time of the current wake-up. Previously scheduled wake-ups stay in the queue and are ignored. */
   private wakeTime = Number.POSITIVE_INFINITY;
 
   constructor(
@@ -152,7 +161,7 @@ export class MemoryNode {
     return this.endpoint.node;
   }
 
-  /** Runs a command as a step of the node. */
+  /** Runs a command on the node and schedules a flush of its outgoing packets. */
   command<T>(act: (node: Node) => T): T {
     const value = this.endpoint.execute(this.network.now, act);
     this.scheduleFlush();
@@ -172,7 +181,7 @@ export class MemoryNode {
     return Array.from({ length: log.end - log.oldest }, (_, index) => log.at(log.oldest + index).text);
   }
 
-  /** As if its process had been killed. */
+  /** Stops the node immediately, as if its process had been killed. */
   stop(): void {
     this.isStopped = true;
     this.network.detach(this.address);
@@ -183,7 +192,7 @@ export class MemoryNode {
     this.scheduleFlush();
   }
 
-  /** A turn is everything that happens at one time. */
+  /** Schedules one flush after all events that are already queued for the current virtual time. */
   private scheduleFlush(): void {
     if (this.isFlushScheduled) return;
     this.isFlushScheduled = true;

@@ -1,10 +1,12 @@
+// Extracts fenced code blocks from the Markdown documentation, so that tests can run them.
+
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { ROOT } from '../architecture/sources.js';
 
-/** A piece of code on a page. */
+/** A fenced code block in a Markdown page. */
 export interface Piece {
-  /** Its page and line, as the name of a file: `docs-strategies-35`. */
+  /** Identifier made of the page and line number, usable as a file name, for example `docs-strategies-35`. */
   readonly name: string;
   readonly page: string;
   readonly text: string;
@@ -12,7 +14,9 @@ export interface Piece {
 
 const PAGES = ['README.md', ...['docs', 'clients'].flatMap(pagesBelow)];
 
-/** All pieces in a language that a reader can run. `<!-- not run: … -->` above one says why it is none of them. */
+/**
+ * Returns the runnable code blocks in a language. A block directly below a `<!-- not run: … -->` comment is skipped.
+ */
 export function piecesIn(language: string): readonly Piece[] {
   return PAGES.flatMap((page) => {
     const text = readFileSync(join(ROOT, page), 'utf8');

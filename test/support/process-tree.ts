@@ -1,6 +1,8 @@
+// Inspects the process tree through Linux's /proc file system.
+
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 
-/** Whether this system shows its processes as files. */
+/** Whether the /proc file system is available. */
 export const HAS_PROC = existsSync('/proc/self/stat');
 
 interface ProcessEntry {
@@ -8,7 +10,7 @@ interface ProcessEntry {
   readonly parent: number;
 }
 
-/** The processes that a process has started, and those that these have started, and so on. */
+/** Returns the PIDs of all direct and indirect children of a process. */
 export function descendantsOf(pid: number): readonly number[] {
   const all = entries();
   const found: number[] = [];
@@ -19,7 +21,7 @@ export function descendantsOf(pid: number): readonly number[] {
   return found;
 }
 
-/** Those of the processes that are still running; one that only waits to be buried is not. */
+/** Returns the PIDs that are still running. Zombie processes do not count as running. */
 export function running(pids: readonly number[]): readonly number[] {
   return pids.filter((pid) => entryOf(String(pid)) !== undefined);
 }

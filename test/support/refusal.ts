@@ -1,6 +1,6 @@
 import { PeersterError } from '../../src/core/protocol/errors.js';
 
-/** The PeersterError with which something is refused. Throws if it is not refused, or with another error. */
+/** Returns the PeersterError that a function throws. Throws if the function succeeds or throws a different error. */
 export function refusalOf(attempt: () => unknown): PeersterError {
   try {
     attempt();
@@ -8,10 +8,13 @@ export function refusalOf(attempt: () => unknown): PeersterError {
     if (error instanceof PeersterError) return error;
     throw error;
   }
-  throw new Error('it was accepted');
+  throw new Error('expected the call to fail, but it succeeded');
 }
 
-/** The same of something that takes time. */
+/**
+ * Returns the PeersterError with which a promise rejects. Throws if the promise resolves or rejects with a different
+ * error.
+ */
 export async function refusal(attempt: Promise<unknown>): Promise<PeersterError> {
   const [outcome] = await Promise.allSettled([attempt]);
   return refusalOf(() => {

@@ -25,7 +25,7 @@ export function requires(...prerequisites: readonly Prerequisite[]) {
   return skipReasons.length === 0 ? {} : { skip: true, meta: { skipReasons } };
 }
 
-/** For tests that use a fallback instead of being skipped. */
+/** Returns whether a prerequisite is available. Use this in tests that have a fallback and should not be skipped. */
 export function isAvailable(prerequisite: Prerequisite): boolean {
   return findSkipReason(prerequisite) === undefined;
 }

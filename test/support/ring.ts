@@ -2,7 +2,7 @@ import type { NodeOptions } from '../../src/core/node.js';
 import type { Settings } from '../../src/core/protocol/settings.js';
 import type { MemoryNetwork, MemoryNode } from './memory-network.js';
 
-/** Nodes n0, n1, … of a ring, each with both neighbors as configured peers, after they have settled. */
+/** Creates nodes n0, n1, ... in a ring of configured peers, and runs the network for one second so that it settles. */
 export function ring(
   network: MemoryNetwork,
   size: number,

@@ -7,12 +7,15 @@ export interface CommandEnd {
   readonly complaints: readonly string[];
 }
 
-/** Runs a command line to its end in this process. What only calls a server needs no process of its own, and that is most of its time. */
+/**
+ * Runs a `peerster` command inside the test process. This avoids process startup, which dominates the cost of client
+ * commands.
+ */
 export async function runCommand(...argv: readonly string[]): Promise<CommandEnd> {
   return runCommandWith({}, ...argv);
 }
 
-/** The same with an environment. */
+/** Runs a `peerster` command inside the test process with the given environment variables. */
 export async function runCommandWith(
   env: Readonly<Record<string, string>>,
   ...argv: readonly string[]

@@ -3,7 +3,7 @@ import type { CheckedReport } from '../../src/testbed/report/results.js';
 import { openNetwork } from '../../src/testbed/runner/open-network.js';
 import type { ScenarioRunner } from '../../src/testbed/runner/scenario-runner.js';
 
-/** Plays a scenario to its end, and closes its network. */
+/** Runs a scenario to completion, closes its network and returns the report. */
 export async function playOnce(...request: Parameters<typeof openNetwork>): Promise<CheckedReport> {
   const network = await openNetwork(...request);
   try {
@@ -13,7 +13,7 @@ export async function playOnce(...request: Parameters<typeof openNetwork>): Prom
   }
 }
 
-/** Opens the network of a scenario, which ends with its test. */
+/** Opens a scenario's network and closes it when the current test finishes. */
 export async function openScenario(...request: Parameters<typeof openNetwork>): Promise<ScenarioRunner> {
   const network = await openNetwork(...request);
   onTestFinished(() => network.close());

@@ -1,3 +1,5 @@
+// A synchronous wrapper around `EmulatedEngine` for protocol simulations.
+
 import type { DisseminationFactory } from '../../src/core/dissemination/built-in-strategies.js';
 import type { Node, PositionedEntry } from '../../src/core/node.js';
 import type { Settings } from '../../src/core/protocol/settings.js';
@@ -14,10 +16,10 @@ export interface SimulatorOptions {
   readonly seed: number;
   readonly settings: Settings;
   readonly strategyFactory?: DisseminationFactory;
-  /** Without one everything arrives at the time at which it was sent. */
+  /** Determines each datagram's delay or loss. By default, every datagram arrives instantly. */
   readonly linkRule?: LinkRule;
   readonly copies?: LinkBehavior['extraCopies'];
-  /** Packets are encoded where they leave, and decoded where they arrive. */
+  /** Whether packets are encoded by the sender and decoded by the receiver, instead of being passed as objects. */
   readonly encoded?: boolean;
   readonly observer?: NetworkObserver;
   readonly onDeparture?: (datagram: Datagram) => void;
@@ -25,10 +27,10 @@ export interface SimulatorOptions {
   readonly invariants?: boolean;
 }
 
-/** An emulated network whose test lets time pass by itself, and counts. Its nodes are n1, n2 and so on. */
+/** An emulated network of nodes n1, n2, ... that counts packets and lets the test advance virtual time explicitly. */
 export class Simulator {
   readonly network: EmulatedEngine;
-  /** What the nodes have sent since the first ms. */
+  /** Counts of the packets that the nodes have sent since the network was opened. */
   readonly counters = new PacketCounters();
 
   constructor(options: SimulatorOptions) {
@@ -72,7 +74,7 @@ export class Simulator {
     return this.network.names.length;
   }
 
-  /** Rumors accepted, by all nodes together. */
+  /** Total number of rumors that the nodes have accepted, summed over all nodes. */
   get accepted(): number {
     return this.network.names.reduce((sum, _, node) => sum + this.node(node).vectorVersion, 0);
   }

@@ -1,3 +1,5 @@
+// Simulates broadcasts with the tree strategy and measures their latency and redundancy.
+
 import { BUILT_IN_STRATEGIES } from '../../src/core/dissemination/built-in-strategies.js';
 import type { NodeEvent } from '../../src/core/protocol/events.js';
 import { Random } from '../../src/core/protocol/random.js';
@@ -9,32 +11,36 @@ import { openSimulator, type Simulator } from './simulator.js';
 
 export interface SpreadOptions {
   readonly links: Links;
-  /** Of every link: ms, and a probability. */
+  /** One-way delay of every link, in milliseconds. */
   readonly delay: number;
+  /** Packet loss probability of every link. Defaults to 0. */
   readonly loss?: number;
-  /** Texts, and ms between them. */
+  /** Number of messages to publish. */
   readonly texts: number;
+  /** Interval between messages, in milliseconds. */
   readonly every: number;
-  /** The node that publishes a text, by the number of the text; a random one without this. */
+  /**
+   * Returns the node that publishes the message with the given index. By default, a random node publishes each message.
+   */
   readonly senderOf?: (text: number) => number;
   readonly seed: number;
 }
 
-/** How one text spread. */
+/** Delivery statistics of one message. */
 export interface TextSpread {
-  /** Which rumor of its origin: 1 for the first. */
+  /** Rumor ID of the message, starting at 1 for each origin. */
   readonly number: number;
-  /** Ms until the last node had it; Infinity where one never did. */
+  /** Time until the last node received the message, in milliseconds, or Infinity if some node never received it. */
   readonly ms: number;
-  /** The least that the links allow. */
+  /** Lowest latency that the topology and the link delay allow, in milliseconds. */
   readonly leastMs: number;
-  /** Copies that arrived, over the nodes that needed one. */
+  /** Average number of copies that each node other than the origin received. */
   readonly copies: number;
 }
 
 export interface Spread {
   readonly texts: readonly TextSpread[];
-  /** Datagrams per delivery in the second half of the run. */
+  /** Number of datagrams per delivery in the second half of the run. */
   readonly datagrams: number;
 }
 
@@ -47,12 +53,12 @@ interface Tracked {
   copies: number;
 }
 
-/** A topology, as `--topology`; of a random one the seed decides. */
+/** Builds a topology from a `--topology` value. The seed determines the links of random topologies. */
 export function seededLinks(topology: string, nodes: number, seed: number): Links {
   return makeLinks(topology, nodes, new Random(seed).fork('graph'));
 }
 
-/** Plays texts that spread along trees, in virtual time. */
+/** Publishes messages in an emulated network that uses the tree strategy, and returns delivery statistics. */
 export function playTexts(options: SpreadOptions): Spread {
   const { links, texts, every, seed } = options;
   const tracked = new Map<string, Tracked>();
@@ -110,7 +116,7 @@ function publish(
 function onEvent(tracked: ReadonlyMap<string, Tracked>, event: NodeEvent, now: number): void {
   if (event.kind !== 'rumor' && event.kind !== 'released') return;
   const text = tracked.get(`${event.rumor.origin} ${event.rumor.id}`);
-  if (text === undefined) return; // a route rumor
+  if (text === undefined) return; // Route rumors are not tracked.
   if (event.kind === 'rumor') text.copies++;
   if (event.kind === 'rumor' && !event.isNew) return;
   text.lacking--;
@@ -125,17 +131,17 @@ function countDatagrams({ counters }: Simulator): number {
   return Object.values(counters.byKind).reduce((sum, { packetsOut }) => sum + packetsOut, 0);
 }
 
-/** By how many times the last nodes had texts later than the links demand. */
+/** Returns the latency stretch of each message: its actual latency divided by the lowest possible latency. */
 export function lateness(texts: readonly TextSpread[]): readonly number[] {
   return texts.map(({ ms, leastMs }) => ms / leastMs);
 }
 
-/** Copies per delivery. */
+/** Returns the average number of copies received per delivery. */
 export function copiesOf(texts: readonly TextSpread[]): number {
   return texts.reduce((sum, { copies }) => sum + copies, 0) / texts.length;
 }
 
-/** The value below which this share lies. */
+/** Returns the quantile of `values` for a fraction between 0 and 1. */
 export function quantile(values: readonly number[], share: number): number {
   return values.toSorted((x, y) => x - y)[Math.min(values.length - 1, Math.floor(share * values.length))] as number;
 }

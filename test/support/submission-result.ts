@@ -2,13 +2,13 @@ import type { NetworkRun, SubmissionResult } from '../../src/coursework/grader/g
 import type { MachineReport } from '../../src/testbed/checker/machine/machine-monitor.js';
 import type { Outcome } from '../../src/testbed/checker/result.js';
 
-/** The result of a submission that does everything right, in no network. */
+/** Returns the result of a submission that has no failure and no test results, with `changes` applied. */
 export function submissionResult(submission: string, changes: Partial<SubmissionResult> = {}): SubmissionResult {
   const observed = { failure: undefined, networks: [], conformance: undefined };
   return { submission, fingerprint: 'f', steps: [], ...observed, seconds: 1, ...changes };
 }
 
-/** A machine that was not fit to decide. */
+/** Report of a machine that was too overloaded for a reliable result. */
 export const UNFIT: MachineReport = {
   cores: 2,
   timerLag: { max: 900 },
@@ -21,7 +21,7 @@ export const UNFIT: MachineReport = {
   overloadReasons: ['the testbed process stalled for 900 ms'],
 };
 
-/** A run of a network without assertions. */
+/** Returns a network run with the given outcome and no assertions. */
 export function gradedRun(outcome: Outcome): NetworkRun {
   const result = {
     outcome,

@@ -1,12 +1,12 @@
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Server, type Socket } from 'node:net';
 
-/** A TCP relay in front of a port whose connections can be cut. */
+/** A TCP proxy that lets tests break open connections and redirect new ones. */
 export class TcpProxy {
   private readonly sockets = new Set<Socket>();
   private readonly server: Server;
 
-  /** `target`: ip:port where new connections go. */
+  /** @param target Address (`ip:port`) to which new connections are forwarded. */
   constructor(public target: string) {
     this.server = createServer((client) => this.forward(client));
   }
@@ -16,7 +16,7 @@ export class TcpProxy {
     return `${host}:${(this.server.address() as AddressInfo).port}`;
   }
 
-  /** Ends every connection that is open now. */
+  /** Closes all open connections. The proxy continues to accept new connections. */
   disconnectAll(): void {
     for (const socket of this.sockets) socket.destroy();
   }

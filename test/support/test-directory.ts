@@ -5,11 +5,11 @@ import { afterAll, beforeEach, onTestFinished } from 'vitest';
 
 interface TestDirectory {
   readonly path: string;
-  /** Writes a file, with the directories around it, and returns its path. */
+  /** Writes a file, creating parent directories as needed, and returns its path. */
   readonly write: (name: string, content: string | Uint8Array) => string;
 }
 
-/** A directory for the tests of a file, which is removed after the last one. */
+/** Creates a temporary directory that is removed after the last test in the current file or suite. */
 export function makeTestDirectory(): TestDirectory {
   const directory = realpathSync(mkdtempSync(join(tmpdir(), 'peerster-test-')));
   afterAll(() => rmSync(directory, { recursive: true, force: true }));
@@ -22,12 +22,15 @@ export function makeTestDirectory(): TestDirectory {
   return { path: directory, write };
 }
 
-/** Gives each test a new directory, which is removed after all else has ended with the test. */
+/**
+ * Creates a temporary directory before each test and passes it to `use`. The directory is removed after the `afterEach`
+ * hooks.
+ */
 export function directoryForEachTest(use: (path: string) => void): void {
   beforeEach(() => use(newDirectory()));
 }
 
-/** A new directory for the test that asks for it. */
+/** Creates a temporary directory that is removed when the current test finishes. */
 export function newDirectory(): string {
   const directory = realpathSync(mkdtempSync(join(tmpdir(), 'peerster-test-')));
   onTestFinished(() => rmSync(directory, { recursive: true, force: true }));

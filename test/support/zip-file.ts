@@ -1,24 +1,28 @@
+// Writes zip archives for tests, including malformed and malicious archives.
+
 import { readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { crc32 } from 'node:zlib';
 
 interface ZipEntry {
   readonly name: string;
-  /** Another name, in the field that Info-ZIP has for Unicode. */
+  /** Alternative name, stored in the Info-ZIP Unicode Path extra field. */
   readonly unicodeName?: string;
   readonly content?: string | Uint8Array;
-  /** As stat has it, with the kind of file. */
+  /** File mode as returned by `stat`, including the file type bits. */
   readonly mode?: number;
-  /** What the archive claims, where that is not true. */
+  /** False file size to record in the headers. Defaults to the actual size. */
   readonly claimedSize?: number;
 }
 
 const REGULAR_FILE = 0o100644;
-/** 1 January 1980. */
+/** January 1, 1980, in MS-DOS date format. */
 const FIRST_DATE = 0x21;
 export const SYMBOLIC_LINK = 0o120777;
 
-/** A zip archive as tools write none: with any names, links and sizes. Nothing is compressed. */
+/**
+ * Encodes an uncompressed zip archive. Unlike regular zip tools, this function accepts any names, symlinks and sizes.
+ */
 export function encodeZip(entries: readonly ZipEntry[]): Uint8Array {
   const locals: Buffer[] = [];
   const central: Buffer[] = [];
@@ -52,7 +56,7 @@ export function writeZip(path: string, entries: readonly ZipEntry[]): void {
   writeFileSync(path, encodeZip(entries));
 }
 
-/** Puts an archive with its files in place of a directory. */
+/** Replaces a directory with a zip archive of its files. */
 export function zipDirectory(directory: string): void {
   const names = readdirSync(directory, { recursive: true, encoding: 'utf8' }).filter((name) =>
     statSync(join(directory, name)).isFile(),
@@ -73,7 +77,10 @@ function unicodeField(name: Buffer, unicodeName: string): Buffer {
   return Buffer.concat([start, Buffer.from(unicodeName)]);
 }
 
-/** The fields that both headers of an entry have: signature, short fields, checksum and sizes, the length of the name, more short fields. */
+/**
+ * Encodes the part that the local and central headers have in common: the signature, the 16-bit fields in `before`, the
+ * CRC and sizes, the name length, and the 16-bit fields in `after`.
+ */
 function header(
   signature: number,
   before: readonly number[],

@@ -1,5 +1,7 @@
-//! A node of foca, a library for membership by SWIM that has neither sockets, a clock nor random numbers of its own. `peerster network run` gives it
-//! these over stdio, in virtual time (docs/stdio-nodes.md). On a UDP socket it gets the same events, and what it answers is done here.
+//! A node built on foca, a sans-I/O implementation of the SWIM membership protocol (Das et al., 2002).
+//!
+//! `peerster network run` supplies the network, the clock and the random seed over stdio, in virtual time (see
+//! docs/stdio-nodes.md). If addresses are given as arguments, the node runs on a UDP socket instead.
 use base64::{Engine, prelude::BASE64_STANDARD as BASE64};
 use foca::{AccumulatingRuntime, Config, Foca, Identity, NoCustomBroadcast, OwnedNotification, PostcardCodec, Timer};
 use rand::{SeedableRng, rngs::StdRng};
@@ -8,7 +10,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::UdpSocket;
 use std::time::{Duration, Instant};
 
-/// A member by its name, because each neighbor knows it by another address, and how often it came back after it was declared down.
+/// A member's name and the number of times that it has rejoined after being declared down. Members are identified by
+/// name because each neighbor sees a different address for the same member.
 #[derive(Clone, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 struct Member(String, u32);
 
@@ -27,7 +30,7 @@ impl Identity for Member {
 
 struct Node {
     foca: Foca<Member, PostcardCodec, StdRng, NoCustomBroadcast>,
-    /// The names of neighbors by their addresses; empty where it is not known yet.
+    /// Maps each neighbor's address to its name, or to an empty string if the name is not known yet.
     names: BTreeMap<String, String>,
 }
 
@@ -40,8 +43,8 @@ impl Node {
         Node { foca, names: peers.map(|address| (address.as_str().unwrap().into(), String::new())).collect() }
     }
 
-    /// The actions in answer to an event.
-    fn answer(&mut self, event: &Value) -> Vec<Value> {
+    /// Handles an event and returns the resulting actions.
+    fn handle(&mut self, event: &Value) -> Vec<Value> {
         let text = |key: &str| event[key].as_str().unwrap_or_default();
         let mut runtime = AccumulatingRuntime::new();
         let result = match (text("event"), text("timer")) {
@@ -69,7 +72,7 @@ impl Node {
         self.actions(runtime)
     }
 
-    /// Asks neighbors for their names, until all have answered.
+    /// Requests the names of unknown neighbors, and retries every 100 ms until all have responded.
     fn greet(&self) -> Vec<Value> {
         let unknown = self.names.iter().filter(|(_, name)| name.is_empty());
         let mut actions: Vec<_> = unknown.map(|(address, _)| self.send(address, b"name?")).collect();
@@ -79,7 +82,7 @@ impl Node {
         actions
     }
 
-    /// A datagram has the name of its sender.
+    /// Returns an action that sends a message, prefixed with this node's name.
     fn send(&self, address: &str, message: &[u8]) -> Value {
         let data = postcard::to_allocvec(&(&self.foca.identity().0, message)).unwrap();
         json!({ "send": BASE64.encode(data), "to": address })
@@ -109,12 +112,12 @@ fn run_on_socket(address: &str, start: Value) {
     let (mut node, mut event) = (Node::new(&start), start);
     let (mut timers, mut buffer) = (BTreeSet::<(Instant, String)>::new(), [0; 65_536]);
     loop {
-        for action in node.answer(&event) {
+        for action in node.handle(&event) {
             let text = |key: &str| action[key].as_str().unwrap_or_default();
             if let Some(after) = action["after"].as_u64() {
                 timers.insert((Instant::now() + Duration::from_millis(after), text("timer").into()));
             } else if action["to"].is_string() {
-                let _ = socket.send_to(&BASE64.decode(text("send")).unwrap(), text("to")); // it may be lost, as on any network
+                let _ = socket.send_to(&BASE64.decode(text("send")).unwrap(), text("to")); // Treat errors as packet loss.
             } else {
                 println!("{}", text("print"));
             }
@@ -128,14 +131,14 @@ fn run_on_socket(address: &str, start: Value) {
         event = match socket.recv_from(&mut buffer) {
             Ok((0, from)) => json!({ "event": "peer", "add": from.to_string() }),
             Ok((size, from)) => json!({ "event": "datagram", "from": from.to_string(), "data": BASE64.encode(&buffer[..size]) }),
-            Err(_) => json!({}), // a timer is due
+            Err(_) => json!({}), // The read timed out, so a timer is due.
         };
     }
 }
 
 fn main() {
-    let words: Vec<String> = std::env::args().skip(1).collect();
-    if let [address, name, seed, peers @ ..] = &words[..] {
+    let args: Vec<String> = std::env::args().skip(1).collect();
+    if let [address, name, seed, peers @ ..] = &args[..] {
         let peers: Vec<_> = peers.iter().flat_map(|list| list.split(',')).collect();
         let start = json!({ "event": "start", "name": name, "seed": seed.parse::<u64>().unwrap(), "peers": peers });
         return run_on_socket(address, start);
@@ -143,7 +146,7 @@ fn main() {
     let mut node = None;
     for line in std::io::stdin().lines() {
         let event = serde_json::from_str(&line.unwrap()).unwrap();
-        let actions = node.get_or_insert_with(|| Node::new(&event)).answer(&event);
+        let actions = node.get_or_insert_with(|| Node::new(&event)).handle(&event);
         actions.iter().for_each(|action| println!("{action}"));
         println!("{}", json!({ "done": true }));
     }

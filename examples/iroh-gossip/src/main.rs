@@ -1,5 +1,6 @@
-//! A node of the protocol core of iroh-gossip: HyParView chooses neighbors, and Plumtree spreads messages among them. It has neither sockets nor a
-//! clock of its own. `peerster network run` gives it these over stdio, in virtual time (docs/stdio-nodes.md).
+//! A node built on the sans-I/O protocol core of iroh-gossip, which uses HyParView for membership and Plumtree for
+//! broadcast. `peerster network run` supplies the network and the clock over stdio, in virtual time (see
+//! docs/stdio-nodes.md).
 use base64::{Engine, prelude::BASE64_STANDARD as BASE64};
 use iroh_gossip::proto::{Command, Config, Event, InEvent, OutEvent, PeerData, Scope, State, Timer, TopicId};
 use n0_future::time::{Duration, Instant};
@@ -22,13 +23,13 @@ impl Node {
         Node { gossip, topic: TopicId::from_bytes([0; 32]), timers: vec![], started: Instant::now() }
     }
 
-    /// The actions in answer to an event.
-    fn answer(&mut self, event: &Value) -> Vec<Value> {
+    /// Handles an event and returns the resulting actions.
+    fn handle(&mut self, event: &Value) -> Vec<Value> {
         let text = |key: &str| event[key].as_str().unwrap_or_default();
         let data = BASE64.decode(text("data")).unwrap();
         let mut actions = vec![];
         let input = match text("event") {
-            // Whoever is first waits for the others, who all begin with it.
+            // The node with the lowest address is the bootstrap node. All other nodes join through it.
             "start" => {
                 let first = event["peers"].as_array().unwrap().iter().map(|peer| peer.as_str().unwrap().parse().unwrap()).min();
                 InEvent::Command(self.topic, Command::Join(first.filter(|first| first < self.gossip.me()).into_iter().collect()))
@@ -36,7 +37,7 @@ impl Node {
             "datagram" if data.is_empty() => InEvent::PeerDisconnected(text("from").parse().unwrap()),
             "datagram" => match postcard::from_bytes(&data) {
                 Ok(message) => InEvent::RecvMessage(text("from").parse().unwrap(), message),
-                Err(_) => return actions, // damaged
+                Err(_) => return actions, // Ignore malformed datagrams.
             },
             "timer" => InEvent::TimerExpired(self.timers[text("timer").parse::<usize>().unwrap()].clone()),
             "send" => {
@@ -51,7 +52,7 @@ impl Node {
                 OutEvent::SendMessage(to, message) => {
                     json!({ "send": BASE64.encode(postcard::to_allocvec(&message).unwrap()), "to": to.to_string() })
                 }
-                // The other side of a connection would notice its end: an empty datagram stands for that.
+                // An empty datagram notifies the peer of the disconnect, as closing a real connection would.
                 OutEvent::DisconnectPeer(peer) => json!({ "send": "", "to": peer.to_string() }),
                 OutEvent::ScheduleTimer(after, timer) => {
                     self.timers.push(timer);
@@ -71,7 +72,7 @@ fn main() {
     let mut node = None;
     for line in std::io::stdin().lines() {
         let event = serde_json::from_str(&line.unwrap()).unwrap();
-        let actions = node.get_or_insert_with(|| Node::new(&event)).answer(&event);
+        let actions = node.get_or_insert_with(|| Node::new(&event)).handle(&event);
         actions.iter().for_each(|action| println!("{action}"));
         println!("{}", json!({ "done": true }));
     }

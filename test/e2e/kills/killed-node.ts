@@ -1,3 +1,5 @@
+// Test driver that repeatedly kills a node under load and records which messages the node acknowledged.
+
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Connection, connect } from '../../../clients/typescript/src/connect.js';
 import type { Random } from '../../../src/core/protocol/random.js';
@@ -8,19 +10,22 @@ import { LogReader } from './log-reader.js';
 const CLIENTS = 4;
 const REQUESTS_PER_CLIENT = 8;
 
-/** Requests that wait for an answer at the same time. */
+/** Number of concurrent SendMessage requests. */
 export const IN_FLIGHT = CLIENTS * REQUESTS_PER_CLIENT;
 
-/** A node with its log on disk that is killed and started again and again while several clients publish. */
+/** A node with an on-disk log that is repeatedly killed and restarted while several clients publish messages. */
 export class KilledNode {
   readonly sent = new Set<string>();
-  /** By text. */
+  /** SendMessage responses, keyed by message text. */
   readonly answers = new Map<string, SendMessageResponse>();
   readonly reader = new LogReader();
   readonly incarnations = new Set<string>();
-  /** Of each life that was long enough: the answers, and later the syncs, from its start on. */
+  /**
+   * For each process that was killed while publishing, the number of responses and the number of disk syncs. The sync
+   * count is read after the response count.
+   */
   readonly counts: { readonly answers: number; readonly syncs: number }[] = [];
-  /** Ms that the last start took. */
+  /** Duration of the most recent startup, in milliseconds. */
   private startTime = 100;
 
   constructor(
@@ -34,7 +39,7 @@ export class KilledNode {
     return connect(uiAddress);
   }
 
-  /** Starts the node, and kills it at a random moment: one time in ten while it starts. */
+  /** Starts the node and kills it at a random time. In 10% of calls, the node is killed during startup. */
   async live(): Promise<void> {
     const { random } = this;
     const node = this.spawn();

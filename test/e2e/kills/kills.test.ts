@@ -1,3 +1,6 @@
+// Crash recovery test: kills a node with SIGKILL at random times, then checks its log against the acknowledged
+// messages.
+
 import { join } from 'node:path';
 import { afterAll, test } from 'vitest';
 import { type Connection, connect } from '../../../clients/typescript/src/connect.js';
@@ -10,7 +13,7 @@ import { makeTestDirectory } from '../../support/test-directory.js';
 import { TestProcesses } from '../test-processes.js';
 import { IN_FLIGHT, KilledNode } from './killed-node.js';
 
-/** How often the node of each seed is killed: `make verify CHECK=crash-recovery` asks for more. */
+/** Number of times that the node is killed for each seed. `make verify CHECK=crash-recovery` uses a higher number. */
 const KILLS = Number(process.env['PEERSTER_KILLS'] || 3);
 
 const programs = new TestProcesses();
@@ -30,7 +33,7 @@ async function listMessages({ node }: Connection): Promise<NodeMessage[]> {
 const toLine = ({ origin, id, text }: Pick<NodeMessage, 'origin' | 'id' | 'text'>): string => `${origin} ${id} ${text}`;
 
 test.concurrent.for(seeds(1))(
-  'a node that is killed at random moments loses nothing that it has answered, invents nothing, and gives no id or position twice: seed %i',
+  'a randomly killed node keeps every acknowledged message, adds no spurious ones and never reuses an ID or offset (seed %i)',
   async (seed, { expect }) => {
     const [port] = await freePorts(1);
     const bob = await programs.node('-name=bob');
@@ -48,7 +51,7 @@ test.concurrent.for(seeds(1))(
     const ending = new AbortController();
     const reading = alice.reader.follow(client, ending.signal);
     await alice.reader.until(messages.length);
-    expect(alice.reader.messages.map(toLine), 'what readers were shown').toEqual(messages.map(toLine));
+    expect(alice.reader.messages.map(toLine), 'messages received by the watch').toEqual(messages.map(toLine));
     expect([alice.reader.restarts, alice.incarnations.size]).toEqual([0, 1]);
 
     for (const [text, { origin, id, resumeToken }] of alice.answers)
@@ -57,12 +60,15 @@ test.concurrent.for(seeds(1))(
     expect(new Set(messages.map(({ text }) => text)).size).toBe(messages.length);
     expect(new Set(messages.map(({ id }) => id)).size).toBe(messages.length);
     await witness.node.awaitRumors({ versionVector: (await client.node.getVersionVector({})).versionVector });
-    expect((await listMessages(witness)).map(toLine).sort(), 'what a peer holds').toEqual(messages.map(toLine).sort());
+    expect((await listMessages(witness)).map(toLine).sort(), 'messages stored by the peer').toEqual(
+      messages.map(toLine).sort(),
+    );
 
-    // Killing a process shows nothing of syncing: the system still writes what it was given. But no sync can cover more answers than were waited for.
+    // Killing a process does not test syncing, because the kernel still flushes the written data. Instead, check that
+    // there were enough syncs: one sync can cover at most IN_FLIGHT responses.
     for (const { answers, syncs } of alice.counts) expect(answers).toBeLessThanOrEqual(IN_FLIGHT * syncs);
     const [answers, syncs] = [alice.answers.size, alice.counts.reduce((sum, count) => sum + count.syncs, 0)];
-    console.log(`seed ${seed}: ${KILLS} kills, ${answers} answers, ${messages.length} messages, ${syncs} syncs`);
+    console.log(`seed ${seed}: ${KILLS} kills, ${answers} responses, ${messages.length} messages, ${syncs} syncs`);
     ending.abort();
     await reading;
     client.close();

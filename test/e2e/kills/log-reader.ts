@@ -1,15 +1,15 @@
 import type { Connection } from '../../../clients/typescript/src/connect.js';
 import type { NodeMessage } from '../../../src/gen/peerster/v1/node.js';
 
-/** A watch that goes on where it was after each restart of its node: what a reader has been shown. */
+/** A WatchRumors client that resumes after each restart of the node and records every message that it receives. */
 export class LogReader {
   readonly messages: NodeMessage[] = [];
-  /** How often the node has said that its log begins anew. */
+  /** Number of times that the node reported a log reset. */
   restarts = 0;
   private resumeToken = '';
   private waiting: (() => void)[] = [];
 
-  /** Reads until the node ends, or the signal. */
+  /** Reads messages until the node exits or the signal is aborted. */
   async follow({ node }: Connection, signal: AbortSignal): Promise<void> {
     const start = { resumeToken: this.resumeToken, fromBeginning: true };
     try {
@@ -20,11 +20,11 @@ export class LogReader {
         for (const resolve of this.waiting.splice(0)) resolve();
       }
     } catch {
-      // The node was killed, or nobody wants to read any more.
+      // The node was killed or the signal was aborted.
     }
   }
 
-  /** Resolves once so many messages were read. */
+  /** Resolves when at least `count` messages have been read. */
   async until(count: number): Promise<void> {
     while (this.messages.length < count) await new Promise<void>((resolve) => this.waiting.push(resolve));
   }

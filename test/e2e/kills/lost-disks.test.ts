@@ -1,3 +1,5 @@
+// Checks that `min_replicas` protects acknowledged messages when the publishing node loses its data directory.
+
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
@@ -8,10 +10,10 @@ import type { SendMessageResponse } from '../../../src/gen/peerster/v1/node.js';
 import { makeTestDirectory } from '../../support/test-directory.js';
 import { TestProcesses } from '../test-processes.js';
 
-/** How many disks are lost: `make verify CHECK=crash-recovery` asks for 200. */
+/** Number of times that the data directory is deleted. `make verify CHECK=crash-recovery` uses 200. */
 const DISKS = 2 * Number(process.env['PEERSTER_KILLS'] || 2);
 
-/** Texts that wait for their copies at the same time. */
+/** Number of concurrent SendMessage calls that wait for replication. */
 const IN_FLIGHT = 4;
 
 const programs = new TestProcesses();
@@ -20,7 +22,7 @@ afterAll(() => programs.killAll());
 
 const toLine = ({ id, text }: { readonly id: number; readonly text: string }): string => `${id} ${text}`;
 
-test('a text with two copies is not lost with the disk of the node that has answered', async () => {
+test("a message sent with min_replicas=2 survives the loss of the publishing node's disk", async () => {
   const [port] = await freePorts(1);
   const bob = await programs.node('-name=bob');
   const carol = await programs.node('-name=carol', `-peers=${bob.is.gossipAddress}`);
@@ -42,7 +44,7 @@ test('a text with two copies is not lost with the disk of the node that has answ
     const sending = Array.from({ length: IN_FLIGHT }, (_, at) => publish(client, `text ${disk}.${at}`));
     const isAnswered = await Promise.any(sending).then(
       () => true,
-      () => false, // it was not reached: the machine is busy
+      () => false, // All calls can fail on a busy machine. Try again in that case.
     );
     if (isAnswered) disk++;
     await alice.stop('SIGKILL');
@@ -61,5 +63,5 @@ test('a text with two copies is not lost with the disk of the node that has answ
     expect([...answers].map(([text, { id }]) => toLine({ id, text })).filter((line) => !held.has(line))).toEqual([]);
   }
   expect(answers.size).toBeGreaterThanOrEqual(DISKS);
-  console.log(`${DISKS} disks lost, ${answers.size} answers, none of them lost`);
+  console.log(`${DISKS} disks lost, ${answers.size} messages acknowledged, none lost`);
 });

@@ -1,3 +1,6 @@
+// Checks the web UI and the HTML reports for WCAG AA violations with axe-core, and checks how unusual names are
+// displayed.
+
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -22,7 +25,7 @@ const LOOKS = sampleOf(
   ({ width }) => width === 360,
 );
 
-/** What a page does against WCAG AA, wide and light or narrow and dark, with the elements that do it. */
+/** Returns the WCAG AA violations on a page, with the offending elements, for each color scheme and viewport width. */
 async function violationsOf(page: Page): Promise<readonly string[]> {
   const found: string[] = [];
   for (const { colorScheme, width } of LOOKS) {
@@ -41,10 +44,7 @@ async function violationsOf(page: Page): Promise<readonly string[]> {
   return found;
 }
 
-test('has no fault that axe finds: the first screen, the networks, one of them with a message and a cut, and a node', async ({
-  page,
-  server,
-}) => {
+test('the start page, network list, network view and node view have no axe violations', async ({ page, server }) => {
   await page.goto(server.url);
   await page.evaluate(AXE);
   await page.getByText('Each node knows only its neighbors').waitFor();
@@ -103,7 +103,7 @@ async function createNetwork(url: string): Promise<void> {
   await callApi(url, 'NetworkService/CreateNetwork', { name: NETWORK, topology, names: [TURNED, LONG, 'שלום'] });
 }
 
-/** Texts of the page, also those on hover and for screen readers, with characters that turn their direction. */
+/** Returns the visible text, tooltips and ARIA labels that contain an unescaped right-to-left override (U+202E). */
 function turnedTexts(page: Page): Promise<readonly string[]> {
   return page.evaluate(() => {
     const texts = [document.title, document.body.innerText];
@@ -113,7 +113,7 @@ function turnedTexts(page: Page): Promise<readonly string[]> {
   });
 }
 
-/** Parts of the page whose content is wider than they are. */
+/** Returns the layout containers whose content overflows horizontally. */
 function overfullParts(page: Page): Promise<readonly string[]> {
   return page.evaluate(() =>
     [...document.querySelectorAll('html, header, main, main section, .panels, .parts, .node-top')]
@@ -122,9 +122,9 @@ function overfullParts(page: Page): Promise<readonly string[]> {
   );
 }
 
-// How such texts are written out: test/web/ui.test.ts.
+// test/web/ui.test.ts covers the escaping of individual strings.
 thoroughly(() =>
-  test('names that turn their direction are written out everywhere, long ones have room on wide and narrow pages, and blank ones can be seen', async ({
+  test('the web UI escapes bidirectional control characters, fits long names at any width and labels blank names', async ({
     server,
     page,
   }) => {

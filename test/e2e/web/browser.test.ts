@@ -10,7 +10,7 @@ const ERRORS = [
   [`<head>${POLICY}</head><img src="http://127.0.0.1:9/x">`, /Content Security Policy/],
 ] as const;
 
-test('errors and promises that nothing handles, errors in the console and breaches of the security policy are noticed', async ({
+test('the browser fixture detects uncaught errors, unhandled rejections, console errors and CSP violations', async ({
   pages,
   page,
 }) => {
@@ -21,6 +21,6 @@ test('errors and promises that nothing handles, errors in the console and breach
   }
 });
 
-test.fails('an error of a page fails its test', { retry: 0 }, async ({ page }) => {
+test.fails('an unexpected console error in a page fails the test', { retry: 0 }, async ({ page }) => {
   await page.evaluate(() => console.error('odd'));
 });

@@ -1,3 +1,6 @@
+// Vitest fixtures for browser tests of the web UI, based on Playwright. Any page error that a test does not expect
+// fails the test.
+
 import { mkdirSync } from 'node:fs';
 import type { Browser, BrowserContext, BrowserContextOptions, Page } from 'playwright-core';
 import { test as plain } from 'vitest';
@@ -8,17 +11,20 @@ import { NetworkServer } from './network-server.js';
 
 declare module 'vitest' {
   interface TaskMeta {
-    /** What this machine lacks for the test. */
+    /** Describes a prerequisite of the test that is missing on this machine. */
     lacks?: string;
   }
 }
 
 const SIZE = { width: 1280, height: 760 };
 
-/** ms between two pictures of a page: sixty a second show no more. */
+/** Interval between animation frames, in milliseconds. The tests do not need 60 frames per second. */
 const FRAME_INTERVAL = 250;
 
-/** Runs in each page before its own scripts. Without a graphics card each picture of a network is much work for the processor: only who looks at it has it drawn. */
+/**
+ * Init script that lowers the frame rate and, unless `draws` is set, disables WebGL drawing. Software rendering is slow
+ * on machines without a GPU.
+ */
 function drawRarely({ interval, draws }: { readonly interval: number; readonly draws: boolean }): void {
   window.requestAnimationFrame = (draw) => window.setTimeout(() => draw(performance.now()), interval);
   window.cancelAnimationFrame = (frame) => window.clearTimeout(frame);
@@ -39,10 +45,13 @@ function seedMathRandom(seed: number): void {
   };
 }
 
-/** ms by which answers are late at the most where they are to be late: each by another time, so that they come in any order. */
+/**
+ * Maximum artificial response delay if PEERSTER_LATE is set, in milliseconds. Each delay is random, so responses can
+ * arrive in any order.
+ */
 const LATENESS = 700;
 
-/** Runs in each page before its own scripts. */
+/** Init script that delays each `fetch` response by a random time of up to `maxDelayMs`. */
 function delayAnswers(most: number): void {
   const fetch = window.fetch.bind(window);
   window.fetch = async (...request) => {
@@ -52,7 +61,9 @@ function delayAnswers(most: number): void {
   };
 }
 
-/** Runs in each page before its own scripts, and reports parts of the view of a network that contradict one another as errors. */
+/**
+ * Init script that logs a console error whenever the legend of the network view contradicts another part of the view.
+ */
 function findContradictions(): void {
   const read = (selector: string): string => document.querySelector(selector)?.textContent ?? '';
   const countIn = (text: string): string | undefined =>
@@ -68,8 +79,8 @@ function findContradictions(): void {
       spread !== undefined &&
         spread !== legend &&
         !(isEverywhere && spread === up) &&
-        'the sentence on the shown message',
-      isEverywhere && document.querySelector('.missing button') !== null && 'the question why it is missing',
+        'the summary of the selected message',
+      isEverywhere && document.querySelector('.missing button') !== null && 'the button that explains missing messages',
       !isEverywhere && /^The rumor reached every node, even/.test(read('.caption')) && 'the lesson',
       document.querySelector('.legend .fault') !== null &&
         read('.panels').includes('No active faults') &&
@@ -86,21 +97,23 @@ function findContradictions(): void {
   new MutationObserver(lookSoon).observe(document, { subtree: true, childList: true, characterData: true });
 }
 
-/** Runs in each page before its own scripts; frames for strategies of users have no storage. */
+/**
+ * Init script that opens the tool panels. It skips the frames that run custom strategies, which have no local storage.
+ */
 function openTools(): void {
   if (window === window.top && location.protocol !== 'about:') localStorage.setItem('peerster.tools', 'true');
 }
 
 interface PageOptions extends BrowserContextOptions {
-  /** Whether networks are drawn, too. */
+  /** Whether to render the network graph with WebGL. Defaults to false. */
   readonly draws?: boolean;
-  /** Whether panels stand beside them from the beginning on. */
+  /** Whether the tool panels are open initially. Defaults to true. */
   readonly hasTools?: boolean;
 }
 
-/** The pages that a test opens. Every error that one of them reports fails the test, unless the test expects it. */
+/** Opens browser pages for a test and collects their errors. Any error that the test does not expect fails the test. */
 export class Pages {
-  /** Errors that belong to the test: a server that was killed does not answer. */
+  /** Patterns of the errors that the test expects, for example connection errors after it kills the server. */
   readonly expected: RegExp[] = [];
   private readonly contexts: BrowserContext[] = [];
   private readonly errors: string[] = [];
@@ -108,7 +121,7 @@ export class Pages {
 
   constructor(private readonly browser: Browser) {}
 
-  /** A page of its own, as another user has it; `options` say its size, its colors and more. */
+  /** Opens a page in a new browser context, which shares no storage with other pages. */
   async open({ draws = false, hasTools = true, ...options }: PageOptions = {}): Promise<Page> {
     const context = await this.browser.newContext({ viewport: SIZE, ...options });
     this.contexts.push(context);
@@ -120,7 +133,7 @@ export class Pages {
     if (process.env['PEERSTER_LATE']) await context.addInitScript(delayAnswers, LATENESS);
     const page = await context.newPage();
     page.on('pageerror', ({ stack, message }) => this.note(stack ?? message));
-    // What the content security policy refuses is an error of the console, too.
+    // Content Security Policy violations are also reported as console errors.
     page.on(
       'console',
       (line) => void (line.type() === 'error' && this.note(`${line.text()} (${line.location().url})`)),
@@ -128,7 +141,7 @@ export class Pages {
     return page;
   }
 
-  /** The test is over, and its server ends before its pages: they will miss it. */
+  /** Stops collecting errors. Call this before stopping the server, which causes connection errors in open pages. */
   end(): void {
     this.isOver = true;
   }
@@ -137,7 +150,7 @@ export class Pages {
     return this.errors.filter((error) => !this.expected.some((pattern) => pattern.test(error)));
   }
 
-  /** Writes what the pages show to `.cache/web`, so that a failure can be understood. */
+  /** Saves a screenshot of each open page to `.cache/web`, to help debug a failure. */
   async keep(name: string): Promise<void> {
     const directory = `${ROOT}.cache/web`;
     mkdirSync(directory, { recursive: true });
@@ -156,8 +169,13 @@ export class Pages {
 }
 
 /**
- * Vitest's `test` for the web page: `page` is an empty one, `pages` opens more, `server` is a `peerster network serve` without a network. The tests of
- * a worker share a browser and a server. Without a browser the test is skipped; with CI set that is a failure.
+ * Vitest's `test` function, extended with fixtures for the web UI:
+ *
+ * - `page` is a blank page, and `pages` opens additional pages.
+ * - `server` is a `peerster network serve` process without any networks.
+ *
+ * Tests in the same worker share the browser and the server. If no browser is installed, the test is skipped, which
+ * counts as a failure if CI is set.
  */
 export const test = plain
   .extend('browser', { scope: 'worker' }, async ({}, { onCleanup }) => {
@@ -178,7 +196,8 @@ export const test = plain
     onCleanup(async () => {
       if (task.result?.state === 'fail') await pages.keep(task.name);
       await pages.close();
-      if (pages.unexpected.length > 0) throw new Error(`the page reports errors:\n${pages.unexpected.join('\n')}`);
+      if (pages.unexpected.length > 0)
+        throw new Error(`the page reported unexpected errors:\n${pages.unexpected.join('\n')}`);
     });
     return pages;
   })

@@ -1,4 +1,4 @@
-/** Calls the API of the server of a page with JSON, as curl does. Resolves to its answer, or rejects with its reason. */
+/** Calls an API method with JSON over HTTP and returns the response. Throws if the server returns an error. */
 export async function callApi<Answer = unknown>(
   url: string,
   method: string,
@@ -7,7 +7,7 @@ export async function callApi<Answer = unknown>(
 ): Promise<Answer> {
   const response = await fetch(`${url}peerster.${method.startsWith('Node') ? 'v1' : 'v1alpha'}.${method}`, {
     method: 'POST',
-    // A server closes connections that are idle: a busy machine would reuse one at that very moment.
+    // Disable keep-alive, because a slow client could reuse an idle connection just as the server closes it.
     headers: { 'content-type': 'application/json', connection: 'close', ...headers },
     body: JSON.stringify(request),
   });

@@ -1,3 +1,5 @@
+// Checks that the code in the web UI's "Recent API calls" panel can be copied and run.
+
 import { spawnSync } from 'node:child_process';
 import { expect } from 'vitest';
 import { ROOT } from '../../architecture/sources.js';
@@ -5,13 +7,19 @@ import { PROGRAM } from '../../support/build.js';
 import { test } from './browser.js';
 import { callApi } from './call-api.js';
 
-/** How a shell runs the calls of a form. Node.js finds the package `peerster` in this directory. */
+/**
+ * For each language, a function that wraps a copied API call in a shell command. The commands run in the repository
+ * root, where Node.js can resolve the `peerster` package.
+ */
 const RUN = {
   peerster: (text: string) => `peerster() { node '${PROGRAM}' "$@"; }; ${text}`,
   TypeScript: (text: string) => `node --input-type=module <<'END'\n${text}\nEND`,
 };
 
-test('the calls of ten actions, copied from the page into a shell, do the same again', async ({ server, page }) => {
+test('API calls copied from the web UI reproduce the same network state when run in a shell', async ({
+  server,
+  page,
+}) => {
   const state = async () => {
     const { nodes } = await callApi<{ nodes: object[] }>(server.url, 'NetworkService/ListNodes', { network: 'net1' });
     const { rumors } = await callApi<{ rumors: { text: string }[] }>(server.url, 'NetworkService/ListRumors', {
@@ -31,13 +39,14 @@ test('the calls of ten actions, copied from the page into a shell, do the same a
   const before = await state();
 
   await page.getByRole('heading', { name: 'Recent API calls' }).click();
-  await expect.poll(() => page.locator('.calls pre').count()).toBe(10); // an answer may come after what it is about
+  // A response may arrive after the UI shows its effect.
+  await expect.poll(() => page.locator('.calls pre').count()).toBe(10);
   const copied = new Map<string, readonly string[]>();
   for (const form of Object.keys(RUN)) {
     await page.getByRole('combobox', { name: 'Language' }).selectOption(form);
     copied.set(form, (await page.locator('.calls pre').allTextContents()).toReversed());
   }
-  await page.close(); // it would miss the network
+  await page.close(); // Close the page first, because it would log errors when its network is deleted.
   for (const [form, texts] of copied) {
     await server.deleteNetworks();
     for (const text of texts) {

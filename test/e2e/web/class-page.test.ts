@@ -4,7 +4,7 @@ import { renderClassPage } from '../../../src/coursework/grader/pages.js';
 import { conformance, grading, submission } from '../../coursework/grader/submissions.js';
 import { test } from './browser.js';
 
-/** Shares of points with several decimals: 7 requirements share 10 points. */
+/** Seven requirements share 10 points, so the scores have several decimal places. */
 const GRADING = grading('conformance: { points: 10, only: [G1, G2, G3, G4, G5, G6, G7] }');
 const KEPT = {
   G1: 'passed',
@@ -21,9 +21,7 @@ const GRADED = gradeClass(GRADING, [
   submission('Carl', { conformance: conformance({ ...KEPT, G5: 'failed', G2: 'failed' }), seconds: 9 }),
 ]);
 
-test('the table of a class is sorted by the numbers of a column, and shows only who breaks a requirement', async ({
-  page,
-}) => {
+test('the class table sorts columns numerically and filters students by violated requirement', async ({ page }) => {
   await page.setContent(renderClassPage(GRADED, (name) => `${name}.html`));
   const shown = () => page.locator('.class tbody tr:visible td:first-child').allTextContents();
   await page.getByRole('button', { name: 'time' }).click();

@@ -1,15 +1,17 @@
+// Browser tests for creating, changing, replaying and deleting networks in the web UI.
+
 import type { Page } from 'playwright-core';
 import { expect } from 'vitest';
 import { thoroughly } from '../../support/thorough.js';
 import { test } from './browser.js';
 import { callApi } from './call-api.js';
 
-/** What the page says of the last command. */
+/** Returns the caption that describes the effect of the most recent command. */
 function effect(page: Page): Promise<string | null> {
   return page.locator('.caption').textContent();
 }
 
-/** Creates a network by its file in the page. */
+/** Creates a network by entering a network file in the web UI. */
 async function createFromFile(page: Page, url: string, text: string): Promise<void> {
   await page.goto(`${url}#networks`);
   await page.getByRole('textbox', { name: 'Network file contents' }).fill(text);
@@ -18,7 +20,7 @@ async function createFromFile(page: Page, url: string, text: string): Promise<vo
 
 const RING = 'nodes: 6\ntopology: ring\nlinks: { delay: 10-30 ms }\n';
 
-test('nodes and links are found without the picture; each command says what comes of it, and is given once by a double click', async ({
+test('the Nodes panel controls nodes and links, describes the effect of each command and treats a double click as one click', async ({
   server,
   page,
 }) => {
@@ -45,7 +47,7 @@ test('nodes and links are found without the picture; each command says what come
   await faults.getByRole('button', { name: 'Heal' }).click();
   await faults.getByText('No active faults.').waitFor();
 
-  // A double click is one press, and never presses what appears under the pointer.
+  // The second click of a double click is ignored, even if a different button has appeared under the pointer.
   await nodes.getByRole('button', { name: 'Add', exact: true }).dblclick();
   await expect.poll(() => effect(page)).toContain('Added n7');
   await nodes.getByRole('searchbox').fill('');
@@ -54,7 +56,7 @@ test('nodes and links are found without the picture; each command says what come
   await page.getByRole('button', { name: 'Restart', exact: true }).waitFor();
 });
 
-test('a network comes from a graph or from a file, whose mistakes lead to their place, and is deleted after a question', async ({
+test('the web UI creates networks from CSV or YAML, links errors to their line and asks for confirmation before deleting', async ({
   server,
   pages,
   page,
@@ -74,7 +76,8 @@ test('a network comes from a graph or from a file, whose mistakes lead to their 
   await question.getByRole('button', { name: 'Delete' }).click();
   await page.getByText('No networks yet.').waitFor();
   await callApi(server.url, 'NetworkService/CreateNetwork', { name: 'net1' });
-  await page.getByRole('link', { name: 'net1' }).waitFor(); // though one of this name was deleted
+  // The new network appears even though a network with this name was deleted.
+  await page.getByRole('link', { name: 'net1' }).waitFor();
 
   pages.expected.push(/status of 400/);
   await createFromFile(page, server.url, `${RING}lnks: 3\n`);
@@ -85,9 +88,9 @@ test('a network comes from a graph or from a file, whose mistakes lead to their 
   await page.getByRole('region', { name: 'Messages' }).waitFor();
 });
 
-// playground.test.ts follows the link of a run that failed; test/web/replay.test.ts has links of which a part is missing.
+// playground.test.ts covers the replay link of a failed run, and test/web/replay.test.ts covers truncated links.
 thoroughly(() =>
-  test('a link replays the same run, and says so where a part of it is missing', async ({ server, page }) => {
+  test('a replay link reproduces the run, and a truncated link shows an error', async ({ server, page }) => {
     await createFromFile(page, server.url, RING);
     await page.getByRole('textbox', { name: /^Message from/ }).fill('hello');
     await page.getByRole('button', { name: 'Send' }).click();

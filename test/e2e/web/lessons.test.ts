@@ -1,9 +1,11 @@
+// Browser tests for the interactive lessons in the web UI.
+
 import type { Page } from 'playwright-core';
 import { expect } from 'vitest';
 import { test } from './browser.js';
 import { callApi } from './call-api.js';
 
-test('the page of an empty server begins with a living network that nobody else sees; nodes speak, links are cut and healed, by keyboard too', async ({
+test("an empty server's start page opens an unlisted lesson network that can be controlled with the keyboard", async ({
   pages,
   server,
 }) => {
@@ -24,10 +26,10 @@ test('the page of an empty server begins with a living network that nobody else 
   await other.goto(server.url);
   await other.getByText('Each node knows only its neighbors').waitFor();
   await other.goto(page.url());
-  await other.getByText('Delivered (24 of 24)').waitFor(); // who has the link sees the same network
+  await other.getByText('Delivered (24 of 24)').waitFor(); // Anyone with the URL sees the same network.
 });
 
-test('a lesson begins though its first call was lost, its first answer counts, and the way home leads to a network made meanwhile', async ({
+test('a lesson retries a failed CreateNetwork call and accepts only the first answer, and the home link lists new networks', async ({
   pages,
   server,
 }) => {
@@ -45,7 +47,7 @@ test('a lesson begins though its first call was lost, its first answer counts, a
   await page.getByRole('link', { name: 'mine' }).waitFor();
 });
 
-/** Names in the picture that lie on a node. */
+/** Returns the labels in the network graph that overlap a node. */
 function namesOnNodes(page: Page): Promise<readonly string[]> {
   return page.evaluate(() => {
     const nodes = [...document.querySelectorAll('.handles > :not([data-at*=" "])')].map((node) =>
@@ -61,7 +63,10 @@ function namesOnNodes(page: Page): Promise<readonly string[]> {
   });
 }
 
-test('a learner guesses, sees what happens, goes on, and finds the progress again', async ({ pages, server }) => {
+test("a lesson shows the result of each guess and keeps the user's progress after a reload", async ({
+  pages,
+  server,
+}) => {
   const page = await pages.open({ hasTools: false });
   await page.goto(`${server.url}#/lesson-cut`);
   const placeOfPicture = () => page.locator('canvas').boundingBox();

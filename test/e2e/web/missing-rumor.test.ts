@@ -6,7 +6,10 @@ import { test } from './browser.js';
 
 const NETWORK = 'lab';
 
-/** A network whose time stands still: a cut keeps seven messages of A from C and others, a private one goes from A to B. */
+/**
+ * Creates a network with a paused clock. A partition keeps seven rumors from A away from C, and A sends a private
+ * message to B.
+ */
 async function createCutNetwork(url: string): Promise<void> {
   const api = new Api(createConnectTransport({ baseUrl: url.replace(/\/$/, '') }), undefined);
   const { networks } = api;
@@ -24,7 +27,7 @@ async function createCutNetwork(url: string): Promise<void> {
   await a?.sendMessage({ text: 'for B only', destination: 'B' });
 }
 
-test('the rumors are without private messages; keys go to the events of the past; one press shows why C lacks the seventh message of A, healing the cut brings it there', async ({
+test('the network view hides private messages, supports keyboard time travel and explains a missing rumor until the partition heals', async ({
   server,
   page,
 }) => {

@@ -1,12 +1,12 @@
 import { TestProcesses } from '../test-processes.js';
 import { callApi } from './call-api.js';
 
-/** A `peerster network serve`, which can be stopped and started again on the same port. */
+/** A `peerster network serve` process that can be killed and restarted on the same port. */
 export class NetworkServer {
   private readonly programs = new TestProcesses();
   private address = '127.0.0.1:0';
 
-  /** That of the page. */
+  /** URL of the web UI. */
   get url(): string {
     return `http://${this.address}/`;
   }

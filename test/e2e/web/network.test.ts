@@ -1,3 +1,5 @@
+// Browser tests for message delivery, partitions and reconnection in the network view.
+
 import type { Page } from 'playwright-core';
 import { expect } from 'vitest';
 import { TcpProxy } from '../../support/tcp-proxy.js';
@@ -5,12 +7,12 @@ import { thoroughly } from '../../support/thorough.js';
 import { test } from './browser.js';
 import { callApi } from './call-api.js';
 
-/** What a browser says of a server that does not answer. */
+/** Matches the errors that a browser logs when the server is unreachable. */
 const NO_ANSWER = /ERR_(CONNECTION|INCOMPLETE|EMPTY|SOCKET|NETWORK)|Failed to fetch/;
 
 const NODES = 5;
 
-/** Creates a network with the form. */
+/** Creates a network through the form in the web UI. */
 async function createNetwork(page: Page, url: string): Promise<void> {
   await page.goto(`${url}#networks`);
   await page
@@ -24,12 +26,12 @@ async function send(page: Page, text: string): Promise<void> {
   await page.getByRole('button', { name: 'Send' }).click();
 }
 
-/** Waits until a message is at so many nodes. */
+/** Waits until the web UI shows that a message has reached the given number of nodes. */
 async function untilAt(page: Page, text: string, nodes: number): Promise<void> {
   await page.getByRole('listitem').filter({ hasText: text }).getByText(`${nodes} of ${NODES}`).waitFor();
 }
 
-/** The two sides of the cut, that of n1 first: they follow the links, which are others in each run. */
+/** Returns the two sides of the partition, starting with the side that contains n1. The sides differ between runs. */
 async function sidesOfCut(url: string): Promise<[readonly string[], readonly string[]]> {
   interface Answer {
     readonly faults: readonly {
@@ -42,7 +44,7 @@ async function sidesOfCut(url: string): Promise<[readonly string[], readonly str
   return [groups[own] ?? [], groups[1 - own] ?? []];
 }
 
-test('a message reaches all nodes; a cut keeps the halves apart until it is healed, also for who opens the page in between', async ({
+test('the web UI shows messages stopping at a partition, even after a reload, and reaching all nodes after it heals', async ({
   page,
   server,
 }) => {
@@ -66,16 +68,16 @@ test('a message reaches all nodes; a cut keeps the halves apart until it is heal
   await untilAt(page, 'to all', NODES);
   await untilAt(page, 'to one half', one);
   await untilAt(page, 'to the other half', rest);
-  // Until then each packet would cost the page ten times as much.
+  // Speed up only now, because rendering ten times as many packets would slow down the earlier steps.
   await page.getByRole('group', { name: 'Virtual time' }).getByRole('combobox').selectOption('10×');
   await page.getByRole('region', { name: 'Faults' }).getByRole('button', { name: 'Heal' }).click();
   await untilAt(page, 'to one half', NODES);
   await untilAt(page, 'to the other half', NODES);
 });
 
-// Without a browser: test/web/model/network-watcher.test.ts.
+// test/web/model/network-watcher.test.ts covers reconnection without a browser.
 thoroughly(() =>
-  test('a lost connection is shown and repaired with what happened meanwhile; a new server has nothing of the old one', async ({
+  test('the web UI reports a lost connection, catches up after reconnecting and discards its state after a server restart', async ({
     pages,
     page,
     server,

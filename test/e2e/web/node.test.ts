@@ -1,3 +1,5 @@
+// Browser tests for the node view: chat, private messages, file sharing and recovery from a crash.
+
 import { writeFileSync } from 'node:fs';
 import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -12,10 +14,10 @@ let directory: string;
 beforeAll(async () => void (directory = await mkdtemp(join(tmpdir(), 'peerster-node-page-'))));
 afterAll(() => rm(directory, { recursive: true, force: true }));
 
-/** Headers of calls to it. */
+/** Request headers that route an API call to node n1. */
 const N1 = { 'peerster-network': 'pair', 'peerster-node': 'n1' };
 
-/** Two linked nodes, n1 and n2, that know the way to one another. */
+/** Creates two linked nodes, n1 and n2, that exchange route rumors. */
 async function createPair(url: string): Promise<void> {
   await callApi(url, 'NetworkService/CreateNetwork', {
     name: 'pair',
@@ -25,7 +27,7 @@ async function createPair(url: string): Promise<void> {
   await callApi(url, 'NetworkService/SetSpeed', { network: 'pair', speed: 5 });
 }
 
-/** A few more than the page reads at first. */
+/** Slightly more than the 100 messages that the node view loads initially. */
 const MESSAGES = 105;
 
 async function openNode(page: Page, url: string, node: string): Promise<void> {
@@ -33,7 +35,7 @@ async function openNode(page: Page, url: string, node: string): Promise<void> {
   await page.getByRole('heading', { name: node, exact: true }).first().waitFor();
 }
 
-test('Enter sends what a user writes, which is shown as text; a private message is new until it is read, and not after a reload', async ({
+test('the node view sends on Enter, escapes HTML and marks private messages as unread until they are opened', async ({
   server,
   page,
 }) => {
@@ -61,15 +63,15 @@ test('Enter sends what a user writes, which is shown as text; a private message 
   expect(await page.getByText('new messages').count()).toBe(0);
 });
 
-// With the same controls files go to a node of the playground and back.
+// playground.test.ts also covers file uploads and downloads.
 thoroughly(() =>
-  test('a file is shared by one node, found and downloaded by the other, and saved', async ({
+  test('a user can share a file on one node, then search for, download and save it on another node', async ({
     server,
     pages,
     page,
   }) => {
     await createPair(server.url);
-    pages.expected.push(/status of 400/); // the empty file
+    pages.expected.push(/status of 400/); // The upload of the empty file fails.
     await openNode(page, server.url, 'n1');
     const [poem, empty] = [join(directory, 'a poem.txt'), join(directory, 'empty.txt')];
     writeFileSync(poem, 'Hope is the thing with feathers\n'.repeat(2_000));
@@ -90,7 +92,7 @@ thoroughly(() =>
   }),
 );
 
-test('earlier messages come as the reader scrolls up; a node that crashed says so, and comes back from its own page with all of them', async ({
+test('the node view loads older messages on scroll and shows all messages again after a crash and restart', async ({
   server,
   page,
   pages,

@@ -1,17 +1,19 @@
+// Measures the performance of the web UI in a browser: script time per frame, seek latency, load time and memory use.
+
 import type { Browser, CDPSession, Page } from 'playwright-core';
 
-/** Frames a second that a page is asked for. */
+/** Simulated display refresh rate, in frames per second. */
 const FRAME_RATE = 60;
 
 /**
- * Has a page draw at a steady rate and without a graphics card: what is measured is its script. Drawing by software would take far longer, and hide it. To
- * be called before the page is opened.
+ * Makes a page run animation frames at a fixed rate with WebGL drawing disabled, so that only script time is measured.
+ * Software rendering would otherwise dominate the result. Call this function before navigating.
  */
 export async function drawNothing(page: Page): Promise<void> {
   await page.addInitScript((period) => {
     localStorage.setItem('peerster.tools', 'true');
     const drawing = WebGL2RenderingContext.prototype;
-    /** Nodes are drawn first, datagrams next. */
+    /** Vertex count of each draw call in the current frame. Nodes are drawn first, then datagrams. */
     let layers: number[] = [];
     drawing.drawArrays = (_mode, _first, count) => void layers.push(count);
     drawing.drawArraysInstanced = () => {};
@@ -36,14 +38,14 @@ interface TraceEvent {
   readonly ph: string;
   readonly pid: number;
   readonly tid: number;
-  /** µs. */
+  /** Start time, in microseconds. */
   readonly ts: number;
   readonly dur?: number;
-  /** µs of the processor: what other programs do at the time does not count. */
+  /** Thread CPU time, in microseconds. Unlike `dur`, this value excludes time spent in other processes. */
   readonly tdur?: number;
 }
 
-/** What the browser calls the work of scripts, collecting their garbage included. */
+/** Names of the Chrome trace events that count as script time, including garbage collection. */
 const WORK = new Set([
   'FunctionCall',
   'EvaluateScript',
@@ -54,7 +56,7 @@ const WORK = new Set([
   'MajorGC',
 ]);
 
-/** The ms of processor time that scripts of a page take from one frame to the next, for so many seconds. */
+/** Traces a page for the given number of seconds and returns the script CPU time of each frame, in milliseconds. */
 export async function measureFrames(browser: Browser, page: Page, seconds: number): Promise<readonly number[]> {
   await browser.startTracing(page, { categories: ['devtools.timeline', 'v8', 'blink.user_timing'] });
   await page.waitForTimeout(seconds * 1_000);
@@ -77,7 +79,7 @@ export async function measureFrames(browser: Browser, page: Page, seconds: numbe
   return frames.slice(1, -1);
 }
 
-/** Those that are not part of another. */
+/** Returns the trace events that are not nested inside another event. */
 function outermost(events: readonly TraceEvent[]): TraceEvent[] {
   let end = 0;
   return events
@@ -89,7 +91,7 @@ function outermost(events: readonly TraceEvent[]): TraceEvent[] {
     });
 }
 
-/** ms from the press on the time line to the picture of that time: at some places from the beginning to the end. */
+/** Seeks to evenly spaced positions on the timeline and returns the time to render each position, in milliseconds. */
 export function measureScrubs(page: Page, places: number): Promise<readonly number[]> {
   return page.getByRole('slider', { name: 'Playback position' }).evaluate(async (slider: HTMLInputElement, places) => {
     const frame = (): Promise<number> => new Promise((resolve) => void requestAnimationFrame(resolve));
@@ -100,7 +102,7 @@ export function measureScrubs(page: Page, places: number): Promise<readonly numb
       const start = performance.now();
       slider.valueAsNumber = min + ((max - min) * place) / places;
       slider.dispatchEvent(new Event('input', { bubbles: true }));
-      await frame(); // which draws that time
+      await frame(); // This frame renders the new position.
       await frame();
       times.push(performance.now() - start);
     }
@@ -108,7 +110,9 @@ export function measureScrubs(page: Page, places: number): Promise<readonly numb
   }, places);
 }
 
-/** ms from the opening of a page, which draws nothing, until datagrams move in it. */
+/**
+ * Opens a URL and returns the time until the first frame with datagrams, in milliseconds. Requires `disableDrawing`.
+ */
 export async function measureOpening(page: Page, url: string): Promise<number> {
   await page.goto(url);
   const first = await page.waitForFunction(
@@ -119,15 +123,16 @@ export async function measureOpening(page: Page, url: string): Promise<number> {
   return (await first.jsonValue()) as number;
 }
 
-/** Bytes that a page holds after a collection: objects, buffers and elements. */
+/** Returns a page's memory use after garbage collection, in bytes, including objects, buffers and DOM elements. */
 export async function measureMemory(session: CDPSession): Promise<number> {
-  for (let time = 0; time < 2; time++) await session.send('HeapProfiler.collectGarbage'); // elements go with the second
-  // Newer browsers report more than the types know.
+  // DOM elements are freed only by the second collection.
+  for (let time = 0; time < 2; time++) await session.send('HeapProfiler.collectGarbage');
+  // Newer browsers return fields that are missing from Playwright's type definitions.
   const usage = (await session.send('Runtime.getHeapUsage')) as Record<string, number>;
   return (usage['usedSize'] ?? 0) + (usage['embedderHeapUsedSize'] ?? 0) + (usage['backingStorageSize'] ?? 0);
 }
 
-/** The value that a share of all does not exceed. */
+/** Returns the percentile of `values` for a fraction between 0 and 1, or NaN if there are no values. */
 export function percentile(values: readonly number[], share: number): number {
   return values.toSorted((a, b) => a - b)[Math.min(values.length - 1, Math.floor(values.length * share))] ?? Number.NaN;
 }

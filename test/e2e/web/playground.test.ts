@@ -1,3 +1,5 @@
+// Browser tests for the playground, a standalone HTML file that runs the emulator without a server.
+
 import { spawnSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -11,12 +13,12 @@ import { test } from './browser.js';
 
 const PLAYGROUND = pathToFileURL(`${ROOT}dist/playground.html`).href;
 
-/** The API that the playground has in its console. */
+/** The API object that the playground exposes in the browser console. */
 declare const peerster: Api;
 
 const { path: directory } = makeTestDirectory();
 
-test('the playground opens from a file with a network in which messages spread; files go to a node and back without a server', async ({
+test('the playground runs from a file:// URL, delivers messages and transfers files without a server', async ({
   page,
 }) => {
   await page.goto(PLAYGROUND);
@@ -27,7 +29,7 @@ test('the playground opens from a file with a network in which messages spread; 
 
   await page.evaluate(async () => {
     const { files } = peerster;
-    // The first text waits for its node until the second one is due.
+    // Without a warm-up, the first message is still waiting for its node when the second message is due.
     const value =
       'nodes: 2\ntopology: line\nlinks: { delay: 100 ms }\nwarmUp: 0 s\nworkload: { from: n1, every: 100 ms, messages: 3 }';
     await peerster.networks.createNetwork({ name: 'pair', seed: 1n, shape: { case: 'networkFile', value } });
@@ -53,7 +55,9 @@ test('the playground opens from a file with a network in which messages spread; 
   ]);
 });
 
-/** A cut, and all that draws random numbers or computes with fractions. */
+/**
+ * A failing scenario with a partition. It also uses the features that depend on random numbers or floating-point math.
+ */
 const BROKEN = `
 nodes: [A, B, C]
 topology: line
@@ -65,7 +69,7 @@ end: 3 s
 assert: [noneLost]
 `;
 
-test('a failed run has a link that plays it again in the browser, packet for packet, and shows why C lacks the seventh message of A', async ({
+test('the replay link of a failed run reproduces the run exactly in the browser and explains the missing rumors', async ({
   page,
 }) => {
   const path = join(directory, 'broken.yaml');
@@ -80,6 +84,6 @@ test('a failed run has a link that plays it again in the browser, packet for pac
   await page.getByText('the link from B to C is down').waitFor();
   await page.getByText('Failures: no messages lost').waitFor();
   await page.getByText('The replay matches the original run').waitFor();
-  // It would be played with the settings of the file.
+  // No link is printed with --set, because the replay would use only the settings in the file.
   expect(run('--set', 'hopLimit=9').stderr).toMatch(/^(?!.*replay the failure in a browser: ).* --set hopLimit=9/s);
 });

@@ -2,7 +2,7 @@ import { expect } from 'vitest';
 import { TestProcesses } from '../test-processes.js';
 import { test } from './browser.js';
 
-test('the page of a single node asks for no networks, whatever its address says', async ({
+test('the web UI of a standalone node never calls NetworkService, regardless of the URL fragment', async ({
   pages,
   page,
   onTestFinished,
@@ -17,7 +17,7 @@ test('the page of a single node asks for no networks, whatever its address says'
   const asked: string[] = [];
   page.on('request', (request) => void asked.push(request.url()));
   const name = page.getByRole('heading', { name: 'solo' });
-  // It begins with such an address, and goes to another one.
+  // The first iteration loads the page with a network URL, and the second navigates to another one.
   for (const place of ['#/net/n1', '#networks']) {
     await page.goto(`${url}${place}`);
     await name.waitFor();

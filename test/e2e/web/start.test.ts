@@ -1,3 +1,5 @@
+// Browser tests for the initial view of the web UI and for the rendering of the network graph.
+
 import type { Page } from 'playwright-core';
 import { expect } from 'vitest';
 import { test } from './browser.js';
@@ -7,7 +9,7 @@ async function create(url: string, name: string): Promise<void> {
   await callApi(url, 'NetworkService/CreateNetwork', { name, topology: { name: 'ring', nodes: 5 } });
 }
 
-test('the page begins with the only network, and stays there when another one comes; another view begins at its top', async ({
+test('the web UI opens the only network, stays on it when a second is created and resets the scroll position between views', async ({
   page,
   server,
 }) => {
@@ -28,7 +30,7 @@ test('the page begins with the only network, and stays there when another one co
   expect(await place()).toBe(0);
 });
 
-/** Names in the picture that a link crosses. */
+/** Returns the labels in the network graph that overlap a link. */
 function namesOnLinks(page: Page): Promise<readonly string[]> {
   return page.evaluate(() => {
     const placeOf = (node: string) => document.querySelector(`.handles [data-at="${node}"]`)!.getBoundingClientRect();
@@ -49,7 +51,7 @@ function namesOnLinks(page: Page): Promise<readonly string[]> {
   });
 }
 
-test('the names in a ring stand beside its links', async ({ pages, server }) => {
+test('node labels in a ring topology do not overlap the links', async ({ pages, server }) => {
   const page = await pages.open({ hasTools: false });
   await create(server.url, 'ring');
   await page.goto(server.url);
@@ -57,13 +59,13 @@ test('the names in a ring stand beside its links', async ({ pages, server }) => 
   await expect.poll(() => namesOnLinks(page)).toEqual([]);
 });
 
-test('the picture comes back after the graphics card lost it', async ({ pages, server }) => {
+test('the network graph is redrawn after the WebGL context is lost and restored', async ({ pages, server }) => {
   const page = await pages.open({ draws: true, viewport: { width: 480, height: 480 } });
   await create(server.url, 'net');
   await page.goto(server.url);
   await page.addStyleTag({ content: '.handles { display: none }' });
   const canvas = page.getByRole('img', { name: 'Network graph.' });
-  /** Colors in the picture: an empty one has a single one. */
+  /** Counts the distinct colors in a screenshot of the canvas. A blank canvas has one color. */
   const countColors = async (): Promise<number> =>
     page.evaluate(
       async (picture) => {

@@ -1,3 +1,5 @@
+// A fake network server that generates events at a constant rate, for benchmarks of the web UI.
+
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { createServer } from 'node:http';
@@ -20,25 +22,27 @@ type Event = MessageInitShape<typeof NetworkEventSchema>;
 
 export interface Load {
   readonly nodes: number;
-  /** Datagrams a second. */
+  /** Number of datagrams per second. */
   readonly rate: number;
-  /** ms that each is under way. */
+  /** Transit time of each datagram, in milliseconds. */
   readonly delay: number;
-  /** ms that the network is old when the page opens. */
+  /** Age of the network when the server starts, in milliseconds. */
   readonly age: number;
 }
 
-/** ms between responses of a watch. */
+/** Interval between WatchNetwork responses, in milliseconds. */
 const PERIOD = 20;
-/** Each node is linked with the next so many. */
+/** Number of following nodes in the ring that each node is linked to. */
 const REACH = 4;
-/** Datagrams between two rumors, and between two arrivals of one. */
+/** Number of events between two new rumors, and between two deliveries of the same rumor. */
 const SPACING = { rumor: 500, arrival: 5 };
 const KINDS = ['rumor', 'status', 'status', 'private', 'data_reply'];
 
 /**
- * Serves the page with a network in which the same happens all the time: so many datagrams, rumors and crashes a second. It costs next to nothing, so that
- * what is measured is the page. `page`: the HTML file.
+ * Serves the web UI with a fake network that produces datagrams and rumors at a constant rate. The server uses almost
+ * no CPU time, so it does not distort measurements of the page.
+ *
+ * @param page Path of the web UI's HTML file.
  */
 export async function serveSteadyNetwork(page: string, load: Load): Promise<{ readonly url: string; close(): void }> {
   const network = new SteadyNetwork(load);
@@ -86,7 +90,7 @@ class SteadyNetwork {
     router.service(NodeService, { listMessages: () => ({}) });
   }
 
-  /** The number of events until now. */
+  /** Number of events that have occurred so far. */
   private get end(): number {
     return Math.floor((this.time * this.load.rate) / 1_000);
   }
@@ -133,14 +137,17 @@ class SteadyNetwork {
       position += count;
       if (count > 0) yield { event: { case: 'batch' as const, value: { events } }, resumeToken: next() };
       if (present !== undefined && position >= present) {
-        present = undefined; // the past is over
+        present = undefined; // The watch has caught up with the present.
         yield { event: { case: 'batch' as const, value: {} }, resumeToken: next() };
       }
       if (count < 128) await sleep(PERIOD);
     }
   }
 
-  /** Most events are datagrams; rumors arrive at one node after the other. */
+  /**
+   * Returns the event with the given index. Most events are datagrams, and the rest deliver a rumor to each node in
+   * turn.
+   */
   private eventAt(number: number): Event {
     const { nodes, rate, delay } = this.load;
     const common = { offset: BigInt(number + 1), time: toDuration((number * 1_000) / rate) };

@@ -1,3 +1,5 @@
+// Browser tests for the editor in which users write and run custom dissemination strategies.
+
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import type { Page } from 'playwright-core';
@@ -11,14 +13,14 @@ const FLOOD = `export default (node) => ({
   },
 });`;
 
-/** Plays a strategy, and waits for a heading of its result. */
+/** Runs a strategy in the editor and waits for the heading of the expected result. */
 async function play(page: Page, strategy: string, result: string): Promise<void> {
   await page.getByRole('textbox', { name: 'Strategy code' }).fill(strategy);
   await page.getByRole('button', { name: 'Run' }).click();
   await page.getByRole('heading', { name: result }).waitFor();
 }
 
-test('from the first page of a server, four actions lead to the result of an own strategy; its link shows the strategy, and does not play it', async ({
+test('a user can run a custom strategy in four steps from the start page, and its link loads the code without running it', async ({
   server,
   pages,
 }) => {
@@ -44,7 +46,7 @@ test('from the first page of a server, four actions lead to the result of an own
   await page.getByRole('heading', { name: 'Goal not reached' }).waitFor();
 });
 
-test('a mistake is shown at its line, be it one of writing or of running, and a strategy that does not return is ended', async ({
+test('the strategy editor shows the line of a syntax or runtime error and stops an infinite loop', async ({
   server,
   page,
 }) => {
@@ -55,10 +57,10 @@ test('a mistake is shown at its line, be it one of writing or of running, and a 
   await play(page, FLOOD.replace('node.peers', 'node.friends'), 'Error on line 3');
   await page.getByText('TypeError: node.friends is not iterable').waitFor();
   await play(page, FLOOD.replace('for (const', 'for (;;); for (const'), 'The strategy failed to run');
-  await expect.poll(() => page.workers().length).toBe(1); // the emulator of the page
+  await expect.poll(() => page.workers().length).toBe(1); // Only the playground's emulator worker remains.
 });
 
-test('a strategy that is changed while it plays stays as it is written, without an answer to what it was', async ({
+test('editing a running strategy cancels the run, keeps the edit and shows no stale result', async ({
   server,
   page,
 }) => {
@@ -72,7 +74,12 @@ test('a strategy that is changed while it plays stays as it is written, without 
   expect([await field.inputValue(), await page.locator('section').textContent()]).toEqual(['for (;;);x', '']);
 });
 
-/** Tries everything by which a script reaches something outside of itself. `own`: the server of the page; `other`: another one. */
+/**
+ * Returns a script that tries various ways to communicate outside its sandbox.
+ *
+ * @param own URL of the server that hosts the page.
+ * @param other URL of an unrelated server.
+ */
 const reachOut = (own: string, other: string): string => `for (const attempt of [
   () => fetch('${own}peerster.v1alpha.NetworkService/DeleteNetwork', { method: 'POST', headers: { 'content-type': 'application/json' }, body: '{}' }),
   () => fetch('${other}', { mode: 'no-cors' }),
@@ -86,7 +93,11 @@ const reachOut = (own: string, other: string): string => `for (const attempt of 
   () => indexedDB.open('strategy'),
 ]) try { Promise.resolve(attempt()).catch(() => {}); } catch {}`;
 
-test('a strategy reaches neither the network nor the API nor the page', async ({ server, page, pages }) => {
+test('a custom strategy in the browser cannot access the network, the API or the page', async ({
+  server,
+  page,
+  pages,
+}) => {
   const reached: string[] = [];
   const other = createServer((_, response) => void (reached.push('another server'), response.end()));
   await new Promise<void>((resolve) => other.listen(0, '127.0.0.1', resolve));
@@ -107,7 +118,7 @@ test('a strategy reaches neither the network nor the API nor the page', async ({
     [],
   ]);
 
-  await page.evaluate(attempt); // the page itself gets that far
+  await page.evaluate(attempt); // Control case: the same script succeeds outside the sandbox.
   await expect.poll(() => callApi(server.url, 'NetworkService/ListNetworks', {})).toEqual({});
   await expect.poll(() => reached).toContain('the page');
   other.close();

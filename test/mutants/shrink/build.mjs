@@ -1,4 +1,5 @@
-// Bundles the proofs. A fault is planted into the core of a bundle, or into a copy of a stdio node: nothing else on disk changes.
+// Builds the programs for `make verify CHECK=shrinking`. Each mutant is applied to a bundle of the core or to a
+// temporary copy of a stdio node, so the source files are never modified.
 import { execFileSync } from 'node:child_process';
 import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';

@@ -1,6 +1,6 @@
 /**
- * Faults that are planted into stdio nodes: those of GO_MUTANTS in test/fixtures/mutants.ts, in its order, that a network can show. Each has one
- * replacement for each language.
+ * Mutants of the stdio nodes in Go, Python and JavaScript, with at most one replacement per language. The list contains
+ * those GO_MUTANTS (test/fixtures/mutants.ts) that a network run can detect, in the same order.
  */
 
 const GO = 'examples/node/main.go';

@@ -1,5 +1,6 @@
-// Faults of the protocol that a random network finds, and `peerster network shrink` then brings down to a few nodes. Each replaces one piece of text in one
-// file of the core. `acts()` stands where a node is about to do something else than a correct one: it notes the time, and returns whether to do it.
+// Mutants of the core that a random network detects and that `peerster network shrink` must reduce to a few nodes. Each
+// mutant replaces one piece of text in one file. A replacement calls `acts()` just before it deviates from the correct
+// behavior. That call records the time and returns whether the mutant is enabled.
 
 /** @type {(name: string, file: string, find: string, replace: string) => import('../mutants.mjs').Mutant} */
 const planted = (name, file, find, replace) => ({
@@ -11,7 +12,7 @@ const planted = (name, file, find, replace) => ({
 
 export const PLANTED_FAULTS = [
   planted(
-    'a rumor before its turn is accepted',
+    'an out-of-order rumor is accepted',
     'rumors/rumor-store.ts',
     'if (rumor.id > nextId) return this.bufferRumor(',
     'if (rumor.id > nextId && !acts()) return this.bufferRumor(',
@@ -32,7 +33,7 @@ export const PLANTED_FAULTS = [
     'buffered rumors of two origins are mixed up',
     'rumors/rumor-store.ts',
     'this.reorderBuffer.take(name, origin.nextId,',
-    // Of origins that the node knows: with any other it would end, and break no invariant.
+    // Use only known origins, because an unknown origin would crash the node instead of violating an invariant.
     'this.reorderBuffer.take(this.origins.find((other) => other !== origin && this.reorderBuffer.get(other.name, origin.nextId) && acts())?.name ?? name, origin.nextId,',
   ),
   planted(
@@ -54,7 +55,7 @@ export const PLANTED_FAULTS = [
     'appendItem(this.behind, { origin, from: count > 1 && acts() ? from + 1 : from })',
   ),
   planted(
-    'a peer gets only the newest rumor of those that it lacks',
+    'a peer gets only the newest of its missing rumors',
     'dissemination/replicator.ts',
     'appendItem(this.behind, { origin, from })',
     'appendItem(this.behind, { origin, from: count > 2 && acts() ? from + count - 1 : from })',
@@ -99,19 +100,19 @@ export const PLANTED_FAULTS = [
     const progress = session.progressOf(origin, 1);`,
   ),
   planted(
-    'a neighbor that was away for long is ignored for good',
+    'a neighbor is ignored after a long absence',
     'dissemination/replicator.ts',
     'if (needsSync) peers.markSynced(from);',
     'if (hasReturned && acts()) return acknowledged;\n    if (needsSync) peers.markSynced(from);',
   ),
   planted(
-    'a neighbor that does not answer is given up',
+    'an unresponsive neighbor is removed',
     'dissemination/anti-entropy.ts',
     'const silentPeer = dissemination?.findSilentPeer();',
     'const silentPeer = dissemination?.findSilentPeer();\n    if (silentPeer !== undefined && acts()) this.parts.peers.remove(silentPeer);',
   ),
   planted(
-    'anti-entropy ends with its first round',
+    'anti-entropy stops after its first round',
     'dissemination/anti-entropy.ts',
     'this.parts.context.timers.arm(this, now + Math.ceil(wait));',
     'if (!acts()) this.parts.context.timers.arm(this, now + Math.ceil(wait));',
@@ -129,7 +130,7 @@ export const PLANTED_FAULTS = [
     'due.isArmed = false;\n      if (!(now - due.deadline > 200 && acts())) due.fire(now);',
   ),
   planted(
-    'a node that has lost its memory does not take its own rumors back',
+    'a node that has lost its state does not recover its own rumors',
     'rumors/rumor-store.ts',
     'if (rumor.id > nextId) return this.bufferRumor(',
     "if (rumor.origin === this.context.name && rumor.id >= nextId && acts()) return 'known';\n    if (rumor.id > nextId) return this.bufferRumor(",

@@ -1,17 +1,21 @@
+// Evaluates shrinking on a buggy stdio node: finds a failing run, shrinks it and validates the minimal reproduction.
+
 import { runAll } from '../../../src/testbed/runner/run-all.js';
 import { type Counterexample, renderCounterexample } from '../../../src/testbed/runner/shrink/counterexample.js';
 import { shrink, sizeOf } from '../../../src/testbed/runner/shrink/shrink.js';
 import { parseNetworkFile } from '../../../src/testbed/scenario/yaml/network-file.js';
 import { formatNetworkFile } from '../../../src/testbed/scenario/yaml/write/network-file.js';
 
-/** Seeds that are tried until one fails. */
+/** Maximum number of seeds to try when searching for a failing run. */
 const MOST_SEEDS = 3;
-/** ms. */
+/** Time limit for shrinking, in milliseconds. */
 const LONGEST_SEARCH = 60_000;
-/** Of each smallest case. */
+/** Number of times that each minimal reproduction is replayed. */
 const REPLAYS = 4;
 
-/** Six nodes with losses, a partition and a crash: correct ones bring everything everywhere. */
+/**
+ * A six-node network with packet loss, a partition and a crash. Correct nodes deliver every message in this network.
+ */
 const NETWORK = `
 nodes: 6
 topology: regular:3
@@ -25,26 +29,32 @@ end: 20 s
 assert: [inOrder, noneLost]
 `;
 
-/** What became of a fault in a stdio node. */
+/** Result of shrinking a failure that a mutant of a stdio node causes. */
 export interface NodeProof {
   readonly seed: number;
   readonly nodes: number;
-  /** Faults, crashes and what else happens to the network. */
+  /** Number of timeline actions, such as faults and crashes, in the minimal scenario. */
   readonly steps: number;
   readonly messages: number;
   readonly played: number;
   readonly seconds: number;
   readonly failure: string;
   readonly story: Counterexample | undefined;
-  /** Of the story, an SVG. */
+  /** SVG diagram of the counterexample. */
   readonly picture: string | undefined;
   readonly file: string;
   readonly areReplaysEqual: boolean;
-  /** Whether the node without the fault keeps what the new file asserts. */
+  /** Whether the minimal scenario passes with the unmodified node. */
   readonly isKeptByCorrectNodes: boolean;
 }
 
-/** Shrinks a network of nodes with a fault. `correct`: the command of the same node without it. Undefined: no seed showed the fault. */
+/**
+ * Finds and shrinks a failing run of a buggy stdio node.
+ *
+ * @param faulty Command that starts the buggy node.
+ * @param correct Command that starts the same node without the bug.
+ * @returns The result, or undefined if no seed exposed the bug.
+ */
 export async function proveNode(faulty: string, correct: string): Promise<NodeProof | undefined> {
   const scenarioOf = (file: string) => parseNetworkFile(file, 'proof.yaml');
   const scenario = scenarioOf(`${NETWORK}programs: { interface: stdio, node: '${faulty}' }`);

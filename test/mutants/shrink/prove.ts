@@ -1,3 +1,6 @@
+// Evaluates shrinking on a mutant of the core: finds a random network that exposes the mutant, shrinks the network and
+// validates the minimal reproduction. build.mjs bundles this file once per mutant.
+
 import { Digest } from '../../../src/testbed/engines/digest.js';
 import { openNetwork } from '../../../src/testbed/runner/open-network.js';
 import { timesOf } from '../../../src/testbed/runner/shrink/search.js';
@@ -9,40 +12,43 @@ import { parseNetworkFile } from '../../../src/testbed/scenario/yaml/network-fil
 import { formatNetworkFile } from '../../../src/testbed/scenario/yaml/write/network-file.js';
 import { randomNetwork } from './random-network.js';
 
-/** Seeds that are tried until one fails. */
+/** Maximum number of seeds to try when searching for a failing network. */
 const MOST_SEEDS = 100;
 
-/** ms. What counts is the time of the processor, which others may use as well. */
+/** Wall-clock time limit for shrinking, in milliseconds. The limit is generous because the result reports CPU time. */
 const LONGEST_SEARCH = 600_000;
 
-/** What became of one planted fault. */
+/** Result of shrinking a failure that a mutant of the core causes. */
 export interface Proof {
-  /** Of the random network that found the fault. */
+  /** Seed of the random network that exposed the mutant. */
   readonly seed: number;
   readonly before: ScenarioSize;
   readonly after: ScenarioSize;
-  /** Of the processor: on an idle machine it took as long. */
+  /** CPU time spent on shrinking, which approximates the wall-clock time on an idle machine. */
   readonly seconds: number;
   readonly played: number;
   readonly failure: string;
-  /** The new network file. */
+  /** Contents of the minimal network file. */
   readonly file: string;
-  /** Of two runs of the new file. */
+  /** Digests of two runs of the minimal network file. */
   readonly digests: readonly [string, string];
-  /** Whether correct nodes keep what the new file asserts. */
+  /** Whether the minimal scenario passes with the mutant disabled. */
   readonly isKeptByCorrectNodes: boolean;
-  /** The moment that was named, in words. */
+  /** The time and cause of the failure, as reported by the shrinker. */
   readonly moment: string;
-  /** How many steps and messages lie between that moment and the nearest act of the fault. */
+  /** Number of timeline actions and messages between the reported time and the nearest activation of the mutant. */
   readonly eventsApart: number;
 }
 
 declare global {
-  /** Called where a planted fault is about to act. Returns whether it does. */
+  /** Called when the mutant is about to deviate from the correct behavior. Returns whether the mutant is enabled. */
   var plantedFault: () => boolean;
 }
 
-/** Finds a random network in which the fault shows that is planted in this program, and shrinks it. Undefined: none showed it. */
+/**
+ * Finds and shrinks a random network that exposes the mutant in this bundle. Returns undefined if no network exposes
+ * it.
+ */
 export async function prove(): Promise<Proof | undefined> {
   const found = await findFailing();
   if (found === undefined) return undefined;
@@ -79,7 +85,7 @@ export async function prove(): Promise<Proof | undefined> {
   };
 }
 
-/** A random network file that correct nodes keep, and those with the fault do not. */
+/** Searches for a random scenario that fails with the mutant and passes without it. */
 async function findFailing(): Promise<{ readonly seed: number; readonly scenario: Scenario } | undefined> {
   for (let seed = 1; seed <= MOST_SEEDS; seed++) {
     const scenario = parseNetworkFile(formatNetworkFile(randomNetwork(seed)), 'random.yaml');
@@ -96,7 +102,10 @@ function plant(isPlanted: boolean): void {
   globalThis.plantedFault = () => isPlanted;
 }
 
-/** `acts`: gets the ms since the end of the warm-up at which the fault acts. */
+/**
+ * Runs a scenario with the mutant enabled and returns the digest. Appends the time of each activation of the mutant to
+ * `activations`, in milliseconds since the end of the warm-up.
+ */
 async function digestOf(scenario: Scenario, acts: number[]): Promise<string> {
   const digest = new Digest();
   let now = (): number => 0;
@@ -111,7 +120,7 @@ async function digestOf(scenario: Scenario, acts: number[]): Promise<string> {
   }
 }
 
-/** The steps and messages between a moment and the nearest of some others. */
+/** Counts the timeline actions and messages between `moment` and the nearest time in `others`. */
 function eventsBetween(scenario: Scenario, moment: number, others: readonly number[]): number {
   const times = timesOf(scenario);
   const placeOf = (at: number): number => times.filter((time) => time <= at).length;

@@ -1,3 +1,5 @@
+// Generates large random scenarios as starting points for the evaluation of shrinking.
+
 import { Random } from '../../../src/core/protocol/random.js';
 import { withValidTimeline } from '../../../src/testbed/runner/shrink/search.js';
 import type { Fault } from '../../../src/testbed/scenario/faults/fault.js';
@@ -8,14 +10,14 @@ import { toTopology } from '../../../src/testbed/scenario/topology/links.js';
 import { makeLinks } from '../../../src/testbed/scenario/topology/registry.js';
 
 const TOPOLOGIES = ['ring', 'regular:3', 'regular:4', 'small-world:4', 'grid', 'tree', 'preferential:2', 'erdos'];
-/** Steps that are there at the least. */
+/** Minimum number of timeline entries in a scenario. */
 const FEWEST_STEPS = 30;
-/** ms in which everything is published, and broken. */
+/** Length of the period in which messages are published and faults begin, in milliseconds. */
 const BUSY_TIME = 10_000;
 
 /**
- * A network with at least 20 nodes and 30 steps, all of it drawn from the seed: graph, strategy, settings, what links do, messages, and what happens to nodes and
- * links. Everything that breaks is mended again, so that correct nodes bring all messages everywhere.
+ * Generates a scenario with at least 20 nodes and 30 timeline entries. The seed determines the topology, strategy,
+ * settings, link delays, workload and faults. Every fault is temporary, so correct nodes deliver all messages.
  */
 export function randomNetwork(seed: number): Scenario {
   const random = new Random(seed).fork('network');
@@ -57,14 +59,14 @@ export function randomNetwork(seed: number): Scenario {
   return { ...scenario, timeline };
 }
 
-/** Draws what happens to a network. */
+/** Generates random timeline entries for a network. */
 class StepGenerator {
   constructor(
     private readonly random: Random,
     private readonly links: readonly (readonly [string, string])[],
   ) {}
 
-  /** Something that breaks, and is mended again after a while. */
+  /** Returns the timeline entries for a random crash, pause, link removal or link fault and the subsequent recovery. */
   episode(): TimelineEntry[] {
     const { random } = this;
     const at = 100 * random.below(BUSY_TIME / 100);
