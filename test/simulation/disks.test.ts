@@ -3,7 +3,7 @@ import { findStrategy } from '../../src/testbed/strategies/find-strategy.js';
 import { replay, seeds } from '../support/seeds.js';
 import { storm } from '../testbed/engines/emulated/storm.js';
 
-/** Machines lose power, syncs fail, and disks are full at times. */
+/** Disk faults without data corruption: power failures, sync errors and limited capacity. */
 const HONEST = { syncLatency: { min: 1, max: 20 }, powerLoss: 0.5, bitFlips: 0, syncErrors: 0.01, capacity: 2_000 };
 const FLIPPING = { ...HONEST, bitFlips: 0.5 };
 
@@ -12,12 +12,12 @@ async function stormWithDisks(seed: number): ReturnType<typeof storm> {
   return storm(seed, { strategy, disks: seed % 3 === 0 ? FLIPPING : HONEST });
 }
 
-describe('ten nodes with their logs on disks that fail, under everything else that a storm has', () => {
-  test('lose nothing that was answered, and give no id or position to two texts', async () => {
+describe('a ten-node storm with disk faults', () => {
+  test('nodes lose no acknowledged message and never reuse an ID or log offset', async () => {
     for (const seed of seeds(3)) expect((await stormWithDisks(seed)).failures, replay(seed)).toEqual([]);
   });
 
-  test('go the same way again', async () => {
+  test('a storm with disk faults produces the same digest for the same seed', async () => {
     for (const seed of seeds(1).slice(0, 1))
       expect((await stormWithDisks(seed)).digest, replay(seed)).toBe((await stormWithDisks(seed)).digest);
   });

@@ -1,3 +1,5 @@
+// Checks that the strategies in examples/strategies reproduce the results published for their algorithms.
+
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import type { DisseminationFactory } from '../../src/core/dissemination/built-in-strategies.js';
@@ -13,7 +15,7 @@ import { runCommand } from '../support/run-command.js';
 import { openSimulator, type Simulator } from '../support/simulator.js';
 import { thoroughly } from '../support/thorough.js';
 
-/** The means over so many seeds. */
+/** Runs a strategy with seeds 1 to `seeds` and returns the mean of each metric. */
 function meansOf(strategy: DisseminationFactory, nodes: number, seeds: number, quietRounds: number): SpreadInRounds {
   const runs = Array.from({ length: seeds }, (_, index) => spreadInRounds(strategy, nodes, index + 1, quietRounds));
   const of = (name: keyof SpreadInRounds): number => meanOf(runs.map((run) => run[name])).mean;
@@ -21,17 +23,17 @@ function meansOf(strategy: DisseminationFactory, nodes: number, seeds: number, q
 }
 
 describe('push-pull', () => {
-  test('reaches all nodes in log3 n + log2 ln n rounds, give or take one', async () => {
+  test('push-pull reaches all nodes within one round of the predicted log3 n + log2 ln n rounds', async () => {
     const { residue, last } = meansOf(await exampleStrategy('push-pull.ts'), 100, 5, 3);
     expect(residue).toBe(0);
     expect(Math.abs(last - pushPullRounds(100))).toBeLessThan(1);
   });
 });
 
-// Bounds of at least two standard deviations of a mean of so few runs, whose seeds are fixed.
+// The tolerances are at least two standard deviations of the mean of five runs. The seeds are fixed.
 thoroughly(() =>
   test.each(DEMERS_COUNTER.slice(1, 2))(
-    'feedback and a counter have the residue, the traffic and the duration of table 1 with k = $k',
+    'the feedback and counter strategy with k = $k reproduces the residue, traffic and delay in table 1 of Demers et al.',
     async ({ k, ...published }) => {
       const measured = meansOf(await exampleStrategy(`counter.ts?k=${k}`), 1_000, 5, 12);
       expect(Math.abs(measured.residue - published.residue)).toBeLessThan(0.01);
@@ -41,7 +43,7 @@ thoroughly(() =>
   ),
 );
 
-/** A random graph of Plumtree nodes, of which the first one publishes. */
+/** A random 5-regular graph of Plumtree nodes, in which node 0 publishes. */
 class PlumtreeNetwork {
   private readonly simulator: Simulator;
   private copies = 0;
@@ -62,7 +64,10 @@ class PlumtreeNetwork {
     this.simulator.stopNode(node);
   }
 
-  /** How many nodes get the next rumor, and how many more copies arrive for each: the relative message redundancy of Leitão et al. */
+  /**
+   * Publishes a rumor and returns the number of nodes reached and the mean number of duplicate copies per node. Leitão
+   * et al. call the latter the relative message redundancy.
+   */
   publish(): { readonly reached: number; readonly redundancy: number } {
     const [copies, accepted] = [this.copies, this.simulator.accepted];
     this.simulator.publish(0, 'text');
@@ -74,13 +79,16 @@ class PlumtreeNetwork {
 
 interface PlayedNetwork {
   readonly numbers: Readonly<Record<'residue' | 'rumorsPerDelivery', number>>;
-  /** What the strategy has recorded, over all nodes at the end. */
+  /** Statistics of the strategy's custom metrics across all nodes at the end of the run. */
   readonly measures: Readonly<
     Record<string, { readonly mean: number; readonly median: number; readonly variance: number }>
   >;
 }
 
-/** Plays a file of examples/networks with changes, as `nodes=200` or, of the strategy, `.k=2`. */
+/**
+ * Runs a file from examples/networks with overrides such as `nodes=200`. A leading dot, as in `.k=2`, sets a strategy
+ * parameter.
+ */
 async function play(name: string, ...changes: readonly string[]): Promise<PlayedNetwork> {
   const options = changes.flatMap((change) => ['--set', change.replace(/^\./, 'strategy.parameters.')]);
   const { lines } = await runCommand(
@@ -96,8 +104,8 @@ async function play(name: string, ...changes: readonly string[]): Promise<Played
   return { numbers: Object.fromEntries(means), measures };
 }
 
-describe('pull with a counter', () => {
-  test('gives the same figures with rounds of 70 ms and of 1,000 ms: nothing but the strategy is in them', async () => {
+describe('the pull strategy with a counter', () => {
+  test('the pull strategy has the same residue and traffic with 70 ms rounds as with 1,000 ms rounds', async () => {
     const [short, long] = await Promise.all(
       [70, 1_000].map((cycle) =>
         play('pull.yaml', 'nodes=300', '.k=2', `.cycle=${cycle}`, `warmUp=${14 * cycle}ms`, `end=${30 * cycle}ms`),
@@ -110,7 +118,7 @@ describe('pull with a counter', () => {
 });
 
 describe('HyParView', () => {
-  test('gives nearly every node five neighbors that know it, and a full passive view', async () => {
+  test('HyParView gives nearly every node an in-degree of five and a full passive view', async () => {
     const { measures, numbers } = await play('hyparview.yaml', 'nodes=300', 'timeline=[]');
     expect(measures['in_degree']).toMatchObject({ median: 5 });
     expect(measures['in_degree']?.mean).toBeGreaterThan(4.8);
@@ -118,14 +126,14 @@ describe('HyParView', () => {
     expect(numbers.residue).toBe(0);
   });
 
-  test('reaches all that are left when half of the nodes have crashed', async () => {
+  test('HyParView reaches all surviving nodes after half of the nodes crash', async () => {
     const { numbers } = await play('hyparview.yaml', 'nodes=300');
     expect(numbers.residue).toBe(0);
   });
 });
 
 describe('the peer sampling service', () => {
-  test('has in-degrees that differ as little as in a random graph where it swaps, and far more where it neither swaps nor heals', async () => {
+  test('peer sampling has the in-degree variance of a random graph with swapping, and a much higher variance without swapping or healing', async () => {
     const [swapper, neither] = await Promise.all(
       [15, 0].map((swapper) => play('peer-sampling.yaml', 'nodes=200', 'end=30s', `.swapper=${swapper}`)),
     );
@@ -135,7 +143,7 @@ describe('the peer sampling service', () => {
     expect(neither?.measures['in_degree']?.variance).toBeGreaterThan(3 * ofRandomGraph);
   });
 
-  test('gives way to a few attackers that know one another: honest nodes lose a quarter of their places in the views', async () => {
+  test('colluding attackers reduce the mean in-degree of honest peer sampling nodes by about a quarter', async () => {
     const liars =
       'overrides=[{ nodes: ["*5"], strategy: { module: ../strategies/peer-sampling.ts, parameters: { liar: true } } }]';
     const { measures } = await play('peer-sampling.yaml', 'nodes=200', 'end=30s', liars);
@@ -144,13 +152,16 @@ describe('the peer sampling service', () => {
 });
 
 describe('Plumtree', () => {
-  test('sends no rumor twice once the tree has formed, which the first one makes', async () => {
+  test('Plumtree sends no duplicates after the first rumor has built the tree', async () => {
     const network = new PlumtreeNetwork(1_000, await exampleStrategy('plumtree.ts'));
-    expect(network.publish().redundancy, 'a flood over the other four links of each node').toBeCloseTo(3, 1);
+    expect(
+      network.publish().redundancy,
+      'the first rumor is flooded over the other four links of each node',
+    ).toBeCloseTo(3, 1);
     for (let rumor = 2; rumor <= 5; rumor++) expect(network.publish()).toEqual({ reached: 999, redundancy: 0 });
   });
 
-  test('mends its tree by its own messages when a tenth of the nodes has crashed', async () => {
+  test('Plumtree repairs its tree without anti-entropy after 10% of the nodes crash', async () => {
     const network = new PlumtreeNetwork(200, await exampleStrategy('plumtree.ts'));
     network.publish();
     for (let node = 1; node <= 20; node++) network.crash(node);

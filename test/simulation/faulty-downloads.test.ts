@@ -1,3 +1,6 @@
+// Randomized test of file downloads under network faults and node crashes. Every download must either produce the
+// correct bytes or fail with a timeout that explains the cause.
+
 import { describe, expect, test } from 'vitest';
 import type { Download } from '../../src/core/files/download.js';
 import { Random } from '../../src/core/protocol/random.js';
@@ -28,7 +31,10 @@ interface Begun {
   readonly download: Download;
 }
 
-/** A network that loses, copies, overtakes and is cut, whose nodes crash while they get files from one another, and that is healed at last. */
+/**
+ * A network in which nodes download files from each other under packet loss, duplication, reordering, a partition and
+ * crashes. Packet loss and the partition are healed at the end.
+ */
 class Run {
   readonly simulator: Simulator;
   readonly downloads: Begun[] = [];
@@ -100,10 +106,12 @@ class Run {
   }
 }
 
-/** What is wrong with the end of a download, if anything. */
+/** Describes what is wrong with the final state of a download, or returns undefined if the state is acceptable. */
 function faultOf({ at, file: { name, bytes }, download }: Begun, simulator: Simulator): string | undefined {
   if (download.state === 'done')
-    return isEqual(simulator.network.fileDisk(at)?.results.get(name), bytes) ? undefined : `${name} has other bytes`;
+    return isEqual(simulator.network.fileDisk(at)?.results.get(name), bytes)
+      ? undefined
+      : `${name} has the wrong contents`;
   if (download.state !== 'failed') return `${name} is still ${download.state}`;
   const why = download.error?.message ?? '';
   return /^timed out after 20 s waiting for data for .*: (no route to|no reply from)/.test(why)
@@ -111,8 +119,8 @@ function faultOf({ at, file: { name, bytes }, download }: Begun, simulator: Simu
     : `${name} failed: ${why}`;
 }
 
-describe('downloads in a network that fails and heals', () => {
-  test('end, each with every byte or with a reason', () => {
+describe('downloads under network faults', () => {
+  test('every download either completes with the correct bytes or fails with a timeout that names the cause', () => {
     const ends = { running: 0, assembling: 0, done: 0, failed: 0 };
     for (const seed of seeds(3)) {
       const run = new Run(seed);

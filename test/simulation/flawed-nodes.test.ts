@@ -1,3 +1,6 @@
+// Checks that the traffic checker detects protocol violations. Each case injects one bug into a node of a five-node
+// ring. The checker must report the expected requirement and must not report any other node.
+
 import { describe, expect, test } from 'vitest';
 import { type Packet, type Rumor, rumor, status, want } from '../../src/core/protocol/packet.js';
 import { encode } from '../../src/wire/codec.js';
@@ -12,7 +15,7 @@ const NAME = `n${FLAWED}`;
 
 interface FlawCase {
   readonly network: MemoryNetwork;
-  /** Of the flawed node: whether a rumor came from there within so many ms. */
+  /** The time at which the faulty node last received a rumor, by sender. */
   readonly lastRumor: Map<number, number>;
 }
 
@@ -20,7 +23,7 @@ const isRumorOf = (packet: Packet, own: boolean): packet is Rumor =>
   packet.kind === 'rumor' && (packet.origin === NAME) === own;
 const fields = (packet: Packet) => (packet.kind === 'status' ? packet.want : []);
 
-/** As its node sends one Status for each that comes: none of them makes progress. */
+/** Makes the node reply to every Status with a Status that makes no progress. */
 function answersEvery({ network }: FlawCase): Flaw {
   return {
     ignores: (packet, from) => {
@@ -36,7 +39,7 @@ function inAnotherOrder({ origin, id, text }: Rumor): Uint8Array {
   return Uint8Array.of(18, fields.length, ...fields);
 }
 
-/** By the requirement that each breaks. */
+/** The injected bugs, each with the requirement that it violates. */
 const FLAWS: readonly (readonly [requirement: string, flaw: string, make: (play: FlawCase) => Flaw])[] = [
   [
     'W2',
@@ -45,12 +48,12 @@ const FLAWS: readonly (readonly [requirement: string, flaw: string, make: (play:
   ],
   [
     'W12',
-    'sends datagrams that end too early',
+    'sends truncated datagrams',
     () => ({ replace: (packet) => (packet.kind === 'status' ? [Uint8Array.of(26, 9)] : [packet]) }),
   ],
   [
     'G1',
-    'begins with id 2',
+    'starts its rumor IDs at 2',
     () => ({
       replace: (packet) => [
         isRumorOf(packet, true)
@@ -67,14 +70,14 @@ const FLAWS: readonly (readonly [requirement: string, flaw: string, make: (play:
   ],
   [
     'G1',
-    'begins with id 0',
+    'starts its rumor IDs at 0',
     () => ({
       replace: (packet) => [isRumorOf(packet, true) ? rumor(packet.origin, packet.id - 1, packet.text) : packet],
     }),
   ],
   [
     'G2',
-    'says that it holds one more than it does',
+    'reports one more rumor than it has',
     () => ({
       replace: (packet) => [
         packet.kind === 'status'
@@ -85,7 +88,7 @@ const FLAWS: readonly (readonly [requirement: string, flaw: string, make: (play:
   ],
   [
     'G3',
-    'never stores what others say',
+    'never stores rumors from other origins',
     () => ({
       replace: (packet) => {
         if (packet.kind === 'status') return [status(fields(packet).filter(({ identifier }) => identifier === NAME))];
@@ -93,10 +96,10 @@ const FLAWS: readonly (readonly [requirement: string, flaw: string, make: (play:
       },
     }),
   ],
-  ['G3', 'passes nothing on', () => ({ replace: (packet) => (isRumorOf(packet, false) ? [] : [packet]) })],
+  ['G3', 'never forwards rumors', () => ({ replace: (packet) => (isRumorOf(packet, false) ? [] : [packet]) })],
   [
     'G5',
-    'acknowledges nothing',
+    'never acknowledges rumors',
     ({ network, lastRumor }) => ({
       replace: (packet, to) =>
         packet.kind === 'status' && network.now - (lastRumor.get(to.index) ?? -1_000) < 100 ? [] : [packet],
@@ -104,26 +107,26 @@ const FLAWS: readonly (readonly [requirement: string, flaw: string, make: (play:
   ],
   [
     'G10',
-    'keeps its own rumors from the fourth on to itself',
+    'withholds its own rumors after the third',
     () => ({ replace: (packet) => (isRumorOf(packet, true) && packet.id > 3 ? [] : [packet]) }),
   ],
   [
     'I6',
-    'changes the texts of others',
+    'changes the text of forwarded rumors',
     () => ({
       replace: (packet) => [isRumorOf(packet, false) ? rumor(packet.origin, packet.id, `${packet.text}!`) : packet],
     }),
   ],
   [
     'R6',
-    'sends rumors of others that never came to it',
+    'forwards rumors that it never received',
     () => ({
       replace: (packet) => (isRumorOf(packet, true) ? [packet, rumor('n3', 50 + packet.id, 'invented')] : [packet]),
     }),
   ],
   [
     'A1',
-    'has no anti-entropy',
+    'never runs anti-entropy',
     ({ network, lastRumor }) => ({
       replace: (packet, to) =>
         packet.kind === 'status' && network.now - (lastRumor.get(to.index) ?? -1_000) > 100 ? [] : [packet],
@@ -131,22 +134,25 @@ const FLAWS: readonly (readonly [requirement: string, flaw: string, make: (play:
   ],
   [
     'G3',
-    'sends what is new back to where it came from',
+    'forwards new rumors only to their sender',
     ({ lastRumor, network }) => ({
       replace: (packet, to) => (isRumorOf(packet, false) && lastRumor.get(to.index) !== network.now ? [] : [packet]),
     }),
   ],
-  ['G14', 'answers every Status', answersEvery],
+  ['G14', 'replies to every Status', answersEvery],
   [
     'W5',
-    'writes the text of a rumor before its id',
+    'encodes the text of a rumor before its ID',
     () => ({
       replace: (packet) => [packet.kind === 'rumor' && packet.text.length < 20 ? inAnotherOrder(packet) : packet],
     }),
   ],
 ];
 
-/** Ids that nobody stores make a storm of the Go form: there less is enough. What is not acknowledged or not passed on shows late. */
+/**
+ * Number of rounds by requirement, if not the default. G1 bugs make the Go node model flood the network, so fewer
+ * rounds suffice. G3 and G5 violations take longer to detect.
+ */
 const ROUNDS: Readonly<Record<string, number>> = { G1: 5, G3: 40, G5: 40 };
 
 function checkFlaw(make: ((play: FlawCase) => Flaw) | undefined, rounds: number) {
@@ -172,8 +178,8 @@ function checkFlaw(make: ((play: FlawCase) => Flaw) | undefined, rounds: number)
   return checker.violations;
 }
 
-describe('a node that breaks a requirement is convicted of it, and nobody else of anything', () => {
-  test.each(FLAWS)('%s: it %s', (requirement, _flaw, make) => {
+describe('TrafficChecker with one faulty node', () => {
+  test.each(FLAWS)('reports %s, and blames only the faulty node, if a node %s', (requirement, _flaw, make) => {
     const { all: violations } = checkFlaw(make, ROUNDS[requirement] ?? 20);
     const shown = formatViolations(violations).join('\n');
     const found = violations.find((violation) => violation.requirement === requirement);
@@ -183,7 +189,7 @@ describe('a node that breaks a requirement is convicted of it, and nobody else o
     expect(found?.evidence.length).toBeGreaterThan(0);
   });
 
-  test('the same node without a flaw is convicted of nothing', () => {
+  test('reports no violations if no bug is injected', () => {
     const { all: violations, checked: seen } = checkFlaw(undefined, 20);
     expect(formatViolations(violations)).toEqual([]);
     expect([...seen.keys()]).toEqual(expect.arrayContaining(['G1', 'G2', 'G3', 'G5', 'G10', 'R6', 'I6', 'A1']));

@@ -1,3 +1,5 @@
+// Checks interoperability under load with `GoNode`, a model of the Go nodes written for the EPFL course (CS-438).
+
 import { describe, expect, test } from 'vitest';
 import { rumor } from '../../src/core/protocol/packet.js';
 import { GoNode } from '../support/go-node.js';
@@ -8,13 +10,16 @@ import { sampleOf } from '../support/thorough.js';
 const ORIGINS = 400;
 const EXTENSIONS = sampleOf([{ extensions: 0 }, { extensions: 1 }], ({ extensions }) => extensions === 1);
 
-/** A rumor each of many origins, whose vector just fits a datagram: a Go node can tell no larger one. */
+/**
+ * One rumor from each origin. The version vector barely fits in one datagram, which is the most that a Go node can
+ * send.
+ */
 const preloadedRumors = Array.from({ length: ORIGINS }, (_, index) =>
   rumor(`somebody else ${index}`.padEnd(120, '!'), 1, `text ${index}`),
 );
 
-describe('as many origins as a Go node can tell of', () => {
-  test('go from a course node to a node of ours, and then there is quiet', () => {
+describe('the largest version vector that a Go node can send', () => {
+  test('rumors from 400 origins reach a Peerster node from a course node, and the network then becomes idle', () => {
     const network = new MemoryNetwork(1);
     const ours = network.spawn({ name: 'ours', index: 0, peers: [1], settings: { extensions: 1 } });
     const go = new GoNode(network, { name: 'go', index: 1, peers: [] });
@@ -30,7 +35,7 @@ describe('as many origins as a Go node can tell of', () => {
   });
 
   test.each(EXTENSIONS)(
-    'go from a node of ours (extensions $extensions) to a course node, and then there is quiet',
+    'rumors from 400 origins reach a course node from a Peerster node, and the network then becomes idle (extensions $extensions)',
     ({ extensions }) => {
       const network = new MemoryNetwork(1);
       const ours = network.spawn({ name: 'ours', index: 0, settings: { extensions } });
@@ -46,7 +51,7 @@ describe('as many origins as a Go node can tell of', () => {
   );
 });
 
-/** Both say what anti-entropy says, and no more. */
+/** Asserts that both nodes send only anti-entropy traffic, at most three datagrams per second. */
 function expectQuiet(network: MemoryNetwork, ours: MemoryNode, go: GoNode): void {
   network.run(5_000);
   const before = { ours: datagramsOut(ours), go: go.sent };
@@ -55,8 +60,8 @@ function expectQuiet(network: MemoryNetwork, ours: MemoryNode, go: GoNode): void
   expect((go.sent - before.go) / 10).toBeLessThanOrEqual(3);
 }
 
-describe.each(EXTENSIONS)('a burst of five thousand (extensions $extensions)', ({ extensions }) => {
-  test('is lost nowhere with a course node between, and takes few datagrams', () => {
+describe.each(EXTENSIONS)('a burst of 5,000 messages (extensions $extensions)', ({ extensions }) => {
+  test('a ring that includes a course node delivers the whole burst with fewer than 1.5 datagrams per delivery', () => {
     const network = new MemoryNetwork(1);
     const size = 6;
     const peersOf = (index: number) => [(index + 1) % size, (index + size - 1) % size];
@@ -77,6 +82,7 @@ describe.each(EXTENSIONS)('a burst of five thousand (extensions $extensions)', (
     const sent = ours
       .map((node, index) => datagramsOut(node) - (before[index] as number))
       .reduce((sum, count) => sum + count, 0);
-    expect(sent / (5_000 * (size - 1))).toBeLessThan(1.5); // a delivery; it was 1.1 with the plain wire, 0.5 with bundles
+    // Measured datagrams per delivery: 1.1 without extensions and 0.5 with bundles.
+    expect(sent / (5_000 * (size - 1))).toBeLessThan(1.5);
   });
 });

@@ -1,3 +1,5 @@
+// Checks the cost of anti-entropy in a network whose version vector does not fit in one datagram.
+
 import { beforeAll, describe, expect, test } from 'vitest';
 import { BUILT_IN_STRATEGIES } from '../../src/core/dissemination/built-in-strategies.js';
 import { IP_UDP_HEADER_BYTES } from '../../src/core/protocol/limits.js';
@@ -8,11 +10,14 @@ import { MemoryNetwork, type MemoryNode } from '../support/memory-network.js';
 import { ring } from '../support/ring.js';
 import { sampleOf } from '../support/thorough.js';
 
-/** Too many for a Status that fits a datagram. */
+/** Number of origins. Their version vector is too large for one datagram. */
 const ORIGINS = 5_000;
 const NODES = 4;
 
-/** Gives a node the rumors `id` of these origins, as a peer that is gone afterward. */
+/**
+ * Sends a node rumor `id` of each origin from `from` up to but excluding `to`, through a temporary peer that is then
+ * removed.
+ */
 function give(network: MemoryNetwork, node: MemoryNode, id: number, from: number, to: number): void {
   const giver = network.peer(99 + from);
   for (let first = from; first < to; first += 50) {
@@ -40,7 +45,7 @@ function areInSync(nodes: readonly MemoryNode[]): boolean {
 
 const STRATEGIES = sampleOf(['mongering', 'tree'] as const, (strategy) => strategy === 'tree');
 
-describe.each(STRATEGIES)('four nodes that know five thousand origins and spread by the strategy %s', (strategy) => {
+describe.each(STRATEGIES)('four nodes with 5,000 origins and the %s strategy', (strategy) => {
   let network: MemoryNetwork;
   let nodes: readonly MemoryNode[];
   beforeAll(() => {
@@ -51,27 +56,27 @@ describe.each(STRATEGIES)('four nodes that know five thousand origins and spread
     network.run(20_000);
   }, 120_000);
 
-  /** Bytes that all nodes send in so many ms. */
+  /** Advances time by `ms` and returns the total number of bytes that the nodes sent. */
   function bytesWithin(ms: number): number {
     const before = bytesOut(nodes);
     network.run(ms);
     return bytesOut(nodes) - before;
   }
 
-  test('send at most 150 bytes a second each while nobody publishes, headers included', () => {
+  test('each idle node sends at most 150 bytes per second, including headers', () => {
     expect(nodes.map(({ node }) => node.log.end)).toEqual(nodes.map(() => ORIGINS));
     const rate = bytesWithin(30_000) / 30 / NODES;
     expect(rate).toBeLessThanOrEqual(150);
     expect(rate).toBeGreaterThan(0);
   });
 
-  test('are in sync again soon after a partition in which two thousand origins went on', () => {
+  test('nodes converge within 20 s after a partition during which 2,000 origins published', () => {
     const heal = network.rules.add(cut(new Set([0, 1]), new Set([2, 3])));
     give(network, nodes[0] as MemoryNode, 2, 0, 1_000);
     give(network, nodes[2] as MemoryNode, 2, 2_500, 3_500);
     network.run(20_000);
     heal();
-    // Parts of vectors, sent by turns without fingerprints, took 29 s and 1.8 to 2 MB.
+    // For comparison, exchanging partial version vectors without fingerprints took 29 s and 1.8 to 2 MB.
     expect(bytesWithin(20_000)).toBeLessThan(1_700_000);
     expect(areInSync(nodes)).toBe(true);
   });

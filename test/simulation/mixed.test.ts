@@ -1,3 +1,5 @@
+// Checks that networks that mix node implementations, wire formats and strategies converge after network faults.
+
 import { describe, expect, test } from 'vitest';
 import { BUILT_IN_STRATEGIES } from '../../src/core/dissemination/built-in-strategies.js';
 import { Random } from '../../src/core/protocol/random.js';
@@ -7,7 +9,7 @@ import { MemoryNetwork, type MemoryNode } from '../support/memory-network.js';
 import { replay, seeds } from '../support/seeds.js';
 import { sampleOf } from '../support/thorough.js';
 
-/** `tree`: an extended node that spreads by trees. */
+/** A node implementation. `tree` is a Peerster node with extensions that uses the `tree` strategy. */
 type Kind = 'extended' | 'tree' | 'plain' | 'course' | 'reference';
 
 const NODES = 10;
@@ -15,7 +17,7 @@ const ROUNDS = 6;
 const IDEAL_CONDITIONS = { loss: 0, duplication: 0, delay: { least: 1, most: 5 } };
 const BAD_CONDITIONS = { loss: 0.3, duplication: 0.1, delay: { least: 1, most: 60 } };
 
-/** Which kinds of nodes a network is made of, in turn. */
+/** The combinations to test. Each list is assigned to the nodes round-robin. */
 const MIXTURES: readonly (readonly Kind[])[] = [
   ['extended'],
   ['plain'],
@@ -37,7 +39,10 @@ interface MixedNode {
   readonly publish: (text: string) => void;
 }
 
-/** `routes`: reference nodes send route rumors. Course nodes keep those as messages, and then refuse the text that takes the id. */
+/**
+ * Adds a node of the given kind. `routes` enables route rumors on Go nodes. It must be false if the network has course
+ * nodes, because they store a reference node's route rumor and then reject the message that reuses its ID.
+ */
 function addNode(network: MemoryNetwork, kind: Kind, index: number, routes: boolean): MixedNode {
   const name = `n${index}`;
   const peers = [(index + 1) % NODES, (index * 3 + 1) % NODES].filter((peer) => peer !== index);
@@ -62,7 +67,10 @@ function addNode(network: MemoryNetwork, kind: Kind, index: number, routes: bool
   return { texts: () => node.texts(), publish: (text) => void node.publish(text) };
 }
 
-/** Everybody talks in a storm with a cut in the middle of it; then it is calm. */
+/**
+ * Makes every node publish under packet loss, duplication, reordering and a partition, then heals the network and waits
+ * for convergence.
+ */
 function play(
   seed: number,
   kinds: readonly Kind[],
@@ -98,9 +106,9 @@ function byOrigin(texts: readonly string[]): readonly string[][] {
 }
 
 describe.each(sampleOf(MIXTURES, ({ length }) => length > 2).map((kinds) => ({ kinds })))(
-  'ten nodes, $kinds',
+  'a ten-node network of $kinds',
   ({ kinds }) => {
-    test('hold everything once and in order after loss, duplication, reordering and a cut', () => {
+    test('every node delivers each message once and in order after packet loss, duplication, reordering and a partition', () => {
       for (const seed of seeds(1)) {
         const { members, whole } = play(seed, kinds);
         expect(whole, replay(seed)).toBe(true);

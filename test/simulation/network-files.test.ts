@@ -5,19 +5,22 @@ import { ROOT } from '../architecture/sources.js';
 import { runCommand } from '../support/run-command.js';
 import { sampleOf } from '../support/thorough.js';
 
-/** Of seed 1. A change of the protocol's behavior changes them: renew them then, and say in the commit why. */
+/**
+ * The expected digest of each example with seed 1. Any change in protocol behavior changes the digests. If that is
+ * intended, update the file and explain why in the commit message.
+ */
 const DIGESTS = JSON.parse(readFileSync(new URL('network-digests.json', import.meta.url), 'utf8')) as Record<
   string,
   string
 >;
 const DIRECTORY = join(ROOT, 'examples/networks');
 const FILES = readdirSync(DIRECTORY).filter((name) => name.endsWith('.yaml'));
-/** Those that take seconds: they have many nodes, or last long. */
+/** Matches the examples that take seconds to run because they are large or long. */
 const LARGE =
   /^(broadcast|bursts|cars|counter|gossip-glomers|hyparview|peer-sampling|plumtree|pull|push-pull|residue)\./;
 
 test.each(sampleOf(FILES, (name) => !LARGE.test(name)))(
-  'the example %s keeps what it asserts, and goes the same way as ever',
+  'example %s passes its assertions and matches its recorded digest',
   async (file) => {
     const { lines } = await runCommand(
       'network',
@@ -31,7 +34,10 @@ test.each(sampleOf(FILES, (name) => !LARGE.test(name)))(
     );
     const text = lines.join('\n');
     expect(/^ {2}seed 1 {2}(\w{64})$/m.exec(text)?.[1]).toBe(DIGESTS[file]);
-    expect(text).toContain(/^p(eer-sampling|ush-sum)/.test(file) ? '\nfinal value across nodes ' : 'assertions\n  passed '); // without rumors there is nothing to assert
+    // The peer sampling and push-sum examples publish no rumors, so they have no assertions.
+    expect(text).toContain(
+      /^p(eer-sampling|ush-sum)/.test(file) ? '\nfinal value across nodes ' : 'assertions\n  passed ',
+    );
     expect(text).not.toContain('FAILED');
   },
 );

@@ -5,14 +5,14 @@ import { checkedStorm } from '../testbed/checker/traffic/storm.js';
 
 const SEEDS = seeds(4);
 
-test(`no correct node of any family is accused under loss, bursts, partitions and restarts, over ${SEEDS.length} seeds`, () => {
+test(`TrafficChecker reports no violations by correct nodes under packet loss, bursts, partitions and restarts (${SEEDS.length} seeds)`, () => {
   const judged = new Set<string>();
   for (const seed of SEEDS) {
     const { violations } = checkedStorm(seed);
     expect(formatViolations(violations.all), replay(seed)).toEqual([]);
     for (const [requirement, kept] of violations.checked) if (kept > 0) judged.add(requirement);
   }
-  // If nothing was judged this would have shown nothing; one seed alone need not have all of it.
+  // Verify that the checks actually ran. A single seed does not necessarily exercise every requirement.
   const all = ['W2', 'G1', 'G2', 'G3', 'G5', 'G10', 'G13', 'G14', 'A1', 'I6', 'R6', 'M2', 'Q3'];
   expect([...judged]).toEqual(expect.arrayContaining(SEEDS.length > 3 ? all : ['W2']));
 });

@@ -5,7 +5,7 @@ import { GoNode } from '../support/go-node.js';
 import { MemoryNetwork, type MemoryNode } from '../support/memory-network.js';
 import { datagramsOut, ring } from '../support/ring.js';
 
-/** Datagrams a second that all the nodes together send over so many seconds. */
+/** Advances time by `seconds` and returns the combined send rate of the nodes, in datagrams per second. */
 function rate(network: MemoryNetwork, nodes: readonly MemoryNode[], seconds: number): number {
   const count = (): number => nodes.reduce((sum, node) => sum + datagramsOut(node), 0);
   const before = count();
@@ -14,21 +14,22 @@ function rate(network: MemoryNetwork, nodes: readonly MemoryNode[], seconds: num
 }
 
 const WIRES = [
-  { wire: 'the plain wire', extensions: 0 },
-  { wire: 'the extended wire', extensions: 1 },
+  { wire: 'the plain wire format', extensions: 0 },
+  { wire: 'the extended wire format', extensions: 1 },
 ];
 
-/** What kills or lames networks of the reference node, reproduced there (docs/protocol.md, B); each is a promise here. */
-describe.each(WIRES)('on $wire, what the reference node gets wrong', ({ extensions }) => {
-  test('route rumors do not storm: three nodes that send one a second send few datagrams, for ever', () => {
+/** Regression tests for bugs that crash or slow down networks of reference nodes. See docs/protocol.md, B. */
+describe.each(WIRES)('known bugs of the reference node, with $wire', ({ extensions }) => {
+  test('three nodes that each send one route rumor per second stay below 60 datagrams per second', () => {
     const network = new MemoryNetwork(1);
     const nodes = ring(network, 3, { extensions, routeRumorInterval: 1_000 });
     network.run(10_000);
-    // Each of 3 rumors a second goes over about 4 links until the coin stops it, and each time draws a Status; anti-entropy besides.
+    // Each of the 3 rumors per second crosses about 4 links before a coin flip stops it, and each transmission is
+    // acknowledged with a Status. Anti-entropy adds a few more datagrams.
     expect(rate(network, nodes, 60)).toBeLessThan(60);
   });
 
-  test('route rumors of a reference neighbor, which never use up their id, do not storm either', () => {
+  test("a reference node's route rumors, which reuse one ID, do not cause a packet storm", () => {
     const network = new MemoryNetwork(1);
     const reference = new GoNode(network, { name: 'ref', index: 2, peers: [0, 1], reference: true, routeEvery: 1_000 });
     const nodes = [0, 1].map((index) =>
@@ -46,12 +47,12 @@ describe.each(WIRES)('on $wire, what the reference node gets wrong', ({ extensio
     for (const { node } of nodes) expect(node.routes.nextHop('ref')).toBe(reference.address);
   });
 
-  test('two nodes with equally long but different vectors do not exchange Statuses for ever', () => {
+  test('two nodes with different version vectors of equal length do not exchange Status packets indefinitely', () => {
     const network = new MemoryNetwork(1);
     const node = network.spawn({ name: 'n0', index: 0, settings: { extensions, antiEntropy: 0 } });
     const other = network.peer(1);
     let answers = 0;
-    // Somebody who answers every Status by his own, which is as long and never comes nearer.
+    // Simulate a peer that replies to every packet with the same Status and never makes progress.
     network.attach(other, () => {
       answers++;
       network.send(encode(status([want('ghost', 9)]), 'course'), other, network.peer(0));

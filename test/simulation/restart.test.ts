@@ -5,8 +5,8 @@ import { replay, seeds } from '../support/seeds.js';
 
 const SIZE = 5;
 
-describe('two nodes of one name', () => {
-  test('are told of it, lose no more than the texts that collide, and repeat nothing for ever', () => {
+describe('two nodes with the same name', () => {
+  test('nodes report ID collisions, stop retransmitting the conflicting rumors, and still deliver other messages', () => {
     for (const seed of seeds(3)) {
       const network = new MemoryNetwork(seed);
       const nodes = ring(network, SIZE);

@@ -11,9 +11,9 @@ const RUNS = [
   { name: 'tree', isSigned: true, seeds: seeds(1) },
 ] as const;
 
-describe('whole networks under loss, duplication, reordering, partitions, churn and crashes', () => {
+describe('networks under packet loss, duplication, reordering, partitions, churn and crashes', () => {
   test.each(sampleOf(RUNS, ({ name, isSigned }) => isSigned === (name === 'tree')))(
-    'bring every rumor that a living node holds to every living node, once and in order, and go the same way again: $name, signed: $isSigned',
+    'every surviving rumor reaches all running nodes once and in order, and the run is deterministic ($name, signed: $isSigned)',
     async ({ isSigned, ...run }) => {
       const strategy = await findStrategy(run.name);
       const digests = new Set<string>();

@@ -1,3 +1,5 @@
+// Checks how quickly the `tree` strategy recovers from partitions and crashes.
+
 import { describe, expect, test } from 'vitest';
 import { BUILT_IN_STRATEGIES } from '../../src/core/dissemination/built-in-strategies.js';
 import { Random } from '../../src/core/protocol/random.js';
@@ -10,12 +12,21 @@ import { seededLinks } from '../support/spread.js';
 
 const NODES = 25;
 const DELAY = 100;
-/** Ms: one period of anti-entropy at its longest; then the way of a Status, of a request, and of the texts through the network. */
+/**
+ * Maximum allowed delivery latency, in milliseconds: one anti-entropy interval with maximum jitter, plus the link
+ * delays for a Status, a request, and the rumor's path through the network.
+ */
 const PATIENCE = 1_100 + 8 * DELAY;
 
-/** 25 nodes with four neighbors each, links of 100 ms and 20 texts a second, whose invariants are checked after every turn. */
+/**
+ * A 4-regular graph of 25 nodes with 100 ms links that publishes 20 messages per second. Invariants are checked after
+ * every step.
+ */
 class FaultyNetwork {
-  /** The longest that a node had to wait for a text, from when both were there and no link was cut: ms. */
+  /**
+   * The maximum delivery latency so far, in milliseconds. Time before the receiver's last restart or before a partition
+   * healed is excluded.
+   */
   longestWait = 0;
   readonly faults: ActiveFaults;
   readonly network: EmulatedEngine;
@@ -47,7 +58,7 @@ class FaultyNetwork {
     });
   }
 
-  /** Lets time pass in which nodes publish. */
+  /** Advances time by `ms` while a random node publishes a message every 50 ms. */
   async run(ms: number): Promise<void> {
     for (let passed = 0; passed < ms; passed += 50) {
       const node = this.random.below(NODES);
@@ -57,7 +68,7 @@ class FaultyNetwork {
     }
   }
 
-  /** Cuts half of the nodes off. */
+  /** Partitions the network into two random halves for `ms` milliseconds. */
   async partition(ms: number): Promise<void> {
     const half = this.network.names.filter(() => this.random.chance(0.5));
     this.faults.add({ on: { links: 'across', groups: [half, ['*']] }, fault: { kind: 'linkFailure' } });
@@ -68,7 +79,7 @@ class FaultyNetwork {
     this.healedAt = this.network.time.now;
   }
 
-  /** A tenth of the nodes crash, and come back after a while, every other one without its memory. */
+  /** Crashes about 10% of the nodes and restarts them after `ms` milliseconds. Every second node loses its state. */
   async crashSome(ms: number): Promise<void> {
     const first = this.random.below(NODES);
     const crashed = Array.from({ length: Math.round(NODES / 10) }, (_, at) => (first + 7 * at) % NODES);
@@ -80,7 +91,7 @@ class FaultyNetwork {
     }
   }
 
-  /** Whether all nodes hold the same in the end. */
+  /** Waits up to 20 s for convergence, closes the network, and returns whether it converged. */
   async converges(): Promise<boolean> {
     const hasConverged = await this.network.time.until(makeConvergenceCheck(this.network, this.texts), 20_000);
     await this.network.close();
@@ -94,24 +105,30 @@ class FaultyNetwork {
   }
 }
 
-describe('on trees no text waits for more than one period of anti-entropy', () => {
-  test.each(seeds(1))('when a partition heals (seed %i)', async (seed) => {
-    const network = new FaultyNetwork(seed);
-    await network.run(3_000);
-    await network.partition(4_000);
-    await network.run(3_000);
-    expect(await network.converges(), replay(seed)).toBe(true);
-    expect(network.longestWait, replay(seed)).toBeLessThanOrEqual(PATIENCE);
-  });
+describe('tree strategy under faults', () => {
+  test.each(seeds(1))(
+    'the tree strategy delivers pending messages within about one anti-entropy interval after a partition heals (seed %i)',
+    async (seed) => {
+      const network = new FaultyNetwork(seed);
+      await network.run(3_000);
+      await network.partition(4_000);
+      await network.run(3_000);
+      expect(await network.converges(), replay(seed)).toBe(true);
+      expect(network.longestWait, replay(seed)).toBeLessThanOrEqual(PATIENCE);
+    },
+  );
 
-  test.each(seeds(1))('while a tenth of the nodes crash and come back (seed %i)', async (seed) => {
-    const network = new FaultyNetwork(seed);
-    await network.run(3_000);
-    for (let round = 0; round < 3; round++) {
-      await network.crashSome(2_000);
-      await network.run(1_000);
-    }
-    expect(await network.converges(), replay(seed)).toBe(true);
-    expect(network.longestWait, replay(seed)).toBeLessThanOrEqual(PATIENCE);
-  });
+  test.each(seeds(1))(
+    'the tree strategy delivers messages within about one anti-entropy interval while a tenth of the nodes crash and restart (seed %i)',
+    async (seed) => {
+      const network = new FaultyNetwork(seed);
+      await network.run(3_000);
+      for (let round = 0; round < 3; round++) {
+        await network.crashSome(2_000);
+        await network.run(1_000);
+      }
+      expect(await network.converges(), replay(seed)).toBe(true);
+      expect(network.longestWait, replay(seed)).toBeLessThanOrEqual(PATIENCE);
+    },
+  );
 });

@@ -5,8 +5,8 @@ import { runUnicastScenario } from '../testbed/engines/emulated/unicast-scenario
 
 const SEEDS = seeds(6);
 
-describe('routing, private messages and searches under loss, duplication, reordering, cuts, pauses and restarts', () => {
-  test(`lead round no loop, deliver nothing twice, keep to their budgets, and are whole once the faults are healed, over ${SEEDS.length} seeds`, () => {
+describe('routing, private messages and searches under packet loss, duplication, reordering, partitions, pauses and restarts', () => {
+  test(`unicast packets never loop, arrive twice or exceed their budgets, and routing recovers after faults heal (${SEEDS.length} seeds)`, () => {
     const messages = { sent: 0, arrived: 0 };
     for (const seed of SEEDS) {
       const outcome = runUnicastScenario(seed);
@@ -14,12 +14,13 @@ describe('routing, private messages and searches under loss, duplication, reorde
       messages.sent += outcome.messages.sent;
       messages.arrived += outcome.messages.arrived;
     }
-    // Nothing repeats a private message: some are lost, and if none arrived this would have shown nothing.
+    // Private messages are not retransmitted, so some are lost. The test is meaningful only if some arrive.
     expect(messages.arrived).toBeGreaterThanOrEqual(SEEDS.length > 5 ? messages.sent / 10 : 0);
   });
 
-  test('go the same way again from the same seed, whether packets are handed over or encoded and decoded', () => {
-    const [first, , seed = first] = SEEDS as readonly [number, ...number[]]; // the third one has the fewest packets
+  test('a unicast run has the same digest whether packets are passed as objects or encoded and decoded', () => {
+    // The third seed produces the fewest packets.
+    const [first, , seed = first] = SEEDS as readonly [number, ...number[]];
     expect(digestOf(seed, true), replay(seed)).toBe(digestOf(seed, false));
   });
 });

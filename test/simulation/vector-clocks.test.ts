@@ -1,3 +1,5 @@
+// Checks the vector clock log for ShiViz against a happened-before relation that the test computes independently.
+
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test, vi } from 'vitest';
@@ -9,7 +11,7 @@ import { makeTestDirectory } from '../support/test-directory.js';
 
 const { path: directory } = makeTestDirectory();
 
-/** Links that lose, copy, damage and reorder datagrams, and a node that crashes. */
+/** A network with packet loss, duplication, corruption, reordering and a node crash. */
 const ROUGH = `
 nodes: [ann, b b, 100%, dan, eve]
 topology: ring
@@ -28,7 +30,10 @@ interface LoggedEvent {
   readonly clock: Readonly<Record<string, number>>;
 }
 
-/** Reads a log as ShiViz does: by the expressions of the first two lines, or by its default one for a text that is pasted. */
+/**
+ * Parses a log as ShiViz does, using the regular expressions in its first two lines. `expression` overrides the event
+ * pattern, for example with ShiViz's default pattern for pasted logs.
+ */
 function readLog(text: string, expression?: string): Record<string, readonly LoggedEvent[]> {
   const [first = '', second = '', ...lines] = text.split('\n');
   const parts = lines.join('\n').split(new RegExp(second.replace('(?<trace>.*)', '(.*)'), 'm'));
@@ -48,8 +53,9 @@ function readLog(text: string, expression?: string): Record<string, readonly Log
 }
 
 /**
- * The events of a run, each with those that directly come before it: the last one of its node, and the one that sent the datagram. Which datagram arrives
- * follows from when each was to arrive, not from what the log goes by.
+ * Records the events of a run with their direct causes: the previous event at the same node and, for an arrival, the
+ * send event. Arrivals are matched to sends by their scheduled arrival time, independently of the method that the log
+ * uses.
  */
 class Causality {
   readonly events: { readonly node: number; readonly causes: number[] }[] = [];
@@ -60,7 +66,7 @@ class Causality {
     this.add(from);
   }
 
-  /** The datagram that was sent last, or one more copy of it, is on its way. */
+  /** Records that the most recently sent datagram, or a duplicate of it, is in flight. */
   transit(at: number, from: number, to: number, delay: number): void {
     const key = `${from} ${to} ${at + delay}`;
     this.inFlight.set(key, [...(this.inFlight.get(key) ?? []), this.events.length - 1]);
@@ -86,7 +92,7 @@ class Causality {
     this.events.push({ node, causes });
   }
 
-  /** By event, all that happened before it. */
+  /** Returns, for each event, the set of all events that happened before it. */
   history(): readonly ReadonlySet<number>[] {
     const before: Set<number>[] = [];
     for (const { causes } of this.events)
@@ -95,8 +101,8 @@ class Causality {
   }
 }
 
-describe('the log with vector clocks', () => {
-  test('says exactly which event of a rough run happened before which', async () => {
+describe('vector clock log', () => {
+  test('the logged vector clocks match the happened-before relation of a run with faults', async () => {
     const [path, causality] = [join(directory, 'rough.log'), new Causality()];
     const log = new ShiVizLog(path);
     const digest = new Digest();
@@ -118,7 +124,7 @@ describe('the log with vector clocks', () => {
     expect(wrong).toEqual([]);
   });
 
-  test('has several runs, of which each begins to count at 1, as ShiViz asks for', async () => {
+  test("the log restarts each node's clock at 1 for every run, as ShiViz requires", async () => {
     const path = join(directory, 'two.log');
     const log = new ShiVizLog(path);
     for (const seed of [1, 2])

@@ -1,9 +1,9 @@
-/** As `1.240 s`. */
+/** Formats a duration in milliseconds as seconds, for example `1.240 s`. */
 export function formatSeconds(ms: number, digits = 3): string {
   return `${(ms / 1_000).toFixed(digits)} s`;
 }
 
-/** The first `most` bytes in hex. */
+/** Formats the first `maxBytes` bytes as hexadecimal. Appends the total length if the bytes are truncated. */
 export function formatHex(bytes: Uint8Array, most: number): string {
   return (
     Buffer.from(bytes.subarray(0, most)).toString('hex') + (bytes.length > most ? `… (${bytes.length} bytes)` : '')

@@ -1,4 +1,8 @@
-// Why a rumor is missing at a node: who holds it, and what is in its way from there, as values and as sentences.
+// Finds the rumors that nodes are missing and explains why they have not been delivered.
+//
+// `findMissing` lists the missing rumors. `ObstacleFinder` searches the topology, starting from the nodes that have a
+// rumor, for obstacles such as failed links, packet loss and stopped nodes. `formatObstacle` describes an obstacle for
+// the user.
 
 import { formatPercent } from '../../core/format.js';
 import { type ConvergenceTarget, isRunning } from '../engines/convergence.js';
@@ -8,7 +12,9 @@ import type { ActiveFault } from '../scenario/faults/active-faults.js';
 import { lossRateOf } from '../scenario/faults/fault.js';
 import { formatNames } from '../scenario/node-patterns.js';
 
-/** A rumor that a node does not hold and another one does, or several of one origin: `first` to `last`. */
+/**
+ * A range of rumors from one origin, with IDs `first` to `last` inclusive, that `node` is missing and another node has.
+ */
 export interface MissingRumor {
   readonly node: number;
   readonly origin: string;
@@ -16,20 +22,24 @@ export interface MissingRumor {
   readonly last: number;
 }
 
-/** The first entries, the number of all, and the number of those at running nodes. */
+/**
+ * A truncated list of missing rumor ranges, with the total number of ranges and the number at nodes that are not down.
+ */
 interface MissingSummary {
   readonly missing: readonly MissingRumor[];
   readonly total: number;
   readonly ofLiving: number;
 }
 
-/** What shows who holds what: the vectors of the nodes, or, where rumors count in any order, the record of their arrivals. */
+/**
+ * The sources of delivery state: the nodes' version vectors and, if rumors count in any order, the recorded arrivals.
+ */
 interface ObservedNetwork {
   readonly engine: Engine;
   readonly recorder: Recorder;
 }
 
-/** Finds the texts that running nodes hold and others lack. `most`: entries to list. */
+/** Finds the rumors that a running node has and other nodes are missing. Lists at most `maxEntries` ranges. */
 export function findMissing(
   network: ObservedNetwork & { readonly convergenceTarget: ConvergenceTarget },
   most: number,
@@ -62,7 +72,7 @@ function findInOrder(engine: Engine, texts: ConvergenceTarget): MissingAt {
   };
 }
 
-/** Of the recorded rumors that a running node holds. */
+/** Finds missing rumors from the recorded arrivals. Considers only rumors that at least one running node has. */
 function findInAnyOrder({ engine, recorder }: ObservedNetwork): MissingAt {
   const running = [...engine.names.keys()].filter((node) => isRunning(engine, node));
   const held = recorder.deliveryTable.rumors
@@ -85,7 +95,7 @@ export function holds({ engine, recorder }: ObservedNetwork, node: number, origi
   return engine.nextId(node, origin) > id || (recorder.countsArrivals && recorder.hasRumor(node, origin, id));
 }
 
-/** The last id of an origin up to which a running node holds all; 0: none. */
+/** Returns the highest ID up to which any running node has every rumor from `origin`, or 0 if there is no such ID. */
 export function lastHeld(engine: Engine, origin: string): number {
   let last = 0;
   for (let node = 0; node < engine.names.length; node++)
@@ -93,10 +103,13 @@ export function lastHeld(engine: Engine, origin: string): number {
   return last;
 }
 
-/** Why a node does not hold a rumor yet. Nodes are numbers; `from` is on the side of the holders. */
+/**
+ * A reason why a rumor has not reached a node yet. Nodes are identified by index. In `link-failure` and `waiting`,
+ * `from` is the node closer to the rumor.
+ */
 export type Obstacle =
   | { readonly kind: 'node-down' | 'node-paused' | 'no-replica' }
-  /** `silent`: neighbors of the part that is cut off, which are down or paused. */
+  /** `silent` lists the down or paused nodes that border the unreachable part of the network. */
   | { readonly kind: 'no-path'; readonly silent: readonly number[] }
   | { readonly kind: 'link-failure'; readonly from: number; readonly to: number; readonly faults: readonly string[] }
   | {
@@ -106,14 +119,20 @@ export type Obstacle =
       readonly faults: readonly string[];
       readonly share: number;
     }
-  /** `due`: ms until the next anti-entropy of the holder or the node; Infinity: it is off; undefined: not known. */
+  /**
+   * `due` is the time until either node's next anti-entropy round, in milliseconds. It is Infinity if anti-entropy is
+   * disabled, and undefined if the time is unknown.
+   */
   | { readonly kind: 'waiting'; readonly from: number; readonly to: number; readonly due: number | undefined }
   | { readonly kind: 'in-flight'; readonly hops: number };
 
-/** Most obstacles reported for a missing rumor. */
+/** Maximum number of obstacles reported for a missing rumor. */
 const MOST_OBSTACLES = 10;
 
-/** Finds the obstacles in a network as it is now. Holders and distances are cached by rumor. */
+/**
+ * Finds delivery obstacles in the current state of a network. Replicas and hop distances are cached per rumor, so
+ * create a new instance after the network changes.
+ */
 export class ObstacleFinder {
   private readonly engine: Engine;
   private readonly cache = new Map<string, { readonly holders: readonly number[]; readonly hops: HopDistances }>();
@@ -125,7 +144,7 @@ export class ObstacleFinder {
     this.engine = network.engine;
   }
 
-  /** The nodes that are up and hold the first rumor that is missing. */
+  /** Returns the nodes that are up and have the first rumor of the missing range. */
   holders(missing: MissingRumor): readonly number[] {
     return this.spreadOf(missing).holders;
   }
@@ -160,7 +179,7 @@ export class ObstacleFinder {
     return found;
   }
 
-  /** The cuts around the part of the network from which a rumor could still come. */
+  /** Returns the failed links that lead into the set of nodes from which `node` is still reachable. */
   private cutsAround(node: number): readonly Obstacle[] {
     const { engine } = this;
     const { byNode: reachable } = hopsFrom(engine, [node], (to, from) => !this.isCut(from, to));
@@ -188,7 +207,10 @@ export class ObstacleFinder {
     return cuts.length > 0 ? cuts : [{ kind: 'no-path', silent: [...silent].slice(0, MOST_OBSTACLES) }];
   }
 
-  /** The cuts between the node and neighbors that hold the rumor: for networks with too many links to examine all. */
+  /**
+   * Returns the failed links to `node` from neighbors that have the rumor. Used if the network has too many links to
+   * search completely.
+   */
   private cutsBeside(node: number, hops: Int32Array): readonly Obstacle[] {
     const cuts: Obstacle[] = [];
     for (const from of this.engine.neighbors(node)) {
@@ -202,7 +224,7 @@ export class ObstacleFinder {
     return cuts.length > 0 ? cuts : this.obstaclesBeside(node, hops);
   }
 
-  /** The obstacles where a neighbor holds the rumor. */
+  /** Returns the obstacles for a node whose direct neighbor has the rumor. */
   private obstaclesBeside(node: number, hops: Int32Array): readonly Obstacle[] {
     const near = [...this.engine.neighbors(node)].filter((other) => hops[other] === 0);
     const waiting = near.map(
@@ -211,7 +233,10 @@ export class ObstacleFinder {
     return [...this.lossesBeside(node, hops), ...waiting].slice(0, MOST_OBSTACLES);
   }
 
-  /** The links that lose the rumor, or the Status that asks for it. */
+  /**
+   * Returns the node's lossy links in both directions, because they can drop either the rumor or the Status requesting
+   * it.
+   */
   private lossesBeside(node: number, hops: Int32Array): Obstacle[] {
     const lossy: Obstacle[] = [];
     for (const from of this.engine.neighbors(node)) {
@@ -243,10 +268,10 @@ export class ObstacleFinder {
   }
 }
 
-/** Which faults concern datagrams from one node to another. */
+/** Returns the active faults that affect datagrams from one node to another. */
 type FaultsBetween = (from: number, to: number) => readonly ActiveFault[];
 
-/** The share of datagrams that are lost between two nodes, and the faults that cause it. */
+/** The fraction of datagrams lost between two nodes, and the IDs of the responsible faults. */
 interface LinkLoss {
   readonly share: number;
   readonly faults: readonly string[];
@@ -257,16 +282,22 @@ function linkLoss(faults: readonly ActiveFault[]): LinkLoss {
   return { share: 1 - shares.reduce((kept, { share }) => kept * (1 - share), 1), faults: shares.map(({ id }) => id) };
 }
 
-/** Most links examined: a complete graph has as many as nodes times nodes. */
+/** Maximum number of links examined in one search. The number of links in a complete graph grows quadratically. */
 const MOST_LINKS_WALKED = 5_000_000;
 
-/** Hops to each node; −1: not reached. `isComplete`: all links were examined. */
+/**
+ * The hop count to each node, or -1 if the node was not reached. `isComplete` is false if the search hit the link
+ * limit.
+ */
 interface HopDistances {
   readonly byNode: Int32Array;
   readonly isComplete: boolean;
 }
 
-/** The hops from the nearest start to each node, over nodes that are up and links that are open. */
+/**
+ * Computes each node's hop count from the nearest of `starts`, by breadth-first search over open links and nodes that
+ * are up.
+ */
 function hopsFrom(
   engine: Engine,
   starts: readonly number[],

@@ -1,4 +1,5 @@
-// What a run is worth: each assertion is held against what was recorded, and with what the monitor observed that makes PASS, FAIL or INVALID, and the reasons.
+// Evaluates a finished run. `checkAssertion` checks one assertion against the recorded data. `computeResult` combines
+// the assertion results with the run monitor's observations into an outcome (PASS, FAIL or INVALID) and its reasons.
 
 import { formatPercent } from '../../core/format.js';
 import { describeDatagram } from '../../wire/explain-text.js';
@@ -22,73 +23,91 @@ import type { MachineReport } from './machine/machine-monitor.js';
 import type { DetectedViolation } from './traffic/checker-state.js';
 
 /**
- * PASS: nothing is broken. FAIL: something is. INVALID: something is, and the machine was too slow to blame a node; or an assertion is about what is not known.
- * That excuses no program that ended by itself, or processed a text twice.
+ * The outcome of a run.
+ *
+ * - PASS: all assertions and requirements held.
+ * - FAIL: at least one check failed.
+ * - INVALID: a check failed while the machine was overloaded, or the only failed assertions were inconclusive.
+ *
+ * A program that crashes or processes a message twice causes FAIL even on an overloaded machine.
  */
 export type Outcome = 'PASS' | 'FAIL' | 'INVALID';
 
-/** A datagram of the evidence for a violation. */
+/** A datagram that serves as evidence of a violation. */
 interface EvidenceDatagram {
-  /** ms of the network's time. */
+  /** Network time, in milliseconds. */
   readonly at: number;
   readonly from: string;
   readonly to: string;
-  /** Its content in one line. */
+  /** One-line description of the datagram's contents. */
   readonly summary: string;
-  /** Hex; of a long datagram the first bytes. */
+  /** The payload in hexadecimal. Long payloads are truncated. */
   readonly payloadHex: string;
 }
 
-/** A numbered requirement of docs/protocol.md that a node has broken. */
+/** A node's violation of a numbered requirement in docs/protocol.md. */
 export interface Violation {
   readonly requirement: TrafficRequirement;
-  /** The requirement in short. */
+  /** Short statement of the requirement. */
   readonly statement: string;
   readonly node: string;
-  /** ms of the network's time. */
+  /** Network time of the first occurrence, in milliseconds. */
   readonly at: number;
   readonly description: string;
-  /** How often it was seen. */
+  /** Number of times that the violation was observed. */
   readonly count: number;
-  /** Oldest first. */
+  /** The datagrams that demonstrate the violation, oldest first. */
   readonly evidence: readonly EvidenceDatagram[];
-  /** What the node printed around the last datagram of the evidence, oldest first. */
+  /** Lines that the node printed around the time of the last evidence datagram, oldest first. */
   readonly outputLines: readonly PrintedLine[];
 }
 
 /** The outcome of a run, with its reasons. */
 export interface Result {
   readonly outcome: Outcome;
-  /** How the outcome was found, in words, if that is unusual. */
+  /** A note on how the outcome was determined. Set only if the method differs from the usual checks. */
   readonly remark?: string | undefined;
-  /** Why the outcome is not PASS, a line each: `failures`, then `violations`, then the others; for INVALID also why the machine was not fit. */
+  /**
+   * Reasons why the outcome is not PASS, one line each: first `failures`, then `violations`, then failed assertions,
+   * and finally any causes of overload.
+   */
   readonly reasons: readonly string[];
-  /** Those of the reasons that are programs that failed, which come first, or were reported from outside. */
+  /** The subset of `reasons` that consists of program crashes, followed by failures reported by the caller. */
   readonly failures: readonly string[];
-  /** The system has ended a program, which may have done nothing wrong: another run decides. */
+  /** Whether the operating system killed a program. The program may not be at fault, so the run should be repeated. */
   readonly wasKilled?: boolean | undefined;
   readonly violations: readonly Violation[];
-  /** By requirement, how often it could have been broken and was not. Empty in virtual time without external programs, where no traffic is checked. */
+  /**
+   * Number of successful checks for each requirement. Empty for emulated runs without external programs, because their
+   * traffic is not checked.
+   */
   readonly checkCounts: Readonly<Partial<Record<TrafficRequirement, number>>>;
-  /** undefined in virtual time, for which no machine is too slow. */
+  /**
+   * The load on the machine. Undefined for runs in virtual time, whose results do not depend on the machine's speed.
+   */
   readonly machine: MachineReport | undefined;
 }
 
-/** What the monitor of a run observed. */
+/** The violations and machine load that `RunMonitor` observed during a run. */
 export interface Observations {
   readonly violations: readonly Violation[];
   readonly checked: Iterable<readonly [TrafficRequirement, number]>;
-  /** undefined in virtual time. */
+  /** The load on the machine. Undefined for runs in virtual time. */
   readonly machine: MachineReport | undefined;
   readonly remark?: string | undefined;
-  /** What overloaded the machine from within the network, in words: nodes that sent far more than they had to say, or never slept. */
+  /** Descriptions of overload caused by the nodes themselves, through flooding or busy-waiting. */
   readonly overloads: readonly string[];
 }
 
-/** Most bytes shown of a datagram. */
+/** Maximum number of payload bytes shown for an evidence datagram. */
 const SHOWN_BYTES = 256;
 
-/** The result of a run. `failures`: further ones, a line each. `crashes`: programs that failed by themselves. */
+/**
+ * Determines the outcome of a run and collects the reasons for it.
+ *
+ * @param failures Additional failures reported by the caller, one line each.
+ * @param crashes Descriptions of programs that failed on their own. Any crash makes the outcome FAIL.
+ */
 export function resultOf(
   assertionResults: readonly AssertionResult[],
   observations: Observations | undefined,
@@ -122,7 +141,7 @@ export function resultOf(
   };
 }
 
-/** A violation with names and texts in place of numbers and packets. */
+/** Converts a detected violation to its report form, replacing node indexes with names and datagrams with summaries. */
 export function describeViolation(
   { evidence, ...violation }: DetectedViolation,
   nameOf: (node: number) => string,
@@ -141,18 +160,21 @@ export function describeViolation(
   return { ...violation, statement, node: nameOf(violation.node), evidence: datagrams, outputLines: printed };
 }
 
-/** A datagram or a printed line that shows how a requirement was broken. */
+/** A datagram or an output line that demonstrates a violation. */
 export interface EvidenceItem {
-  /** ms of the network's time. */
+  /** Network time, in milliseconds. */
   readonly at: number;
-  /** As `n1 -> n2` or `n2 printed`. */
+  /** Label that identifies the source, for example `n1 -> n2` or `n2 printed`. */
   readonly who: string;
   readonly says: string;
-  /** Of a datagram, in hex. */
+  /** The payload in hexadecimal. Set only for datagrams. */
   readonly bytes?: string;
 }
 
-/** The evidence for a violation and what its node printed, in order of time. `most`: number of datagrams, the last ones. */
+/**
+ * Merges a violation's datagrams and output lines in chronological order. Includes only the last `maxDatagrams`
+ * datagrams.
+ */
 export function evidenceItems(
   { node, evidence, outputLines }: Violation,
   most = Number.POSITIVE_INFINITY,
@@ -171,21 +193,25 @@ export function evidenceItems(
 
 /** The data of a finished run, against which assertions are checked. */
 export interface RecordedRun {
-  /** Takes longer than everything else here. */
+  /** Computes the network report. This is expensive, so call it only if an assertion needs it. */
   readonly report: () => NetworkReport;
   readonly recorder: Recorder;
-  /** The running nodes, by number. */
+  /** Indexes of the running nodes. */
   readonly living: readonly number[];
   readonly names: readonly string[];
-  /** The end of the warm-up, ms of the network's time. */
+  /** Network time at which the warm-up ended, in milliseconds. */
   readonly began: number;
-  /** False: the nodes hold sets, as by Maelstrom's protocol. */
+  /** Whether the nodes deliver messages in order. False if they store unordered sets, as Maelstrom nodes do. */
   readonly isOrdered: boolean;
-  /** Requirements that external nodes have broken so far, by time. */
+  /** The violations that the traffic checker has detected so far, in chronological order. */
   readonly violations: readonly DetectedViolation[];
 }
 
-/** A rumor at a node: when it was published, and the ms until the node held it; undefined: never. */
+/**
+ * The expected delivery of one rumor to one node. `published` is the later of the publication time and the node's start
+ * time, in milliseconds after the warm-up. `age` is the delivery latency from that time, or undefined if the rumor
+ * never arrived.
+ */
 export interface Pair {
   readonly rumor: RumorRecord;
   readonly node: number;
@@ -193,7 +219,7 @@ export interface Pair {
   readonly age: number | undefined;
 }
 
-/** Most rumors, and most nodes of each, that are named as missing. */
+/** Maximum number of missing rumors, and of nodes per rumor, that a failure message lists. */
 const MOST_LISTED = 3;
 
 export function checkAssertion(assertion: Assertion, run: RecordedRun): AssertionResult {
@@ -246,7 +272,7 @@ function measureDelivered({ to, fraction, within, by }: DeliveryDeadline, run: R
     0,
   );
   const missing = pairs.filter(({ age }) => age === undefined);
-  // After its publication, or at a time of the run: as the assertion counts.
+  // Report a latency if the assertion sets `within`, and the time since the warm-up otherwise.
   const late =
     missing.length === 0
       ? `last delivery ${within === undefined ? 'at' : 'after'} ${formatMs(last)}`
@@ -254,7 +280,9 @@ function measureDelivered({ to, fraction, within, by }: DeliveryDeadline, run: R
   return { passed: deliveredShare >= fraction, measured: `${formatPercent(deliveredShare)}, ${late}` };
 }
 
-/** As `message 7 from n1 never reached n3, n5; message 8 from n1 never reached n3; and 2 more messages`. */
+/**
+ * Lists missing deliveries, for example `message 7 from n1 never reached n3, n5; message 8 from n1 never reached n3`.
+ */
 function formatMissing(missing: readonly Pair[], names: readonly string[]): string {
   const rumors = [...new Set(missing.map(({ rumor }) => rumor))];
   const listed = rumors.slice(0, MOST_LISTED).map((rumor) => {
@@ -279,7 +307,7 @@ function measureNumber(assertion: BoundedAssertion, run: RecordedRun): Measureme
   };
 }
 
-/** The number that an assertion is about. */
+/** Returns the value of the metric that an assertion bounds. */
 function numberOf(assertion: BoundedAssertion, run: RecordedRun): number {
   if (assertion.kind === 'coverage') {
     const pairs = [...pairsOf(run, assertion.to)].filter(({ published }) => published <= assertion.at);
@@ -294,7 +322,7 @@ function numberOf(assertion: BoundedAssertion, run: RecordedRun): number {
   }[assertion.kind];
 }
 
-/** All pairs of a published rumor and a living node that `to` names. */
+/** Yields one entry for each combination of a published rumor and a running node that matches `to`. */
 export function* pairsOf({ recorder, living, names, began }: RecordedRun, to: NodePatterns): Generator<Pair> {
   const selected = living.filter((node) => matchesPatterns(to, names[node] as string));
   for (const rumor of recorder.deliveryTable.published) {

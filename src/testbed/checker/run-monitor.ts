@@ -1,3 +1,8 @@
+// Connects the observers of a run to its engine, and collects their findings as `Observations` for result.ts.
+//
+// The lifecycle is `attach` (before the first datagram), `start` (after the network has started), any number of calls
+// to `observations`, and `close`.
+
 import type { Engine, PrintedLine } from '../engines/engine.js';
 import type {
   ObservedNodeInfo,
@@ -14,23 +19,26 @@ import type { DetectedViolation } from './traffic/checker-state.js';
 import { LastLines, TrafficChecker } from './traffic/traffic-checker.js';
 
 interface RunMonitorOptions {
-  /** Where it has another protocol than ours, there are no requirements: only assertions and the machine are judged. */
+  /**
+   * The course edition. If it does not use Peerster's protocol, only assertions and machine load are checked, not
+   * traffic.
+   */
   readonly course: Course;
-  /** As for `TrafficChecker`. */
+  /** Whether rumors spread by rumor mongering. This option and the next are passed to `TrafficChecker`. */
   readonly mongers: boolean;
   readonly repairs: boolean;
-  /** Of the network, ms. */
+  /** The network's acknowledgment timeout, in milliseconds. */
   readonly ackTimeout: number;
   readonly links: Links;
-  /** In virtual time no machine is too slow. */
+  /** Whether the run uses virtual time. If so, machine load cannot affect the result and is not monitored. */
   readonly isVirtual: boolean;
-  /** As for `TrafficChecker`. */
+  /** Requirements for which `TrafficChecker` reports a violation at the first occurrence. */
   readonly strict?: ReadonlySet<string>;
 }
 
 /**
- * Everything that observes a run, from the first datagram on: what was asked for, and, where nodes send datagrams, the checker of their traffic and
- * the monitor of the machine.
+ * Manages all observers of a run, starting with the first datagram: the observers that the caller requested and, if
+ * checking is enabled, the traffic checker and the machine monitor.
  */
 export class RunMonitor {
   private readonly machine: MachineMonitor | undefined;
@@ -39,13 +47,13 @@ export class RunMonitor {
   private nodes: ObservedNodeInfo | undefined;
   private readonly others: RunObserver[] = [];
   private cancelTick: () => void = () => {};
-  /** For each violation, what its node printed around the last datagram of the evidence. */
+  /** For each violation, the lines that the node printed around the time of the last evidence datagram. */
   private readonly printed = new Map<DetectedViolation, Promise<readonly PrintedLine[]>>();
   private resolveLines: (lines: LastLines) => void = () => {};
-  /** Resolves once the network is up: a violation may come before. */
+  /** Resolves when the network has started. This is a promise because a violation can be detected during startup. */
   private readonly lines = new Promise<LastLines>((resolve) => (this.resolveLines = resolve));
 
-  /** Without `options` nothing is judged. */
+  /** @param options If undefined, no checks are performed and only the observers from `factories` run. */
   constructor(
     private readonly options: RunMonitorOptions | undefined,
     private readonly factories: readonly RunObserverFactory[] = [],
@@ -53,7 +61,11 @@ export class RunMonitor {
     this.machine = options === undefined || options.isVirtual ? undefined : new MachineMonitor(options.ackTimeout);
   }
 
-  /** The observers that the engine calls for all traffic. Throws INVALID_REQUEST where one of them cannot write its files. */
+  /**
+   * Creates the observers that the engine calls for all traffic.
+   *
+   * @throws INVALID_REQUEST if an observer cannot write its output files.
+   */
   readonly attach = (nodes: ObservedNodeInfo): TrafficObservers => {
     this.nodes = nodes;
     for (const create of this.factories) this.others.push(create(nodes));
@@ -70,7 +82,7 @@ export class RunMonitor {
     return { packetObservers: [checker, this.floodWatch], datagramObservers: this.others };
   };
 
-  /** To be called when the network is up. */
+  /** Starts monitoring. Call this method after the network has started. */
   start(engine: Engine): void {
     const { checker, machine } = this;
     if (checker !== undefined) engine.observe(checker);
@@ -81,12 +93,12 @@ export class RunMonitor {
     else machine.start(engine, (isLate) => (isLate ? checker?.stalled() : checker?.tick(engine.time.now)));
   }
 
-  /** Those found so far, by time. */
+  /** The violations detected so far, in chronological order. */
   get violations(): readonly DetectedViolation[] {
     return this.checker?.violations.all ?? [];
   }
 
-  /** Everything observed so far; undefined: nothing is judged. */
+  /** Returns everything observed so far, or undefined if checking is disabled. */
   async observations(): Promise<Observations | undefined> {
     if (this.options === undefined) return undefined;
     const nameOf = (node: number): string => (this.nodes as ObservedNodeInfo).nameOf(node);
@@ -106,14 +118,14 @@ export class RunMonitor {
     };
   }
 
-  /** To be called when the engine is closed. */
+  /** Stops monitoring and closes the observers. Call this method when the engine is closed. */
   close(): void {
     this.machine?.stop();
     this.cancelTick();
     for (const observer of this.others) observer.close?.();
   }
 
-  /** Checks every BEAT ms of virtual time what is overdue. */
+  /** Checks for missed deadlines every `SAMPLE_INTERVAL_MS` of virtual time. */
   private tickIn(time: Time): void {
     this.cancelTick = time.at(time.now + BEAT, () => {
       this.checker?.tick(time.now);

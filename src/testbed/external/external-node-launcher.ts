@@ -1,4 +1,8 @@
-// Starts programs of others as nodes on sockets: their ports, their process, their client, and the wait until they answer.
+// Launches external programs as nodes for the `processes` engine: allocates ports, starts the process and waits until
+// the node is ready.
+//
+// This file also implements `ExternalInstance`, which controls a node through its command-line client. See http-node.ts
+// and maelstrom.ts for the other interfaces.
 
 import { setTimeout } from 'node:timers/promises';
 import { PeersterError } from '../../core/protocol/errors.js';
@@ -22,7 +26,7 @@ import { SupervisedInstance } from './supervised-instance.js';
 
 const HOST = '127.0.0.1';
 
-/** ms between two checks whether the ports of a node are open. */
+/** Interval between checks of whether a node has opened its ports, in milliseconds. */
 const POLL_INTERVAL = 25;
 
 /** Creates the launcher with which the `processes` engine starts external nodes. */
@@ -31,7 +35,12 @@ export function createLauncher(supervisor: SupervisorClient): ExternalNodeLaunch
   return { launch: (init, program) => launchExternalNode(init, program, programs), close: () => programs.close() };
 }
 
-/** Starts an external node. Resolves once it is ready. Throws PROGRAM_FAILED, INVALID_REQUEST, UNSUPPORTED; nothing is left of it then. */
+/**
+ * Starts an external node and resolves when it is ready. Retries with new ports if another program took the chosen
+ * ones.
+ *
+ * @throws PROGRAM_FAILED, INVALID_REQUEST or UNSUPPORTED. The node's process is killed first.
+ */
 async function launchExternalNode(
   init: NodeInit,
   given: ExternalProgram,
@@ -135,15 +144,18 @@ async function waitForPorts(name: string, [gossip, ui]: readonly number[], signa
   }
 }
 
-/** Bytes of output of one call of a client. */
+/** Maximum output of one client invocation, in bytes. */
 const MOST_OUTPUT = 2 ** 20;
 
-/** ms until the exit of a node is reported at the latest. */
+/** Time to wait after a client failure for a report that the node has exited, in milliseconds. */
 const EXIT_GRACE = 200;
 
-/** An external node that speaks Peerster's protocol. It is driven by its client. Its state is inferred from its traffic and its printed lines. */
+/**
+ * An external node that uses Peerster's protocol and is controlled through its command-line client. Its state is
+ * inferred from its traffic and its output.
+ */
 class ExternalInstance extends SupervisedInstance {
-  /** Of its client. */
+  /** The client's command template, or undefined if the program has no client. */
   private readonly template: CommandTemplate | undefined;
 
   constructor(
@@ -170,15 +182,21 @@ class ExternalInstance extends SupervisedInstance {
     if (exit.status !== 0) throw programFailed(`the client of ${name} (${argv[0]}) failed`, exit);
   }
 
-  /** A course node has no command for this, but it learns every sender. */
+  /**
+   * Course nodes have no command to add a peer, so this sends a packet from the peer's address for the node to
+   * discover.
+   */
   async addPeer(address: string): Promise<void> {
     this.init.links.greet?.(this.init.node, parseAddress(address, 'peer'));
   }
 
-  /** A course node has no command for this: it goes on sending to a closed port. */
+  /** Does nothing, because course nodes have no command to remove a peer. The node keeps sending to a closed port. */
   async removePeer(): Promise<void> {}
 
-  /** If the client fails because the node has ended, that is the error. */
+  /**
+   * Publishes a message through the client. If the client fails because the node has exited, throws the node's error
+   * instead.
+   */
   protected override async submit(text: string): Promise<void> {
     try {
       await Promise.race([this.callClient({ text }), this.ended]);

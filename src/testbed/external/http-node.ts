@@ -1,4 +1,7 @@
-// Nodes of the course since 2021: they are controlled over HTTP, and list every message that they have processed. So nothing is inferred of what they hold.
+// Controls nodes written for the EPFL course (CS-438) since 2021, which expose an HTTP API.
+//
+// These nodes list every message that they have processed, so the testbed polls that list instead of inferring their
+// state from traffic. The traffic is used only to determine when, and from which neighbor, a message arrived.
 import { setTimeout } from 'node:timers/promises';
 import { PeersterError } from '../../core/protocol/errors.js';
 import type { Rumor } from '../../core/protocol/packet.js';
@@ -11,24 +14,33 @@ import type { ClientCall, ClientPlaceholder } from '../scenario/programs/command
 import { programFailed } from '../supervisor/process-handle.js';
 import { SupervisedInstance } from './supervised-instance.js';
 
-/** ms between two requests for what a node has processed, and how many times as long as the last answer took: the list grows all the time. */
+/** Minimum interval between polls of a node's processed messages, in milliseconds. */
 const READ_INTERVAL = 100;
+/**
+ * The poll interval is at least this multiple of the previous poll's duration, because the message list keeps growing.
+ */
 const READ_SHARE = 10;
 
-/** ms. */
+/** Delay between the last byte of an upload and the end of the request body, in milliseconds. */
 const LATE_END = 200;
 
-/** ms that a node waits for answers to a search, the nodes that it asks, and ms that each step of a download may take: it repeats what is lost by itself. */
+/** Time that a node waits for search replies, in milliseconds. */
 const SEARCH_TIME = 4_000;
+/** Search budget, which limits the number of nodes that a search reaches. */
 const MOST_ASKED = 1_000;
+/**
+ * Timeout for each step of a download, in milliseconds. It is long because the node retransmits lost packets itself.
+ */
 const DOWNLOAD_TIME = 600_000;
 
-/** One instance of such a node. */
+/** One instance of an external node that is controlled over HTTP. */
 export class HttpInstance extends SupervisedInstance {
-  /** Texts go to the node one after another, so that each has the id by which it is known here. */
+  /**
+   * The tail of the publish queue. Messages are published sequentially so that the node's IDs match the testbed's IDs.
+   */
   private lastText: Promise<unknown> = Promise.resolve();
 
-  /** `httpAddress`: of the node. */
+  /** @param httpAddress The `host:port` address of the node's HTTP API. */
   constructor(
     init: NodeInit,
     facts: Pick<ExternalNodeInit, 'directory' | 'clientTimeout' | 'record' | 'gossipAddress'>,
@@ -42,10 +54,11 @@ export class HttpInstance extends SupervisedInstance {
     super(init, { ...facts, inferredState: texts });
   }
 
-  /** To be called once its ports are open: says who its neighbors are. */
+  /** Configures the node's peers and starts polling. Call this method after the node has opened its ports. */
   async begin(): Promise<void> {
     if (this.init.peers.length > 0) await this.post('/messaging/peers', this.init.peers);
-    this.texts.table.watchFiles((content, name) => void this.download(content, name).catch(() => {})); // it lacks it then
+    // Download errors are ignored here, because the file is later reported as undelivered.
+    this.texts.table.watchFiles((content, name) => void this.download(content, name).catch(() => {}));
     void this.readUntilEnd();
   }
 
@@ -58,7 +71,8 @@ export class HttpInstance extends SupervisedInstance {
     return this.takeTurn(async () => {
       const { time } = this.init;
       const name = `file-${this.texts.table.size + 1}.txt`;
-      const { given, id } = this.texts.publish(content, time.now, `${this.name}/${name}`); // it waits for no other one
+      // Give each file its own origin so that its delivery does not wait for earlier files.
+      const { given, id } = this.texts.publish(content, time.now, `${this.name}/${name}`);
       const metahash = await this.call('/datasharing/upload', {
         method: 'POST',
         body: withLateEnd(given),
@@ -110,7 +124,7 @@ export class HttpInstance extends SupervisedInstance {
   private async readUntilEnd(): Promise<void> {
     while (!this.ending.aborted) {
       const began = performance.now();
-      await this.read().catch(() => {}); // it is paused, or ends
+      await this.read().catch(() => {}); // Polls fail while the node is paused or exiting.
       await setTimeout(Math.max(READ_INTERVAL, READ_SHARE * (performance.now() - began)), undefined, { ref: false });
     }
   }
@@ -123,7 +137,7 @@ export class HttpInstance extends SupervisedInstance {
     this.texts.addProcessed(messages, this.init.time.now);
   }
 
-  /** Searches a file until it is found, and asks for it once. */
+  /** Searches for a file until it is found, then makes one attempt to download it. */
   private async download(content: MessageKey, name: string): Promise<void> {
     if (this.texts.holds(content)) return;
     const search = { Pattern: `^${name}$`, Budget: MOST_ASKED, Timeout: `${SEARCH_TIME}ms` };
@@ -138,7 +152,11 @@ export class HttpInstance extends SupervisedInstance {
     return this.call(path, { method: 'POST', body: JSON.stringify(body) }, timeout);
   }
 
-  /** The answer to a request. Throws PROGRAM_FAILED where there is none in time, or the node refuses it, and CLOSED where it has ended. */
+  /**
+   * Sends an HTTP request to the node and returns the response body.
+   *
+   * @throws PROGRAM_FAILED if the request fails or times out, or CLOSED if the node has stopped.
+   */
   private async call(path: string, request: RequestInit = {}, timeout = this.clientTimeout): Promise<string> {
     const signal = AbortSignal.any([this.ending, AbortSignal.timeout(timeout)]);
     try {
@@ -150,7 +168,8 @@ export class HttpInstance extends SupervisedInstance {
       this.ending.throwIfAborted();
       const isLate = signal.aborted;
       const lines = await this.printed();
-      const { message, cause } = error as Error; // only a closed connection has a cause, as where Go prints that the handler has panicked
+      // Only connection errors have a `cause`. Go closes the connection and logs a message when an HTTP handler panics.
+      const { message, cause } = error as Error;
       const panics = lines.flatMap(({ text }) => /http: (panic) serving \S+(: .*)/.exec(text)?.slice(1).join('') ?? []);
       const unanswered = `no response to ${path}`;
       const reason = cause === undefined ? message : `${unanswered}: ${panics.at(-1) ?? (cause as Error).message}`;
@@ -160,13 +179,16 @@ export class HttpInstance extends SupervisedInstance {
   }
 }
 
-/** The end comes after all bytes: many nodes drop what they read together with it, and the tests of the course do not show that. */
+/**
+ * Streams the content and delays the end of the stream. Many submissions discard the bytes that they read together with
+ * EOF, a bug that the course's own tests do not detect.
+ */
 async function* withLateEnd(content: string): AsyncGenerator<Uint8Array> {
   yield Buffer.from(content);
   await setTimeout(LATE_END);
 }
 
-/** Undefined for anything but a list of messages. */
+/** Parses a JSON array of messages. Returns undefined if the response has any other form. */
 function parseMessages(answer: string): readonly JsonMessage[] | undefined {
   try {
     const messages = (JSON.parse(answer) ?? []) as readonly JsonMessage[];
@@ -180,11 +202,14 @@ function toChat(text: string): JsonMessage {
   return { Type: 'chat', Payload: { Message: text } };
 }
 
-/** The texts that one instance of such a node has processed. One that it has processed twice is reported twice. */
+/**
+ * Tracks the messages that one instance of an HTTP node has processed. A message that is processed twice is reported
+ * twice.
+ */
 class ProcessedTexts extends SelfReportedState {
-  /** Messages of its list that were read. */
+  /** Number of entries in the node's message list that have already been examined. */
   private read = 0;
-  /** The last id of each origin that came in its turn. */
+  /** The last sequence number that arrived in order, by origin. */
   private readonly lastIds = new Map<string, number>();
 
   get table(): MessageTable {
@@ -195,7 +220,10 @@ class ProcessedTexts extends SelfReportedState {
     return this.reported.has(text);
   }
 
-  /** A text is published at the node. The same text has a number behind it the next time, so that the two can be told apart. */
+  /**
+   * Registers a message published at this node, and returns its ID and the text to submit. A repeated text gets a
+   * numeric suffix to make it unique.
+   */
   publish(text: string, at: number, origin = this.context.name): { readonly given: string; readonly id: number } {
     const { table } = this.context;
     const given = table.find(text) === undefined ? text : `${text} #${table.size + 1}`;
@@ -203,9 +231,12 @@ class ProcessedTexts extends SelfReportedState {
     return { given, id: table.add(origin, given, given).id };
   }
 
-  /** A node takes the texts of an origin in their order, but may process them side by side: one that is early is reported after those before it. */
+  /**
+   * Records that the node has processed a message. Nodes accept an origin's messages in order but may process them
+   * concurrently, so an early message is reported only after its predecessors.
+   */
   addHeld(text: MessageKey, now: number): void {
-    if (this.reported.has(text)) return this.accept(text, now); // once more
+    if (this.reported.has(text)) return this.accept(text, now); // Report the duplicate delivery.
     const { table } = this.context;
     const { origin } = table.find(text) as Rumor;
     const first = this.nextId(origin);
@@ -218,7 +249,8 @@ class ProcessedTexts extends SelfReportedState {
     const packet = parseJsonPacket(bytes);
     for (const { Origin, Sequence, Msg } of packet === undefined ? [] : extractJsonRumors(packet)) {
       const text = Msg.Payload?.Message;
-      const isNext = Sequence === (this.lastIds.get(Origin) ?? 0) + 1; // nodes drop what is early, and get it again
+      // Nodes drop out-of-order rumors and receive them again later, so prefer the in-order arrival.
+      const isNext = Sequence === (this.lastIds.get(Origin) ?? 0) + 1;
       if (isNext) this.lastIds.set(Origin, Sequence);
       const known = this.arrivals.get(text as string);
       if (typeof text === 'string' && (known === undefined || (isNext && known.from >= 0)))
@@ -226,7 +258,9 @@ class ProcessedTexts extends SelfReportedState {
     }
   }
 
-  /** `messages`: all that it has processed since its start. */
+  /**
+   * Records the new entries in `messages`, the complete list of messages that the node has processed since it started.
+   */
   addProcessed(messages: readonly JsonMessage[], now: number): void {
     for (const { Type, Payload } of messages.slice(this.read)) {
       const text = Payload?.Message;

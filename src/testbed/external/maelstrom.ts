@@ -1,5 +1,8 @@
-// Programs written for Maelstrom: messages go through their standard input and output, by named pipes. What stands here takes the place of Maelstrom:
-// it passes their messages on as datagrams, and is the client that broadcasts numbers and reads them back.
+// Runs programs written for the broadcast workload of Maelstrom (https://github.com/jepsen-io/maelstrom).
+//
+// Such a program exchanges JSON messages on standard input and output, which are connected to named pipes.
+// `MaelstromInstance` takes the place of Maelstrom. It forwards messages between nodes as UDP datagrams, and acts as
+// the client that broadcasts numbers and reads them back. `BroadcastSet` tracks the numbers that a node has stored.
 import { constants, openSync } from 'node:fs';
 import { Socket } from 'node:net';
 import { join } from 'node:path';
@@ -22,7 +25,11 @@ import { LineSplitter } from '../supervisor/supervised-process.js';
 import { type ExternalPrograms, surroundingsOf } from './build/external-programs.js';
 import { SupervisedInstance } from './supervised-instance.js';
 
-/** Starts a node that speaks Maelstrom's protocol. Resolves once it is ready. Throws PROGRAM_FAILED, INVALID_REQUEST; nothing is left of it then. */
+/**
+ * Starts a node that uses Maelstrom's protocol, and resolves when it is ready.
+ *
+ * @throws PROGRAM_FAILED or INVALID_REQUEST. The node's process is killed first.
+ */
 export async function launchMaelstrom(
   init: NodeInit,
   place: ExternalNodeEnvironment,
@@ -31,7 +38,7 @@ export async function launchMaelstrom(
 ): Promise<SupervisedInstance> {
   const directory = await programs.createDirectory();
   const pipes = { input: join(directory, 'input'), output: join(directory, 'output') };
-  await makePipes(Object.values(pipes)); // its lines need not go through its supervisor
+  await makePipes(Object.values(pipes)); // Named pipes let the messages bypass the supervisor process.
   const [input, output] = [openPipe(pipes.input, 'writable'), openPipe(pipes.output, 'readable')];
   const instance = new MaelstromInstance(init, place, (line) => input.write(`${line}\n`));
   const argv = parseMessagesCommand(program.node);
@@ -50,17 +57,20 @@ export async function launchMaelstrom(
   return instance;
 }
 
-/** UTF-16 units of the longest line: an answer with a million texts. */
+/** Maximum line length, in UTF-16 code units. This is enough for a `read` reply with a million messages. */
 const LONGEST_LINE = 8 * 2 ** 20;
 
-/** Opened for both directions, a pipe neither waits for its other end nor fails when that is closed. */
+/**
+ * Opens a named pipe in read-write mode, so that it neither waits for the other end nor fails when the other end
+ * closes.
+ */
 function openPipe(path: string, use: 'readable' | 'writable'): Socket {
   const fd = openSync(path, constants.O_RDWR | constants.O_NONBLOCK);
   const socket = new Socket({ fd, readable: use === 'readable', writable: use === 'writable' });
-  return socket.on('error', () => {}); // the process has ended, which its supervisor reports
+  return socket.on('error', () => {}); // Errors mean that the process has exited, which the supervisor reports.
 }
 
-/** A line that is wrong ends the node, as Maelstrom ends a test. */
+/** Handles one output line. An invalid line kills the node, just as it would abort a Maelstrom test. */
 function receiveLine(line: string, instance: MaelstromInstance, process: ProcessHandle): void {
   try {
     instance.receive(line);
@@ -70,15 +80,16 @@ function receiveLine(line: string, instance: MaelstromInstance, process: Process
   }
 }
 
-/** ms between two requests for what a node holds. */
+/** Interval between `read` requests, in milliseconds. */
 const READ_INTERVAL = 100;
 
-/** The name of the client, as Maelstrom names its own. */
+/** The testbed's client ID, following Maelstrom's naming convention. */
 const CLIENT = 'c1';
 
 /**
- * An external node that speaks Maelstrom's protocol. It is driven as by Maelstrom itself in its broadcast workload: a client sends requests, whose answers
- * show what the node holds. Its messages to others are carried by a socket, a datagram each, so the links of the network apply to them.
+ * An external node that uses Maelstrom's protocol. As in Maelstrom's broadcast workload, a client sends requests, and
+ * the replies reveal which messages the node has. Each message to another node is sent as one UDP datagram, so link
+ * faults apply to it.
  */
 export class MaelstromInstance extends SupervisedInstance {
   private readonly pending = new Map<
@@ -86,10 +97,12 @@ export class MaelstromInstance extends SupervisedInstance {
     { readonly type: string; readonly onAnswer: (answer: MessageBody) => void }
   >();
   private lastId = 0;
-  /** Names of all nodes that were ever linked with it: it may not know yet that one no longer is. */
+  /**
+   * Names of all current and former neighbors. The node may send to a former neighbor before it learns of the change.
+   */
   private readonly linked: Set<string>;
 
-  /** `write`: writes a line to the node. */
+  /** @param write Writes a line to the node's standard input. */
   constructor(
     init: NodeInit,
     place: ExternalNodeEnvironment,
@@ -109,14 +122,14 @@ export class MaelstromInstance extends SupervisedInstance {
     });
   }
 
-  /** Resolves once the node has answered everything that the workload asks for. */
+  /** Sends the `init`, `topology` and `read` requests, and resolves when the node has replied to all three. */
   async begin(): Promise<void> {
     await this.request({ type: 'init', node_id: this.name, node_ids: this.init.network.names });
     await this.sendTopology();
     await this.read();
   }
 
-  /** Resolves with the id of a text once the node has acknowledged it. */
+  /** Broadcasts a message and resolves with its ID when the node has acknowledged it. */
   override async publish(text: string): Promise<number> {
     validateMessageText(text);
     const late = timeoutSignal(this.clientTimeout);
@@ -152,27 +165,31 @@ export class MaelstromInstance extends SupervisedInstance {
     void this.sendTopology();
   }
 
-  /** Asks the node what it holds. */
+  /** Sends a `read` request and records the messages in the reply. */
   read(): Promise<void> {
     const askedAt = this.now;
     return this.request({ type: 'read' }, ({ messages }) => {
-      // Go writes an empty list as null.
+      // Go encodes a nil slice as null.
       if (!Array.isArray(messages ?? []))
         throw new MessageError('a "read" reply whose "messages" field is not an array');
       this.texts.addAnswer((messages ?? []) as readonly unknown[], askedAt, this.now);
     });
   }
 
-  /** Asks the node again and again what it holds. */
+  /** Sends `read` requests periodically until the node stops. */
   async readUntilEnd(): Promise<void> {
     try {
       for await (const _ of setInterval(READ_INTERVAL, undefined, { signal: this.ending })) await this.read();
     } catch {
-      // The node has ended.
+      // The node has stopped.
     }
   }
 
-  /** Handles a line that the node wrote. Throws MessageError. */
+  /**
+   * Handles a line that the node wrote to standard output.
+   *
+   * @throws MessageError if the line violates the protocol.
+   */
   receive(line: string): void {
     const { dest, body } = parseMessage(line);
     if (dest === CLIENT) this.receiveAnswer(body);
@@ -180,7 +197,7 @@ export class MaelstromInstance extends SupervisedInstance {
     else this.send(line, dest);
   }
 
-  /** The requests that have no answer yet, in words. */
+  /** The types of the pending requests, formatted for an error message. */
   get unanswered(): string {
     return [...this.pending.values()].map(({ type }) => `"${type}"`).join(', ');
   }
@@ -189,7 +206,7 @@ export class MaelstromInstance extends SupervisedInstance {
     return this.init.time.now;
   }
 
-  /** Sends the node the neighbors of all nodes. */
+  /** Sends the node a `topology` request that lists the neighbors of every node. */
   private sendTopology(): Promise<void> {
     const { network } = this.init;
     const topology = network.names.map((name, node) => [name, this.neighborsOf(node)]);
@@ -201,7 +218,11 @@ export class MaelstromInstance extends SupervisedInstance {
     return [...network.neighbors(node)].map((neighbor) => network.names[neighbor] as string);
   }
 
-  /** Sends a message to a node. One to a former neighbor is lost. Throws MessageError where it can reach nobody. */
+  /**
+   * Sends a message to another node. Messages to former neighbors are dropped.
+   *
+   * @throws MessageError if the destination has never been a neighbor or the message does not fit in a datagram.
+   */
   private send(message: string, to: string): void {
     const node = this.init.network.find(to);
     if (node === undefined) throw new MessageError(`a message to unknown node "${to}"`);
@@ -218,7 +239,9 @@ export class MaelstromInstance extends SupervisedInstance {
     if (address !== undefined) this.socket.send(bytes, new UdpPeer(address.host, address.port, address.host, false));
   }
 
-  /** Resolves once the answer has come. `onAnswer`: called with it; may throw MessageError. */
+  /**
+   * Sends a request and resolves when the node replies. `onReply` receives the reply body and may throw MessageError.
+   */
   private request(
     body: MessageBody & { readonly type: string },
     onAnswer: (answer: MessageBody) => void = () => {},
@@ -243,7 +266,10 @@ export class MaelstromInstance extends SupervisedInstance {
   }
 }
 
-/** What a message says. Between nodes it is free; requests of clients and their answers have a type. */
+/**
+ * The body of a Maelstrom message. Client requests and their replies have a `type`. Messages between nodes may contain
+ * any fields.
+ */
 interface MessageBody {
   readonly type?: unknown;
   readonly msg_id?: unknown;
@@ -251,18 +277,18 @@ interface MessageBody {
   readonly [field: string]: unknown;
 }
 
-/** A message of Maelstrom's protocol: a JSON object on a line. */
+/** A Maelstrom message, which is encoded as one JSON object per line. */
 interface MaelstromMessage {
-  /** Names of nodes, or of a client. */
+  /** The ID of the sending node or client. */
   readonly src: string;
   readonly dest: string;
   readonly body: MessageBody;
 }
 
-/** What is wrong with a line of a node, in words that follow "it wrote". */
+/** A protocol error in a node's output. The message completes the sentence "the process wrote ...". */
 class MessageError extends Error {}
 
-/** Throws MessageError. */
+/** Parses an output line, and throws MessageError if it is not a valid Maelstrom message. */
 function parseMessage(line: string): MaelstromMessage {
   const message = parseJson(line);
   if (!isObject(message)) throw new MessageError('a line that is not a JSON object');
@@ -285,21 +311,33 @@ function isObject(value: unknown): value is Readonly<Record<string, unknown>> {
   return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
-/** The first number that is broadcast in the place of a text: many nodes take nothing else. Six digits are hardly ever anything else in a message. */
+/**
+ * The first number to broadcast. Numbers replace the message texts because many nodes accept only integers. Six-digit
+ * numbers are unlikely to be confused with other values in a message.
+ */
 const FIRST_NUMBER = 100_000;
 
-/** ms after its acknowledgment from which a node must have a text in every answer: it may store what it has acknowledged a moment later. */
+/**
+ * Time after an acknowledgment from which every `read` reply must include the message, in milliseconds. A node may
+ * store a message shortly after acknowledging it.
+ */
 const STORING_TIME = 1_000;
 
 /**
- * The texts that one instance of a node holds, each as a number. Its answers to `read` prove it. The time of an acceptance is that of the first
- * message with the number, so it does not depend on how often the node is asked.
+ * Tracks the broadcast numbers that one instance of a node has stored, as shown by its `read` replies. The delivery
+ * time is the arrival time of the first message that contained the number, so it does not depend on the polling
+ * interval.
  */
 export class BroadcastSet extends SelfReportedState {
-  /** Of each number that the node has acknowledged or shown: when every answer must have it. */
+  /**
+   * For each number that the node has acknowledged or returned, the time from which every `read` reply must include it.
+   */
   private readonly dueTimes = new Map<number, number>();
 
-  /** The node is given a text to publish. Returns the number in its place, and its id. Two texts have two numbers, also if they are equal. */
+  /**
+   * Registers a message published at this node, and returns its ID and the number that represents it. Every message
+   * gets a new number, even if its text is a duplicate.
+   */
   publish(text: string, at: number): { readonly number: number; readonly id: number } {
     const { table, name } = this.context;
     const number = FIRST_NUMBER + table.size;
@@ -314,12 +352,17 @@ export class BroadcastSet extends SelfReportedState {
         this.arrivals.set(number, { from, at });
   }
 
-  /** The node has acknowledged a text that it was given. */
+  /** Records that the node has acknowledged a `broadcast` request. */
   addAcknowledged(number: number, now: number): void {
     this.hold(number, now, now + STORING_TIME);
   }
 
-  /** The node has answered a `read` of `askedAt`. Throws MessageError. */
+  /**
+   * Records the reply to a `read` request that was sent at `askedAt`.
+   *
+   * @throws MessageError if the reply contains a duplicate or unknown number, or omits a number that the node must
+   *   have.
+   */
   addAnswer(messages: readonly unknown[], askedAt: number, now: number): void {
     const answer = new Set(messages);
     if (answer.size < messages.length) throw new MessageError('a "read" reply that contains a duplicate message');
@@ -347,14 +390,17 @@ export class BroadcastSet extends SelfReportedState {
   }
 }
 
-/** A message with a last byte that makes the exclusive or of all bytes 0: no longer so if a link has flipped a bit. */
+/** Appends a checksum byte that makes the XOR of all bytes zero, so that a flipped bit can be detected. */
 function seal(message: string): Uint8Array {
   const bytes = Buffer.from(`${message}\0`);
   bytes[bytes.length - 1] = exclusiveOr(bytes);
   return bytes;
 }
 
-/** Undefined for a damaged message: Maelstrom's nodes count on a network that damages none. */
+/**
+ * Verifies and removes the checksum. Returns undefined for a corrupted message, because Maelstrom nodes assume that the
+ * network never corrupts messages.
+ */
 function unseal(bytes: Uint8Array): string | undefined {
   return exclusiveOr(bytes) === 0 ? Buffer.from(bytes.subarray(0, -1)).toString() : undefined;
 }

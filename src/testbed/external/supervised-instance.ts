@@ -1,4 +1,5 @@
-// One start of a program of others, until it ends: with its process, what it printed, and whether it is ready.
+// Base class for external nodes that run as supervised processes. It handles waiting for readiness, signals, output and
+// process exit. An instance covers one process lifetime, so restarting a node creates a new instance.
 import { randomUUID } from 'node:crypto';
 import { setTimeout } from 'node:timers/promises';
 import type { NodeEvent } from '../../core/protocol/events.js';
@@ -8,13 +9,15 @@ import type { NodeInit, NodeInstance } from '../engines/sockets/node-instance.js
 import { nodeExitedError, type ProcessHandle, programFailed } from '../supervisor/process-handle.js';
 import type { OutputLine } from '../supervisor/protocol.js';
 
-/** One instance of an external node in a process of the supervisor. Subclasses decide how it is driven. */
+/**
+ * One instance of an external node, running in a supervised process. Subclasses implement how the node is controlled.
+ */
 export abstract class SupervisedInstance extends ExternalNode implements NodeInstance {
   readonly control = undefined;
   readonly uiAddress = undefined;
   readonly external = this;
   protected process: ProcessHandle | undefined;
-  /** Rejects once it has ended. */
+  /** Rejects when the node has stopped. */
   protected readonly ended: Promise<never>;
 
   constructor(
@@ -26,18 +29,22 @@ export abstract class SupervisedInstance extends ExternalNode implements NodeIns
     this.ended = new Promise((_, reject) =>
       ending.addEventListener('abort', () => reject(ending.reason as Error), { once: true }),
     );
-    this.ended.catch(() => {}); // it may have no caller
+    this.ended.catch(() => {}); // Prevent an unhandled rejection if nothing awaits the promise.
   }
 
   abstract addPeer(address: string): Promise<void>;
   abstract removePeer(address: string): Promise<void>;
 
-  /** What can be known of its events is reported anyway. */
+  /** Does nothing, because all observable events of an external node are always reported. */
   async subscribe(): Promise<void> {}
 
   /**
-   * Resolves once it is ready, as `wait` does, which gets a signal for when nobody waits any more. `timeout`: ms. `describeMissing`: what it has not done
-   * yet, in words. Throws PROGRAM_FAILED, and what `wait` throws; the process is killed then.
+   * Waits until the node is ready, then monitors its process.
+   *
+   * @param timeout Maximum time to wait, in milliseconds.
+   * @param wait Resolves when the node is ready. Its signal is aborted when the result is no longer needed.
+   * @param describeMissing Describes what the node has not done yet, for the timeout error.
+   * @throws PROGRAM_FAILED if the process exits or times out, or any error from `wait`. The process is killed first.
    */
   async start(
     process: ProcessHandle,
@@ -47,7 +54,7 @@ export abstract class SupervisedInstance extends ExternalNode implements NodeIns
   ): Promise<this> {
     const over = new AbortController();
     const isReady = wait(over.signal).then(() => undefined);
-    isReady.catch(() => {}); // the first failure is thrown below
+    isReady.catch(() => {}); // Prevent an unhandled rejection. The race below throws the first error.
     const late = setTimeout(timeout, 'late' as const, { signal: over.signal });
     late.catch(() => {});
     try {

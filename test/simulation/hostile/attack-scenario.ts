@@ -1,3 +1,5 @@
+// Shared fixture for the attack tests: a ring of honest nodes that keep publishing while an attacker injects packets.
+
 import { expect } from 'vitest';
 import { LIMITS } from '../../../src/core/protocol/limits.js';
 import type { Packet } from '../../../src/core/protocol/packet.js';
@@ -5,10 +7,10 @@ import { encode } from '../../../src/wire/codec.js';
 import { MemoryNetwork, type MemoryNode } from '../../support/memory-network.js';
 import { datagramsOut, ring } from '../../support/ring.js';
 
-/** Virtual ms between two texts of one honest node. */
+/** Interval between the messages of each honest node, in milliseconds of virtual time. */
 const PUBLISH_INTERVAL = 400;
 
-/** Six honest nodes that talk all the time, and somebody else with as many addresses as he likes. */
+/** A ring of honest nodes (six by default) that publish continuously, and an attacker with any number of addresses. */
 export class AttackScenario {
   readonly network: MemoryNetwork;
   readonly nodes: readonly MemoryNode[];
@@ -29,12 +31,12 @@ export class AttackScenario {
     this.nextPublishAt = this.network.now;
   }
 
-  /** The number of the attacker's address `which`; each is nobody's. */
+  /** Returns the network index of one of the attacker's addresses. No node uses these addresses. */
   attackerIndex(attacker = 0): number {
     return this.nodes.length + attacker;
   }
 
-  /** Says something to one node. */
+  /** Sends a packet from the attacker to one node. */
   attack(packet: Packet, to: MemoryNode): void {
     this.attackAll(packet, [to]);
   }
@@ -44,7 +46,7 @@ export class AttackScenario {
     for (const { address } of nodes) this.network.send(bytes, this.network.peer(this.attackerIndex()), address);
   }
 
-  /** Lets time pass, in which the honest nodes go on talking. */
+  /** Advances virtual time by `ms` while the honest nodes keep publishing. */
   run(ms: number): void {
     const end = this.network.now + ms;
     while (this.nextPublishAt <= end) {
@@ -55,7 +57,7 @@ export class AttackScenario {
     this.network.run(end - this.network.now);
   }
 
-  /** Calls `act` so many times within `ms`, with the life of the village going on. */
+  /** Calls `act` the given number of times, evenly spaced over `ms`, while the honest nodes keep publishing. */
   runWhile(times: number, ms: number, act: (time: number) => void): void {
     const start = this.network.now;
     for (let time = 0; time < times; time++) {
@@ -65,12 +67,15 @@ export class AttackScenario {
     }
   }
 
-  /** Every honest text is in every log once, in the order of its origin; in the end, within so many ms. */
+  /**
+   * Asserts that, within `within` milliseconds, every node has each honest message exactly once and in per-origin
+   * order.
+   */
   expectAllDelivered(within = 20_000): void {
     const texts = this.publishedTexts;
     const end = this.network.now + within;
     const isDelivered = () => this.nodes.every((node) => this.textsOf(node).length >= texts.length);
-    // Not after each datagram: a log may have a hundred thousand texts.
+    // Check only every 10 ms rather than after each datagram, because a log can contain 100,000 messages.
     while (!isDelivered() && this.network.now < end) this.network.run(10);
     for (const node of this.nodes) {
       for (const { node: origin } of this.nodes) {
@@ -85,7 +90,7 @@ export class AttackScenario {
     }
   }
 
-  /** Nothing that a node keeps has outgrown its bound. */
+  /** Asserts that no node has exceeded its limits on origins and peers. */
   expectBounded(): void {
     for (const { node } of this.nodes) {
       expect(node.vector().length).toBeLessThanOrEqual(LIMITS.origins);
@@ -93,7 +98,9 @@ export class AttackScenario {
     }
   }
 
-  /** Datagrams a second that the busiest node sends over the next `ms`, in which nobody says anything. */
+  /**
+   * Advances time by `ms` without publishing, and returns the send rate of the busiest node in datagrams per second.
+   */
   idleSendRate(ms: number): number {
     const before = this.nodes.map(datagramsOut);
     this.network.run(ms);

@@ -1,3 +1,6 @@
+// Feeds random and mutated datagrams to an endpoint, and checks that each datagram changes only the state that a valid
+// packet of its kind is allowed to change.
+
 import { describe, expect, test } from 'vitest';
 import { toHex } from '../../../src/core/hashing/hash.js';
 import type { Peer } from '../../../src/core/protocol/context.js';
@@ -15,7 +18,7 @@ import { datagrams } from '../../wire/support/vectors.js';
 const COUNT = 10_000;
 const [SEED = 1] = seeds(1);
 
-/** What a datagram may change by right, judged without the endpoint. */
+/** The node state that a datagram is allowed to change. The test determines this independently of the endpoint. */
 type Right = 'nothing' | 'peers' | 'peers and rumors' | 'peers and log';
 
 const NAME = 'A';
@@ -29,7 +32,7 @@ function rightOf(packet: Packet | Bundle | string): Right {
   return packet.kind === 'rumor' ? 'peers and rumors' : 'peers';
 }
 
-/** A node that holds a little, and is shown datagrams from ever new addresses. */
+/** A node with three rumors that receives each datagram from a new source address. */
 class Target {
   readonly counters = new PacketCounters();
   readonly tally: Record<Right, number> = { nothing: 0, peers: 0, 'peers and rumors': 0, 'peers and log': 0 };
@@ -55,7 +58,7 @@ class Target {
     for (const text of ['one', 'two', 'three']) this.endpoint.execute(0, (node) => node.publish(text));
   }
 
-  /** Fails with the datagram if it changes more than is right. */
+  /** Delivers a datagram, and throws an error that includes its bytes if it changes more state than allowed. */
   show(bytes: Uint8Array): void {
     const packet = decode(bytes, 'course');
     const right = rightOf(packet);
@@ -68,18 +71,19 @@ class Target {
     const after = this.state();
     const wrong =
       this.findWrong(right, before, after, from, isEmpty) ??
-      (copy.equals(bytes) ? undefined : 'the datagram itself changed');
-    if (wrong !== undefined) throw new Error(`${wrong}, by right ${right}: ${toHex(copy)} (${replay(SEED)})`);
+      (copy.equals(bytes) ? undefined : 'the input buffer was modified');
+    if (wrong !== undefined)
+      throw new Error(`${wrong} (allowed to change: ${right}): ${toHex(copy)} (${replay(SEED)})`);
     this.tally[right]++;
     this.endpoint.execute(0, (node) => node.removePeer(from));
   }
 
   private findWrong(right: Right, before: State, after: State, from: Peer, isEmpty: boolean): string | undefined {
     const { node } = this.endpoint;
-    if (node.neighbors.indexOf(from) >= 0 !== (right !== 'nothing')) return 'the peers are wrong';
-    if (right === 'nothing' && after.sent !== before.sent) return 'it was answered';
-    if (right === 'nothing' && after.dropped === before.dropped && !isEmpty) return 'it was not counted';
-    if (right !== 'peers and rumors' && after.vector !== before.vector) return 'the vector changed';
+    if (node.neighbors.indexOf(from) >= 0 !== (right !== 'nothing')) return 'the peer list is incorrect';
+    if (right === 'nothing' && after.sent !== before.sent) return 'the node replied to an invalid datagram';
+    if (right === 'nothing' && after.dropped === before.dropped && !isEmpty) return 'the drop was not counted';
+    if (right !== 'peers and rumors' && after.vector !== before.vector) return 'the version vector changed';
     if (right !== 'peers and rumors' && right !== 'peers and log' && after.log !== before.log) return 'the log changed';
     return undefined;
   }
@@ -90,7 +94,7 @@ class Target {
     return { vector: node.vectorVersion, log: node.log.end, sent: this.sent, dropped };
   }
 
-  /** The first texts are as they were, whatever came. */
+  /** The texts of the first three log entries, which no datagram may change. */
   get ownTexts(): readonly string[] {
     return [0, 1, 2].map((position) => this.endpoint.node.log.at(position).text);
   }
@@ -103,8 +107,8 @@ interface State {
   readonly dropped: number;
 }
 
-describe(`${COUNT.toLocaleString('en')} datagrams that nobody should send`, () => {
-  test('change nothing when they are noise', () => {
+describe(`an endpoint that receives ${COUNT.toLocaleString('en')} malformed datagrams`, () => {
+  test("random bytes do not change a node's state unless they form a valid packet", () => {
     const random = new Random(SEED);
     const target = new Target();
     for (let i = 0; i < COUNT; i++) target.show(Uint8Array.from({ length: random.below(80) }, () => random.below(256)));
@@ -112,10 +116,10 @@ describe(`${COUNT.toLocaleString('en')} datagrams that nobody should send`, () =
     expect(target.ownTexts).toEqual(['one', 'two', 'three']);
   });
 
-  test('change what a valid packet of their kind may change, and nothing else, when they are packets with faults', () => {
+  test('a mutated packet changes only the state that a valid packet of its kind may change', () => {
     const random = new Random(SEED).fork('mutations');
     const target = new Target();
-    // The vectors have a private message too, but for somebody else.
+    // The test vectors include a private message, but it is addressed to another node.
     const valid = [...datagrams, encode(privateMessage('Ann', 0, 'for you', NAME, 10), 'course')];
     for (let i = 0; i < COUNT; i++) target.show(mutate(valid[random.below(valid.length)] as Uint8Array, random));
     const { 'peers and log': addressed, ...often } = target.tally;

@@ -6,11 +6,14 @@ import { replay, seeds } from '../../support/seeds.js';
 import { AttackScenario } from './attack-scenario.js';
 import { answerChallenge, PACKET_KINDS, PacketFuzzer, STRANGER_KINDS } from './packet-fuzzer.js';
 
-/** Each sends about one datagram, so that none pays for what another draws; but for the insiders, which show that they are at their addresses. */
+/**
+ * Most senders send about one datagram, so that the amplification budget from one datagram cannot hide the replies to
+ * another. The first `VALIDATED_SENDERS` senders answer address challenges.
+ */
 const [SENDERS, INSIDERS, DATAGRAMS] = [600, 4, 1_200];
 
 test.each(seeds(1))(
-  'valid and nearly valid packets of every kind change no honest text, and draw little from strangers (seed %d)',
+  'fuzzed packets of every kind do not corrupt honest messages or exceed the amplification limit (seed %d)',
   (seed) => {
     const scenario = new AttackScenario({ seed, size: 3, signatures: 1 });
     const { network, nodes } = scenario;

@@ -15,12 +15,13 @@ import { NodeHarness, peer, vector } from '../../core/node-harness.js';
 import { MemoryNetwork } from '../../support/memory-network.js';
 import { datagramsOut } from '../../support/ring.js';
 
-// What numbers, counts and lengths in a datagram make others do: no more than the datagram's own size is worth.
+// These tests check that large numbers, counts and lengths in a datagram cannot cause work or memory use out of
+// proportion to the datagram's size.
 
 const TOP = 2 ** 32 - 1;
 const [a, b, c] = [peer(1), peer(2), peer(3)];
 
-test('a packet with a hop limit of four billion, in a loop of forged routes, goes round it for a moment', () => {
+test('a packet with a hop limit of 2³² - 1 is forwarded a bounded number of times in a forged routing loop', () => {
   const network = new MemoryNetwork(1);
   const settings = { antiEntropy: 0, idRecoveryTimeout: 0 };
   const nodes = [0, 1].map((index) => network.spawn({ name: `n${index}`, index, peers: [1 - index], settings }));
@@ -35,7 +36,7 @@ test('a packet with a hop limit of four billion, in a loop of forged routes, goe
   expect(drawn).toBeLessThanOrEqual(LIMITS.hops);
 });
 
-test('thousands of empty blocks in one answer are not passed on in a datagram each', () => {
+test('a node forwards only a limited number of blocks from a reply that contains 10,000 empty blocks', () => {
   const empty = { hashValue: new Uint8Array(0), data: new Uint8Array(0) };
   const node = new NodeHarness({ peers: [a, b] }).receive(a, rumor('Ann', 1, 'x')).clear();
   node.receive(
@@ -52,12 +53,12 @@ test('thousands of empty blocks in one answer are not passed on in a datagram ea
   expect(node.takeSent()).toHaveLength(LIMITS.blocksPerReply);
 });
 
-test('a search with a budget without end goes on with a bounded one', () => {
+test('a node caps the budget of a search request before forwarding it', () => {
   const node = new NodeHarness({ peers: [a, b] }).receive(a, searchRequest('Ann', Number.MAX_SAFE_INTEGER, ['*']));
   expect(node.takeSent()).toMatchObject([{ packet: { budget: LIMITS.searchBudget - 1 }, to: b }]);
 });
 
-test('a name as long as a datagram is kept by nobody', () => {
+test('a node drops simple messages and tree packets that contain a 60,000-byte name', () => {
   const name = 'x'.repeat(60_000);
   const entry = { origin: name, nextId: 9, age: 0, isWanted: true, hops: 0 };
   const nodes = [
@@ -67,14 +68,14 @@ test('a name as long as a datagram is kept by nobody', () => {
   for (const node of nodes) expect(node.takeEvents('dropped')).toMatchObject([{ reason: 'bad-name' }]);
 });
 
-test('unknown fields as long as a datagram are passed on with a route rumor, and not kept', () => {
+test('a node forwards large unknown fields of a route rumor but does not store them', () => {
   const received = rumor('A', 1, '', new Uint8Array(60_000));
   const node = new NodeHarness({ peers: [a, b] }).receive(a, received);
   expect(node.takeRumors()).toEqual([{ rumor: received, to: b }]);
   expect(node.receive(c, vector()).takeRumors()).toEqual([{ rumor: rumor('A', 1, ''), to: c }]);
 });
 
-test('an origin with thousands of rumors does not hold up another one on the way to a peer that catches up', () => {
+test('an origin with 5,000 rumors does not starve another origin while a peer catches up', () => {
   const node = new NodeHarness({ peers: [a], settings: { extensions: 1 } });
   for (let id = 1; id <= 5_000; id++) node.receive(a, rumor('many', id, 'x'.repeat(1_000)));
   node

@@ -1,3 +1,5 @@
+// A schema-driven fuzzer that generates valid and nearly valid gossip packets.
+
 import { LIMITS } from '../../../src/core/protocol/limits.js';
 import { addressValidationStatus, Capability, rumor } from '../../../src/core/protocol/packet.js';
 import { Random } from '../../../src/core/protocol/random.js';
@@ -14,7 +16,7 @@ import {
 } from '../../../src/wire/protobuf.js';
 import { mutate } from '../../wire/support/mutate.js';
 
-/** What a number in a packet may be: where types, tables and loops end. */
+/** Boundary values for numeric fields, near the limits of integer types, tables and loops. */
 const NUMBERS = [0, 1, 2, 3, 127, 128, 1_025, 2 ** 16, 2 ** 31 - 1, 2 ** 31, 2 ** 32 - 3, 2 ** 32 - 2, 2 ** 32 - 1];
 
 const TEXTS = new Set(['text', 'contents', 'keywords']);
@@ -29,29 +31,37 @@ const LISTS = new Set([
   'more',
   'more_hash_values',
 ]);
-/** The first field that only nodes of this program write. */
+/** The lowest field number used by Peerster's protocol extensions. */
 const EXTENSIONS = 16;
 
-/** The number and the message of each kind of packet, by name. */
+/** The field number and message type of each packet kind, by field name. */
 const PACKETS = new Map<string, { number: number; kind: MessageName }>(
   Object.entries(GOSSIP_SCHEMA.GossipPacket).map(([number, [name, kind]]) => [name, { number: Number(number), kind }]),
 );
 export const PACKET_KINDS = [...PACKETS.keys()];
-/** Those from strangers. The block that a request names may go to one whatever it has paid for, and so these draw more than all others. */
+/**
+ * Packet kinds that unvalidated peers send. Data requests are excluded because the requested block is exempt from the
+ * amplification limit.
+ */
 export const STRANGER_KINDS = PACKET_KINDS.filter((kind) => kind !== 'data_request');
 
 /**
- * Draws datagrams as somebody would write them who knows the protocol and means harm: packets of every kind, made from the table of all fields, and valid but
- * for a number, a name or a signature here and there. The same seed gives the same datagrams.
+ * Generates datagrams like those of an attacker who knows the protocol. Packets of every kind are built from the wire
+ * schema, and are valid except for an occasional number, name or signature. The output is deterministic for a given
+ * seed.
  */
 export class PacketFuzzer {
   readonly random: Random;
   private readonly names: readonly string[];
   private readonly buffer = new Uint8Array(4 * LIMITS.datagramBytes);
-  /** The sender sees no answer, and so acknowledges nothing. */
+  /** Whether the current sender cannot see replies, and therefore must not acknowledge anything. */
   private isSilent = false;
 
-  /** `names`: of the nodes. `block`: the hash of one that they have. `signatures`: with the fuzzer's own key. */
+  /**
+   * @param names The names of the honest nodes.
+   * @param block The hash of a block that an honest node stores.
+   * @param signatures A signature scheme with the fuzzer's own key.
+   */
   constructor(
     seed: number,
     names: readonly string[],
@@ -77,7 +87,7 @@ export class PacketFuzzer {
   private writeMessage(message: MessageName, at: number): number {
     let end = at;
     for (const [number, [name, kind]] of Object.entries(GOSSIP_SCHEMA[message])) {
-      // Mostly one or two things of a list, and now and then as many as fit.
+      // Repeated fields usually get up to two elements, and occasionally as many as fit in the datagram.
       const most = LISTS.has(name) ? this.random.below(3) + Math.floor(2_000 * this.random.fraction() ** 64) : 1;
       const count = this.random.chance(Number(number) < EXTENSIONS ? 0.98 : 0.3) ? most : 0;
       for (let each = 0; each < count && end < LIMITS.datagramBytes; each++)
@@ -107,13 +117,15 @@ export class PacketFuzzer {
     );
   }
 
-  /** A silent sender claims no id that would acknowledge what it may have been sent. */
+  /**
+   * Returns a random value for a numeric field. A silent sender avoids IDs that could acknowledge a rumor sent to it.
+   */
   private numberFor(field: string): number {
     if (field === 'next_id' && this.isSilent) return this.one([0, 1, 3_000_000_000 + this.random.below(1_000_000_000)]);
     return this.random.chance(0.7) ? this.random.below(8) : this.one(NUMBERS);
   }
 
-  /** Of a node, of nobody, or of one of more invented ones than a node keeps. */
+  /** Returns the name of a real node, an unusual or invalid name, or one of more fake names than a node can store. */
   private nameFor(field: string): string {
     if (field === 'route' && this.isSilent) return '';
     if (this.random.chance(0.3)) return this.one(this.names);
@@ -130,7 +142,7 @@ export class PacketFuzzer {
     return new Uint8Array(this.one([32, 32, 0, 31, 64, 1_000])).fill(this.random.below(128));
   }
 
-  /** With a good signature or a forged one. */
+  /** Returns an encoded rumor whose signature is valid or corrupted, with equal probability. */
   private signedRumor(): Uint8Array {
     const plain = rumor(this.nameFor('origin'), Math.max(1, this.numberFor('id')), this.text());
     const previousId = Math.min(plain.id - 1, this.numberFor('previous_id'));
@@ -142,7 +154,10 @@ export class PacketFuzzer {
   }
 }
 
-/** What shows a node that an attacker is at its address, where `bytes` ask for that. */
+/**
+ * Returns the response that validates the attacker's address, or undefined if `bytes` does not contain an address
+ * challenge.
+ */
 export function answerChallenge(bytes: Uint8Array): Uint8Array | undefined {
   const packet = decode(bytes, 'course');
   if (typeof packet === 'string' || packet.kind !== 'status' || packet.challenge === undefined) return undefined;

@@ -1,3 +1,6 @@
+// Checks that nodes with signatures enabled reject forged and replayed rumors, and detect origins that equivocate by
+// signing two different rumors with the same ID.
+
 import { describe, expect, test } from 'vitest';
 import { type Rumor, rumor } from '../../../src/core/protocol/packet.js';
 import type { RumorSignature, SignatureScheme } from '../../../src/core/rumors/signatures.js';
@@ -5,9 +8,9 @@ import { AttackScenario } from './attack-scenario.js';
 
 const FORGERIES = 5_000;
 
-/** Four nodes that sign, and somebody who has read all that they have said. */
+/** Four nodes that sign their rumors, and an attacker that eavesdrops on their traffic. */
 class SignedScenario extends AttackScenario {
-  /** The rumors of n0 that have come to n1, in their order. */
+  /** The rumors from n0 that n1 has received, in order of arrival. */
   readonly overheard: Rumor[] = [];
 
   constructor() {
@@ -26,24 +29,24 @@ class SignedScenario extends AttackScenario {
     return this.overheard.at(-1) as Rumor;
   }
 
-  /** What a node has refused, by reason. */
+  /** Returns the number of packets that all nodes together have dropped for the given reason. */
   drops(reason: 'unsigned' | 'forged' | 'forked'): number {
     return this.nodes.reduce((sum, { counters }) => sum + counters.drops[reason], 0);
   }
 
-  /** What any node has accepted that no honest one has published. */
+  /** The accepted messages that no honest node published. */
   get acceptedForgeries(): readonly string[] {
     return this.nodes.flatMap((node) => node.texts().filter((text) => !/^n\d+: \d+$/.test(text)));
   }
 }
 
-/** A rumor with a signature, and what else is said in it. */
+/** Signs a rumor as the first in its chain. `changes` overrides fields of the signature. */
 function sign(signatures: SignatureScheme, text: Rumor, changes: Partial<RumorSignature>): Rumor {
   const first = { runId: 7, previousId: 0, previousHash: new Uint8Array(0), key: signatures.key };
   return signatures.sign(text, { ...first, ...changes });
 }
 
-/** The signature of one rumor under other words. */
+/** Returns `other` with its signature replaced by the signature of the first argument. */
 function withSignatureOf({ raw = new Uint8Array(0) }: Rumor, other: Rumor): Rumor {
   const fields = raw.subarray(raw.length - 67);
   const plain = other.raw as Uint8Array;
@@ -55,27 +58,27 @@ function withSignatureOf({ raw = new Uint8Array(0) }: Rumor, other: Rumor): Rumo
   );
 }
 
-/** What an attacker without the key of n0 may try; `time` makes each one another. */
+/** Forgeries that an attacker can attempt without n0's private key. `time` varies the rumor between attempts. */
 const FORGERS: Readonly<Record<string, (scenario: SignedScenario, time: number) => Rumor>> = {
-  'the next text, without a signature': ({ last }, time) => rumor('n0', last.id + 1, `forged ${time}`),
-  'the next route rumor, without a signature': ({ last }) => rumor('n0', last.id + 1, ''),
-  'the next text, signed with a key of his own': (scenario, time) =>
+  'an unsigned message with the next ID': ({ last }, time) => rumor('n0', last.id + 1, `forged ${time}`),
+  'an unsigned route rumor with the next ID': ({ last }) => rumor('n0', last.id + 1, ''),
+  "a message signed with the attacker's key": (scenario, time) =>
     sign(scenario.keysOf('mallory'), rumor('n0', scenario.last.id + 1, `forged ${time}`), { previousId: 0 }),
-  'the next text, with the signature of another one': (scenario, time) => {
+  'a message with a signature copied from another message': (scenario, time) => {
     const { last } = scenario;
     const victim = scenario.keysOf('n0');
     const next = rumor('n0', last.id + 1, `forged ${time}`);
     const claimed = { previousId: last.id, previousHash: victim.hash(last), key: victim.key };
     return withSignatureOf(last, scenario.keysOf('mallory').sign(next, { runId: 7, ...claimed }));
   },
-  'a text that all hold, again': ({ overheard }, time) => overheard[time % overheard.length] as Rumor,
-  'a text that all hold, under the name of another node': ({ last }) => rumor('n2', last.id + 1, last.text, last.raw),
-  'a text that all hold, with something behind the signature': ({ last }) =>
+  'a replayed message': ({ overheard }, time) => overheard[time % overheard.length] as Rumor,
+  'a message replayed under another origin': ({ last }) => rumor('n2', last.id + 1, last.text, last.raw),
+  'a replayed message with a field appended after the signature': ({ last }) =>
     rumor('n0', last.id + 1, 'forged', Uint8Array.from([...(last.raw as Uint8Array), 0xf8, 0x01, 0x01])),
 };
 
-describe('five thousand forged and replayed rumors', () => {
-  test('are not accepted by anybody, and all honest ones are', { timeout: 60_000 }, () => {
+describe('forged and replayed rumors', () => {
+  test('nodes reject 5,000 forged or replayed rumors and deliver all honest rumors', { timeout: 60_000 }, () => {
     const scenario = new SignedScenario();
     const forgers = Object.values(FORGERS);
     scenario.runWhile(100, 10_000, (time) => {
@@ -94,19 +97,20 @@ describe('five thousand forged and replayed rumors', () => {
     expect(scenario.idleSendRate(20_000)).toBeLessThan(100);
   });
 
-  test.each(Object.keys(FORGERS))('%s: is not accepted, nor does it lead what is for the node elsewhere', (kind) => {
+  test.each(Object.keys(FORGERS))('%s is not accepted and does not redirect the route to the origin', (kind) => {
     const scenario = new SignedScenario();
     const target = scenario.nodes[2] as (typeof scenario.nodes)[number];
     scenario.attack((FORGERS[kind] as (typeof FORGERS)[string])(scenario, 1), target);
     scenario.network.run(50);
-    expect(scenario.nodes.map(({ address }) => address)).toContain(target.node.routes.nextHop('n0')); // honest rumors change it, too
+    // Accept any honest next hop, because honest rumors also update the route.
+    expect(scenario.nodes.map(({ address }) => address)).toContain(target.node.routes.nextHop('n0'));
     scenario.expectAllDelivered();
     expect(scenario.acceptedForgeries).toEqual([]);
   });
 });
 
-describe('an origin that says two things', () => {
-  /** Another text of n0, signed with its key, after one that all hold. */
+describe('an origin that equivocates', () => {
+  /** Returns a conflicting rumor, signed with n0's key, that follows the overheard rumor at index `after`. */
   function fork(scenario: SignedScenario, after: number, text: string): Rumor {
     const victim = scenario.keysOf('n0');
     const before = scenario.overheard[after] as Rumor;
@@ -118,7 +122,7 @@ describe('an origin that says two things', () => {
     });
   }
 
-  test('is reported once by each node, and neither its second text nor what it builds on that is accepted', {
+  test('a node reports a fork once and rejects both the conflicting rumor and its successors', {
     timeout: 60_000,
   }, () => {
     const scenario = new SignedScenario();
@@ -140,7 +144,7 @@ describe('an origin that says two things', () => {
     expect(scenario.drops('forked')).toBeGreaterThan(2_000);
   });
 
-  test('leaves a network at rest, also where its nodes hold different texts of it', () => {
+  test('the network becomes idle even if nodes store different branches of a forked origin', () => {
     const scenario = new AttackScenario({ size: 4, signatures: 1 });
     const two = scenario.network.signatures.open('liar').signatures;
     for (const [index, node] of scenario.nodes.entries()) {

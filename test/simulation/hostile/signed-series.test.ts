@@ -1,3 +1,6 @@
+// Edge cases and attacks involving signed series, in which one signature covers several consecutive rumors, and their
+// interaction with route rumors and restarts.
+
 import { expect, test } from 'vitest';
 import { type Rumor, rumor } from '../../../src/core/protocol/packet.js';
 import { EmulatedSignatures } from '../../../src/testbed/engines/emulated/node-options.js';
@@ -18,7 +21,7 @@ const open = (name: string, seed = 1, isHistoryKnown = false) =>
   });
 const takeRumors = (node: NodeHarness): Rumor[] => node.takeRumors().map((sent) => sent.rumor);
 
-test('a text with bytes that look like a signature, or like the hash of the next text, is one of a series as any other', () => {
+test('a node accepts a signed series whose texts contain bytes that resemble signature or hash fields', () => {
   const texts = [3, 29, 32, 61, 64, 100].flatMap((rest) => [
     `\u00aa\u0001@${'a'.repeat(rest)}`,
     `\u00a2\u0001 ${'a'.repeat(rest)}`,
@@ -29,8 +32,8 @@ test('a text with bytes that look like a signature, or like the hash of the next
   expect(node.log).toEqual(['x', ...texts, 'y', 'z'].map((text, at) => `Ann ${at + 1} ${text}`));
 });
 
-test.each(['in one turn', 'one by one'])(
-  'a series has an end, or a node would look through all of it for its signature: %s',
+test.each(['in one batch', 'one by one'])(
+  'a node stops accepting a signed series after 256 rumors, which bounds signature lookups (received %s)',
   (way) => {
     const series = Array.from({ length: 300 }, (_, at) => {
       const first = { runId: 1, previousId: 0, previousHash: new Uint8Array(0), key: signatures.key };
@@ -38,13 +41,13 @@ test.each(['in one turn', 'one by one'])(
     });
     signatures.completeSeries(series);
     const node = open('Me');
-    if (way === 'in one turn') node.receive(a, ...series);
+    if (way === 'in one batch') node.receive(a, ...series);
     else for (const each of series) node.receive(a, each);
     expect(node.node.nextId('Ann')).toBe(257);
   },
 );
 
-test('a text under an id that its origin has signed as that of a route rumor is a fork', () => {
+test('a node reports a fork if an origin signs both a route rumor and a message with the same ID', () => {
   const sign = (id: number, text: string, after?: Rumor): Rumor => {
     const previousHash = after === undefined ? new Uint8Array(0) : signatures.hash(after);
     return signatures.sign(rumor('Ann', id, text), {
@@ -64,7 +67,7 @@ test('a text under an id that its origin has signed as that of a route rumor is 
   expect([dropsOf(node), node.node.signing?.forkedOrigins]).toEqual([['forked'], ['Ann']]);
 });
 
-test('an origin that gets an earlier text of its own under the id of its route rumor has not forked', () => {
+test('no fork is reported if a restarted origin recovers an old message with the same ID as its new route rumor', () => {
   const [x, y, z] = publishRumors(open('Ann'), 'x', 'y', 'z') as [Rumor, Rumor, Rumor];
   const ann = open('Ann', 2).receive(a, x, y).clear();
   ann.run((node) => node.issueRoute());
@@ -79,18 +82,18 @@ test('an origin that gets an earlier text of its own under the id of its route r
   expect(node.log.at(-1)).toMatch(/later$/);
 });
 
-test('a forged text that waits for its turn is not taken where an earlier text replaces a route rumor', () => {
+test('a buffered forged rumor is not accepted when a recovered message replaces a route rumor', () => {
   const [earlier] = publishRumors(open('Ann'), 'x') as [Rumor];
   const ann = open('Ann', 2);
   ann.run((node) => node.issueRoute());
   ann.receive(b, signatures.prepare(rumor('Ann', 5, 'forged'), undefined)).publish('y');
-  ann.receive(b, earlier); // what was published is published again, up to id 4
+  ann.receive(b, earlier); // This makes Ann republish her message, using IDs up to 4.
   expect(ann.log.slice(0, 2)).toEqual(['Ann 2 y', 'Ann 1 x']);
   expect(ann.log.filter((line) => line.endsWith('forged'))).toEqual([]);
 });
 
 test.each([0, 1])(
-  'a node that begins to sign gives no id again that it has used without signatures, and forgotten: start %i',
+  'a node that restarts with signatures enabled does not reuse the IDs of its lost unsigned messages (start %i)',
   (start) => {
     const network = new MemoryNetwork(3);
     const all = [0, 1, 2, 3];

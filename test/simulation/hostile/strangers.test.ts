@@ -1,3 +1,6 @@
+// Checks the amplification limit for unvalidated peers (RFC 9000, section 8): how much traffic each kind of packet from
+// a spoofed address can cause, and how much the limit delays a legitimate node that joins.
+
 import { describe, expect, test } from 'vitest';
 import { CHUNK_BYTES } from '../../../src/core/files/blocks.js';
 import { fromHex } from '../../../src/core/hashing/hash.js';
@@ -27,19 +30,22 @@ const TEXT = 'x'.repeat(1_000);
 
 interface Attack {
   readonly what: string;
-  /** The datagram number `time`, for a node that shares a file. */
+  /** Returns the attack's packet number `time`. `file` is the metahash of a file that the target shares. */
   readonly packet: (time: number, file: Uint8Array) => Packet | Bundle;
-  /** Whether each asks for a block, which may be larger than what it has paid for. */
+  /** Whether each packet requests a block. The requested block is exempt from the amplification limit. */
   readonly asksForBlock?: boolean;
-  /** Datagrams to others for each from the stranger, at the most: rumors are passed on, and go to another where one does not answer. */
+  /**
+   * Maximum number of datagrams sent to other peers per attack datagram. Rumors are forwarded, and are sent again if a
+   * peer does not acknowledge them.
+   */
   readonly toOthers: number;
 }
 
-/** Every kind of packet that anybody can send, as it would draw the most. */
+/** Every kind of packet that an attacker can send, each constructed to cause as much traffic as possible. */
 const ATTACKS: readonly Attack[] = [
   { what: 'an empty Status', packet: () => status([]), toOthers: 1 },
   {
-    what: 'an empty Status that reads bundles',
+    what: 'an empty Status that announces bundle support',
     packet: () => status([], ALL_ORIGINS, Capability.bundles),
     toOthers: 1,
   },
@@ -49,14 +55,14 @@ const ATTACKS: readonly Attack[] = [
     toOthers: 0,
   },
   {
-    what: 'a false fingerprint',
+    what: 'a mismatched fingerprint',
     packet: (time) =>
       fingerprintStatus({ salt: time, ranges: [{ after: '', upTo: undefined, fingerprint: 1 }] }, Capability.bundles),
     toOthers: 0,
   },
   { what: 'a new rumor', packet: (time) => rumor('stranger', time + 2, 'x'), toOthers: 2 },
   { what: 'an old rumor', packet: () => rumor('stranger', 1, 'x'), toOthers: 0 },
-  { what: 'a rumor before its turn', packet: (time) => rumor('gap', time + 2, 'x'), toOthers: 0 },
+  { what: 'an out-of-order rumor', packet: (time) => rumor('gap', time + 2, 'x'), toOthers: 0 },
   {
     what: 'a bundle of fifty old rumors',
     packet: () => bundle(Array.from({ length: 50 }, () => rumor('stranger', 1, 'x'))),
@@ -64,56 +70,61 @@ const ATTACKS: readonly Attack[] = [
   },
   { what: 'a simple message', packet: () => simple('stranger', '10.0.0.9:1', 'x'), toOthers: 0 },
   {
-    what: 'a private message for the node',
+    what: 'a private message to the target',
     packet: (time) => privateMessage('stranger', time + 1, 'x', 'target', 10),
     toOthers: 0,
   },
   {
-    what: 'a private message for itself',
+    what: 'a private message routed back to the attacker',
     packet: (time) => privateMessage('friend', time + 1, 'x', 'stranger', 10),
     toOthers: 0,
   },
   {
-    what: "a long private message for itself in the node's own name",
+    what: "a long private message to the attacker with the target's name as origin",
     packet: (time) => privateMessage('target', time + 1, TEXT.repeat(8), 'stranger', 10),
     toOthers: 0,
   },
   {
-    what: 'a private message for another',
+    what: 'a private message to another node',
     packet: (time) => privateMessage('stranger', time + 1, 'x', 'friend', 10),
     toOthers: 1,
   },
   {
-    what: 'a request for blocks',
+    what: 'a data request',
     packet: (_, file) => dataRequest('stranger', 'target', 10, file, Array<Uint8Array>(31).fill(file), 7),
     asksForBlock: true,
     toOthers: 0,
   },
   {
-    what: "a request for blocks in another's name",
+    what: 'a data request with a spoofed origin',
     packet: (_, file) => dataRequest('friend', 'target', 10, file),
     toOthers: 0,
   },
-  { what: 'a block', packet: (_, file) => dataReply('stranger', 'target', 10, file, new Uint8Array(9)), toOthers: 0 },
-  { what: 'a search', packet: (time) => searchRequest('stranger', 2 ** 40, ['*', `${time}`]), toOthers: 1 },
   {
-    what: "a search in another's name",
+    what: 'a data reply',
+    packet: (_, file) => dataReply('stranger', 'target', 10, file, new Uint8Array(9)),
+    toOthers: 0,
+  },
+  { what: 'a search request', packet: (time) => searchRequest('stranger', 2 ** 40, ['*', `${time}`]), toOthers: 1 },
+  {
+    what: 'a search request with a spoofed origin',
     packet: (time) => searchRequest('friend', 2 ** 40, ['*', `${time}`]),
     toOthers: 0,
   },
-  { what: 'the answer to a search', packet: () => searchReply('stranger', 'target', 10, []), toOthers: 0 },
+  { what: 'a search reply', packet: () => searchReply('stranger', 'target', 10, []), toOthers: 0 },
 ];
 
-/** Headers of IPv4 and UDP. */
+/** Combined size of the IPv4 and UDP headers, in bytes. */
 const HEADER = 28;
 
-/** A node with a friend, many rumors and many files, and an address that says nothing but what the test lets it say. */
+/** A node with one honest peer and many rumors and files, attacked from an address that never replies. */
 class Target {
   readonly network = new MemoryNetwork(1);
   readonly node: MemoryNode;
   readonly file: Uint8Array;
-  /** Bytes from and to the stranger, headers included. */
+  /** Number of bytes that the attacker has sent, including headers. */
   sent = 0;
+  /** Number of bytes that the attacker has received, including headers. */
   received = 0;
   private receivedDatagrams = 0;
   private readonly stranger = this.network.peer(9);
@@ -131,7 +142,7 @@ class Target {
       this.receivedDatagrams++;
       this.received += length + HEADER;
     });
-    this.send(rumor('stranger', 1, 'x')); // the way to it is known from now on
+    this.send(rumor('stranger', 1, 'x')); // This gives the target a route to the attacker.
     this.network.run(10_000);
   }
 
@@ -141,7 +152,7 @@ class Target {
     this.network.send(datagram, this.stranger, this.node.address);
   }
 
-  /** Sends the attack's datagrams and returns how many they drew to others. */
+  /** Sends the attack's datagrams and returns the number of datagrams that the target sent to other peers. */
   suffer({ packet }: Attack): number {
     const before = datagramsOut(this.node) - this.receivedDatagrams;
     for (let time = 0; time < DATAGRAMS; time++) {
@@ -153,8 +164,8 @@ class Target {
   }
 }
 
-describe('an address that never answers draws three times its bytes at most, and hardly any datagrams to others, by', () => {
-  test.each(ATTACKS)('$what', (attack) => {
+describe('amplification limit for an address that never replies', () => {
+  test.each(ATTACKS)('$what causes at most 3x amplification and few datagrams to other peers', (attack) => {
     const target = new Target();
     const toOthers = target.suffer(attack);
     const blocks = attack.asksForBlock ? DATAGRAMS * (CHUNK_BYTES + 100) : 0;
@@ -163,8 +174,8 @@ describe('an address that never answers draws three times its bytes at most, and
   });
 });
 
-describe('a Go node that joins by a node that does not know it has everything', () => {
-  /** Ms from its first Status on. A round trip is 100 ms. */
+describe('a Go node that joins as an unvalidated peer', () => {
+  /** Returns the time that a new Go node needs to receive all messages, in milliseconds. A round trip takes 100 ms. */
   function timeToJoin(length: number, amplificationLimit: number): number {
     const network = new MemoryNetwork(1, { delay: { least: 50, most: 50 } });
     const nodes = ring(network, 3, { amplificationLimit });
@@ -181,7 +192,7 @@ describe('a Go node that joins by a node that does not know it has everything', 
     { length: 100, roundTrips: 2 },
     { length: 1_000, roundTrips: 5 },
   ])(
-    '$roundTrips round trips later than one that is known, where texts have $length characters',
+    'the amplification limit delays a joining node by at most $roundTrips round trips with $length-character messages',
     ({ length, roundTrips }) => {
       expect(timeToJoin(length, 3) - timeToJoin(length, 0)).toBeLessThanOrEqual(roundTrips * 100);
     },

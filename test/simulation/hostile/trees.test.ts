@@ -1,3 +1,6 @@
+// Checks that a neighbor that sends false tree entries cannot delay delivery under the `tree` strategy for longer than
+// anti-entropy needs to repair the gap.
+
 import { describe, expect, test } from 'vitest';
 import { BUILT_IN_STRATEGIES } from '../../../src/core/dissemination/built-in-strategies.js';
 import {
@@ -17,14 +20,16 @@ import { replay, seeds } from '../../support/seeds.js';
 import { seededLinks } from '../../support/spread.js';
 import { sampleOf } from '../../support/thorough.js';
 
-/** What an attacker says of one origin, of which it has heard of the rumors below `nextId`. */
+/**
+ * Returns the false tree entry that an attacker sends for an origin. The attacker knows of the rumors below `nextId`.
+ */
 type Lie = (origin: string, nextId: number) => Omit<TreeEntry, 'origin'>;
 
 const LIES: Readonly<Record<string, Lie>> = {
-  'wants nothing from anybody': (_, nextId) => ({ nextId, age: 0, isWanted: false, hops: 0 }),
-  'wants everything from everybody, again and again': () => ({ nextId: 1, age: 0, isWanted: true, hops: 0 }),
-  'claims to have had everything first': (_, nextId) => ({ nextId, age: 10_000, isWanted: true, hops: 0 }),
-  'claims to have what nobody has published yet': (_, nextId) => ({
+  'prunes all its links': (_, nextId) => ({ nextId, age: 0, isWanted: false, hops: 0 }),
+  'repeatedly requests every rumor from every peer': () => ({ nextId: 1, age: 0, isWanted: true, hops: 0 }),
+  'claims to have received every rumor first': (_, nextId) => ({ nextId, age: 10_000, isWanted: true, hops: 0 }),
+  'claims to have unpublished rumors': (_, nextId) => ({
     nextId: nextId + 3,
     age: 10_000,
     isWanted: true,
@@ -32,7 +37,10 @@ const LIES: Readonly<Record<string, Lie>> = {
   }),
 };
 
-/** A neighbor that was honest until now. It passes no rumor on any more, and says the same lie to all every 50 ms. */
+/**
+ * A formerly honest neighbor that stops forwarding rumors and sends the same false tree entries to its peers every 50
+ * ms.
+ */
 class HostileNeighbor {
   private readonly address: MemoryPeer;
   private readonly nextIds = new Map<string, number>();
@@ -47,7 +55,7 @@ class HostileNeighbor {
     network.attach(this.address, (bytes) => this.read(bytes));
   }
 
-  /** Says it now, and again and again. */
+  /** Sends the false entries now and every 50 ms afterward. */
   speak(): void {
     const entries = Array.from(this.nextIds, ([origin, nextId]) => ({ origin, ...this.lie(origin, nextId) }));
     const claims = entries.map(({ origin, nextId }) => want(origin, nextId));
@@ -77,18 +85,21 @@ class HostileNeighbor {
   }
 }
 
-/** A ring, and the last node linked with all of it. */
+/** Returns a wheel graph: a ring in which every node is also linked to the last node, the hub. */
 function wheel(nodes: number): Links {
   const hub = nodes - 1;
   return linksBetween(nodes, Array.from({ length: hub }, (_, node) => [node, (node + 1) % hub, node, hub]).flat());
 }
 
 const GRAPHS: Readonly<Record<string, (seed: number) => Links>> = {
-  'that is linked with all nodes of a ring': () => wheel(11),
-  'that is one of sixteen nodes with four neighbors each': (seed) => seededLinks('regular:4', 16, seed),
+  'that is linked to every node of a ring': () => wheel(11),
+  'in a 4-regular graph of 16 nodes': (seed) => seededLinks('regular:4', 16, seed),
 };
 
-/** Ms that the slowest text took to the last honest node, where the last node of the graph lies. */
+/**
+ * Returns the maximum delivery latency among the honest nodes, in milliseconds, if the graph's last node is the
+ * attacker.
+ */
 function slowestText(links: Links, lie: Lie, seed: number): number {
   const network = new MemoryNetwork(seed, { delay: { least: 10, most: 20 } });
   const hostile = links.nodes - 1;
@@ -131,10 +142,10 @@ function slowestText(links: Links, lie: Lie, seed: number): number {
   return isComplete ? slowest : Number.POSITIVE_INFINITY;
 }
 
-describe.each(Object.keys(GRAPHS))('on trees a neighbor %s', (graph) => {
-  // Each lie is told in one of the graphs every day.
+describe.each(Object.keys(GRAPHS))('tree strategy with a hostile neighbor %s', (graph) => {
+  // The default test run covers each attack in only one of the two graphs.
   const lies = sampleOf(Object.keys(LIES), (lie) => lie.startsWith('claims') === graph.endsWith('ring'));
-  test.each(lies)('and %s keeps no text from the others for longer than two periods of anti-entropy', (lie) => {
+  test.each(lies)('a neighbor that %s delays no message by more than two anti-entropy intervals', (lie) => {
     for (const seed of seeds(1))
       expect(
         slowestText((GRAPHS[graph] as (seed: number) => Links)(seed), LIES[lie] as Lie, seed),

@@ -18,7 +18,7 @@ import { makeLinks } from '../../../src/testbed/scenario/topology/registry.js';
 const NAMES = ['a', 'b', 'c'];
 const LINKS = makeLinks('line', NAMES.length, new Random(1));
 
-describe('the assertion that everything is delivered', () => {
+describe('delivery assertions', () => {
   const delivered = (within: number | undefined): Assertion => ({
     kind: 'delivered',
     to: ['*'],
@@ -27,14 +27,17 @@ describe('the assertion that everything is delivered', () => {
     by: undefined,
   });
 
-  /** a publishes at 1,100; b has it 20 ms later, and c at a time of its own. */
+  /**
+   * Checks an assertion for a run in which a publishes at 1,100 ms, b delivers at 1,120 ms, and c delivers at
+   * `acceptedAt`.
+   */
   const check = (assertion: Assertion, acceptedAt?: number, startedAt?: number) => {
     const recorder = new Recorder(NAMES.length);
     recorder.onAccepted(1_100, 0, 'a', 1, NO_NODE);
     recorder.onAccepted(1_120, 1, 'a', 1, 0);
     if (startedAt !== undefined) recorder.onNodeChange(startedAt, 2, 'added');
     if (acceptedAt !== undefined) recorder.onAccepted(acceptedAt, 2, 'a', 1, 1);
-    const report = () => expect.fail('it takes long, and is not needed');
+    const report = () => expect.fail('delivery assertions must not compute the expensive network report');
     return checkAssertion(assertion, {
       report,
       recorder,
@@ -46,17 +49,17 @@ describe('the assertion that everything is delivered', () => {
     });
   };
 
-  test('is broken by what comes late, and counts from the start of a node that joins later', () => {
+  test("the delivered assertion fails for a late delivery and measures a new node's latency from its start time", () => {
     expect(check(delivered(50), 1_151).passed).toBe(false);
     expect(check(delivered(51), 1_151).passed).toBe(true);
     expect(check(delivered(50), 9_050, 9_000).passed).toBe(true);
   });
 
-  test('at a time counts what was there to be had by then', () => {
+  test('the coverage assertion ignores nodes that start after its deadline', () => {
     expect(check({ kind: 'coverage', to: ['*'], at: 500, atLeast: 1 }, 9_050, 9_000).passed).toBe(true);
   });
 
-  test('names what is missing, and where', () => {
+  test('the noneLost assertion names the missing message and the node that is missing it', () => {
     expect(check({ kind: 'noneLost' })).toMatchObject({
       passed: false,
       measured: expect.stringContaining('1 of 3 deliveries missing: message 1 from a never reached c'),
@@ -64,7 +67,7 @@ describe('the assertion that everything is delivered', () => {
   });
 });
 
-test('the assertion about the order tells a text that came twice, which no slow machine explains, from a late one', () => {
+test('the inOrder assertion treats a duplicate delivery, but not a reordered one, as a definite failure', () => {
   const check = (...ids: number[]) => {
     const recorder = new Recorder(NAMES.length);
     for (const [at, id] of ids.entries()) recorder.onAccepted(at, 1, 'a', id, 0);
@@ -84,8 +87,8 @@ test('the assertion about the order tells a text that came twice, which no slow 
   });
 });
 
-describe('what stands between a node and a rumor', () => {
-  /** In a line of three, of which only a holds it. */
+describe('ObstacleFinder', () => {
+  /** Returns the obstacles for `node` in a line of three nodes in which only node a has the rumor. */
   const obstaclesOf = (node: number, fault: LinkFault['fault'], groups = [['a'], ['b']]) => {
     const on: LinkFault['on'] = { links: 'oneWay', groups };
     const faults = new ActiveFaults(new Random(1), NAMES, [{ id: 'wall', on, fault }]);
@@ -106,27 +109,27 @@ describe('what stands between a node and a rumor', () => {
     });
   };
 
-  test('is a cut in the direction in which the rumor would come, also far away', () => {
+  test("reports a failed link on the rumor's path even if the link is not adjacent to the node", () => {
     expect(obstaclesOf(2, { kind: 'linkFailure' })).toEqual([
       { kind: 'link-failure', from: 0, to: 1, faults: ['wall'] },
     ]);
   });
 
-  test('is a link that loses some datagrams', () => {
+  test('reports packet loss on the link from a neighbor that has the rumor', () => {
     expect(obstaclesOf(1, { kind: 'loss', probability: 0.5 })).toEqual([
       { kind: 'packet-loss', from: 0, to: 1, faults: ['wall'], share: 0.5 },
       { kind: 'waiting', from: 0, to: 1, due: undefined },
     ]);
   });
 
-  test('is no link to a node that cannot get it either', () => {
+  test('ignores a failed link to another node that is also missing the rumor', () => {
     expect(obstaclesOf(1, { kind: 'linkFailure' }, [['b'], ['c']])).toEqual([
       { kind: 'waiting', from: 0, to: 1, due: undefined },
     ]);
   });
 });
 
-describe('the monitor of a run', () => {
+describe('RunMonitor', () => {
   const makeMonitor = () =>
     new RunMonitor({
       course: COURSE_2018,
@@ -137,7 +140,7 @@ describe('the monitor of a run', () => {
       isVirtual: true,
     });
 
-  test('checks nothing any more once it is stopped', () => {
+  test('cancels its periodic check when it is closed', () => {
     const cancel = vi.fn<() => void>();
     const monitor = makeMonitor();
     monitor.start({ kind: 'processes', time: { now: 0, at: () => cancel } } as unknown as Engine);
@@ -146,7 +149,7 @@ describe('the monitor of a run', () => {
     expect(cancel).toHaveBeenCalledOnce();
   });
 
-  test('shows the lines from the time of the evidence, however much later that is a violation', async () => {
+  test('includes output lines from the time of the evidence even if the violation is detected much later', async () => {
     const monitor = makeMonitor();
     const nodes = { nameOf: (node: number) => `n${node}`, settingsOf: () => settings({}), isSimple: () => false };
     const [checker] = monitor.attach(nodes as unknown as ObservedNodeInfo).packetObservers ?? [];

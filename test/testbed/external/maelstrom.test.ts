@@ -1,3 +1,6 @@
+// Tests the Maelstrom adapter without external processes. The tests act as the node's program by exchanging lines with
+// `MaelstromInstance`.
+
 import { afterEach, describe, expect, test } from 'vitest';
 import type { Peer } from '../../../src/core/protocol/peer.js';
 import { ExternalNodeRecord } from '../../../src/testbed/engines/external-node.js';
@@ -15,7 +18,7 @@ afterEach(() => {
   isCut = false;
 });
 
-/** One of a line of three nodes. `written`: the lines that its program got. */
+/** Creates one instance in a line of three nodes. `written` collects the lines sent to its program. */
 async function instanceOf(name: string) {
   const written: string[] = [];
   const accepted: string[] = [];
@@ -39,15 +42,15 @@ async function instanceOf(name: string) {
   return { instance, written, accepted };
 }
 
-/** n1 and n2, which are neighbors. */
+/** Creates instances for the neighbors n1 and n2. */
 async function pair() {
   return { n1: await instanceOf('n1'), n2: await instanceOf('n2') };
 }
 
 const answer = (body: object) => JSON.stringify({ src: 'n1', dest: 'c1', body });
 
-describe('a node by Maelstrom’s protocol', () => {
-  test('is told its name, the nodes and the topology, and asked what it holds', async () => {
+describe('MaelstromInstance', () => {
+  test('sends init, topology and read requests to a Maelstrom node at startup', async () => {
     const { instance, written } = await instanceOf('n1');
     const started = instance.begin();
     const bodies = [
@@ -58,12 +61,13 @@ describe('a node by Maelstrom’s protocol', () => {
     for (const body of bodies) {
       await expect.poll(() => JSON.parse(written.at(-1) ?? '{}')).toEqual({ src: 'c1', dest: 'n1', body });
       expect(instance.unanswered).toBe(`"${body.type}"`);
-      instance.receive(answer({ type: `${body.type}_ok`, in_reply_to: body.msg_id, messages: null })); // as Go writes an empty list
+      // Go encodes a nil slice as null.
+      instance.receive(answer({ type: `${body.type}_ok`, in_reply_to: body.msg_id, messages: null }));
     }
     await started;
   });
 
-  test('gets a number for each text', async () => {
+  test('publishes a message as a Maelstrom broadcast request with a number', async () => {
     const { instance, written, accepted } = await instanceOf('n1');
     const published = instance.publish('hello');
     const { body } = JSON.parse(written[0] as string) as { body: { message: unknown } };
@@ -73,7 +77,7 @@ describe('a node by Maelstrom’s protocol', () => {
     expect(accepted).toEqual(['1 of n1: hello']);
   });
 
-  test('reaches its neighbors and itself, with the bytes that it wrote', async () => {
+  test("forwards a node's messages unchanged to its neighbors and to the node itself", async () => {
     const { n1, n2 } = await pair();
     const message = (dest: string) => `{"src": "n1",  "dest": "${dest}", "body": {"text": "é\\u2028"}}`;
     n1.instance.receive(message('n2'));
@@ -82,7 +86,7 @@ describe('a node by Maelstrom’s protocol', () => {
     expect(n1.written).toEqual([message('n1')]);
   });
 
-  test('loses what it sends to a former neighbor', async () => {
+  test('silently drops a message to a former neighbor', async () => {
     const { n1 } = await pair();
     isCut = true;
     expect(() => n1.instance.receive('{"src":"n1","dest":"n2","body":{}}')).not.toThrow();
@@ -108,7 +112,7 @@ test.each([
     answer({ type: 'read_ok', in_reply_to: 1, messages: 'all' }),
     'a "read" reply whose "messages" field is not an array',
   ],
-])('a wrong line is explained: %.60s', async (line, explanation) => {
+])('MaelstromInstance rejects an invalid output line with an explanation: %.60s', async (line, explanation) => {
   const { n1 } = await pair();
   void n1.instance.read();
   expect(() => n1.instance.receive(line)).toThrow(explanation);
@@ -116,7 +120,10 @@ test.each([
 
 const [N2, N3] = [2, 3];
 
-/** The set of n1 in a network that has published these texts, those of n1 at 10 ms, and what it reports: `id of origin at time from node`. */
+/**
+ * Creates the BroadcastSet of n1 after the given `[origin, text]` pairs were published at 10 ms. `accepted` collects
+ * the deliveries that the set reports.
+ */
 function setOf(...texts: readonly (readonly [string, string])[]) {
   const accepted: string[] = [];
   const holder: SelfReportContext = {
@@ -133,8 +140,8 @@ function setOf(...texts: readonly (readonly [string, string])[]) {
   return { set, numbers, accepted };
 }
 
-describe('what a Maelstrom node holds', () => {
-  test('is proved by its answers, and dated by the first message that brought the number', () => {
+describe('BroadcastSet', () => {
+  test('reports a delivery only after a read reply, with the arrival time of the first datagram that contained the number', () => {
     const { set, numbers, accepted } = setOf(['n2', 'a'], ['n3', 'b']);
     set.addDatagram(Buffer.from(`{"body":{"seen":{"${numbers[1]}":true}}}`), N3, 100);
     set.addDatagram(Buffer.from(`{"body":{"messages":[${numbers.join(',')}]}}`), N2, 200);
@@ -144,14 +151,14 @@ describe('what a Maelstrom node holds', () => {
     expect(accepted).toEqual(['1 of n3 "b" at 100 from 3', '1 of n2 "a" at 200 from 2']);
   });
 
-  test('came with the last message, if none has shown its number', () => {
+  test('attributes a delivery to the most recent sender if no datagram contained the number', () => {
     const { set, numbers, accepted } = setOf(['n2', 'a']);
     set.addDatagram(Buffer.from('{"body":{"compressed":"eJwz"}}'), N2, 100);
     set.addAnswer(numbers, 150, 160);
     expect(accepted).toEqual(['1 of n2 "a" at 160 from 2']);
   });
 
-  test('is its own from the moment in which it was given it, whatever shows it first', () => {
+  test("reports a node's own message once, at its publication time, regardless of how the message is first confirmed", () => {
     const { set, numbers, accepted } = setOf(['n1', 'a'], ['n1', 'b']);
     const [a, b] = numbers as [number, number];
     set.addDatagram(Buffer.from(`{"body":{"message":${a}}}`), N2, 20);
@@ -161,7 +168,7 @@ describe('what a Maelstrom node holds', () => {
     expect(accepted).toEqual(['1 of n1 "a" at 10 from itself', '2 of n1 "b" at 10 from itself']);
   });
 
-  test('may have gaps: the next id of an origin is the first that it lacks', () => {
+  test("returns the lowest missing ID as the next ID if an origin's messages have gaps", () => {
     const { set, numbers } = setOf(['n2', 'a'], ['n2', 'b'], ['n2', 'c']);
     set.addAnswer([numbers[0], numbers[2]], 0, 0);
     expect([set.nextId('n2'), set.nextId('n3')]).toEqual([2, 1]);
@@ -170,24 +177,24 @@ describe('what a Maelstrom node holds', () => {
   });
 });
 
-describe('an answer to read is wrong', () => {
-  test('if it lacks what an earlier one had', () => {
+describe('BroadcastSet validation of read replies', () => {
+  test('rejects a read reply that omits a previously returned message', () => {
     const { set, numbers } = setOf(['n2', 'a']);
     set.addAnswer(numbers, 0, 10);
-    expect(() => set.addAnswer([], 5, 20)).not.toThrow(); // it was asked before
+    expect(() => set.addAnswer([], 5, 20)).not.toThrow(); // This request was sent before the first reply arrived.
     expect(() => set.addAnswer([], 20, 30)).toThrow(
       `a "read" reply that omits message ${numbers[0]}, which it had already returned`,
     );
   });
 
-  test('if it lacks what the node has acknowledged a second ago', () => {
+  test('rejects a read reply that omits a message acknowledged at least one second earlier', () => {
     const { set, numbers } = setOf(['n1', 'a']);
     set.addAcknowledged(numbers[0] as number, 100);
     expect(() => set.addAnswer([], 1_099, 1_100)).not.toThrow();
     expect(() => set.addAnswer([], 1_100, 1_101)).toThrow('which it had already acknowledged');
   });
 
-  test('if it has something twice, or that nobody has broadcast', () => {
+  test('rejects a read reply that contains a duplicate or a value that was never broadcast', () => {
     const { set, numbers } = setOf(['n2', 'a']);
     const [number] = numbers as [number];
     expect(() => set.addAnswer([number, number], 0, 0)).toThrow('that contains a duplicate message');

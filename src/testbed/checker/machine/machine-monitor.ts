@@ -1,5 +1,9 @@
-// Whether the machine was too busy for a fair judgment: late timers, full sockets, floods of datagrams. Then the checker pauses, or says that it
-// cannot tell, and a run ends as INVALID instead of FAIL.
+// Detects whether the machine was too overloaded for the result of a real-time run to be reliable.
+//
+// `MachineMonitor` samples timer lag, CPU contention and datagrams dropped by full socket buffers. When timers fire
+// late, the traffic checker discards its pending deadlines. A run that fails on an overloaded machine is reported as
+// INVALID instead of FAIL. Load that the nodes cause themselves, by flooding or busy-waiting, does not excuse a
+// failure.
 import { availableParallelism } from 'node:os';
 import type { Packet } from '../../../core/protocol/packet.js';
 import { escapeInvisible } from '../../../node/logging/line-formatter.js';
@@ -10,17 +14,23 @@ import type { ObservedDatagram, PacketObserver } from '../../engines/network-obs
 import { percentile } from '../../recording/statistics.js';
 import { ProcessorWatch } from './processor-watch.js';
 
-/** ms between two beats, and beats between two runs of the busy task and between two samples of the sockets. */
+/** Interval between timer lag samples, in milliseconds. */
 export const BEAT = 50;
+/** The CPU benchmark and the socket drop counters are sampled less often, once in this many timer lag samples. */
 const [BEATS_PER_TASK, BEATS_PER_SOCKET_CHECK] = [10, 20];
 
-/** Measurements of each kind that are kept: a stall excuses nothing that a node does 17 minutes later. */
+/**
+ * Maximum number of samples retained per metric. Timer lag samples expire after about 17 minutes, so that an old stall
+ * does not excuse later failures.
+ */
 const MOST_KEPT = 20_000;
 
-/** Characters of a command that are shown. */
+/** Maximum number of characters of a command line to include in a report. */
 const SHOWN_COMMAND = 200;
 
-/** Monitors the machine and its sockets, from before a network is there until its end. */
+/**
+ * Monitors the machine's load and its UDP sockets for the lifetime of a network. Create it before the network starts.
+ */
 export class MachineMonitor {
   private readonly sockets = new SocketWatch((port) => this.ownerOf(port));
   private readonly processors = new ProcessorWatch();
@@ -33,12 +43,17 @@ export class MachineMonitor {
   private eventLoop: EventLoopLag | undefined;
   private beats = 0;
 
-  /** `ackTimeout`: of the network, ms. */
+  /** @param ackTimeout The network's acknowledgment timeout, in milliseconds. */
   constructor(private readonly ackTimeout: number) {
-    measureSlowdown(); // the first time it finds out what is fast here
+    measureSlowdown(); // The first call calibrates the benchmark.
   }
 
-  /** To be called when the network is up. `onBeat`: called every BEAT ms; `isLate`: so late that no node can be held to its times. */
+  /**
+   * Starts sampling. Call this method after the network has started.
+   *
+   * @param onSample Called every `SAMPLE_INTERVAL_MS`. `isLate` is true if the timer fired so late that the nodes
+   *   cannot be expected to meet their deadlines.
+   */
   start(engine: Engine, onBeat: (isLate: boolean) => void): void {
     this.engine = engine;
     this.sockets.sample();
@@ -51,7 +66,11 @@ export class MachineMonitor {
     });
   }
 
-  /** `isFlooded`: nodes filled the buffers by themselves. */
+  /**
+   * Summarizes the samples collected so far.
+   *
+   * @param isFlooded Whether the nodes themselves overflowed the socket buffers by flooding the network.
+   */
   report(isFlooded: boolean): MachineReport {
     this.sockets.sample();
     const { names } = this.engine as Engine;
@@ -91,7 +110,7 @@ function note(values: number[], value: number): void {
   if (values.length > MOST_KEPT) values.shift();
 }
 
-/** Its command, which for a node has its name or address. */
+/** Returns the command line of a process. For a node, the command line includes its name or address. */
 function describeProcess(pid: number): string {
   return escapeInvisible(readProcFile(`/proc/${pid}/cmdline`).replaceAll('\0', ' ').trim().slice(0, SHOWN_COMMAND));
 }
@@ -100,17 +119,22 @@ function portOf(address: string | undefined): number | undefined {
   return address === undefined ? undefined : parseAddress(address, 'peer').port;
 }
 
-/** The proxy, or the number of a node. */
+/** The owner of a socket: either the proxy or a node, identified by its index. */
 type SocketOwner = 'proxy' | number;
 
-/** Counts the datagrams that were lost in the full socket buffers of one network. */
+/** Counts the datagrams that the kernel dropped because one of the network's socket buffers was full. */
 export class SocketWatch {
-  /** At the proxy's. */
+  /** Number of datagrams dropped at the proxy's sockets. */
   proxy = 0;
+  /** Number of dropped datagrams, by node index. */
   readonly nodes = new Map<number, number>();
+  /** The drop counter of each socket in the previous sample, by inode. */
   private readonly seen = new Map<string, number>();
 
-  /** `ownerOf`: the owner of a port; undefined: not of this network. `sockets`: those of the machine. */
+  /**
+   * @param ownerOf Returns the owner of a port, or undefined if the port does not belong to this network.
+   * @param sockets Lists the machine's UDP sockets.
+   */
   constructor(
     private readonly ownerOf: (port: number) => SocketOwner | undefined,
     private readonly sockets: () => readonly SocketDrops[] = readUdpSockets,
@@ -129,18 +153,21 @@ export class SocketWatch {
   }
 }
 
-/** Packets that a node sends in a second before they are a flood, and their number for each rumor that is new to the network then. */
+/**
+ * Flood thresholds. A node is flooding if it sends more than `packets` packets in one window, and more than `perRumor`
+ * packets for each rumor that first appeared in that window.
+ */
 const FLOOD = { packets: 2_000, perRumor: 50 };
-/** Ms in which packets are counted together. */
+/** Length of the window in which packets are counted, in milliseconds. */
 const WINDOW = 1_000;
 
-/** Finds nodes that send far more than they have to say: they fill the buffers of all sockets, their own included. */
+/** Detects nodes that send far more packets than the workload requires. Such floods overflow all socket buffers. */
 export class FloodWatch implements PacketObserver {
-  /** By node: the most packets that it sent in a second of flood. */
+  /** Peak number of packets in one window for each node that has flooded, by node index. */
   readonly floods = new Map<number, number>();
   private readonly sentPackets = new Map<number, number>();
   private readonly rumors = new Set<string>();
-  /** When the present window began, and the rumors that were known then. */
+  /** Start time of the current window, and the number of distinct rumors observed before that time. */
   private window = { began: 0, rumors: 0 };
 
   sent(packet: Packet, { at, from }: ObservedDatagram): void {
@@ -156,37 +183,49 @@ export class FloodWatch implements PacketObserver {
   }
 }
 
-/** The load of the machine while a network ran. Times are ms, shares 0 to 1; undefined: not known. */
+/**
+ * The load on the machine during a run. Times are in milliseconds, and fractions range from 0 to 1. A metric is
+ * undefined if the operating system does not provide it.
+ */
 export interface MachineReport {
   readonly cores: number;
-  /** By how much a sleep of 50 ms of this process, which carries all datagrams, was longer. */
+  /** Largest delay of a 50 ms timer in the testbed process, which forwards all datagrams. */
   readonly timerLag: { readonly max: number };
-  /** The duration of a constant task, divided by its shortest one. */
+  /** 90th percentile of the CPU benchmark's duration, relative to its fastest run. */
   readonly slowdown: { readonly p90: number };
-  /** The share of time in which some task waited for a processor. */
+  /** Fraction of the time during which at least one task was waiting for a CPU. */
   readonly cpuPressure: number | undefined;
-  /** The share of the processors' time that other machines took. */
+  /** Fraction of the CPU time that was stolen by other virtual machines. */
   readonly cpuSteal: number | undefined;
-  /** The largest share of the time, in nine of ten measurements, for which other programs kept a processor from one thread of the network. */
+  /**
+   * 90th percentile of the fraction of time for which other programs starved the network's worst-affected thread of
+   * CPU.
+   */
   readonly cpuStarvation: number;
-  /** Commands of the network's processes that never slept, if the network itself took most of the processors. */
+  /**
+   * Command lines of the network's busy-waiting processes. Empty unless the network used most of the machine's CPU
+   * time.
+   */
   readonly busyProcesses: readonly string[];
-  /** Datagrams lost in full buffers: of the proxy, and of each node. */
+  /** Number of datagrams dropped because of full socket buffers, for the proxy and for each node by name. */
   readonly drops: { readonly proxy: number; readonly nodes: Readonly<Record<string, number>> };
-  /** Why it was not fit to say that a node failed; empty where it was. */
+  /** Reasons why the machine was too overloaded to attribute a failure to a node. Empty if it was not overloaded. */
   readonly overloadReasons: readonly string[];
 }
 
-/** Turns of the loop: about half a ms on an idle machine of today. */
+/** Number of iterations of the CPU benchmark. They take about 0.5 ms on an idle modern machine. */
 const TURNS = 200_000;
 
-/** The shortest time of the busy task in this process, ms; Infinity: it has not run. */
+/** Fastest run of the CPU benchmark in this process, in milliseconds, or Infinity before the first run. */
 let bestTime = Number.POSITIVE_INFINITY;
 
-/** Runs a task of constant work, whose duration shows how slow the machine is. Returns it divided by the shortest one: 1 on an idle machine. */
+/**
+ * Runs a fixed CPU benchmark and returns its duration relative to the fastest run so far. The result is close to 1 on
+ * an idle machine.
+ */
 function measureSlowdown(): number {
   let took = 0;
-  // So often that it is compiled and its best time is known: 15 ms, once in a process.
+  // The first call repeats the benchmark to warm up the JIT compiler and establish a baseline, which takes about 15 ms.
   for (let runs = bestTime === Number.POSITIVE_INFINITY ? 20 : 1; runs > 0; runs--) {
     const began = performance.now();
     let value = 1;
@@ -197,21 +236,28 @@ function measureSlowdown(): number {
   return took / bestTime;
 }
 
-/** Limits above which a machine is not fit to hold nodes to their times. */
+/** Thresholds above which the machine counts as overloaded. */
 const LIMITS = {
-  /** Lateness of this process, as a share of the acknowledgment timeout. */
+  /** Maximum timer lag of this process, as a fraction of the acknowledgment timeout. */
   late: 0.25,
-  /** Slowdown in nine of ten measurements: above it nodes get less than a twentieth of a processor. */
+  /** Maximum 90th-percentile slowdown of the CPU benchmark. Above this value, nodes get less than 5% of a CPU. */
   slowdown: 20,
-  /** The share of the processors' time that other machines take. */
+  /** Maximum fraction of the CPU time stolen by other virtual machines. */
   stolen: 0.1,
-  /** The share of the time for which others kept a processor from one thread of the network: above it, all may take twice as long. */
+  /**
+   * Maximum fraction of the time for which other programs starve one of the network's threads of CPU. Above this value,
+   * the nodes may run at less than half speed.
+   */
   starved: 0.5,
 } as const;
 
 /**
- * Why a machine was not fit to hold nodes to their times; `ackTimeout`: ms. `isFlooded`: nodes filled the buffers by themselves, so that what
- * was lost there says nothing of the machine. Nor does its slowness where nodes never sleep.
+ * Returns the reasons why the machine was too overloaded for nodes to meet their deadlines, or an empty array.
+ *
+ * Timer lag, slowdown and dropped datagrams are ignored if nodes were busy-waiting, because the nodes caused that load.
+ *
+ * @param ackTimeout The network's acknowledgment timeout, in milliseconds.
+ * @param isFlooded Whether nodes flooded the network. If so, dropped datagrams are not attributed to the machine.
  */
 export function unfitReasons(
   machine: Omit<MachineReport, 'overloadReasons'>,
@@ -246,13 +292,16 @@ function lostDatagrams({ drops: { proxy, nodes } }: Omit<MachineReport, 'overloa
   ];
 }
 
-/** Measures how late the timers of this process fire. On a busy machine a late reply is no violation. */
+/** Measures how late this process's timers fire. A late reply is not a violation if the machine was busy. */
 export class EventLoopLag {
   private last = performance.now();
   private max = 0;
   private readonly timer: NodeJS.Timeout;
 
-  /** `interval`: ms between two samples. `onSample` is called with the lag of each, ms. */
+  /**
+   * @param interval Interval between samples, in milliseconds.
+   * @param onSample Called with the lag of each sample, in milliseconds.
+   */
   constructor(
     private readonly interval: number,
     onSample: (lag: number) => void = () => {},
@@ -260,7 +309,7 @@ export class EventLoopLag {
     this.timer = setInterval(() => onSample(this.sample()), interval).unref();
   }
 
-  /** The longest lag so far, ms. */
+  /** Returns the maximum lag so far, in milliseconds. */
   longest(): number {
     this.sample();
     return this.max;
@@ -279,23 +328,23 @@ export class EventLoopLag {
   }
 }
 
-/** A UDP socket of this machine, as /proc/net/udp has it. */
+/** The drop counter of a UDP socket, as listed in /proc/net/udp. */
 interface SocketDrops {
   readonly port: number;
-  /** Of the socket: a port may be used again. */
+  /** The inode, which identifies the socket even if its port is reused later. */
   readonly inode: string;
-  /** Datagrams lost because its buffer was full. */
+  /** Number of datagrams dropped because the socket's receive buffer was full. */
   readonly drops: number;
 }
 
-/** The use of the processors since boot, in ticks. */
+/** Cumulative CPU time since boot, in clock ticks. */
 interface CpuTicks {
   readonly total: number;
-  /** Taken by other machines on the same hardware. */
+  /** Ticks stolen by other virtual machines on the same host. */
   readonly stolen: number;
 }
 
-/** Every IPv4 UDP socket; empty on systems without /proc. */
+/** Lists all IPv4 UDP sockets with their drop counters. Returns an empty array on systems without /proc. */
 export function readUdpSockets(text = readProcFile('/proc/net/udp')): SocketDrops[] {
   return text.split('\n').flatMap((line) => {
     const columns = line.trim().split(/\s+/);
@@ -305,16 +354,20 @@ export function readUdpSockets(text = readProcFile('/proc/net/udp')): SocketDrop
   });
 }
 
-/** undefined on systems without /proc. */
+/** Reads the machine's CPU time from /proc/stat. Returns undefined on systems without /proc. */
 export function readCpuTicks(text = readProcFile('/proc/stat')): CpuTicks | undefined {
   const line = /^cpu\s+(.*)$/m.exec(text)?.[1];
   if (line === undefined) return undefined;
-  // user nice system idle iowait irq softirq steal; what follows is counted in user and nice already.
+  // The columns are user, nice, system, idle, iowait, irq, softirq and steal. The remaining columns (guest time) are
+  // already included in user and nice.
   const ticks = line.trim().split(/\s+/).slice(0, 8).map(Number);
   return { total: ticks.reduce((sum, each) => sum + each, 0), stolen: ticks[7] ?? 0 };
 }
 
-/** The µs since boot for which some task waited for a processor; undefined on systems without it. */
+/**
+ * Returns the total time since boot during which at least one task was waiting for a CPU, in microseconds. Returns
+ * undefined if the kernel does not provide pressure stall information (PSI).
+ */
 export function readCpuPressure(text = readProcFile('/proc/pressure/cpu')): number | undefined {
   const total = /^some .*total=(\d+)/m.exec(text)?.[1];
   return total === undefined ? undefined : Number(total);

@@ -1,59 +1,73 @@
-// Who had the processors while a network ran: the network itself, or others.
+// Measures CPU contention during a run, and distinguishes load caused by the network itself from load caused by other
+// programs.
+//
+// `CpuMonitor` repeatedly walks the network's process tree and reads Linux scheduler statistics from /proc. One
+// complete walk is called a round.
 import { availableParallelism } from 'node:os';
 import { readProcFile } from '../../../node/proc-file.js';
 import { percentile } from '../../recording/statistics.js';
 import { listThreads, readChildren } from '../../supervisor/usage-watch.js';
 
-/** Who had the processors while a network ran. */
+/** CPU contention during a run. */
 export interface ProcessorReport {
   /**
-   * The share of the time for which other programs kept a processor from the thread of the network that waited longest. In nine of ten measurements it
-   * was no larger. 0 where it is not known.
+   * 90th percentile of the fraction of time for which other programs starved the network's worst-affected thread of
+   * CPU, or 0 if unknown.
    */
   readonly starved: number;
-  /** Ids of the network's processes that never slept, if the network itself took most of the processors. */
+  /** IDs of the network's busy-waiting processes. Empty unless the network used most of the machine's CPU time. */
   readonly restless: readonly number[];
 }
 
-/** A process when it was read. `at`: ms. */
+/** The CPU usage of a process at time `at`, in milliseconds. */
 type Reading = ProcessorUse & { readonly at: number };
 
-/** All processes of a network, each read once. By process id, the one that has started the others first. */
+/** One reading for each of the network's processes, by process ID. The root process comes first. */
 type Round = ReadonlyMap<number, Reading>;
 
-/** Least ms from the beginning of a round to that of the next. */
+/** Minimum interval between the starts of two rounds, in milliseconds. */
 const ROUND = 500;
 
-/** ms after which it is known whether a process ever sleeps. The clients of a network have ended by then. */
+/**
+ * Minimum time for which a process must be observed before it can count as busy-waiting, in milliseconds. Client
+ * processes exit sooner than this.
+ */
 const KNOWN_AFTER = 10_000;
 
-/** The share of the time for which a process wants a processor if it never sleeps. */
+/** A process counts as busy-waiting if it is running or runnable for more than this fraction of the time. */
 const RESTLESS = 0.95;
 
-/** The share of the processors above which a network itself is the load of the machine. */
+/**
+ * If the network uses more than this fraction of the total CPU capacity, the load is attributed to the network itself.
+ */
 const MOST = 0.5;
 
 /**
- * Measures for how long other programs keep the processors from the nodes of a network and their clients. What these take from one another does not
- * count: nodes that burn processor time do not excuse themselves.
+ * Measures how long other programs starve a network's nodes and clients of CPU. Contention among the network's own
+ * processes is excluded, so nodes cannot excuse their failures by wasting CPU time.
  */
 export class ProcessorWatch {
-  /** Of each two rounds that follow one another. */
+  /** The starvation measured between each pair of consecutive rounds, as a fraction of the elapsed time. */
   private readonly starved: number[] = [];
-  /** The first reading of each process. */
+  /** The first reading of each process, by process ID. */
   private readonly first = new Map<number, Reading>();
   private last: Round = new Map();
   private round = new Map<number, Reading>();
   private unread: number[] = [];
 
-  /** `root`: the process that has started all others of the network. */
+  /** @param root ID of the process that started all other processes of the network. */
   constructor(
     private readonly root = process.pid,
     private readonly cores = availableParallelism(),
     private readonly read: (pid: number) => ProcessorUse = readProcessorUse,
   ) {}
 
-  /** Reads the next process: all at once would hold up the datagrams that this thread carries. `now`: ms. */
+  /**
+   * Reads the CPU usage of the next process. Reading all processes at once would delay the datagrams that this thread
+   * forwards.
+   *
+   * @param now Current time, in milliseconds.
+   */
   readNext(now: number): void {
     const began = this.last.get(this.root)?.at ?? Number.NEGATIVE_INFINITY;
     const pid = this.unread.shift() ?? (now - began < ROUND ? undefined : this.root);
@@ -91,7 +105,7 @@ export class ProcessorWatch {
   }
 }
 
-/** The largest share of the time between two rounds for which a thread waited for a processor. */
+/** Returns the largest fraction of the time between two rounds that any one thread spent waiting for a CPU. */
 function longestWait(before: Round, now: Round): number {
   let longest = 0;
   for (const [pid, { at, waits }] of now) {
@@ -103,7 +117,7 @@ function longestWait(before: Round, now: Round): number {
   return Math.min(1, longest);
 }
 
-/** The share of the processors that a network had between two rounds. */
+/** Returns the fraction of the total CPU capacity that the network used between two rounds. */
 function ownShare(before: Round, now: Round, root: number, cores: number): number {
   const elapsed = (now.get(root) as Reading).at - (before.get(root) as Reading).at;
   return Math.min(1, Math.max(0, usedTime(now) - usedTime(before)) / (cores * elapsed));
@@ -113,19 +127,21 @@ function usedTime(round: Round): number {
   return [...round.values()].reduce((sum, { used }) => sum + used, 0);
 }
 
-/** What a process did with the processors until now, in ms. */
+/** Cumulative CPU usage of a process, in milliseconds. */
 interface ProcessorUse {
-  /** For which it had one, and those of its children that have ended. */
+  /** CPU time used by the process and by its children that have exited. */
   readonly used: number;
-  /** For which its threads wanted one, whether they had it or not. */
+  /** Total time for which the process's threads were running or waiting for a CPU. */
   readonly wanted: number;
-  /** For which each thread wanted one and had none. Empty where the process has ended, or the system does not report them. */
+  /**
+   * Time spent waiting for a CPU, by thread ID. Empty if the process has exited or the system does not list threads.
+   */
   readonly waits: ReadonlyMap<number, number>;
-  /** Process ids. */
+  /** IDs of the child processes. */
   readonly children: readonly number[];
 }
 
-/** The system counts the times of processes in hundredths of a second. */
+/** Length of a clock tick in /proc, in milliseconds. Linux reports process times in hundredths of a second. */
 const MS_PER_TICK = 10;
 
 export function readProcessorUse(pid: number): ProcessorUse {
@@ -139,14 +155,15 @@ export function readProcessorUse(pid: number): ProcessorUse {
   };
 }
 
-/** The ms of `used`, from the text of /proc/PID/stat. */
+/** Parses /proc/PID/stat and returns the CPU time of the process and its exited children, in milliseconds. */
 export function parseUsedTime(stat: string): number {
-  // After the name, which is in brackets and may have spaces, utime, stime, cutime and cstime are the 12th to 15th field.
+  // The command name is in parentheses and may contain spaces. Fields 12 to 15 after the name are utime, stime, cutime
+  // and cstime.
   const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
   return fields.slice(11, 15).reduce((sum, each) => sum + Number(each), 0) * MS_PER_TICK;
 }
 
-/** The ms for which a thread had a processor, and for which it waited for one, from the text of its schedstat, which has ns. */
+/** Parses a thread's schedstat file and returns its running time and its waiting time, converted to milliseconds. */
 export function parseThreadTimes(schedstat: string): readonly number[] {
   return schedstat.split(' ', 2).map((each) => Number(each) / 1e6);
 }

@@ -1,38 +1,46 @@
-// What all checks of the traffic share: the nodes with what each has sent, received and shown to hold, and what was found, each requirement once for
-// each node, however often it was broken.
+// State and interfaces shared by all traffic checks.
+//
+// `CheckerState` models each node from its traffic: its neighbors, its uptime, and the rumors and Status packets that
+// it has sent and received. Each `TrafficCheck` stores its own state in a `RecordTable`, which is reset when a node or
+// link changes. `Violations` stores the first violation of each requirement by each node, and counts repetitions.
 import type { Packet, Rumor, Status } from '../../../core/protocol/packet.js';
 import type { Settings } from '../../../core/protocol/settings.js';
 import type { ObservedDatagram } from '../../engines/network-observer.js';
 import type { TrafficRequirement } from '../../scenario/traffic-requirements.js';
 
-/** The settings that checks hold a node to: ms, hops, probabilities. */
+/** The node settings that the checks depend on. Durations are in milliseconds. */
 export type CheckedSettings = Pick<
   Settings,
   'ackTimeout' | 'antiEntropy' | 'antiEntropyJitter' | 'hopLimit' | 'coin'
 > & {
-  /** False in simple mode. */
+  /** Whether the node runs the gossip protocol. False in simple mode. */
   readonly gossips: boolean;
 };
 
-/** Names and settings of nodes. Read once for each node, when it has sent or got something. */
+/** Provides node names and settings. The checker looks them up on first use and caches them. */
 export interface NodeDirectory {
   nameOf(node: number): string;
   settingsOf(node: number): CheckedSettings;
-  /** Requirements that are broken with the first time that is seen. Else most of them are only if it is seen again and again. */
+  /**
+   * Requirements for which a single occurrence is a violation. Most other requirements must be breached repeatedly
+   * before a violation is reported.
+   */
   readonly strict?: ReadonlySet<string> | undefined;
 }
 
-/** A datagram with one of its packets. */
+/** A decoded packet together with the datagram that carried it. */
 export interface Seen<P extends Packet = Packet> extends ObservedDatagram {
   readonly packet: P;
 }
 
-/** A node as its traffic shows it. */
+/** The checker's model of a node, inferred from the node's traffic. */
 class CheckedNode {
   readonly neighbors = new Set<number>();
-  /** Of its present instance. */
+  /** The traffic history since the node last lost its state. */
   history = new NodeHistory();
-  /** ms since which it has been up without a break; undefined: it is down. */
+  /**
+   * Time since which the node has been up continuously, in milliseconds, or undefined if the node is down or paused.
+   */
   upSince: number | undefined = 0;
   private knownName: string | undefined;
   private knownSettings: CheckedSettings | undefined;
@@ -50,15 +58,15 @@ class CheckedNode {
     return (this.knownSettings ??= this.directory.settingsOf(this.number));
   }
 
-  /** The ms for which it has been up without a break; −1: it is down. */
+  /** Returns how long the node has been up continuously, in milliseconds, or -1 if the node is down or paused. */
   upFor(now: number): number {
     return this.upSince === undefined ? -1 : now - this.upSince;
   }
 }
 
-/** What all checks share: the nodes, and the violations found. */
+/** The state shared by all traffic checks: the node models and the detected violations. */
 export class CheckerState {
-  /** By number. */
+  /** The node models, by node index. */
   readonly nodes = new Map<number, CheckedNode>();
 
   constructor(
@@ -76,7 +84,7 @@ export class CheckerState {
     return node;
   }
 
-  /** A new instance of a node begins. */
+  /** Discards the history of a node that has restarted without its state. */
   forget(node: number): void {
     this.node(node).history = new NodeHistory();
   }
@@ -94,17 +102,18 @@ export class CheckerState {
   }
 }
 
-/** More nodes than a network has. */
+/** Upper bound on node indexes, used to pack two indexes into one map key. */
 const MOST_NODES = 2 ** 24;
 
-/** The records of one traffic check: one for each node, or for each node and neighbor. */
+/** Stores the state of one traffic check, with one record per node or one record per pair of node and neighbor. */
 export class RecordTable<T> {
-  /** By one number for two: a Map finds it faster than a text. */
+  /** The key packs both node indexes into one number, because numeric Map keys are faster than strings. */
   private readonly records = new Map<number, T>();
 
   /**
-   * `disturb`: what a record loses when the node, its neighbor or their link changes; `stall`: when the machine stood still. By default it is deleted, and
-   * both are the same.
+   * @param onChange Updates a record when its node, its neighbor or one of their links changes. By default, the record
+   *   is deleted.
+   * @param onStall Updates a record after the machine has stalled. Defaults to `onChange`.
    */
   constructor(
     private readonly disturb?: (record: T) => void,
@@ -115,7 +124,7 @@ export class RecordTable<T> {
     return this.records.get(node * MOST_NODES + neighbor);
   }
 
-  /** The record, which is created if there is none. */
+  /** Returns the record, creating it if it does not exist. */
   ensure(create: () => T, node: number, neighbor = node): T {
     return this.find(node, neighbor) ?? this.set(create(), node, neighbor);
   }
@@ -134,8 +143,10 @@ export class RecordTable<T> {
   }
 
   /**
-   * Something was done to a node or to its links: it owes nothing any more. `isReborn`: a new instance of it begins, of which nothing is known. No
-   * `changed` node: the machine stood still, and none owes anything.
+   * Discards pending expectations after a change to a node or its links, or after the machine has stalled.
+   *
+   * @param changed Index of the affected node. If undefined, the machine has stalled and all records are affected.
+   * @param hasLostState Whether the node restarted without its state. If so, its records are always deleted.
    */
   reset(changed?: number, isReborn = false): void {
     const change = changed === undefined ? this.stall : this.disturb;
@@ -147,37 +158,45 @@ export class RecordTable<T> {
   }
 }
 
-/** For records that outlast every change but a new instance. */
+/** No-op `RecordTable` callback for records that remain valid until the node loses its state. */
 export const KEEP = (): void => {};
 
-/** A rumor that came to a node. */
+/** A rumor that a node has received. */
 interface ReceivedRumor {
   readonly first: ObservedDatagram;
   readonly rumor: Rumor;
-  /** Rumors with the same id and another text. */
+  /** Other received rumors with the same origin and ID but a different text. */
   others: readonly Rumor[];
 }
 
-/** Rumors remembered of one node; beyond them no check that depends on them is made. */
+/**
+ * Maximum number of received rumors tracked per node. Beyond this limit, checks that need the full history are skipped.
+ */
 const MOST_RUMORS = 200_000;
 
-/** A Status without `route`, range or list that is shorter than this is no part of a larger one. */
+/**
+ * A Status with the scope `all` is assumed to contain the full version vector only if its datagram is shorter than
+ * this. A longer one may be a fragment of a larger vector.
+ */
 const WHOLE_STATUS_BYTES = 7_000;
 
-/** The rumors and Statuses that one instance of a node received and sent. */
+/** The rumors and Status packets that a node has sent and received since it last lost its state. */
 class NodeHistory {
-  /** More came than is remembered, or a damaged datagram came, whose effect on the node is unknown. */
+  /**
+   * Whether the history is unreliable, because the node received either too many rumors to track or a corrupted
+   * datagram with an unknown effect.
+   */
   isIncomplete = false;
-  /** By origin, the highest next id in the node's own Statuses. */
+  /** The highest next ID that the node has reported in its own Status packets, by origin. */
   readonly announced = new Map<string, number>();
-  /** By neighbor and origin: the next id in the last Status that came. */
+  /** The version vector that each neighbor last reported to this node, as next IDs by origin. */
   private readonly neighborVectors = new Map<number, Map<string, number>>();
-  /** Ids of own rumors sent with a text. */
+  /** IDs of the rumors with a nonempty text that this node has originated and sent. */
   private readonly ownTexts = new Set<number>();
-  /** By origin and id. */
+  /** The received rumors, keyed by ID and origin. */
   private readonly received = new Map<string, ReceivedRumor>();
 
-  /** The rumor, if it ever came to the node. */
+  /** Returns the rumor with this origin and ID, or undefined if the node has not received it. */
   find(origin: string, id: number): ReceivedRumor | undefined {
     return this.received.get(`${id} ${origin}`);
   }
@@ -186,7 +205,10 @@ class NodeHistory {
     return this.announced.get(origin) ?? 1;
   }
 
-  /** The next id of an origin in the last Status of a neighbor; undefined: the neighbor has sent none. */
+  /**
+   * Returns the next ID that a neighbor last reported for an origin, or undefined if the neighbor has never reported
+   * one.
+   */
   nextIdAt(neighbor: number, origin: string): number | undefined {
     return this.neighborVectors.get(neighbor)?.get(origin);
   }
@@ -195,7 +217,7 @@ class NodeHistory {
     if (text !== '') this.ownTexts.add(id);
   }
 
-  /** Whether it is known that a rumor which it may hold has a text. */
+  /** Whether the rumor is known to have a nonempty text, which means that it is not a route rumor. */
   hasText(origin: string, id: number, isOwn: boolean): boolean {
     return isOwn ? this.ownTexts.has(id) : (this.find(origin, id)?.rumor.text ?? '') !== '';
   }
@@ -221,58 +243,67 @@ class NodeHistory {
       if (nextId > this.announcedNextId(identifier)) this.announced.set(identifier, nextId);
   }
 
-  /** Drops the vector of a neighbor whose link changed: it may be old when the link is back. */
+  /**
+   * Discards a neighbor's version vector after a link change, because the vector may be stale when the link is
+   * restored.
+   */
   forget(neighbor: number): void {
     this.neighborVectors.delete(neighbor);
   }
 }
 
-/** The next id of an origin in a Status; undefined: the Status does not show it reliably. */
+/**
+ * Returns the next ID that a Status reports for an origin. An omitted origin has next ID 1 if the Status contains the
+ * full version vector. Otherwise, its next ID is unknown and the result is undefined.
+ */
 export function reliableNextId({ want, scope }: Status, origin: string, bytes: Uint8Array): number | undefined {
   const entry = want.find(({ identifier }) => identifier === origin);
   if (entry !== undefined) return entry.nextId;
   return scope.kind === 'all' && bytes.length < WHOLE_STATUS_BYTES ? 1 : undefined;
 }
 
-/** A check that works with what all of them share. */
+/** Base class that gives a check access to the shared checker state. */
 export abstract class CheckOfState {
   constructor(protected readonly state: CheckerState) {}
 }
 
-/** A check of some requirements against traffic. It never reports a node that keeps them: what traffic does not prove, it lets pass. */
+/**
+ * Checks traffic against one or more requirements. A check must never report a correct node, so it accepts any behavior
+ * that the traffic does not prove wrong.
+ */
 export interface TrafficCheck {
   readonly records?: Pick<RecordTable<unknown>, 'reset'>;
-  /** A node sent a packet. The node's history has it already. */
+  /** Called when a node sends a packet, after the packet has been added to the node's history. */
   sent?(seen: Seen): void;
-  /** A packet was handed to a node's socket. */
+  /** Called when a packet is delivered to a node's socket. */
   arrived?(seen: Seen): void;
-  /** The time is `now`, and everything that was sent before has been seen. */
+  /** Checks deadlines. All packets sent before `now` have already been observed. */
   tick?(now: number): void;
 }
 
-/** A requirement that a node has broken. Times are ms of the network's time. */
+/** A violation as detected by the traffic checker. Times are in milliseconds of network time. */
 export interface DetectedViolation {
   readonly requirement: TrafficRequirement;
-  /** The node's number. */
+  /** Index of the node that violated the requirement. */
   readonly node: number;
   readonly at: number;
-  /** What the node did, as text. */
+  /** What the node did wrong, as a phrase that follows the node's name in a sentence. */
   readonly description: string;
   readonly evidence: readonly ObservedDatagram[];
-  /** How often it was seen. */
+  /** Number of times that the violation was observed. */
   count: number;
 }
 
-/** Datagrams shown for one violation. */
+/** Maximum number of evidence datagrams stored per violation. The most recent datagrams are retained. */
 const MOST_EVIDENCE = 8;
 
-/** The violations found: the first one for each requirement and node. */
+/** Collects the first violation of each requirement by each node, and counts repetitions. */
 export class Violations {
-  /** The requirements that could have been broken, and how often each was not. */
+  /** Number of successful checks for each requirement that has been checked at least once. */
   readonly checked = new Map<TrafficRequirement, number>();
   private readonly found = new Map<string, DetectedViolation>();
 
-  /** `onViolation`: called with each violation as it is found. */
+  /** @param onViolation Called the first time that a node violates a requirement. */
   constructor(private readonly onViolation: (violation: DetectedViolation) => void = () => {}) {}
 
   countKept(requirement: TrafficRequirement, times = 1): void {
@@ -295,7 +326,9 @@ export class Violations {
     this.onViolation(violation);
   }
 
-  /** By time, and those of one ms by requirement. */
+  /**
+   * All violations in chronological order. Ties are broken by the order in which the requirements were first checked.
+   */
   get all(): readonly DetectedViolation[] {
     const order = [...this.checked.keys()];
     return [...this.found.values()].toSorted(

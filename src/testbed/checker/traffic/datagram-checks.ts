@@ -1,4 +1,5 @@
-// Datagrams that nobody can read, and packets that are passed on with a wrong hop limit or budget.
+// Traffic checks for the wire format, for the hop limit of routed packets, and for the budget of search requests.
+// Identifiers such as W2 refer to the requirements in docs/protocol.md.
 import type { DropReason } from '../../../core/protocol/events.js';
 import type { Packet, SearchRequest, UnicastPacket } from '../../../core/protocol/packet.js';
 import { validatePacket } from '../../../core/protocol/validation.js';
@@ -9,7 +10,10 @@ import type { TrafficRequirement } from '../../scenario/traffic-requirements.js'
 import { CheckOfState, KEEP, RecordTable, type Seen, type TrafficCheck } from './checker-state.js';
 import { outOfOrder } from './field-order.js';
 
-/** Requirements by the reason for which a datagram cannot be read. A kind that is not known here may be that of a later course. */
+/**
+ * The violated requirement for each decoding error. An unknown message type is not a violation, because a later edition
+ * of the course may define it.
+ */
 const VIOLATIONS: Partial<Record<DropReason, readonly [TrafficRequirement, what: string]>> = {
   malformed: ['W12', 'sent a truncated or malformed datagram'],
   'bad-message-count': ['W2', 'sent a datagram that does not contain exactly one message'],
@@ -17,12 +21,15 @@ const VIOLATIONS: Partial<Record<DropReason, readonly [TrafficRequirement, what:
   'bad-status': ['X9', 'sent a Status that contains both a list and a range'],
 };
 
-/** Datagrams of each kind of each node whose fields are checked: how a node writes does not change. */
+/**
+ * Maximum number of datagrams per node and packet kind whose field order is checked. A node's encoder does not change,
+ * so a sample is sufficient.
+ */
 const MOST_CHECKED = 20;
 
-/** Checks the form of datagrams, also of nodes in simple mode: W2, W5, W12, W17, X9 and I1. */
+/** Checks that datagrams are well-formed (W2, W5, W12, W17, X9 and I1). Also applies to nodes in simple mode. */
 export class DatagramCheck extends CheckOfState {
-  /** Datagrams whose fields were checked, by kind and node. */
+  /** Number of datagrams whose field order has been checked, keyed by packet kind and node. */
   private readonly checked = new Map<string, number>();
 
   sent(seen: Seen): void {
@@ -39,29 +46,32 @@ export class DatagramCheck extends CheckOfState {
       this.state.violations.add(requirement, datagram.from, datagram.at, what ?? '', [datagram]);
   }
 
-  /** W5: the codec of Go nodes drops a field that follows one of a higher number. */
+  /**
+   * Checks that fields are in ascending order (W5). The Go codec silently drops a field that follows a higher-numbered
+   * one.
+   */
   private checkFieldOrder(seen: Seen): void {
     const { packet, from, at, bytes } = seen;
-    // A rumor is forwarded as it came, whichever node wrote it.
+    // Forwarded rumors keep their original bytes, so the sender is not responsible for their encoding.
     if (packet.kind === 'rumor' && packet.origin !== this.state.node(from).name) return;
     const key = `${packet.kind} ${from}`;
     const checked = this.checked.get(key) ?? 0;
     if (checked >= MOST_CHECKED) return;
     this.checked.set(key, checked + 1);
     const { fields } = explain(bytes, 'course');
-    // Beside an own rumor a bundle may have others.
+    // Skip bundles, because they can contain rumors that other nodes encoded.
     if (fields[0]?.number === PACKET_FIELD_NUMBERS.bundle) return;
     if (outOfOrder(fields) === undefined) return this.state.violations.countKept('W5');
     this.state.violations.add('W5', from, at, 'encoded fields out of field-number order', [seen]);
   }
 }
 
-/** Packets remembered that came to one node; the oldest go first. */
+/** Maximum number of distinct received packets tracked per node. The oldest packet is evicted first. */
 const MOST_PACKETS = 4_096;
 
-/** M2, M3 and M6: the hop limits of packets for one node. */
+/** Checks the hop limit and forwarding of unicast packets (M2, M3 and M6). */
 export class HopLimitCheck extends CheckOfState implements TrafficCheck {
-  /** Packets that came, by node and content. */
+  /** The unicast packets that each node has received, keyed by their content. */
   readonly records = new RecordTable<Map<string, readonly Seen<UnicastPacket>[]>>(KEEP);
 
   arrived(seen: Seen): void {
@@ -78,7 +88,7 @@ export class HopLimitCheck extends CheckOfState implements TrafficCheck {
     if (!isAddressed(packet)) return;
     const { name, settings, history } = this.state.node(from);
     const received = this.records.find(from)?.get(packetKeyOf(packet));
-    // A packet that comes back to its source, in a loop of routes, is forwarded as by any other node.
+    // If a routing loop returns a packet to its source, the source forwards the packet like any other node.
     if (packet.origin === name && received === undefined)
       return this.checkSource(seen, packet.hopLimit, settings.hopLimit);
     if (received === undefined || history.isIncomplete) return;
@@ -91,7 +101,10 @@ export class HopLimitCheck extends CheckOfState implements TrafficCheck {
     this.state.violations.add(hops.every((hop) => hop === 0) ? 'M3' : 'M2', from, at, what, evidence);
   }
 
-  /** `hopLimit`: the one that it begins with. In 2018 the source took nothing off. */
+  /**
+   * Checks the hop limit of a newly originated packet against the configured `hopLimit`. The source may or may not
+   * decrement it, because sources did not do so in the 2018 course.
+   */
   private checkSource(seen: Seen, sent: number, hopLimit: number): void {
     if (sent === hopLimit - 1 || sent === hopLimit) return this.state.violations.countKept('M2');
     const what = `originated a packet with hop limit ${sent}; expected ${hopLimit - 1} or ${hopLimit}`;
@@ -103,19 +116,19 @@ function isAddressed(packet: Packet): packet is UnicastPacket {
   return ['private', 'dataRequest', 'dataReply', 'searchReply'].includes(packet.kind);
 }
 
-/** The parts of a packet that do not change on its way. */
+/** Returns a key built from the fields that do not change when the packet is forwarded. */
 function packetKeyOf(packet: UnicastPacket): string {
   const content =
     packet.kind === 'private' ? packet.text : packet.kind === 'searchReply' ? '' : packet.hashValue.join();
   return `${packet.kind} ${packet.origin} ${packet.destination} ${content}`;
 }
 
-/** Searches remembered of one node; the oldest go first. */
+/** Maximum number of searches tracked per node. The oldest search is evicted first. */
 const MOST_SEARCHES = 1_024;
 
-/** Q3: a search request is forwarded with less budget than it came with. */
+/** Checks that a search request is forwarded with a smaller budget than it arrived with (Q3). */
 export class SearchBudgetCheck extends CheckOfState implements TrafficCheck {
-  /** By node and search: the request with the largest budget that came. */
+  /** For each node and search, the received request with the largest budget. */
   readonly records = new RecordTable<Map<string, Seen<SearchRequest>>>(KEEP);
 
   arrived(seen: Seen): void {

@@ -1,25 +1,32 @@
-// What nodes owe for rumors: new ones are passed on and accepted in turn, own ones are given out without gaps, and what a neighbor lacks is sent to
-// it.
+// Traffic checks for rumors. A node must store and forward new rumors, number its own rumors without gaps, forward only
+// rumors that it has received, and send its neighbors the rumors that they are missing. Identifiers such as G3 refer to
+// the requirements in docs/protocol.md.
+//
+// Packet loss can make a correct node look faulty for a short time, so several checks report a violation only after
+// repeated occurrences, unless the requirement is strict.
 import { hasVersionVector, type Rumor, type Status, type Want } from '../../../core/protocol/packet.js';
 import { CheckOfState, KEEP, RecordTable, reliableNextId, type Seen, type TrafficCheck } from './checker-state.js';
 
-/** New rumors in quiet times that were not passed on, while none was, that make a violation. */
+/** Number of unforwarded new rumors that triggers a violation, provided that the node has never forwarded one. */
 const WITHHELD_LIMIT = 6;
 
-/** ms without another rumor before and after one: under load a node may leave the forwarding to others. */
+/**
+ * A rumor is checked only if no other rumor arrives within this many milliseconds before or after it. Under load, a
+ * node may leave forwarding to other nodes.
+ */
 const QUIET = 30;
 
-/** The rumors that came to one node. */
+/** Tracks whether one node forwards the new rumors that it receives. */
 interface NodeRecord {
   lastAt: number;
   lastKey: string;
-  /** A new rumor that is not passed on yet. */
+  /** A new rumor that the node has not forwarded yet. */
   pending: { readonly seen: Seen; readonly key: string } | undefined;
   passedOn: number;
   withheld: Seen[];
 }
 
-/** G3, the second half: a new rumor is sent to one random peer other than the one that it came from. */
+/** Checks that a node forwards each new rumor to a peer other than the sender (the second half of G3). */
 export class MongeringCheck extends CheckOfState implements TrafficCheck {
   readonly records = new RecordTable<NodeRecord>((record) => (record.pending = undefined));
 
@@ -48,7 +55,8 @@ export class MongeringCheck extends CheckOfState implements TrafficCheck {
       `${packet.id} ${packet.origin}` !== record.pending.key
     )
       return;
-    // A rumor that first goes back to its sender is not passed on to others: later sendings depend on coins.
+    // Only the first transmission is mandatory, because later ones depend on coin flips. A rumor that is first sent
+    // back to its sender therefore counts as not forwarded.
     if (to === record.pending.seen.from) return this.countWithheld(from, record, at);
     record.pending = undefined;
     record.passedOn++;
@@ -69,7 +77,7 @@ export class MongeringCheck extends CheckOfState implements TrafficCheck {
     this.state.violations.add('G3', node, now, what, record.withheld);
   }
 
-  /** Whether the node has other neighbors, which have been up for a while. */
+  /** Whether the node has a neighbor other than `from` that has been up for at least one acknowledgment timeout. */
   private hasOthers(node: number, from: number, now: number): boolean {
     const { neighbors, settings } = this.state.node(node);
     return [...neighbors].some((other) => other !== from && this.state.node(other).upFor(now) >= settings.ackTimeout);
@@ -80,13 +88,16 @@ function newRecord(): NodeRecord {
   return { lastAt: Number.NEGATIVE_INFINITY, lastKey: '', pending: undefined, passedOn: 0, withheld: [] };
 }
 
-/** Arrivals of a rumor, each denied by a later Status, that make a violation. A Status that was in flight already counts for one of them. */
+/**
+ * Number of times that a node must report a received rumor as missing to trigger a violation. One occurrence can be
+ * innocent, because the Status may already have been in flight.
+ */
 const DENIAL_LIMIT = 6;
 
-/** The next rumor of an origin, as it comes again and again. */
+/** Tracks repeated arrivals of the rumor that a node expects next from an origin. */
 interface RepeatedRumor {
   readonly id: number;
-  /** By neighbor: it has come from there since the last Status toward it. */
+  /** The latest arrival of the rumor from each neighbor, until a Status to that neighbor is counted as a denial. */
   readonly unanswered: Map<number, Seen>;
   denials: number;
   firstAt: number;
@@ -94,9 +105,12 @@ interface RepeatedRumor {
   evidence: Seen[];
 }
 
-/** G3, the first half: a rumor that is the next of its origin is stored. A node that stores it names it in the Statuses that follow. */
+/**
+ * Checks that a node stores a rumor with the next expected ID (the first half of G3). The node's subsequent Status
+ * packets must cover the rumor.
+ */
 export class AcceptanceCheck extends CheckOfState implements TrafficCheck {
-  /** By node and origin. */
+  /** The rumor that each node expects next, by origin. */
   readonly records = new RecordTable<Map<string, RepeatedRumor>>();
 
   arrived(seen: Seen): void {
@@ -147,19 +161,22 @@ export class AcceptanceCheck extends CheckOfState implements TrafficCheck {
   }
 }
 
-/** Requests for an own rumor without an answer, and later rumors sent meanwhile, that make a violation. */
+/**
+ * A skipped rumor ID is reported after neighbors have requested it this many times and the node has sent higher IDs
+ * this many times.
+ */
 const REQUEST_LIMIT = 6;
 
 interface OwnRumorRecord {
   readonly sent: Map<number, Seen<Rumor>>;
-  /** The first id that has not been sent, how often a neighbor asked for it, and what shows that. */
+  /** The lowest ID that the node has never sent. The following fields track requests for this ID. */
   missing: number;
   requests: number;
   sentSince: number;
   evidence: Seen[];
 }
 
-/** G1 and I6: the ids and texts of a node's own rumors. */
+/** Checks that a node numbers its own rumors without gaps (G1) and never reuses an ID for a different text (I6). */
 export class OwnRumorCheck extends CheckOfState implements TrafficCheck {
   readonly records = new RecordTable<OwnRumorRecord>((own) => resetMissing(own, own.missing));
 
@@ -170,7 +187,7 @@ export class OwnRumorCheck extends CheckOfState implements TrafficCheck {
     this.checkText({ ...seen, packet });
   }
 
-  /** A Status of a neighbor shows which of the node's rumors it lacks. */
+  /** Counts a neighbor's Status as a request if it asks for the lowest ID that the node has never sent. */
   arrived(seen: Seen): void {
     const { packet, to, bytes, at } = seen;
     const own = this.records.find(to);
@@ -200,7 +217,10 @@ export class OwnRumorCheck extends CheckOfState implements TrafficCheck {
     if (rumor.id > own.missing) own.sentSince++;
   }
 
-  /** Whether the node announced the id and did not receive it from others, as one of a former instance. */
+  /**
+   * Whether the node has announced this ID as its own. Excludes rumors that the node published before a restart and
+   * then recovered from a peer.
+   */
   private claimsToHold(node: number, id: number): boolean {
     const { name, history } = this.state.node(node);
     return history.announcedNextId(name) > id && history.find(name, id) === undefined;
@@ -220,12 +240,15 @@ function resetMissing(own: OwnRumorRecord, missing: number): void {
   own.evidence = [];
 }
 
-/** The route rumor of a reference node has the id of a text that comes later. */
+/**
+ * Whether two texts are compatible. An empty text matches any text, because a reference node reuses the ID of a route
+ * rumor for its next message.
+ */
 function isSameText(one: Rumor, other: Rumor): boolean {
   return one.text === other.text || one.text === '' || other.text === '';
 }
 
-/** R6 and I6: a rumor that a node forwards has come to it, with that text. */
+/** Checks that a node forwards only rumors that it has received (R6), without changing their text (I6). */
 export class ForwardedRumorCheck extends CheckOfState implements TrafficCheck {
   sent(seen: Seen): void {
     const { packet, from, at } = seen;
@@ -249,9 +272,9 @@ export class ForwardedRumorCheck extends CheckOfState implements TrafficCheck {
   }
 }
 
-/** G2: the rumors that a vector names have come to its node. */
+/** Checks that a node's version vector covers only rumors that the node has received (G2). */
 export class VectorCheck extends CheckOfState implements TrafficCheck {
-  /** By node and origin: the id before which all rumors have come. */
+  /** For each node and origin, the first ID that has not been verified yet. All lower IDs were received. */
   readonly records = new RecordTable<Map<string, number>>(KEEP);
 
   sent(seen: Seen): void {
@@ -275,13 +298,17 @@ export class VectorCheck extends CheckOfState implements TrafficCheck {
   }
 }
 
-/** Statuses that show the same lack, and are followed by nothing that the neighbor lacks, that make a violation. */
+/** Number of unanswered Status packets requesting the same rumor that triggers a violation. */
 const LACK_LIMIT = 6;
-/** The same where the requirement is to be kept each time: two may come while the rumor is on its way, and is lost. */
+/**
+ * Number of unanswered requests that triggers a violation in strict mode. Two requests can be innocent if the rumor was
+ * in flight and then lost.
+ */
 const STRICT_LACK_LIMIT = 3;
 /**
- * Acknowledgment timeouts between Statuses that count. A node may leave alone what is on its way to the neighbor until that long after it
- * was sent, and Statuses come in bunches, as the neighbor acknowledges one rumor after another.
+ * Minimum interval between Status packets that count as separate requests, in acknowledgment timeouts. A node need not
+ * resend a rumor that is still in flight, and Status packets arrive in bursts as a neighbor acknowledges consecutive
+ * rumors.
  */
 const LEAST_DISTANCE = 1.5;
 
@@ -289,14 +316,17 @@ interface UnservedRequest {
   readonly origin: string;
   readonly nextId: number;
   readonly since: number;
-  /** Those that count. */
+  /** The Status packets that counted as separate requests. */
   readonly evidence: Seen[];
   lastAt: number;
 }
 
-/** G10: a peer that lacks rumors is sent one of them. Any of them will do: a node chooses among the origins. */
+/**
+ * Checks that a node sends a missing rumor to a peer that is behind (G10). Any missing rumor satisfies the check,
+ * because the node may choose the origin.
+ */
 export class MissingRumorCheck extends CheckOfState implements TrafficCheck {
-  /** By node, and its neighbor that lacks something. */
+  /** The outstanding request for each node and requesting neighbor. */
   readonly records = new RecordTable<UnservedRequest>();
 
   arrived(seen: Seen): void {
@@ -314,13 +344,13 @@ export class MissingRumorCheck extends CheckOfState implements TrafficCheck {
     for (const [origin, held] of node.history.announced) {
       const nextId = reliableNextId(packet, origin, bytes);
       if (nextId === undefined || nextId >= held || nextId < 1) continue;
-      // A reference node does not keep route rumors, and is not sent them for ever.
+      // A reference node does not store route rumors, so its peers eventually stop resending them.
       if (packet.route !== undefined && !node.history.hasText(origin, nextId, origin === node.name)) continue;
       return void this.records.set({ origin, nextId, since: at, evidence: [seen], lastAt: at }, to, from);
     }
   }
 
-  /** A rumor that the neighbor lacked was sent. */
+  /** Clears the outstanding request when the node sends any rumor that the neighbor is missing. */
   sent({ packet, from, to }: Seen): void {
     if (packet.kind !== 'rumor' || this.records.find(from, to) === undefined) return;
     if (packet.id < (this.state.node(from).history.nextIdAt(to, packet.origin) ?? 1)) return;

@@ -1,23 +1,30 @@
-// What nodes owe for Statuses: they are answered where something is missing, acknowledge rumors, come by themselves from time to time, and end in
-// silence where two nodes agree.
+// Traffic checks for Status packets. A node must acknowledge rumors, send a Status in every anti-entropy interval, stop
+// replying once it is in sync with a peer, and flip only one coin per rumor transmission. Identifiers such as G5 refer
+// to the requirements in docs/protocol.md.
 import { hasVersionVector, type Rumor, type Want } from '../../../core/protocol/packet.js';
 import { CheckOfState, KEEP, RecordTable, type Seen, type TrafficCheck } from './checker-state.js';
 
-/** Equal Statuses to one neighbor in a second that make a violation. A node may repeat what it lacks ten times. */
+/**
+ * Number of identical Status packets to one neighbor within a second that triggers a violation. A correct node may
+ * repeat a request for missing rumors ten times.
+ */
 const REPEAT_LIMIT = 100;
 const WINDOW = 1_000;
 
 interface StatusSeries {
   readonly began: number;
-  /** The content of the Statuses. */
+  /** The version vector that all Status packets in the series contain. */
   readonly vector: readonly Want[];
   count: number;
   evidence: Seen[];
 }
 
-/** G14: an exchange of Statuses ends. A node does not answer each Status with the same one while no rumor comes. */
+/** Detects endless Status exchanges (G14), in which a node keeps sending the same Status without receiving a rumor. */
 export class StatusLoopCheck extends CheckOfState implements TrafficCheck {
-  /** By node and neighbor. After a stall of the machine all that waited comes at once. */
+  /**
+   * The current series for each node and neighbor. A machine stall resets it, because queued packets then arrive in a
+   * burst.
+   */
   readonly records = new RecordTable<StatusSeries>();
 
   sent(seen: Seen): void {
@@ -34,7 +41,9 @@ export class StatusLoopCheck extends CheckOfState implements TrafficCheck {
     this.state.violations.add('G14', from, at, what, series.evidence);
   }
 
-  /** After a rumor the same Status is due again, as an acknowledgment. */
+  /**
+   * Restarts the series when a rumor arrives, because the acknowledgment may legitimately repeat the previous Status.
+   */
   arrived({ packet, from, to }: Seen): void {
     if (packet.kind === 'rumor') this.records.delete(to, from);
   }
@@ -47,25 +56,34 @@ function areEqual(one: readonly Want[], other: readonly Want[]): boolean {
   );
 }
 
-/** ms within which a Status counts as an answer. Anti-entropy rarely sends one so soon by chance. */
+/**
+ * A Status sent within this many milliseconds counts as a reply. An anti-entropy Status rarely falls into so short a
+ * window by chance.
+ */
 const ANSWER_TIME = 30;
 
-/** Answers to idle Statuses that make a violation, and their share of all idle Statuses. */
+/** Minimum number of replies to in-sync Status packets that triggers a violation. */
 const ANSWERED_LIMIT = 12;
+/** Minimum fraction of in-sync Status packets that a node must reply to before a violation is reported. */
 const ANSWERED_SHARE = 0.5;
 
 interface IdleLink {
-  /** A Status that shows that the two are in sync, and is not answered yet. */
+  /** The latest Status that showed the two nodes to be in sync, while a reply to it is still possible. */
   open: Seen | undefined;
-  /** When a rumor last came from there: a Status may acknowledge it. */
+  /**
+   * Time at which the last rumor arrived from the neighbor. A Status sent shortly afterward may be its acknowledgment.
+   */
   rumorAt: number;
   idle: number;
   answered: Seen[];
 }
 
-/** G14 for single answers: a Status of a peer that is in sync is not answered by a Status. Lossy links hide a loop, but not these. */
+/**
+ * Checks that a node does not reply to a Status from a peer that is in sync (G14). Packet loss can break a Status loop
+ * before `StatusLoopCheck` detects it, but individual replies remain visible.
+ */
 export class IdleStatusCheck extends CheckOfState implements TrafficCheck {
-  /** By the node that may answer, and its neighbor. What was seen before a stall of the machine still counts. */
+  /** The state for each replying node and neighbor. The counts survive a machine stall. */
   readonly records = new RecordTable<IdleLink>(undefined, (record) => (record.open = undefined));
 
   arrived(seen: Seen): void {
@@ -95,7 +113,9 @@ export class IdleStatusCheck extends CheckOfState implements TrafficCheck {
     record.open = undefined;
     const times = record.answered.length / 2;
     const isRepeated = times >= ANSWERED_LIMIT && times >= ANSWERED_SHARE * record.idle;
-    if (!isRepeated && !(this.state.isStrict('G14') && time === 0)) return; // one of anti-entropy is rarely due in that very ms
+    // In strict mode, one immediate reply suffices, because an anti-entropy Status is rarely due in the same
+    // millisecond.
+    if (!isRepeated && !(this.state.isStrict('G14') && time === 0)) return;
     const what = `replied with a Status to ${times} of ${record.idle} Status packets from ${this.state.node(to).name}, although the two nodes were in sync`;
     this.state.violations.add('G14', from, at, what, record.answered);
   }
@@ -110,23 +130,28 @@ function newRecord(): IdleLink {
   return { open: undefined, rumorAt: Number.NEGATIVE_INFINITY, idle: 0, answered: [] };
 }
 
-/** Rumors without an answer, and their share of all that were followed: some Statuses go to the sender by chance. */
+/** Minimum number of unacknowledged rumors that triggers a violation. */
 const UNANSWERED_LIMIT = 6;
+/**
+ * Minimum fraction of unacknowledged rumors that triggers a violation. Even a node that never acknowledges rumors
+ * sometimes sends the sender a Status by chance.
+ */
 const UNANSWERED_SHARE = 1 / 3;
 
 interface RumorLink {
-  /** A rumor that came and is not answered yet. */
+  /** A received rumor that has not been acknowledged yet. */
   open: Seen | undefined;
   answered: number;
   readonly unanswered: Seen[];
 }
 
 /**
- * G5: a rumor is answered with a Status to its sender (X13: or with what takes its place). In time is half of the timeout after which the sender would give up; what comes
- * within the timeout counts neither way.
+ * Checks that a node acknowledges each rumor with a Status (G5) or an equivalent tree packet (X13). An acknowledgment
+ * within half the timeout counts as a success, and no acknowledgment within the full timeout counts as a failure.
+ * Anything in between is ignored.
  */
 export class AcknowledgmentCheck extends CheckOfState implements TrafficCheck {
-  /** By the node that is to answer, and its neighbor. */
+  /** The acknowledgment state for each receiving node and sending neighbor. */
   readonly records = new RecordTable<RumorLink>((record) => (record.open = undefined));
 
   arrived(seen: Seen): void {
@@ -167,12 +192,15 @@ export class AcknowledgmentCheck extends CheckOfState implements TrafficCheck {
   }
 }
 
-/** Periods of anti-entropy, each with the longest jitter, without a Status that make a violation. */
+/**
+ * Number of anti-entropy intervals without a Status that triggers a violation, assuming maximum jitter in each
+ * interval.
+ */
 const SILENT_PERIODS = 5;
 
-/** A1 and A2: a node sends its Status in each period, whatever else it does. */
+/** Checks that a node sends a Status in every anti-entropy interval, regardless of other activity (A1 and A2). */
 export class AntiEntropyCheck extends CheckOfState implements TrafficCheck {
-  /** By node: its last Status, or since when one has been due. */
+  /** For each node, the time of its last Status, or the time at which the check started waiting for one. */
   readonly records = new RecordTable<{ readonly at: number; readonly evidence: readonly Seen[] }>();
 
   sent(seen: Seen): void {
@@ -205,31 +233,40 @@ export class AntiEntropyCheck extends CheckOfState implements TrafficCheck {
   }
 }
 
-/** Times that a node has sent one rumor before its coins are checked. */
+/** Minimum number of times that a node must send the same rumor before the statistical coin check applies. */
 const LEAST_SENT = 80;
 
-/** The share of them that went to peers known to hold it. Each follows a coin that showed heads: fair ones do not reach it in millions of rumors. */
+/**
+ * Fraction of redundant transmissions that triggers a violation. Each transmission to a peer that already has the rumor
+ * requires heads, so a fair coin does not reach this fraction in millions of rumors.
+ */
 const REDUNDANT_SHARE = 0.8;
 
-/** A coin that the user has set above this probability may reach that share by chance. */
+/**
+ * The check is skipped if the configured coin probability exceeds this value, because such a coin can reach the
+ * redundancy threshold by chance.
+ */
 const FAIR_COIN = 0.55;
 
-/** Rumors followed at one node; then the count begins anew. */
+/** Maximum number of rumors tracked per node. When the limit is exceeded, the node's records are cleared. */
 const MOST_FOLLOWED = 4_096;
 
 interface SendRecord {
   sent: number;
   redundant: number;
   evidence: Seen[];
-  /** All of them, where the requirement is strict. */
+  /** Every transmission of the rumor. Recorded only if G13 is strict. */
   readonly sendings: Seen[];
 }
 
-/** G13: each sending of a rumor flips one coin, so that it does not go on and on to peers that are known to hold it. */
+/**
+ * Checks that a node flips one coin per rumor transmission (G13), so that it does not keep sending a rumor to peers
+ * that already have it.
+ */
 export class CoinCheck extends CheckOfState implements TrafficCheck {
-  /** By node and rumor. */
+  /** The transmission record for each node and rumor. */
   readonly records = new RecordTable<Map<string, SendRecord>>(KEEP);
-  /** By node and neighbor, where the requirement is strict. */
+  /** The last Status that each node received from each neighbor. Recorded only if G13 is strict. */
   private readonly lastStatuses = new RecordTable<Seen>();
 
   arrived(seen: Seen): void {
@@ -239,7 +276,7 @@ export class CoinCheck extends CheckOfState implements TrafficCheck {
   sent(seen: Seen): void {
     const { packet, from, to, at } = seen;
     const { settings, history } = this.state.node(from);
-    // The route rumor of a reference node comes again and again under the id of its next text.
+    // Skip route rumors, because a reference node repeatedly sends them with the ID of its next message.
     if (packet.kind !== 'rumor' || packet.text === '' || settings.coin > FAIR_COIN) return;
     const { id, origin } = packet;
     const record = this.recordOf(from, `${id} ${origin}`);
@@ -254,7 +291,10 @@ export class CoinCheck extends CheckOfState implements TrafficCheck {
     this.state.violations.add('G13', from, at, what, record.evidence);
   }
 
-  /** A second coin shows where the time for a Status ends, and every sending was acknowledged before. */
+  /**
+   * Detects a second coin flip: the node resends a rumor when an acknowledgment timeout expires, although every earlier
+   * transmission was acknowledged.
+   */
   private checkCoin(sendings: Seen[], seen: Seen, { id, origin }: Rumor): void {
     const { from, at } = seen;
     const { history, settings } = this.state.node(from);

@@ -1,5 +1,9 @@
-// Holds the traffic of a network against the protocol: every datagram, in the order in which it was seen, goes to all checks. They are lenient, since
-// they see only the wire.
+// Checks a network's traffic against the requirements in docs/protocol.md.
+//
+// `TrafficChecker` updates the shared node models (checker-state.ts) and passes each packet, in the order observed, to
+// the checks in datagram-checks.ts, rumor-checks.ts and status-checks.ts. The checks are lenient because they can
+// observe only the traffic, not the nodes' internal state. `RecentOutput` provides the output lines that accompany a
+// violation.
 import type { DropReason, NodeEvent } from '../../../core/protocol/events.js';
 import { hasVersionVector, type Packet } from '../../../core/protocol/packet.js';
 import { validatePacket } from '../../../core/protocol/validation.js';
@@ -30,24 +34,24 @@ import {
 import { AcknowledgmentCheck, AntiEntropyCheck, CoinCheck, IdleStatusCheck, StatusLoopCheck } from './status-checks.js';
 
 interface TrafficCheckerOptions extends NodeDirectory {
-  /** Rumors spread by mongering, not by another strategy. */
+  /** Whether rumors spread by rumor mongering rather than by another dissemination strategy. */
   readonly mongers: boolean;
-  /** Nodes answer Statuses as under mongering, whatever brings rumors to them first. */
+  /** Whether nodes exchange Status packets as in rumor mongering, regardless of the dissemination strategy. */
   readonly repairs: boolean;
-  /** Called with each violation as it is found. */
+  /** Called the first time that a node violates a requirement. */
   readonly onViolation?: (violation: DetectedViolation) => void;
 }
 
 /**
- * Checks every node of a network against the requirements that its traffic can show to be broken. It is lenient: links lose, machines are slow,
- * and where a requirement has two readings both are allowed.
+ * Checks every node against the requirements that can be verified from its traffic. The checks tolerate packet loss and
+ * slow machines, and accept both interpretations of an ambiguous requirement.
  */
 export class TrafficChecker implements PacketObserver, NetworkObserver {
   readonly violations: Violations;
   private readonly state: CheckerState;
-  /** Of every node. */
+  /** The wire format check, which applies to every node. */
   private readonly datagramCheck: DatagramCheck;
-  /** Of nodes that gossip. */
+  /** The checks that apply only to nodes in gossip mode. */
   private readonly checks: readonly TrafficCheck[];
 
   constructor(options: TrafficCheckerOptions) {
@@ -77,11 +81,11 @@ export class TrafficChecker implements PacketObserver, NetworkObserver {
     const seen = { ...datagram, packet };
     const { settings, history } = this.state.node(datagram.to);
     if (!settings.gossips) return;
-    // What a node makes of a damaged datagram cannot be known.
+    // The effect of a corrupted datagram on the node is unknown.
     if (isAltered) history.isIncomplete = true;
     if (packet.kind === 'rumor') history.addReceived(packet, seen);
     if (hasVersionVector(packet)) history.addNeighborStatus(packet, seen);
-    // Nodes drop invalid packets.
+    // Skip invalid packets, because nodes drop them.
     if (!isAltered && validatePacket(packet) === undefined) for (const check of this.checks) check.arrived?.(seen);
   }
 
@@ -105,21 +109,24 @@ export class TrafficChecker implements PacketObserver, NetworkObserver {
     for (const { records } of this.checks) for (const node of [a, b]) records?.reset(node);
   }
 
-  /** The time is `now`, and everything that was sent before has been seen. */
+  /** Checks deadlines. All packets sent before `now` must already have been reported to the checker. */
   tick(now: number): void {
     for (const check of this.checks) check.tick?.(now);
   }
 
-  /** The machine stood still: what was due in the meantime may be in flight. */
+  /** Discards pending deadlines after the machine has stalled, because overdue packets may still be in flight. */
   stalled(): void {
     for (const check of this.checks) check.records?.reset();
   }
 }
 
-/** Lines shown around a moment, those of them before it, and characters of each line. */
+/**
+ * Limits for an output excerpt: the total number of lines, the lines before the requested time, and the characters per
+ * line.
+ */
 const SHOWN = { lines: 8, before: 3, characters: 300 };
 
-/** Events kept of a node in this process. */
+/** Maximum number of recent events stored for each in-process node. */
 const MOST_EVENTS = 50;
 
 interface TimedEvent {
@@ -127,7 +134,10 @@ interface TimedEvent {
   readonly event: NodeEvent;
 }
 
-/** The last lines of the nodes of a network. Nodes in this process print nothing: their lines are made of their last events. */
+/**
+ * Provides the recent output of a network's nodes. In-process nodes do not print anything, so their output is
+ * reconstructed from their recent events.
+ */
 export class LastLines {
   private readonly events = new Map<number, TimedEvent[]>();
 
@@ -139,7 +149,7 @@ export class LastLines {
     });
   }
 
-  /** The lines that a node printed around a moment, as far as they are kept, oldest first. */
+  /** Returns the retained lines that a node printed around time `at`, oldest first. */
   async around(node: number, at: number): Promise<readonly PrintedLine[]> {
     const lines = (await this.engine.printed(node)) ?? this.linesOf(node);
     const next = lines.findIndex((line) => line.at >= at);
@@ -148,7 +158,7 @@ export class LastLines {
     return lines.slice(from, from + SHOWN.lines).map((line) => ({ at: line.at, text: shorten(line.text) }));
   }
 
-  /** Events are kept, not lines: only nodes with violations need lines. */
+  /** Stores an event without formatting it, because only nodes with violations need output lines. */
   private note(node: number, event: TimedEvent): void {
     const kept = this.events.get(node);
     if (kept === undefined) this.events.set(node, [event]);
@@ -165,7 +175,7 @@ export class LastLines {
   }
 }
 
-/** A line cut to its maximum, with what cannot be seen escaped. */
+/** Truncates a line to the maximum length and escapes its nonprintable characters. */
 function shorten(text: string): string {
   return escapeInvisible(text.length > SHOWN.characters ? `${text.slice(0, SHOWN.characters)}…` : text);
 }

@@ -1,5 +1,8 @@
-// From a directory of sources to a built program: finds the recipe that fits, and runs its commands in a copy. A build has less than the whole machine, and a cache of Go's packages that all builds share but none can change
-// for others.
+// Builds an external program from its source directory.
+//
+// `applyRecipe` detects the build commands, `copyDirectory` copies the sources, and `runBuild` runs the commands under
+// resource limits. In a sandbox, only the commands that fetch dependencies have network access. Sandboxed Go builds
+// share a precompiled standard library, which is read-only so that one build cannot affect another.
 import { execFileSync } from 'node:child_process';
 import { closeSync, constants, fstatSync, openSync, readdirSync, readSync } from 'node:fs';
 import { cp, lstat, mkdtemp, rm, writeFile } from 'node:fs/promises';
@@ -16,8 +19,12 @@ import { SKIPPED } from './recipes/recipe.js';
 import { joinPath, type SourceTree } from './recipes/source-tree.js';
 
 /**
- * The program with the commands of a recipe, where only its directory is given, and how they were found, in plain words. Throws PROGRAM_FAILED where no recipe
- * fits, INVALID_REQUEST. `node`: the command that starts a node, where that is graded: then it throws also where the program would lack packages.
+ * Fills in the commands of a program that specifies only a directory, by detecting a recipe.
+ *
+ * @param node The node command, if the program is graded as a node. If set, packages that cannot be installed cause an
+ *   error.
+ * @returns The completed program, and human-readable steps that describe what was detected.
+ * @throws PROGRAM_FAILED if no recipe matches, or INVALID_REQUEST if the directory cannot be read.
  */
 export function applyRecipe(
   program: ExternalProgram,
@@ -38,13 +45,18 @@ export function applyRecipe(
   }
 }
 
-/** Files of a tree that are looked at. A submission with more is a mistake, or an attack. */
+/** Number of files after which a source tree scan stops. A larger submission is either a mistake or an attack. */
 const MOST_FILES = 20_000;
 
-/** Bytes that are read of a file. Programs in Go have some ten million. */
+/** Maximum number of bytes read from one file. This is large enough for Go binaries, which take tens of megabytes. */
 const MOST_BYTES = 64 * 2 ** 20;
 
-/** The files of a directory, without following links: one may lead out of it. Throws INVALID_REQUEST where it cannot be read. */
+/**
+ * Lists the files in a directory tree and reads them on demand. Symbolic links are skipped because they could point
+ * outside the tree.
+ *
+ * @throws INVALID_REQUEST if a directory cannot be read.
+ */
 export function readSourceTree(root: string): SourceTree {
   const paths: string[] = [];
   const directories = [''];
@@ -76,7 +88,11 @@ function listDirectory(path: string) {
   }
 }
 
-/** A file with a zero byte near its beginning is binary, unless it begins with the mark of UTF-16, as PowerShell writes it. Marks are no part of the text. */
+/**
+ * Reads a file as text, removing any byte order mark and normalizing line endings. A file with a NUL byte near its
+ * start is treated as binary and decoded as Latin-1, unless it starts with the UTF-16 byte order mark that PowerShell
+ * writes.
+ */
 function readText(path: string): string {
   const file = openSync(path, 'r');
   try {
@@ -90,10 +106,14 @@ function readText(path: string): string {
   }
 }
 
-/** Bytes of a program's directory that are copied for every node. */
+/** Maximum size of a program directory, in bytes. Every node receives its own copy. */
 const MOST_COPIED = 512 * 2 ** 20;
 
-/** Copies a directory without its .git. Throws INVALID_REQUEST where it is too large, or the system refuses it. */
+/**
+ * Copies a directory recursively, excluding `.git`.
+ *
+ * @throws INVALID_REQUEST if the directory is too large or the copy fails.
+ */
 export async function copyDirectory(from: string, to: string): Promise<void> {
   try {
     await copyAll(from, to);
@@ -119,8 +139,9 @@ async function copyAll(from: string, to: string): Promise<void> {
     filter: async (file) => {
       if (basename(file) === '.git') return false;
       const entry = await lstat(file).catch(() => undefined);
-      if (entry === undefined) return false; // its name is not in UTF-8, so that no path leads to it
-      if (!entry.isFile() && !entry.isDirectory() && !entry.isSymbolicLink()) return false; // pipes, sockets and devices have no copies
+      if (entry === undefined) return false; // The file is inaccessible if its name is not valid UTF-8.
+      // Pipes, sockets and devices cannot be copied.
+      if (!entry.isFile() && !entry.isDirectory() && !entry.isSymbolicLink()) return false;
       if (entry.isFile()) bytes += entry.size;
       if (bytes > MOST_COPIED)
         throw invalidRequest(
@@ -131,10 +152,14 @@ async function copyAll(from: string, to: string): Promise<void> {
   });
 }
 
-/** How much more memory, disk and processes than a node a build may take. */
+/** Factor by which a build's memory, disk and process limits exceed those of a node. */
 const BUILD_FACTOR = 4;
 
-/** Builds a program in a directory that has its sources. Throws PROGRAM_FAILED. */
+/**
+ * Fetches a program's dependencies and builds it in `directory`, which must contain its sources.
+ *
+ * @throws PROGRAM_FAILED if a command fails or times out.
+ */
 export async function runBuild(
   program: ExternalProgram,
   directory: string,
@@ -147,7 +172,9 @@ export async function runBuild(
   const goCache = isSandboxed && needsGo ? await findGoCache(supervisor) : undefined;
   const run = async (command: string, kind: CommandKind): Promise<void> => {
     const sandbox = isSandboxed ? createBuildSandbox(directory, kind, goCache) : undefined;
-    const bin = kind === 'fetch' ? undefined : program.bin; // what lies there before is handed in, and would have a network
+    // Do not add `bin` to PATH while fetching. It may still contain submitted programs, which must not run with network
+    // access.
+    const bin = kind === 'fetch' ? undefined : program.bin;
     const process = supervisor.launch({
       argv: ['/bin/sh', '-c', command],
       directory,
@@ -158,10 +185,13 @@ export async function runBuild(
     const exit = await process.exitWithin(program.limits.build);
     const what =
       kind === 'fetch' ? `cannot fetch the dependencies of ${program.directory}` : `cannot build ${program.directory}`;
-    const isLate = exit.timedOut === true || exit.status === 124 || kind === 'fetch'; // `timeout` ended it, or a network may be the reason
+    // These failures may be transient. Status 124 comes from `timeout`, and a fetch can fail because of the network.
+    const isLate = exit.timedOut === true || exit.status === 124 || kind === 'fetch';
     if (exit.status === 0) return;
-    const isMissing = [124, 126, 127].includes(exit.status ?? 0); // a shell was to run what is no program, or not yet
-    const words = exit.lines.map(({ text }) => text).filter((text) => !text.startsWith('# ')); // go prints the package so
+    // These statuses mean that a command timed out (124), was not executable (126) or was not found (127).
+    const isMissing = [124, 126, 127].includes(exit.status ?? 0);
+    // Skip the "# package" headings that the Go compiler prints.
+    const words = exit.lines.map(({ text }) => text).filter((text) => !text.startsWith('# '));
     const lacking = kind === 'build' ? findLacking([...words, exit.reason].join('\n'), directory) : undefined;
     const first = words.find((text) => /^[^\s:]+:\d+/.test(text)) ?? words[0] ?? 'no output';
     throw programFailed(
@@ -174,7 +204,8 @@ export async function runBuild(
       },
     );
   };
-  // Links, so that what this build adds is its own. Without them it only takes longer.
+  // Populate the build's private Go cache with symbolic links to the shared cache. If this fails, the build is only
+  // slower.
   if (goCache !== undefined) await run(`cp -rs ${formatShellWord(goCache)} "$GOCACHE" || true`, 'build');
   for (const command of fetch) await run(command, 'fetch');
   for (const command of build) await run(command, 'build');
@@ -182,20 +213,29 @@ export async function runBuild(
 
 type CommandKind = 'fetch' | 'build';
 
-/** How compilers and their tools name a header, library, package, network or program that is not there, where the build ended by it. A header in quotes would be the student's own. */
+/**
+ * Matches build errors caused by a missing system header, library, package, program or network connection. Headers
+ * included with quotes are not matched, because they belong to the submission.
+ */
 const NOT_FOUND =
   /fatal error: (\S+): No such file[^]*#include *<\1>|cannot find -l([\w.+-]+)|Package '?([\w.+-]+)'?,? .*not found|exec: "([\w.+-]+)": executable file not found|sh: \d+: ([\w.+-]+): not found[^]*(?:\*\*\* .*Error|status) 127|(network) is unreachable/;
 
-/** What a build lacks that was not to be handed in, in words. */
+/**
+ * Describes a build dependency that is missing from this machine. Returns undefined if the output names no such
+ * dependency or the submission contains it.
+ */
 function findLacking(output: string, directory: string): string | undefined {
-  const name = NOT_FOUND.exec(output)?.slice(1).join(''); // one group has it
+  const name = NOT_FOUND.exec(output)?.slice(1).join(''); // Exactly one capture group contains the name.
   const isHandedIn = (path: string): boolean =>
     `/${path}`.endsWith(`/${name}`) || basename(path).startsWith(`lib${name}.`);
   if (name === undefined || readSourceTree(directory).paths.some(isHandedIn)) return undefined;
   return `the build requires ${name}, which is neither in the submission nor installed on this machine; install it or set a different "build" command`;
 }
 
-/** Replaces what is there. Links are removed, also on the way: they may lead out of the directory. */
+/**
+ * Writes files into a directory, replacing existing files. Symbolic links anywhere along a path are removed first,
+ * because they could point outside the directory.
+ */
 export async function writeFiles(directory: string, files: Readonly<Record<string, string>>): Promise<void> {
   for (const [path, text] of Object.entries(files)) {
     const names = path.split('/');
@@ -210,7 +250,10 @@ export async function writeFiles(directory: string, files: Readonly<Record<strin
   }
 }
 
-/** Only what fetches dependencies has a network. `goCache`: what it may read besides the toolchains. */
+/**
+ * Creates the sandbox for a build command. Only fetch commands have network access. `goCache` is an additional readable
+ * directory.
+ */
 function createBuildSandbox(directory: string, kind: CommandKind, goCache: string | undefined): Sandbox {
   const sandbox = sandboxOf(directory, kind === 'fetch' ? 'shared' : 'none');
   const env = kind === 'fetch' ? fetchEnvironment(SANDBOX_PATHS.home) : buildEnvironment(SANDBOX_PATHS.home);
@@ -221,7 +264,10 @@ function createBuildSandbox(directory: string, kind: CommandKind, goCache: strin
   };
 }
 
-/** A compiler takes more than what it makes. Without a sandbox it runs with the rights of the user, and only its output is limited. */
+/**
+ * Returns the resource limits for a build, which needs more resources than the program it produces. Without a sandbox,
+ * the build runs with the user's privileges and only its output is limited.
+ */
 function buildLimits({
   limits: { output, memory, disk, processes },
   isSandboxed,
@@ -230,14 +276,17 @@ function buildLimits({
   return { output, memory: BUILD_FACTOR * memory, disk: BUILD_FACTOR * disk, processes: BUILD_FACTOR * processes };
 }
 
-/** Variables by which tools find registries, proxies and certificates. */
+/** Matches the environment variables that configure package registries, proxies and certificates. */
 const NETWORK_VARIABLES =
   /^(?:(?:https?|all|no)_proxy|SSL_CERT_(?:FILE|DIR)|(?:CURL|REQUESTS)_CA_BUNDLE|NODE_EXTRA_CA_CERTS|PIP_(?!CACHE)\w+|npm_config_registry|CARGO_(?:HTTP|NET|REGISTRIES|SOURCE)_\w+)$/i;
 
-/** Settings of the go command that may stand in its own file, which programs in a sandbox do not see. */
+/** Go settings that may be stored in the user's `go env` file, which is not visible inside the sandbox. */
 const GO_SETTINGS = ['GOPROXY', 'GONOPROXY', 'GOPRIVATE', 'GOSUMDB', 'GONOSUMDB', 'GOINSECURE'];
 
-/** The variables of commands that build a program in a sandbox. `home`: their HOME, which holds the caches. */
+/**
+ * Returns the environment for sandboxed build commands. `home` is the sandbox's home directory, which stores the
+ * caches.
+ */
 function buildEnvironment(home: string) {
   return {
     GOCACHE: `${home}/go-build`,
@@ -249,7 +298,10 @@ function buildEnvironment(home: string) {
   } as const;
 }
 
-/** Those of commands that fetch dependencies. Go runs no version control: it would run code that a server chose. */
+/**
+ * Returns the environment for commands that fetch dependencies. Go's version control support is disabled, because a
+ * malicious server could use it to run code.
+ */
 function fetchEnvironment(home: string): Readonly<Record<string, string>> {
   const inherited = Object.entries(process.env).filter(
     ([name, value]) => NETWORK_VARIABLES.test(name) && value !== undefined,
@@ -270,11 +322,11 @@ function readGoSettings(): Readonly<Record<string, string>> {
     });
     return JSON.parse(text) as Record<string, string>;
   } catch {
-    return {}; // there is no Go
+    return {}; // Go is not installed.
   }
 }
 
-/** What nodes import of the standard library, directly or not. The rest is compiled where a program needs it. */
+/** Go standard library packages that nodes commonly import. Other packages are compiled on demand by each build. */
 const PACKAGES = [
   ...[
     'bufio',
@@ -326,21 +378,25 @@ const PACKAGES = [
   ...['strings', 'sync/atomic', 'text/tabwriter', 'text/template', 'time', 'unicode/utf8'],
 ];
 
-/** ms for all of them on a busy machine. */
+/** Timeout for precompiling the Go packages, in milliseconds. It allows for a busy machine. */
 const MOST_TIME = 1_200_000;
 
-/** The directory with the compiled packages; undefined: there is no Go. All builds of this process wait for the same one. */
+/**
+ * Resolves to the shared Go build cache directory, or to undefined if Go is unavailable. All builds in this process
+ * wait for the same promise.
+ */
 let warmed: Promise<string | undefined> | undefined;
 
 /**
- * The standard library of Go, compiled once on this machine, before any program was built with it. It stays for later runs. Programs inside
- * sandbox only read it: none can change what another one is built with.
+ * Returns the directory of a Go build cache that contains the precompiled standard library, populating it on first use.
+ * The cache persists across runs. Sandboxed builds can only read it, so one submission cannot affect another's build.
  */
 function findGoCache(supervisor: SupervisorClient): Promise<string | undefined> {
   warmed ??= warmGoCache(supervisor)
     .catch(() => undefined)
     .then((cache) => {
-      if (cache === undefined) warmed = undefined; // its supervisor may have been closed meanwhile: the next build tries again
+      // Let the next build retry, because this attempt may have failed only because its supervisor was closed.
+      if (cache === undefined) warmed = undefined;
       return cache;
     });
   return warmed;
@@ -357,7 +413,7 @@ async function warmGoCache(supervisor: SupervisorClient): Promise<string | undef
   const imports = PACKAGES.map((each) => `import _ "${each}"\n`).join('');
   await writeFile(join(directory, 'main.go'), `package main\n\n${imports}\nfunc main() {}\n`);
   const env = { ...process.env, ...buildEnvironment(directory), GOCACHE: cache };
-  // It compiles what is not there yet. Several at the same time do one another no harm.
+  // Go compiles only the packages that are not cached yet. Concurrent builds can safely share the cache.
   const exit = await supervisor
     .launch({ argv: ['go', 'build', '-o', '/dev/null', 'main.go'], directory, env })
     .exitWithin(MOST_TIME);

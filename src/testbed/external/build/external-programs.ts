@@ -1,5 +1,8 @@
-// Programs of others, from their directory to running nodes: each is built once, every node has a copy and free ports, and all that it starts ends with this
-// process. Networks, `peerster conform` and graded classes share this.
+// Manages the builds, working directories and ports of external programs. Networks, `peerster conform` and the grader
+// all use this module.
+//
+// Each program is built once, and each node runs in its own copy of the result unless the program runs in place. A
+// supervisor process stops all child processes and removes the directories when this process exits.
 import { randomInt } from 'node:crypto';
 import { createSocket, type Socket } from 'node:dgram';
 import { once } from 'node:events';
@@ -23,18 +26,24 @@ import { prepareSandbox, sandboxOf } from '../../supervisor/sandbox.js';
 import { removeDirectory } from '../../supervisor/supervisor.js';
 import { applyRecipe, copyDirectory, runBuild, writeFiles } from './build-program.js';
 
-/** Programs of others in directories of their own, which are removed with it, also after a crash of this process. */
+/**
+ * Builds external programs in temporary directories. The directories are removed on `close`, or by the supervisor if
+ * this process crashes.
+ */
 export class ExternalPrograms {
   readonly freePorts = new FreePorts();
   private root: Promise<string> | undefined;
-  /** The programs with the commands of their recipes. */
+  /** Cache that maps each program to its completed form, with the commands from its recipe. */
   private readonly prepared = new Map<ExternalProgram, ExternalProgram>();
-  /** The directory of each build, by its options. */
+  /** The output directory of each build, keyed by the build options. */
   private readonly builds = new Map<string, Promise<string | undefined>>();
   private created = 0;
   private readonly stop = (): void => void this.supervisor.close();
 
-  /** `signal`: kills all that runs; builds fail then. `supervisor`: of a network, which it is closed with. */
+  /**
+   * @param signal Kills all running processes when aborted, which makes pending builds fail.
+   * @param supervisor The supervisor that runs the commands. `close` also closes the supervisor.
+   */
   constructor(
     private readonly signal?: AbortSignal,
     readonly supervisor: SupervisorClient = SupervisorClient.open(findBuiltProgram()),
@@ -42,41 +51,59 @@ export class ExternalPrograms {
     signal?.addEventListener('abort', this.stop, { once: true });
   }
 
-  /** The directory of a node, the same in all its instances; builds the program first where that is not done. Throws PROGRAM_FAILED, INVALID_REQUEST. */
+  /**
+   * Returns a node's working directory, building the program first if necessary. The directory is reused when the node
+   * restarts.
+   *
+   * @throws PROGRAM_FAILED if the build fails, or INVALID_REQUEST if the program's directory is unusable.
+   */
   async directoryOf(node: number | string, program: ExternalProgram): Promise<string> {
     const built = await this.build(program);
     if (built !== undefined && program.isInPlace) return built;
     const directory = join(await this.rootDirectory(), `node-${node}`);
     if (existsSync(directory)) return directory;
     if (built === undefined) {
-      ensureDirectory(directory); // another network may be at it, too
+      ensureDirectory(directory); // Another network may be creating the same directory concurrently.
       await writeFiles(directory, program.files ?? {});
     } else await copyDirectory(built, directory);
     if (program.isSandboxed) await prepareSandbox(directory);
     return directory;
   }
 
-  /** A new directory: with a copy of the built program, or empty. Throws PROGRAM_FAILED, INVALID_REQUEST. */
+  /**
+   * Creates a directory that contains a copy of the built program, or an empty directory if `program` is undefined.
+   *
+   * @throws PROGRAM_FAILED if the build fails, or INVALID_REQUEST if the program's directory is unusable.
+   */
   async createDirectory(program?: ExternalProgram): Promise<string> {
     return program === undefined
       ? mkdtemp(join(await this.rootDirectory(), 'new-'))
       : this.directoryOf(`copy-${this.created++}`, program);
   }
 
-  /** Removes such a directory, whose programs are gone. */
+  /** Removes a directory returned by `createDirectory`, and its sandbox home. Its processes must have exited. */
   async removeDirectory(directory: string): Promise<void> {
     await removeDirectory(directory);
     await removeDirectory(sandboxOf(directory).home);
   }
 
-  /** The program with all its commands: a recipe for its directory is looked for once. Throws PROGRAM_FAILED, INVALID_REQUEST. */
+  /**
+   * Returns the program with the commands from its recipe. The result is cached.
+   *
+   * @throws PROGRAM_FAILED if no recipe matches, or INVALID_REQUEST if the directory cannot be read.
+   */
   withRecipe(given: ExternalProgram): ExternalProgram {
     const program = this.prepared.get(given) ?? applyRecipe(given).program;
     this.prepared.set(given, program);
     return program;
   }
 
-  /** The same programs, in the directories in which they have been built. Throws PROGRAM_FAILED, INVALID_REQUEST. */
+  /**
+   * Builds all programs and returns equivalent assignments that point to the build directories and need no further
+   * build.
+   *
+   * @throws PROGRAM_FAILED if a build fails, or INVALID_REQUEST if a program's directory is unusable.
+   */
   async buildAll(programs: readonly ProgramAssignment[]): Promise<readonly ProgramAssignment[]> {
     const built: ProgramAssignment[] = [];
     for (const { nodes, program: given } of programs) {
@@ -89,7 +116,11 @@ export class ExternalPrograms {
     return built;
   }
 
-  /** The directory in which a program is built; undefined where it has none. Throws PROGRAM_FAILED, INVALID_REQUEST. */
+  /**
+   * Builds a program once and returns the build directory, or undefined if the program has no source directory.
+   *
+   * @throws PROGRAM_FAILED if the build fails, or INVALID_REQUEST if the program's directory is unusable.
+   */
   build(program: ExternalProgram): Promise<string | undefined> {
     const { directory, isInPlace, isSandboxed, files, fetch, build } = program;
     const key = JSON.stringify({ directory, isInPlace, isSandboxed, files, fetch, build });
@@ -98,7 +129,12 @@ export class ExternalPrograms {
     return built;
   }
 
-  /** Why this machine is to blame for the failure of a program; undefined: it is not. Tries its tools and its network without any file of the program. */
+  /**
+   * Determines whether this machine caused a program's failure, by testing the disk, the tools and the network without
+   * using any of the program's files.
+   *
+   * @returns A description of the machine's problem, or undefined if none was found.
+   */
   async findMachineFault(program: ExternalProgram, { message, metadata }: PeersterError): Promise<string | undefined> {
     const { trial = [], fetchTrial, fetch = [], build, node, client = '' } = program;
     const isFetching = metadata['step'] === 'fetch';
@@ -120,7 +156,7 @@ export class ExternalPrograms {
     }
   }
 
-  /** Ends all that it has started, and removes the directories. */
+  /** Stops all processes that this object started and removes its directories. */
   async close(): Promise<void> {
     this.signal?.removeEventListener('abort', this.stop);
     await this.supervisor.close();
@@ -140,7 +176,7 @@ export class ExternalPrograms {
     if (!isInPlace) {
       await copyDirectory(directory, buildDirectory);
       for (const name of courseOf(program).programs?.directories ?? [])
-        await mkdir(join(buildDirectory, name)).catch(() => {}); // it is there
+        await mkdir(join(buildDirectory, name)).catch(() => {}); // Ignore the error if the directory already exists.
     }
     await runBuild(program, buildDirectory, this.supervisor);
     return buildDirectory;
@@ -155,19 +191,24 @@ export class ExternalPrograms {
   }
 }
 
-/** Fails where no compiler gets far. That is measured, for a program may print what it likes. */
+/**
+ * Shell command that fails if less than 32 MiB of disk space is free. The space is tested directly because a submission
+ * could print a fake error message.
+ */
 const ROOM =
   "head -c 33554432 /dev/zero > room && rm room || { echo 'the disk is full: free some space, or set TMPDIR to a directory on another disk'; exit 1; }";
 
 /**
- * The directory, the limits and the sandbox of a node or a client. Each process of a program is started with them, so that none is left outside. Without a program it
- * has the rights of this process.
+ * Returns the working directory, resource limits and sandbox for a node or client process. Every process of a program
+ * must be launched with these options so that none escapes the sandbox. If `program` is undefined, the process runs
+ * with the privileges of this process.
  */
 export function surroundingsOf(program: ExternalProgram | undefined, directory: string): Omit<LaunchOptions, 'argv'> {
   if (program === undefined) return { directory };
   const network = hasSockets(program) ? 'shared' : 'none';
   const { disk, ...limits } = program.limits;
-  // A directory that nodes share may have any size.
+  // The disk limit does not apply to programs that run in place, because their directory is shared and may already be
+  // large.
   return {
     directory,
     bin: program.bin,
@@ -176,29 +217,38 @@ export function surroundingsOf(program: ExternalProgram | undefined, directory: 
   };
 }
 
-/** Ports below those that the system assigns by itself: no other program gets one of these by chance before its node does. */
+/**
+ * Start of the port range for nodes. The range lies below the ephemeral ports, so the operating system does not assign
+ * a chosen port to another program before the node binds it.
+ */
 const FIRST = 15_000;
 const END = 32_000;
 
-/** Starts of a node that finds its ports taken: another program may get one after it was chosen. */
+/**
+ * Maximum number of attempts to start a node. Another program can bind a port between its allocation and the node's
+ * start.
+ */
 export const MOST_STARTS = 3;
 
-/** Allocates free ports, each once. */
+/** Allocates free ports by cycling through the port range, so that consecutive calls return different ports. */
 export class FreePorts {
   private next = randomInt(FIRST, END);
 
-  /** A port that is free for UDP and TCP. */
+  /** Returns a port that is currently free for both UDP and TCP. */
   async take(): Promise<number> {
     for (let tried = FIRST; tried < END; tried++) {
       this.next = this.next + 1 < END ? this.next + 1 : FIRST;
-      const port = this.next; // others take theirs while this one is tried
+      const port = this.next; // Copy the value, because concurrent calls advance `next` during the await.
       if (await areFree([port])) return port;
     }
     throw new Error(`all ports from ${FIRST} to ${END - 1} are in use`);
   }
 }
 
-/** Whether ports are free for UDP and TCP. That is tried, also after a program has failed: it may print what it likes. */
+/**
+ * Whether all the ports can be bound for both UDP and TCP. Callers also use this after a failed start, because a
+ * program's own error messages cannot be trusted.
+ */
 export async function areFree(ports: readonly number[]): Promise<boolean> {
   for (const port of ports) {
     const at = { port, exclusive: true };
@@ -208,7 +258,7 @@ export async function areFree(ports: readonly number[]): Promise<boolean> {
   return true;
 }
 
-/** Whether a socket that is being opened gets its port. It is closed afterward. */
+/** Whether a socket that is being opened binds its port successfully. Closes the socket afterward. */
 async function canListen(socket: Socket | Server): Promise<boolean> {
   try {
     await once(socket, 'listening');
@@ -224,8 +274,8 @@ const UDP = ['/proc/net/udp', '/proc/net/udp6'];
 const TCP = ['/proc/net/tcp', '/proc/net/tcp6'];
 
 /**
- * Whether any process has a socket at that port; undefined where the system does not report it. The kernel takes milliseconds for a table of TCP: those are read
- * last, and only if they are needed.
+ * Whether any process has a socket bound to the port. Returns undefined on systems without /proc/net. Reading the TCP
+ * tables takes milliseconds, so they are read last and only if necessary.
  */
 export async function isPortOpen(port: number, kind: 'udp' | 'any'): Promise<boolean | undefined> {
   const local = new RegExp(`^ *\\d+: [0-9A-F]+:${port.toString(16).toUpperCase().padStart(4, '0')} `, 'm');

@@ -17,7 +17,8 @@ export async function openPrograms(options: EngineOptions): Promise<StdioNodeSup
     await ownPool?.close();
   };
   const chosen = nodes.flatMap((node) => programFor(node, programs) ?? []);
-  const all = new Set([...programs.map(({ program }) => program), ...chosen]); // nodes that join later may have one that no node has yet
+  // Include programs that no node uses yet, because nodes that join later may need them.
+  const all = new Set([...programs.map(({ program }) => program), ...chosen]);
   try {
     for (const program of all) await starter.prepare(program, chosen.filter((each) => each === program).length);
     return {

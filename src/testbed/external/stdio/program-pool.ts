@@ -1,5 +1,7 @@
-// The programs of a network in virtual time. They take turns while time stands still, all on one processor: to wake a program on another one takes
-// longer than its turn.
+// Builds, starts and reuses the processes of stdio nodes.
+//
+// Stdio programs run one step at a time while virtual time is paused. The pool can pin them to the same CPU as the
+// emulator, because waking a process on another CPU takes longer than a typical step.
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -14,19 +16,19 @@ import { ExternalPrograms, surroundingsOf } from '../build/external-programs.js'
 import { StdioPipes, StdioProcess } from './stdio-process.js';
 import { TurnWatchdog } from './turn-watcher.js';
 
-/** Pairs of pipes that are made at a time. */
+/** Number of input and output pipe pairs created in one batch. */
 const PIPES_AT_ONCE = 32;
 
-/** What the order of a Python set depends on. */
+/** Environment variables that make programs deterministic. PYTHONHASHSEED fixes the iteration order of Python sets. */
 const ENVIRONMENT = ['PYTHONHASHSEED=0'];
 
-/** The programs of emulated networks: builds them once, starts them, and keeps the processes that can be used again. */
+/** Builds each stdio program once, starts its processes, and retains reusable processes for later nodes. */
 export class ProgramPool implements ProgramStarter {
   private readonly programs = new ExternalPrograms();
   private readonly pipesDirectory = mkdtempSync(join(tmpdir(), 'peerster-stdio-'));
   private readonly watchdog = new TurnWatchdog(this.pipesDirectory);
   private readonly directories = new Map<ExternalProgram, string>();
-  /** Processes without a node. */
+  /** Running processes that are not assigned to a node, by program. */
   private readonly idle = new Map<ExternalProgram, StdioProcess[]>();
   private readonly open = new Set<StdioPipes>();
   private started = 0;
@@ -36,12 +38,19 @@ export class ProgramPool implements ProgramStarter {
     this.programs.supervisor.removeAtExit(this.pipesDirectory);
   }
 
-  /** Has all programs that are started from now on, and this thread, on one processor until `close`: for a process that does nothing else meanwhile. */
+  /**
+   * Pins this thread and all subsequently started programs to one CPU until `close` is called. Use this method only if
+   * the process has no other work to do.
+   */
   shareProcessor(): void {
     this.processor = SharedProcessor.choose();
   }
 
-  /** Builds a program if that is not done yet, and has so many processes ready: they start side by side. Throws PROGRAM_FAILED, INVALID_REQUEST. */
+  /**
+   * Builds a program if necessary, and launches processes concurrently until at least `nodes` of them are idle.
+   *
+   * @throws PROGRAM_FAILED if the build fails, or INVALID_REQUEST if the program's directory is unusable.
+   */
   async prepare(program: ExternalProgram, nodes: number): Promise<void> {
     const prepared = this.programs.withRecipe(program);
     const directory = (await this.programs.build(prepared)) ?? (await this.programs.directoryOf(0, prepared));
@@ -51,17 +60,20 @@ export class ProgramPool implements ProgramStarter {
     while (idle.length < nodes) idle.push(this.launch(program));
   }
 
-  /** The directory in which a prepared program starts. */
+  /** Returns the working directory of a program that `prepare` has built. */
   directoryOf(program: ExternalProgram): string {
     return this.directories.get(program) as string;
   }
 
-  /** Returns at once; that it could not be started is known from its first answer. */
+  /**
+   * Returns an idle or newly launched process without waiting. A failure to start is reported by the process's first
+   * step.
+   */
   start(program: ExternalProgram): ProgramProcess {
     return this.idle.get(program)?.shift() ?? this.launch(program);
   }
 
-  /** Kills every process that is left, and resolves once all are gone. */
+  /** Kills all remaining processes and resolves when they have exited. */
   async close(): Promise<void> {
     for (const pipes of this.open) pipes.close();
     this.open.clear();
@@ -97,7 +109,10 @@ export class ProgramPool implements ProgramStarter {
     return process;
   }
 
-  /** The pipes of a process. Throws UNSUPPORTED where the system has none. */
+  /**
+   * Returns the pipe paths for a process, creating the pipes in batches. Throws UNSUPPORTED if the system has no named
+   * pipes.
+   */
   private pathsOf(number: number): ProcessPipePaths {
     const pathsAt = (at: number) => ({
       input: join(this.pipesDirectory, `${at}.in`),
@@ -110,8 +125,8 @@ export class ProgramPool implements ProgramStarter {
 }
 
 /**
- * The one processor on which this thread and its programs run while they take turns. Where each has its own, every turn begins only after the
- * system has woken the program on the other one: measured with a node in Go on two cores, 2,500 turns a second in place of 11,000.
+ * Pins this thread and the stdio programs to one CPU. On separate CPUs, every step must wait for the scheduler to wake
+ * the other CPU. With a Go node on two cores, pinning raised the rate from 2,500 to 11,000 steps per second.
  */
 class SharedProcessor {
   private constructor(
@@ -119,7 +134,10 @@ class SharedProcessor {
     private readonly allowed: string,
   ) {}
 
-  /** Takes the one on which the system lets this thread run now, which it has chosen by their load. Undefined where processes may not choose. */
+  /**
+   * Pins this thread to the CPU that it is running on, which the scheduler selected by load. Returns undefined if the
+   * system does not support CPU affinity.
+   */
   static choose(): SharedProcessor | undefined {
     const [, allowed] = /^Cpus_allowed_list:\s+(\S+)/m.exec(readProcFile('/proc/self/status')) ?? [];
     const number = readProcFile('/proc/self/stat')
@@ -129,21 +147,21 @@ class SharedProcessor {
     return setProcessors(number) ? new SharedProcessor(number, allowed) : undefined;
   }
 
-  /** What a command begins with that is to run there. */
+  /** The command prefix that runs a program on the chosen CPU. */
   get prefix(): readonly string[] {
     return ['taskset', '-c', this.number];
   }
 
-  /** This thread may run everywhere again, and so may the processes that it starts. */
+  /** Restores the original CPU affinity of this thread, which processes started later inherit. */
   release(): void {
     setProcessors(this.allowed);
   }
 }
 
-/** Of those in /proc/self/stat that follow the name of the program. */
+/** Index of the `processor` field in /proc/self/stat, counted from the first field after the command name. */
 const PROCESSOR_FIELD = 36;
 
-/** Where this thread may run. Returns false where that cannot be set. */
+/** Sets this thread's CPU affinity to a `taskset` CPU list. Returns false on failure. */
 function setProcessors(list: string): boolean {
   try {
     execFileSync('taskset', ['-cp', list, String(process.pid)], { stdio: 'ignore' });

@@ -1,5 +1,8 @@
-// One program that plays stdio nodes: a turn begins with a line on its standard input, and ends with the line that says so. Pipes carry
-// the lines, not sockets, since thousands of turns pass each second.
+// Runs the steps of a stdio node's process. See docs/stdio-nodes.md for the protocol.
+//
+// In each step, `StdioProcess` writes one event as a JSON line to the program's standard input and then reads actions
+// until `{"done":true}`. `StdioPipes` uses blocking I/O on named pipes instead of sockets, because a run performs
+// thousands of steps per second. `StepWatchdog` interrupts a step that takes too long.
 import { closeSync, constants, openSync, readSync, rmSync, writeSync } from 'node:fs';
 import { StringDecoder } from 'node:string_decoder';
 import { PeersterError } from '../../../core/protocol/errors.js';
@@ -16,21 +19,24 @@ import { programFailed } from '../../supervisor/process-handle.js';
 import type { ProcessPipePaths } from '../../supervisor/protocol.js';
 import type { TurnWatchdog } from './turn-watcher.js';
 
-/** Actions in one turn. */
+/** Maximum number of actions in one step. */
 const MOST_ACTIONS = 100_000;
 
-/** With this its supervisor begins the last line of a process, which says how it has ended. */
+/** Prefix of the line that the supervisor writes to the output pipe to report that the process has exited. */
 const ENDED = '{"ended":';
 
-/** A running program that answers events over stdio. */
+/** A running program that responds to events over standard input and output. */
 export class StdioProcess implements ProgramProcess {
-  /** Of its present node. */
+  /** Name of the node that the process is currently running. */
   private name = '';
   private isReusable = false;
   private hasBegun = false;
   private hasFailed = false;
 
-  /** `number`: for the watchdog. `onEnd`: its node is over; `isReusable`: it can begin anew. */
+  /**
+   * @param number The process's number in the pool, which identifies it to the watchdog.
+   * @param onEnd Called when the node stops. `isReusable` is true if the process can run another node.
+   */
   constructor(
     private readonly pipes: Pick<StdioPipes, 'write' | 'hasMore' | 'readLine' | 'unread'>,
     private readonly watchdog: Pick<TurnWatchdog, 'begin' | 'watch' | 'isLate'>,
@@ -40,7 +46,7 @@ export class StdioProcess implements ProgramProcess {
   ) {}
 
   begin(event: StartEvent): boolean {
-    if (this.isReusable) return true; // it runs already, and answers at once
+    if (this.isReusable) return true; // A reused process is already running and responds immediately.
     this.watchdog.begin(this.number, this.limits.start);
     if (!this.hasBegun) this.write(toLine(event));
     this.hasBegun = true;
@@ -69,7 +75,9 @@ export class StdioProcess implements ProgramProcess {
     this.onEnd(this.isReusable && !this.hasFailed);
   }
 
-  /** Of a program that has ended the last lines are still to be read: they say why. */
+  /**
+   * Writes an event line. EPIPE is ignored so that the remaining output, which explains the exit, can still be read.
+   */
   private write(line: string): void {
     try {
       this.pipes.write(line);
@@ -78,7 +86,9 @@ export class StdioProcess implements ProgramProcess {
     }
   }
 
-  /** Throws an Error whose message says what the program did. */
+  /**
+   * Reads the actions of one step. Throws an Error whose message describes the program's mistake, without a subject.
+   */
   private readAnswer(limit: number): ProgramResponse {
     const lines: string[] = [];
     const actions: ProgramAction[] = [];
@@ -95,7 +105,8 @@ export class StdioProcess implements ProgramProcess {
   private readAction(lines: string[], limit: number): ProgramAction | 'done' {
     const { pipes, watchdog } = this;
     let line = pipes.readLine();
-    while (line === '' && !watchdog.isLate) line = pipes.readLine(); // the watchdog ends the wait with an empty line
+    // Skip empty lines, unless the watchdog wrote one to interrupt the blocking read.
+    while (line === '' && !watchdog.isLate) line = pipes.readLine();
     if (watchdog.isLate)
       throw new Error(
         `did not finish its step within ${limit / 1_000} s; it must write {"done":true} after its actions and flush its output`,
@@ -122,7 +133,7 @@ export class StdioProcess implements ProgramProcess {
   }
 }
 
-/** The actions, each with a line as it is to be. */
+/** An example line for each action, used in error messages. */
 const EXAMPLES: Readonly<Record<string, string>> = {
   send: '{"send":"BASE64","to":"10.0.0.2:5000"}',
   timer: '{"timer":"anti-entropy","after":1000}',
@@ -134,7 +145,11 @@ const EXAMPLES: Readonly<Record<string, string>> = {
 
 const BASE64 = /^[A-Za-z0-9+/]*={0,2}$/;
 
-/** Reads a line of a program; `done`: it ends its turn. Throws an Error whose message goes on after "a line that": what is wrong with it. */
+/**
+ * Parses one output line of a program. Returns `done` if the line ends the step.
+ *
+ * @throws Error if the line is invalid. The message completes the phrase "a line that ...".
+ */
 export function readAction(line: string): ProgramAction | 'done' {
   const fields = parseObject(line);
   if (fields['done'] === true) return 'done';
@@ -158,7 +173,7 @@ function parseObject(line: string): Readonly<Record<string, unknown>> {
     const value: unknown = JSON.parse(line);
     if (typeof value === 'object' && value !== null) return value as Record<string, unknown>;
   } catch {
-    // It is no JSON at all.
+    // Invalid JSON is reported by the error below.
   }
   throw new Error('is not a JSON object (standard output is reserved for actions; write logs to standard error)');
 }
@@ -170,10 +185,10 @@ function describeMistake(fields: Readonly<Record<string, unknown>>): string {
   return `is not a known action (valid actions: ${Object.keys(EXAMPLES).join(', ')}; see docs/stdio-nodes.md)`;
 }
 
-/** The line of an event, with its end. */
+/** Encodes an event as a JSON line, including the trailing newline. */
 export function toLine(event: ProgramEvent): string {
   if (event.event !== 'datagram') return `${JSON.stringify(event)}\n`;
-  // By hand: nearly all events are datagrams, and nothing in them needs an escape.
+  // Avoid JSON.stringify for speed. Nearly all events are datagrams, and none of their fields needs escaping.
   const { now, from, data } = event;
   const base64 = Buffer.from(data.buffer, data.byteOffset, data.byteLength).toString('base64');
   return `{"event":"datagram","now":${now},"from":"${from}","data":"${base64}"}\n`;
@@ -181,34 +196,39 @@ export function toLine(event: ProgramEvent): string {
 
 const CHUNK_BYTES = 65_536;
 
-/** UTF-16 units of a line: four times the largest datagram in base64. */
+/** Maximum line length, in UTF-16 code units. This is four times the size of the largest datagram in base64. */
 const LONGEST_LINE = 350_000;
 
-/** One buffer for all pipes: a read ends before another one begins. */
+/** Read buffer shared by all pipes. Sharing is safe because reads are synchronous. */
 const chunk = Buffer.allocUnsafe(CHUNK_BYTES);
 
-/** The lines between this process and a program, over two named pipes. To write and to read a line blocks until the program has done its part. */
+/**
+ * Exchanges lines with a program over two named pipes. Reads and writes block until the program has written or read the
+ * data.
+ */
 export class StdioPipes {
   private input: number;
   private output: number;
   private readonly decoder = new StringDecoder('utf8');
-  /** What has come and is not read yet begins at `position`. */
+  /** Decoded output of the program. The unread part starts at `position`. */
   private text = '';
   private position = 0;
 
-  /** Opened for both directions, they wait for no program, which may take long to start. */
+  /** Opens both pipes in read-write mode, so that opening them does not block until the program has started. */
   constructor(private readonly paths: ProcessPipePaths) {
     this.input = openSync(paths.input, 'r+');
     this.output = openSync(paths.output, 'r+');
   }
 
-  /** Throws EPIPE where the program has closed its input. */
+  /** Writes a line to the program. Throws EPIPE if the program has closed its input. */
   write(line: string): void {
     const bytes = Buffer.from(line);
     for (let written = 0; written < bytes.length; ) written += writeSync(this.input, bytes, written);
   }
 
-  /** The next line without its end; undefined: there are no more. Throws an Error for one that is too long. */
+  /**
+   * Returns the next line without its newline, or undefined at the end of the output. Throws if the line is too long.
+   */
   readLine(): string | undefined {
     for (let searched = this.position; ; ) {
       const end = this.text.indexOf('\n', searched);
@@ -223,7 +243,7 @@ export class StdioPipes {
     }
   }
 
-  /** Whether the program has begun to write. Waits for a ms at most. */
+  /** Whether the program has started writing output. Blocks for at most 1 ms. */
   hasMore(): boolean {
     const output = openSync(this.paths.output, constants.O_RDONLY | constants.O_NONBLOCK);
     try {
@@ -232,14 +252,18 @@ export class StdioPipes {
       return true;
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code !== 'EAGAIN') throw error;
-      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1); // nothing changes it: this sleeps
+      // Sleep for 1 ms. Nothing ever notifies this buffer.
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1);
       return false;
     } finally {
       closeSync(output);
     }
   }
 
-  /** The program has them by now, and closes them when it ends. */
+  /**
+   * Reopens each pipe in one direction only, now that the program has opened the other ends. The program's exit then
+   * causes EOF or EPIPE.
+   */
   private leaveOtherSides(): void {
     const both = [this.input, this.output];
     this.input = openSync(this.paths.input, 'w');
@@ -247,7 +271,7 @@ export class StdioPipes {
     both.forEach((pipe) => closeSync(pipe));
   }
 
-  /** Returns false at the end. */
+  /** Appends the next chunk of output to the buffer. Returns false at the end of the output. */
   private read(output: number): boolean {
     const count = readSync(output, chunk);
     this.text = this.text.slice(this.position) + this.decoder.write(chunk.subarray(0, count));
@@ -255,12 +279,12 @@ export class StdioPipes {
     return count > 0;
   }
 
-  /** What has come after the last line that was read. */
+  /** The buffered output that follows the last line returned by `readLine`. */
   get unread(): string {
     return this.text.slice(this.position);
   }
 
-  /** The program finds the end of its input. */
+  /** Closes and removes the pipes. The program then reads EOF on its standard input. */
   close(): void {
     closeSync(this.input);
     closeSync(this.output);
@@ -268,10 +292,10 @@ export class StdioPipes {
   }
 }
 
-/** Characters of a line in an error. */
+/** Maximum number of characters of a line to quote in an error message. */
 const SHOWN = 300;
 
-/** The beginning of a line for an error. What cannot be seen is escaped. */
+/** Truncates a line for an error message and escapes its nonprintable characters. */
 export function shorten(line: string): string {
   return escapeInvisible(line.length > SHOWN ? `${line.slice(0, SHOWN)}…` : line);
 }

@@ -1,23 +1,30 @@
+// Detects nondeterministic stdio programs by recording their responses in one run and comparing them with a second run
+// that uses the same seed.
+
 import { PeersterError } from '../../../core/protocol/errors.js';
 import type { ProgramEvent, StepObserver } from '../../engines/stdio-protocol.js';
 import { shorten, toLine } from './stdio-process.js';
 
-/** Characters that are kept of all turns of a run: later turns are not compared. */
+/** Maximum total length of the recorded responses, in characters. Steps beyond this limit are not compared. */
 const MOST_CHARACTERS = 256 * 2 ** 20;
 
-/** The turns of all programs in a run, in their order. The same run is compared with it turn by turn. */
+/** Records the responses of all stdio programs in a run, or compares them step by step with those of an earlier run. */
 export class TurnLog implements StepObserver {
-  /** The first answer that differs from that of the first run. */
+  /** The error for the first response that differed from the first run. */
   difference: PeersterError | undefined;
   private readonly answers: string[] = [];
   private characters = 0;
-  /** Turns so far. */
+  /** Number of steps compared so far. */
   private turns = 0;
 
-  /** `first`: the log of the same run, played before. */
+  /** @param first The log of an earlier, identical run. If set, responses are compared instead of recorded. */
   constructor(private readonly first?: TurnLog) {}
 
-  /** Throws PROGRAM_FAILED for an answer that differs from that of the first run. */
+  /**
+   * Records or compares the response to one event.
+   *
+   * @throws PROGRAM_FAILED if the response differs from the first run.
+   */
   add(node: string, event: ProgramEvent, lines: readonly string[]): void {
     const answer = lines.join('\n');
     const before = this.first?.answers[this.turns++];
@@ -28,7 +35,7 @@ export class TurnLog implements StepObserver {
   }
 }
 
-/** Shows the first line that differs. */
+/** Returns an error that shows the first line in which the two responses differ. */
 function differs(node: string, event: ProgramEvent, answers: readonly [string, string]): PeersterError {
   const [linesBefore, linesNow] = answers.map((answer) => answer.split('\n')) as [string[], string[]];
   const at = linesBefore.findIndex((line, number) => line !== linesNow[number]);

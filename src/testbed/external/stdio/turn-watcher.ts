@@ -1,26 +1,33 @@
-// A program that does not end its turn would stop virtual time for ever. A thread of its own looks at the clock meanwhile, since the event loop waits
-// for the program.
+// Enforces a time limit on the steps of stdio programs, because a step that never finishes would stop virtual time
+// forever.
+//
+// The main thread blocks while it waits for a program, so a worker thread measures the time. `StepWatchdog` is the main
+// thread's side and `WatchdogWorker` is the worker's side. They communicate through a shared Int32Array.
 import type * as fileSystem from 'node:fs';
 import type * as threads from 'node:worker_threads';
 import { InlineWorker } from '../../../node/inline-worker.js';
 
-/** Ends the wait for a program that does not end its turn. */
+/** Interrupts the main thread's blocking wait if a program does not finish its step in time. */
 export class TurnWatchdog {
   private readonly shared = new Int32Array(new SharedArrayBuffer(4 * Object.keys(SHARED).length));
   private readonly thread: InlineWorker;
 
-  /** `directory`: has the pipes of each program, `NUMBER.in` and `NUMBER.out`. */
+  /** @param directory The directory that contains each program's pipes, named `NUMBER.in` and `NUMBER.out`. */
   constructor(directory: string) {
     this.thread = new InlineWorker(TurnWatcher, { shared: this.shared, directory });
     this.thread.unref();
   }
 
-  /** Whether the present turn has taken too long. */
+  /** Whether the current step has exceeded its time limit. */
   get isLate(): boolean {
     return Atomics.load(this.shared, SHARED.lateTurn) === this.shared[SHARED.turn];
   }
 
-  /** Begins a turn of the program of a number, which may take `limit` ms without those for which others kept the processor from it. It may have begun already. */
+  /**
+   * Starts timing a step of the given process. If a step is already in progress, its timing continues.
+   *
+   * @param limit Time limit in milliseconds, excluding time during which other programs starve the process of CPU.
+   */
   begin(process: number, limit: number): void {
     const { shared } = this;
     shared[SHARED.limit] = limit;
@@ -28,7 +35,7 @@ export class TurnWatchdog {
     if ((shared[SHARED.turn] as number) % 2 === 0) Atomics.add(shared, SHARED.turn, 1);
   }
 
-  /** Runs what waits for a program, to the end of its turn. */
+  /** Runs `step`, a function that blocks until the program finishes its step, under the time limit. */
   watch<T>(process: number, limit: number, turn: () => T): T {
     this.begin(process, limit);
     try {
@@ -44,17 +51,19 @@ export class TurnWatchdog {
 }
 
 /**
- * What the thread of the watcher shares with the main thread, by place in an Int32Array. `turn`: odd while a program has its turn. `lateTurn`: the last one
- * that has taken too long.
+ * Indexes into the Int32Array that the main thread shares with the worker. `step` is a counter that is odd while a step
+ * is in progress. `lateStep` is the counter value of the last step that timed out.
  */
 export const SHARED = { turn: 0, limit: 1, process: 2, lateTurn: 3 } as const;
 
-/** ms of a process until now, as the system counts them: for which it had a processor, and for which it wanted one and had none. */
+/** Cumulative time that a process has spent running and waiting for a CPU, in milliseconds. */
 type ProcessTimes = readonly [ran: number, waited: number];
 
 /**
- * Watches from another thread whether programs end their turns, for which the main thread waits in a blocking call. It runs by its text alone: it may use
- * nothing from outside the class. After the limit it opens the pipes of the program, too, so that the main thread goes on.
+ * Runs in a worker thread and detects steps that exceed their time limit. On a timeout, it reads from and writes to the
+ * program's pipes to unblock the main thread.
+ *
+ * The worker is created from the source text of this class, so the class must not refer to any value outside itself.
  */
 export class TurnWatcher {
   private readonly shared: Int32Array;
@@ -62,11 +71,11 @@ export class TurnWatcher {
   private readonly fs: typeof fileSystem;
   private lastTurn = 0;
   /**
-   * ms that the program has taken for the present turn. Only those of this timer count, and not those for which other programs kept the processor: no
-   * machine makes a program late.
+   * Time charged to the current step, in milliseconds. It counts timer ticks rather than wall-clock time and excludes
+   * CPU starvation by other programs, so that a busy machine cannot cause a timeout.
    */
   private taken = 0;
-  /** When the processes of the program were last read in this turn, ms, and their times by id. */
+  /** The previous sample in the current step: its time in milliseconds, and the program's CPU times by process ID. */
   private last: { readonly at: number; readonly times: ReadonlyMap<number, ProcessTimes> } | undefined;
 
   constructor(require: NodeJS.Require) {
@@ -88,7 +97,10 @@ export class TurnWatcher {
     this.release(process);
   }
 
-  /** The share of the time since the last call for which others kept the processor from the program. Its own processes do not excuse one another. */
+  /**
+   * Returns the fraction of the time since the previous call for which other programs starved this program of CPU.
+   * Contention among the program's own processes is excluded.
+   */
   private waitedShare(process: number): number {
     const { last } = this;
     const now = { at: performance.now(), times: this.readTimes(Number(this.read(`${this.directory}/${process}.pid`))) };
@@ -104,7 +116,7 @@ export class TurnWatcher {
     return Math.max(0, Math.min(longestWait, elapsed - ran)) / elapsed;
   }
 
-  /** Of a process and all that it has started. Empty where the system does not report them. */
+  /** Returns the CPU times of a process and its descendants, or an empty map if the system does not report them. */
   private readTimes(pid: number): Map<number, ProcessTimes> {
     const [ran, waited] = this.read(`/proc/${pid}/schedstat`)
       .split(' ')
@@ -114,7 +126,7 @@ export class TurnWatcher {
     return new Map([[pid, [ran, waited]], ...children.flatMap((child) => [...this.readTimes(Number(child))])]);
   }
 
-  /** '' where there is no such file. */
+  /** Returns the contents of a file, or an empty string if the file cannot be read. */
   private read(path: string): string {
     try {
       return this.fs.readFileSync(path, 'latin1');
@@ -123,7 +135,7 @@ export class TurnWatcher {
     }
   }
 
-  /** Takes what the program does not read, and writes what it does not write. */
+  /** Unblocks the main thread by writing an empty line to the program's output pipe and draining its input pipe. */
   private release(process: number): void {
     const { openSync, readSync, writeSync, closeSync, constants } = this.fs;
     const flags = constants.O_RDWR | constants.O_NONBLOCK;
@@ -135,7 +147,7 @@ export class TurnWatcher {
       writeSync(output, '\n');
       readSync(input, Buffer.alloc(65_536));
     } catch {
-      // One of them was not what the main thread waits for.
+      // The main thread is blocked on only one of the pipes, so the operation on the other pipe may fail.
     }
     setTimeout(() => [input, output].forEach((pipe) => closeSync(pipe)), 1_000);
   }

@@ -4,10 +4,10 @@ import { TrafficChecker } from '../../../../src/testbed/checker/traffic/traffic-
 import { TrafficDecoder } from '../../../../src/testbed/engines/inference/traffic-inference.js';
 import type { MemoryNetwork } from '../../../support/memory-network.js';
 
-/** ms between two looks at what is overdue. */
+/** Interval between checks for missed deadlines, in milliseconds. */
 const CHECK_INTERVAL = 50;
 
-/** Attaches the traffic checker to every link of a network in virtual time. To be called before any node is there. */
+/** Attaches a traffic checker to all links of an in-memory network. Call this function before adding any nodes. */
 export function attachChecker(network: MemoryNetwork): TrafficChecker {
   const checker = new TrafficChecker({
     mongers: true,
@@ -35,7 +35,7 @@ export function attachChecker(network: MemoryNetwork): TrafficChecker {
   return checker;
 }
 
-/** Violations as a line each, for the message of a test that fails. */
+/** Formats each violation as one line, for use in test failure messages. */
 export function formatViolations(violations: readonly DetectedViolation[]): string[] {
   return violations.map(
     ({ requirement, node, at, description: what, count: times }) =>

@@ -2,13 +2,19 @@ import type { Packet } from '../../../../src/core/protocol/packet.js';
 import { decode, encode } from '../../../../src/wire/codec.js';
 import type { MemoryNetwork, MemoryPeer } from '../../../support/memory-network.js';
 
-/** What is wrong with a node: what it sends in the place of a packet, and what it takes no notice of. */
+/**
+ * A simulated bug in a node. `replace` substitutes the node's outgoing packets, and `ignores` drops its incoming
+ * packets.
+ */
 export interface Flaw {
   readonly replace?: (packet: Packet, to: MemoryPeer) => readonly (Packet | Uint8Array)[];
   readonly ignores?: (packet: Packet, from: MemoryPeer) => boolean;
 }
 
-/** Gives a node of a network a flaw, behind the back of the node itself. To be called after the checker is attached, and before the node is there. */
+/**
+ * Injects a bug by intercepting a node's traffic. Call this function after attaching the checker and before adding the
+ * node.
+ */
 export function injectFlaw(network: MemoryNetwork, index: number, { replace, ignores }: Flaw): void {
   const [send, attach] = [network.send.bind(network), network.attach.bind(network)];
   network.send = (bytes, from, to) => {

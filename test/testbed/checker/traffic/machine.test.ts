@@ -26,8 +26,8 @@ const UDP = `   sl  local_address rem_address   st tx_queue rx_queue tr tm->when
  2144: 00000000:14E9 00000000:0000 07 00000000:00000000 00:00000000 00000000     0        0 55502 2 0000000000000000 0
 `;
 
-describe('what the system says of itself', () => {
-  test('drops of every UDP socket', () => {
+describe('system statistics in /proc', () => {
+  test('readUdpSockets returns the drop counter of every UDP socket', () => {
     expect(readUdpSockets(UDP)).toEqual([
       { port: 5001, inode: '55501', drops: 7 },
       { port: 5353, inode: '55502', drops: 0 },
@@ -35,12 +35,12 @@ describe('what the system says of itself', () => {
     expect(readUdpSockets('')).toEqual([]);
   });
 
-  test('ticks of the processors, with those that other machines took', () => {
+  test('readCpuTicks returns the total and stolen CPU ticks', () => {
     expect(readCpuTicks('cpu  10 1 5 80 2 0 1 1 9 9\ncpu0 1 1 1 1 1 1 1 1 1 1\n')).toEqual({ total: 100, stolen: 1 });
     expect(readCpuTicks('')).toBeUndefined();
   });
 
-  test('the time for which somebody waited for a processor', () => {
+  test('readCpuPressure returns the total time during which a task waited for a CPU', () => {
     expect(
       readCpuPressure('some avg10=1.00 avg60=0.50 avg300=0.10 total=12345\nfull avg10=0 avg60=0 avg300=0 total=9\n'),
     ).toBe(12_345);
@@ -48,7 +48,7 @@ describe('what the system says of itself', () => {
   });
 });
 
-test('a socket counts for what it loses from the time on at which it is first looked at anew, and others not at all', () => {
+test('SocketDropCounter accumulates drops across reopened sockets and ignores sockets outside the network', () => {
   const socket = (port: number, inode: string, drops: number) => ({ port, inode, drops });
   let sockets = [socket(1, 'a', 0), socket(2, 'b', 0), socket(3, 'c', 50)];
   const owners = new Map<number, 'proxy' | number>([
@@ -68,7 +68,7 @@ test('a socket counts for what it loses from the time on at which it is first lo
   expect([...watch.nodes]).toEqual([[7, 5]]);
 });
 
-/** A machine that is as busy as one may be. */
+/** A report for a machine that is busy but not overloaded. */
 const FIT = {
   cores: 2,
   timerLag: { max: 40 },
@@ -80,7 +80,7 @@ const FIT = {
   drops: { proxy: 0, nodes: {} },
 };
 
-test('a machine is unfit when it stood still, was slow, was taken away, or lost datagrams', () => {
+test('timer stalls, CPU slowdown, CPU steal, starvation and dropped datagrams each count as overload', () => {
   expect(unfitReasons(FIT, 1_000)).toEqual([]);
   expect(unfitReasons({ ...FIT, timerLag: { max: 260 } }, 1_000)).toEqual(['the testbed process stalled for 260 ms']);
   expect(unfitReasons({ ...FIT, timerLag: { max: 260 } }, 10_000)).toEqual([]);
@@ -97,7 +97,7 @@ test('a machine is unfit when it stood still, was slow, was taken away, or lost 
   ]);
 });
 
-test('nodes that never sleep are not excused by what they do to the machine, only by what others do', () => {
+test('load caused by busy-waiting nodes does not count as overload, but starvation by other programs does', () => {
   const burned = {
     ...FIT,
     timerLag: { max: 480 },
@@ -110,7 +110,7 @@ test('nodes that never sleep are not excused by what they do to the machine, onl
   expect(unfitReasons({ ...burned, cpuStarvation: 0.8 }, 1_000)).toHaveLength(1);
 });
 
-test('what was lost because nodes flooded says nothing of the machine', () => {
+test('FloodDetector detects flooding nodes, and datagrams dropped during a flood do not count as overload', () => {
   expect(unfitReasons({ ...FIT, drops: { proxy: 2, nodes: { n1: 3 } } }, 1_000, true)).toEqual([]);
   const bytes = new Uint8Array(1);
   const send = (watch: FloodWatch, count: number, packetOf: (i: number) => Packet) => {
@@ -122,11 +122,11 @@ test('what was lost because nodes flooded says nothing of the machine', () => {
   expect(send(new FloodWatch(), 9_000, (i) => rumor('ann', 1 + (i % 900), 'x'))).toEqual([]);
 });
 
-test('a standstill is noticed at the next beat, and what is watched of this machine is told as numbers', async () => {
+test('MachineMonitor detects a blocked event loop at the next sample and reports the timer lag', async () => {
   const monitor = new MachineMonitor(100);
   const engine = { names: [], nodeOf: () => undefined } as unknown as Engine;
   const beat = new Promise<boolean>((resolve) => monitor.start(engine, resolve));
-  for (const end = performance.now() + 150; performance.now() < end; ); // nothing else runs meanwhile
+  for (const end = performance.now() + 150; performance.now() < end; ); // Block the event loop for 150 ms.
   expect(await beat).toBe(true);
   monitor.stop();
   const { cores, timerLag, slowdown } = monitor.report(false);
@@ -135,7 +135,7 @@ test('a standstill is noticed at the next beat, and what is watched of this mach
   expect(slowdown.p90).toBeGreaterThanOrEqual(1);
 });
 
-/** The share of its time for which a process has a processor, and for which it waits for one. */
+/** The fractions of the time that a process spends running and waiting for a CPU. */
 interface Load {
   readonly runs: number;
   readonly waits: number;
@@ -143,7 +143,7 @@ interface Load {
 
 const SLEEPER: Load = { runs: 0.02, waits: 0 };
 
-/** What is reported after 20 s of processes with these loads on two processors. The first has started the others. */
+/** Returns the report after 20 s of simulated processes with these loads on two CPUs. The first process is the root. */
 function watchProcessors(...loads: readonly Load[]): ProcessorReport {
   let now = 0;
   const processors = new ProcessorWatch(0, 2, (pid) => {
@@ -155,27 +155,27 @@ function watchProcessors(...loads: readonly Load[]): ProcessorReport {
   return processors.report();
 }
 
-describe('who had the processors', () => {
-  test('others, if a node waited and its network used little', () => {
+describe('CpuMonitor', () => {
+  test('reports starvation if a node waits for a CPU while the network uses little CPU time', () => {
     const { starved, restless } = watchProcessors(SLEEPER, SLEEPER, { runs: 0.06, waits: 0.8 });
     expect(starved).toBeCloseTo(0.8 * (1 - 0.05));
     expect(restless).toEqual([]);
   });
 
-  test('nobody else, if nodes waited for one another', () => {
+  test('reports busy-waiting nodes instead of starvation if nodes compete only with each other', () => {
     const burner = { runs: 0.65, waits: 0.35 };
     const { starved, restless } = watchProcessors(SLEEPER, burner, { runs: 0.02, waits: 0.5 }, burner, burner);
     expect(starved).toBeLessThan(0.02);
     expect(restless).toEqual([1, 3, 4]);
   });
 
-  test('others, if nodes that never sleep got little', () => {
+  test('reports starvation instead of busy-waiting if always-runnable nodes get little CPU time', () => {
     const { starved, restless } = watchProcessors(SLEEPER, { runs: 0.1, waits: 0.9 }, { runs: 0.1, waits: 0.9 });
     expect(starved).toBeGreaterThan(0.75);
     expect(restless).toEqual([]);
   });
 
-  test('a node that never sleeps, also under the id of a process that has ended', () => {
+  test('detects a busy-waiting node that reuses the ID of an exited process', () => {
     let now = 0;
     const processors = new ProcessorWatch(0, 1, (pid) => {
       const ran = pid === 0 ? 0 : Math.max(0, now - 5_000);
@@ -190,24 +190,24 @@ describe('who had the processors', () => {
     expect(processors.report().restless).toEqual([1]);
   });
 
-  test('is not known before two rounds', () => {
+  test('reports no starvation or busy-waiting before two sampling rounds have completed', () => {
     expect(new ProcessorWatch().report()).toEqual({ starved: 0, restless: [] });
   });
 });
 
-describe('what the system says of a process', () => {
-  test('its processor time with that of its children, whatever its name', () => {
+describe('process statistics in /proc', () => {
+  test('parseUsedTime includes child CPU time and handles a command name with spaces and parentheses', () => {
     const stat = '7 (a) b (c) S 1 7 7 0 -1 4194304 99 98 97 96 10 5 20 1 20 0 11 0 3000 1 1';
     expect(parseUsedTime(stat)).toBe(360);
     expect(parseUsedTime('')).toBe(0);
   });
 
-  test('the time of its threads', () => {
+  test("parseThreadTimes converts a thread's running and waiting times to milliseconds", () => {
     expect(parseThreadTimes('2000000 31000000 17\n')).toEqual([2, 31]);
     expect(parseThreadTimes('')).toEqual([0]);
   });
 
-  test('its children', requires('linux'), () => {
+  test('readCpuUsage returns the CPU time, threads and children of a running process', requires('linux'), () => {
     const child = spawn('sleep', ['9']);
     const { used, waits, children } = readProcessorUse(process.pid);
     child.kill();

@@ -1,3 +1,5 @@
+// A randomized network of correct nodes, used to verify that the traffic checker reports no false positives.
+
 import { Random } from '../../../../src/core/protocol/random.js';
 import type { TrafficChecker } from '../../../../src/testbed/checker/traffic/traffic-checker.js';
 import { cut } from '../../../support/cut.js';
@@ -12,16 +14,17 @@ interface StormNode {
   readonly kind: NodeKind;
   readonly peers: readonly number[];
   readonly publish: (text: string) => void;
-  /** One of this program's. */
+  /** The Peerster node, or undefined if this member is a Go node model. */
   node: MemoryNode | undefined;
 }
 
-/** Virtual ms. */
+/** Duration of the fault phase, in milliseconds of virtual time. */
 const DURATION = 40_000;
 
 /**
- * A network of correct nodes of all families of which everything is drawn from the seed: graph, weather, bursts of texts, private messages,
- * searches, partitions, and nodes that begin anew. Whoever is accused in it is accused wrongly.
+ * Runs a network of correct nodes of mixed implementations and returns its traffic checker. The seed determines the
+ * topology, link conditions, message bursts, private messages, searches, partitions and restarts. Any reported
+ * violation is a false positive.
  */
 export function checkedStorm(seed: number): TrafficChecker {
   const random = new Random(seed).fork('judged storm');
@@ -118,7 +121,7 @@ function sendOrSearch(network: MemoryNetwork, random: Random, members: readonly 
     if (random.below(2) === 0) member.node?.command((node) => node.services.sendPrivate(`psst ${network.now}`, to));
     else member.node?.command((node) => node.services.searches.start(['a'], random.below(2) * 8));
   } catch {
-    // There is no route yet.
+    // The node has no route to the destination yet.
   }
 }
 

@@ -1,3 +1,6 @@
+// Feeds hand-written packet sequences to the traffic checker to test the boundaries of individual checks. Whole-network
+// tests are in test/simulation.
+
 import { describe, expect, test } from 'vitest';
 import { type Packet, privateMessage, rumor, status, want } from '../../../../src/core/protocol/packet.js';
 import { settings } from '../../../../src/core/protocol/settings.js';
@@ -12,11 +15,11 @@ const NODE = 0;
 const NEIGHBOR = 1;
 const SOURCE = 2;
 
-/** What is said of nodes n0, n1 and n2, of which n0 is linked with both others. */
+/** A traffic checker for three nodes, in which n0 is linked to n1 and n2. Tests script the traffic of n0. */
 class Accuser {
   readonly checker: TrafficChecker;
 
-  /** `strict`: requirements that are broken with the first time. */
+  /** @param strict Requirements for which a single occurrence is a violation. */
   constructor(strict: readonly string[] = []) {
     this.checker = new TrafficChecker({
       mongers: true,
@@ -42,7 +45,7 @@ class Accuser {
   }
 }
 
-describe('a rumor that is sent on when the time for its Status ends', () => {
+describe('CoinCheck with a rumor that is resent at the acknowledgment timeout', () => {
   const accusedAfter = (
     strict: readonly string[],
     ...statuses: readonly (readonly [from: number, at: number, nextId: number, isAltered?: boolean])[]
@@ -55,12 +58,12 @@ describe('a rumor that is sent on when the time for its Status ends', () => {
     return accuser.accused;
   };
 
-  test('though it had come shows a second coin, and that once is enough where the requirement is strict', () => {
+  test('reports G13 for a single resend of an acknowledged rumor only in strict mode', () => {
     expect(accusedAfter(['G13'], [NEIGHBOR, 40, 2])).toEqual(['G13']);
     expect(accusedAfter([], [NEIGHBOR, 40, 2])).toEqual([]);
   });
 
-  test('is right where none had come, or only just, and where a neighbor asks for it', () => {
+  test('allows a resend if the rumor was unacknowledged, was only just acknowledged, or was requested by a neighbor', () => {
     expect(accusedAfter(['G13'])).toEqual([]);
     expect(accusedAfter(['G13'], [NEIGHBOR, 40, 1])).toEqual([]);
     expect(accusedAfter(['G13'], [NEIGHBOR, 1_000, 2])).toEqual([]);
@@ -69,7 +72,7 @@ describe('a rumor that is sent on when the time for its Status ends', () => {
   });
 });
 
-describe('a neighbor that asks again and again for what it lacks', () => {
+describe('MissingRumorCheck with repeated requests for a missing rumor', () => {
   const askedAt = (times: readonly number[], meanwhile: (checker: TrafficChecker) => void = () => {}) => {
     const accuser = new Accuser();
     accuser.gets(rumor('n2', 1, 'text'), SOURCE, -50);
@@ -81,17 +84,17 @@ describe('a neighbor that asks again and again for what it lacks', () => {
   };
   const IN_VAIN = [2_000, 3_600, 5_200, 6_800, 8_400, 10_000];
 
-  test('in a bunch while the answer is on its way, and once more later: nobody is to blame yet', () => {
+  test('does not report G10 for a burst of requests while the rumor is in flight, followed by one later request', () => {
     expect(askedAt([10, 20, 30, 40, 50, 3_100])).toEqual([]);
   });
 
-  test('for ten seconds in vain: the node is to blame, unless it has begun anew without its memory', () => {
+  test('reports G10 if a node ignores requests for ten seconds, unless the node restarted without its state', () => {
     expect(askedAt(IN_VAIN)).toEqual(['G10']);
     expect(askedAt(IN_VAIN, (checker) => checker.onNodeChange(5, NODE, 'restarted-without-state'))).toEqual([]);
   });
 });
 
-test('a node that sends no Status for five periods of anti-entropy is to blame, unless its links change or the machine stands still', () => {
+test('the checker reports A1 after five anti-entropy intervals without a Status, unless a link changed or the machine stalled', () => {
   const silentFrom = (disturb: (checker: TrafficChecker) => void): readonly string[] => {
     const { checker } = new Accuser();
     const { antiEntropy, antiEntropyJitter } = settings({});
@@ -108,7 +111,7 @@ test('a node that sends no Status for five periods of anti-entropy is to blame, 
   expect(silentFrom((checker) => checker.stalled())).toEqual([]);
 });
 
-test('a node that answers the Statuses of a neighbor in sync is to blame, also on a machine that stands still now and then', () => {
+test('the checker reports G14 for replies to in-sync Status packets even if the machine stalls repeatedly', () => {
   const accuser = new Accuser();
   for (let time = 0; time < 12; time++) {
     accuser.gets(status([]), NEIGHBOR, 1_000 * time);
@@ -118,7 +121,7 @@ test('a node that answers the Statuses of a neighbor in sync is to blame, also o
   expect(accuser.accused).toEqual(['G14']);
 });
 
-test('a node that sends on another text than it got is to blame, unless its datagram was damaged on the way', () => {
+test('the checker reports I6 if a node forwards a rumor with a different text, unless the received datagram was corrupted', () => {
   const accusedOf = (isAltered: boolean) => {
     const accuser = new Accuser();
     accuser.gets(rumor('n2', 1, 'tezt'), SOURCE, 0, isAltered);
@@ -128,7 +131,7 @@ test('a node that sends on another text than it got is to blame, unless its data
   expect([accusedOf(false), accusedOf(true)]).toEqual([['I6'], []]);
 });
 
-test('the source of a private message may take one off the hop limit, or none as in 2018', () => {
+test('the checker allows the source of a private message to decrement the hop limit by zero or one', () => {
   const { hopLimit } = settings({});
   const accusedOf = (sent: number) => {
     const accuser = new Accuser();
@@ -138,7 +141,7 @@ test('the source of a private message may take one off the hop limit, or none as
   expect([hopLimit, hopLimit - 1, hopLimit - 2].map(accusedOf)).toEqual([[], [], ['M2']]);
 });
 
-test('a node of this process that is accused comes with the lines that it would have printed', async () => {
+test('a violation by an in-process node includes the lines that the node would have printed', async () => {
   const scenario = parseNetworkFile(
     'nodes: 2\ntopology: line\nengine: local\nstrategy: mongering\nsettings: { antiEntropy: 50 ms, ackTimeout: 1 s }\n',
     'file',
@@ -146,7 +149,8 @@ test('a node of this process that is accused comes with the lines that it would 
   const network = await openScenario(scenario);
   const broken = async () => (await network.evaluate()).result.violations;
   await network.engine.publish(1, 'my last words');
-  (network.engine.control(1) as UdpNode).pause(); // nobody else knows, so it owes its Statuses
+  // Pause the node without notifying the checker, which therefore still expects Status packets.
+  (network.engine.control(1) as UdpNode).pause();
   const requirements = async () => (await broken()).map(({ requirement }) => requirement);
   await expect.poll(requirements).toContain('A1');
   const [accused] = (await broken()).filter(({ requirement, node }) => requirement === 'A1' && node === 'n2');
@@ -155,7 +159,7 @@ test('a node of this process that is accused comes with the lines that it would 
   expect(lines).toContainEqual(expect.stringMatching(/^PEERS 127\.0\.0\.1:\d+$/));
 });
 
-test('a few lines around the moment are told, and what they hold cannot drive a terminal', async () => {
+test('RecentOutput returns eight lines around the given time, truncating long lines and escaping control characters', async () => {
   const printed = Array.from({ length: 20 }, (_, at) => ({ at, text: `line ${at}` }));
   const lines = new LastLines({ kind: 'processes', printed: async () => printed } as unknown as Engine);
   const around = async (at: number) => (await lines.around(0, at)).map((line) => line.at);

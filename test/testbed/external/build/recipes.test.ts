@@ -1,8 +1,10 @@
+// Tests recipe detection on in-memory source trees. No build commands are run.
+
 import { describe, expect, test } from 'vitest';
 import { findRecipe } from '../../../../src/testbed/external/build/recipes/find-recipe.js';
 import type { Purpose, Recipe } from '../../../../src/testbed/external/build/recipes/recipe.js';
 
-/** The recipe for files that are given by path and text. */
+/** Returns the recipe for a source tree given as a map from paths to file contents. */
 function recipeFor(
   files: Readonly<Record<string, string>>,
   purpose?: Purpose,
@@ -20,7 +22,7 @@ const NODE_FLAGS = '-UIPort={ui} -gossipAddr={gossip} -name={name} -peers={peers
 const CLIENT_FLAGS =
   '-UIPort={ui} -msg={text} -dest={dest} -file={file} -request={request} -keywords={keywords} -budget={budget}';
 
-/** A Go file with these imports. */
+/** Returns the source of a Go file with the given package name, imports and code. */
 function goFile(name: string, imports: readonly string[], code = ''): string {
   return `package ${name}\n\nimport (\n${imports.map((path) => `\t"${path}"\n`).join('')})\n\n${code}\n`;
 }
@@ -30,11 +32,13 @@ const GO_CLIENT = 'func main() { flag.String("UIPort", "", ""); flag.String("msg
 
 const CLIENT = { 'client/main.go': goFile('main', ['flag'], GO_CLIENT) };
 
-/** A node below its project is started by a script. */
+/**
+ * The build command that makes the start script executable. Nodes in a subdirectory of the project need such a script.
+ */
 const SCRIPT = 'chmod +x Peerster';
 
-describe('a hand-in in Go', () => {
-  test('with a go.mod and without dependencies is built as the course says', () => {
+describe('findRecipe for Go', () => {
+  test("builds a Go module without dependencies using the course's standard commands", () => {
     const files = {
       'go.mod': 'module example.org/Peerster\n\ngo 1.21\n',
       'main.go': goFile('main', ['flag', 'net'], GO_NODE),
@@ -53,7 +57,7 @@ describe('a hand-in in Go', () => {
     });
   });
 
-  test('of the course since 2021 is controlled over HTTP', () => {
+  test('selects the HTTP interface for a Go node written for the course since 2021', () => {
     const flags = '&cli.StringFlag{Name: "proxyaddr"}, &cli.StringFlag{Name: "nodeaddr"}';
     const recipe = recipeFor({
       'go.mod': 'module go.dedis.ch/cs438\n\ngo 1.23\n',
@@ -67,7 +71,7 @@ describe('a hand-in in Go', () => {
     expect(recipe.node).toMatch(/ \.\/Peerster start --proxyaddr 127\.0\.0\.1:\{ui\} --nodeaddr \{gossip\} /);
   });
 
-  test('without a directory of its own module is to blame for that, and not the network', () => {
+  test('reports a missing package of the submitted module instead of trying to download it', () => {
     const files = {
       'go.mod': 'module go.dedis.ch/cs438\n\ngo 1.23\n',
       'main.go': goFile('main', ['go.dedis.ch/cs438/peer'], GO_NODE),
@@ -87,7 +91,7 @@ describe('a hand-in in Go', () => {
     expect(recipeFor(others).fetch).toHaveLength(1);
   });
 
-  test("is for the whole hand-in where the teacher's node is built there, whatever his client is called", () => {
+  test('uses the top-level directory if a user-specified node command may be built there, regardless of the client command', () => {
     const own = {
       'src/go.mod': 'module peerster\n',
       'src/main.go': goFile('main', ['flag'], GO_NODE),
@@ -98,7 +102,7 @@ describe('a hand-in in Go', () => {
     expect([directoryFor('./bin/node'), directoryFor('./Peerster')]).toEqual(['', 'src']);
   });
 
-  test('may have a file that ends within its imports, behind a line of slashes', () => {
+  test('tolerates a Go file with an unterminated import block followed by a line of slashes', () => {
     const files = {
       'main.go': goFile('main', ['flag'], GO_NODE),
       'old/old.go': `package old\nimport (\n${'/'.repeat(79)}\n`,
@@ -106,7 +110,7 @@ describe('a hand-in in Go', () => {
     expect(recipeFor(files).build[0]).toMatch(/^go build /);
   });
 
-  test('for GOPATH gets a go.mod with the name by which it imports its own directories', () => {
+  test('generates a go.mod for a GOPATH project and infers the module path from its imports', () => {
     const { steps, files, fetch, build } = recipeFor({
       'main.go': goFile('main', ['flag', 'github.com/ann/Peerster/gossip', 'github.com/gorilla/mux'], GO_NODE),
       'gossip/gossip.go': goFile('gossip', ['fmt']),
@@ -122,7 +126,7 @@ describe('a hand-in in Go', () => {
     ]);
   });
 
-  test('takes the codec of the course under the name that it has since modules', () => {
+  test('replaces github.com/dedis/protobuf with its new module path', () => {
     const { steps, files } = recipeFor({ 'main.go': goFile('main', ['flag', 'github.com/dedis/protobuf'], GO_NODE) });
     expect(files['go.mod']).toBe(
       'module Peerster\n\ngo 1.21\n\nrequire github.com/dedis/protobuf v1.0.11\n\nreplace github.com/dedis/protobuf => go.dedis.ch/protobuf v1.0.11\n',
@@ -135,7 +139,7 @@ describe('a hand-in in Go', () => {
     expect(recipeFor(own).files).toEqual({ 'go.mod': files['go.mod'] });
   });
 
-  test('is found in the directories of GOPATH and under a wrapper directory', () => {
+  test('finds a Go project nested in a GOPATH layout inside a wrapper directory', () => {
     const inside = 'hw1/src/github.com/ann/Peerster';
     const recipe = recipeFor({
       [`${inside}/main.go`]: goFile('main', ['flag', 'github.com/ann/Peerster/gossip'], GO_NODE),
@@ -148,7 +152,7 @@ describe('a hand-in in Go', () => {
     expect(recipe.build).toEqual(['go build -o Peerster .', 'go build -o client/client ./client']);
   });
 
-  test('has its relative imports, and those of a copied project, changed to its own module', () => {
+  test("rewrites relative imports and imports from a copied project to the module's own path", () => {
     const { steps, files } = recipeFor({
       'main.go': goFile(
         'main',
@@ -165,7 +169,7 @@ describe('a hand-in in Go', () => {
     expect(steps).toContain('rewrote imports to github.com/ann/Peerster/… in gossip/gossip.go, main.go');
   });
 
-  test('written on macOS may write the names of its directories otherwise', () => {
+  test('corrects Go import paths whose case differs from the directory name', () => {
     const { files } = recipeFor({
       'main.go': goFile('main', ['flag', 'github.com/ann/Peerster/Gossip', 'github.com/ann/Peerster/wire'], GO_NODE),
       'gossip/gossip.go': 'package gossip\n',
@@ -174,7 +178,7 @@ describe('a hand-in in Go', () => {
     expect(files['main.go']).toContain('"github.com/ann/Peerster/gossip"\n\t"github.com/ann/Peerster/wire"');
   });
 
-  test('may import its directories by their names alone, as in GOPATH/src', () => {
+  test("rewrites bare GOPATH-style imports of the project's own packages", () => {
     const { files } = recipeFor({
       'main.go': goFile('main', ['flag', 'gossip'], GO_NODE),
       'gossip/gossip.go': 'package gossip\n',
@@ -183,7 +187,7 @@ describe('a hand-in in Go', () => {
     expect(files['go.mod']).toContain('module Peerster\n');
   });
 
-  test('may import directories beside its own one, as in GOPATH/src', () => {
+  test('includes sibling GOPATH packages that the project imports', () => {
     const { directory, files, build } = recipeFor({
       'hw/src/Peerster/main.go': goFile('main', ['flag', 'Peerster/wire', 'utils'], GO_NODE),
       'hw/src/Peerster/wire/wire.go': 'package wire\n',
@@ -193,7 +197,7 @@ describe('a hand-in in Go', () => {
     expect(files['Peerster/main.go']).toContain('"Peerster/Peerster/wire"\n\t"Peerster/utils"');
   });
 
-  test('may have blanks and accents in the names of its directories', () => {
+  test('builds a Go package whose directory name contains spaces and non-ASCII characters', () => {
     const { files, build } = recipeFor({ 'Gossip Nœud/main.go': goFile('main', ['flag'], GO_NODE), ...CLIENT });
     expect(Object.keys(files)).toEqual(['Gossip Nœud/go.mod', 'client/go.mod', 'Peerster']);
     expect(files['Peerster']).toContain("\ncd 'Gossip Nœud' ");
@@ -204,12 +208,12 @@ describe('a hand-in in Go', () => {
     ]);
   });
 
-  test('is started in the directory itself where its nodes share that, which stays as it is', () => {
+  test('generates no start script for a Go node that runs in place', () => {
     const files = { 'go.mod': 'module example.org/x\n\ngo 1.21\n', 'node/main.go': goFile('main', ['flag'], GO_NODE) };
     expect(recipeFor(files, { isInPlace: true })).toMatchObject({ files: {}, build: ['go build -o Peerster ./node'] });
   });
 
-  test('may have its programs in directories, and a module for each', () => {
+  test('builds a Go node and client in separate directories, with or without separate modules', () => {
     const files = { 'node/main.go': goFile('main', ['flag'], GO_NODE), ...CLIENT };
     expect(recipeFor(files).build).toEqual([
       'go build -o node/Peerster ./node',
@@ -234,7 +238,7 @@ describe('a hand-in in Go', () => {
     });
   });
 
-  test('has the client that defines the flags, whatever its comments and its help speak of', () => {
+  test('identifies a Go client even if its comments and help text mention -gossipAddr', () => {
     const words = `// The port is that of the node beside -gossipAddr.\n/* flag.String("gossipAddr") */ // see "gossipAddr"`;
     const client = GO_CLIENT.replace('"", "")', '"10000", "not the port of gossipAddr")');
     const { steps } = recipeFor({
@@ -246,7 +250,7 @@ describe('a hand-in in Go', () => {
     );
   });
 
-  test('may have its client beside the node, or in another language', () => {
+  test("finds a client in the Go node's own directory or written in another language", () => {
     const node = { 'main.go': goFile('main', ['flag'], GO_NODE), 'node.go': goFile('main', ['net']) };
     const beside = { ...node, 'client.go': goFile('main', ['flag'], `${GO_CLIENT}\nvar _ = encode()`) };
     expect(recipeFor({ ...beside, 'wire.go': goFile('main', [], 'func encode() int { return 0 }') }).build).toEqual([
@@ -265,7 +269,7 @@ describe('a hand-in in Go', () => {
   test.each([
     ['client/client.py', PYTHON_CLIENT],
     ['client/client', `#!/usr/bin/env python3\n${PYTHON_CLIENT}`],
-  ])('may have a client in another language beside its directory: %s', (path, text) => {
+  ])('finds a Python client in a sibling directory of a Go node: %s', (path, text) => {
     const node = { 'hw/node/main.go': goFile('main', ['flag'], GO_NODE), 'hw/node/go.mod': 'module x\n\ngo 1.21\n' };
     const recipe = recipeFor({ ...node, [`hw/${path}`]: text });
     expect(recipe).toMatchObject({
@@ -275,7 +279,7 @@ describe('a hand-in in Go', () => {
       node: `sh .peerster/start ./Peerster ${NODE_FLAGS}`,
       client: `python3 ${path} ${twoDashes(CLIENT_FLAGS)}`,
     });
-    // A command that is given is one for the whole, where its file lies.
+    // If a user-specified client is outside the node's directory, the recipe moves to the top-level directory.
     expect(recipeFor({ ...node, 'say.py': text }, { client: './say.py' })).toMatchObject({
       directory: '',
       build: ['cd hw/node && go build -o Peerster .'],
@@ -283,13 +287,13 @@ describe('a hand-in in Go', () => {
     expect(recipeFor({ ...node, 'say.py': text }, { client: './say' })).toMatchObject({ directory: 'hw/node' });
   });
 
-  test('gets two dashes where its package takes one only for flags of one letter', () => {
+  test('uses double-dash flags for a Go node that imports pflag', () => {
     expect(recipeFor({ 'main.go': goFile('main', ['github.com/spf13/pflag'], GO_NODE) }).node).toBe(
       `./Peerster ${twoDashes(NODE_FLAGS)}`,
     );
   });
 
-  test('may have a client with packages of its own, which are installed as for a node in Python', () => {
+  test('installs the requirements of a Python client that accompanies a Go node', () => {
     const node = { 'main.go': goFile('main', ['flag'], GO_NODE) };
     const client = { 'client/client.py': PYTHON_CLIENT, 'client/requirements.txt': 'click\n' };
     const recipe = recipeFor({ ...node, ...client });
@@ -303,7 +307,7 @@ describe('a hand-in in Go', () => {
     ['Makefile', 'all:\n\tgo build -o Peerster .\n\t$(CC) -o client/client client/client.c\n', './'],
     ['Makefile', 'client:\n\tcd client && cc -o client client.c\n', './'],
     ['client/Makefile', 'client: client.c\n\tcc -o $@ $^\n', './client'],
-  ])('may have a client in C, which its %s builds: %j', (path, makefile, directory) => {
+  ])('builds the C client of a Go node with %s: %j', (path, makefile, directory) => {
     const { build, client } = recipeFor({
       ...{ 'main.go': goFile('main', ['flag'], GO_NODE), [path]: makefile },
       'client/client.c': 'flag("-UIPort="); flag("-msg=");',
@@ -315,7 +319,7 @@ describe('a hand-in in Go', () => {
     expect(client).toBe(`./client/client ${CLIENT_FLAGS}`);
   });
 
-  test('may read its flags in another package than its main one', () => {
+  test('finds node flags that are defined outside the Go main package', () => {
     const { node } = recipeFor({
       'main.go': goFile('main', ['x/config'], 'func main() { config.Read() }'),
       'config/config.go': goFile('config', ['flag'], 'func Read() { flag.String("gossipAddr", "", "") }'),
@@ -323,7 +327,7 @@ describe('a hand-in in Go', () => {
     expect(node).toBe('./Peerster -gossipAddr={gossip} -name={name} -peers={peers}');
   });
 
-  test('may share flags with its client, and each keeps its own', () => {
+  test('passes flags from a shared Go package to the node and ignores log fields and flags of other programs', () => {
     const flags = 'flag.String("gossipAddr", "", ""); logs.Debug("antiEntropy", 1, "s"); slog.String("msg", text)';
     const { node, client } = recipeFor({
       'main.go': goFile('main', ['x/config'], `func main() { ${flags} }`),
@@ -347,7 +351,7 @@ describe('a hand-in in Go', () => {
     expect([node, client]).toEqual([`./Peerster ${NODE_FLAGS} -rtimer={rtimer}`, `./client/client ${CLIENT_FLAGS}`]);
   });
 
-  test('gets no flag that only its client has, and may log by the names of flags', () => {
+  test('does not pass client-only flags to the node or mistake log fields for flags', () => {
     const main = 'func main() { options.Read(); slog.Info("got", slog.String("msg", text)) }';
     const { node } = recipeFor({
       'main.go': goFile('main', ['x/options'], main),
@@ -361,7 +365,7 @@ describe('a hand-in in Go', () => {
     expect(node).toBe('./Peerster -gossipAddr={gossip} -name={name} -peers={peers}');
   });
 
-  test('is told from what starts nodes, and its client by the flags that it reads elsewhere', () => {
+  test('ignores a launcher program and finds a Go client whose flags are defined in an imported package', () => {
     const launch = 'func main() { exec.Command("./Peerster", "-gossipAddr", "127.0.0.1:5000").Run() }';
     const { build, client } = recipeFor({
       'cmd/peerster/main.go': goFile('main', ['flag'], GO_NODE),
@@ -381,13 +385,13 @@ describe('a hand-in in Go', () => {
     expect(client).toBe(`./client/client ${CLIENT_FLAGS}`);
   });
 
-  test('gets the periods of the network where it has flags for them', () => {
+  test('passes -rtimer and -antiEntropy to a Go node that defines them', () => {
     const flags = 'flag.Int("rtimer", 0, ""); flag.IntVar(&antiEntropy, "antiEntropy", 10, ""); println("simple")';
     const { node } = recipeFor({ 'main.go': goFile('main', ['flag'], `${GO_NODE}\nfunc f() { ${flags} }`) });
     expect(node).toBe(`./Peerster ${NODE_FLAGS} -rtimer={rtimer} -antiEntropy={antientropy}`);
   });
 
-  test('with its dependencies in vendor needs no network', () => {
+  test('does not fetch Go dependencies that are vendored', () => {
     const { fetch, build } = recipeFor({
       'go.mod': 'module a\n\ngo 1.12\n\nrequire github.com/gorilla/mux v1.8.0\n',
       'main.go': goFile('main', ['flag', 'github.com/gorilla/mux'], GO_NODE),
@@ -396,7 +400,7 @@ describe('a hand-in in Go', () => {
     expect([fetch, build]).toEqual([[], ['go build -mod=vendor -o Peerster .']]);
   });
 
-  test('from before modules has its dependencies in vendor, with a list of another form or none', () => {
+  test('uses a pre-module vendor directory and fetches dependencies only if the directory is incomplete', () => {
     const main = { 'main.go': goFile('main', ['flag', 'github.com/gorilla/mux'], GO_NODE) };
     const old = {
       'go.mod': 'module a\n\nrequire github.com/gorilla/mux v1.8.0\n',
@@ -419,7 +423,7 @@ describe('a hand-in in Go', () => {
     expect(recipeFor(vendored).fetch).toHaveLength(1);
   });
 
-  test('is refused where nobody can know which node is meant, with the directories', () => {
+  test('rejects a Go submission with two candidate nodes or none, and explains how to specify the commands', () => {
     const two = { 'hw1/main.go': goFile('main', ['flag'], GO_NODE), 'hw2/main.go': goFile('main', ['flag'], GO_NODE) };
     expect(() => recipeFor(two)).toThrow(
       /^found more than one main package with -gossipAddr: hw1, hw2; .*--build, --node/,
@@ -435,8 +439,8 @@ const PYTHON_NODE =
 const PYTHON_CLIENT = "parser.add_argument('--UIPort')\nparser.add_argument('--msg')\n";
 const twoDashes = (flags: string): string => flags.replaceAll(/(^| )-/g, '$1--');
 
-describe('a hand-in in Python', () => {
-  test('is started as it is, with the dashes that it reads', () => {
+describe('findRecipe for Python', () => {
+  test('runs a Python node and client without a build, using the flag prefix from their source', () => {
     expect(
       recipeFor({ 'main.py': PYTHON_NODE, 'client.py': PYTHON_CLIENT, 'test_main.py': PYTHON_NODE }),
     ).toMatchObject({
@@ -451,26 +455,27 @@ describe('a hand-in in Python', () => {
     ['"-" + name', CLIENT_FLAGS],
     ['f"-{name}"', CLIENT_FLAGS],
     ['f"--{name}"', twoDashes(CLIENT_FLAGS)],
-  ])('has the dashes that stand before a list of names: %s', (argument, flags) => {
+  ])('detects the flag prefix that a Python client adds to a list of names: %s', (argument, flags) => {
     const client = `for name in ("UIPort", "msg"):\n    parser.add_argument(${argument})\nprint("-" + name)\n`;
     expect(recipeFor({ 'main.py': PYTHON_NODE, 'client.py': client }).client).toBe(`python3 client.py ${flags}`);
   });
 
-  test('has its requirements installed from wheels, and is started with them', () => {
+  test('installs requirements.txt from wheels and runs the node in the virtual environment', () => {
     const requirements =
       '# for the wire\nprotobuf>=4,<6 ; python_version >= "3.8"\nuvicorn[standard]==0.1 --hash=sha256:aa\n';
     const { node, fetch, bin } = recipeFor({ 'ann/main.py': PYTHON_NODE, 'ann/requirements.txt': requirements });
     expect(fetch.at(-1)).toMatch(
       /^python3 -I -m pip .* --only-binary :all: 'protobuf>=4,<6 ; python_version >= "3.8"' 'uvicorn\[standard\]==0.1' 2> \S+ \|\| \{ echo .*; exit 127; \}$/,
     );
-    expect(fetch[0]).toContain('venv --clear'); // a Python that was handed in there would run with a network
+    // Without --clear, a submitted interpreter in that directory would run with network access.
+    expect(fetch[0]).toContain('venv --clear');
     expect([node, bin]).toEqual([
       expect.stringMatching(/^\.peerster\/python\/bin\/python main\.py /),
       '.peerster/python/bin',
     ]);
   });
 
-  test('has those of pyproject.toml, too', () => {
+  test('installs the dependencies listed in pyproject.toml', () => {
     const project =
       '[project]\nname = "x"\ndependencies = [\n  "protobuf",  # the codec\n  \'a[b]>1\',\n]\n[tool.x]\ndependencies = ["no"]\n';
     expect(recipeFor({ 'main.py': PYTHON_NODE, 'pyproject.toml': project }).fetch.at(-1)).toContain(
@@ -487,25 +492,28 @@ describe('a hand-in in Python', () => {
     'git+https://example.org/x',
     '--no-binary :all:',
     '-r more.txt',
-  ])('is refused a grade, and otherwise left without, where a requirement would run code: %s', (line) => {
-    expect(() => recipeFor({ 'main.py': PYTHON_NODE, 'requirements.txt': `six\n${line}\n` })).toThrow(
-      /requirements.txt requires .*; specify the commands/,
-    );
-    const client = {
-      'main.go': goFile('main', ['flag'], GO_NODE),
-      'say/say.py': PYTHON_CLIENT,
-      'say/requirements.txt': `six\n${line}\n`,
-    };
-    expect(() => recipeFor(client)).toThrow('say/requirements.txt requires');
-    const { fetch, steps } = recipeFor(client, { mayLackPackages: true });
-    expect([fetch.at(-1), steps.at(-1)]).toEqual([
-      expect.stringContaining(':all: six 2>'),
-      expect.stringContaining(`requires ${line}, `),
-    ]);
-  });
+  ])(
+    'rejects a requirement that could run code during installation, or skips it if missing packages are allowed: %s',
+    (line) => {
+      expect(() => recipeFor({ 'main.py': PYTHON_NODE, 'requirements.txt': `six\n${line}\n` })).toThrow(
+        /requirements.txt requires .*; specify the commands/,
+      );
+      const client = {
+        'main.go': goFile('main', ['flag'], GO_NODE),
+        'say/say.py': PYTHON_CLIENT,
+        'say/requirements.txt': `six\n${line}\n`,
+      };
+      expect(() => recipeFor(client)).toThrow('say/requirements.txt requires');
+      const { fetch, steps } = recipeFor(client, { mayLackPackages: true });
+      expect([fetch.at(-1), steps.at(-1)]).toEqual([
+        expect.stringContaining(':all: six 2>'),
+        expect.stringContaining(`requires ${line}, `),
+      ]);
+    },
+  );
 
   test.each(["parser.add_argument('-UIPort')", "parser.add_argument('-UIPort')\nparser.add_argument('-gossipAddr')"])(
-    'may have flags in a file that node and client import: %j',
+    'finds Python flags in a module that both the node and the client import: %j',
     (options) => {
       const { node, client } = recipeFor({
         'options.py': options,
@@ -516,7 +524,7 @@ describe('a hand-in in Python', () => {
     },
   );
 
-  test('that is a package is started as a module', () => {
+  test('runs a Python package that has a __main__.py with python3 -m', () => {
     const { directory, node } = recipeFor({ 'hw/peerster/__init__.py': '', 'hw/peerster/__main__.py': PYTHON_NODE });
     expect([directory, node]).toEqual(['hw', `python3 -m peerster ${twoDashes(NODE_FLAGS)}`]);
   });
@@ -528,7 +536,7 @@ describe('a hand-in in Python', () => {
     ['import wire', '__main__.py'],
     ['import wire\nimport threading as t', '__main__.py'],
     ['import wire  # over UDP', '__main__.py'],
-  ])('that is a package may have modules with its own name, and of Python: %s', (line, command) => {
+  ])('runs a Python package as a module or a script depending on its imports: %s', (line, command) => {
     const names = ['__init__', 'gossip', 'queue', 'rumors', 'wire'];
     const files = {
       ...Object.fromEntries(names.map((name) => [`gossip/${name}.py`, ''])),
@@ -537,7 +545,7 @@ describe('a hand-in in Python', () => {
     expect(recipeFor(files).node).toBe(`python3 ${command} ${twoDashes(NODE_FLAGS)}`);
   });
 
-  test('is not started by a file that only speaks of it', () => {
+  test('does not mistake a module name in a Python comment for an import', () => {
     const node = PYTHON_NODE.replace(/if .*/, '');
     expect(recipeFor({ 'node.py': node, 'gossiper.py': 'import threading  # one per node' }).node).toMatch(
       /^python3 node\.py /,
@@ -548,7 +556,7 @@ describe('a hand-in in Python', () => {
     ['from gossip import wire', 'env PYTHONPATH=src python3 -m gossip.node'],
     ['from src.gossip.wire import send', 'python3 -m src.gossip.node'],
     ['import json, wire', 'python3 src/gossip/node.py'],
-  ])('is started where its imports lead to its files: %s', (line, command) => {
+  ])('runs a Python node from the directory in which its imports resolve: %s', (line, command) => {
     const files = { 'pyproject.toml': '', 'src/gossip/wire.py': '', 'src/gossip/node.py': `${line}\n${PYTHON_NODE}` };
     expect(recipeFor(files).node).toBe(`${command} ${twoDashes(NODE_FLAGS)}`);
     const inside = {
@@ -560,11 +568,11 @@ describe('a hand-in in Python', () => {
   });
 });
 
-describe('a hand-in that uses gossipnode', () => {
+describe('findRecipe for programs that use gossipnode', () => {
   const LIBRARY = 'add("UIPort"); add("gossipAddr"); add("msg")';
   const ALL_NODE_FLAGS = `${NODE_FLAGS} -rtimer={rtimer} -antiEntropy={antientropy} {simple}`;
 
-  test('is its own client, in Python', () => {
+  test('uses a Python gossipnode program as its own client', () => {
     const files = {
       'node.py': 'from gossipnode import Node, run\nrun(Node)\n',
       'gossipnode/_run.py': LIBRARY,
@@ -579,7 +587,7 @@ describe('a hand-in that uses gossipnode', () => {
     expect(recipeFor(chapters).node).toMatch(/^python3 last\.py /);
   });
 
-  test('is its own client, in Go', () => {
+  test('uses a Go gossipnode program as its own client', () => {
     const library = {
       'gossipnode/go.mod': 'module example.org/gossipnode\n',
       'gossipnode/run.go': goFile('gossipnode', ['flag'], LIBRARY),
@@ -589,20 +597,20 @@ describe('a hand-in that uses gossipnode', () => {
   });
 });
 
-describe('a hand-in in JavaScript or TypeScript', () => {
+describe('findRecipe for JavaScript and TypeScript', () => {
   const SOURCE = 'const { values } = parseArgs({ options: { UIPort: {}, gossipAddr: {} } });';
 
-  test('is started as it is', () => {
+  test('runs a JavaScript node without fetching anything if it has no dependencies', () => {
     const { node, fetch } = recipeFor({ 'main.js': SOURCE, 'package.json': '{}' });
     expect([node, fetch]).toEqual([`node main.js ${twoDashes(NODE_FLAGS)}`, []]);
   });
 
-  test('is not started by its tests', () => {
+  test('does not mistake a JavaScript test file for the node', () => {
     const files = { 'lib/main.js': SOURCE, 'test/run.js': SOURCE, 'package.json': '{}' };
     expect(recipeFor(files)).toMatchObject({ node: `node lib/main.js ${twoDashes(NODE_FLAGS)}` });
   });
 
-  test('has its packages installed without their scripts, is compiled, and started from where the compiler puts it', () => {
+  test('installs npm packages without running scripts, compiles TypeScript and runs the output in outDir', () => {
     const manifest = '{ "devDependencies": { "typescript": "5.0.0" } }';
     const config = '{ "compilerOptions": { /* all */ "outDir": "./dist/", "rootDir": "./src" } }';
     const files = {
@@ -619,14 +627,14 @@ describe('a hand-in in JavaScript or TypeScript', () => {
   });
 });
 
-describe('a hand-in in Rust', () => {
+describe('findRecipe for Rust', () => {
   const FILES = {
     'Cargo.toml': '[package]\nname = "peerster"\n\n[dependencies]\n',
     'src/main.rs': '#[arg(long = "gossipAddr")] #[arg(long = "UIPort")]',
     'src/bin/client.rs': '#[arg(long = "UIPort")] #[arg(long = "msg")]',
   };
 
-  test('is built with cargo, and what it leaves is small', () => {
+  test('builds a Rust node with cargo and removes the target directory afterward', () => {
     expect(recipeFor(FILES)).toMatchObject({
       fetch: [],
       build: [
@@ -638,7 +646,7 @@ describe('a hand-in in Rust', () => {
     });
   });
 
-  test('has its crates fetched, without what the project tells cargo to run', () => {
+  test('deletes the submitted cargo configuration before fetching crates', () => {
     const { fetch } = recipeFor({ ...FILES, 'Cargo.toml': `${FILES['Cargo.toml']}prost = "0.13"\n` });
     expect(fetch).toEqual([
       'rm -rf .cargo rust-toolchain rust-toolchain.toml && mkdir .cargo && cargo vendor .peerster/crates > .cargo/config.toml',
@@ -646,7 +654,7 @@ describe('a hand-in in Rust', () => {
   });
 });
 
-test('whether any dependency can be had is tried without those that a program names', () => {
+test('the registry connectivity check does not use package names from the submission', () => {
   const trials = [
     { 'main.py': PYTHON_NODE, 'requirements.txt': 'misspelt\n' },
     { 'main.js': 'argv.gossipAddr', 'package.json': '{ "dependencies": { "misspelt": "1" } }' },
@@ -660,11 +668,11 @@ test('whether any dependency can be had is tried without those that a program na
   expect(trials.join()).not.toContain('misspelt');
 });
 
-describe('a hand-in in Java', () => {
+describe('findRecipe for Java', () => {
   const NODE =
     'package org.ann;\nimport java.net.*;\nclass Main { public static void main(String[] a) { read("-gossipAddr="); read("-UIPort="); } }';
 
-  test('is compiled from its sources, whatever its build file', () => {
+  test('compiles a Maven project directly with javac', () => {
     const { directory, files, build, node } = recipeFor({
       'hw/pom.xml': '<project/>',
       'hw/src/main/java/org/ann/Main.java': NODE,
@@ -675,7 +683,7 @@ describe('a hand-in in Java', () => {
     expect(node).toBe(`java -cp .peerster/classes org.ann.Main ${NODE_FLAGS}`);
   });
 
-  test('may read its flags in another class', () => {
+  test('finds node flags that are defined outside the Java main class', () => {
     const main = 'class Main { public static void main(String[] a) { Options.read(a); } }';
     const { node } = recipeFor({
       'Main.java': main,
@@ -684,7 +692,7 @@ describe('a hand-in in Java', () => {
     expect(node).toBe(`java -cp .peerster/classes Main ${NODE_FLAGS}`);
   });
 
-  test('takes the libraries that were handed in, and is refused without them', () => {
+  test('adds submitted JAR files to the class path and rejects a submission that omits its libraries', () => {
     const source = NODE.replace(';', ';\nimport com.google.protobuf.Message;');
     const files = { 'org/ann/Main.java': source };
     expect(() => recipeFor(files)).toThrow(/import com\.google\.protobuf\.Message.* copy the JAR files to lib/);
@@ -693,8 +701,8 @@ describe('a hand-in in Java', () => {
   });
 });
 
-describe('other hand-ins', () => {
-  test('with a Makefile are built with make', () => {
+describe('findRecipe for other build systems', () => {
+  test('builds a node and a client from a Makefile', () => {
     const makefile =
       'NAME = peerster\nall: $(NAME) client\n$(NAME): main.c\n\tcc -o $@ main.c\nclient: client.c\n\tcc -o client client.c\nclean:\n\trm -f *.o\n';
     const { build, node, client } = recipeFor({
@@ -707,7 +715,7 @@ describe('other hand-ins', () => {
     expect([node, client]).toEqual([`./peerster ${NODE_FLAGS}`, `./client ${CLIENT_FLAGS}`]);
   });
 
-  test('may have a Makefile that names its programs only in what its first target needs', () => {
+  test('finds programs that a Makefile lists only as prerequisites', () => {
     const makefile =
       'OUT = build\nALL = $(OUT)/gossiper \\\n  $(OUT)/uiclient\nall: $(ALL) # both\n$(OUT)/%: src/%.c | $(OUT)\n\tcc -o $@ $<\n';
     const options =
@@ -730,19 +738,20 @@ describe('other hand-ins', () => {
       'set -e -o pipefail; gcc -c node.c -o node.o; gcc node.o -o "gossiper"\ngcc ui.c -o uiclient\n',
       'bash',
     ],
-  ])('may be built by a %s, wherever that puts them: %j', (script, text, tool) => {
+  ])('builds with %s and collects the executables from any output directory: %j', (script, text, tool) => {
     const source = { 'src/gossiper.c': '"-gossipAddr" "-UIPort"' };
     const { steps, build, node, client } = recipeFor({ [script]: text, ...source });
     expect(steps).toEqual([`built built/gossiper and built/uiclient with ${tool}, using ${script}`]);
     expect(build[1]).toMatch(new RegExp(`^${tool} .* && mkdir -p built && find `));
     expect([node, client]).toEqual([`./built/gossiper ${NODE_FLAGS}`, `./built/uiclient ${CLIENT_FLAGS}`]);
-    const long = 'echo\n'.repeat(20_000) + '\n'.repeat(100_000); // is read at once, too
+    // A very long script must not cause excessive regular expression backtracking.
+    const long = 'echo\n'.repeat(20_000) + '\n'.repeat(100_000);
     expect(() => recipeFor({ [script]: long, ...source })).toThrow(
       /^cannot determine how to build the node in src\/gossiper\.c;/,
     );
   });
 
-  test('may be built by a CMakeLists.txt in a directory, with the variables of the outermost', () => {
+  test('resolves the top-level project name in a nested CMakeLists.txt', () => {
     const files = {
       'CMakeLists.txt': 'project(main)\nadd_subdirectory(src)',
       'src/CMakeLists.txt': 'add_executable(${PROJECT_NAME} a.c)',
@@ -753,7 +762,7 @@ describe('other hand-ins', () => {
     });
   });
 
-  test('are started as they are where they are built or scripts', () => {
+  test('runs submitted Linux binaries and scripts directly, and rejects macOS binaries', () => {
     const { steps, build, node } = recipeFor({ 'ann/Peerster': '\u007fELF', 'ann/client/client': '#!/bin/sh\n' });
     expect(build).toEqual(["sed -i 's/\\r$//' client/client", 'chmod +x Peerster client/client']);
     expect(node).toBe(`./Peerster ${NODE_FLAGS}`);
@@ -765,7 +774,7 @@ describe('other hand-ins', () => {
     );
   });
 
-  test('are refused with what to do', () => {
+  test('rejects a submission that is empty or contains no node', () => {
     expect(() => recipeFor({ 'report.pdf': '%PDF' })).toThrow(
       /^cannot find a program that defines -gossipAddr; specify the commands/,
     );

@@ -9,7 +9,10 @@ import { DEFAULT_PROGRAM_LIMITS } from '../../../../src/testbed/scenario/program
 
 const EVENT = { event: 'timer', now: 1_000, timer: 'coin' } as const;
 
-/** A program that writes these lines in answer to an event. `lateAfter`: lines that are read before it has taken too long. */
+/**
+ * Returns a fake process that responds to an event with `lines`. The step times out after `lateAfter` lines have been
+ * read.
+ */
 function programThatWrites(lines: readonly string[], lateAfter = Number.POSITIVE_INFINITY): StdioProcess {
   let read = 0;
   const pipes = { write: () => {}, hasMore: () => true, readLine: () => lines[read++], unread: '' };
@@ -23,7 +26,7 @@ function programThatWrites(lines: readonly string[], lateAfter = Number.POSITIVE
   return new StdioProcess(pipes, watchdog, 0, DEFAULT_PROGRAM_LIMITS, () => {});
 }
 
-test('empty lines are left out, however many there are', () => {
+test('StdioProcess skips any number of empty output lines', () => {
   const program = programThatWrites([
     ...Array.from({ length: 100_000 }, () => ''),
     '{"print":"x"}',
@@ -33,11 +36,11 @@ test('empty lines are left out, however many there are', () => {
   expect(program.respond(EVENT).actions).toEqual([{ kind: 'print', text: 'x' }]);
 });
 
-test('the empty line by which the watchdog ends the wait ends the turn', () => {
+test('StdioProcess reports a timeout when the watchdog interrupts the read with an empty line', () => {
   expect(() => programThatWrites(['', '', ''], 1).respond(EVENT)).toThrow(/did not finish its step within 10 s/);
 });
 
-test('an answer that differs from the first run is shown by its first other line, however long the answer is', () => {
+test('StepLog reports the first line that differs from the first run, even in a long response', () => {
   const first = new TurnLog();
   const same = `{"print":"${'a'.repeat(1_000)}"}`;
   first.add('n1', EVENT, [same, '{"print":"heads"}', '{"done":true}']);
@@ -47,13 +50,13 @@ test('an answer that differs from the first run is shown by its first other line
   );
 });
 
-test('the same answers are no difference', () => {
+test('StepLog accepts a response that is identical to the first run', () => {
   const first = new TurnLog();
   first.add('n1', EVENT, ['{"done":true}']);
   expect(() => new TurnLog(first).add('n1', EVENT, ['{"done":true}'])).not.toThrow();
 });
 
-test('a text that a program refuses is not published', async () => {
+test('a message that a stdio program rejects is not recorded as published', async () => {
   const published: string[] = [];
   const node = { send: () => 'I am full' };
   const network = { act: (_: number, command: () => unknown) => command(), time: { now: 0 } };
@@ -69,7 +72,7 @@ test('a text that a program refuses is not published', async () => {
   expect(published).toEqual([]);
 });
 
-describe('a line of a program', () => {
+describe('parseAction', () => {
   test.each([
     ['{"done": true}', 'done'],
     ['{"send":"AQI=","to":"10.0.0.2:5000"}', { kind: 'send', data: Buffer.of(1, 2), to: '10.0.0.2:5000' }],
@@ -77,7 +80,7 @@ describe('a line of a program', () => {
     ['{"timer":"coin","after":null}', { kind: 'timer', timer: 'coin', after: undefined }],
     ['{"print":"text"}', { kind: 'print', text: 'text' }],
     ['{"error":"no"}', { kind: 'error', reason: 'no' }],
-  ])('%s is an action', (line, action) => {
+  ])('parses %s as an action', (line, action) => {
     expect(readAction(line)).toEqual(action);
   });
 
@@ -89,7 +92,7 @@ describe('a line of a program', () => {
     ['{"send":"not base64!","to":"10.0.0.2:5000"}', /expected format: \{"send":"BASE64"/],
     ['{"timer":"coin","after":0.5}', /expected format: \{"timer":/],
     ['{"done":false}', /expected format: \{"done":true\}/],
-  ])('%s is refused with what to write instead', (line, reason) => {
+  ])('rejects %s with a message that explains the expected format', (line, reason) => {
     expect(() => readAction(line)).toThrow(reason);
   });
 });
@@ -100,7 +103,7 @@ function due(timers: NamedTimers, now: number): string[] {
   return names;
 }
 
-test('timers are due by their time, and of one ms in the order in which they were set', () => {
+test('NamedTimers fires timers in time order and breaks ties by the order in which they were set', () => {
   const timers = new NamedTimers();
   timers.set('late', 30);
   timers.set('b', 20);
@@ -111,7 +114,7 @@ test('timers are due by their time, and of one ms in the order in which they wer
   expect(timers.next).toBe(30);
 });
 
-test('a timer that is set anew or canceled is no longer due at its old time', () => {
+test('NamedTimers does not fire a rescheduled or canceled timer at its old time', () => {
   const timers = new NamedTimers();
   timers.set('moved', 10);
   timers.set('canceled', 11);
@@ -125,10 +128,13 @@ test('a timer that is set anew or canceled is no longer due at its old time', ()
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
 
-/** The shares of the time for which a process has a processor, and for which it waits for one. */
+/** The fractions of the time that a process spends running and waiting for a CPU. */
 type Load = readonly [runs: number, waits: number];
 
-/** The tenths of a second after which a turn with a limit of 1 s is late, if a program has these processes; undefined: not within 20 s. */
+/**
+ * Simulates a program whose processes have the given loads, and returns when a step with a 1 s limit times out, in
+ * tenths of a second. Returns undefined if the step does not time out within 20 s.
+ */
 function lateAfter(...loads: readonly Load[]): number | undefined {
   const shared = new Int32Array(Object.keys(SHARED).length);
   const files = (path: string): string => {
@@ -165,16 +171,16 @@ function lateAfter(...loads: readonly Load[]): number | undefined {
   return undefined;
 }
 
-test('a program is late once it has had its time, however long others kept the processor from it', () => {
+test('the step timeout excludes time during which other programs starve the process of CPU', () => {
   expect(lateAfter([0.1, 0])).toBe(11);
   expect(lateAfter([0.1, 0.9])).toBeGreaterThan(90);
   expect(lateAfter([0, 0], [0.1, 0.4], [0.1, 0.1])).toBe(17);
 });
 
-test('a program is late all the same if only its own processes kept the processor from one another', () => {
+test("the step timeout includes time during which a program's own processes compete for the CPU", () => {
   expect(lateAfter([0.25, 0.75], [0.25, 0.75], [0.25, 0.75], [0.25, 0.75])).toBe(11);
 });
 
-test('a program of which the system says nothing is late after the limit', () => {
+test('a step times out at its limit if the system provides no CPU statistics', () => {
   expect(lateAfter()).toBe(11);
 });

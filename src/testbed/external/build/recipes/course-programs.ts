@@ -1,3 +1,9 @@
+// Language-independent heuristics that identify the node and the client in a submission to the EPFL course (CS-438),
+// and derive their command lines.
+//
+// A node defines the flag `-gossipAddr` (or its equivalent since 2021), and a client defines `-msg`. Optional flags are
+// passed only if the source code defines them.
+
 import { COURSE_2018 } from '../../../scenario/courses/peerster.js';
 import { COURSE_SINCE_2021 } from '../../../scenario/courses/since-2021.js';
 import { noRecipe, type Recipe } from './recipe.js';
@@ -5,11 +11,17 @@ import { depthOf, type Source } from './source-tree.js';
 
 const { programs } = COURSE_2018;
 
-/** Strings, which stay, and comments, in the languages that have `//`; in the others a line that begins with `# `. Names that Go gives fields in data are no strings. */
+/**
+ * Matches string literals, which are captured in group 1, as well as comments and Go struct tags, which are not
+ * captured. Recognizes C-style comments and lines that start with `# `.
+ */
 export const WORDS =
   /`(?:json|xml|yaml):[^`]*`|("(?:[^"\\\n]|\\.)*"|'(?:[^'\\\n]|\\.)*'|`[^`]*`)|\/\/.*|\/\*[^]*?(?:\*\/|(?![^]))|^[ \t]*# .*/gm;
 
-/** The flag with its dashes where a text names it: as a whole string, a key of an object, or a property of `argv`. Undefined: only words and comments speak of it. */
+/**
+ * Finds a flag name used as a whole string literal, an object key or a property of `argv`, and returns it with its
+ * leading dashes. Mentions in comments or help texts are ignored.
+ */
 function findFlag(text: string, name: string): string | undefined {
   if (!text.includes(name)) return undefined;
   const code = text.replace(WORDS, '$1');
@@ -21,7 +33,7 @@ function findFlag(text: string, name: string): string | undefined {
   return new RegExp(`-{0,2}\\b${name}\\b(?:${string}|${key}|${property})`).exec(code)?.[0];
 }
 
-/** Whether a text has the flags of a node of the course. */
+/** Whether the source code defines the flags of a course node. */
 export function isNode(text: string): boolean {
   return findFlag(text, programs.identifyingFlag) !== undefined || usesGossipnode(text) || isSince2021(text);
 }
@@ -30,12 +42,18 @@ function isSince2021(text: string): boolean {
   return findFlag(text, COURSE_SINCE_2021.programs.identifyingFlag) !== undefined;
 }
 
-/** Whether a text imports the library of docs/writing-nodes.md. Such a program has all flags of a node, and is its own client. */
+/**
+ * Whether the source code imports the gossipnode library (see docs/writing-nodes.md). Such a program supports all node
+ * flags and acts as its own client.
+ */
 export function usesGossipnode(text: string): boolean {
   return /^[ \t]*(?:from|import) gossipnode\b|\/gossipnode"/m.test(text);
 }
 
-/** Whether a text has the flags of a client of the course. It may share the definition of its port with the node. */
+/**
+ * Whether the source code defines the flags of a course client. `-UIPort` may be defined in a file shared with the
+ * node.
+ */
 export function isClient(text: string): boolean {
   return (
     !isNode(text) &&
@@ -44,7 +62,12 @@ export function isClient(text: string): boolean {
   );
 }
 
-/** The node among programs: the one with its flags, or the outermost where another source reads them. Throws PROGRAM_FAILED. */
+/**
+ * Selects the node among `programs`. Prefers a program that defines the node flags itself. If only another source
+ * defines them, selects the outermost program that is not a client.
+ *
+ * @throws PROGRAM_FAILED if the choice is ambiguous.
+ */
 export function findNode<T extends Source>(
   programs: readonly T[],
   sources: readonly Source[],
@@ -55,7 +78,11 @@ export function findNode<T extends Source>(
   return direct ?? (sources.some(({ text }) => isNode(text)) ? chooseOutermost(others, what) : undefined);
 }
 
-/** The outermost source that `isOne`. Throws PROGRAM_FAILED where two are equally far out: nobody can know which one is meant. */
+/**
+ * Returns the matching source with the shallowest path, or undefined if no source matches.
+ *
+ * @throws PROGRAM_FAILED if several matching sources are equally shallow, which makes the choice ambiguous.
+ */
 export function chooseOutermost<T extends Source>(
   sources: readonly T[],
   what: string,
@@ -70,8 +97,11 @@ export function chooseOutermost<T extends Source>(
 }
 
 /**
- * How a built program is started as a node, with the flags that any of its sources defines. Of those with -gossipAddr only the first one counts: others are of other nodes.
- * A client has its own. `dashes`: those before a flag where that source shows none.
+ * Returns the command that starts a built program as a node, including the optional flags that its sources define. Only
+ * the first source that defines `-gossipAddr` is used, because later ones belong to other nodes. Client sources are
+ * ignored.
+ *
+ * @param dashes The flag prefix to use if the node's source does not reveal one.
  */
 export function nodeCommand(
   program: string,
@@ -100,7 +130,10 @@ function flagsOf(texts: readonly string[]): readonly string[] {
   ];
 }
 
-/** The flags of a client. Those without a value are left out of a call, so none of them needs to exist. */
+/**
+ * Returns the flag template for a client. Flags without a value are omitted from each call, so the client need not
+ * define all of them.
+ */
 export function clientFlags(text: string, dashes = '-'): string {
   return withDashes(Object.values(programs.clientFlags), text, dashes);
 }
@@ -108,24 +141,29 @@ export function clientFlags(text: string, dashes = '-'): string {
 function withDashes(flags: readonly string[], text: string, dashes: string): string {
   const [style = ''] =
     /^-*/.exec(findFlag(text, 'gossipAddr') ?? findFlag(text, 'UIPort') ?? findFlag(text, 'msg') ?? '') ?? [];
-  const isPutBefore = /\b(?:add_argument|add_option|option)\(\s*f?["'`]-(?:["'`]\s*\+|[{$%])/.test(text); // `option("-" + name)` for a list of names
-  const usual = /"github\.com\/spf13\/|\bgetopt_long\(/.test(text) ? '--' : dashes; // these take one dash for flags of one letter
+  // Detects code that adds a single dash to each name in a list, for example `option("-" + name)`.
+  const isPutBefore = /\b(?:add_argument|add_option|option)\(\s*f?["'`]-(?:["'`]\s*\+|[{$%])/.test(text);
+  // These libraries accept a single dash only for one-letter flags.
+  const usual = /"github\.com\/spf13\/|\bgetopt_long\(/.test(text) ? '--' : dashes;
   return flags.map((flag) => flag.replace(/^-/, style || (isPutBefore ? '-' : usual))).join(' ');
 }
 
-/** Whether a text defines a flag: `"-name"`, or `"name"` where a package for flags has it. An unknown flag would end the node. */
+/**
+ * Whether the source code defines a flag, either as `"-name"` or as `"name"` in a call to a flag library. False
+ * positives must be avoided, because an unknown flag makes the node exit.
+ */
 function definesFlag(text: string, name: string): boolean {
   const forms = [
     String.raw`["']--?${name}["'= ]|long\s*=\s*"${name}"`,
     String.raw`\.(?:\w+\(&[\w.]+,\s*|(?:addOption|DEFINE|Flag|Func|option)\w*\()"${name}"\s*,`,
-    // Not a field of a log, as slog.Int("name", 1): that ends after the value, where a flag has its help.
+    // Exclude log fields such as slog.Int("name", 1), which have no third argument for a help text.
     String.raw`\.(?:Bool|Duration|Float|Int|String|Uint)\w*\("${name}"\s*,(?!(?:"[^"]*"|\([^()]*\)|[^"(),])*\))`,
     String.raw`\{\s*"${name}",[^,]+,[^,]+,`,
   ];
   return new RegExp(forms.join('|')).test(text);
 }
 
-/** The step that says where the programs are. An empty path is the directory itself. */
+/** Returns the recipe step that reports where the node and the client were found. */
 export function describePrograms(language: string, node: Source, client: Source | undefined): string {
   const place = ({ path }: Source): string => path || 'the top-level directory';
   const without = isSince2021(node.text) ? 'controlled over HTTP' : 'but no client';

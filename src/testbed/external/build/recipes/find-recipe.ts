@@ -1,4 +1,7 @@
-// How a handed-in program is built and started, as its files show it. Each language is asked in turn; here are those with a compiler or a Makefile.
+// Detects how to build and start a submission by inspecting its files.
+//
+// `findRecipe` tries each language in turn. This file contains the recipes for Rust, Java, Make, CMake, build scripts
+// and prebuilt executables. See go-recipe.ts and script-recipes.ts for the other languages.
 import { PeersterError } from '../../../../core/protocol/errors.js';
 import { formatShellWord, splitShellWords } from '../../../scenario/programs/commands.js';
 import {
@@ -27,7 +30,10 @@ import {
   sourcesIn,
 } from './source-tree.js';
 
-/** By language; the first one with a node wins. A web page in JavaScript belongs to many nodes, so that comes late. */
+/**
+ * The recipe finders in priority order. The first one that finds a node wins. JavaScript comes late because nodes in
+ * other languages often include a web UI.
+ */
 const FINDERS = [
   findGoRecipe,
   findRustRecipe,
@@ -39,7 +45,11 @@ const FINDERS = [
   findExecutableRecipe,
 ] as const;
 
-/** The recipe for what was handed in. Throws PROGRAM_FAILED where none fits, with what to do. */
+/**
+ * Returns the recipe for a submission.
+ *
+ * @throws PROGRAM_FAILED if no recipe matches.
+ */
 export function findRecipe(tree: SourceTree, purpose: Purpose = {}): Recipe {
   for (const find of FINDERS) {
     const recipe = find(tree, purpose);
@@ -58,7 +68,11 @@ export function findRecipe(tree: SourceTree, purpose: Purpose = {}): Recipe {
   );
 }
 
-/** Whether the files of known commands, or the Makefile that may build them, lie outside of its directory. Where they name the node that it builds, they are for that. */
+/**
+ * Whether user-specified commands must run at the top of the submission, because the files that they name, or a
+ * Makefile that could build those files, are outside the recipe's directory. Returns false if the commands name a
+ * program that the recipe builds.
+ */
 function isForWhole({ paths }: SourceTree, recipe: Recipe, known: Purpose): boolean {
   const wordsOf = ({ node = '', client = '' }: Purpose): readonly string[] => splitShellWords(`${node} ${client}`);
   const words = wordsOf(known);
@@ -72,7 +86,10 @@ function isForWhole({ paths }: SourceTree, recipe: Recipe, known: Purpose): bool
   );
 }
 
-/** The same program in a directory that has this one, too. Its nodes start where they did. */
+/**
+ * Moves a recipe up to the common ancestor of its own directory and `other`. The build commands and the nodes still run
+ * in the original directory.
+ */
 function widen(recipe: Recipe, other: string): Recipe {
   const directory = commonDirectory([recipe.directory, other]);
   const home = pathFrom(directory, recipe.directory);
@@ -91,7 +108,10 @@ function widen(recipe: Recipe, other: string): Recipe {
   };
 }
 
-/** The recipe with a client in another language than the node, if there is one: a script, or else what a Makefile builds. */
+/**
+ * Adds a client written in a different language than the node, if there is one. Prefers a script to a client built with
+ * Make.
+ */
 function withOtherClient(tree: SourceTree, narrow: Recipe, purpose: Purpose): Recipe {
   const files = sourcesIn(tree, (path) => /\.(?:py|[cm]?js)$|^[^.]+$/.test(nameOf(path)) && !isTest(path));
   const scripts = files.filter(
@@ -114,7 +134,10 @@ function withOtherClient(tree: SourceTree, narrow: Recipe, purpose: Purpose): Re
   };
 }
 
-/** Its Makefile may build the node, too, from dependencies that are elsewhere here: nothing but the client has to come out of it. */
+/**
+ * Adds a C or C++ client that a Makefile builds. Errors from `make` are ignored as long as it produces the client,
+ * because the Makefile may also try to build the node with dependencies that are stored elsewhere.
+ */
 function withMadeClient(tree: SourceTree, narrow: Recipe): Recipe {
   const source = sourcesIn(tree, (path) => /\.(?:c|cc|cpp|cxx)$/.test(path)).find(({ text }) => isClient(text));
   const makefiles = sourcesIn(tree, (path) => MAKEFILE.test(nameOf(path)));
@@ -140,7 +163,7 @@ function withMadeClient(tree: SourceTree, narrow: Recipe): Recipe {
   };
 }
 
-/** The first bytes of programs, as Latin-1. */
+/** Magic numbers at the start of executable files, decoded as Latin-1. */
 const SCRIPT = '#!';
 const LINUX = '\u007fELF';
 const OTHER_SYSTEMS = {
@@ -149,7 +172,11 @@ const OTHER_SYSTEMS = {
   '\u00ca\u00fe\u00ba\u00be': 'macOS',
 } as const;
 
-/** The recipe for a node that was handed in built, or as a script; undefined where there is none. Throws PROGRAM_FAILED. */
+/**
+ * Returns the recipe for a node submitted as a binary or an executable script, or undefined if there is none.
+ *
+ * @throws PROGRAM_FAILED if the binary was built for another operating system.
+ */
 function findExecutableRecipe(tree: SourceTree): Recipe | undefined {
   const files = sourcesIn(tree, (path) => /^[^.]+(?:\.(?:exe|sh))?$/.test(nameOf(path)));
   const candidates = files.toSorted((a, b) => depthOf(a.path) - depthOf(b.path));
@@ -188,10 +215,14 @@ function isProgram(text: string): boolean {
 
 const MAKEFILE = /^(?:GNUm|[Mm])akefile$/;
 
-/** Targets that are no programs. */
+/** Matches Make targets that do not name a program. */
 const NO_PROGRAM = /^(?:all|build|clean|default|install|test|run|help|format|lint|\..*|.*[.%$=|].*)$/;
 
-/** The recipe for a node with a Makefile; undefined where there is none. Throws PROGRAM_FAILED. */
+/**
+ * Returns the recipe for a node with a Makefile, or undefined if there is none.
+ *
+ * @throws PROGRAM_FAILED if it is unclear which target is the node.
+ */
 function findMakeRecipe(tree: SourceTree): Recipe | undefined {
   const [makefile] = tree.paths
     .filter((path) => MAKEFILE.test(nameOf(path)))
@@ -199,7 +230,12 @@ function findMakeRecipe(tree: SourceTree): Recipe | undefined {
   return makefile === undefined ? undefined : recipeForBuilt(tree, makefile, programsOf(tree.read(makefile)), 'make');
 }
 
-/** The recipe for a node among the programs that a command builds, as a file says; undefined where no source is of one. Throws PROGRAM_FAILED. */
+/**
+ * Returns the recipe for a node that is among the `programs` that `command` builds from the build file `file`. Returns
+ * undefined if no source file defines the node flags.
+ *
+ * @throws PROGRAM_FAILED if it is unclear which program is the node.
+ */
 function recipeForBuilt(
   tree: SourceTree,
   file: string,
@@ -221,7 +257,8 @@ function recipeForBuilt(
     steps: [
       `built ${node}${client === undefined ? '' : ` and ${client}`} with ${command.split(' ')[0]}, using ${file}`,
     ],
-    // The first target of a Makefile may be another one, as a help. A client that cannot be built so is no reason to have no node.
+    // Build the programs by name if they are still missing, because the default target may only print help, for
+    // example. A failure to build the client is ignored.
     build: [convertLineEnds(nameOf(file)), command, `${client === undefined ? '' : `${make(client)}; `}${make(node)}`],
     ...nodeCommand(`./${formatShellWord(node)}`, sources),
     client:
@@ -229,14 +266,18 @@ function recipeForBuilt(
   };
 }
 
-/** The files that a Makefile links, by `-o`, its targets, and what these need: a pattern rule may build that. */
+/**
+ * Returns the programs that a Makefile may build: the outputs named by `-o`, the targets, and their prerequisites,
+ * which a pattern rule may build.
+ */
 function programsOf(makefile: string): string[] {
   const lines = makefile.replaceAll('\\\n', ' ');
   const variables = new Map<string, string>();
   const fill = (part: string): string =>
     part.replaceAll(/\$[({](\w+)[)}]/g, (all, name: string) => variables.get(name) ?? all);
+  // Limit the length, because nested variables can expand exponentially.
   for (const [, name = '', value = ''] of lines.matchAll(/^(\w+)\s*[:?]?=\s*(.*?)\s*$/gm))
-    variables.set(name, fill(value).slice(0, 10_000)); // or a few lines would make endless texts
+    variables.set(name, fill(value).slice(0, 10_000));
   const text = fill(lines);
   const linked = [...text.matchAll(/^\t(?:cd\s+(\S+)\s*&&)?.*\s-o\s*(\S+)/gm)].map(([, directory = '', name = '']) =>
     joinPath(directory, name),
@@ -249,12 +290,18 @@ function programsOf(makefile: string): string[] {
   );
 }
 
-/** The recipe for a node that CMake or a script builds; undefined where there is none. Its programs are taken from wherever they are put. Throws PROGRAM_FAILED. */
+/**
+ * Returns the recipe for a node built with CMake or build.sh, or undefined if there is none. The recipe links all newly
+ * built executables into the directory `built`, regardless of where the build puts them.
+ *
+ * @throws PROGRAM_FAILED if it is unclear which program is the node.
+ */
 function findScriptRecipe(tree: SourceTree): Recipe | undefined {
   const scripts = sourcesIn(tree, (path) => /^(?:CMakeLists\.txt|build\.sh)$/.test(nameOf(path)));
   const [script, ...others] = scripts.toSorted((a, b) => depthOf(a.path) - depthOf(b.path));
   if (script === undefined) return undefined;
-  const texts = [script.text, ...others.map(({ text }) => script.text + text)]; // the outermost may leave it to others to name programs
+  // The outermost build file may delegate the definition of programs to nested files.
+  const texts = [script.text, ...others.map(({ text }) => script.text + text)];
   const programs = texts.map(programsOfScript).find((names) => names.length > 0);
   const name = nameOf(script.path);
   const build = name === 'build.sh' ? 'bash build.sh' : `cmake -B ${OUTPUT} . && cmake --build ${OUTPUT}`;
@@ -262,25 +309,28 @@ function findScriptRecipe(tree: SourceTree): Recipe | undefined {
   return programs && recipeForBuilt(tree, script.path, programs, `${build} && ${take}`);
 }
 
-/** The programs that a script links, or CMake: neither objects, nor what `set -o` names. */
+/**
+ * Returns the executables that a shell script or CMake file builds. Ignores object files and the arguments of `set -o`.
+ */
 function programsOfScript(text: string): string[] {
-  const [, project = 'Project'] = [...text.matchAll(/\bproject\s*\(\s*"?([\w-]+)/g)].at(-1) ?? []; // as CMake calls it without one
+  // "Project" is CMake's default project name.
+  const [, project = 'Project'] = [...text.matchAll(/\bproject\s*\(\s*"?([\w-]+)/g)].at(-1) ?? [];
   const filled = text.replaceAll(/\$\{PROJECT_NAME\}/g, project).replaceAll(/\bset\s+-[^;&|\n]*/g, '');
   const linked = filled.matchAll(/(?:\s-o\s*(?:\S*[/"'])?|\badd_executable\s*\(\s*"?)([\w.-]+)/g);
   const names = [...new Set([...linked].map(([, name]) => name as string))];
   return names.filter((name) => !NO_PROGRAM.test(name)).map((name) => `built/${name}`);
 }
 
-/** A program of a Cargo package. */
+/** A binary target of a Cargo package. */
 interface Binary {
   readonly name: string;
   readonly text: string;
 }
 
-/** What cargo and rustup would run or read before the program is built. */
+/** Configuration files that could make cargo or rustup run submitted code while fetching dependencies. */
 const TOOL_SETTINGS = '.cargo rust-toolchain rust-toolchain.toml';
 
-/** The recipe for a node in Rust; undefined where there is none. Throws PROGRAM_FAILED. */
+/** Returns the recipe for a Rust node, or undefined if there is none. */
 function findRustRecipe(tree: SourceTree): Recipe | undefined {
   const manifests = tree.paths
     .filter((path) => nameOf(path) === 'Cargo.toml')
@@ -316,7 +366,10 @@ function findRustRecipe(tree: SourceTree): Recipe | undefined {
   };
 }
 
-/** Those that Cargo finds by itself, `src/main.rs` and `src/bin`, and those that the manifest names. */
+/**
+ * Returns a package's binaries: those declared in its manifest, and those that Cargo discovers in `src/main.rs` and
+ * `src/bin`.
+ */
 function binariesOf(tree: SourceTree, manifest: string): Binary[] {
   const directory = directoryOf(manifest);
   const text = tree.read(manifest);
@@ -334,7 +387,7 @@ function binariesOf(tree: SourceTree, manifest: string): Binary[] {
   });
 }
 
-/** The node where another file than its main one reads the flags. */
+/** Returns the only binary that is not a client, for projects that define the node flags outside the main file. */
 function onlyBinary(sources: readonly Source[], binaries: readonly Binary[]): Binary | undefined {
   const [only, ...others] = binaries.filter(({ text }) => !isClient(text));
   return others.length === 0 && sources.some(({ text }) => isNode(text)) ? only : undefined;
@@ -346,12 +399,14 @@ function valueIn(text: string, key: string): string | undefined {
 
 const RESOURCES = 'src/main/resources';
 
-/** The file that lists the sources, since their paths may be too many for a command. */
+/** Argument file that lists the Java sources for javac, because the paths might not fit on a command line. */
 const SOURCES = `${OUTPUT}/sources.txt`;
 
 /**
- * The recipe for a node in Java; undefined where there is none. The sources are compiled without Maven and Gradle: both would run code of the
- * project, and plugins, before anything can be fetched. Throws PROGRAM_FAILED.
+ * Returns the recipe for a Java node, or undefined if there is none. The recipe calls javac directly, because Maven and
+ * Gradle run project code and plugins before they fetch dependencies.
+ *
+ * @throws PROGRAM_FAILED if the main class is ambiguous or required libraries were not submitted.
  */
 function findJavaRecipe(tree: SourceTree): Recipe | undefined {
   const all = sourcesIn(tree, (path) => path.endsWith('.java'));
@@ -389,7 +444,10 @@ function findJavaRecipe(tree: SourceTree): Recipe | undefined {
   };
 }
 
-/** The directory of the build file around the sources, or that in which the packages begin. */
+/**
+ * Returns the directory of the nearest Maven or Gradle build file, or else the project root implied by the package
+ * name.
+ */
 function projectDirectory(tree: SourceTree, { path, text }: Source): string {
   const project = findDirectoryWith(['pom.xml', 'build.gradle', 'build.gradle.kts'], tree, path);
   if (project !== undefined) return project;
@@ -402,7 +460,7 @@ function packageOf(text: string): string {
   return /^[ \t]*package\s+([\w.]+)\s*;/m.exec(text)?.[1] ?? '';
 }
 
-/** The imports that are neither of Java itself nor of these sources. */
+/** Returns the imports that belong neither to the JDK nor to the given sources. */
 function importsOfOthers(sources: readonly Source[]): string[] {
   const own = new Set(sources.map(({ text }) => packageOf(text)));
   const imports = sources.flatMap(({ text }) =>

@@ -1,5 +1,8 @@
-// How a node in Go is built. Many hand-ins are from before modules: they have no go.mod, import their own packages by GOPATH or by the name of the project that they
-// were copied from, and keep node and client in one directory. That is put right around the program, whose own code stays as it is.
+// Detects how to build a Go node.
+//
+// Many submissions predate Go modules. They have no go.mod file, import their own packages by GOPATH or under the name
+// of a project that they were copied from, or keep the node and the client in one directory. The recipe generates
+// go.mod files and rewrites import paths in a copy of the submission, but does not change any other code.
 import { PeersterError } from '../../../../core/protocol/errors.js';
 import { COURSE_2018 } from '../../../scenario/courses/peerster.js';
 import { formatShellWord } from '../../../scenario/programs/commands.js';
@@ -25,13 +28,17 @@ import {
   type SourceTree,
 } from './source-tree.js';
 
-/** A main package, and the module in which it is built. */
+/** A main package and the module in which it is built. */
 interface GoProgram {
   readonly program: GoPackage;
   readonly module: GoModule;
 }
 
-/** The recipe for a node in Go; undefined where there is none. Throws PROGRAM_FAILED. */
+/**
+ * Returns the recipe for a Go node, or undefined if there is none.
+ *
+ * @throws PROGRAM_FAILED if the main package is ambiguous or one of the submission's own packages is missing.
+ */
 export function findGoRecipe(tree: SourceTree, { isInPlace = false }: Purpose): Recipe | undefined {
   const packages = readGoPackages(tree);
   const mains = packages.filter(({ isMain }) => isMain);
@@ -42,7 +49,8 @@ export function findGoRecipe(tree: SourceTree, { isInPlace = false }: Purpose): 
   for (const program of programs) checkOwnPackages(program, tree, packages);
   const modules = [...new Set(programs.map(({ module }) => module))];
   const directory = commonDirectory(modules.map(({ directory: each }) => each));
-  // Where the go command puts them: programs look for their files beside themselves.
+  // Build the node next to its sources, as `go build` does, because programs often look for files relative to their
+  // executable.
   const home = isInPlace ? '' : pathFrom(directory, node.path);
   const paths = [
     'Peerster',
@@ -75,8 +83,11 @@ export function findGoRecipe(tree: SourceTree, { isInPlace = false }: Purpose): 
 }
 
 /**
- * A script that starts a node in the directory of its sources, as a student does. What lies around that is linked there, for nodes that are started from outside; so are
- * the directories that every node has, in the place of its own. That waits for the start: a build would take the links for sources.
+ * Returns a shell script that starts a node in its source directory, as a student would.
+ *
+ * The script links the entries of the top-level directory into the source directory, so that the node also finds paths
+ * relative to the top level. These links replace the node's own shared-files and download directories. The links are
+ * created at startup, because a build would treat them as sources.
  */
 export function startInside(home: string, program = ''): string {
   const { directories } = COURSE_2018.programs;
@@ -84,13 +95,16 @@ export function startInside(home: string, program = ''): string {
   return `#!/bin/sh\ncd ${formatShellWord(home)} || exit\n${links}\nexec ${program}"$@"\n`;
 }
 
-/** A path at which nothing was handed in, as a program that was built elsewhere. */
+/** Appends underscores to `path` until it does not collide with a submitted file, for example a prebuilt binary. */
 function freePath(tree: SourceTree, root: string, path: string): string {
   const isTaken = tree.paths.some((each) => isInside(each, joinPath(root, path)));
   return isTaken ? freePath(tree, root, `${path}_`) : path;
 }
 
-/** The course has it in `client`. Its text has that of the packages that it imports, where only they read the flags. */
+/**
+ * Finds the client package, preferring the directory `client`, which the course prescribes. If only an imported package
+ * defines the flags, the result's `text` includes the imported packages.
+ */
 function findClient(packages: readonly GoPackage[], node: GoPackage): GoPackage | undefined {
   const mains = packages.filter((each) => each.isMain && each !== node);
   const whole = mains.map((main) => {
@@ -123,12 +137,19 @@ function assignModules(
   return [...programs, { program: client, module: clientModule }];
 }
 
-/** Throws PROGRAM_FAILED where a program needs a package of its own module that is not there: the go command would look for it in a network. */
+/**
+ * Verifies that every package that a program imports from its own module exists. Otherwise, `go` would try to download
+ * the package, and the failure would look like a network problem.
+ *
+ * @throws PROGRAM_FAILED if a package is missing.
+ */
 function checkOwnPackages({ program, module }: GoProgram, tree: SourceTree, packages: readonly GoPackage[]): void {
-  if (!module.isDeclared || tree.read(joinPath(module.directory, 'go.mod')).includes(`${module.path}/`)) return; // others have names inside its own
+  // Skip the check if go.mod mentions other modules whose paths are nested under this module's path.
+  if (!module.isDeclared || tree.read(joinPath(module.directory, 'go.mod')).includes(`${module.path}/`)) return;
   const needed = new Set([program]);
   for (const { imports, path: from, text } of needed) {
-    if (/^\/\/(?:go:build| \+build) /m.test(text)) continue; // a part of it may be for other systems
+    // Skip packages with build constraints, because some of their files may be for other platforms.
+    if (/^\/\/(?:go:build| \+build) /m.test(text)) continue;
     const paths = imports.map((imported) => renamedImport(imported, from, module, packages) ?? imported);
     for (const path of paths.filter((each) => isInside(each, module.path))) {
       const directory = joinPath(module.directory, pathFrom(module.path, path));
@@ -144,8 +165,9 @@ function checkOwnPackages({ program, module }: GoProgram, tree: SourceTree, pack
 }
 
 /**
- * What a module needs before its programs can be built: a go.mod, imports that modules allow, and its dependencies. `go list` adds those of the
- * programs to go.mod; other directories may lack theirs, so `go mod vendor` goes on after errors.
+ * Returns the files and commands that prepare a module for building: a go.mod file, rewritten imports and vendored
+ * dependencies. `go list` adds the programs' dependencies to go.mod. `go mod vendor -e` ignores errors, because
+ * unrelated packages may have unresolvable imports.
  */
 function prepareModule(
   tree: SourceTree,
@@ -168,7 +190,8 @@ function prepareModule(
   const isHandedIn = isVendored(tree, module, dependencies);
   const needsFetch = !isHandedIn && (dependencies.length > 0 || /^[ \t]*require\b/m.test(goMod));
   const moved = isHandedIn ? [] : movedModules(dependencies, goMod);
-  // Beside its vendor directory a go.mod stays as it is: with a language version the go command would compare the two.
+  // Leave a vendored module's go.mod unchanged. Adding a language version would make `go` check the vendor directory
+  // for consistency.
   const missing = isHandedIn && module.isDeclared ? '' : missingInGoMod(goMod, moved);
   const written = module.isDeclared && missing === '' ? {} : { [file]: `${goMod.trimEnd()}\n${missing}` };
   const files = Object.entries({ ...renamed, ...written }).map(([path, text]) => [pathFrom(root, path), text] as const);
@@ -197,7 +220,10 @@ function prepareModule(
   };
 }
 
-/** Whether the dependencies were handed in: as the go command lists them in vendor, or all of them, with their own, without a list, as from before modules. */
+/**
+ * Whether the dependencies were submitted in `vendor`. A module needs vendor/modules.txt. A pre-module project has no
+ * such list, so all its direct and transitive dependencies must be present.
+ */
 function isVendored(tree: SourceTree, { directory, isDeclared }: GoModule, dependencies: readonly string[]): boolean {
   const vendor = joinPath(directory, 'vendor');
   const isListed = tree.paths.includes(`${vendor}/modules.txt`);
@@ -210,7 +236,7 @@ function isVendored(tree: SourceTree, { directory, isDeclared }: GoModule, depen
   return needed.every((path) => isStandard(path) || isThere(path));
 }
 
-/** Fails where the Go of this machine is older than a go.mod demands. */
+/** Returns a command that fails if the installed Go version is older than go.mod requires. */
 function trialCommand(goMod: string): string {
   const version = /^go\s+([\d.]+)/m.exec(goMod)?.[1] ?? LANGUAGE_VERSION;
   return `printf 'module trial\\n\\ngo ${version}\\n' > go.mod && go list -m`;
@@ -239,13 +265,13 @@ function buildCommand(program: GoProgram, root: string, isVendored: boolean, out
   return inDirectory(directory, [...filesOf(program)].map(build).join(' || '));
 }
 
-/** Its package as the go command takes it, in the directory of its module. */
+/** Returns the program's package as an argument for `go`, relative to the module's directory. */
 function sourceOf({ program, module }: GoProgram): string {
   const inside = pathFrom(module.directory, program.path);
   return inside === '' ? '.' : formatShellWord(`./${inside}`);
 }
 
-/** What it is built from: the first of these with which it can be. */
+/** Returns alternative source arguments for `go build`. The build tries them in order until one succeeds. */
 function filesOf(source: GoProgram): ReadonlySet<string> {
   const inside = pathFrom(source.module.directory, source.program.path);
   const lists = source.program.files?.map((names) =>
@@ -258,7 +284,7 @@ function inDirectory(directory: string, command: string): string {
   return directory === '' ? command : `cd ${formatShellWord(directory)} && ${command}`;
 }
 
-/** With a file that shows why the module has this name. */
+/** Returns the recipe step for a generated go.mod, naming a file whose imports explain the module path. */
 function describeGoMod(tree: SourceTree, { directory, path }: GoModule): string {
   const importing = tree.paths.find(
     (each) => isBuilt(each) && isInside(each, directory) && tree.read(each).includes(`"${path}/`),
@@ -266,32 +292,40 @@ function describeGoMod(tree: SourceTree, { directory, path }: GoModule): string 
   return `generated a go.mod file for module ${path}${importing === undefined ? '' : `, which ${pathFrom(directory, importing)} imports`}`;
 }
 
-/** Whether the go command takes the path of a package in a module: blanks and accents are refused. */
+/** Whether the package's path within a module is a valid import path. Go rejects spaces and non-ASCII characters. */
 function isImportable(module: string, { path }: GoPackage): boolean {
   return /^[\w./~+-]*$/.test(pathFrom(module, path));
 }
 
-/** The directory of the tree that GOPATH gives an import: below a directory `src`. */
+/**
+ * Resolves an import by GOPATH rules, to a package below a `src` directory. Returns undefined if there is no such
+ * package.
+ */
 function directoryInGopath(imported: string, packages: readonly GoPackage[]): string | undefined {
   return isStandard(imported) ? undefined : packages.find(({ path }) => `/${path}`.endsWith(`/src/${imported}`))?.path;
 }
 
-/** The directory around a directory and all that is imported in it by GOPATH, as `utils` beside the project. */
+/**
+ * Returns the closest common ancestor of `directory` and all packages that it imports by GOPATH rules, for example a
+ * `utils` package next to the project.
+ */
 function withImported(directory: string, packages: readonly GoPackage[]): string {
   const imports = packages.filter(({ path }) => isInside(path, directory)).flatMap((each) => each.imports);
   const around = commonDirectory([directory, ...imports.flatMap((path) => directoryInGopath(path, packages) ?? [])]);
   return around === directory ? directory : withImported(around, packages);
 }
 
-/** A module: a directory with its import path. */
+/** A Go module, identified by its root directory and its module path. */
 interface GoModule {
   readonly directory: string;
   readonly path: string;
-  /** Whether it was handed in with a go.mod. */
+  /** Whether the submission contains the module's go.mod file. */
   readonly isDeclared: boolean;
 }
 
-/** The module in a directory: the one of the go.mod there or above it, or the one that the imports speak of. */
+/**
+ * Returns the module that contains a directory. Uses the nearest go.mod, or else infers the module from import paths.
+ */
 function moduleAt(directory: string, tree: SourceTree, packages: readonly GoPackage[]): GoModule {
   return (
     declaredModule(tree, directory) ??
@@ -299,7 +333,7 @@ function moduleAt(directory: string, tree: SourceTree, packages: readonly GoPack
   );
 }
 
-/** The module of the go.mod in a directory or above it. */
+/** Returns the module declared by the nearest go.mod in `directory` or its ancestors, if there is one. */
 function declaredModule(tree: SourceTree, directory: string): GoModule | undefined {
   const file = joinPath(directory, 'go.mod');
   const path = tree.paths.includes(file) ? /^module\s+"?([^\s"]+)/m.exec(tree.read(file))?.[1] : undefined;
@@ -308,8 +342,9 @@ function declaredModule(tree: SourceTree, directory: string): GoModule | undefin
 }
 
 /**
- * The module with which most imports lead to a directory of the tree: `github.com/ann/Peerster/gossip` and a directory `gossip` make
- * `github.com/ann/Peerster`. Of equals the innermost directory, which is the project and not what is around it.
+ * Infers the module under which the most imports resolve to directories in the submission. For example, the import
+ * `github.com/ann/Peerster/gossip` and a directory `gossip` imply the module `github.com/ann/Peerster`. Ties go to the
+ * deepest directory, which is more likely to be the project itself.
  */
 function importedModule(around: string, packages: readonly GoPackage[]): GoModule | undefined {
   const found = [...new Set(packages.flatMap(({ imports }) => imports))].flatMap((path) =>
@@ -323,7 +358,10 @@ function importedModule(around: string, packages: readonly GoPackage[]): GoModul
   return found.toSorted((a, b) => rankOf(b) - rankOf(a))[0];
 }
 
-/** The modules around a directory in which an import path is a directory of the tree. */
+/**
+ * Returns the candidate modules that contain the directory `around` and under which `imported` resolves to a package in
+ * the submission.
+ */
 function modulesFor(imported: string, around: string, packages: readonly GoPackage[]): GoModule[] {
   if (isStandard(imported) || imported.startsWith('.')) return [];
   const parts = imported.split('/');
@@ -341,9 +379,11 @@ function modulesFor(imported: string, around: string, packages: readonly GoPacka
 }
 
 /**
- * What an import should say instead, where it means a directory of the module by another name: `./gossip` and `gossip`, as GOPATH allowed,
- * `github.com/bob/Peerster/gossip` in a program that was copied from there, or `…/Gossip`, which is the same directory on macOS. Undefined: it is
- * right, or belongs to another project.
+ * Returns the correct import path for an import that refers to one of the module's packages under another name. Returns
+ * undefined if the import is already correct or refers to another project.
+ *
+ * Such names include `./gossip` and `gossip`, which GOPATH allowed, `github.com/bob/Peerster/gossip` in a copied
+ * project, and paths in the wrong case, which work on macOS.
  */
 function renamedImport(
   imported: string,
@@ -361,7 +401,7 @@ function renamedImport(
   return path === imported ? undefined : path;
 }
 
-/** The directory of the tree that an import would mean; undefined: it belongs to another project. */
+/** Returns the directory that an import probably refers to, or undefined if the import belongs to another project. */
 function directoryMeant(imported: string, from: string, module: GoModule): string | undefined {
   if (imported.startsWith('.')) return resolveDirectory(from, imported);
   if (isInside(imported, module.path)) return joinPath(module.directory, pathFrom(module.path, imported));
@@ -380,22 +420,25 @@ function resolveDirectory(from: string, relative: string): string {
   return parts.join('/');
 }
 
-/** A package: the Go files of a directory. */
+/** A Go package, consisting of the Go files in one directory. */
 interface GoPackage extends Source {
   readonly isMain: boolean;
-  /** Its files by name, where another program lies in the same directory, and again with those of no program there that it seems to need. */
+  /**
+   * Alternative lists of file names to build, set only if the directory contains several programs. The first list
+   * contains the program's own files. The second list adds the shared files that the program appears to use.
+   */
   readonly files?: readonly (readonly string[])[];
-  /** The paths of all its imports. */
+  /** The import paths used by any of the package's files. */
   readonly imports: readonly string[];
 }
 
-/** Import declarations: one line, or several in parentheses. */
+/** Matches an import declaration, either on a single line or as a parenthesized block. */
 const IMPORTS = /^import\s*(?:\((?:[^)"/]|"[^"]*"|\/\/.*$|\/(?!\/))*\)|[^\n(]*)/gm;
 
-/** The path in a line of an import declaration, after its optional name. */
+/** Matches one import path, with its optional alias, inside an import declaration. */
 const IMPORTED = /^(\s*(?:import\s+)?[\w.]*\s*)(["`])([^"`\n]+)\2/gm;
 
-/** The first parts of the paths of the standard library. */
+/** The first path elements of the Go standard library's packages. */
 const STANDARD = new Set(
   (
     'archive bufio bytes C cmp compress container context crypto database debug embed encoding errors expvar flag fmt go hash html image ' +
@@ -404,13 +447,16 @@ const STANDARD = new Set(
   ).split(' '),
 );
 
-/** Whether a file does not count: the go command leaves it out, or it starts nodes with their flags and defines none. */
+/**
+ * Whether to ignore a file, because it has an `ignore` build constraint or is a launcher that only passes flags to
+ * nodes.
+ */
 function isApart(text: string): boolean {
   if (/^\/\/(?:go:build| \+build) ignore\b/m.test(text)) return true;
   return /\bexec\.Command/.test(text) && /"--?gossipAddr(?:"\s*[,+]|[= ])/.test(text) && !text.includes('"gossipAddr"');
 }
 
-/** The packages of a tree, without tests and without `vendor`. */
+/** Returns the Go packages in a source tree, excluding tests and vendored code. */
 function readGoPackages(tree: SourceTree): readonly GoPackage[] {
   const files = tree.paths.filter(isBuilt);
   return [...new Set(files.map(directoryOf))].flatMap((path) => {
@@ -421,7 +467,7 @@ function readGoPackages(tree: SourceTree): readonly GoPackage[] {
     const clients = mains.length > 1 ? mains.filter(({ text }) => isClient(text)) : [];
     const others = own.filter((file) => !clients.includes(file) && !isApart(file.text));
     if (clients.length === 0) return toPackage(path, others);
-    // Each is built by the names of its files: together they would not build.
+    // The directory has several `main` functions, so each program must be built from an explicit list of files.
     const shared = others.filter((file) => !mains.includes(file));
     return [others, ...clients.map((client) => [client])].map((program) => ({
       ...toPackage(path, program),
@@ -430,7 +476,7 @@ function readGoPackages(tree: SourceTree): readonly GoPackage[] {
   });
 }
 
-/** Files of a package with those of others that declare what they use. */
+/** Adds to `files` every file from `others` that declares an identifier that they use, directly or transitively. */
 function withUsed(files: readonly Source[], others: readonly Source[]): readonly Source[] {
   const code = files.map(({ text }) => text.replaceAll(WORDS, '')).join('\n');
   const isUsed = ({ text }: Source): boolean =>
@@ -455,7 +501,7 @@ function isStandard(path: string): boolean {
   return STANDARD.has(path.split('/', 1)[0] as string);
 }
 
-/** The text of a Go file with other import paths; `rename` returns undefined for one that stays. */
+/** Rewrites the import paths in a Go file. `rename` returns the new path, or undefined to leave a path unchanged. */
 function renameImports(text: string, rename: (path: string) => string | undefined): string {
   return text.replace(IMPORTS, (declaration) =>
     declaration.replace(IMPORTED, (all, before: string, quote: string, path: string) => {
@@ -465,7 +511,9 @@ function renameImports(text: string, rename: (path: string) => string | undefine
   );
 }
 
-/** As the go command has it: files and directories whose names begin with `_` or `.` do not count. */
+/**
+ * Whether `go build` compiles the file. Go ignores tests, `vendor`, `testdata`, and names that start with `_` or `.`.
+ */
 function isBuilt(path: string): boolean {
   return (
     nameOf(path).endsWith('.go') && !path.endsWith('_test.go') && !/(?:^|\/)(?:[_.]|(?:vendor|testdata)\/)/.test(path)
@@ -479,29 +527,32 @@ function importsOf(text: string): string[] {
 }
 
 /**
- * The language version of programs that name none: they are from before modules, when a loop had one variable for all its turns. From 1.22
- * on each turn has its own, which would mend mistakes that were handed in.
+ * Go language version for submissions that do not specify one. Such submissions predate Go 1.22, which gave each loop
+ * iteration its own variable. A newer version would silently fix loop variable bugs in the submission.
  */
 const LANGUAGE_VERSION = '1.21';
 
-/** Modules that have another name since they have a go.mod, with a version under the new one: the go command refuses the old name. */
+/** Modules that changed their path when they adopted go.mod, with a version to use. `go` rejects the old paths. */
 const MOVED: readonly { readonly from: string; readonly to: string; readonly version: string }[] = [
   { from: 'github.com/dedis/protobuf', to: 'go.dedis.ch/protobuf', version: 'v1.0.11' },
   { from: 'github.com/Sirupsen/logrus', to: 'github.com/sirupsen/logrus', version: 'v1.9.3' },
 ];
 
-/** Those of them that are imported, and not yet in a go.mod. */
+/** Returns the renamed modules that are imported but not mentioned in go.mod. */
 function movedModules(imports: readonly string[], goMod: string): typeof MOVED {
   return MOVED.filter(({ from }) => !goMod.includes(from) && imports.some((path) => isInside(path, from)));
 }
 
-/** What the go command gets for an import, with its version where that is known. */
+/** Returns the argument for `go get`. For a renamed module, this is the new path and its pinned version. */
 function currentName(imported: string): string {
   const moved = MOVED.find(({ from, to }) => isInside(imported, from) || isInside(imported, to));
   return moved === undefined ? imported : `${moved.to}@${moved.version}`;
 }
 
-/** What a go.mod lacks: a language version, for the go command would add its own, and the new names of moved modules. That command adds the others. */
+/**
+ * Returns the lines to append to go.mod: replacements for renamed modules, and a language version if there is none,
+ * because `go` would otherwise add its own version. `go` adds the remaining requirements itself.
+ */
 function missingInGoMod(text: string, moved: typeof MOVED): string {
   const requirements = moved.map(
     ({ from, to, version }) => `\nrequire ${from} ${version}\n\nreplace ${from} => ${to} ${version}\n`,

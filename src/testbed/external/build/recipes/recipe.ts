@@ -1,63 +1,84 @@
+// Types and helpers shared by all recipes. A recipe is the detected set of commands that build and start a submission.
+
 import { PeersterError } from '../../../../core/protocol/errors.js';
 import { COURSE_2018 } from '../../../scenario/courses/peerster.js';
 import { formatShellWord } from '../../../scenario/programs/commands.js';
 
-/** How a handed-in program is built and started. All paths and commands are relative to its directory. */
+/** Describes how to build and start a submission. All paths and commands are relative to `directory`. */
 export interface Recipe {
-  /** What was found and done, in plain words, a sentence each. */
+  /** Human-readable descriptions of what was detected and what the recipe does, one per step. */
   readonly steps: readonly string[];
-  /** The directory of the project inside what was handed in; empty: that itself. */
+  /** The project's directory within the submission, or an empty string for the top-level directory. */
   readonly directory: string;
-  /** Files that are written before anything else, by path, as a go.mod. */
+  /** Files to write before any command runs, for example a generated go.mod. Maps each path to its contents. */
   readonly files?: Readonly<Record<string, string>>;
-  /** Shell commands that fetch the dependencies. They need a network, and run no code of the program. */
+  /** Shell commands that fetch dependencies. They have network access and must not run any submitted code. */
   readonly fetch?: readonly string[];
-  /** Shell commands for an empty directory: they fail where the tools of this machine are too old for the program. */
+  /**
+   * Diagnostic shell commands that run in an empty directory and fail if the installed tools are too old for the
+   * program.
+   */
   readonly trial?: readonly string[];
-  /** As `trial`, after these: they fail where the dependencies cannot be had. Undefined: `fetch` reads nothing else, and so it is never the program that fails there. */
+  /**
+   * Diagnostic shell commands that run after `trial` and fail if dependencies cannot be downloaded. If undefined, every
+   * failure of `fetch` is attributed to the machine rather than to the program.
+   */
   readonly fetchTrial?: readonly string[];
-  /** The directory of programs that `fetch` has installed, as a Python that finds the packages. For all commands after it they come before those of the system. */
+  /**
+   * Directory of executables installed by `fetch`, for example in a Python virtual environment. It is prepended to PATH
+   * for all later commands.
+   */
   readonly bin?: string | undefined;
-  /** Shell commands that build the program. They need no network. */
+  /** Shell commands that build the program. They do not need network access. */
   readonly build: readonly string[];
-  /** The template that starts a node. */
+  /** Command template that starts a node. */
   readonly node: string;
-  /** How its nodes are connected; undefined: as they are asked to be. */
+  /** The interface that the node requires. If undefined, the caller's choice applies. */
   readonly interface?: 'http';
-  /** The template that calls its client; undefined: there is none. */
+  /** Command template that runs the client, or undefined if the submission has no client. */
   readonly client: string | undefined;
 }
 
-/** What a recipe is for. */
+/** Options that influence recipe detection. */
 export interface Purpose {
-  /** The commands that are known already. */
+  /** The node command, if the user has specified it. */
   readonly node?: string | undefined;
+  /** The client command, if the user has specified it. */
   readonly client?: string | undefined;
-  /** Nodes run in the directory itself, and not in copies. */
+  /** Whether nodes run in the submission's own directory instead of in copies. */
   readonly isInPlace?: boolean;
-  /** It may go without packages that cannot be installed here: nobody loses points by it. */
+  /**
+   * Whether to continue without packages that cannot be installed safely. Used if a failure cannot cost the student
+   * points.
+   */
   readonly mayLackPackages?: boolean;
 }
 
-/** The directory for what is fetched and built. Its name is hidden from the tools of all languages. */
+/** Directory for fetched dependencies and build output. The leading dot makes build tools ignore it. */
 export const OUTPUT = '.peerster';
 
-/** Directories with what is no source: fetched, built, shared or left by a system. */
+/** Directories that contain no source code, only dependencies, build output, shared files or system metadata. */
 export const SKIPPED = new Set([
   ...['.git', OUTPUT, '__MACOSX', '__pycache__', ...COURSE_2018.programs.directories],
   ...['node_modules', 'site-packages', 'target', 'venv', '.venv'],
 ]);
 
-/** The command that gives text files the line ends of Linux. Those of Windows would become a part of every command in a script or Makefile. */
+/**
+ * Returns a command that converts CRLF line endings to LF. A carriage return would otherwise become part of every
+ * command in a script or Makefile.
+ */
 export function convertLineEnds(...files: readonly string[]): string {
   return `sed -i 's/\\r$//' ${files.map(formatShellWord).join(' ')}`;
 }
 
-/** What to do where no recipe fits. */
+/** Advice appended to the error message if no recipe matches. */
 const BY_HAND =
   'specify the commands with --build, --node and --client, or with "build", "node" and "client" in the network file';
 
-/** The error for a program that no recipe fits, though it may be right: a teacher is asked for its commands. */
+/**
+ * Returns the error for a submission that matches no recipe. The submission may still be correct, so the error asks the
+ * user to specify the commands.
+ */
 export function noRecipe(reason: string): PeersterError {
   return new PeersterError('PROGRAM_FAILED', `${reason}; ${BY_HAND}`, { unclear: reason });
 }

@@ -1,4 +1,5 @@
-// Nodes in Python, JavaScript and TypeScript: which file is started, and which packages it needs. None of these may run code while they are installed.
+// Detects the entry point and the dependencies of nodes written in Python, JavaScript and TypeScript. Dependencies are
+// installed with network access, so their installation must not run any code from the submission or from the packages.
 import { PeersterError } from '../../../../core/protocol/errors.js';
 import { formatShellWord } from '../../../scenario/programs/commands.js';
 import {
@@ -23,13 +24,20 @@ import {
   sourcesIn,
 } from './source-tree.js';
 
-/** The name of a package on its index, perhaps with extras, versions and a condition; neither an option of pip nor an address or a directory. */
+/**
+ * Matches a pip requirement that names a package in an index, with optional extras, version specifiers and markers.
+ * Does not match pip options, URLs or local paths.
+ */
 const REQUIREMENT = /^[A-Za-z0-9][\w.-]*\s*(?:\[[\w\s,.-]*\])?\s*(?:\(?[<>=!~][^;@/]*)?(?:;[^@]*)?$/;
 
-/** Where projects in Python say what they need. */
+/** Files in which Python projects declare their dependencies. */
 const LISTS = ['requirements.txt', 'pyproject.toml'];
 
-/** The recipe for a node in Python; undefined where there is none. Throws PROGRAM_FAILED. */
+/**
+ * Returns the recipe for a Python node, or undefined if there is none.
+ *
+ * @throws PROGRAM_FAILED if the entry point is ambiguous or a requirement cannot be installed safely.
+ */
 export function findPythonRecipe(tree: SourceTree, purpose: Purpose): Recipe | undefined {
   const scripts = sourcesIn(
     tree,
@@ -57,8 +65,13 @@ export function findPythonRecipe(tree: SourceTree, purpose: Purpose): Recipe | u
 }
 
 /**
- * The program that runs these scripts, and how it gets the packages that their projects list. `-I`: otherwise Python would take a `pip.py` of the directory for pip. Wheels
- * run no code when they are installed. Of others only the owner of this machine can install them, so the last command ends with 127. Throws PROGRAM_FAILED.
+ * Returns the Python interpreter for the scripts and the commands that install their dependencies.
+ *
+ * The commands use `-I` so that Python does not run a submitted `pip.py`. They install only wheels, because installing
+ * a wheel runs no code. Other packages must be installed by the machine's owner, so a failed installation exits with
+ * status 127, like a missing command.
+ *
+ * @throws PROGRAM_FAILED if a requirement cannot be installed safely and `allowMissingPackages` is not set.
  */
 export function installForPython(tree: SourceTree, scripts: readonly Source[], { mayLackPackages = false }: Purpose) {
   const files = scripts.flatMap(({ path }) => {
@@ -89,7 +102,10 @@ export function installForPython(tree: SourceTree, scripts: readonly Source[], {
   };
 }
 
-/** Of the files with the flags, the one that is made to be started. */
+/**
+ * Finds the entry point of a Python program. Prefers a file that defines the flags and has a main guard, then a file
+ * that imports the flag definitions, then any file that defines the flags.
+ */
 function findScript(scripts: readonly Source[], hasFlags: (text: string) => boolean, what: string): Source | undefined {
   const found = scripts.filter(({ text }) => hasFlags(text));
   const started = found.filter(({ path, text }) => /__name__\s*==/.test(text) || nameOf(path) === '__main__.py');
@@ -97,11 +113,12 @@ function findScript(scripts: readonly Source[], hasFlags: (text: string) => bool
     ({ text }) => !isNode(text) && !isClient(text) && found.some(({ path }) => imports(text, path)),
   );
   const candidates = [started, users, found].find((some) => some.length > 0) ?? [];
-  const last = candidates.filter(({ path }) => !candidates.some(({ text }) => imports(text, path))); // as the chapters of the guide build on one another
+  // Prefer a file that no other candidate imports, because each chapter of the tutorial imports the previous one.
+  const last = candidates.filter(({ path }) => !candidates.some(({ text }) => imports(text, path)));
   return chooseOutermost(last.length > 0 ? last : candidates, what);
 }
 
-/** Whether a file has only tests by its path, in any language: they start nodes, and are none. */
+/** Whether a path names a test file in any language. Tests often mention node flags but are not nodes. */
 export function isTest(path: string): boolean {
   return /(?:^|\/)(?:tests?\/|test_[^/]*\.py$)|_test\.(?:py|go)$|\.(?:test|spec)\.\w+$/.test(path);
 }
@@ -110,7 +127,10 @@ function imports(text: string, path: string): boolean {
   return filesImported(text).some((file) => `/${path}`.endsWith(`/${file.replace(/^\/+/, '')}`));
 }
 
-/** The files that a text may import, as `gossip/wire.py` or `gossip/__init__.py`. Those relative to its own begin with `/`. */
+/**
+ * Returns the files that Python source code may import, for example `gossip/wire.py` or `gossip/__init__.py`. The paths
+ * of relative imports start with `/`.
+ */
 function filesImported(text: string): readonly string[] {
   const modules = [...text.matchAll(/^[ \t]*(?:from\s+([\w.]+)\s+)?import\s+([^#\n]*)/gm)].flatMap(
     ([, from, names = '']) => {
@@ -121,13 +141,16 @@ function filesImported(text: string): readonly string[] {
   return modules.map((module) => module.replaceAll('.', '/')).flatMap((path) => [`${path}.py`, `${path}/__init__.py`]);
 }
 
-/** The directory with the requirements, unless the file is imported from one around it. */
+/** Returns the directory of the requirements file if it contains the import root, and the import root otherwise. */
 function projectDirectory(tree: SourceTree, path: string): string {
   const [home, project] = [importDirectory(tree, path), findDirectoryWith(LISTS, tree, path)];
   return project !== undefined && isInside(home, project) ? project : home;
 }
 
-/** The directory from which the imports of a file lead to others, as `src`: around its package, or in that if nothing there is imported relative to the file. */
+/**
+ * Returns the import root, the directory from which a file's imports resolve, for example `src`. The root is outside
+ * the file's package, unless the file uses no relative imports and its imports resolve only inside the package.
+ */
 function importDirectory(tree: SourceTree, path: string): string {
   const files = filesImported(tree.read(path));
   let whole = path;
@@ -141,7 +164,10 @@ function importDirectory(tree: SourceTree, path: string): string {
   );
 }
 
-/** A file of a package is started as a module: only so may it import the others relative to itself. */
+/**
+ * Returns the command that runs a Python file. A file inside a package is run with `-m` so that its relative imports
+ * work.
+ */
 function startCommand(tree: SourceTree, python: string, { path }: Source, directory: string): string {
   const home = importDirectory(tree, path);
   if (home === directoryOf(path) || !isInside(home, directory))
@@ -157,7 +183,7 @@ function linesOf(text: string): string[] {
   return bare.map((line) => line.trim()).filter((line) => line !== '');
 }
 
-/** The list `dependencies` of the table `[project]`. */
+/** Returns the `dependencies` list from the `[project]` table of a pyproject.toml file. */
 function dependenciesIn(text: string): string[] {
   const project = /^\[project\]\s*$([^]*?)(?=^\[|(?![^]))/m.exec(text)?.[1] ?? '';
   const list = /^dependencies\s*=\s*\[((?:"[^"]*"|'[^']*'|#.*$|[^\]"'#])*)\]/m.exec(project)?.[1] ?? '';
@@ -166,18 +192,24 @@ function dependenciesIn(text: string): string[] {
   );
 }
 
-/** What counts here of a package.json. */
+/** The fields of package.json that the recipe uses. */
 interface Manifest {
   readonly scripts?: Readonly<Record<string, string>>;
   readonly dependencies?: Readonly<Record<string, string>>;
   readonly devDependencies?: Readonly<Record<string, string>>;
 }
 
-/** Sources of a program; not what is bundled for browsers. */
+/** Matches JavaScript and TypeScript files. */
 const SOURCE = /\.[cm]?[jt]s$/;
+/** Matches type declarations and minified bundles, which cannot be entry points. */
 const NOT_STARTED = /\.(?:d\.ts|min\.js)$/;
 
-/** The recipe for a node in JavaScript or TypeScript; undefined where there is none. Throws PROGRAM_FAILED. */
+/**
+ * Returns the recipe for a JavaScript or TypeScript node, or undefined if there is none.
+ *
+ * @throws PROGRAM_FAILED if the entry point is ambiguous, package.json is invalid, or there is no way to compile
+ *   TypeScript.
+ */
 export function findJavaScriptRecipe(tree: SourceTree): Recipe | undefined {
   const sources = sourcesIn(tree, (path) => SOURCE.test(path) && !NOT_STARTED.test(path) && !isTest(path));
   const node = chooseOutermost(sources, 'file with -gossipAddr', ({ text }) => isNode(text));
@@ -222,7 +254,9 @@ function readManifest(tree: SourceTree, directory: string): Manifest {
   }
 }
 
-/** Without its .npmrc, which may name programs for npm to run. */
+/**
+ * Returns the command that installs npm packages. It first deletes .npmrc, which could make npm run submitted programs.
+ */
 function fetchCommand(tree: SourceTree, directory: string): string {
   const isLocked = ['package-lock.json', 'npm-shrinkwrap.json'].some((name) =>
     tree.paths.includes(joinPath(directory, name)),
@@ -237,7 +271,10 @@ function buildCommands({ scripts = {}, devDependencies, dependencies }: Manifest
   throw noRecipe('package.json has neither a "build" script nor a dependency on typescript');
 }
 
-/** Where the compiler puts a file: by `outDir` and `rootDir` of tsconfig.json, or beside it. */
+/**
+ * Returns the path of a file's compiled output, based on `outDir` and `rootDir` in tsconfig.json. Without `outDir`, the
+ * output is next to the source file.
+ */
 function compiledPath(tree: SourceTree, directory: string, path: string): string {
   const compiled = path.replace(/\.([cm]?)ts$/, '.$1js');
   if (compiled === path) return path;

@@ -1,23 +1,26 @@
-/** The files of a handed-in program. Paths are relative, with `/`. */
+// A read-only view of a submission's files, with helpers for relative paths. The empty string denotes the root
+// directory.
+
+/** The files of a submission. Paths are relative and use `/` as the separator. */
 export interface SourceTree {
-  /** Sorted. */
+  /** The paths of all files, in sorted order. */
   readonly paths: readonly string[];
-  /** The text of a file; of a binary one, its bytes as Latin-1. */
+  /** Returns the contents of a file. Binary files are decoded as Latin-1. */
   readonly read: (path: string) => string;
 }
 
-/** A file, or a directory with the texts of its files. */
+/** A source file, or a directory with the concatenated contents of its source files. */
 export interface Source {
   readonly path: string;
   readonly text: string;
 }
 
-/** The files whose paths are wanted. */
+/** Reads the files whose paths satisfy `isWanted`. */
 export function sourcesIn(tree: SourceTree, isWanted: (path: string) => boolean): readonly Source[] {
   return tree.paths.filter(isWanted).map((path) => ({ path, text: tree.read(path) }));
 }
 
-/** The directory of a file or directory; empty: the root. */
+/** Returns the parent directory of a path, or an empty string for the root directory. */
 export function directoryOf(path: string): string {
   return path.slice(0, Math.max(0, path.lastIndexOf('/')));
 }
@@ -30,12 +33,12 @@ export function joinPath(...parts: readonly string[]): string {
   return parts.filter((part) => part !== '' && part !== '.').join('/');
 }
 
-/** Whether `path` is `directory` or lies in it. */
+/** Whether `path` equals `directory` or is located inside it. */
 export function isInside(path: string, directory: string): boolean {
   return directory === '' || path === directory || path.startsWith(`${directory}/`);
 }
 
-/** The path as seen from a directory around it. */
+/** Returns `path` relative to `directory`, which must contain it. */
 export function pathFrom(directory: string, path: string): string {
   return directory === '' ? path : path.slice(directory.length + 1);
 }
@@ -44,7 +47,7 @@ export function depthOf(path: string): number {
   return path === '' ? 0 : path.split('/').length;
 }
 
-/** The deepest directory around all of them. */
+/** Returns the deepest directory that contains all the given directories. */
 export function commonDirectory(directories: readonly string[]): string {
   const [first = '', ...others] = directories;
   let common = first;
@@ -52,7 +55,9 @@ export function commonDirectory(directories: readonly string[]): string {
   return common;
 }
 
-/** The innermost directory around a file that has a file of one of these names; undefined: there is none. */
+/**
+ * Returns the nearest ancestor directory of `path` that contains one of the named files, or undefined if there is none.
+ */
 export function findDirectoryWith(names: readonly string[], tree: SourceTree, path: string): string | undefined {
   for (let directory = directoryOf(path); ; directory = directoryOf(directory)) {
     if (names.some((name) => tree.paths.includes(joinPath(directory, name)))) return directory;
