@@ -13,10 +13,10 @@ import { Ed25519, generateKey } from '../src/node/ed25519.js';
 import { bundle, encode } from '../src/wire/codec.js';
 import { ProtobufSignatureScheme } from '../src/wire/rumor-signatures.js';
 import {
-  answerChallenge,
   PACKET_KINDS,
   PacketFuzzer,
-  STRANGER_KINDS,
+  respondToChallenge,
+  UNVALIDATED_PEER_KINDS,
 } from '../test/simulation/hostile/packet-fuzzer.js';
 import { Worker } from './harness/process.js';
 import { openUdpSocket } from './harness/udp-socket.js';
@@ -45,7 +45,7 @@ class Sender {
   ) {
     socket.on('message', (bytes, { port }) => {
       this.drawn += bytes.length + IP_UDP_HEADER_BYTES;
-      const answer = isStranger ? undefined : answerChallenge(bytes);
+      const answer = isStranger ? undefined : respondToChallenge(bytes);
       if (answer !== undefined) this.send(answer, port);
     });
   }
@@ -147,7 +147,7 @@ async function play(
   for (let sent = 0; sent < count; sent++) {
     const bytes = next(sent % nodes.length);
     cost.bytes += bytes.length;
-    fuzzer.one(from).send(bytes, ports[sent % nodes.length] as number);
+    fuzzer.pick(from).send(bytes, ports[sent % nodes.length] as number);
     if (sent % (WINDOW * nodes.length) === 0) startedAt = await pause(startedAt);
   }
   await lastRead;
@@ -192,10 +192,11 @@ for (let sent = 0; sent < DATAGRAMS; ) {
   await settle();
   const usual = await join();
   const joining = join();
-  for (const kind of STRANGER_KINDS) await play(`stranger: ${kind}`, BATCH, strangers, () => fuzzer.next(kind, true));
+  for (const kind of UNVALIDATED_PEER_KINDS)
+    await play(`stranger: ${kind}`, BATCH, strangers, () => fuzzer.next(kind, true));
   for (const kind of PACKET_KINDS) await play(`insider: ${kind}`, BATCH, insiders, () => fuzzer.next(kind, false));
   slowdowns.push((await joining) / usual);
-  sent += BATCH * (STRANGER_KINDS.length + PACKET_KINDS.length);
+  sent += BATCH * (UNVALIDATED_PEER_KINDS.length + PACKET_KINDS.length);
   memory.push(Math.max(...(await report(true)).map((node) => node.memory)) / 1e6);
   const [latest, slowdown] = [memory.at(-1)?.toFixed(0), slowdowns.at(-1)?.toFixed(1)];
   console.log(

@@ -5,7 +5,7 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { type AddressInfo, createServer } from 'node:net';
 import { join } from 'node:path';
 import { afterEach, describe, expect, onTestFinished, test, vi } from 'vitest';
-import { FreePorts } from '../../src/testbed/external/build/external-programs.js';
+import { PortAllocator } from '../../src/testbed/external/build/external-programs.js';
 import { PROGRAM } from '../support/build.js';
 import { running } from '../support/process-tree.js';
 import { isAvailable, requires } from '../support/requires.js';
@@ -71,9 +71,9 @@ describe('peerster conform', () => {
     const other = createServer().listen(0);
     onTestFinished(() => void other.close());
     await once(other, 'listening');
-    const take = vi.spyOn(FreePorts.prototype, 'take');
+    const take = vi.spyOn(PortAllocator.prototype, 'take');
     take
-      .mockResolvedValueOnce(await new FreePorts().take())
+      .mockResolvedValueOnce(await new PortAllocator().take())
       .mockResolvedValueOnce((other.address() as AddressInfo).port);
     const ended = await runCommand('conform', '--only', 'A1', '--jobs', '1', '--', NODE);
     expect(ended).toMatchObject({ status: 0, complaints: [] });

@@ -16,7 +16,7 @@ import {
 } from '../../src/gen/peerster/v1alpha/network.js';
 import type { EngineOptions } from '../../src/testbed/engines/options.js';
 import { ProcessEngine } from '../../src/testbed/engines/processes/process-engine.js';
-import { FreePorts } from '../../src/testbed/external/build/external-programs.js';
+import { PortAllocator } from '../../src/testbed/external/build/external-programs.js';
 import { createLauncher } from '../../src/testbed/external/external-node-launcher.js';
 import { runAll } from '../../src/testbed/runner/run-all.js';
 import type { ScenarioRunner } from '../../src/testbed/runner/scenario-runner.js';
@@ -290,7 +290,7 @@ describe('external program lifecycle and failures', () => {
     const other = createSocket('udp4').bind(0);
     onTestFinished(() => void other.close());
     await once(other, 'listening');
-    vi.spyOn(FreePorts.prototype, 'take').mockResolvedValueOnce(other.address().port);
+    vi.spyOn(PortAllocator.prototype, 'take').mockResolvedValueOnce(other.address().port);
     const network = await engineStage(open(EXTERNAL), { nodes: 1, topology: 'line' });
     expect(network.state(0)).toBe('up');
     await network.close();

@@ -6,7 +6,12 @@
  * @type {import('./mutants.mjs').MutantEntry[]}
  */
 export const TESTBED = [
-  ['comment-defines-a-flag', 'external/build/recipes/course-programs.ts', "text.replace(WORDS, '$1')", 'text'],
+  [
+    'comment-defines-a-flag',
+    'external/build/recipes/course-programs.ts',
+    "text.replace(STRINGS_AND_COMMENTS, '$1')",
+    'text',
+  ],
   [
     'headers-count-once-a-delivery',
     'recording/network-report.ts',
@@ -35,8 +40,8 @@ export const TESTBED = [
   [
     'acknowledged-text-must-be-stored-at-once',
     'external/maelstrom.ts',
-    'this.hold(number, now, now + STORING_TIME);',
-    'this.hold(number, now, now);',
+    'this.markStored(number, now, now + STORE_GRACE_MS);',
+    'this.markStored(number, now, now);',
   ],
   [
     'program-is-ended-without-a-reason',
@@ -67,8 +72,8 @@ export const TESTBED = [
   [
     'node-that-joins-is-late-for-old-rumors',
     'checker/result.ts',
-    'Math.max(rumor.publishedAt, recorder.startedAt(node)) - began',
-    'rumor.publishedAt - began',
+    'Math.max(rumor.publishedAt, recorder.startedAt(node)) - warmUpEnd',
+    'rumor.publishedAt - warmUpEnd',
   ],
   ['late-rumor-is-delivered-in-time', 'checker/result.ts', 'age <= (within ?? age) && ', ''],
   ['missing-rumors-are-not-named', 'checker/result.ts', ' missing: ${formatMissing(missing, run.names)}`', ' missing`'],
@@ -87,7 +92,7 @@ export const TESTBED = [
   [
     'node-without-memory-is-held-to-its-former-life',
     'checker/traffic/traffic-checker.ts',
-    "if (change === 'restarted-without-state') this.state.forget(node);",
+    "if (change === 'restarted-without-state') this.state.clearHistory(node);",
     '',
   ],
   [
@@ -112,8 +117,8 @@ export const TESTBED = [
   [
     'old-evidence-is-kept-and-new-is-not',
     'checker/traffic/checker-state.ts',
-    'evidence.slice(-MOST_EVIDENCE)',
-    'evidence.slice(0, MOST_EVIDENCE)',
+    'evidence.slice(-MAX_EVIDENCE_DATAGRAMS)',
+    'evidence.slice(0, MAX_EVIDENCE_DATAGRAMS)',
   ],
   ['coverage-counts-what-came-later', 'checker/result.ts', '.filter(({ published }) => published <= assertion.at)', ''],
   ['invalid-run-passes', 'report/results.ts', "return invalid > 0 ? 'INVALID' : 'PASS';", "return 'PASS';"],

@@ -4,12 +4,18 @@ import { replay, seeds } from '../support/seeds.js';
 import { storm } from '../testbed/engines/emulated/storm.js';
 
 /** Disk faults without data corruption: power failures, sync errors and limited capacity. */
-const HONEST = { syncLatency: { min: 1, max: 20 }, powerLoss: 0.5, bitFlips: 0, syncErrors: 0.01, capacity: 2_000 };
-const FLIPPING = { ...HONEST, bitFlips: 0.5 };
+const DISK_FAULTS = {
+  syncLatency: { min: 1, max: 20 },
+  powerLoss: 0.5,
+  bitFlips: 0,
+  syncErrors: 0.01,
+  capacity: 2_000,
+};
+const DISK_FAULTS_WITH_BIT_FLIPS = { ...DISK_FAULTS, bitFlips: 0.5 };
 
 async function stormWithDisks(seed: number): ReturnType<typeof storm> {
   const strategy = await findStrategy(seed % 2 === 0 ? 'tree' : 'mongering');
-  return storm(seed, { strategy, disks: seed % 3 === 0 ? FLIPPING : HONEST });
+  return storm(seed, { strategy, disks: seed % 3 === 0 ? DISK_FAULTS_WITH_BIT_FLIPS : DISK_FAULTS });
 }
 
 describe('a ten-node storm with disk faults', () => {

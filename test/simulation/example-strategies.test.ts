@@ -77,7 +77,7 @@ class PlumtreeNetwork {
   }
 }
 
-interface PlayedNetwork {
+interface RunSummary {
   readonly numbers: Readonly<Record<'residue' | 'rumorsPerDelivery', number>>;
   /** Statistics of the strategy's custom metrics across all nodes at the end of the run. */
   readonly measures: Readonly<
@@ -89,7 +89,7 @@ interface PlayedNetwork {
  * Runs a file from examples/networks with overrides such as `nodes=200`. A leading dot, as in `.k=2`, sets a strategy
  * parameter.
  */
-async function play(name: string, ...changes: readonly string[]): Promise<PlayedNetwork> {
+async function runExample(name: string, ...changes: readonly string[]): Promise<RunSummary> {
   const options = changes.flatMap((change) => ['--set', change.replace(/^\./, 'strategy.parameters.')]);
   const { lines } = await runCommand(
     'network',
@@ -108,10 +108,17 @@ describe('the pull strategy with a counter', () => {
   test('the pull strategy has the same residue and traffic with 70 ms rounds as with 1,000 ms rounds', async () => {
     const [short, long] = await Promise.all(
       [70, 1_000].map((cycle) =>
-        play('pull.yaml', 'nodes=300', '.k=2', `.cycle=${cycle}`, `warmUp=${14 * cycle}ms`, `end=${30 * cycle}ms`),
+        runExample(
+          'pull.yaml',
+          'nodes=300',
+          '.k=2',
+          `.cycle=${cycle}`,
+          `warmUp=${14 * cycle}ms`,
+          `end=${30 * cycle}ms`,
+        ),
       ),
     );
-    const [ofShort = 0, ofLong = 0] = [short, long].map((played) => played?.numbers.rumorsPerDelivery);
+    const [ofShort = 0, ofLong = 0] = [short, long].map((summary) => summary?.numbers.rumorsPerDelivery);
     expect(Math.abs(ofShort / ofLong - 1)).toBeLessThan(0.02);
     expect(short?.numbers.residue).toBe(long?.numbers.residue);
   });
@@ -119,7 +126,7 @@ describe('the pull strategy with a counter', () => {
 
 describe('HyParView', () => {
   test('HyParView gives nearly every node an in-degree of five and a full passive view', async () => {
-    const { measures, numbers } = await play('hyparview.yaml', 'nodes=300', 'timeline=[]');
+    const { measures, numbers } = await runExample('hyparview.yaml', 'nodes=300', 'timeline=[]');
     expect(measures['in_degree']).toMatchObject({ median: 5 });
     expect(measures['in_degree']?.mean).toBeGreaterThan(4.8);
     expect(measures['passive']?.mean).toBeGreaterThan(29.9);
@@ -127,7 +134,7 @@ describe('HyParView', () => {
   });
 
   test('HyParView reaches all surviving nodes after half of the nodes crash', async () => {
-    const { numbers } = await play('hyparview.yaml', 'nodes=300');
+    const { numbers } = await runExample('hyparview.yaml', 'nodes=300');
     expect(numbers.residue).toBe(0);
   });
 });
@@ -135,7 +142,7 @@ describe('HyParView', () => {
 describe('the peer sampling service', () => {
   test('peer sampling has the in-degree variance of a random graph with swapping, and a much higher variance without swapping or healing', async () => {
     const [swapper, neither] = await Promise.all(
-      [15, 0].map((swapper) => play('peer-sampling.yaml', 'nodes=200', 'end=30s', `.swapper=${swapper}`)),
+      [15, 0].map((swapper) => runExample('peer-sampling.yaml', 'nodes=200', 'end=30s', `.swapper=${swapper}`)),
     );
     const ofRandomGraph = 30 * (1 - 30 / 199);
     expect(swapper?.measures['in_degree']?.mean).toBeGreaterThan(29);
@@ -146,7 +153,7 @@ describe('the peer sampling service', () => {
   test('colluding attackers reduce the mean in-degree of honest peer sampling nodes by about a quarter', async () => {
     const liars =
       'overrides=[{ nodes: ["*5"], strategy: { module: ../strategies/peer-sampling.ts, parameters: { liar: true } } }]';
-    const { measures } = await play('peer-sampling.yaml', 'nodes=200', 'end=30s', liars);
+    const { measures } = await runExample('peer-sampling.yaml', 'nodes=200', 'end=30s', liars);
     expect(measures['in_degree']?.mean).toBeLessThan(23);
   });
 });

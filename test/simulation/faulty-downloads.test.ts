@@ -16,18 +16,18 @@ import { openSimulator, type Simulator } from '../support/simulator.js';
 
 const SPECS = ['ring', 'tree', 'regular:3', 'small-world:4', 'complete'];
 const SIZES = [1, 8_192, 8_193, 40_000, 200_000, 2_097_153];
-const TIMEOUT = 20_000;
+const IDLE_TIMEOUT_MS = 20_000;
 
-interface Shared {
+interface SharedFile {
   readonly name: string;
   readonly bytes: Uint8Array;
   readonly metahash: string;
   readonly holders: readonly number[];
 }
 
-interface Begun {
+interface StartedDownload {
   readonly at: number;
-  readonly file: Shared;
+  readonly file: SharedFile;
   readonly download: Download;
 }
 
@@ -35,12 +35,12 @@ interface Begun {
  * A network in which nodes download files from each other under packet loss, duplication, reordering, a partition and
  * crashes. Packet loss and the partition are healed at the end.
  */
-class Run {
+class DownloadScenario {
   readonly simulator: Simulator;
-  readonly downloads: Begun[] = [];
+  readonly downloads: StartedDownload[] = [];
   private readonly random: Random;
   private readonly heals: (() => void)[];
-  private readonly files: Shared[] = [];
+  private readonly files: SharedFile[] = [];
 
   constructor(seed: number) {
     const random = (this.random = new Random(seed).fork('script'));
@@ -50,21 +50,21 @@ class Run {
     this.simulator = openSimulator({
       links: makeLinks(SPECS[random.below(SPECS.length)] as string, nodes + (nodes % 2), random.fork('topology')),
       seed,
-      settings: settings({ routeRumorInterval: 5_000, downloadIdleTimeout: TIMEOUT }),
+      settings: settings({ routeRumorInterval: 5_000, downloadIdleTimeout: IDLE_TIMEOUT_MS }),
       linkRule: (...packet) => rules.transitTime(...packet),
       copies: duplication(random.fraction() * 0.2, random.fork('copies')),
       encoded: random.chance(0.5),
     });
-    this.heals.push(rules.add(this.halves()));
+    this.heals.push(rules.add(this.randomPartition()));
   }
 
-  play(): void {
+  simulate(): void {
     this.simulator.run(2_000);
     for (let count = 1 + this.random.below(4); count > 0; count--) this.share();
     for (let step = 0; step < 10; step++) {
-      this.begin();
-      if (this.random.chance(0.2)) this.simulator.stopNode(this.node());
-      if (this.random.chance(0.2)) this.simulator.startNode(this.node(), 'kept');
+      this.startDownload();
+      if (this.random.chance(0.2)) this.simulator.stopNode(this.randomNode());
+      if (this.random.chance(0.2)) this.simulator.startNode(this.randomNode(), 'kept');
       this.simulator.run(this.random.below(1_000));
     }
     for (const heal of this.heals) heal();
@@ -72,14 +72,14 @@ class Run {
     this.simulator.runUntil(() => this.downloads.every(({ download }) => download.hasEnded), 600_000);
   }
 
-  private node(): number {
+  private randomNode(): number {
     return this.random.below(this.simulator.size);
   }
 
   private share(): void {
     const name = `file ${this.files.length}`;
     const bytes = seededBytes(SIZES[this.random.below(SIZES.length)] as number, this.files.length + 1);
-    const holders = [...new Set([this.node(), this.node()])];
+    const holders = [...new Set([this.randomNode(), this.randomNode()])];
     let metahash = '';
     for (const holder of holders)
       ({ metahash } = this.simulator.act(holder, ({ files }) =>
@@ -88,18 +88,18 @@ class Run {
     this.files.push({ name, bytes, metahash, holders });
   }
 
-  private begin(): void {
-    const at = this.node();
-    const file = this.files[this.random.below(this.files.length)] as Shared;
+  private startDownload(): void {
+    const at = this.randomNode();
+    const file = this.files[this.random.below(this.files.length)] as SharedFile;
     if (!this.simulator.isNodeUp(at) || file.holders.includes(at)) return;
     const from = file.holders.map((holder) => `n${holder + 1}`);
-    if (this.random.chance(0.2)) from.push(`n${this.node() + 1}`, 'nobody');
+    if (this.random.chance(0.2)) from.push(`n${this.randomNode() + 1}`, 'nobody');
     if (this.downloads.some((one) => one.at === at && one.file === file)) return;
     const download = this.simulator.act(at, ({ files }) => files.download(file.metahash, file.name, from));
     this.downloads.push({ at, file, download });
   }
 
-  private halves(): ReturnType<typeof cut> {
+  private randomPartition(): ReturnType<typeof cut> {
     const all = Array.from({ length: this.simulator.size }, (_, node) => node);
     const half = this.random.below(this.simulator.size);
     return cut(new Set(all.slice(0, half)), new Set(all.slice(half)));
@@ -107,7 +107,10 @@ class Run {
 }
 
 /** Describes what is wrong with the final state of a download, or returns undefined if the state is acceptable. */
-function faultOf({ at, file: { name, bytes }, download }: Begun, simulator: Simulator): string | undefined {
+function checkDownload(
+  { at, file: { name, bytes }, download }: StartedDownload,
+  simulator: Simulator,
+): string | undefined {
   if (download.state === 'done')
     return isEqual(simulator.network.fileDisk(at)?.results.get(name), bytes)
       ? undefined
@@ -123,10 +126,12 @@ describe('downloads under network faults', () => {
   test('every download either completes with the correct bytes or fails with a timeout that names the cause', () => {
     const ends = { running: 0, assembling: 0, done: 0, failed: 0 };
     for (const seed of seeds(3)) {
-      const run = new Run(seed);
-      run.play();
+      const run = new DownloadScenario(seed);
+      run.simulate();
       for (const { download } of run.downloads) ends[download.state]++;
-      const faults = run.downloads.map((one) => faultOf(one, run.simulator)).filter((fault) => fault !== undefined);
+      const faults = run.downloads
+        .map((one) => checkDownload(one, run.simulator))
+        .filter((fault) => fault !== undefined);
       expect(faults, replay(seed)).toEqual([]);
     }
     expect(ends.done).toBeGreaterThan(ends.failed);

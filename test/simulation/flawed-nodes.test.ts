@@ -7,13 +7,13 @@ import { encode } from '../../src/wire/codec.js';
 import { GoNode } from '../support/go-node.js';
 import { MemoryNetwork } from '../support/memory-network.js';
 import { attachChecker, formatViolations } from '../testbed/checker/traffic/attach-checker.js';
-import { type Flaw, injectFlaw } from '../testbed/checker/traffic/flaws.js';
+import { type InjectedBug, injectBug } from '../testbed/checker/traffic/flaws.js';
 
 const SIZE = 5;
-const FLAWED = 1;
-const NAME = `n${FLAWED}`;
+const FAULTY_NODE = 1;
+const NAME = `n${FAULTY_NODE}`;
 
-interface FlawCase {
+interface BugContext {
   readonly network: MemoryNetwork;
   /** The time at which the faulty node last received a rumor, by sender. */
   readonly lastRumor: Map<number, number>;
@@ -24,23 +24,24 @@ const isRumorOf = (packet: Packet, own: boolean): packet is Rumor =>
 const fields = (packet: Packet) => (packet.kind === 'status' ? packet.want : []);
 
 /** Makes the node reply to every Status with a Status that makes no progress. */
-function answersEvery({ network }: FlawCase): Flaw {
+function replyToEveryStatus({ network }: BugContext): InjectedBug {
   return {
     ignores: (packet, from) => {
-      if (packet.kind === 'status') network.send(encode(status(packet.want), 'course'), network.peer(FLAWED), from);
+      if (packet.kind === 'status')
+        network.send(encode(status(packet.want), 'course'), network.peer(FAULTY_NODE), from);
       return false;
     },
   };
 }
 
-function inAnotherOrder({ origin, id, text }: Rumor): Uint8Array {
+function encodeReversed({ origin, id, text }: Rumor): Uint8Array {
   const [name, words] = [new TextEncoder().encode(origin), new TextEncoder().encode(text)];
   const fields = [26, words.length, ...words, 16, id, 10, name.length, ...name];
   return Uint8Array.of(18, fields.length, ...fields);
 }
 
 /** The injected bugs, each with the requirement that it violates. */
-const FLAWS: readonly (readonly [requirement: string, flaw: string, make: (play: FlawCase) => Flaw])[] = [
+const BUGS: readonly (readonly [requirement: string, flaw: string, make: (context: BugContext) => InjectedBug])[] = [
   [
     'W2',
     'sends two messages in one datagram',
@@ -139,12 +140,12 @@ const FLAWS: readonly (readonly [requirement: string, flaw: string, make: (play:
       replace: (packet, to) => (isRumorOf(packet, false) && lastRumor.get(to.index) !== network.now ? [] : [packet]),
     }),
   ],
-  ['G14', 'replies to every Status', answersEvery],
+  ['G14', 'replies to every Status', replyToEveryStatus],
   [
     'W5',
     'encodes the text of a rumor before its ID',
     () => ({
-      replace: (packet) => [packet.kind === 'rumor' && packet.text.length < 20 ? inAnotherOrder(packet) : packet],
+      replace: (packet) => [packet.kind === 'rumor' && packet.text.length < 20 ? encodeReversed(packet) : packet],
     }),
   ],
 ];
@@ -155,19 +156,19 @@ const FLAWS: readonly (readonly [requirement: string, flaw: string, make: (play:
  */
 const ROUNDS: Readonly<Record<string, number>> = { G1: 5, G3: 40, G5: 40 };
 
-function checkFlaw(make: ((play: FlawCase) => Flaw) | undefined, rounds: number) {
+function runWithBug(make: ((context: BugContext) => InjectedBug) | undefined, rounds: number) {
   const network = new MemoryNetwork(1, { loss: 0.1 });
   const checker = attachChecker(network);
   const lastRumor = new Map<number, number>();
-  const noteRumor: Flaw['ignores'] = (packet, from) => {
+  const recordRumor: InjectedBug['ignores'] = (packet, from) => {
     if (packet.kind === 'rumor') lastRumor.set(from.index, network.now);
     return false;
   };
-  if (make !== undefined) injectFlaw(network, FLAWED, { ignores: noteRumor, ...make({ network, lastRumor }) });
+  if (make !== undefined) injectBug(network, FAULTY_NODE, { ignores: recordRumor, ...make({ network, lastRumor }) });
   const ring = (index: number) => [(index + 1) % SIZE, (index + SIZE - 1) % SIZE];
   const nodes = Array.from({ length: SIZE }, (_, index) => {
     const options = { name: `n${index}`, index, peers: ring(index) };
-    return index === FLAWED ? new GoNode(network, options) : network.spawn(options);
+    return index === FAULTY_NODE ? new GoNode(network, options) : network.spawn(options);
   });
   for (let index = 0; index < SIZE; index++) checker.onLinkChange(0, index, (index + 1) % SIZE, true);
   for (let round = 0; round < rounds; round++) {
@@ -179,18 +180,18 @@ function checkFlaw(make: ((play: FlawCase) => Flaw) | undefined, rounds: number)
 }
 
 describe('TrafficChecker with one faulty node', () => {
-  test.each(FLAWS)('reports %s, and blames only the faulty node, if a node %s', (requirement, _flaw, make) => {
-    const { all: violations } = checkFlaw(make, ROUNDS[requirement] ?? 20);
+  test.each(BUGS)('reports %s, and blames only the faulty node, if a node %s', (requirement, _description, make) => {
+    const { all: violations } = runWithBug(make, ROUNDS[requirement] ?? 20);
     const shown = formatViolations(violations).join('\n');
     const found = violations.find((violation) => violation.requirement === requirement);
-    const ofOthers = violations.filter(({ node }) => node !== FLAWED);
+    const ofOthers = violations.filter(({ node }) => node !== FAULTY_NODE);
     expect(found, shown).toBeDefined();
     expect(ofOthers, shown).toEqual([]);
     expect(found?.evidence.length).toBeGreaterThan(0);
   });
 
   test('reports no violations if no bug is injected', () => {
-    const { all: violations, checked: seen } = checkFlaw(undefined, 20);
+    const { all: violations, checked: seen } = runWithBug(undefined, 20);
     expect(formatViolations(violations)).toEqual([]);
     expect([...seen.keys()]).toEqual(expect.arrayContaining(['G1', 'G2', 'G3', 'G5', 'G10', 'R6', 'I6', 'A1']));
   });

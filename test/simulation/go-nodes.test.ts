@@ -40,9 +40,9 @@ describe('the largest version vector that a Go node can send', () => {
       const network = new MemoryNetwork(1);
       const ours = network.spawn({ name: 'ours', index: 0, settings: { extensions } });
       const go = new GoNode(network, { name: 'go', index: 1, peers: [0] });
-      const giver = network.peer(9);
-      ours.command((node) => preloadedRumors.forEach((one) => node.receive(one, giver)));
-      ours.command((node) => node.removePeer(giver));
+      const sender = network.peer(9);
+      ours.command((node) => preloadedRumors.forEach((one) => node.receive(one, sender)));
+      ours.command((node) => node.removePeer(sender));
       expect(network.runUntil(() => go.texts.length === ORIGINS, 120_000)).toBe(true);
       expect(new Set(go.texts).size).toBe(ORIGINS);
       expectQuiet(network, ours, go);
@@ -66,18 +66,18 @@ describe.each(EXTENSIONS)('a burst of 5,000 messages (extensions $extensions)', 
     const size = 6;
     const peersOf = (index: number) => [(index + 1) % size, (index + size - 1) % size];
     const ours: MemoryNode[] = [];
-    const gos: GoNode[] = [];
+    const goNodes: GoNode[] = [];
     for (let index = 0; index < size; index++) {
       const options = { name: `n${index}`, index, peers: peersOf(index) };
-      if (index === 3) gos.push(new GoNode(network, options));
+      if (index === 3) goNodes.push(new GoNode(network, options));
       else ours.push(network.spawn({ ...options, settings: { extensions } }));
     }
     network.run(1_000);
     const before = ours.map(datagramsOut);
     for (let text = 0; text < 5_000; text++) ours[0]?.publish(`text ${text}`);
-    const whole = () =>
-      ours.every(({ node }) => node.log.end === 5_000) && gos.every(({ texts }) => texts.length === 5_000);
-    expect(network.runUntil(whole, 120_000)).toBe(true);
+    const isComplete = () =>
+      ours.every(({ node }) => node.log.end === 5_000) && goNodes.every(({ texts }) => texts.length === 5_000);
+    expect(network.runUntil(isComplete, 120_000)).toBe(true);
     for (const node of ours) expect(new Set(node.texts()).size).toBe(5_000);
     const sent = ours
       .map((node, index) => datagramsOut(node) - (before[index] as number))

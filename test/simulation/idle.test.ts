@@ -18,17 +18,17 @@ const NODES = 4;
  * Sends a node rumor `id` of each origin from `from` up to but excluding `to`, through a temporary peer that is then
  * removed.
  */
-function give(network: MemoryNetwork, node: MemoryNode, id: number, from: number, to: number): void {
-  const giver = network.peer(99 + from);
+function injectRumors(network: MemoryNetwork, node: MemoryNode, id: number, from: number, to: number): void {
+  const sender = network.peer(99 + from);
   for (let first = from; first < to; first += 50) {
     const rumors = Array.from({ length: Math.min(50, to - first) }, (_, at) =>
       rumor(`origin-${first + at}`, id, `${id}`),
     );
-    network.send(encode(bundle(rumors, undefined), 'course'), giver, node.address);
+    network.send(encode(bundle(rumors, undefined), 'course'), sender, node.address);
     network.run(1);
   }
   network.run(10);
-  node.command((core) => core.removePeer(giver));
+  node.command((core) => core.removePeer(sender));
 }
 
 function bytesOut(nodes: readonly MemoryNode[]): number {
@@ -52,7 +52,7 @@ describe.each(STRATEGIES)('four nodes with 5,000 origins and the %s strategy', (
     network = new MemoryNetwork(1);
     nodes = ring(network, NODES, {}, BUILT_IN_STRATEGIES[strategy]);
     network.run(2_000);
-    give(network, nodes[0] as MemoryNode, 1, 0, ORIGINS);
+    injectRumors(network, nodes[0] as MemoryNode, 1, 0, ORIGINS);
     network.run(20_000);
   }, 120_000);
 
@@ -72,8 +72,8 @@ describe.each(STRATEGIES)('four nodes with 5,000 origins and the %s strategy', (
 
   test('nodes converge within 20 s after a partition during which 2,000 origins published', () => {
     const heal = network.rules.add(cut(new Set([0, 1]), new Set([2, 3])));
-    give(network, nodes[0] as MemoryNode, 2, 0, 1_000);
-    give(network, nodes[2] as MemoryNode, 2, 2_500, 3_500);
+    injectRumors(network, nodes[0] as MemoryNode, 2, 0, 1_000);
+    injectRumors(network, nodes[2] as MemoryNode, 2, 2_500, 3_500);
     network.run(20_000);
     heal();
     // For comparison, exchanging partial version vectors without fingerprints took 29 s and 1.8 to 2 MB.

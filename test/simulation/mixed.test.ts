@@ -71,10 +71,10 @@ function addNode(network: MemoryNetwork, kind: Kind, index: number, routes: bool
  * Makes every node publish under packet loss, duplication, reordering and a partition, then heals the network and waits
  * for convergence.
  */
-function play(
+function simulate(
   seed: number,
   kinds: readonly Kind[],
-): { readonly members: readonly MixedNode[]; readonly whole: boolean } {
+): { readonly members: readonly MixedNode[]; readonly hasConverged: boolean } {
   const network = new MemoryNetwork(seed, BAD_CONDITIONS);
   const routes = kinds.includes('reference') && !kinds.includes('course');
   const members = Array.from({ length: NODES }, (_, index) =>
@@ -92,17 +92,20 @@ function play(
   }
   heal();
   network.conditions = IDEAL_CONDITIONS;
-  const whole = network.runUntil(() => members.every((member) => member.texts().length >= NODES * ROUNDS), 30_000);
+  const hasConverged = network.runUntil(
+    () => members.every((member) => member.texts().length >= NODES * ROUNDS),
+    30_000,
+  );
   network.run(2_000);
-  return { members, whole };
+  return { members, hasConverged };
 }
 
-const WANTED = Array.from({ length: NODES }, (_, origin) =>
+const EXPECTED = Array.from({ length: NODES }, (_, origin) =>
   Array.from({ length: ROUNDS }, (_each, round) => `${origin} ${round}`),
 );
 
 function byOrigin(texts: readonly string[]): readonly string[][] {
-  return WANTED.map((_, origin) => texts.filter((text) => text.startsWith(`${origin} `)));
+  return EXPECTED.map((_, origin) => texts.filter((text) => text.startsWith(`${origin} `)));
 }
 
 describe.each(sampleOf(MIXTURES, ({ length }) => length > 2).map((kinds) => ({ kinds })))(
@@ -110,9 +113,9 @@ describe.each(sampleOf(MIXTURES, ({ length }) => length > 2).map((kinds) => ({ k
   ({ kinds }) => {
     test('every node delivers each message once and in order after packet loss, duplication, reordering and a partition', () => {
       for (const seed of seeds(1)) {
-        const { members, whole } = play(seed, kinds);
-        expect(whole, replay(seed)).toBe(true);
-        for (const { texts } of members) expect(byOrigin(texts()), replay(seed)).toEqual(WANTED);
+        const { members, hasConverged } = simulate(seed, kinds);
+        expect(hasConverged, replay(seed)).toBe(true);
+        for (const { texts } of members) expect(byOrigin(texts()), replay(seed)).toEqual(EXPECTED);
       }
     });
   },

@@ -1,18 +1,18 @@
 import { expect, test } from 'vitest';
 import { replay, seeds } from '../support/seeds.js';
 import { formatViolations } from '../testbed/checker/traffic/attach-checker.js';
-import { checkedStorm } from '../testbed/checker/traffic/storm.js';
+import { runCheckedStorm } from '../testbed/checker/traffic/storm.js';
 
 const SEEDS = seeds(4);
 
 test(`TrafficChecker reports no violations by correct nodes under packet loss, bursts, partitions and restarts (${SEEDS.length} seeds)`, () => {
-  const judged = new Set<string>();
+  const checked = new Set<string>();
   for (const seed of SEEDS) {
-    const { violations } = checkedStorm(seed);
+    const { violations } = runCheckedStorm(seed);
     expect(formatViolations(violations.all), replay(seed)).toEqual([]);
-    for (const [requirement, kept] of violations.checked) if (kept > 0) judged.add(requirement);
+    for (const [requirement, passed] of violations.checked) if (passed > 0) checked.add(requirement);
   }
   // Verify that the checks actually ran. A single seed does not necessarily exercise every requirement.
   const all = ['W2', 'G1', 'G2', 'G3', 'G5', 'G10', 'G13', 'G14', 'A1', 'I6', 'R6', 'M2', 'Q3'];
-  expect([...judged]).toEqual(expect.arrayContaining(SEEDS.length > 3 ? all : ['W2']));
+  expect([...checked]).toEqual(expect.arrayContaining(SEEDS.length > 3 ? all : ['W2']));
 });

@@ -11,12 +11,12 @@ import { replay, seeds } from '../support/seeds.js';
 import { seededLinks } from '../support/spread.js';
 
 const NODES = 25;
-const DELAY = 100;
+const LINK_DELAY_MS = 100;
 /**
  * Maximum allowed delivery latency, in milliseconds: one anti-entropy interval with maximum jitter, plus the link
  * delays for a Status, a request, and the rumor's path through the network.
  */
-const PATIENCE = 1_100 + 8 * DELAY;
+const MAX_LATENCY_MS = 1_100 + 8 * LINK_DELAY_MS;
 
 /**
  * A 4-regular graph of 25 nodes with 100 ms links that publishes 20 messages per second. Invariants are checked after
@@ -27,21 +27,21 @@ class FaultyNetwork {
    * The maximum delivery latency so far, in milliseconds. Time before the receiver's last restart or before a partition
    * healed is excluded.
    */
-  longestWait = 0;
+  maxLatency = 0;
   readonly faults: ActiveFaults;
   readonly network: EmulatedEngine;
   private readonly random: Random;
   private readonly texts: ConvergenceTarget;
   private readonly publishedAt = new Map<string, number>();
   private readonly upSince = new Array<number>(NODES).fill(0);
-  private isCut = false;
+  private isPartitioned = false;
   private healedAt = 0;
 
   constructor(seed: number) {
     this.random = new Random(seed).fork('events');
     const names = Array.from({ length: NODES }, (_, at) => `n${at}`);
     this.faults = new ActiveFaults(this.random.fork('faults'), names, [
-      { on: { links: 'all' }, fault: { kind: 'delay', distribution: 'constant', ms: DELAY } },
+      { on: { links: 'all' }, fault: { kind: 'delay', distribution: 'constant', ms: LINK_DELAY_MS } },
     ]);
     this.network = EmulatedEngine.open({
       seed,
@@ -72,9 +72,9 @@ class FaultyNetwork {
   async partition(ms: number): Promise<void> {
     const half = this.network.names.filter(() => this.random.chance(0.5));
     this.faults.add({ on: { links: 'across', groups: [half, ['*']] }, fault: { kind: 'linkFailure' } });
-    this.isCut = true;
+    this.isPartitioned = true;
     await this.run(ms);
-    this.isCut = false;
+    this.isPartitioned = false;
     this.faults.healAll();
     this.healedAt = this.network.time.now;
   }
@@ -101,7 +101,7 @@ class FaultyNetwork {
   private onAccepted(at: number, node: number, text: string, from: number): void {
     if (from < 0) return void this.publishedAt.set(text, at);
     const since = Math.max(this.publishedAt.get(text) ?? at, this.upSince[node] as number, this.healedAt);
-    if (!this.isCut) this.longestWait = Math.max(this.longestWait, at - since);
+    if (!this.isPartitioned) this.maxLatency = Math.max(this.maxLatency, at - since);
   }
 }
 
@@ -114,7 +114,7 @@ describe('tree strategy under faults', () => {
       await network.partition(4_000);
       await network.run(3_000);
       expect(await network.converges(), replay(seed)).toBe(true);
-      expect(network.longestWait, replay(seed)).toBeLessThanOrEqual(PATIENCE);
+      expect(network.maxLatency, replay(seed)).toBeLessThanOrEqual(MAX_LATENCY_MS);
     },
   );
 
@@ -128,7 +128,7 @@ describe('tree strategy under faults', () => {
         await network.run(1_000);
       }
       expect(await network.converges(), replay(seed)).toBe(true);
-      expect(network.longestWait, replay(seed)).toBeLessThanOrEqual(PATIENCE);
+      expect(network.maxLatency, replay(seed)).toBeLessThanOrEqual(MAX_LATENCY_MS);
     },
   );
 });

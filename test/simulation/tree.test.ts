@@ -16,12 +16,12 @@ import {
 import { sampleOf, thoroughly } from '../support/thorough.js';
 
 /** Simulates a 4-regular graph of 25 nodes with 100 ms links at 50 messages per second. */
-function playSmall(seed: number, changes: Partial<SpreadOptions> = {}): Spread {
+function simulateSmallNetwork(seed: number, changes: Partial<SpreadOptions> = {}): Spread {
   return playTexts({ links: seededLinks('regular:4', 25, seed), delay: 100, texts: 300, every: 20, seed, ...changes });
 }
 
 describe('tree strategy', () => {
-  const runs = seeds(2).map((seed) => playSmall(seed));
+  const runs = seeds(2).map((seed) => simulateSmallNetwork(seed));
   const texts = runs.flatMap((run) => run.texts);
 
   test("after an origin's first three messages, rumors follow shortest paths with almost no duplicates", () => {
@@ -41,7 +41,7 @@ describe('tree strategy', () => {
     test.each(seeds(1))(
       'the 95th percentile of delivery time is at most 1.2 s when a fifth of the datagrams are lost (seed %i)',
       (seed) => {
-        const times = playSmall(seed, { loss: 0.2, texts: 600 }).texts.map(({ ms }) => ms);
+        const times = simulateSmallNetwork(seed, { loss: 0.2, texts: 600 }).texts.map(({ ms }) => ms);
         expect(quantile(times, 0.95), replay(seed)).toBeLessThanOrEqual(1_200);
         expect(Math.max(...times), replay(seed)).toBeLessThan(10_000);
       },

@@ -12,7 +12,7 @@ import { makeTestDirectory } from '../support/test-directory.js';
 const { path: directory } = makeTestDirectory();
 
 /** A network with packet loss, duplication, corruption, reordering and a node crash. */
-const ROUGH = `
+const FAULTY_NETWORK = `
 nodes: [ann, b b, 100%, dan, eve]
 topology: ring
 links: { delay: 1-80 ms, loss: 10%, duplication: 20%, corruption: 10% }
@@ -108,7 +108,7 @@ describe('vector clock log', () => {
     const digest = new Digest();
     vi.spyOn(digest, 'packet').mockImplementation((at, from, to, delay) => causality.transit(at, from, to, delay));
     const observers = [log.observerOf('rough'), () => causality];
-    await playOnce(parseNetworkFile(ROUGH, 'rough'), { observers, audit: { invariants: false, digest } });
+    await playOnce(parseNetworkFile(FAULTY_NETWORK, 'rough'), { observers, audit: { invariants: false, digest } });
     log.close();
     const { rough = [] } = readLog(readFileSync(path, 'utf8'));
     expect(rough.length).toBeGreaterThan(200);
@@ -128,7 +128,7 @@ describe('vector clock log', () => {
     const path = join(directory, 'two.log');
     const log = new ShiVizLog(path);
     for (const seed of [1, 2])
-      await playOnce(parseNetworkFile(ROUGH, 'rough'), { seed, observers: [log.observerOf(`seed ${seed}`)] });
+      await playOnce(parseNetworkFile(FAULTY_NETWORK, 'rough'), { seed, observers: [log.observerOf(`seed ${seed}`)] });
     log.close();
     const text = readFileSync(path, 'utf8');
     const runs = readLog(text);

@@ -3,7 +3,7 @@
 
 import { LIMITS } from '../../core/protocol/limits.js';
 import type { Packet } from '../../core/protocol/packet.js';
-import { nestedMessages, outOfOrder } from '../../testbed/checker/traffic/field-order.js';
+import { findOutOfOrderField, nestedMessages } from '../../testbed/checker/traffic/field-order.js';
 import { type Bundle, decode, encode } from '../../wire/codec.js';
 import { type ExplainedField, explain } from '../../wire/explain.js';
 import { GOSSIP_SCHEMA } from '../../wire/explain-schema.js';
@@ -103,7 +103,7 @@ export function findWireViolations(bytes: Uint8Array): readonly (readonly [Requi
   if (fields.some(({ number }) => number === 9 || number === 10)) return [['W4', 'no field 9 or 10']];
   if (disposition.dropped && disposition.reason === 'unknown-kind') return [];
   if (disposition.dropped && disposition.reason === 'bad-message-count') return [['W2', disposition.message]];
-  const order = outOfOrder(fields);
+  const order = findOutOfOrderField(fields);
   if (order !== undefined) return [['W5', `fields in ascending order (${order})`]];
   const absent = fields.flatMap(findMissingFields)[0];
   if (absent !== undefined) return [['W6', absent]];

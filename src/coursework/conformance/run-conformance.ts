@@ -7,7 +7,7 @@
 
 import { setTimeout } from 'node:timers/promises';
 import { formatCount } from '../../core/format.js';
-import { MOST_STARTS } from '../../testbed/external/build/external-programs.js';
+import { MAX_START_ATTEMPTS } from '../../testbed/external/build/external-programs.js';
 import { decode, encode } from '../../wire/codec.js';
 import { describeDatagram } from '../../wire/explain-text.js';
 import {
@@ -270,7 +270,8 @@ function createAttemptRunner(
     for (let start = 1; ; start++) {
       const harness = await factory.open(check.setup ?? {}, seed);
       const attempt = await runCheck(check, harness);
-      if (start === MOST_STARTS || attempt.failures.length === 0 || !(await harness.hasPortConflict())) return attempt;
+      if (start === MAX_START_ATTEMPTS || attempt.failures.length === 0 || !(await harness.hasPortConflict()))
+        return attempt;
     }
   };
 }

@@ -7,7 +7,7 @@
 import { dirname } from 'node:path';
 import { formatPercent } from '../../core/format.js';
 import { formatSeconds } from '../../testbed/checker/format.js';
-import { type EvidenceItem, evidenceItems, type Violation } from '../../testbed/checker/result.js';
+import { type EvidenceItem, listEvidence, type Violation } from '../../testbed/checker/result.js';
 import type { ScenarioRun } from '../../testbed/report/results.js';
 import { findFailedAssertions } from '../../testbed/runner/run-all.js';
 import type { ScenarioRunner } from '../../testbed/runner/scenario-runner.js';
@@ -346,7 +346,7 @@ function getRequirementFailures(
       };
     const command =
       first === undefined ? conformCommand(grading, requirement) : networkCommand(grading, first.network, first.seed);
-    return { ...problem, evidence: first === undefined ? [] : evidenceItems(first.violation), command };
+    return { ...problem, evidence: first === undefined ? [] : listEvidence(first.violation), command };
   });
   return [...problems, ...getUntestedFailures(grading, requirements)];
 }

@@ -13,7 +13,7 @@ import { PeersterError } from '../../core/protocol/errors.js';
 import { replaceFile } from '../../node/storage/partial-files.js';
 import { applyRecipe } from '../../testbed/external/build/build-program.js';
 import { ExternalPrograms } from '../../testbed/external/build/external-programs.js';
-import { convertLineEnds } from '../../testbed/external/build/recipes/recipe.js';
+import { convertLineEndings } from '../../testbed/external/build/recipes/recipe.js';
 import { COURSES_BY_YEAR } from '../../testbed/scenario/courses/years.js';
 import { formatShellWord, quoteShellWord, splitShellWords } from '../../testbed/scenario/programs/commands.js';
 import {
@@ -496,7 +496,7 @@ function createEnsureProgramCommand(command: string, { isSandboxed }: ExternalPr
   const path = formatShellWord(name);
   const rebuilt = formatShellWord(`${name}_`);
   const replace = `[ ! -f ${rebuilt} ] || ln -f ${rebuilt} ${path}`;
-  const prepare = `[ "$(head -c 2 ${path} 2>&1)" != '#!' ] || { ${convertLineEnds(name)}; chmod +x ${path}; }`;
+  const prepare = `[ "$(head -c 2 ${path} 2>&1)" != '#!' ] || { ${convertLineEndings(name)}; chmod +x ${path}; }`;
   const run = scripts.map((each) => ` && [ -f ${formatShellWord(each)} ]`).join('');
   const exists = `[ -x "$(command -v ${path})" ] && [ ! -d "$(command -v ${path})" ]${run}`;
   const missing = [name, ...scripts].join(' with ');

@@ -4,8 +4,9 @@ export function formatSeconds(ms: number, digits = 3): string {
 }
 
 /** Formats the first `maxBytes` bytes as hexadecimal. Appends the total length if the bytes are truncated. */
-export function formatHex(bytes: Uint8Array, most: number): string {
+export function formatHex(bytes: Uint8Array, maxBytes: number): string {
   return (
-    Buffer.from(bytes.subarray(0, most)).toString('hex') + (bytes.length > most ? `… (${bytes.length} bytes)` : '')
+    Buffer.from(bytes.subarray(0, maxBytes)).toString('hex') +
+    (bytes.length > maxBytes ? `… (${bytes.length} bytes)` : '')
   );
 }

@@ -28,7 +28,7 @@ export interface MissingRumor {
 interface MissingSummary {
   readonly missing: readonly MissingRumor[];
   readonly total: number;
-  readonly ofLiving: number;
+  readonly totalAtLiveNodes: number;
 }
 
 /**
@@ -42,22 +42,22 @@ interface ObservedNetwork {
 /** Finds the rumors that a running node has and other nodes are missing. Lists at most `maxEntries` ranges. */
 export function findMissing(
   network: ObservedNetwork & { readonly convergenceTarget: ConvergenceTarget },
-  most: number,
+  maxEntries: number,
 ): MissingSummary {
   const { engine, recorder, convergenceTarget } = network;
   const missingAt = recorder.countsArrivals ? findInAnyOrder(network) : findInOrder(engine, convergenceTarget);
   const missing: MissingRumor[] = [];
-  let [total, ofLiving] = [0, 0];
+  let [total, totalAtLiveNodes] = [0, 0];
   for (let node = 0; node < engine.names.length; node++) {
     const state = engine.state(node);
     if (state === 'removed') continue;
     for (const each of missingAt(node)) {
       total++;
-      if (state !== 'down') ofLiving++;
-      if (missing.length < most) missing.push(each);
+      if (state !== 'down') totalAtLiveNodes++;
+      if (missing.length < maxEntries) missing.push(each);
     }
   }
-  return { missing, total, ofLiving };
+  return { missing, total, totalAtLiveNodes };
 }
 
 type MissingAt = (node: number) => Iterable<MissingRumor>;
@@ -75,12 +75,12 @@ function findInOrder(engine: Engine, texts: ConvergenceTarget): MissingAt {
 /** Finds missing rumors from the recorded arrivals. Considers only rumors that at least one running node has. */
 function findInAnyOrder({ engine, recorder }: ObservedNetwork): MissingAt {
   const running = [...engine.names.keys()].filter((node) => isRunning(engine, node));
-  const held = recorder.deliveryTable.rumors
+  const available = recorder.deliveryTable.rumors
     .filter((rumor) => running.some((node) => rumor.isStoredAt(node)))
     .sort((a, b) => (a.origin === b.origin ? a.id - b.id : a.origin < b.origin ? -1 : 1));
   return (node) => {
     const missing: MissingRumor[] = [];
-    for (const rumor of held) {
+    for (const rumor of available) {
       const { origin, id } = rumor;
       const last = missing.at(-1);
       if (rumor.isStoredAt(node)) continue;
@@ -91,12 +91,12 @@ function findInAnyOrder({ engine, recorder }: ObservedNetwork): MissingAt {
   };
 }
 
-export function holds({ engine, recorder }: ObservedNetwork, node: number, origin: string, id: number): boolean {
+export function hasRumor({ engine, recorder }: ObservedNetwork, node: number, origin: string, id: number): boolean {
   return engine.nextId(node, origin) > id || (recorder.countsArrivals && recorder.hasRumor(node, origin, id));
 }
 
 /** Returns the highest ID up to which any running node has every rumor from `origin`, or 0 if there is no such ID. */
-export function lastHeld(engine: Engine, origin: string): number {
+export function highestStoredId(engine: Engine, origin: string): number {
   let last = 0;
   for (let node = 0; node < engine.names.length; node++)
     if (isRunning(engine, node)) last = Math.max(last, engine.nextId(node, origin) - 1);
@@ -127,7 +127,7 @@ export type Obstacle =
   | { readonly kind: 'in-flight'; readonly hops: number };
 
 /** Maximum number of obstacles reported for a missing rumor. */
-const MOST_OBSTACLES = 10;
+const MAX_OBSTACLES = 10;
 
 /**
  * Finds delivery obstacles in the current state of a network. Replicas and hop distances are cached per rumor, so
@@ -146,24 +146,26 @@ export class ObstacleFinder {
 
   /** Returns the nodes that are up and have the first rumor of the missing range. */
   holders(missing: MissingRumor): readonly number[] {
-    return this.spreadOf(missing).holders;
+    return this.locate(missing).holders;
   }
 
   find(missing: MissingRumor): readonly Obstacle[] {
     const state = this.engine.state(missing.node);
     if (state === 'down') return [{ kind: 'node-down' }];
     if (state === 'paused') return [{ kind: 'node-paused' }];
-    const { holders, hops } = this.spreadOf(missing);
+    const { holders, hops } = this.locate(missing);
     if (holders.length === 0) return [{ kind: 'no-replica' }];
     const distance = hops.byNode[missing.node] as number;
     if (distance < 0)
-      return hops.isComplete ? this.cutsAround(missing.node) : this.cutsBeside(missing.node, hops.byNode);
-    if (distance === 1) return this.obstaclesBeside(missing.node, hops.byNode);
-    const onItsWay: Obstacle = { kind: 'in-flight', hops: distance };
-    return [onItsWay, ...this.lossesBeside(missing.node, hops.byNode)].slice(0, MOST_OBSTACLES);
+      return hops.isComplete
+        ? this.findBoundaryFailures(missing.node)
+        : this.findAdjacentFailures(missing.node, hops.byNode);
+    if (distance === 1) return this.findAdjacentObstacles(missing.node, hops.byNode);
+    const inFlight: Obstacle = { kind: 'in-flight', hops: distance };
+    return [inFlight, ...this.findLossyLinks(missing.node, hops.byNode)].slice(0, MAX_OBSTACLES);
   }
 
-  private spreadOf({ origin, first }: MissingRumor): {
+  private locate({ origin, first }: MissingRumor): {
     readonly holders: readonly number[];
     readonly hops: HopDistances;
   } {
@@ -172,22 +174,22 @@ export class ObstacleFinder {
     if (known !== undefined) return known;
     const { engine } = this;
     const holders = [...engine.names.keys()].filter(
-      (node) => engine.state(node) === 'up' && holds(this.network, node, origin, first),
+      (node) => engine.state(node) === 'up' && hasRumor(this.network, node, origin, first),
     );
-    const found = { holders, hops: hopsFrom(engine, holders, (from, to) => !this.isCut(from, to)) };
+    const found = { holders, hops: hopsFrom(engine, holders, (from, to) => !this.isLinkDown(from, to)) };
     this.cache.set(key, found);
     return found;
   }
 
   /** Returns the failed links that lead into the set of nodes from which `node` is still reachable. */
-  private cutsAround(node: number): readonly Obstacle[] {
+  private findBoundaryFailures(node: number): readonly Obstacle[] {
     const { engine } = this;
-    const { byNode: reachable } = hopsFrom(engine, [node], (to, from) => !this.isCut(from, to));
-    const cuts: Obstacle[] = [];
+    const { byNode: reachable } = hopsFrom(engine, [node], (to, from) => !this.isLinkDown(from, to));
+    const failures: Obstacle[] = [];
     const silent = new Set<number>();
     for (
-      let inside = 0, remaining = MOST_LINKS_WALKED;
-      inside < reachable.length && cuts.length < MOST_OBSTACLES && remaining > 0;
+      let inside = 0, remaining = MAX_LINKS_VISITED;
+      inside < reachable.length && failures.length < MAX_OBSTACLES && remaining > 0;
       inside++
     ) {
       if (reachable[inside] === -1) continue;
@@ -195,8 +197,8 @@ export class ObstacleFinder {
       for (const outside of engine.neighbors(inside)) {
         if (reachable[outside] !== -1) continue;
         if (engine.state(outside) !== 'up') silent.add(outside);
-        else if (cuts.length < MOST_OBSTACLES)
-          cuts.push({
+        else if (failures.length < MAX_OBSTACLES)
+          failures.push({
             kind: 'link-failure',
             from: outside,
             to: inside,
@@ -204,40 +206,40 @@ export class ObstacleFinder {
           });
       }
     }
-    return cuts.length > 0 ? cuts : [{ kind: 'no-path', silent: [...silent].slice(0, MOST_OBSTACLES) }];
+    return failures.length > 0 ? failures : [{ kind: 'no-path', silent: [...silent].slice(0, MAX_OBSTACLES) }];
   }
 
   /**
    * Returns the failed links to `node` from neighbors that have the rumor. Used if the network has too many links to
    * search completely.
    */
-  private cutsBeside(node: number, hops: Int32Array): readonly Obstacle[] {
-    const cuts: Obstacle[] = [];
+  private findAdjacentFailures(node: number, hops: Int32Array): readonly Obstacle[] {
+    const failures: Obstacle[] = [];
     for (const from of this.engine.neighbors(node)) {
-      if (hops[from] !== 0 || !this.isCut(from, node)) continue;
+      if (hops[from] !== 0 || !this.isLinkDown(from, node)) continue;
       if (
-        cuts.push({ kind: 'link-failure', from, to: node, faults: this.lossBetween(from, node).faults }) ===
-        MOST_OBSTACLES
+        failures.push({ kind: 'link-failure', from, to: node, faults: this.lossBetween(from, node).faults }) ===
+        MAX_OBSTACLES
       )
         break;
     }
-    return cuts.length > 0 ? cuts : this.obstaclesBeside(node, hops);
+    return failures.length > 0 ? failures : this.findAdjacentObstacles(node, hops);
   }
 
   /** Returns the obstacles for a node whose direct neighbor has the rumor. */
-  private obstaclesBeside(node: number, hops: Int32Array): readonly Obstacle[] {
+  private findAdjacentObstacles(node: number, hops: Int32Array): readonly Obstacle[] {
     const near = [...this.engine.neighbors(node)].filter((other) => hops[other] === 0);
     const waiting = near.map(
       (from): Obstacle => ({ kind: 'waiting', from, to: node, due: this.nextAntiEntropy(from, node) }),
     );
-    return [...this.lossesBeside(node, hops), ...waiting].slice(0, MOST_OBSTACLES);
+    return [...this.findLossyLinks(node, hops), ...waiting].slice(0, MAX_OBSTACLES);
   }
 
   /**
    * Returns the node's lossy links in both directions, because they can drop either the rumor or the Status requesting
    * it.
    */
-  private lossesBeside(node: number, hops: Int32Array): Obstacle[] {
+  private findLossyLinks(node: number, hops: Int32Array): Obstacle[] {
     const lossy: Obstacle[] = [];
     for (const from of this.engine.neighbors(node)) {
       if ((hops[from] ?? -1) < 0) continue;
@@ -250,7 +252,7 @@ export class ObstacleFinder {
     return lossy;
   }
 
-  private isCut(from: number, to: number): boolean {
+  private isLinkDown(from: number, to: number): boolean {
     return this.lossBetween(from, to).share >= 1;
   }
 
@@ -279,11 +281,14 @@ interface LinkLoss {
 
 function linkLoss(faults: readonly ActiveFault[]): LinkLoss {
   const shares = faults.map(({ id, fault }) => ({ id, share: lossRateOf(fault) })).filter(({ share }) => share > 0);
-  return { share: 1 - shares.reduce((kept, { share }) => kept * (1 - share), 1), faults: shares.map(({ id }) => id) };
+  return {
+    share: 1 - shares.reduce((delivered, { share }) => delivered * (1 - share), 1),
+    faults: shares.map(({ id }) => id),
+  };
 }
 
 /** Maximum number of links examined in one search. The number of links in a complete graph grows quadratically. */
-const MOST_LINKS_WALKED = 5_000_000;
+const MAX_LINKS_VISITED = 5_000_000;
 
 /**
  * The hop count to each node, or -1 if the node was not reached. `isComplete` is false if the search hit the link
@@ -310,7 +315,7 @@ function hopsFrom(
   for (let read = 0, walked = 0; read < queue.length && queue.length < up; read++) {
     const node = queue[read] as number;
     for (const next of engine.neighbors(node)) {
-      if (++walked > MOST_LINKS_WALKED) return { byNode: hops, isComplete: false };
+      if (++walked > MAX_LINKS_VISITED) return { byNode: hops, isComplete: false };
       if (hops[next] !== -1 || engine.state(next) !== 'up' || !isOpen(node, next)) continue;
       hops[next] = (hops[node] as number) + 1;
       queue.push(next);
@@ -334,7 +339,7 @@ export function formatObstacle(obstacle: Obstacle, nameOf: NameOf): string {
     case 'no-replica':
       return 'no running node has the rumor';
     case 'no-path':
-      return formatNoWay(obstacle.silent.map(nameOf));
+      return formatNoPath(obstacle.silent.map(nameOf));
     case 'link-failure':
       return `the link from ${nameOf(obstacle.from)} to ${nameOf(obstacle.to)} is down${formatFaults(obstacle.faults)}`;
     case 'packet-loss':
@@ -350,7 +355,7 @@ export function formatObstacle(obstacle: Obstacle, nameOf: NameOf): string {
   }
 }
 
-function formatNoWay(silent: readonly string[]): string {
+function formatNoPath(silent: readonly string[]): string {
   if (silent.length === 0) return 'there is no path from any node that has the rumor';
   return `every path goes through nodes that are down or paused: ${formatNames(silent)}`;
 }

@@ -100,7 +100,7 @@ export interface Observations {
 }
 
 /** Maximum number of payload bytes shown for an evidence datagram. */
-const SHOWN_BYTES = 256;
+const MAX_EVIDENCE_BYTES = 256;
 
 /**
  * Determines the outcome of a run and collects the reasons for it.
@@ -108,7 +108,7 @@ const SHOWN_BYTES = 256;
  * @param failures Additional failures reported by the caller, one line each.
  * @param crashes Descriptions of programs that failed on their own. Any crash makes the outcome FAIL.
  */
-export function resultOf(
+export function computeResult(
   assertionResults: readonly AssertionResult[],
   observations: Observations | undefined,
   failures: readonly string[] = [],
@@ -123,13 +123,15 @@ export function resultOf(
     ),
     ...assertionResults.filter(({ passed }) => !passed).map(({ assertion, measured }) => `${assertion}: ${measured}`),
   ];
-  const unfit = observations?.machine?.overloadReasons ?? [];
+  const overloadReasons = observations?.machine?.overloadReasons ?? [];
   const isCertain = crashes.length > 0 || assertionResults.some((result) => result.isCertain);
   const isKnown = reasons.length > assertionResults.filter((result) => result.isInconclusive).length;
   const outcome: Outcome =
-    reasons.length === 0 ? 'PASS' : isCertain || (isKnown && unfit.length === 0) ? 'FAIL' : 'INVALID';
+    reasons.length === 0 ? 'PASS' : isCertain || (isKnown && overloadReasons.length === 0) ? 'FAIL' : 'INVALID';
   const remarks =
-    outcome === 'INVALID' ? unfit.map((why) => `the machine was overloaded: ${why}`) : (observations?.overloads ?? []);
+    outcome === 'INVALID'
+      ? overloadReasons.map((why) => `the machine was overloaded: ${why}`)
+      : (observations?.overloads ?? []);
   return {
     outcome,
     remark: observations?.remark,
@@ -153,7 +155,7 @@ export function describeViolation(
       from: nameOf(from),
       to: nameOf(to),
       summary: describeDatagram(bytes),
-      payloadHex: formatHex(bytes, SHOWN_BYTES),
+      payloadHex: formatHex(bytes, MAX_EVIDENCE_BYTES),
     };
   });
   const statement = TRAFFIC_REQUIREMENTS[violation.requirement];
@@ -175,11 +177,11 @@ export interface EvidenceItem {
  * Merges a violation's datagrams and output lines in chronological order. Includes only the last `maxDatagrams`
  * datagrams.
  */
-export function evidenceItems(
+export function listEvidence(
   { node, evidence, outputLines }: Violation,
-  most = Number.POSITIVE_INFINITY,
+  maxDatagrams = Number.POSITIVE_INFINITY,
 ): readonly EvidenceItem[] {
-  const datagrams = evidence.slice(Math.max(0, evidence.length - most)).map(
+  const datagrams = evidence.slice(Math.max(0, evidence.length - maxDatagrams)).map(
     ({ at, from, to, summary: says, payloadHex }): EvidenceItem => ({
       at,
       who: `${from} -> ${to}`,
@@ -197,10 +199,10 @@ export interface RecordedRun {
   readonly report: () => NetworkReport;
   readonly recorder: Recorder;
   /** Indexes of the running nodes. */
-  readonly living: readonly number[];
+  readonly runningNodes: readonly number[];
   readonly names: readonly string[];
   /** Network time at which the warm-up ended, in milliseconds. */
-  readonly began: number;
+  readonly warmUpEnd: number;
   /** Whether the nodes deliver messages in order. False if they store unordered sets, as Maelstrom nodes do. */
   readonly isOrdered: boolean;
   /** The violations that the traffic checker has detected so far, in chronological order. */
@@ -212,7 +214,7 @@ export interface RecordedRun {
  * time, in milliseconds after the warm-up. `age` is the delivery latency from that time, or undefined if the rumor
  * never arrived.
  */
-export interface Pair {
+export interface ExpectedDelivery {
   readonly rumor: RumorRecord;
   readonly node: number;
   readonly published: number;
@@ -220,7 +222,7 @@ export interface Pair {
 }
 
 /** Maximum number of missing rumors, and of nodes per rumor, that a failure message lists. */
-const MOST_LISTED = 3;
+const MAX_LISTED = 3;
 
 export function checkAssertion(assertion: Assertion, run: RecordedRun): AssertionResult {
   return { assertion: assertionDefinition(assertion).describe(assertion), ...measure(assertion, run) };
@@ -231,10 +233,10 @@ type Measurement = Omit<AssertionResult, 'assertion'>;
 function measure(assertion: Assertion, run: RecordedRun): Measurement {
   if (isBounded(assertion)) return measureNumber(assertion, run);
   if (assertion.kind === 'conforms') {
-    const broken = run.violations.find(({ requirement }) => requirement === assertion.requirement);
+    const violation = run.violations.find(({ requirement }) => requirement === assertion.requirement);
     return {
-      passed: broken === undefined,
-      measured: broken === undefined ? 'no violations' : `${run.names[broken.node]} ${broken.description}`,
+      passed: violation === undefined,
+      measured: violation === undefined ? 'no violations' : `${run.names[violation.node]} ${violation.description}`,
     };
   }
   const deadline = deadlineOf(assertion);
@@ -256,7 +258,7 @@ function measure(assertion: Assertion, run: RecordedRun): Measurement {
 }
 
 function measureDelivered({ to, fraction, within, by }: DeliveryDeadline, run: RecordedRun): Measurement {
-  const pairs = [...pairsOf(run, to)];
+  const pairs = [...expectedDeliveries(run, to)];
   const { published } = run.recorder.deliveryTable;
   if (pairs.length === 0)
     return {
@@ -266,9 +268,9 @@ function measureDelivered({ to, fraction, within, by }: DeliveryDeadline, run: R
   const inTime = pairs.filter(
     ({ age, published }) => age !== undefined && age <= (within ?? age) && published + age <= (by ?? published + age),
   );
-  const deliveredShare = inTime.length / pairs.length;
+  const deliveredFraction = inTime.length / pairs.length;
   const last = pairs.reduce(
-    (most, { published, age }) => Math.max(most, age === undefined ? 0 : within === undefined ? published + age : age),
+    (max, { published, age }) => Math.max(max, age === undefined ? 0 : within === undefined ? published + age : age),
     0,
   );
   const missing = pairs.filter(({ age }) => age === undefined);
@@ -277,30 +279,30 @@ function measureDelivered({ to, fraction, within, by }: DeliveryDeadline, run: R
     missing.length === 0
       ? `last delivery ${within === undefined ? 'at' : 'after'} ${formatMs(last)}`
       : `${missing.length} of ${pairs.length} deliveries missing: ${formatMissing(missing, run.names)}`;
-  return { passed: deliveredShare >= fraction, measured: `${formatPercent(deliveredShare)}, ${late}` };
+  return { passed: deliveredFraction >= fraction, measured: `${formatPercent(deliveredFraction)}, ${late}` };
 }
 
 /**
  * Lists missing deliveries, for example `message 7 from n1 never reached n3, n5; message 8 from n1 never reached n3`.
  */
-function formatMissing(missing: readonly Pair[], names: readonly string[]): string {
+function formatMissing(missing: readonly ExpectedDelivery[], names: readonly string[]): string {
   const rumors = [...new Set(missing.map(({ rumor }) => rumor))];
-  const listed = rumors.slice(0, MOST_LISTED).map((rumor) => {
+  const listed = rumors.slice(0, MAX_LISTED).map((rumor) => {
     const nodes = missing.filter((pair) => pair.rumor === rumor).map(({ node }) => names[node]);
-    const more = nodes.length > MOST_LISTED ? ` and ${nodes.length - MOST_LISTED} more` : '';
-    return `message ${rumor.id} from ${rumor.origin} never reached ${nodes.slice(0, MOST_LISTED).join(', ')}${more}`;
+    const more = nodes.length > MAX_LISTED ? ` and ${nodes.length - MAX_LISTED} more` : '';
+    return `message ${rumor.id} from ${rumor.origin} never reached ${nodes.slice(0, MAX_LISTED).join(', ')}${more}`;
   });
-  return [...listed, ...(rumors.length > MOST_LISTED ? [`and ${rumors.length - MOST_LISTED} more messages`] : [])].join(
+  return [...listed, ...(rumors.length > MAX_LISTED ? [`and ${rumors.length - MAX_LISTED} more messages`] : [])].join(
     '; ',
   );
 }
 
 function measureNumber(assertion: BoundedAssertion, run: RecordedRun): Measurement {
-  const value = numberOf(assertion, run);
+  const value = metricValue(assertion, run);
   const { atLeast = value, atMost = value } = assertion;
   if (Number.isNaN(value)) return { passed: false, measured: 'not measured', isInconclusive: true };
-  const isShare = assertionDefinition(assertion).fields['atLeast']?.unit === 'fraction';
-  const measured = isShare ? formatPercent(value) : Number.isInteger(value) ? String(value) : value.toFixed(2);
+  const isFraction = assertionDefinition(assertion).fields['atLeast']?.unit === 'fraction';
+  const measured = isFraction ? formatPercent(value) : Number.isInteger(value) ? String(value) : value.toFixed(2);
   return {
     passed: value >= atLeast && value <= atMost,
     measured: Number.isFinite(value) ? measured : 'no messages were delivered',
@@ -308,9 +310,9 @@ function measureNumber(assertion: BoundedAssertion, run: RecordedRun): Measureme
 }
 
 /** Returns the value of the metric that an assertion bounds. */
-function numberOf(assertion: BoundedAssertion, run: RecordedRun): number {
+function metricValue(assertion: BoundedAssertion, run: RecordedRun): number {
   if (assertion.kind === 'coverage') {
-    const pairs = [...pairsOf(run, assertion.to)].filter(({ published }) => published <= assertion.at);
+    const pairs = [...expectedDeliveries(run, assertion.to)].filter(({ published }) => published <= assertion.at);
     const delivered = pairs.filter(({ published, age }) => age !== undefined && published + age <= assertion.at);
     return pairs.length === 0 ? 0 : delivered.length / pairs.length;
   }
@@ -323,16 +325,19 @@ function numberOf(assertion: BoundedAssertion, run: RecordedRun): number {
 }
 
 /** Yields one entry for each combination of a published rumor and a running node that matches `to`. */
-export function* pairsOf({ recorder, living, names, began }: RecordedRun, to: NodePatterns): Generator<Pair> {
-  const selected = living.filter((node) => matchesPatterns(to, names[node] as string));
+export function* expectedDeliveries(
+  { recorder, runningNodes, names, warmUpEnd }: RecordedRun,
+  to: NodePatterns,
+): Generator<ExpectedDelivery> {
+  const selected = runningNodes.filter((node) => matchesPatterns(to, names[node] as string));
   for (const rumor of recorder.deliveryTable.published) {
     for (const node of selected) {
-      const published = Math.max(rumor.publishedAt, recorder.startedAt(node)) - began;
+      const published = Math.max(rumor.publishedAt, recorder.startedAt(node)) - warmUpEnd;
       yield {
         rumor,
         node,
         published,
-        age: rumor.isStoredAt(node) ? Math.max(0, rumor.acceptedAt(node) - began - published) : undefined,
+        age: rumor.isStoredAt(node) ? Math.max(0, rumor.acceptedAt(node) - warmUpEnd - published) : undefined,
       };
     }
   }

@@ -13,10 +13,10 @@ import type {
 import type { Time } from '../engines/time.js';
 import type { Course } from '../scenario/courses/course.js';
 import { type Links, toTopology } from '../scenario/topology/links.js';
-import { BEAT, FloodWatch, MachineMonitor } from './machine/machine-monitor.js';
+import { FloodDetector, MachineMonitor, SAMPLE_INTERVAL_MS } from './machine/machine-monitor.js';
 import { describeViolation, type Observations } from './result.js';
 import type { DetectedViolation } from './traffic/checker-state.js';
-import { LastLines, TrafficChecker } from './traffic/traffic-checker.js';
+import { RecentOutput, TrafficChecker } from './traffic/traffic-checker.js';
 
 interface RunMonitorOptions {
   /**
@@ -25,8 +25,8 @@ interface RunMonitorOptions {
    */
   readonly course: Course;
   /** Whether rumors spread by rumor mongering. This option and the next are passed to `TrafficChecker`. */
-  readonly mongers: boolean;
-  readonly repairs: boolean;
+  readonly usesMongering: boolean;
+  readonly usesStatusExchange: boolean;
   /** The network's acknowledgment timeout, in milliseconds. */
   readonly ackTimeout: number;
   readonly links: Links;
@@ -42,16 +42,16 @@ interface RunMonitorOptions {
  */
 export class RunMonitor {
   private readonly machine: MachineMonitor | undefined;
-  private readonly floodWatch = new FloodWatch();
+  private readonly floodDetector = new FloodDetector();
   private checker: TrafficChecker | undefined;
   private nodes: ObservedNodeInfo | undefined;
-  private readonly others: RunObserver[] = [];
+  private readonly extraObservers: RunObserver[] = [];
   private cancelTick: () => void = () => {};
   /** For each violation, the lines that the node printed around the time of the last evidence datagram. */
   private readonly printed = new Map<DetectedViolation, Promise<readonly PrintedLine[]>>();
-  private resolveLines: (lines: LastLines) => void = () => {};
+  private resolveLines: (lines: RecentOutput) => void = () => {};
   /** Resolves when the network has started. This is a promise because a violation can be detected during startup. */
-  private readonly lines = new Promise<LastLines>((resolve) => (this.resolveLines = resolve));
+  private readonly lines = new Promise<RecentOutput>((resolve) => (this.resolveLines = resolve));
 
   /** @param options If undefined, no checks are performed and only the observers from `factories` run. */
   constructor(
@@ -68,9 +68,9 @@ export class RunMonitor {
    */
   readonly attach = (nodes: ObservedNodeInfo): TrafficObservers => {
     this.nodes = nodes;
-    for (const create of this.factories) this.others.push(create(nodes));
+    for (const create of this.factories) this.extraObservers.push(create(nodes));
     const { options } = this;
-    if (options?.course.usesPeersterProtocol !== true) return { datagramObservers: this.others };
+    if (options?.course.usesPeersterProtocol !== true) return { datagramObservers: this.extraObservers };
     const checker = new TrafficChecker({
       ...options,
       nameOf: (node) => nodes.nameOf(node),
@@ -79,17 +79,17 @@ export class RunMonitor {
     });
     for (const [a, b] of toTopology(options.links).edges) checker.onLinkChange(0, a, b, true);
     this.checker = checker;
-    return { packetObservers: [checker, this.floodWatch], datagramObservers: this.others };
+    return { packetObservers: [checker, this.floodDetector], datagramObservers: this.extraObservers };
   };
 
   /** Starts monitoring. Call this method after the network has started. */
   start(engine: Engine): void {
     const { checker, machine } = this;
     if (checker !== undefined) engine.observe(checker);
-    for (const observer of this.others) engine.observe(observer);
+    for (const observer of this.extraObservers) engine.observe(observer);
     if (this.options === undefined) return;
-    this.resolveLines(new LastLines(engine));
-    if (machine === undefined) this.tickIn(engine.time);
+    this.resolveLines(new RecentOutput(engine));
+    if (machine === undefined) this.scheduleTick(engine.time);
     else machine.start(engine, (isLate) => (isLate ? checker?.stalled() : checker?.tick(engine.time.now)));
   }
 
@@ -102,7 +102,7 @@ export class RunMonitor {
   async observations(): Promise<Observations | undefined> {
     if (this.options === undefined) return undefined;
     const nameOf = (node: number): string => (this.nodes as ObservedNodeInfo).nameOf(node);
-    const { floods } = this.floodWatch;
+    const { floods } = this.floodDetector;
     const machine = this.machine?.report(floods.size > 0);
     return {
       violations: await Promise.all(
@@ -113,7 +113,7 @@ export class RunMonitor {
       remark: this.options.course.remark,
       overloads: [
         ...[...floods].map(([node, count]) => `${nameOf(node)} sent ${count} packets in one second`),
-        ...describeRestless(machine?.busyProcesses ?? []),
+        ...describeBusyProcesses(machine?.busyProcesses ?? []),
       ],
     };
   }
@@ -122,14 +122,14 @@ export class RunMonitor {
   close(): void {
     this.machine?.stop();
     this.cancelTick();
-    for (const observer of this.others) observer.close?.();
+    for (const observer of this.extraObservers) observer.close?.();
   }
 
   /** Checks for missed deadlines every `SAMPLE_INTERVAL_MS` of virtual time. */
-  private tickIn(time: Time): void {
-    this.cancelTick = time.at(time.now + BEAT, () => {
+  private scheduleTick(time: Time): void {
+    this.cancelTick = time.at(time.now + SAMPLE_INTERVAL_MS, () => {
       this.checker?.tick(time.now);
-      this.tickIn(time);
+      this.scheduleTick(time);
     });
   }
 
@@ -138,7 +138,7 @@ export class RunMonitor {
   }
 }
 
-function describeRestless([first, ...others]: readonly string[]): string[] {
+function describeBusyProcesses([first, ...others]: readonly string[]): string[] {
   if (first === undefined) return [];
   const more = others.length === 0 ? '' : `, and ${others.length} more`;
   return [`the network's own processes used most of the CPU by busy-waiting: ${first}${more}`];

@@ -19,7 +19,13 @@ import {
 } from '../scenario/programs/commands.js';
 import { courseOf, type ExternalProgram } from '../scenario/programs/external-program.js';
 import { programFailed, type SupervisorClient } from '../supervisor/process-handle.js';
-import { areFree, ExternalPrograms, isPortOpen, MOST_STARTS, surroundingsOf } from './build/external-programs.js';
+import {
+  arePortsFree,
+  ExternalPrograms,
+  isPortOpen,
+  launchOptionsFor,
+  MAX_START_ATTEMPTS,
+} from './build/external-programs.js';
 import { HttpInstance } from './http-node.js';
 import { launchMaelstrom } from './maelstrom.js';
 import { SupervisedInstance } from './supervised-instance.js';
@@ -27,7 +33,7 @@ import { SupervisedInstance } from './supervised-instance.js';
 const HOST = '127.0.0.1';
 
 /** Interval between checks of whether a node has opened its ports, in milliseconds. */
-const POLL_INTERVAL = 25;
+const POLL_INTERVAL_MS = 25;
 
 /** Creates the launcher with which the `processes` engine starts external nodes. */
 export function createLauncher(supervisor: SupervisorClient): ExternalNodeLauncher {
@@ -48,18 +54,18 @@ async function launchExternalNode(
 ): Promise<SupervisedInstance> {
   const program = programs.withRecipe(given);
   if (program.interface === 'maelstrom')
-    return launchMaelstrom(init, await placeOf(init, program, programs), program, programs);
+    return launchMaelstrom(init, await prepareEnvironment(init, program, programs), program, programs);
   for (let start = 1; ; start++) {
     const ports = [await programs.freePorts.take(), await programs.freePorts.take()] as const;
     try {
       return await launchOnce(init, program, programs, ports);
     } catch (error) {
-      if (start === MOST_STARTS || (await areFree(ports))) throw error;
+      if (start === MAX_START_ATTEMPTS || (await arePortsFree(ports))) throw error;
     }
   }
 }
 
-async function placeOf(
+async function prepareEnvironment(
   init: NodeInit,
   program: ExternalProgram,
   programs: ExternalPrograms,
@@ -80,16 +86,16 @@ async function launchOnce(
   [gossip, ui]: readonly [number, number],
 ): Promise<SupervisedInstance> {
   const { supervisor } = programs;
-  const facts = { ...(await placeOf(init, program, programs)), gossipAddress: `${HOST}:${gossip}` };
+  const environment = { ...(await prepareEnvironment(init, program, programs)), gossipAddress: `${HOST}:${gossip}` };
   const isHttp = program.interface === 'http';
   const instance = isHttp
-    ? new HttpInstance(init, facts, `${HOST}:${ui}`)
-    : new ExternalInstance(init, facts, program, supervisor, ui);
+    ? new HttpInstance(init, environment, `${HOST}:${ui}`)
+    : new ExternalInstance(init, environment, program, supervisor, ui);
   const reports = program.deliveryPattern === undefined ? 'known' : 'all';
   const process = supervisor.launch(
     {
       argv: argvOf(init, program, gossip, ui),
-      ...surroundingsOf(program, facts.directory),
+      ...launchOptionsFor(program, environment.directory),
       readyPattern: program.readyPattern,
       ...(!isHttp && { reportsLines: reports }),
     },
@@ -99,7 +105,7 @@ async function launchOnce(
   const { readyPattern, limits } = program;
   const wait = async (signal: AbortSignal): Promise<void> => {
     await (readyPattern === undefined ? waitForPorts(init.name, ports, signal) : process.ready);
-    if (instance instanceof HttpInstance) await instance.begin();
+    if (instance instanceof HttpInstance) await instance.initialize();
   };
   return instance.start(process, limits.start, wait, () =>
     readyPattern === undefined
@@ -140,15 +146,15 @@ async function waitForPorts(name: string, [gossip, ui]: readonly number[], signa
         `cannot detect open ports on this system; set a ready pattern for the program of ${name}`,
       );
     if (isGossipOpen && (ui === undefined || (await isPortOpen(ui, 'any')))) return;
-    await setTimeout(POLL_INTERVAL, undefined, { signal });
+    await setTimeout(POLL_INTERVAL_MS, undefined, { signal });
   }
 }
 
 /** Maximum output of one client invocation, in bytes. */
-const MOST_OUTPUT = 2 ** 20;
+const MAX_CLIENT_OUTPUT_BYTES = 2 ** 20;
 
 /** Time to wait after a client failure for a report that the node has exited, in milliseconds. */
-const EXIT_GRACE = 200;
+const EXIT_GRACE_MS = 200;
 
 /**
  * An external node that uses Peerster's protocol and is controlled through its command-line client. Its state is
@@ -160,12 +166,15 @@ class ExternalInstance extends SupervisedInstance {
 
   constructor(
     init: NodeInit,
-    facts: ExternalNodeEnvironment & Pick<ExternalNodeInit, 'gossipAddress'>,
+    environment: ExternalNodeEnvironment & Pick<ExternalNodeInit, 'gossipAddress'>,
     private readonly program: ExternalProgram,
     private readonly supervisor: SupervisorClient,
     private readonly uiPort: number,
   ) {
-    super(init, { ...facts, inferredState: init.traffic.inferState(init.node, facts.record, program.deliveryPattern) });
+    super(init, {
+      ...environment,
+      inferredState: init.traffic.inferState(init.node, environment.record, program.deliveryPattern),
+    });
     this.template = program.client === undefined ? undefined : parseClientCommand(program.client);
   }
 
@@ -176,9 +185,9 @@ class ExternalInstance extends SupervisedInstance {
   async callClient(call: ClientCall): Promise<void> {
     const { program, directory, name } = this;
     const argv = this.argumentsOf(call);
-    const surroundings = surroundingsOf(program, directory);
-    const limits = { ...surroundings.limits, output: MOST_OUTPUT };
-    const exit = await this.supervisor.runClient({ argv, ...surroundings, limits }, program.limits.client);
+    const launchOptions = launchOptionsFor(program, directory);
+    const limits = { ...launchOptions.limits, output: MAX_CLIENT_OUTPUT_BYTES };
+    const exit = await this.supervisor.runClient({ argv, ...launchOptions, limits }, program.limits.client);
     if (exit.status !== 0) throw programFailed(`the client of ${name} (${argv[0]}) failed`, exit);
   }
 
@@ -201,7 +210,7 @@ class ExternalInstance extends SupervisedInstance {
     try {
       await Promise.race([this.callClient({ text }), this.ended]);
     } catch (error) {
-      await Promise.race([this.process?.exited, setTimeout(EXIT_GRACE)]);
+      await Promise.race([this.process?.exited, setTimeout(EXIT_GRACE_MS)]);
       this.ending.throwIfAborted();
       throw error;
     }

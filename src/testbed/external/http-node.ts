@@ -15,72 +15,72 @@ import { programFailed } from '../supervisor/process-handle.js';
 import { SupervisedInstance } from './supervised-instance.js';
 
 /** Minimum interval between polls of a node's processed messages, in milliseconds. */
-const READ_INTERVAL = 100;
+const MIN_POLL_INTERVAL_MS = 100;
 /**
  * The poll interval is at least this multiple of the previous poll's duration, because the message list keeps growing.
  */
-const READ_SHARE = 10;
+const POLL_INTERVAL_FACTOR = 10;
 
 /** Delay between the last byte of an upload and the end of the request body, in milliseconds. */
-const LATE_END = 200;
+const UPLOAD_EOF_DELAY_MS = 200;
 
 /** Time that a node waits for search replies, in milliseconds. */
-const SEARCH_TIME = 4_000;
+const SEARCH_TIMEOUT_MS = 4_000;
 /** Search budget, which limits the number of nodes that a search reaches. */
-const MOST_ASKED = 1_000;
+const SEARCH_BUDGET = 1_000;
 /**
  * Timeout for each step of a download, in milliseconds. It is long because the node retransmits lost packets itself.
  */
-const DOWNLOAD_TIME = 600_000;
+const DOWNLOAD_TIMEOUT_MS = 600_000;
 
 /** One instance of an external node that is controlled over HTTP. */
 export class HttpInstance extends SupervisedInstance {
   /**
    * The tail of the publish queue. Messages are published sequentially so that the node's IDs match the testbed's IDs.
    */
-  private lastText: Promise<unknown> = Promise.resolve();
+  private publishQueue: Promise<unknown> = Promise.resolve();
 
   /** @param httpAddress The `host:port` address of the node's HTTP API. */
   constructor(
     init: NodeInit,
-    facts: Pick<ExternalNodeInit, 'directory' | 'clientTimeout' | 'record' | 'gossipAddress'>,
+    environment: Pick<ExternalNodeInit, 'directory' | 'clientTimeout' | 'record' | 'gossipAddress'>,
     private readonly httpAddress: string,
-    private readonly texts = init.traffic.trackSelfReported(
+    private readonly processed = init.traffic.trackSelfReported(
       init.node,
-      facts.record,
-      (holder) => new ProcessedTexts(holder),
+      environment.record,
+      (holder) => new ProcessedMessages(holder),
     ),
   ) {
-    super(init, { ...facts, inferredState: texts });
+    super(init, { ...environment, inferredState: processed });
   }
 
   /** Configures the node's peers and starts polling. Call this method after the node has opened its ports. */
-  async begin(): Promise<void> {
+  async initialize(): Promise<void> {
     if (this.init.peers.length > 0) await this.post('/messaging/peers', this.init.peers);
     // Download errors are ignored here, because the file is later reported as undelivered.
-    this.texts.table.watchFiles((content, name) => void this.download(content, name).catch(() => {}));
-    void this.readUntilEnd();
+    this.processed.table.watchFiles((content, name) => void this.download(content, name).catch(() => {}));
+    void this.pollUntilStopped();
   }
 
   override publish(text: string): Promise<number> {
     validateMessageText(text);
-    return this.takeTurn(() => this.broadcast(text));
+    return this.enqueuePublish(() => this.broadcast(text));
   }
 
   publishFile(content: string): Promise<number> {
-    return this.takeTurn(async () => {
+    return this.enqueuePublish(async () => {
       const { time } = this.init;
-      const name = `file-${this.texts.table.size + 1}.txt`;
+      const name = `file-${this.processed.table.size + 1}.txt`;
       // Give each file its own origin so that its delivery does not wait for earlier files.
-      const { given, id } = this.texts.publish(content, time.now, `${this.name}/${name}`);
+      const { given, id } = this.processed.publish(content, time.now, `${this.name}/${name}`);
       const metahash = await this.call('/datasharing/upload', {
         method: 'POST',
-        body: withLateEnd(given),
+        body: withDelayedEof(given),
         duplex: 'half',
       });
       await this.post('/datasharing/naming', [name, metahash]);
-      this.texts.addHeld(given, time.now);
-      this.texts.table.addFile(given, name);
+      this.processed.addDelivered(given, time.now);
+      this.processed.table.addFile(given, name);
       return id;
     });
   }
@@ -109,43 +109,45 @@ export class HttpInstance extends SupervisedInstance {
   }
 
   private async broadcast(text: string): Promise<number> {
-    const { given, id } = this.texts.publish(text, this.init.time.now);
+    const { given, id } = this.processed.publish(text, this.init.time.now);
     await this.post('/messaging/broadcast', toChat(given));
     await this.read();
     return id;
   }
 
-  private takeTurn(publish: () => Promise<number>): Promise<number> {
-    const published = this.lastText.then(publish);
-    this.lastText = published.catch(() => {});
+  private enqueuePublish(publish: () => Promise<number>): Promise<number> {
+    const published = this.publishQueue.then(publish);
+    this.publishQueue = published.catch(() => {});
     return published;
   }
 
-  private async readUntilEnd(): Promise<void> {
+  private async pollUntilStopped(): Promise<void> {
     while (!this.ending.aborted) {
       const began = performance.now();
       await this.read().catch(() => {}); // Polls fail while the node is paused or exiting.
-      await setTimeout(Math.max(READ_INTERVAL, READ_SHARE * (performance.now() - began)), undefined, { ref: false });
+      await setTimeout(Math.max(MIN_POLL_INTERVAL_MS, POLL_INTERVAL_FACTOR * (performance.now() - began)), undefined, {
+        ref: false,
+      });
     }
   }
 
   private async read(): Promise<void> {
-    const answer = await this.call('/registry/messages');
-    const messages = parseMessages(answer);
-    const why = `the response to /registry/messages is not a list of messages: ${answer.slice(0, 100)}`;
+    const response = await this.call('/registry/messages');
+    const messages = parseMessages(response);
+    const why = `the response to /registry/messages is not a list of messages: ${response.slice(0, 100)}`;
     if (messages === undefined) throw programFailed(this.name, { reason: why, lines: await this.printed() });
-    this.texts.addProcessed(messages, this.init.time.now);
+    this.processed.addProcessed(messages, this.init.time.now);
   }
 
   /** Searches for a file until it is found, then makes one attempt to download it. */
   private async download(content: MessageKey, name: string): Promise<void> {
-    if (this.texts.holds(content)) return;
-    const search = { Pattern: `^${name}$`, Budget: MOST_ASKED, Timeout: `${SEARCH_TIME}ms` };
-    while (!(await this.post('/datasharing/searchAll', search, DOWNLOAD_TIME)).includes(name))
+    if (this.processed.has(content)) return;
+    const search = { Pattern: `^${name}$`, Budget: SEARCH_BUDGET, Timeout: `${SEARCH_TIMEOUT_MS}ms` };
+    while (!(await this.post('/datasharing/searchAll', search, DOWNLOAD_TIMEOUT_MS)).includes(name))
       this.ending.throwIfAborted();
-    const metahash = await this.call(`/datasharing/naming?name=${name}`, {}, DOWNLOAD_TIME);
-    const downloaded = await this.call(`/datasharing/download?key=${metahash}`, {}, DOWNLOAD_TIME);
-    if (downloaded === content) this.texts.addHeld(content, this.init.time.now);
+    const metahash = await this.call(`/datasharing/naming?name=${name}`, {}, DOWNLOAD_TIMEOUT_MS);
+    const downloaded = await this.call(`/datasharing/download?key=${metahash}`, {}, DOWNLOAD_TIMEOUT_MS);
+    if (downloaded === content) this.processed.addDelivered(content, this.init.time.now);
   }
 
   private post(path: string, body: unknown, timeout?: number): Promise<string> {
@@ -160,10 +162,10 @@ export class HttpInstance extends SupervisedInstance {
   private async call(path: string, request: RequestInit = {}, timeout = this.clientTimeout): Promise<string> {
     const signal = AbortSignal.any([this.ending, AbortSignal.timeout(timeout)]);
     try {
-      const answer = await fetch(`http://${this.httpAddress}${path}`, { ...request, signal });
-      const text = await answer.text();
-      if (answer.ok) return text;
-      throw new Error(`request to ${path} failed with status ${answer.status}: ${text.trim()}`);
+      const response = await fetch(`http://${this.httpAddress}${path}`, { ...request, signal });
+      const text = await response.text();
+      if (response.ok) return text;
+      throw new Error(`request to ${path} failed with status ${response.status}: ${text.trim()}`);
     } catch (error) {
       this.ending.throwIfAborted();
       const isLate = signal.aborted;
@@ -183,15 +185,15 @@ export class HttpInstance extends SupervisedInstance {
  * Streams the content and delays the end of the stream. Many submissions discard the bytes that they read together with
  * EOF, a bug that the course's own tests do not detect.
  */
-async function* withLateEnd(content: string): AsyncGenerator<Uint8Array> {
+async function* withDelayedEof(content: string): AsyncGenerator<Uint8Array> {
   yield Buffer.from(content);
-  await setTimeout(LATE_END);
+  await setTimeout(UPLOAD_EOF_DELAY_MS);
 }
 
 /** Parses a JSON array of messages. Returns undefined if the response has any other form. */
-function parseMessages(answer: string): readonly JsonMessage[] | undefined {
+function parseMessages(response: string): readonly JsonMessage[] | undefined {
   try {
-    const messages = (JSON.parse(answer) ?? []) as readonly JsonMessage[];
+    const messages = (JSON.parse(response) ?? []) as readonly JsonMessage[];
     return messages.every(({ Type }) => typeof Type === 'string') ? messages : undefined;
   } catch {
     return undefined;
@@ -206,9 +208,9 @@ function toChat(text: string): JsonMessage {
  * Tracks the messages that one instance of an HTTP node has processed. A message that is processed twice is reported
  * twice.
  */
-class ProcessedTexts extends SelfReportedState {
+class ProcessedMessages extends SelfReportedState {
   /** Number of entries in the node's message list that have already been examined. */
-  private read = 0;
+  private readCount = 0;
   /** The last sequence number that arrived in order, by origin. */
   private readonly lastIds = new Map<string, number>();
 
@@ -216,7 +218,7 @@ class ProcessedTexts extends SelfReportedState {
     return this.context.table;
   }
 
-  holds(text: MessageKey): boolean {
+  has(text: MessageKey): boolean {
     return this.reported.has(text);
   }
 
@@ -235,7 +237,7 @@ class ProcessedTexts extends SelfReportedState {
    * Records that the node has processed a message. Nodes accept an origin's messages in order but may process them
    * concurrently, so an early message is reported only after its predecessors.
    */
-  addHeld(text: MessageKey, now: number): void {
+  addDelivered(text: MessageKey, now: number): void {
     if (this.reported.has(text)) return this.accept(text, now); // Report the duplicate delivery.
     const { table } = this.context;
     const { origin } = table.find(text) as Rumor;
@@ -262,11 +264,11 @@ class ProcessedTexts extends SelfReportedState {
    * Records the new entries in `messages`, the complete list of messages that the node has processed since it started.
    */
   addProcessed(messages: readonly JsonMessage[], now: number): void {
-    for (const { Type, Payload } of messages.slice(this.read)) {
+    for (const { Type, Payload } of messages.slice(this.readCount)) {
       const text = Payload?.Message;
       if (Type !== 'chat' || typeof text !== 'string' || this.context.table.find(text) === undefined) continue;
-      this.addHeld(text, now);
+      this.addDelivered(text, now);
     }
-    this.read = Math.max(this.read, messages.length);
+    this.readCount = Math.max(this.readCount, messages.length);
   }
 }

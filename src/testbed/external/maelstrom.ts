@@ -22,7 +22,7 @@ import { parseMessagesCommand } from '../scenario/programs/commands.js';
 import type { ExternalProgram } from '../scenario/programs/external-program.js';
 import { makePipes, type ProcessHandle, programFailed } from '../supervisor/process-handle.js';
 import { LineSplitter } from '../supervisor/supervised-process.js';
-import { type ExternalPrograms, surroundingsOf } from './build/external-programs.js';
+import { type ExternalPrograms, launchOptionsFor } from './build/external-programs.js';
 import { SupervisedInstance } from './supervised-instance.js';
 
 /**
@@ -32,7 +32,7 @@ import { SupervisedInstance } from './supervised-instance.js';
  */
 export async function launchMaelstrom(
   init: NodeInit,
-  place: ExternalNodeEnvironment,
+  environment: ExternalNodeEnvironment,
   program: ExternalProgram,
   programs: ExternalPrograms,
 ): Promise<SupervisedInstance> {
@@ -40,10 +40,10 @@ export async function launchMaelstrom(
   const pipes = { input: join(directory, 'input'), output: join(directory, 'output') };
   await makePipes(Object.values(pipes)); // Named pipes let the messages bypass the supervisor process.
   const [input, output] = [openPipe(pipes.input, 'writable'), openPipe(pipes.output, 'readable')];
-  const instance = new MaelstromInstance(init, place, (line) => input.write(`${line}\n`));
+  const instance = new MaelstromInstance(init, environment, (line) => input.write(`${line}\n`));
   const argv = parseMessagesCommand(program.node);
-  const process = programs.supervisor.launch({ argv, ...surroundingsOf(program, place.directory), pipes });
-  const splitter = new LineSplitter(LONGEST_LINE);
+  const process = programs.supervisor.launch({ argv, ...launchOptionsFor(program, environment.directory), pipes });
+  const splitter = new LineSplitter(MAX_LINE_CHARS);
   output.setEncoding('utf8').on('data', (chunk: string) => {
     for (const line of splitter.read(chunk)) receiveLine(line, instance, process);
   });
@@ -51,14 +51,14 @@ export async function launchMaelstrom(
     for (const socket of [input, output]) socket.destroy();
     instance.socket.close();
   });
-  const describeMissing = () => `no reply to ${instance.unanswered}`;
-  await instance.start(process, program.limits.start, () => instance.begin(), describeMissing);
-  void instance.readUntilEnd();
+  const describeMissing = () => `no reply to ${instance.pendingTypes}`;
+  await instance.start(process, program.limits.start, () => instance.initialize(), describeMissing);
+  void instance.pollUntilStopped();
   return instance;
 }
 
 /** Maximum line length, in UTF-16 code units. This is enough for a `read` reply with a million messages. */
-const LONGEST_LINE = 8 * 2 ** 20;
+const MAX_LINE_CHARS = 8 * 2 ** 20;
 
 /**
  * Opens a named pipe in read-write mode, so that it neither waits for the other end nor fails when the other end
@@ -81,10 +81,10 @@ function receiveLine(line: string, instance: MaelstromInstance, process: Process
 }
 
 /** Interval between `read` requests, in milliseconds. */
-const READ_INTERVAL = 100;
+const READ_INTERVAL_MS = 100;
 
 /** The testbed's client ID, following Maelstrom's naming convention. */
-const CLIENT = 'c1';
+const CLIENT_ID = 'c1';
 
 /**
  * An external node that uses Maelstrom's protocol. As in Maelstrom's broadcast workload, a client sends requests, and
@@ -94,7 +94,7 @@ const CLIENT = 'c1';
 export class MaelstromInstance extends SupervisedInstance {
   private readonly pending = new Map<
     unknown,
-    { readonly type: string; readonly onAnswer: (answer: MessageBody) => void }
+    { readonly type: string; readonly onReply: (reply: MessageBody) => void }
   >();
   private lastId = 0;
   /**
@@ -105,25 +105,25 @@ export class MaelstromInstance extends SupervisedInstance {
   /** @param write Writes a line to the node's standard input. */
   constructor(
     init: NodeInit,
-    place: ExternalNodeEnvironment,
+    environment: ExternalNodeEnvironment,
     private readonly write: (line: string) => void,
-    private readonly texts = init.traffic.trackSelfReported(
+    private readonly broadcasts = init.traffic.trackSelfReported(
       init.node,
-      place.record,
+      environment.record,
       (holder) => new BroadcastSet(holder),
     ),
     readonly socket = UdpSocket.open({ host: '127.0.0.1', port: 0, family: 4 }, () => {}),
   ) {
-    super(init, { ...place, inferredState: texts, gossipAddress: formatAddress(socket.address) });
+    super(init, { ...environment, inferredState: broadcasts, gossipAddress: formatAddress(socket.address) });
     this.linked = new Set(this.neighborsOf(init.node));
     socket.receive((bytes, host, port) => {
-      const message = unseal(bytes);
+      const message = verifyChecksum(bytes);
       if (message !== undefined && init.network.nodeOf({ host, port }) !== undefined) write(message);
     });
   }
 
   /** Sends the `init`, `topology` and `read` requests, and resolves when the node has replied to all three. */
-  async begin(): Promise<void> {
+  async initialize(): Promise<void> {
     await this.request({ type: 'init', node_id: this.name, node_ids: this.init.network.names });
     await this.sendTopology();
     await this.read();
@@ -136,11 +136,11 @@ export class MaelstromInstance extends SupervisedInstance {
     const isLate = new Promise<undefined>((resolve) =>
       late.addEventListener('abort', () => resolve(undefined), { once: true }),
     );
-    const { number, id } = this.texts.publish(text, this.now);
-    const isTaken = this.request({ type: 'broadcast', message: number }, () =>
-      this.texts.addAcknowledged(number, this.now),
+    const { number, id } = this.broadcasts.publish(text, this.now);
+    const acknowledged = this.request({ type: 'broadcast', message: number }, () =>
+      this.broadcasts.addAcknowledged(number, this.now),
     );
-    if ((await Promise.race([isTaken.then(() => id), this.ended, isLate])) !== undefined) return id;
+    if ((await Promise.race([acknowledged.then(() => id), this.ended, isLate])) !== undefined) return id;
     const why = `timed out after ${this.clientTimeout / 1_000} s waiting for the node to acknowledge a "broadcast" request`;
     throw programFailed(this.name, { reason: why, lines: await this.printed(), timedOut: true });
   }
@@ -172,14 +172,14 @@ export class MaelstromInstance extends SupervisedInstance {
       // Go encodes a nil slice as null.
       if (!Array.isArray(messages ?? []))
         throw new MessageError('a "read" reply whose "messages" field is not an array');
-      this.texts.addAnswer((messages ?? []) as readonly unknown[], askedAt, this.now);
+      this.broadcasts.addReadReply((messages ?? []) as readonly unknown[], askedAt, this.now);
     });
   }
 
   /** Sends `read` requests periodically until the node stops. */
-  async readUntilEnd(): Promise<void> {
+  async pollUntilStopped(): Promise<void> {
     try {
-      for await (const _ of setInterval(READ_INTERVAL, undefined, { signal: this.ending })) await this.read();
+      for await (const _ of setInterval(READ_INTERVAL_MS, undefined, { signal: this.ending })) await this.read();
     } catch {
       // The node has stopped.
     }
@@ -192,13 +192,13 @@ export class MaelstromInstance extends SupervisedInstance {
    */
   receive(line: string): void {
     const { dest, body } = parseMessage(line);
-    if (dest === CLIENT) this.receiveAnswer(body);
+    if (dest === CLIENT_ID) this.receiveReply(body);
     else if (dest === this.name) this.write(line);
     else this.send(line, dest);
   }
 
   /** The types of the pending requests, formatted for an error message. */
-  get unanswered(): string {
+  get pendingTypes(): string {
     return [...this.pending.values()].map(({ type }) => `"${type}"`).join(', ');
   }
 
@@ -230,7 +230,7 @@ export class MaelstromInstance extends SupervisedInstance {
       const advice = 'a node that chooses its own neighbors requires "topology: complete"';
       throw new MessageError(`a message to "${to}", which is not its neighbor; ${advice}`);
     }
-    const bytes = seal(message);
+    const bytes = addChecksum(message);
     if (bytes.length > LIMITS.datagramBytes)
       throw new MessageError(
         `a message of ${bytes.length} bytes to "${to}", which exceeds the datagram limit of ${LIMITS.datagramBytes} bytes`,
@@ -244,16 +244,16 @@ export class MaelstromInstance extends SupervisedInstance {
    */
   private request(
     body: MessageBody & { readonly type: string },
-    onAnswer: (answer: MessageBody) => void = () => {},
+    onReply: (reply: MessageBody) => void = () => {},
   ): Promise<void> {
     const id = ++this.lastId;
     return new Promise((resolve) => {
-      this.pending.set(id, { type: body.type, onAnswer: (answer) => resolve(onAnswer(answer)) });
-      this.write(JSON.stringify({ src: CLIENT, dest: this.name, body: { ...body, msg_id: id } }));
+      this.pending.set(id, { type: body.type, onReply: (reply) => resolve(onReply(reply)) });
+      this.write(JSON.stringify({ src: CLIENT_ID, dest: this.name, body: { ...body, msg_id: id } }));
     });
   }
 
-  private receiveAnswer(body: MessageBody): void {
+  private receiveReply(body: MessageBody): void {
     const { type, in_reply_to: id } = body;
     const request = this.pending.get(id);
     if (request === undefined)
@@ -262,7 +262,7 @@ export class MaelstromInstance extends SupervisedInstance {
     if (type !== `${request.type}_ok`)
       throw new MessageError(`a reply to "${request.type}" whose type is not "${request.type}_ok"`);
     this.pending.delete(id);
-    request.onAnswer(body);
+    request.onReply(body);
   }
 }
 
@@ -321,7 +321,7 @@ const FIRST_NUMBER = 100_000;
  * Time after an acknowledgment from which every `read` reply must include the message, in milliseconds. A node may
  * store a message shortly after acknowledging it.
  */
-const STORING_TIME = 1_000;
+const STORE_GRACE_MS = 1_000;
 
 /**
  * Tracks the broadcast numbers that one instance of a node has stored, as shown by its `read` replies. The delivery
@@ -354,7 +354,7 @@ export class BroadcastSet extends SelfReportedState {
 
   /** Records that the node has acknowledged a `broadcast` request. */
   addAcknowledged(number: number, now: number): void {
-    this.hold(number, now, now + STORING_TIME);
+    this.markStored(number, now, now + STORE_GRACE_MS);
   }
 
   /**
@@ -363,27 +363,27 @@ export class BroadcastSet extends SelfReportedState {
    * @throws MessageError if the reply contains a duplicate or unknown number, or omits a number that the node must
    *   have.
    */
-  addAnswer(messages: readonly unknown[], askedAt: number, now: number): void {
-    const answer = new Set(messages);
-    if (answer.size < messages.length) throw new MessageError('a "read" reply that contains a duplicate message');
-    for (const number of answer) this.show(number, now);
+  addReadReply(messages: readonly unknown[], askedAt: number, now: number): void {
+    const reply = new Set(messages);
+    if (reply.size < messages.length) throw new MessageError('a "read" reply that contains a duplicate message');
+    for (const number of reply) this.addReturned(number, now);
     for (const [number, due] of this.dueTimes) {
-      if (due > askedAt || answer.has(number)) continue;
+      if (due > askedAt || reply.has(number)) continue;
       throw new MessageError(
         `a "read" reply that omits message ${number}, which it had already ${this.reported.has(number) ? 'returned' : 'acknowledged'}`,
       );
     }
   }
 
-  private show(number: unknown, now: number): void {
+  private addReturned(number: unknown, now: number): void {
     if (this.reported.has(number)) return;
     if (this.context.table.find(number) === undefined)
       throw new MessageError(`a "read" reply that contains ${JSON.stringify(number)}, which was never broadcast`);
     this.reported.add(number);
-    this.hold(number as number, now, now);
+    this.markStored(number as number, now, now);
   }
 
-  private hold(number: number, now: number, due: number): void {
+  private markStored(number: number, now: number, due: number): void {
     const known = this.dueTimes.get(number);
     this.dueTimes.set(number, Math.min(due, known ?? due));
     if (known === undefined) this.accept(number, now);
@@ -391,7 +391,7 @@ export class BroadcastSet extends SelfReportedState {
 }
 
 /** Appends a checksum byte that makes the XOR of all bytes zero, so that a flipped bit can be detected. */
-function seal(message: string): Uint8Array {
+function addChecksum(message: string): Uint8Array {
   const bytes = Buffer.from(`${message}\0`);
   bytes[bytes.length - 1] = exclusiveOr(bytes);
   return bytes;
@@ -401,7 +401,7 @@ function seal(message: string): Uint8Array {
  * Verifies and removes the checksum. Returns undefined for a corrupted message, because Maelstrom nodes assume that the
  * network never corrupts messages.
  */
-function unseal(bytes: Uint8Array): string | undefined {
+function verifyChecksum(bytes: Uint8Array): string | undefined {
   return exclusiveOr(bytes) === 0 ? Buffer.from(bytes.subarray(0, -1)).toString() : undefined;
 }
 

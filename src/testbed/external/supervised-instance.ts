@@ -22,9 +22,14 @@ export abstract class SupervisedInstance extends ExternalNode implements NodeIns
 
   constructor(
     protected readonly init: NodeInit,
-    facts: Omit<ExternalNodeInit, 'name' | 'incarnationId' | 'startTime'>,
+    environment: Omit<ExternalNodeInit, 'name' | 'incarnationId' | 'startTime'>,
   ) {
-    super(init.network, init.node, { ...facts, name: init.name, incarnationId: randomUUID(), startTime: Date.now() });
+    super(init.network, init.node, {
+      ...environment,
+      name: init.name,
+      incarnationId: randomUUID(),
+      startTime: Date.now(),
+    });
     const { ending } = this;
     this.ended = new Promise((_, reject) =>
       ending.addEventListener('abort', () => reject(ending.reason as Error), { once: true }),
@@ -52,10 +57,10 @@ export abstract class SupervisedInstance extends ExternalNode implements NodeIns
     wait: (signal: AbortSignal) => Promise<unknown>,
     describeMissing: () => string,
   ): Promise<this> {
-    const over = new AbortController();
-    const isReady = wait(over.signal).then(() => undefined);
+    const waitController = new AbortController();
+    const isReady = wait(waitController.signal).then(() => undefined);
     isReady.catch(() => {}); // Prevent an unhandled rejection. The race below throws the first error.
-    const late = setTimeout(timeout, 'late' as const, { signal: over.signal });
+    const late = setTimeout(timeout, 'late' as const, { signal: waitController.signal });
     late.catch(() => {});
     try {
       const outcome = await Promise.race([isReady, process.exited, late]);
@@ -68,7 +73,7 @@ export abstract class SupervisedInstance extends ExternalNode implements NodeIns
       await process.kill();
       throw error;
     } finally {
-      over.abort();
+      waitController.abort();
     }
     this.process = process;
     void process.exited.then((exit) => {

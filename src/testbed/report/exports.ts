@@ -3,7 +3,7 @@
 import { settings } from '../../core/protocol/settings.js';
 import { VERSION } from '../../version.js';
 import { formatSeconds } from '../checker/format.js';
-import { type EvidenceItem, evidenceItems } from '../checker/result.js';
+import { type EvidenceItem, listEvidence } from '../checker/result.js';
 import { SAMPLE_COLUMNS } from '../recording/custom-metrics.js';
 import type { Scenario } from '../scenario/scenario.js';
 import { notesOf, strategyOf } from '../scenario/strategy.js';
@@ -223,7 +223,7 @@ function casesOf({ assertionResults, result: { checkCounts, violations, machine 
     ...requirements.map((requirement) => {
       const found = violations.filter((one) => one.requirement === requirement);
       const message = found.map(({ node, description }) => `${node} ${description}`).join('; ');
-      const details = [overloadDetails, ...found.flatMap((one) => evidenceItems(one).map(formatEvidence))]
+      const details = [overloadDetails, ...found.flatMap((one) => listEvidence(one).map(formatEvidence))]
         .filter((line) => line !== '')
         .join('\n');
       return {

@@ -151,7 +151,7 @@ export async function withProgramPool<T>(
   const { ProgramPool } = await import('../external/stdio/program-pool.js');
   const pool = new ProgramPool();
   try {
-    pool.shareProcessor();
+    pool.pinToOneCpu();
     return await use(pool);
   } finally {
     await pool.close();
@@ -245,9 +245,9 @@ async function createObservers(
   const { ackTimeout, antiEntropy } = settings(scenario.settings);
   const checks = {
     course: courseOfNetwork(scenario.programs),
-    mongers: areCourseStrategies,
+    usesMongering: areCourseStrategies,
     // The tree strategy repairs gaps on its own schedule instead of responding to each Status.
-    repairs: areCourseStrategies || (!isTree && antiEntropy > 0),
+    usesStatusExchange: areCourseStrategies || (!isTree && antiEntropy > 0),
     isVirtual: scenario.engine === 'emulated',
     strict: new Set(scenario.assertions.flatMap((each) => (each.kind === 'conforms' ? [each.requirement] : []))),
   };

@@ -2,7 +2,7 @@
 import { Digest } from '../engines/digest.js';
 import type { RunObserverFactory } from '../engines/network-observer.js';
 import type { ProgramPool } from '../external/stdio/program-pool.js';
-import type { TurnLog } from '../external/stdio/turn-log.js';
+import type { StepLog } from '../external/stdio/turn-log.js';
 import { passRateOf, type ScenarioRun, type ScenarioRuns, summarize } from '../report/results.js';
 import type { AssertionResult } from '../scenario/assertion.js';
 import { needsRecipe } from '../scenario/programs/external-program.js';
@@ -58,9 +58,9 @@ async function runEach(
 ): Promise<readonly ScenarioRun[]> {
   const runs: ScenarioRun[] = [];
   const isRepeated = programStarter !== undefined && options.sameSeed === true;
-  let first: TurnLog | undefined;
+  let first: StepLog | undefined;
   for (let number = 0; number < options.runs; number++) {
-    const stepLog = isRepeated ? new (await import('../external/stdio/turn-log.js')).TurnLog(first) : undefined;
+    const stepLog = isRepeated ? new (await import('../external/stdio/turn-log.js')).StepLog(first) : undefined;
     first ??= stepLog; // With the same seed, external programs must repeat the steps of the first run.
     runs.push(await runOne(scenario, options, number, { programStarter, stepLog }));
   }
@@ -74,7 +74,7 @@ async function runOne(
   {
     programStarter,
     stepLog,
-  }: { readonly programStarter: ProgramPool | undefined; readonly stepLog: TurnLog | undefined },
+  }: { readonly programStarter: ProgramPool | undefined; readonly stepLog: StepLog | undefined },
 ): Promise<ScenarioRun> {
   const startedAt = performance.now();
   const seed = options.sameSeed === true ? options.seed : options.seed + number;

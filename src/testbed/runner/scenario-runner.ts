@@ -6,7 +6,7 @@
 
 import { PeersterError } from '../../core/protocol/errors.js';
 import type { Random } from '../../core/protocol/random.js';
-import { checkAssertion, type RecordedRun, resultOf } from '../checker/result.js';
+import { checkAssertion, computeResult, type RecordedRun } from '../checker/result.js';
 import type { RunMonitor } from '../checker/run-monitor.js';
 import type { DetectedViolation } from '../checker/traffic/checker-state.js';
 import { type ConvergenceTarget, makeConvergenceCheck } from '../engines/convergence.js';
@@ -224,7 +224,10 @@ export class ScenarioRunner {
       report,
       assertionResults,
       result: {
-        ...resultOf(assertionResults, await this.parts.observers?.observations(), failures, [...crashes, ...exited]),
+        ...computeResult(assertionResults, await this.parts.observers?.observations(), failures, [
+          ...crashes,
+          ...exited,
+        ]),
         wasKilled,
       },
     };
@@ -236,9 +239,9 @@ export class ScenarioRunner {
     return {
       report,
       recorder,
-      living: this.upNodes(),
+      runningNodes: this.upNodes(),
       names: engine.names,
-      began: startedAt,
+      warmUpEnd: startedAt,
       isOrdered: courseOfNetwork(scenario.programs).isOrdered,
       violations: this.violations,
     };

@@ -8,7 +8,7 @@ import { MemoryNetwork, type MemoryNode } from '../../support/memory-network.js'
 import { datagramsOut, ring } from '../../support/ring.js';
 
 /** Interval between the messages of each honest node, in milliseconds of virtual time. */
-const PUBLISH_INTERVAL = 400;
+const PUBLISH_INTERVAL_MS = 400;
 
 /** A ring of honest nodes (six by default) that publish continuously, and an attacker with any number of addresses. */
 export class AttackScenario {
@@ -51,8 +51,8 @@ export class AttackScenario {
     const end = this.network.now + ms;
     while (this.nextPublishAt <= end) {
       this.network.run(Math.max(0, this.nextPublishAt - this.network.now));
-      this.publishTexts();
-      this.nextPublishAt += PUBLISH_INTERVAL;
+      this.publishRound();
+      this.nextPublishAt += PUBLISH_INTERVAL_MS;
     }
     this.network.run(end - this.network.now);
   }
@@ -107,7 +107,7 @@ export class AttackScenario {
     return Math.max(...this.nodes.map((node, index) => datagramsOut(node) - (before[index] as number))) / (ms / 1_000);
   }
 
-  private publishTexts(): void {
+  private publishRound(): void {
     this.nodes.forEach((node) => {
       const text = `${node.node.name}: ${this.publishedTexts.length}`;
       this.publishedTexts.push(text);

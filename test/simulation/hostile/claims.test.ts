@@ -18,14 +18,14 @@ const WIRES = [
   { wire: 'extended', extensions: 1, capabilities: Capability.bundles },
 ];
 const CHOSEN_WIRES = sampleOf(WIRES, ({ extensions }) => extensions === 1);
-const TOP = 2 ** 32 - 1;
+const MAX_UINT32 = 2 ** 32 - 1;
 
 describe.each(CHOSEN_WIRES)('false claims with the $wire wire format', ({ extensions, capabilities }) => {
   test('honest messages are delivered despite forged rumors with IDs near 2³² from known and unknown origins', () => {
     const scenario = new AttackScenario({ extensions });
     scenario.run(1_000);
     scenario.runWhile(100, 5_000, (time) => {
-      const id = TOP - (time % 5);
+      const id = MAX_UINT32 - (time % 5);
       for (const name of ['nobody', 'n0', 'n1', 'n2', 'n3', 'n4', 'n5']) scenario.attackAll(rumor(name, id, 'high'));
     });
     scenario.run(2_000);
@@ -42,7 +42,7 @@ describe.each(CHOSEN_WIRES)('false claims with the $wire wire format', ({ extens
     scenario.run(1_000);
     const names = ['n0', 'n1', 'n2', 'n3', 'n4', 'n5', 'nobody'];
     const claim = status(
-      names.map((name) => want(name, TOP)),
+      names.map((name) => want(name, MAX_UINT32)),
       scope,
       capabilities,
     );

@@ -19,11 +19,11 @@ const COUNT = 10_000;
 const [SEED = 1] = seeds(1);
 
 /** The node state that a datagram is allowed to change. The test determines this independently of the endpoint. */
-type Right = 'nothing' | 'peers' | 'peers and rumors' | 'peers and log';
+type AllowedChange = 'nothing' | 'peers' | 'peers and rumors' | 'peers and log';
 
 const NAME = 'A';
 
-function rightOf(packet: Packet | Bundle | string): Right {
+function allowedChangeOf(packet: Packet | Bundle | string): AllowedChange {
   if (typeof packet === 'string') return 'nothing';
   if (packet.kind === 'bundle')
     return packet.rumors.some((rumor) => validatePacket(rumor) === undefined) ? 'peers and rumors' : 'nothing';
@@ -35,7 +35,7 @@ function rightOf(packet: Packet | Bundle | string): Right {
 /** A node with three rumors that receives each datagram from a new source address. */
 class Target {
   readonly counters = new PacketCounters();
-  readonly tally: Record<Right, number> = { nothing: 0, peers: 0, 'peers and rumors': 0, 'peers and log': 0 };
+  readonly tally: Record<AllowedChange, number> = { nothing: 0, peers: 0, 'peers and rumors': 0, 'peers and log': 0 };
   private sent = 0;
   private sources = 0;
   private readonly endpoint: Endpoint;
@@ -59,9 +59,9 @@ class Target {
   }
 
   /** Delivers a datagram, and throws an error that includes its bytes if it changes more state than allowed. */
-  show(bytes: Uint8Array): void {
+  deliver(bytes: Uint8Array): void {
     const packet = decode(bytes, 'course');
-    const right = rightOf(packet);
+    const allowed = allowedChangeOf(packet);
     const isEmpty = typeof packet !== 'string' && packet.kind === 'bundle' && packet.rumors.length === 0;
     const copy = Buffer.from(bytes);
     const before = this.state();
@@ -69,22 +69,29 @@ class Target {
     this.endpoint.onDatagram(bytes, from, 0);
     this.endpoint.flush();
     const after = this.state();
-    const wrong =
-      this.findWrong(right, before, after, from, isEmpty) ??
+    const problem =
+      this.findProblem(allowed, before, after, from, isEmpty) ??
       (copy.equals(bytes) ? undefined : 'the input buffer was modified');
-    if (wrong !== undefined)
-      throw new Error(`${wrong} (allowed to change: ${right}): ${toHex(copy)} (${replay(SEED)})`);
-    this.tally[right]++;
+    if (problem !== undefined)
+      throw new Error(`${problem} (allowed to change: ${allowed}): ${toHex(copy)} (${replay(SEED)})`);
+    this.tally[allowed]++;
     this.endpoint.execute(0, (node) => node.removePeer(from));
   }
 
-  private findWrong(right: Right, before: State, after: State, from: Peer, isEmpty: boolean): string | undefined {
+  private findProblem(
+    allowed: AllowedChange,
+    before: State,
+    after: State,
+    from: Peer,
+    isEmpty: boolean,
+  ): string | undefined {
     const { node } = this.endpoint;
-    if (node.neighbors.indexOf(from) >= 0 !== (right !== 'nothing')) return 'the peer list is incorrect';
-    if (right === 'nothing' && after.sent !== before.sent) return 'the node replied to an invalid datagram';
-    if (right === 'nothing' && after.dropped === before.dropped && !isEmpty) return 'the drop was not counted';
-    if (right !== 'peers and rumors' && after.vector !== before.vector) return 'the version vector changed';
-    if (right !== 'peers and rumors' && right !== 'peers and log' && after.log !== before.log) return 'the log changed';
+    if (node.neighbors.indexOf(from) >= 0 !== (allowed !== 'nothing')) return 'the peer list is incorrect';
+    if (allowed === 'nothing' && after.sent !== before.sent) return 'the node replied to an invalid datagram';
+    if (allowed === 'nothing' && after.dropped === before.dropped && !isEmpty) return 'the drop was not counted';
+    if (allowed !== 'peers and rumors' && after.vector !== before.vector) return 'the version vector changed';
+    if (allowed !== 'peers and rumors' && allowed !== 'peers and log' && after.log !== before.log)
+      return 'the log changed';
     return undefined;
   }
 
@@ -111,7 +118,8 @@ describe(`an endpoint that receives ${COUNT.toLocaleString('en')} malformed data
   test("random bytes do not change a node's state unless they form a valid packet", () => {
     const random = new Random(SEED);
     const target = new Target();
-    for (let i = 0; i < COUNT; i++) target.show(Uint8Array.from({ length: random.below(80) }, () => random.below(256)));
+    for (let i = 0; i < COUNT; i++)
+      target.deliver(Uint8Array.from({ length: random.below(80) }, () => random.below(256)));
     expect(target.tally.nothing).toBeGreaterThan(COUNT * 0.9);
     expect(target.ownTexts).toEqual(['one', 'two', 'three']);
   });
@@ -121,7 +129,7 @@ describe(`an endpoint that receives ${COUNT.toLocaleString('en')} malformed data
     const target = new Target();
     // The test vectors include a private message, but it is addressed to another node.
     const valid = [...datagrams, encode(privateMessage('Ann', 0, 'for you', NAME, 10), 'course')];
-    for (let i = 0; i < COUNT; i++) target.show(mutate(valid[random.below(valid.length)] as Uint8Array, random));
+    for (let i = 0; i < COUNT; i++) target.deliver(mutate(valid[random.below(valid.length)] as Uint8Array, random));
     const { 'peers and log': addressed, ...often } = target.tally;
     expect(addressed).toBeGreaterThan(10);
     for (const count of Object.values(often)) expect(count).toBeGreaterThan(COUNT / 100);

@@ -4,13 +4,13 @@ import { IP_UDP_HEADER_BYTES } from '../../../src/core/protocol/limits.js';
 import type { MemoryNode } from '../../support/memory-network.js';
 import { replay, seeds } from '../../support/seeds.js';
 import { AttackScenario } from './attack-scenario.js';
-import { answerChallenge, PACKET_KINDS, PacketFuzzer, STRANGER_KINDS } from './packet-fuzzer.js';
+import { PACKET_KINDS, PacketFuzzer, respondToChallenge, UNVALIDATED_PEER_KINDS } from './packet-fuzzer.js';
 
 /**
  * Most senders send about one datagram, so that the amplification budget from one datagram cannot hide the replies to
  * another. The first `VALIDATED_SENDERS` senders answer address challenges.
  */
-const [SENDERS, INSIDERS, DATAGRAMS] = [600, 4, 1_200];
+const [SENDERS, VALIDATED_SENDERS, DATAGRAMS] = [600, 4, 1_200];
 
 test.each(seeds(1))(
   'fuzzed packets of every kind do not corrupt honest messages or exceed the amplification limit (seed %d)',
@@ -22,22 +22,33 @@ test.each(seeds(1))(
     const names = nodes.map(({ node }) => node.name);
     const fuzzer = new PacketFuzzer(seed, names, block, network.signatures.open('fuzzer').signatures);
     const senders = Array.from({ length: SENDERS }, (_, at) => {
-      const sender = { address: network.peer(scenario.attackerIndex(at)), isInsider: at < INSIDERS, sent: 0, drawn: 0 };
+      const sender = {
+        address: network.peer(scenario.attackerIndex(at)),
+        isValidated: at < VALIDATED_SENDERS,
+        sent: 0,
+        received: 0,
+      };
       network.attach(sender.address, (bytes, from) => {
-        sender.drawn += bytes.length + IP_UDP_HEADER_BYTES;
-        const answer = sender.isInsider ? answerChallenge(bytes) : undefined;
-        if (answer !== undefined) network.send(answer, sender.address, from);
+        sender.received += bytes.length + IP_UDP_HEADER_BYTES;
+        const response = sender.isValidated ? respondToChallenge(bytes) : undefined;
+        if (response !== undefined) network.send(response, sender.address, from);
       });
       return sender;
     });
     scenario.runWhile(DATAGRAMS, 2_000, (time) => {
-      const sender = fuzzer.one(time % 2 === 0 ? senders.slice(0, INSIDERS) : senders.slice(INSIDERS));
-      const bytes = fuzzer.next(fuzzer.one(sender.isInsider ? PACKET_KINDS : STRANGER_KINDS), !sender.isInsider);
+      const sender = fuzzer.pick(
+        time % 2 === 0 ? senders.slice(0, VALIDATED_SENDERS) : senders.slice(VALIDATED_SENDERS),
+      );
+      const bytes = fuzzer.next(
+        fuzzer.pick(sender.isValidated ? PACKET_KINDS : UNVALIDATED_PEER_KINDS),
+        !sender.isValidated,
+      );
       sender.sent += bytes.length + IP_UDP_HEADER_BYTES;
-      network.send(bytes, sender.address, fuzzer.one(nodes).address);
+      network.send(bytes, sender.address, fuzzer.pick(nodes).address);
     });
     scenario.expectAllDelivered();
     scenario.expectBounded();
-    for (const { sent, drawn } of senders.slice(INSIDERS)) expect(drawn, replay(seed)).toBeLessThanOrEqual(3 * sent);
+    for (const { sent, received } of senders.slice(VALIDATED_SENDERS))
+      expect(received, replay(seed)).toBeLessThanOrEqual(3 * sent);
   },
 );

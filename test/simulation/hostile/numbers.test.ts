@@ -18,22 +18,22 @@ import { datagramsOut } from '../../support/ring.js';
 // These tests check that large numbers, counts and lengths in a datagram cannot cause work or memory use out of
 // proportion to the datagram's size.
 
-const TOP = 2 ** 32 - 1;
+const MAX_UINT32 = 2 ** 32 - 1;
 const [a, b, c] = [peer(1), peer(2), peer(3)];
 
 test('a packet with a hop limit of 2³² - 1 is forwarded a bounded number of times in a forged routing loop', () => {
   const network = new MemoryNetwork(1);
   const settings = { antiEntropy: 0, idRecoveryTimeout: 0 };
   const nodes = [0, 1].map((index) => network.spawn({ name: `n${index}`, index, peers: [1 - index], settings }));
-  const say = (packet: Packet, from: number, to: number) =>
+  const send = (packet: Packet, from: number, to: number) =>
     network.send(encode(packet, 'course'), network.peer(from), network.peer(to));
-  for (const to of [0, 1]) say(rumor('nobody', 1, 'x'), 1 - to, to);
+  for (const to of [0, 1]) send(rumor('nobody', 1, 'x'), 1 - to, to);
   network.run(5_000);
   const before = nodes.map(datagramsOut);
-  say(privateMessage('x', 1, 'x', 'nobody', TOP), 9, 0);
+  send(privateMessage('x', 1, 'x', 'nobody', MAX_UINT32), 9, 0);
   network.run(5_000);
-  const drawn = nodes.reduce((sum, node, at) => sum + datagramsOut(node) - (before[at] as number), 0);
-  expect(drawn).toBeLessThanOrEqual(LIMITS.hops);
+  const sentCount = nodes.reduce((sum, node, at) => sum + datagramsOut(node) - (before[at] as number), 0);
+  expect(sentCount).toBeLessThanOrEqual(LIMITS.hops);
 });
 
 test('a node forwards only a limited number of blocks from a reply that contains 10,000 empty blocks', () => {

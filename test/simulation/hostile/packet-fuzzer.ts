@@ -17,10 +17,24 @@ import {
 import { mutate } from '../../wire/support/mutate.js';
 
 /** Boundary values for numeric fields, near the limits of integer types, tables and loops. */
-const NUMBERS = [0, 1, 2, 3, 127, 128, 1_025, 2 ** 16, 2 ** 31 - 1, 2 ** 31, 2 ** 32 - 3, 2 ** 32 - 2, 2 ** 32 - 1];
+const BOUNDARY_VALUES = [
+  0,
+  1,
+  2,
+  3,
+  127,
+  128,
+  1_025,
+  2 ** 16,
+  2 ** 31 - 1,
+  2 ** 31,
+  2 ** 32 - 3,
+  2 ** 32 - 2,
+  2 ** 32 - 1,
+];
 
-const TEXTS = new Set(['text', 'contents', 'keywords']);
-const LISTS = new Set([
+const TEXT_FIELDS = new Set(['text', 'contents', 'keywords']);
+const REPEATED_FIELDS = new Set([
   'want',
   'entries',
   'rumors',
@@ -32,7 +46,7 @@ const LISTS = new Set([
   'more_hash_values',
 ]);
 /** The lowest field number used by Peerster's protocol extensions. */
-const EXTENSIONS = 16;
+const MIN_EXTENSION_FIELD = 16;
 
 /** The field number and message type of each packet kind, by field name. */
 const PACKETS = new Map<string, { number: number; kind: MessageName }>(
@@ -43,7 +57,7 @@ export const PACKET_KINDS = [...PACKETS.keys()];
  * Packet kinds that unvalidated peers send. Data requests are excluded because the requested block is exempt from the
  * amplification limit.
  */
-export const STRANGER_KINDS = PACKET_KINDS.filter((kind) => kind !== 'data_request');
+export const UNVALIDATED_PEER_KINDS = PACKET_KINDS.filter((kind) => kind !== 'data_request');
 
 /**
  * Generates datagrams like those of an attacker who knows the protocol. Packets of every kind are built from the wire
@@ -80,7 +94,7 @@ export class PacketFuzzer {
     return end < 300 && this.random.chance(0.1) ? mutate(bytes, this.random) : bytes;
   }
 
-  one<T>(values: readonly T[]): T {
+  pick<T>(values: readonly T[]): T {
     return values[this.random.below(values.length)] as T;
   }
 
@@ -88,8 +102,10 @@ export class PacketFuzzer {
     let end = at;
     for (const [number, [name, kind]] of Object.entries(GOSSIP_SCHEMA[message])) {
       // Repeated fields usually get up to two elements, and occasionally as many as fit in the datagram.
-      const most = LISTS.has(name) ? this.random.below(3) + Math.floor(2_000 * this.random.fraction() ** 64) : 1;
-      const count = this.random.chance(Number(number) < EXTENSIONS ? 0.98 : 0.3) ? most : 0;
+      const length = REPEATED_FIELDS.has(name)
+        ? this.random.below(3) + Math.floor(2_000 * this.random.fraction() ** 64)
+        : 1;
+      const count = this.random.chance(Number(number) < MIN_EXTENSION_FIELD ? 0.98 : 0.3) ? length : 0;
       for (let each = 0; each < count && end < LIMITS.datagramBytes; each++)
         end = this.writeField(Number(number), { name, kind }, end);
     }
@@ -106,7 +122,7 @@ export class PacketFuzzer {
       return closeField(buffer, body, this.writeMessage(kind, body));
     }
     if (kind === 'text')
-      return writeTextField(buffer, at, tag | WireType.bytes, TEXTS.has(name) ? this.text() : this.nameFor(name));
+      return writeTextField(buffer, at, tag | WireType.bytes, TEXT_FIELDS.has(name) ? this.text() : this.nameFor(name));
     if (kind === 'bytes' || kind === 'numbers')
       return writeBytesField(buffer, at, tag | WireType.bytes, this.bytes(kind));
     return writeUintField(
@@ -121,25 +137,26 @@ export class PacketFuzzer {
    * Returns a random value for a numeric field. A silent sender avoids IDs that could acknowledge a rumor sent to it.
    */
   private numberFor(field: string): number {
-    if (field === 'next_id' && this.isSilent) return this.one([0, 1, 3_000_000_000 + this.random.below(1_000_000_000)]);
-    return this.random.chance(0.7) ? this.random.below(8) : this.one(NUMBERS);
+    if (field === 'next_id' && this.isSilent)
+      return this.pick([0, 1, 3_000_000_000 + this.random.below(1_000_000_000)]);
+    return this.random.chance(0.7) ? this.random.below(8) : this.pick(BOUNDARY_VALUES);
   }
 
   /** Returns the name of a real node, an unusual or invalid name, or one of more fake names than a node can store. */
   private nameFor(field: string): string {
     if (field === 'route' && this.isSilent) return '';
-    if (this.random.chance(0.3)) return this.one(this.names);
+    if (this.random.chance(0.3)) return this.pick(this.names);
     return `fuzz ${this.random.below(2 ** 16)}`.padEnd(this.random.chance(0.1) ? LIMITS.nameBytes : 0, 'x');
   }
 
   private text(): string {
-    const length = this.random.chance(0.01) ? 2 * LIMITS.messageBytes : this.one([0, 1, 10, 100, 1_000]);
-    return this.one(['x', '*', 'ж', '😀']).repeat(length);
+    const length = this.random.chance(0.01) ? 2 * LIMITS.messageBytes : this.pick([0, 1, 10, 100, 1_000]);
+    return this.pick(['x', '*', 'ж', '😀']).repeat(length);
   }
 
   private bytes(kind: 'bytes' | 'numbers'): Uint8Array {
     if (kind === 'bytes' && this.random.chance(0.5)) return this.block;
-    return new Uint8Array(this.one([32, 32, 0, 31, 64, 1_000])).fill(this.random.below(128));
+    return new Uint8Array(this.pick([32, 32, 0, 31, 64, 1_000])).fill(this.random.below(128));
   }
 
   /** Returns an encoded rumor whose signature is valid or corrupted, with equal probability. */
@@ -158,7 +175,7 @@ export class PacketFuzzer {
  * Returns the response that validates the attacker's address, or undefined if `bytes` does not contain an address
  * challenge.
  */
-export function answerChallenge(bytes: Uint8Array): Uint8Array | undefined {
+export function respondToChallenge(bytes: Uint8Array): Uint8Array | undefined {
   const packet = decode(bytes, 'course');
   if (typeof packet === 'string' || packet.kind !== 'status' || packet.challenge === undefined) return undefined;
   return encode(addressValidationStatus(undefined, packet.challenge, Capability.bundles | Capability.trees), 'course');

@@ -146,13 +146,13 @@ describe('an origin that equivocates', () => {
 
   test('the network becomes idle even if nodes store different branches of a forked origin', () => {
     const scenario = new AttackScenario({ size: 4, signatures: 1 });
-    const two = scenario.network.signatures.open('liar').signatures;
+    const liar = scenario.network.signatures.open('liar').signatures;
     for (const [index, node] of scenario.nodes.entries()) {
       let previous: Partial<RumorSignature> = {};
       for (let id = 1; id <= 20; id++) {
-        const said = sign(two, rumor('liar', id, `${index % 2} says ${id}`), previous);
-        previous = { previousId: id, previousHash: two.hash(said) };
-        scenario.attack(said, node);
+        const signed = sign(liar, rumor('liar', id, `${index % 2} says ${id}`), previous);
+        previous = { previousId: id, previousHash: liar.hash(signed) };
+        scenario.attack(signed, node);
       }
     }
     scenario.run(5_000);

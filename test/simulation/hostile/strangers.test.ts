@@ -115,7 +115,7 @@ const ATTACKS: readonly Attack[] = [
 ];
 
 /** Combined size of the IPv4 and UDP headers, in bytes. */
-const HEADER = 28;
+const HEADER_BYTES = 28;
 
 /** A node with one honest peer and many rumors and files, attacked from an address that never replies. */
 class Target {
@@ -127,20 +127,20 @@ class Target {
   /** Number of bytes that the attacker has received, including headers. */
   received = 0;
   private receivedDatagrams = 0;
-  private readonly stranger = this.network.peer(9);
+  private readonly attacker = this.network.peer(9);
 
   constructor() {
     const settings = { antiEntropy: 0, idRecoveryTimeout: 0 };
     this.node = this.network.spawn({ name: 'target', index: 0, peers: [1], settings });
-    const friend = this.network.spawn({ name: 'friend', index: 1, peers: [0], settings });
-    for (let at = 0; at < 100; at++) friend.publish(TEXT);
+    const honestPeer = this.network.spawn({ name: 'friend', index: 1, peers: [0], settings });
+    for (let at = 0; at < 100; at++) honestPeer.publish(TEXT);
     for (let at = 0; at < 100; at++) this.node.publish(TEXT);
     this.file = fromHex(this.node.share('shared', new Uint8Array(9_000).fill(1))) as Uint8Array;
     for (let at = 0; at < 100; at++) this.node.share(`file ${at}`, Uint8Array.of(at));
     this.network.run(10_000);
-    this.network.attach(this.stranger, ({ length }) => {
+    this.network.attach(this.attacker, ({ length }) => {
       this.receivedDatagrams++;
-      this.received += length + HEADER;
+      this.received += length + HEADER_BYTES;
     });
     this.send(rumor('stranger', 1, 'x')); // This gives the target a route to the attacker.
     this.network.run(10_000);
@@ -148,12 +148,12 @@ class Target {
 
   send(packet: Packet | Bundle): void {
     const datagram = encode(packet, 'course');
-    this.sent += datagram.length + HEADER;
-    this.network.send(datagram, this.stranger, this.node.address);
+    this.sent += datagram.length + HEADER_BYTES;
+    this.network.send(datagram, this.attacker, this.node.address);
   }
 
   /** Sends the attack's datagrams and returns the number of datagrams that the target sent to other peers. */
-  suffer({ packet }: Attack): number {
+  runAttack({ packet }: Attack): number {
     const before = datagramsOut(this.node) - this.receivedDatagrams;
     for (let time = 0; time < DATAGRAMS; time++) {
       this.send(packet(time, this.file));
@@ -167,7 +167,7 @@ class Target {
 describe('amplification limit for an address that never replies', () => {
   test.each(ATTACKS)('$what causes at most 3x amplification and few datagrams to other peers', (attack) => {
     const target = new Target();
-    const toOthers = target.suffer(attack);
+    const toOthers = target.runAttack(attack);
     const blocks = attack.asksForBlock ? DATAGRAMS * (CHUNK_BYTES + 100) : 0;
     expect(target.received).toBeLessThanOrEqual(3 * target.sent + blocks);
     expect(toOthers).toBeLessThanOrEqual(attack.toOthers * DATAGRAMS);

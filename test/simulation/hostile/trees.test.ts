@@ -56,7 +56,7 @@ class HostileNeighbor {
   }
 
   /** Sends the false entries now and every 50 ms afterward. */
-  speak(): void {
+  sendLies(): void {
     const entries = Array.from(this.nextIds, ([origin, nextId]) => ({ origin, ...this.lie(origin, nextId) }));
     const claims = entries.map(({ origin, nextId }) => want(origin, nextId));
     const vector = status(
@@ -67,20 +67,21 @@ class HostileNeighbor {
     for (const packet of [vector, treeStatus(entries)])
       for (const victim of this.victims)
         this.network.send(encode(packet, 'course'), this.address, this.network.peer(victim));
-    this.network.queue.put(this.network.now + 50, () => this.speak());
+    this.network.queue.put(this.network.now + 50, () => this.sendLies());
   }
 
   private read(bytes: Uint8Array): void {
     const datagram = decode(bytes, 'course');
     if (typeof datagram === 'string') return;
     for (const packet of unbundle(datagram)) {
-      if (packet.kind === 'rumor') this.note(packet.origin, packet.id + 1);
-      if (packet.kind === 'status') for (const { identifier, nextId } of packet.want) this.note(identifier, nextId);
-      if (packet.kind === 'tree') for (const { origin, nextId } of packet.entries) this.note(origin, nextId);
+      if (packet.kind === 'rumor') this.recordNextId(packet.origin, packet.id + 1);
+      if (packet.kind === 'status')
+        for (const { identifier, nextId } of packet.want) this.recordNextId(identifier, nextId);
+      if (packet.kind === 'tree') for (const { origin, nextId } of packet.entries) this.recordNextId(origin, nextId);
     }
   }
 
-  private note(origin: string, nextId: number): void {
+  private recordNextId(origin: string, nextId: number): void {
     this.nextIds.set(origin, Math.max(nextId, this.nextIds.get(origin) ?? 1));
   }
 }
@@ -100,7 +101,7 @@ const GRAPHS: Readonly<Record<string, (seed: number) => Links>> = {
  * Returns the maximum delivery latency among the honest nodes, in milliseconds, if the graph's last node is the
  * attacker.
  */
-function slowestText(links: Links, lie: Lie, seed: number): number {
+function maxLatency(links: Links, lie: Lie, seed: number): number {
   const network = new MemoryNetwork(seed, { delay: { least: 10, most: 20 } });
   const hostile = links.nodes - 1;
   const neighbors = (node: number) => Array.from({ length: links.degree(node) }, (_, at) => links.neighbor(node, at));
@@ -132,7 +133,7 @@ function slowestText(links: Links, lie: Lie, seed: number): number {
   for (let text = 0; text < texts; text++) {
     if (text === texts / 4) {
       honestAtFirst.stop();
-      new HostileNeighbor(network, hostile, victims, lie).speak();
+      new HostileNeighbor(network, hostile, victims, lie).sendLies();
     }
     publishedAt.set(`text ${text}`, network.now);
     nodes[text % nodes.length]?.publish(`text ${text}`);
@@ -148,7 +149,7 @@ describe.each(Object.keys(GRAPHS))('tree strategy with a hostile neighbor %s', (
   test.each(lies)('a neighbor that %s delays no message by more than two anti-entropy intervals', (lie) => {
     for (const seed of seeds(1))
       expect(
-        slowestText((GRAPHS[graph] as (seed: number) => Links)(seed), LIES[lie] as Lie, seed),
+        maxLatency((GRAPHS[graph] as (seed: number) => Links)(seed), LIES[lie] as Lie, seed),
         replay(seed),
       ).toBeLessThanOrEqual(2_000);
   });

@@ -41,9 +41,9 @@ describe('delivery assertions', () => {
     return checkAssertion(assertion, {
       report,
       recorder,
-      living: [0, 1, 2],
+      runningNodes: [0, 1, 2],
       names: NAMES,
-      began: 1_000,
+      warmUpEnd: 1_000,
       isOrdered: true,
       violations: [],
     });
@@ -72,7 +72,15 @@ test('the inOrder assertion treats a duplicate delivery, but not a reordered one
     const recorder = new Recorder(NAMES.length);
     for (const [at, id] of ids.entries()) recorder.onAccepted(at, 1, 'a', id, 0);
     const report = () => ({ outOfOrder: recorder.order.report() }) as NetworkReport;
-    const run = { report, recorder, living: [0, 1, 2], names: NAMES, began: 0, isOrdered: true, violations: [] };
+    const run = {
+      report,
+      recorder,
+      runningNodes: [0, 1, 2],
+      names: NAMES,
+      warmUpEnd: 0,
+      isOrdered: true,
+      violations: [],
+    };
     return checkAssertion({ kind: 'inOrder' }, run);
   };
   expect(check(1, 2, 1, 3)).toMatchObject({
@@ -133,8 +141,8 @@ describe('RunMonitor', () => {
   const makeMonitor = () =>
     new RunMonitor({
       course: COURSE_2018,
-      mongers: true,
-      repairs: true,
+      usesMongering: true,
+      usesStatusExchange: true,
       ackTimeout: 1_000,
       links: LINKS,
       isVirtual: true,

@@ -11,11 +11,11 @@ import { BroadcastSet, MaelstromInstance } from '../../../src/testbed/external/m
 const NAMES = ['n1', 'n2', 'n3'];
 const open: MaelstromInstance[] = [];
 
-let isCut = false;
+let isLinkDown = false;
 
 afterEach(() => {
   open.splice(0).forEach(({ socket }) => socket.close());
-  isCut = false;
+  isLinkDown = false;
 });
 
 /** Creates one instance in a line of three nodes. `written` collects the lines sent to its program. */
@@ -28,7 +28,7 @@ async function instanceOf(name: string) {
     neighbors: (node: number) => new Set([[1], [0, 2], [1]][node]),
     nodeOf: ({ port }: Peer) => open.findIndex(({ socket }) => socket.address.port === port),
   };
-  const links = { addressOf: (node: number) => (isCut ? undefined : open[node]?.socket.address) };
+  const links = { addressOf: (node: number) => (isLinkDown ? undefined : open[node]?.socket.address) };
   const init = { name, node: NAMES.indexOf(name), peers: [], network, links, time: { now: 0 } } as unknown as NodeInit;
   const texts = new BroadcastSet({
     table: new MessageTable(),
@@ -36,8 +36,8 @@ async function instanceOf(name: string) {
     name,
     onAccepted: ({ origin, id, text }) => accepted.push(`${id} of ${origin}: ${text}`),
   });
-  const place = { directory: '', clientTimeout: 1_000, record: new ExternalNodeRecord(false, []) };
-  const instance = new MaelstromInstance(init, place, (line) => written.push(line), texts);
+  const environment = { directory: '', clientTimeout: 1_000, record: new ExternalNodeRecord(false, []) };
+  const instance = new MaelstromInstance(init, environment, (line) => written.push(line), texts);
   open.push(instance);
   return { instance, written, accepted };
 }
@@ -47,12 +47,12 @@ async function pair() {
   return { n1: await instanceOf('n1'), n2: await instanceOf('n2') };
 }
 
-const answer = (body: object) => JSON.stringify({ src: 'n1', dest: 'c1', body });
+const reply = (body: object) => JSON.stringify({ src: 'n1', dest: 'c1', body });
 
 describe('MaelstromInstance', () => {
   test('sends init, topology and read requests to a Maelstrom node at startup', async () => {
     const { instance, written } = await instanceOf('n1');
-    const started = instance.begin();
+    const started = instance.initialize();
     const bodies = [
       { type: 'init', msg_id: 1, node_id: 'n1', node_ids: NAMES },
       { type: 'topology', msg_id: 2, topology: { n1: ['n2'], n2: ['n1', 'n3'], n3: ['n2'] } },
@@ -60,9 +60,9 @@ describe('MaelstromInstance', () => {
     ];
     for (const body of bodies) {
       await expect.poll(() => JSON.parse(written.at(-1) ?? '{}')).toEqual({ src: 'c1', dest: 'n1', body });
-      expect(instance.unanswered).toBe(`"${body.type}"`);
+      expect(instance.pendingTypes).toBe(`"${body.type}"`);
       // Go encodes a nil slice as null.
-      instance.receive(answer({ type: `${body.type}_ok`, in_reply_to: body.msg_id, messages: null }));
+      instance.receive(reply({ type: `${body.type}_ok`, in_reply_to: body.msg_id, messages: null }));
     }
     await started;
   });
@@ -72,7 +72,7 @@ describe('MaelstromInstance', () => {
     const published = instance.publish('hello');
     const { body } = JSON.parse(written[0] as string) as { body: { message: unknown } };
     expect(body).toEqual({ type: 'broadcast', msg_id: 1, message: expect.any(Number) as number });
-    instance.receive(answer({ type: 'broadcast_ok', in_reply_to: 1 }));
+    instance.receive(reply({ type: 'broadcast_ok', in_reply_to: 1 }));
     expect(await published).toBe(1);
     expect(accepted).toEqual(['1 of n1: hello']);
   });
@@ -88,7 +88,7 @@ describe('MaelstromInstance', () => {
 
   test('silently drops a message to a former neighbor', async () => {
     const { n1 } = await pair();
-    isCut = true;
+    isLinkDown = true;
     expect(() => n1.instance.receive('{"src":"n1","dest":"n2","body":{}}')).not.toThrow();
   });
 });
@@ -105,11 +105,11 @@ test.each([
     `{"src":"n1","dest":"n2","body":{"long":"${'x'.repeat(65_507)}"}}`,
     'a message of 65551 bytes to "n2", which exceeds the datagram limit of 65507 bytes',
   ],
-  [answer({ type: 'read_ok', in_reply_to: 7 }), 'an unexpected reply'],
-  [answer({ type: 'error', in_reply_to: 1, code: 10 }), 'an error reply to "read"'],
-  [answer({ type: 'ok', in_reply_to: 1 }), 'a reply to "read" whose type is not "read_ok"'],
+  [reply({ type: 'read_ok', in_reply_to: 7 }), 'an unexpected reply'],
+  [reply({ type: 'error', in_reply_to: 1, code: 10 }), 'an error reply to "read"'],
+  [reply({ type: 'ok', in_reply_to: 1 }), 'a reply to "read" whose type is not "read_ok"'],
   [
-    answer({ type: 'read_ok', in_reply_to: 1, messages: 'all' }),
+    reply({ type: 'read_ok', in_reply_to: 1, messages: 'all' }),
     'a "read" reply whose "messages" field is not an array',
   ],
 ])('MaelstromInstance rejects an invalid output line with an explanation: %.60s', async (line, explanation) => {
@@ -146,15 +146,15 @@ describe('BroadcastSet', () => {
     set.addDatagram(Buffer.from(`{"body":{"seen":{"${numbers[1]}":true}}}`), N3, 100);
     set.addDatagram(Buffer.from(`{"body":{"messages":[${numbers.join(',')}]}}`), N2, 200);
     expect(accepted).toEqual([]);
-    set.addAnswer([numbers[1]], 250, 260);
-    set.addAnswer(numbers, 350, 360);
+    set.addReadReply([numbers[1]], 250, 260);
+    set.addReadReply(numbers, 350, 360);
     expect(accepted).toEqual(['1 of n3 "b" at 100 from 3', '1 of n2 "a" at 200 from 2']);
   });
 
   test('attributes a delivery to the most recent sender if no datagram contained the number', () => {
     const { set, numbers, accepted } = setOf(['n2', 'a']);
     set.addDatagram(Buffer.from('{"body":{"compressed":"eJwz"}}'), N2, 100);
-    set.addAnswer(numbers, 150, 160);
+    set.addReadReply(numbers, 150, 160);
     expect(accepted).toEqual(['1 of n2 "a" at 160 from 2']);
   });
 
@@ -162,7 +162,7 @@ describe('BroadcastSet', () => {
     const { set, numbers, accepted } = setOf(['n1', 'a'], ['n1', 'b']);
     const [a, b] = numbers as [number, number];
     set.addDatagram(Buffer.from(`{"body":{"message":${a}}}`), N2, 20);
-    set.addAnswer([a], 30, 40);
+    set.addReadReply([a], 30, 40);
     set.addAcknowledged(a, 50);
     set.addAcknowledged(b, 70);
     expect(accepted).toEqual(['1 of n1 "a" at 10 from itself', '2 of n1 "b" at 10 from itself']);
@@ -170,9 +170,9 @@ describe('BroadcastSet', () => {
 
   test("returns the lowest missing ID as the next ID if an origin's messages have gaps", () => {
     const { set, numbers } = setOf(['n2', 'a'], ['n2', 'b'], ['n2', 'c']);
-    set.addAnswer([numbers[0], numbers[2]], 0, 0);
+    set.addReadReply([numbers[0], numbers[2]], 0, 0);
     expect([set.nextId('n2'), set.nextId('n3')]).toEqual([2, 1]);
-    set.addAnswer(numbers, 0, 0);
+    set.addReadReply(numbers, 0, 0);
     expect(set.vector()).toMatchObject([{ identifier: 'n2', nextId: 4 }]);
   });
 });
@@ -180,9 +180,9 @@ describe('BroadcastSet', () => {
 describe('BroadcastSet validation of read replies', () => {
   test('rejects a read reply that omits a previously returned message', () => {
     const { set, numbers } = setOf(['n2', 'a']);
-    set.addAnswer(numbers, 0, 10);
-    expect(() => set.addAnswer([], 5, 20)).not.toThrow(); // This request was sent before the first reply arrived.
-    expect(() => set.addAnswer([], 20, 30)).toThrow(
+    set.addReadReply(numbers, 0, 10);
+    expect(() => set.addReadReply([], 5, 20)).not.toThrow(); // This request was sent before the first reply arrived.
+    expect(() => set.addReadReply([], 20, 30)).toThrow(
       `a "read" reply that omits message ${numbers[0]}, which it had already returned`,
     );
   });
@@ -190,15 +190,15 @@ describe('BroadcastSet validation of read replies', () => {
   test('rejects a read reply that omits a message acknowledged at least one second earlier', () => {
     const { set, numbers } = setOf(['n1', 'a']);
     set.addAcknowledged(numbers[0] as number, 100);
-    expect(() => set.addAnswer([], 1_099, 1_100)).not.toThrow();
-    expect(() => set.addAnswer([], 1_100, 1_101)).toThrow('which it had already acknowledged');
+    expect(() => set.addReadReply([], 1_099, 1_100)).not.toThrow();
+    expect(() => set.addReadReply([], 1_100, 1_101)).toThrow('which it had already acknowledged');
   });
 
   test('rejects a read reply that contains a duplicate or a value that was never broadcast', () => {
     const { set, numbers } = setOf(['n2', 'a']);
     const [number] = numbers as [number];
-    expect(() => set.addAnswer([number, number], 0, 0)).toThrow('that contains a duplicate message');
-    expect(() => set.addAnswer([number + 1], 0, 0)).toThrow(`contains ${number + 1}, which was never broadcast`);
-    expect(() => set.addAnswer([String(number)], 0, 0)).toThrow(`contains "${number}", which was never broadcast`);
+    expect(() => set.addReadReply([number, number], 0, 0)).toThrow('that contains a duplicate message');
+    expect(() => set.addReadReply([number + 1], 0, 0)).toThrow(`contains ${number + 1}, which was never broadcast`);
+    expect(() => set.addReadReply([String(number)], 0, 0)).toThrow(`contains "${number}", which was never broadcast`);
   });
 });

@@ -5,7 +5,7 @@
 import { formatCount, formatNumber, formatPercent } from '../../../core/format.js';
 import { formatSeconds } from '../../../testbed/checker/format.js';
 import type { MachineReport } from '../../../testbed/checker/machine/machine-monitor.js';
-import { evidenceItems, type Violation } from '../../../testbed/checker/result.js';
+import { listEvidence, type Violation } from '../../../testbed/checker/result.js';
 import type { NetworkReport } from '../../../testbed/recording/network-report.js';
 import {
   type ComparisonRow,
@@ -333,7 +333,7 @@ export function formatViolation(violation: Violation, isDetailed: boolean): stri
   const { requirement, statement, node, at, description, count } = violation;
   const head = `  ${requirement}  ${node} ${description} (${formatSeconds(at)}, ${formatCount(count, 'occurrence')})`;
   if (!isDetailed) return [head];
-  const shown = evidenceItems(violation, MAX_EVIDENCE_DATAGRAMS).map(
+  const shown = listEvidence(violation, MAX_EVIDENCE_DATAGRAMS).map(
     ({ at: when, who, says }) => `      ${formatSeconds(when)}  ${who}  ${says}`,
   );
   return [head, `      docs/protocol.md ${requirement}: ${statement}`, ...shown];

@@ -5,10 +5,10 @@ import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { EventLoopLag } from '../../../testbed/checker/machine/machine-monitor.js';
 import {
-  areFree,
+  arePortsFree,
   ExternalPrograms,
   isPortOpen,
-  surroundingsOf,
+  launchOptionsFor,
 } from '../../../testbed/external/build/external-programs.js';
 import type { ClientCall } from '../../../testbed/scenario/programs/commands.js';
 import type { ExternalProgram } from '../../../testbed/scenario/programs/external-program.js';
@@ -112,7 +112,7 @@ class SocketHarness extends Harness {
   }
 
   override get lag(): number {
-    return this.eventLoop.longest();
+    return this.eventLoop.maxLag();
   }
 
   /**
@@ -132,7 +132,7 @@ class SocketHarness extends Harness {
     this.record({ kind: 'client', text: argv.slice(1).join(' ') });
     if (this.clientUnderTest === undefined)
       return programs.supervisor.launch({ argv, directory }).exitWithin(program.limits.client);
-    return programs.supervisor.runClient({ argv, ...surroundingsOf(program, directory) }, program.limits.client);
+    return programs.supervisor.runClient({ argv, ...launchOptionsFor(program, directory) }, program.limits.client);
   }
 
   async close(): Promise<void> {
@@ -143,7 +143,7 @@ class SocketHarness extends Harness {
   }
 
   override async hasPortConflict(): Promise<boolean> {
-    return !(await areFree(this.resources.ports));
+    return !(await arePortsFree(this.resources.ports));
   }
 
   protected async startNode(): Promise<void> {
@@ -158,7 +158,7 @@ class SocketHarness extends Harness {
       this.wake();
     };
     const process = programs.supervisor.launch(
-      { argv: this.argv(), reportsLines: 'all', ...surroundingsOf(program, this.directory) },
+      { argv: this.argv(), reportsLines: 'all', ...launchOptionsFor(program, this.directory) },
       onLines,
     );
     this.process = process;

@@ -32,7 +32,7 @@ export class StdioHarnessFactory {
   private readonly pool = new ProgramPool();
 
   constructor(private readonly options: HarnessOptions) {
-    this.pool.shareProcessor();
+    this.pool.pinToOneCpu();
   }
 
   /**

@@ -12,36 +12,36 @@ import { parseAddress } from '../../../node/udp/addresses/address.js';
 import type { Engine } from '../../engines/engine.js';
 import type { ObservedDatagram, PacketObserver } from '../../engines/network-observer.js';
 import { percentile } from '../../recording/statistics.js';
-import { ProcessorWatch } from './processor-watch.js';
+import { CpuMonitor } from './processor-watch.js';
 
 /** Interval between timer lag samples, in milliseconds. */
-export const BEAT = 50;
+export const SAMPLE_INTERVAL_MS = 50;
 /** The CPU benchmark and the socket drop counters are sampled less often, once in this many timer lag samples. */
-const [BEATS_PER_TASK, BEATS_PER_SOCKET_CHECK] = [10, 20];
+const [SAMPLES_PER_BENCHMARK, SAMPLES_PER_SOCKET_CHECK] = [10, 20];
 
 /**
  * Maximum number of samples retained per metric. Timer lag samples expire after about 17 minutes, so that an old stall
  * does not excuse later failures.
  */
-const MOST_KEPT = 20_000;
+const MAX_SAMPLES = 20_000;
 
 /** Maximum number of characters of a command line to include in a report. */
-const SHOWN_COMMAND = 200;
+const MAX_COMMAND_CHARS = 200;
 
 /**
  * Monitors the machine's load and its UDP sockets for the lifetime of a network. Create it before the network starts.
  */
 export class MachineMonitor {
-  private readonly sockets = new SocketWatch((port) => this.ownerOf(port));
-  private readonly processors = new ProcessorWatch();
-  private readonly lateness: number[] = [];
+  private readonly sockets = new SocketDropCounter((port) => this.ownerOf(port));
+  private readonly cpuMonitor = new CpuMonitor();
+  private readonly timerLags: number[] = [];
   private readonly slowdowns: number[] = [];
-  private readonly began = performance.now();
-  private readonly ticks = readCpuTicks();
-  private readonly pressed = readCpuPressure();
+  private readonly startedAt = performance.now();
+  private readonly initialTicks = readCpuTicks();
+  private readonly initialPressure = readCpuPressure();
   private engine: Engine | undefined;
   private eventLoop: EventLoopLag | undefined;
-  private beats = 0;
+  private sampleCount = 0;
 
   /** @param ackTimeout The network's acknowledgment timeout, in milliseconds. */
   constructor(private readonly ackTimeout: number) {
@@ -54,15 +54,15 @@ export class MachineMonitor {
    * @param onSample Called every `SAMPLE_INTERVAL_MS`. `isLate` is true if the timer fired so late that the nodes
    *   cannot be expected to meet their deadlines.
    */
-  start(engine: Engine, onBeat: (isLate: boolean) => void): void {
+  start(engine: Engine, onSample: (isLate: boolean) => void): void {
     this.engine = engine;
     this.sockets.sample();
-    this.eventLoop = new EventLoopLag(BEAT, (late) => {
-      note(this.lateness, late);
-      if (this.beats % BEATS_PER_TASK === 0) note(this.slowdowns, measureSlowdown());
-      this.processors.readNext(performance.now());
-      if (this.beats++ % BEATS_PER_SOCKET_CHECK === 0) this.sockets.sample();
-      onBeat(late > LIMITS.late * this.ackTimeout);
+    this.eventLoop = new EventLoopLag(SAMPLE_INTERVAL_MS, (late) => {
+      addSample(this.timerLags, late);
+      if (this.sampleCount % SAMPLES_PER_BENCHMARK === 0) addSample(this.slowdowns, measureSlowdown());
+      this.cpuMonitor.readNext(performance.now());
+      if (this.sampleCount++ % SAMPLES_PER_SOCKET_CHECK === 0) this.sockets.sample();
+      onSample(late > OVERLOAD_THRESHOLDS.late * this.ackTimeout);
     });
   }
 
@@ -75,22 +75,25 @@ export class MachineMonitor {
     this.sockets.sample();
     const { names } = this.engine as Engine;
     const nodes = Object.fromEntries([...this.sockets.nodes].map(([node, drops]) => [names[node] as string, drops]));
-    const { starved, restless } = this.processors.report();
-    const [pressed, ticks] = [readCpuPressure(), readCpuTicks()];
+    const { starvation, busyPids } = this.cpuMonitor.report();
+    const [pressure, ticks] = [readCpuPressure(), readCpuTicks()];
     const machine = {
       cores: availableParallelism(),
-      timerLag: { max: Math.max(0, ...this.lateness) },
+      timerLag: { max: Math.max(0, ...this.timerLags) },
       slowdown: { p90: percentile(Float64Array.from(this.slowdowns).sort(), 0.9) || 1 },
       cpuPressure:
-        pressed === undefined
+        pressure === undefined
           ? undefined
-          : Math.min(1, (pressed - (this.pressed ?? 0)) / 1_000 / (performance.now() - this.began)),
-      cpuSteal: ticks && this.ticks && (ticks.stolen - this.ticks.stolen) / Math.max(1, ticks.total - this.ticks.total),
-      cpuStarvation: starved,
-      busyProcesses: restless.map(describeProcess),
+          : Math.min(1, (pressure - (this.initialPressure ?? 0)) / 1_000 / (performance.now() - this.startedAt)),
+      cpuSteal:
+        ticks &&
+        this.initialTicks &&
+        (ticks.stolen - this.initialTicks.stolen) / Math.max(1, ticks.total - this.initialTicks.total),
+      cpuStarvation: starvation,
+      busyProcesses: busyPids.map(describeProcess),
       drops: { proxy: this.sockets.proxy, nodes },
     };
-    return { ...machine, overloadReasons: unfitReasons(machine, this.ackTimeout, isFlooded) };
+    return { ...machine, overloadReasons: findOverloadReasons(machine, this.ackTimeout, isFlooded) };
   }
 
   stop(): void {
@@ -105,14 +108,14 @@ export class MachineMonitor {
   }
 }
 
-function note(values: number[], value: number): void {
+function addSample(values: number[], value: number): void {
   values.push(value);
-  if (values.length > MOST_KEPT) values.shift();
+  if (values.length > MAX_SAMPLES) values.shift();
 }
 
 /** Returns the command line of a process. For a node, the command line includes its name or address. */
 function describeProcess(pid: number): string {
-  return escapeInvisible(readProcFile(`/proc/${pid}/cmdline`).replaceAll('\0', ' ').trim().slice(0, SHOWN_COMMAND));
+  return escapeInvisible(readProcFile(`/proc/${pid}/cmdline`).replaceAll('\0', ' ').trim().slice(0, MAX_COMMAND_CHARS));
 }
 
 function portOf(address: string | undefined): number | undefined {
@@ -123,13 +126,13 @@ function portOf(address: string | undefined): number | undefined {
 type SocketOwner = 'proxy' | number;
 
 /** Counts the datagrams that the kernel dropped because one of the network's socket buffers was full. */
-export class SocketWatch {
+export class SocketDropCounter {
   /** Number of datagrams dropped at the proxy's sockets. */
   proxy = 0;
   /** Number of dropped datagrams, by node index. */
   readonly nodes = new Map<number, number>();
   /** The drop counter of each socket in the previous sample, by inode. */
-  private readonly seen = new Map<string, number>();
+  private readonly lastDrops = new Map<string, number>();
 
   /**
    * @param ownerOf Returns the owner of a port, or undefined if the port does not belong to this network.
@@ -144,8 +147,8 @@ export class SocketWatch {
     for (const { port, inode, drops } of this.sockets()) {
       const owner = this.ownerOf(port);
       if (owner === undefined) continue;
-      const before = this.seen.get(inode) ?? 0;
-      this.seen.set(inode, drops);
+      const before = this.lastDrops.get(inode) ?? 0;
+      this.lastDrops.set(inode, drops);
       const lost = Math.max(0, drops - before);
       if (owner === 'proxy') this.proxy += lost;
       else if (lost > 0) this.nodes.set(owner, (this.nodes.get(owner) ?? 0) + lost);
@@ -157,28 +160,31 @@ export class SocketWatch {
  * Flood thresholds. A node is flooding if it sends more than `packets` packets in one window, and more than `perRumor`
  * packets for each rumor that first appeared in that window.
  */
-const FLOOD = { packets: 2_000, perRumor: 50 };
+const FLOOD_THRESHOLDS = { packets: 2_000, perRumor: 50 };
 /** Length of the window in which packets are counted, in milliseconds. */
-const WINDOW = 1_000;
+const FLOOD_WINDOW_MS = 1_000;
 
 /** Detects nodes that send far more packets than the workload requires. Such floods overflow all socket buffers. */
-export class FloodWatch implements PacketObserver {
+export class FloodDetector implements PacketObserver {
   /** Peak number of packets in one window for each node that has flooded, by node index. */
   readonly floods = new Map<number, number>();
   private readonly sentPackets = new Map<number, number>();
   private readonly rumors = new Set<string>();
   /** Start time of the current window, and the number of distinct rumors observed before that time. */
-  private window = { began: 0, rumors: 0 };
+  private window = { startedAt: 0, rumors: 0 };
 
   sent(packet: Packet, { at, from }: ObservedDatagram): void {
-    if (at - this.window.began > WINDOW) {
-      this.window = { began: at, rumors: this.rumors.size };
+    if (at - this.window.startedAt > FLOOD_WINDOW_MS) {
+      this.window = { startedAt: at, rumors: this.rumors.size };
       this.sentPackets.clear();
     }
     if (packet.kind === 'rumor') this.rumors.add(`${packet.id} ${packet.origin}`);
     const count = (this.sentPackets.get(from) ?? 0) + 1;
     this.sentPackets.set(from, count);
-    const allowed = Math.max(FLOOD.packets, FLOOD.perRumor * (this.rumors.size - this.window.rumors));
+    const allowed = Math.max(
+      FLOOD_THRESHOLDS.packets,
+      FLOOD_THRESHOLDS.perRumor * (this.rumors.size - this.window.rumors),
+    );
     if (count > allowed && count > (this.floods.get(from) ?? 0)) this.floods.set(from, count);
   }
 }
@@ -214,7 +220,7 @@ export interface MachineReport {
 }
 
 /** Number of iterations of the CPU benchmark. They take about 0.5 ms on an idle modern machine. */
-const TURNS = 200_000;
+const BENCHMARK_ITERATIONS = 200_000;
 
 /** Fastest run of the CPU benchmark in this process, in milliseconds, or Infinity before the first run. */
 let bestTime = Number.POSITIVE_INFINITY;
@@ -224,20 +230,20 @@ let bestTime = Number.POSITIVE_INFINITY;
  * an idle machine.
  */
 function measureSlowdown(): number {
-  let took = 0;
+  let elapsed = 0;
   // The first call repeats the benchmark to warm up the JIT compiler and establish a baseline, which takes about 15 ms.
   for (let runs = bestTime === Number.POSITIVE_INFINITY ? 20 : 1; runs > 0; runs--) {
-    const began = performance.now();
+    const startedAt = performance.now();
     let value = 1;
-    for (let turn = 0; turn < TURNS; turn++) value = (value * 48_271) % 2_147_483_647;
-    took = value === 0 ? 0 : performance.now() - began;
-    bestTime = Math.min(bestTime, took);
+    for (let iteration = 0; iteration < BENCHMARK_ITERATIONS; iteration++) value = (value * 48_271) % 2_147_483_647;
+    elapsed = value === 0 ? 0 : performance.now() - startedAt;
+    bestTime = Math.min(bestTime, elapsed);
   }
-  return took / bestTime;
+  return elapsed / bestTime;
 }
 
 /** Thresholds above which the machine counts as overloaded. */
-const LIMITS = {
+const OVERLOAD_THRESHOLDS = {
   /** Maximum timer lag of this process, as a fraction of the acknowledgment timeout. */
   late: 0.25,
   /** Maximum 90th-percentile slowdown of the CPU benchmark. Above this value, nodes get less than 5% of a CPU. */
@@ -248,7 +254,7 @@ const LIMITS = {
    * Maximum fraction of the time for which other programs starve one of the network's threads of CPU. Above this value,
    * the nodes may run at less than half speed.
    */
-  starved: 0.5,
+  starvation: 0.5,
 } as const;
 
 /**
@@ -259,31 +265,31 @@ const LIMITS = {
  * @param ackTimeout The network's acknowledgment timeout, in milliseconds.
  * @param isFlooded Whether nodes flooded the network. If so, dropped datagrams are not attributed to the machine.
  */
-export function unfitReasons(
+export function findOverloadReasons(
   machine: Omit<MachineReport, 'overloadReasons'>,
   ackTimeout: number,
   isFlooded = false,
 ): string[] {
   const { timerLag, slowdown, cpuSteal = 0, cpuStarvation, busyProcesses } = machine;
-  const isBurned = busyProcesses.length > 0;
+  const hasBusyWaiters = busyProcesses.length > 0;
   return [
-    ...(timerLag.max > LIMITS.late * ackTimeout && !isBurned
+    ...(timerLag.max > OVERLOAD_THRESHOLDS.late * ackTimeout && !hasBusyWaiters
       ? [`the testbed process stalled for ${Math.round(timerLag.max)} ms`]
       : []),
-    ...(slowdown.p90 > LIMITS.slowdown && !isBurned
+    ...(slowdown.p90 > OVERLOAD_THRESHOLDS.slowdown && !hasBusyWaiters
       ? [`a CPU benchmark ran ${slowdown.p90.toFixed(1)} times slower than its best time`]
       : []),
-    ...(cpuSteal > LIMITS.stolen
+    ...(cpuSteal > OVERLOAD_THRESHOLDS.stolen
       ? [`other virtual machines stole ${Math.round(cpuSteal * 100)}% of the CPU time`]
       : []),
-    ...(cpuStarvation > LIMITS.starved
+    ...(cpuStarvation > OVERLOAD_THRESHOLDS.starvation
       ? [`other programs starved nodes or clients of CPU for ${Math.round(cpuStarvation * 100)}% of the time`]
       : []),
-    ...(isFlooded || isBurned ? [] : lostDatagrams(machine)),
+    ...(isFlooded || hasBusyWaiters ? [] : describeDrops(machine)),
   ];
 }
 
-function lostDatagrams({ drops: { proxy, nodes } }: Omit<MachineReport, 'overloadReasons'>): string[] {
+function describeDrops({ drops: { proxy, nodes } }: Omit<MachineReport, 'overloadReasons'>): string[] {
   return [
     ...(proxy > 0 ? [`the kernel dropped ${proxy} datagrams before the proxy could forward them`] : []),
     ...Object.entries(nodes).map(
@@ -310,7 +316,7 @@ export class EventLoopLag {
   }
 
   /** Returns the maximum lag so far, in milliseconds. */
-  longest(): number {
+  maxLag(): number {
     this.sample();
     return this.max;
   }

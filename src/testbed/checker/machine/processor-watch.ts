@@ -9,46 +9,46 @@ import { percentile } from '../../recording/statistics.js';
 import { listThreads, readChildren } from '../../supervisor/usage-watch.js';
 
 /** CPU contention during a run. */
-export interface ProcessorReport {
+export interface CpuReport {
   /**
    * 90th percentile of the fraction of time for which other programs starved the network's worst-affected thread of
    * CPU, or 0 if unknown.
    */
-  readonly starved: number;
+  readonly starvation: number;
   /** IDs of the network's busy-waiting processes. Empty unless the network used most of the machine's CPU time. */
-  readonly restless: readonly number[];
+  readonly busyPids: readonly number[];
 }
 
 /** The CPU usage of a process at time `at`, in milliseconds. */
-type Reading = ProcessorUse & { readonly at: number };
+type Reading = CpuUsage & { readonly at: number };
 
 /** One reading for each of the network's processes, by process ID. The root process comes first. */
 type Round = ReadonlyMap<number, Reading>;
 
 /** Minimum interval between the starts of two rounds, in milliseconds. */
-const ROUND = 500;
+const MIN_ROUND_INTERVAL_MS = 500;
 
 /**
  * Minimum time for which a process must be observed before it can count as busy-waiting, in milliseconds. Client
  * processes exit sooner than this.
  */
-const KNOWN_AFTER = 10_000;
+const MIN_OBSERVATION_MS = 10_000;
 
 /** A process counts as busy-waiting if it is running or runnable for more than this fraction of the time. */
-const RESTLESS = 0.95;
+const BUSY_WAIT_FRACTION = 0.95;
 
 /**
  * If the network uses more than this fraction of the total CPU capacity, the load is attributed to the network itself.
  */
-const MOST = 0.5;
+const OWN_LOAD_FRACTION = 0.5;
 
 /**
  * Measures how long other programs starve a network's nodes and clients of CPU. Contention among the network's own
  * processes is excluded, so nodes cannot excuse their failures by wasting CPU time.
  */
-export class ProcessorWatch {
+export class CpuMonitor {
   /** The starvation measured between each pair of consecutive rounds, as a fraction of the elapsed time. */
-  private readonly starved: number[] = [];
+  private readonly starvationSamples: number[] = [];
   /** The first reading of each process, by process ID. */
   private readonly first = new Map<number, Reading>();
   private last: Round = new Map();
@@ -59,7 +59,7 @@ export class ProcessorWatch {
   constructor(
     private readonly root = process.pid,
     private readonly cores = availableParallelism(),
-    private readonly read: (pid: number) => ProcessorUse = readProcessorUse,
+    private readonly read: (pid: number) => CpuUsage = readCpuUsage,
   ) {}
 
   /**
@@ -70,7 +70,7 @@ export class ProcessorWatch {
    */
   readNext(now: number): void {
     const began = this.last.get(this.root)?.at ?? Number.NEGATIVE_INFINITY;
-    const pid = this.unread.shift() ?? (now - began < ROUND ? undefined : this.root);
+    const pid = this.unread.shift() ?? (now - began < MIN_ROUND_INTERVAL_MS ? undefined : this.root);
     if (pid === undefined) return;
     const reading = { ...this.read(pid), at: now };
     this.round.set(pid, reading);
@@ -79,34 +79,37 @@ export class ProcessorWatch {
     if (this.unread.length === 0) this.endRound();
   }
 
-  report(): ProcessorReport {
-    const { starved, first, last, cores } = this;
-    if (starved.length === 0) return { starved: 0, restless: [] };
-    const ascending = starved.toSorted((a, b) => a - b);
-    const isOwnLoad = ownShare(first, last, this.root, cores) > MOST;
-    return { starved: percentile(ascending, 0.9), restless: isOwnLoad ? this.findRestless() : [] };
+  report(): CpuReport {
+    const { starvationSamples, first, last, cores } = this;
+    if (starvationSamples.length === 0) return { starvation: 0, busyPids: [] };
+    const ascending = starvationSamples.toSorted((a, b) => a - b);
+    const isOwnLoad = usedCpuFraction(first, last, this.root, cores) > OWN_LOAD_FRACTION;
+    return { starvation: percentile(ascending, 0.9), busyPids: isOwnLoad ? this.findBusyWaiters() : [] };
   }
 
   private endRound(): void {
     const { first, last, round, root, cores } = this;
-    if (last.size > 0) this.starved.push(longestWait(last, round) * (1 - ownShare(last, round, root, cores)));
+    if (last.size > 0)
+      this.starvationSamples.push(maxWaitFraction(last, round) * (1 - usedCpuFraction(last, round, root, cores)));
     for (const pid of first.keys()) if (!round.has(pid)) first.delete(pid);
     this.last = round;
     this.round = new Map();
   }
 
-  private findRestless(): number[] {
+  private findBusyWaiters(): number[] {
     const { first, last, root } = this;
     const pids = [...last.keys()].filter((pid) => pid !== root);
     return pids.filter((pid) => {
       const [from, to] = [first.get(pid) as Reading, last.get(pid) as Reading];
-      return to.at - from.at >= KNOWN_AFTER && to.wanted - from.wanted > RESTLESS * (to.at - from.at);
+      return (
+        to.at - from.at >= MIN_OBSERVATION_MS && to.runnable - from.runnable > BUSY_WAIT_FRACTION * (to.at - from.at)
+      );
     });
   }
 }
 
 /** Returns the largest fraction of the time between two rounds that any one thread spent waiting for a CPU. */
-function longestWait(before: Round, now: Round): number {
+function maxWaitFraction(before: Round, now: Round): number {
   let longest = 0;
   for (const [pid, { at, waits }] of now) {
     const last = before.get(pid);
@@ -118,7 +121,7 @@ function longestWait(before: Round, now: Round): number {
 }
 
 /** Returns the fraction of the total CPU capacity that the network used between two rounds. */
-function ownShare(before: Round, now: Round, root: number, cores: number): number {
+function usedCpuFraction(before: Round, now: Round, root: number, cores: number): number {
   const elapsed = (now.get(root) as Reading).at - (before.get(root) as Reading).at;
   return Math.min(1, Math.max(0, usedTime(now) - usedTime(before)) / (cores * elapsed));
 }
@@ -128,11 +131,11 @@ function usedTime(round: Round): number {
 }
 
 /** Cumulative CPU usage of a process, in milliseconds. */
-interface ProcessorUse {
+interface CpuUsage {
   /** CPU time used by the process and by its children that have exited. */
   readonly used: number;
   /** Total time for which the process's threads were running or waiting for a CPU. */
-  readonly wanted: number;
+  readonly runnable: number;
   /**
    * Time spent waiting for a CPU, by thread ID. Empty if the process has exited or the system does not list threads.
    */
@@ -144,12 +147,12 @@ interface ProcessorUse {
 /** Length of a clock tick in /proc, in milliseconds. Linux reports process times in hundredths of a second. */
 const MS_PER_TICK = 10;
 
-export function readProcessorUse(pid: number): ProcessorUse {
+export function readCpuUsage(pid: number): CpuUsage {
   const threads = listThreads(pid);
   const times = threads.map((thread) => parseThreadTimes(readProcFile(`/proc/${pid}/task/${thread}/schedstat`)));
   return {
     used: parseUsedTime(readProcFile(`/proc/${pid}/stat`)),
-    wanted: times.flat().reduce((sum, ms) => sum + ms, 0),
+    runnable: times.flat().reduce((sum, ms) => sum + ms, 0),
     waits: new Map(threads.map((thread, at) => [thread, times[at]?.[1] ?? 0])),
     children: readChildren(pid, threads),
   };

@@ -29,7 +29,7 @@ export interface NodeDirectory {
 }
 
 /** A decoded packet together with the datagram that carried it. */
-export interface Seen<P extends Packet = Packet> extends ObservedDatagram {
+export interface ObservedPacket<P extends Packet = Packet> extends ObservedDatagram {
   readonly packet: P;
 }
 
@@ -85,7 +85,7 @@ export class CheckerState {
   }
 
   /** Discards the history of a node that has restarted without its state. */
-  forget(node: number): void {
+  clearHistory(node: number): void {
     this.node(node).history = new NodeHistory();
   }
 
@@ -97,13 +97,13 @@ export class CheckerState {
       const { neighbors, history } = this.node(one);
       if (isUp) neighbors.add(other);
       else neighbors.delete(other);
-      history.forget(other);
+      history.clearNeighborVector(other);
     }
   }
 }
 
 /** Upper bound on node indexes, used to pack two indexes into one map key. */
-const MOST_NODES = 2 ** 24;
+const MAX_NODES = 2 ** 24;
 
 /** Stores the state of one traffic check, with one record per node or one record per pair of node and neighbor. */
 export class RecordTable<T> {
@@ -116,12 +116,12 @@ export class RecordTable<T> {
    * @param onStall Updates a record after the machine has stalled. Defaults to `onChange`.
    */
   constructor(
-    private readonly disturb?: (record: T) => void,
-    private readonly stall = disturb,
+    private readonly onChange?: (record: T) => void,
+    private readonly onStall = onChange,
   ) {}
 
   find(node: number, neighbor = node): T | undefined {
-    return this.records.get(node * MOST_NODES + neighbor);
+    return this.records.get(node * MAX_NODES + neighbor);
   }
 
   /** Returns the record, creating it if it does not exist. */
@@ -130,16 +130,16 @@ export class RecordTable<T> {
   }
 
   set(record: T, node: number, neighbor = node): T {
-    this.records.set(node * MOST_NODES + neighbor, record);
+    this.records.set(node * MAX_NODES + neighbor, record);
     return record;
   }
 
   delete(node: number, neighbor = node): void {
-    this.records.delete(node * MOST_NODES + neighbor);
+    this.records.delete(node * MAX_NODES + neighbor);
   }
 
   *[Symbol.iterator](): Generator<readonly [record: T, node: number, neighbor: number]> {
-    for (const [key, record] of this.records) yield [record, Math.floor(key / MOST_NODES), key % MOST_NODES];
+    for (const [key, record] of this.records) yield [record, Math.floor(key / MAX_NODES), key % MAX_NODES];
   }
 
   /**
@@ -148,18 +148,18 @@ export class RecordTable<T> {
    * @param changed Index of the affected node. If undefined, the machine has stalled and all records are affected.
    * @param hasLostState Whether the node restarted without its state. If so, its records are always deleted.
    */
-  reset(changed?: number, isReborn = false): void {
-    const change = changed === undefined ? this.stall : this.disturb;
+  reset(changed?: number, hasLostState = false): void {
+    const change = changed === undefined ? this.onStall : this.onChange;
     for (const [record, node, neighbor] of this) {
       if (changed !== undefined && changed !== node && changed !== neighbor) continue;
-      if (change === undefined || (isReborn && changed === node)) this.delete(node, neighbor);
+      if (change === undefined || (hasLostState && changed === node)) this.delete(node, neighbor);
       else change(record);
     }
   }
 }
 
 /** No-op `RecordTable` callback for records that remain valid until the node loses its state. */
-export const KEEP = (): void => {};
+export const KEEP_RECORD = (): void => {};
 
 /** A rumor that a node has received. */
 interface ReceivedRumor {
@@ -172,13 +172,13 @@ interface ReceivedRumor {
 /**
  * Maximum number of received rumors tracked per node. Beyond this limit, checks that need the full history are skipped.
  */
-const MOST_RUMORS = 200_000;
+const MAX_TRACKED_RUMORS = 200_000;
 
 /**
  * A Status with the scope `all` is assumed to contain the full version vector only if its datagram is shorter than
  * this. A longer one may be a fragment of a larger vector.
  */
-const WHOLE_STATUS_BYTES = 7_000;
+const MAX_FULL_STATUS_BYTES = 7_000;
 
 /** The rumors and Status packets that a node has sent and received since it last lost its state. */
 class NodeHistory {
@@ -192,7 +192,7 @@ class NodeHistory {
   /** The version vector that each neighbor last reported to this node, as next IDs by origin. */
   private readonly neighborVectors = new Map<number, Map<string, number>>();
   /** IDs of the rumors with a nonempty text that this node has originated and sent. */
-  private readonly ownTexts = new Set<number>();
+  private readonly ownMessageIds = new Set<number>();
   /** The received rumors, keyed by ID and origin. */
   private readonly received = new Map<string, ReceivedRumor>();
 
@@ -214,18 +214,18 @@ class NodeHistory {
   }
 
   addOwnRumor({ id, text }: Rumor): void {
-    if (text !== '') this.ownTexts.add(id);
+    if (text !== '') this.ownMessageIds.add(id);
   }
 
   /** Whether the rumor is known to have a nonempty text, which means that it is not a route rumor. */
   hasText(origin: string, id: number, isOwn: boolean): boolean {
-    return isOwn ? this.ownTexts.has(id) : (this.find(origin, id)?.rumor.text ?? '') !== '';
+    return isOwn ? this.ownMessageIds.has(id) : (this.find(origin, id)?.rumor.text ?? '') !== '';
   }
 
   addReceived(rumor: Rumor, first: ObservedDatagram): void {
     const known = this.find(rumor.origin, rumor.id);
     if (known === undefined) {
-      if (this.received.size >= MOST_RUMORS) this.isIncomplete = true;
+      if (this.received.size >= MAX_TRACKED_RUMORS) this.isIncomplete = true;
       else this.received.set(`${rumor.id} ${rumor.origin}`, { first, rumor, others: [] });
     } else if (known.rumor.text !== rumor.text && known.others.length < 4) known.others = [...known.others, rumor];
   }
@@ -233,7 +233,7 @@ class NodeHistory {
   addNeighborStatus(status: Status, { from, bytes }: ObservedDatagram): void {
     const vector = this.neighborVectors.get(from) ?? new Map<string, number>();
     this.neighborVectors.set(from, vector);
-    if (status.scope.kind === 'all' && bytes.length < WHOLE_STATUS_BYTES)
+    if (status.scope.kind === 'all' && bytes.length < MAX_FULL_STATUS_BYTES)
       for (const origin of vector.keys()) vector.set(origin, 1);
     for (const { identifier, nextId } of status.want) vector.set(identifier, nextId);
   }
@@ -247,7 +247,7 @@ class NodeHistory {
    * Discards a neighbor's version vector after a link change, because the vector may be stale when the link is
    * restored.
    */
-  forget(neighbor: number): void {
+  clearNeighborVector(neighbor: number): void {
     this.neighborVectors.delete(neighbor);
   }
 }
@@ -259,11 +259,11 @@ class NodeHistory {
 export function reliableNextId({ want, scope }: Status, origin: string, bytes: Uint8Array): number | undefined {
   const entry = want.find(({ identifier }) => identifier === origin);
   if (entry !== undefined) return entry.nextId;
-  return scope.kind === 'all' && bytes.length < WHOLE_STATUS_BYTES ? 1 : undefined;
+  return scope.kind === 'all' && bytes.length < MAX_FULL_STATUS_BYTES ? 1 : undefined;
 }
 
 /** Base class that gives a check access to the shared checker state. */
-export abstract class CheckOfState {
+export abstract class BaseTrafficCheck {
   constructor(protected readonly state: CheckerState) {}
 }
 
@@ -274,9 +274,9 @@ export abstract class CheckOfState {
 export interface TrafficCheck {
   readonly records?: Pick<RecordTable<unknown>, 'reset'>;
   /** Called when a node sends a packet, after the packet has been added to the node's history. */
-  sent?(seen: Seen): void;
+  sent?(seen: ObservedPacket): void;
   /** Called when a packet is delivered to a node's socket. */
-  arrived?(seen: Seen): void;
+  arrived?(seen: ObservedPacket): void;
   /** Checks deadlines. All packets sent before `now` have already been observed. */
   tick?(now: number): void;
 }
@@ -295,7 +295,7 @@ export interface DetectedViolation {
 }
 
 /** Maximum number of evidence datagrams stored per violation. The most recent datagrams are retained. */
-const MOST_EVIDENCE = 8;
+const MAX_EVIDENCE_DATAGRAMS = 8;
 
 /** Collects the first violation of each requirement by each node, and counts repetitions. */
 export class Violations {
@@ -306,7 +306,7 @@ export class Violations {
   /** @param onViolation Called the first time that a node violates a requirement. */
   constructor(private readonly onViolation: (violation: DetectedViolation) => void = () => {}) {}
 
-  countKept(requirement: TrafficRequirement, times = 1): void {
+  countPassed(requirement: TrafficRequirement, times = 1): void {
     this.checked.set(requirement, (this.checked.get(requirement) ?? 0) + times);
   }
 
@@ -317,11 +317,18 @@ export class Violations {
     description: string,
     evidence: readonly ObservedDatagram[],
   ): void {
-    this.countKept(requirement, 0);
+    this.countPassed(requirement, 0);
     const key = `${requirement} ${node}`;
     const known = this.found.get(key);
     if (known !== undefined) return void known.count++;
-    const violation = { requirement, node, at, description, evidence: evidence.slice(-MOST_EVIDENCE), count: 1 };
+    const violation = {
+      requirement,
+      node,
+      at,
+      description,
+      evidence: evidence.slice(-MAX_EVIDENCE_DATAGRAMS),
+      count: 1,
+    };
     this.found.set(key, violation);
     this.onViolation(violation);
   }

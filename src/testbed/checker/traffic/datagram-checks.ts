@@ -7,8 +7,8 @@ import { PACKET_FIELD_NUMBERS } from '../../../wire/codec.js';
 import { explain } from '../../../wire/explain.js';
 import type { ObservedDatagram } from '../../engines/network-observer.js';
 import type { TrafficRequirement } from '../../scenario/traffic-requirements.js';
-import { CheckOfState, KEEP, RecordTable, type Seen, type TrafficCheck } from './checker-state.js';
-import { outOfOrder } from './field-order.js';
+import { BaseTrafficCheck, KEEP_RECORD, type ObservedPacket, RecordTable, type TrafficCheck } from './checker-state.js';
+import { findOutOfOrderField } from './field-order.js';
 
 /**
  * The violated requirement for each decoding error. An unknown message type is not a violation, because a later edition
@@ -25,16 +25,16 @@ const VIOLATIONS: Partial<Record<DropReason, readonly [TrafficRequirement, what:
  * Maximum number of datagrams per node and packet kind whose field order is checked. A node's encoder does not change,
  * so a sample is sufficient.
  */
-const MOST_CHECKED = 20;
+const MAX_FIELD_ORDER_CHECKS = 20;
 
 /** Checks that datagrams are well-formed (W2, W5, W12, W17, X9 and I1). Also applies to nodes in simple mode. */
-export class DatagramCheck extends CheckOfState {
+export class DatagramCheck extends BaseTrafficCheck {
   /** Number of datagrams whose field order has been checked, keyed by packet kind and node. */
   private readonly checked = new Map<string, number>();
 
-  sent(seen: Seen): void {
+  sent(seen: ObservedPacket): void {
     const { violations } = this.state;
-    violations.countKept('W2');
+    violations.countPassed('W2');
     if (validatePacket(seen.packet) === 'bad-name')
       violations.add('I1', seen.from, seen.at, 'sent a packet with an invalid node name', [seen]);
     this.checkFieldOrder(seen);
@@ -50,42 +50,42 @@ export class DatagramCheck extends CheckOfState {
    * Checks that fields are in ascending order (W5). The Go codec silently drops a field that follows a higher-numbered
    * one.
    */
-  private checkFieldOrder(seen: Seen): void {
+  private checkFieldOrder(seen: ObservedPacket): void {
     const { packet, from, at, bytes } = seen;
     // Forwarded rumors keep their original bytes, so the sender is not responsible for their encoding.
     if (packet.kind === 'rumor' && packet.origin !== this.state.node(from).name) return;
     const key = `${packet.kind} ${from}`;
     const checked = this.checked.get(key) ?? 0;
-    if (checked >= MOST_CHECKED) return;
+    if (checked >= MAX_FIELD_ORDER_CHECKS) return;
     this.checked.set(key, checked + 1);
     const { fields } = explain(bytes, 'course');
     // Skip bundles, because they can contain rumors that other nodes encoded.
     if (fields[0]?.number === PACKET_FIELD_NUMBERS.bundle) return;
-    if (outOfOrder(fields) === undefined) return this.state.violations.countKept('W5');
+    if (findOutOfOrderField(fields) === undefined) return this.state.violations.countPassed('W5');
     this.state.violations.add('W5', from, at, 'encoded fields out of field-number order', [seen]);
   }
 }
 
 /** Maximum number of distinct received packets tracked per node. The oldest packet is evicted first. */
-const MOST_PACKETS = 4_096;
+const MAX_TRACKED_PACKETS = 4_096;
 
 /** Checks the hop limit and forwarding of unicast packets (M2, M3 and M6). */
-export class HopLimitCheck extends CheckOfState implements TrafficCheck {
+export class HopLimitCheck extends BaseTrafficCheck implements TrafficCheck {
   /** The unicast packets that each node has received, keyed by their content. */
-  readonly records = new RecordTable<Map<string, readonly Seen<UnicastPacket>[]>>(KEEP);
+  readonly records = new RecordTable<Map<string, readonly ObservedPacket<UnicastPacket>[]>>(KEEP_RECORD);
 
-  arrived(seen: Seen): void {
+  arrived(seen: ObservedPacket): void {
     const { packet } = seen;
-    if (!isAddressed(packet)) return;
+    if (!isUnicast(packet)) return;
     const received = this.records.ensure(() => new Map(), seen.to);
     const key = packetKeyOf(packet);
     received.set(key, [...(received.get(key) ?? []).slice(-16), { ...seen, packet }]);
-    if (received.size > MOST_PACKETS) received.delete(received.keys().next().value as string);
+    if (received.size > MAX_TRACKED_PACKETS) received.delete(received.keys().next().value as string);
   }
 
-  sent(seen: Seen): void {
+  sent(seen: ObservedPacket): void {
     const { packet, from, at } = seen;
-    if (!isAddressed(packet)) return;
+    if (!isUnicast(packet)) return;
     const { name, settings, history } = this.state.node(from);
     const received = this.records.find(from)?.get(packetKeyOf(packet));
     // If a routing loop returns a packet to its source, the source forwards the packet like any other node.
@@ -96,7 +96,7 @@ export class HopLimitCheck extends CheckOfState implements TrafficCheck {
     if (packet.destination === name)
       return this.state.violations.add('M6', from, at, 'forwarded a packet that was addressed to itself', evidence);
     const hops = received.map((one) => one.packet.hopLimit);
-    if (hops.includes(packet.hopLimit + 1)) return this.state.violations.countKept('M2');
+    if (hops.includes(packet.hopLimit + 1)) return this.state.violations.countPassed('M2');
     const what = `forwarded a packet with hop limit ${packet.hopLimit} after receiving it with hop limit ${hops.join(', ')}`;
     this.state.violations.add(hops.every((hop) => hop === 0) ? 'M3' : 'M2', from, at, what, evidence);
   }
@@ -105,14 +105,14 @@ export class HopLimitCheck extends CheckOfState implements TrafficCheck {
    * Checks the hop limit of a newly originated packet against the configured `hopLimit`. The source may or may not
    * decrement it, because sources did not do so in the 2018 course.
    */
-  private checkSource(seen: Seen, sent: number, hopLimit: number): void {
-    if (sent === hopLimit - 1 || sent === hopLimit) return this.state.violations.countKept('M2');
+  private checkSource(seen: ObservedPacket, sent: number, hopLimit: number): void {
+    if (sent === hopLimit - 1 || sent === hopLimit) return this.state.violations.countPassed('M2');
     const what = `originated a packet with hop limit ${sent}; expected ${hopLimit - 1} or ${hopLimit}`;
     this.state.violations.add('M2', seen.from, seen.at, what, [seen]);
   }
 }
 
-function isAddressed(packet: Packet): packet is UnicastPacket {
+function isUnicast(packet: Packet): packet is UnicastPacket {
   return ['private', 'dataRequest', 'dataReply', 'searchReply'].includes(packet.kind);
 }
 
@@ -124,29 +124,29 @@ function packetKeyOf(packet: UnicastPacket): string {
 }
 
 /** Maximum number of searches tracked per node. The oldest search is evicted first. */
-const MOST_SEARCHES = 1_024;
+const MAX_TRACKED_SEARCHES = 1_024;
 
 /** Checks that a search request is forwarded with a smaller budget than it arrived with (Q3). */
-export class SearchBudgetCheck extends CheckOfState implements TrafficCheck {
+export class SearchBudgetCheck extends BaseTrafficCheck implements TrafficCheck {
   /** For each node and search, the received request with the largest budget. */
-  readonly records = new RecordTable<Map<string, Seen<SearchRequest>>>(KEEP);
+  readonly records = new RecordTable<Map<string, ObservedPacket<SearchRequest>>>(KEEP_RECORD);
 
-  arrived(seen: Seen): void {
+  arrived(seen: ObservedPacket): void {
     const { packet } = seen;
     if (packet.kind !== 'searchRequest') return;
     const received = this.records.ensure(() => new Map(), seen.to);
     const key = searchKeyOf(packet);
     if ((received.get(key)?.packet.budget ?? 0) < packet.budget) received.set(key, { ...seen, packet });
-    if (received.size > MOST_SEARCHES) received.delete(received.keys().next().value as string);
+    if (received.size > MAX_TRACKED_SEARCHES) received.delete(received.keys().next().value as string);
   }
 
-  sent(seen: Seen): void {
+  sent(seen: ObservedPacket): void {
     const { packet, from, at } = seen;
     if (packet.kind !== 'searchRequest') return;
     const { name, history } = this.state.node(from);
     const received = this.records.find(from)?.get(searchKeyOf(packet));
     if (packet.origin === name || received === undefined || history.isIncomplete) return;
-    if (packet.budget < received.packet.budget) return this.state.violations.countKept('Q3');
+    if (packet.budget < received.packet.budget) return this.state.violations.countPassed('Q3');
     const what = `forwarded a search request with budget ${packet.budget} after receiving it with budget ${received.packet.budget}`;
     this.state.violations.add('Q3', from, at, what, [received, seen]);
   }

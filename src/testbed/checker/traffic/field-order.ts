@@ -11,7 +11,7 @@ export function nestedMessages(
 }
 
 /** Describes the first field that follows a field with a higher number. Returns undefined if the order is correct. */
-export function outOfOrder(fields: readonly ExplainedField[]): string | undefined {
+export function findOutOfOrderField(fields: readonly ExplainedField[]): string | undefined {
   for (const inner of [fields, ...nestedMessages(fields).map((message) => message.fields)]) {
     const late = inner.find(({ number }, i) => number < (inner[i - 1]?.number ?? 0));
     if (late !== undefined) return `field ${late.number}${late.name === null ? '' : ` (${late.name})`} is out of order`;

@@ -5,49 +5,56 @@
 // Packet loss can make a correct node look faulty for a short time, so several checks report a violation only after
 // repeated occurrences, unless the requirement is strict.
 import { hasVersionVector, type Rumor, type Status, type Want } from '../../../core/protocol/packet.js';
-import { CheckOfState, KEEP, RecordTable, reliableNextId, type Seen, type TrafficCheck } from './checker-state.js';
+import {
+  BaseTrafficCheck,
+  KEEP_RECORD,
+  type ObservedPacket,
+  RecordTable,
+  reliableNextId,
+  type TrafficCheck,
+} from './checker-state.js';
 
 /** Number of unforwarded new rumors that triggers a violation, provided that the node has never forwarded one. */
-const WITHHELD_LIMIT = 6;
+const WITHHELD_THRESHOLD = 6;
 
 /**
  * A rumor is checked only if no other rumor arrives within this many milliseconds before or after it. Under load, a
  * node may leave forwarding to other nodes.
  */
-const QUIET = 30;
+const QUIET_PERIOD_MS = 30;
 
 /** Tracks whether one node forwards the new rumors that it receives. */
-interface NodeRecord {
+interface ForwardingRecord {
   lastAt: number;
   lastKey: string;
   /** A new rumor that the node has not forwarded yet. */
-  pending: { readonly seen: Seen; readonly key: string } | undefined;
-  passedOn: number;
-  withheld: Seen[];
+  pending: { readonly seen: ObservedPacket; readonly key: string } | undefined;
+  forwarded: number;
+  withheld: ObservedPacket[];
 }
 
 /** Checks that a node forwards each new rumor to a peer other than the sender (the second half of G3). */
-export class MongeringCheck extends CheckOfState implements TrafficCheck {
-  readonly records = new RecordTable<NodeRecord>((record) => (record.pending = undefined));
+export class MongeringCheck extends BaseTrafficCheck implements TrafficCheck {
+  readonly records = new RecordTable<ForwardingRecord>((record) => (record.pending = undefined));
 
-  arrived(seen: Seen): void {
+  arrived(seen: ObservedPacket): void {
     const { packet, from, to, at } = seen;
     if (packet.kind !== 'rumor') return;
     const record = this.records.ensure(newRecord, to);
     const key = `${packet.id} ${packet.origin}`;
-    const isQuiet = key === record.lastKey || at - record.lastAt >= QUIET;
+    const isQuiet = key === record.lastKey || at - record.lastAt >= QUIET_PERIOD_MS;
     record.lastAt = at;
     record.lastKey = key;
-    if (record.pending !== undefined && record.pending.key !== key && at - record.pending.seen.at < QUIET)
+    if (record.pending !== undefined && record.pending.key !== key && at - record.pending.seen.at < QUIET_PERIOD_MS)
       record.pending = undefined;
     const { name, history } = this.state.node(to);
     const isNew =
       history.find(packet.origin, packet.id)?.first === seen && packet.id === history.announcedNextId(packet.origin);
     if (!isQuiet || !isNew || packet.text === '' || packet.origin === name) return;
-    if (this.hasOthers(to, from, at)) record.pending ??= { seen, key };
+    if (this.hasOtherNeighbors(to, from, at)) record.pending ??= { seen, key };
   }
 
-  sent({ packet, from, to, at }: Seen): void {
+  sent({ packet, from, to, at }: ObservedPacket): void {
     const record = this.records.find(from);
     if (
       record?.pending === undefined ||
@@ -59,8 +66,8 @@ export class MongeringCheck extends CheckOfState implements TrafficCheck {
     // back to its sender therefore counts as not forwarded.
     if (to === record.pending.seen.from) return this.countWithheld(from, record, at);
     record.pending = undefined;
-    record.passedOn++;
-    this.state.violations.countKept('G3');
+    record.forwarded++;
+    this.state.violations.countPassed('G3');
   }
 
   tick(now: number): void {
@@ -69,51 +76,51 @@ export class MongeringCheck extends CheckOfState implements TrafficCheck {
         this.countWithheld(node, record, now);
   }
 
-  private countWithheld(node: number, record: NodeRecord, now: number): void {
+  private countWithheld(node: number, record: ForwardingRecord, now: number): void {
     if (record.pending !== undefined) record.withheld.push(record.pending.seen);
     record.pending = undefined;
-    if (record.passedOn > 0 || (!this.state.isStrict('G3') && record.withheld.length < WITHHELD_LIMIT)) return;
+    if (record.forwarded > 0 || (!this.state.isStrict('G3') && record.withheld.length < WITHHELD_THRESHOLD)) return;
     const what = `did not forward any of ${record.withheld.length} new rumors to a neighbor other than the sender`;
     this.state.violations.add('G3', node, now, what, record.withheld);
   }
 
   /** Whether the node has a neighbor other than `from` that has been up for at least one acknowledgment timeout. */
-  private hasOthers(node: number, from: number, now: number): boolean {
+  private hasOtherNeighbors(node: number, from: number, now: number): boolean {
     const { neighbors, settings } = this.state.node(node);
     return [...neighbors].some((other) => other !== from && this.state.node(other).upFor(now) >= settings.ackTimeout);
   }
 }
 
-function newRecord(): NodeRecord {
-  return { lastAt: Number.NEGATIVE_INFINITY, lastKey: '', pending: undefined, passedOn: 0, withheld: [] };
+function newRecord(): ForwardingRecord {
+  return { lastAt: Number.NEGATIVE_INFINITY, lastKey: '', pending: undefined, forwarded: 0, withheld: [] };
 }
 
 /**
  * Number of times that a node must report a received rumor as missing to trigger a violation. One occurrence can be
  * innocent, because the Status may already have been in flight.
  */
-const DENIAL_LIMIT = 6;
+const DENIAL_THRESHOLD = 6;
 
 /** Tracks repeated arrivals of the rumor that a node expects next from an origin. */
 interface RepeatedRumor {
   readonly id: number;
   /** The latest arrival of the rumor from each neighbor, until a Status to that neighbor is counted as a denial. */
-  readonly unanswered: Map<number, Seen>;
+  readonly unanswered: Map<number, ObservedPacket>;
   denials: number;
   firstAt: number;
   lastAt: number;
-  evidence: Seen[];
+  evidence: ObservedPacket[];
 }
 
 /**
  * Checks that a node stores a rumor with the next expected ID (the first half of G3). The node's subsequent Status
  * packets must cover the rumor.
  */
-export class AcceptanceCheck extends CheckOfState implements TrafficCheck {
+export class AcceptanceCheck extends BaseTrafficCheck implements TrafficCheck {
   /** The rumor that each node expects next, by origin. */
   readonly records = new RecordTable<Map<string, RepeatedRumor>>();
 
-  arrived(seen: Seen): void {
+  arrived(seen: ObservedPacket): void {
     const { packet, from, to } = seen;
     const { name, history } = this.state.node(to);
     if (packet.kind !== 'rumor' || packet.text === '' || packet.origin === name) return;
@@ -121,7 +128,7 @@ export class AcceptanceCheck extends CheckOfState implements TrafficCheck {
     this.recordOf(packet, to).unanswered.set(from, seen);
   }
 
-  sent(seen: Seen): void {
+  sent(seen: ObservedPacket): void {
     const { packet, from } = seen;
     if (!hasVersionVector(packet)) return;
     for (const [origin, record] of this.records.find(from) ?? []) this.checkStatus(packet, seen, origin, record);
@@ -137,12 +144,12 @@ export class AcceptanceCheck extends CheckOfState implements TrafficCheck {
     return record;
   }
 
-  private checkStatus(status: Status, seen: Seen, origin: string, record: RepeatedRumor): void {
+  private checkStatus(status: Status, seen: ObservedPacket, origin: string, record: RepeatedRumor): void {
     const { from, to, at, bytes } = seen;
     const nextId = reliableNextId(status, origin, bytes);
     if (nextId === undefined) return;
     if (nextId > record.id) {
-      this.state.violations.countKept('G3');
+      this.state.violations.countPassed('G3');
       return void this.records.find(from)?.delete(origin);
     }
     const received = record.unanswered.get(to);
@@ -153,7 +160,7 @@ export class AcceptanceCheck extends CheckOfState implements TrafficCheck {
     record.firstAt = Math.min(record.firstAt, at);
     record.lastAt = at;
     record.evidence = [...record.evidence.slice(-6), received, seen];
-    const isRepeated = record.denials >= DENIAL_LIMIT && at - record.firstAt >= 2 * ackTimeout;
+    const isRepeated = record.denials >= DENIAL_THRESHOLD && at - record.firstAt >= 2 * ackTimeout;
     if (!isRepeated && !this.state.isStrict('G3')) return;
     const what = `reported rumor ${record.id} from ${origin} as missing after receiving it in sequence${record.denials > 1 ? ` ${record.denials} times` : ''}`;
     this.state.violations.add('G3', from, at, what, record.evidence);
@@ -165,22 +172,22 @@ export class AcceptanceCheck extends CheckOfState implements TrafficCheck {
  * A skipped rumor ID is reported after neighbors have requested it this many times and the node has sent higher IDs
  * this many times.
  */
-const REQUEST_LIMIT = 6;
+const REQUEST_THRESHOLD = 6;
 
 interface OwnRumorRecord {
-  readonly sent: Map<number, Seen<Rumor>>;
+  readonly sent: Map<number, ObservedPacket<Rumor>>;
   /** The lowest ID that the node has never sent. The following fields track requests for this ID. */
   missing: number;
   requests: number;
   sentSince: number;
-  evidence: Seen[];
+  evidence: ObservedPacket[];
 }
 
 /** Checks that a node numbers its own rumors without gaps (G1) and never reuses an ID for a different text (I6). */
-export class OwnRumorCheck extends CheckOfState implements TrafficCheck {
+export class OwnRumorCheck extends BaseTrafficCheck implements TrafficCheck {
   readonly records = new RecordTable<OwnRumorRecord>((own) => resetMissing(own, own.missing));
 
-  sent(seen: Seen): void {
+  sent(seen: ObservedPacket): void {
     const { packet, from, at } = seen;
     if (packet.kind !== 'rumor' || packet.origin !== this.state.node(from).name) return;
     if (packet.id === 0) return this.state.violations.add('G1', from, at, 'originated a rumor with ID 0', [seen]);
@@ -188,19 +195,19 @@ export class OwnRumorCheck extends CheckOfState implements TrafficCheck {
   }
 
   /** Counts a neighbor's Status as a request if it asks for the lowest ID that the node has never sent. */
-  arrived(seen: Seen): void {
+  arrived(seen: ObservedPacket): void {
     const { packet, to, bytes, at } = seen;
     const own = this.records.find(to);
     if (own === undefined || !hasVersionVector(packet)) return;
-    if (reliableNextId(packet, this.state.node(to).name, bytes) !== own.missing || !this.claimsToHold(to, own.missing))
+    if (reliableNextId(packet, this.state.node(to).name, bytes) !== own.missing || !this.hasAnnounced(to, own.missing))
       return;
     own.requests++;
     own.evidence.push(seen);
-    const limit = this.state.isStrict('G1') ? 1 : REQUEST_LIMIT;
+    const limit = this.state.isStrict('G1') ? 1 : REQUEST_THRESHOLD;
     if (own.requests >= limit && own.sentSince >= limit) this.reportSkipped(to, at, own);
   }
 
-  private checkText(seen: Seen<Rumor>): void {
+  private checkText(seen: ObservedPacket<Rumor>): void {
     const { packet: rumor, from, at } = seen;
     const own = this.records.ensure(
       () => ({ sent: new Map(), missing: 1, requests: 0, sentSince: 0, evidence: [] }),
@@ -209,10 +216,10 @@ export class OwnRumorCheck extends CheckOfState implements TrafficCheck {
     const before = own.sent.get(rumor.id);
     if (before === undefined) {
       own.sent.set(rumor.id, seen);
-      this.state.violations.countKept('G1');
+      this.state.violations.countPassed('G1');
     } else if (!isSameText(before.packet, rumor))
       this.state.violations.add('I6', from, at, 'sent two different messages with the same rumor ID', [before, seen]);
-    else this.state.violations.countKept('I6');
+    else this.state.violations.countPassed('I6');
     while (own.sent.has(own.missing)) resetMissing(own, own.missing + 1);
     if (rumor.id > own.missing) own.sentSince++;
   }
@@ -221,7 +228,7 @@ export class OwnRumorCheck extends CheckOfState implements TrafficCheck {
    * Whether the node has announced this ID as its own. Excludes rumors that the node published before a restart and
    * then recovered from a peer.
    */
-  private claimsToHold(node: number, id: number): boolean {
+  private hasAnnounced(node: number, id: number): boolean {
     const { name, history } = this.state.node(node);
     return history.announcedNextId(name) > id && history.find(name, id) === undefined;
   }
@@ -249,8 +256,8 @@ function isSameText(one: Rumor, other: Rumor): boolean {
 }
 
 /** Checks that a node forwards only rumors that it has received (R6), without changing their text (I6). */
-export class ForwardedRumorCheck extends CheckOfState implements TrafficCheck {
-  sent(seen: Seen): void {
+export class ForwardedRumorCheck extends BaseTrafficCheck implements TrafficCheck {
+  sent(seen: ObservedPacket): void {
     const { packet, from, at } = seen;
     const { violations } = this.state;
     const { name, history } = this.state.node(from);
@@ -264,25 +271,25 @@ export class ForwardedRumorCheck extends CheckOfState implements TrafficCheck {
         `sent rumor ${packet.id} from ${packet.origin} without having received it`,
         [seen],
       );
-    violations.countKept('R6');
+    violations.countPassed('R6');
     if ([received.rumor, ...received.others].some(({ text }) => text === packet.text))
-      return violations.countKept('I6');
+      return violations.countPassed('I6');
     const what = `changed the text of rumor ${packet.id} from ${packet.origin} before forwarding it`;
     violations.add('I6', from, at, what, [received.first, seen]);
   }
 }
 
 /** Checks that a node's version vector covers only rumors that the node has received (G2). */
-export class VectorCheck extends CheckOfState implements TrafficCheck {
+export class VectorCheck extends BaseTrafficCheck implements TrafficCheck {
   /** For each node and origin, the first ID that has not been verified yet. All lower IDs were received. */
-  readonly records = new RecordTable<Map<string, number>>(KEEP);
+  readonly records = new RecordTable<Map<string, number>>(KEEP_RECORD);
 
-  sent(seen: Seen): void {
+  sent(seen: ObservedPacket): void {
     if (hasVersionVector(seen.packet) && !this.state.node(seen.from).history.isIncomplete)
       for (const want of seen.packet.want) this.check(want, seen);
   }
 
-  private check({ identifier, nextId }: Want, seen: Seen): void {
+  private check({ identifier, nextId }: Want, seen: ObservedPacket): void {
     const { from, at } = seen;
     const { name, history } = this.state.node(from);
     if (identifier === name) return;
@@ -294,30 +301,30 @@ export class VectorCheck extends CheckOfState implements TrafficCheck {
       }
       checked.set(identifier, id + 1);
     }
-    this.state.violations.countKept('G2');
+    this.state.violations.countPassed('G2');
   }
 }
 
 /** Number of unanswered Status packets requesting the same rumor that triggers a violation. */
-const LACK_LIMIT = 6;
+const UNSERVED_THRESHOLD = 6;
 /**
  * Number of unanswered requests that triggers a violation in strict mode. Two requests can be innocent if the rumor was
  * in flight and then lost.
  */
-const STRICT_LACK_LIMIT = 3;
+const STRICT_UNSERVED_THRESHOLD = 3;
 /**
  * Minimum interval between Status packets that count as separate requests, in acknowledgment timeouts. A node need not
  * resend a rumor that is still in flight, and Status packets arrive in bursts as a neighbor acknowledges consecutive
  * rumors.
  */
-const LEAST_DISTANCE = 1.5;
+const MIN_REQUEST_SPACING = 1.5;
 
 interface UnservedRequest {
   readonly origin: string;
   readonly nextId: number;
   readonly since: number;
   /** The Status packets that counted as separate requests. */
-  readonly evidence: Seen[];
+  readonly evidence: ObservedPacket[];
   lastAt: number;
 }
 
@@ -325,25 +332,25 @@ interface UnservedRequest {
  * Checks that a node sends a missing rumor to a peer that is behind (G10). Any missing rumor satisfies the check,
  * because the node may choose the origin.
  */
-export class MissingRumorCheck extends CheckOfState implements TrafficCheck {
+export class MissingRumorCheck extends BaseTrafficCheck implements TrafficCheck {
   /** The outstanding request for each node and requesting neighbor. */
   readonly records = new RecordTable<UnservedRequest>();
 
-  arrived(seen: Seen): void {
+  arrived(seen: ObservedPacket): void {
     const { packet, from, to, at, bytes } = seen;
     if (!hasVersionVector(packet)) return;
-    const lack = this.records.find(to, from);
-    if (lack !== undefined) {
-      const nextId = reliableNextId(packet, lack.origin, bytes);
-      if (nextId === lack.nextId) return this.countRepeat(lack, seen);
+    const request = this.records.find(to, from);
+    if (request !== undefined) {
+      const nextId = reliableNextId(packet, request.origin, bytes);
+      if (nextId === request.nextId) return this.countRepeat(request, seen);
       if (nextId === undefined) return;
     }
     this.records.delete(to, from);
     const node = this.state.node(to);
     if (node.upFor(at) < node.settings.ackTimeout) return;
-    for (const [origin, held] of node.history.announced) {
+    for (const [origin, announcedId] of node.history.announced) {
       const nextId = reliableNextId(packet, origin, bytes);
-      if (nextId === undefined || nextId >= held || nextId < 1) continue;
+      if (nextId === undefined || nextId >= announcedId || nextId < 1) continue;
       // A reference node does not store route rumors, so its peers eventually stop resending them.
       if (packet.route !== undefined && !node.history.hasText(origin, nextId, origin === node.name)) continue;
       return void this.records.set({ origin, nextId, since: at, evidence: [seen], lastAt: at }, to, from);
@@ -351,24 +358,25 @@ export class MissingRumorCheck extends CheckOfState implements TrafficCheck {
   }
 
   /** Clears the outstanding request when the node sends any rumor that the neighbor is missing. */
-  sent({ packet, from, to }: Seen): void {
+  sent({ packet, from, to }: ObservedPacket): void {
     if (packet.kind !== 'rumor' || this.records.find(from, to) === undefined) return;
     if (packet.id < (this.state.node(from).history.nextIdAt(to, packet.origin) ?? 1)) return;
     this.records.delete(from, to);
-    this.state.violations.countKept('G10');
+    this.state.violations.countPassed('G10');
   }
 
-  private countRepeat(lack: UnservedRequest, seen: Seen): void {
-    const { origin, nextId, since } = lack;
+  private countRepeat(request: UnservedRequest, seen: ObservedPacket): void {
+    const { origin, nextId, since } = request;
     const { from, to, at } = seen;
     const { ackTimeout, antiEntropy } = this.state.node(to).settings;
-    if (at - lack.lastAt < LEAST_DISTANCE * ackTimeout) return;
-    lack.evidence.push(seen);
-    lack.lastAt = at;
-    const isRepeated = lack.evidence.length >= LACK_LIMIT && at - since >= 3 * Math.max(ackTimeout, antiEntropy);
-    if (!isRepeated && !(this.state.isStrict('G10') && lack.evidence.length >= STRICT_LACK_LIMIT)) return;
-    const what = `did not send ${this.state.node(from).name} any of its missing rumors, such as rumor ${nextId} from ${origin}, which was requested ${lack.evidence.length} times`;
-    this.state.violations.add('G10', to, at, what, lack.evidence);
+    if (at - request.lastAt < MIN_REQUEST_SPACING * ackTimeout) return;
+    request.evidence.push(seen);
+    request.lastAt = at;
+    const isRepeated =
+      request.evidence.length >= UNSERVED_THRESHOLD && at - since >= 3 * Math.max(ackTimeout, antiEntropy);
+    if (!isRepeated && !(this.state.isStrict('G10') && request.evidence.length >= STRICT_UNSERVED_THRESHOLD)) return;
+    const what = `did not send ${this.state.node(from).name} any of its missing rumors, such as rumor ${nextId} from ${origin}, which was requested ${request.evidence.length} times`;
+    this.state.violations.add('G10', to, at, what, request.evidence);
     this.records.delete(to, from);
   }
 }

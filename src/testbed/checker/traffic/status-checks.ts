@@ -2,49 +2,49 @@
 // replying once it is in sync with a peer, and flip only one coin per rumor transmission. Identifiers such as G5 refer
 // to the requirements in docs/protocol.md.
 import { hasVersionVector, type Rumor, type Want } from '../../../core/protocol/packet.js';
-import { CheckOfState, KEEP, RecordTable, type Seen, type TrafficCheck } from './checker-state.js';
+import { BaseTrafficCheck, KEEP_RECORD, type ObservedPacket, RecordTable, type TrafficCheck } from './checker-state.js';
 
 /**
  * Number of identical Status packets to one neighbor within a second that triggers a violation. A correct node may
  * repeat a request for missing rumors ten times.
  */
-const REPEAT_LIMIT = 100;
-const WINDOW = 1_000;
+const REPEAT_THRESHOLD = 100;
+const REPEAT_WINDOW_MS = 1_000;
 
 interface StatusSeries {
-  readonly began: number;
+  readonly startedAt: number;
   /** The version vector that all Status packets in the series contain. */
   readonly vector: readonly Want[];
   count: number;
-  evidence: Seen[];
+  evidence: ObservedPacket[];
 }
 
 /** Detects endless Status exchanges (G14), in which a node keeps sending the same Status without receiving a rumor. */
-export class StatusLoopCheck extends CheckOfState implements TrafficCheck {
+export class StatusLoopCheck extends BaseTrafficCheck implements TrafficCheck {
   /**
    * The current series for each node and neighbor. A machine stall resets it, because queued packets then arrive in a
    * burst.
    */
   readonly records = new RecordTable<StatusSeries>();
 
-  sent(seen: Seen): void {
+  sent(seen: ObservedPacket): void {
     const { packet, from, to, at } = seen;
     if (!hasVersionVector(packet) || packet.scope.kind !== 'all') return;
     const vector = packet.want;
     const series = this.records.find(from, to);
-    if (series === undefined || !areEqual(series.vector, vector) || at - series.began > WINDOW)
-      return void this.records.set({ began: at, vector, count: 1, evidence: [seen] }, from, to);
-    this.state.violations.countKept('G14');
+    if (series === undefined || !areEqual(series.vector, vector) || at - series.startedAt > REPEAT_WINDOW_MS)
+      return void this.records.set({ startedAt: at, vector, count: 1, evidence: [seen] }, from, to);
+    this.state.violations.countPassed('G14');
     series.evidence = [...series.evidence.slice(-3), seen];
-    if (++series.count !== REPEAT_LIMIT) return;
-    const what = `sent the same Status to ${this.state.node(to).name} ${REPEAT_LIMIT} times within ${Math.round(at - series.began)} ms`;
+    if (++series.count !== REPEAT_THRESHOLD) return;
+    const what = `sent the same Status to ${this.state.node(to).name} ${REPEAT_THRESHOLD} times within ${Math.round(at - series.startedAt)} ms`;
     this.state.violations.add('G14', from, at, what, series.evidence);
   }
 
   /**
    * Restarts the series when a rumor arrives, because the acknowledgment may legitimately repeat the previous Status.
    */
-  arrived({ packet, from, to }: Seen): void {
+  arrived({ packet, from, to }: ObservedPacket): void {
     if (packet.kind === 'rumor') this.records.delete(to, from);
   }
 }
@@ -60,89 +60,89 @@ function areEqual(one: readonly Want[], other: readonly Want[]): boolean {
  * A Status sent within this many milliseconds counts as a reply. An anti-entropy Status rarely falls into so short a
  * window by chance.
  */
-const ANSWER_TIME = 30;
+const REPLY_WINDOW_MS = 30;
 
 /** Minimum number of replies to in-sync Status packets that triggers a violation. */
-const ANSWERED_LIMIT = 12;
+const MIN_IDLE_REPLIES = 12;
 /** Minimum fraction of in-sync Status packets that a node must reply to before a violation is reported. */
-const ANSWERED_SHARE = 0.5;
+const MIN_IDLE_REPLY_FRACTION = 0.5;
 
 interface IdleLink {
   /** The latest Status that showed the two nodes to be in sync, while a reply to it is still possible. */
-  open: Seen | undefined;
+  pending: ObservedPacket | undefined;
   /**
    * Time at which the last rumor arrived from the neighbor. A Status sent shortly afterward may be its acknowledgment.
    */
   rumorAt: number;
   idle: number;
-  answered: Seen[];
+  replies: ObservedPacket[];
 }
 
 /**
  * Checks that a node does not reply to a Status from a peer that is in sync (G14). Packet loss can break a Status loop
  * before `StatusLoopCheck` detects it, but individual replies remain visible.
  */
-export class IdleStatusCheck extends CheckOfState implements TrafficCheck {
+export class IdleStatusCheck extends BaseTrafficCheck implements TrafficCheck {
   /** The state for each replying node and neighbor. The counts survive a machine stall. */
-  readonly records = new RecordTable<IdleLink>(undefined, (record) => (record.open = undefined));
+  readonly records = new RecordTable<IdleLink>(undefined, (record) => (record.pending = undefined));
 
-  arrived(seen: Seen): void {
+  arrived(seen: ObservedPacket): void {
     const { packet, from, to, at } = seen;
     const record = this.records.ensure(newRecord, to, from);
-    if (packet.kind === 'rumor') [record.rumorAt, record.open] = [at, undefined];
-    if (!hasVersionVector(packet) || packet.scope.kind !== 'all' || at - record.rumorAt < ANSWER_TIME) return;
+    if (packet.kind === 'rumor') [record.rumorAt, record.pending] = [at, undefined];
+    if (!hasVersionVector(packet) || packet.scope.kind !== 'all' || at - record.rumorAt < REPLY_WINDOW_MS) return;
     const { announced } = this.state.node(to).history;
     const inSync =
       packet.want.length === announced.size &&
       packet.want.every(({ identifier, nextId }) => announced.get(identifier) === nextId);
-    if (!inSync || record.open !== undefined) return;
+    if (!inSync || record.pending !== undefined) return;
     record.idle++;
-    record.open = seen;
+    record.pending = seen;
   }
 
-  sent(seen: Seen): void {
+  sent(seen: ObservedPacket): void {
     const { packet, from, to, at } = seen;
     const record = this.records.find(from, to);
-    if (packet.kind !== 'status' || record?.open === undefined) return;
-    const time = at - record.open.at;
-    if (time > ANSWER_TIME) {
-      record.open = undefined;
-      return this.state.violations.countKept('G14');
+    if (packet.kind !== 'status' || record?.pending === undefined) return;
+    const time = at - record.pending.at;
+    if (time > REPLY_WINDOW_MS) {
+      record.pending = undefined;
+      return this.state.violations.countPassed('G14');
     }
-    record.answered = [...record.answered, record.open, seen];
-    record.open = undefined;
-    const times = record.answered.length / 2;
-    const isRepeated = times >= ANSWERED_LIMIT && times >= ANSWERED_SHARE * record.idle;
+    record.replies = [...record.replies, record.pending, seen];
+    record.pending = undefined;
+    const times = record.replies.length / 2;
+    const isRepeated = times >= MIN_IDLE_REPLIES && times >= MIN_IDLE_REPLY_FRACTION * record.idle;
     // In strict mode, one immediate reply suffices, because an anti-entropy Status is rarely due in the same
     // millisecond.
     if (!isRepeated && !(this.state.isStrict('G14') && time === 0)) return;
     const what = `replied with a Status to ${times} of ${record.idle} Status packets from ${this.state.node(to).name}, although the two nodes were in sync`;
-    this.state.violations.add('G14', from, at, what, record.answered);
+    this.state.violations.add('G14', from, at, what, record.replies);
   }
 
   tick(now: number): void {
     for (const [record] of this.records)
-      if (record.open !== undefined && now - record.open.at > ANSWER_TIME) record.open = undefined;
+      if (record.pending !== undefined && now - record.pending.at > REPLY_WINDOW_MS) record.pending = undefined;
   }
 }
 
 function newRecord(): IdleLink {
-  return { open: undefined, rumorAt: Number.NEGATIVE_INFINITY, idle: 0, answered: [] };
+  return { pending: undefined, rumorAt: Number.NEGATIVE_INFINITY, idle: 0, replies: [] };
 }
 
 /** Minimum number of unacknowledged rumors that triggers a violation. */
-const UNANSWERED_LIMIT = 6;
+const MIN_UNACKNOWLEDGED = 6;
 /**
  * Minimum fraction of unacknowledged rumors that triggers a violation. Even a node that never acknowledges rumors
  * sometimes sends the sender a Status by chance.
  */
-const UNANSWERED_SHARE = 1 / 3;
+const MIN_UNACKNOWLEDGED_FRACTION = 1 / 3;
 
 interface RumorLink {
   /** A received rumor that has not been acknowledged yet. */
-  open: Seen | undefined;
-  answered: number;
-  readonly unanswered: Seen[];
+  pending: ObservedPacket | undefined;
+  acknowledged: number;
+  readonly unacknowledged: ObservedPacket[];
 }
 
 /**
@@ -150,45 +150,48 @@ interface RumorLink {
  * within half the timeout counts as a success, and no acknowledgment within the full timeout counts as a failure.
  * Anything in between is ignored.
  */
-export class AcknowledgmentCheck extends CheckOfState implements TrafficCheck {
+export class AcknowledgmentCheck extends BaseTrafficCheck implements TrafficCheck {
   /** The acknowledgment state for each receiving node and sending neighbor. */
-  readonly records = new RecordTable<RumorLink>((record) => (record.open = undefined));
+  readonly records = new RecordTable<RumorLink>((record) => (record.pending = undefined));
 
-  arrived(seen: Seen): void {
+  arrived(seen: ObservedPacket): void {
     const { packet, from, to, at } = seen;
     const node = this.state.node(to);
     if (packet.kind !== 'rumor' || node.upFor(at) < node.settings.ackTimeout) return;
-    this.records.ensure(() => ({ open: undefined, answered: 0, unanswered: [] }), to, from).open ??= seen;
+    this.records.ensure(() => ({ pending: undefined, acknowledged: 0, unacknowledged: [] }), to, from).pending ??= seen;
   }
 
-  sent({ packet, from, to, at }: Seen): void {
+  sent({ packet, from, to, at }: ObservedPacket): void {
     if (packet.kind !== 'status' && packet.kind !== 'tree') return;
     const record = this.records.find(from, to);
-    if (record?.open === undefined) return;
-    if (at - record.open.at <= this.state.node(from).settings.ackTimeout / 2) {
-      record.answered++;
-      this.state.violations.countKept('G5');
+    if (record?.pending === undefined) return;
+    if (at - record.pending.at <= this.state.node(from).settings.ackTimeout / 2) {
+      record.acknowledged++;
+      this.state.violations.countPassed('G5');
     }
-    record.open = undefined;
+    record.pending = undefined;
   }
 
   tick(now: number): void {
     for (const [record, node, neighbor] of this.records) {
-      const { open } = record;
-      if (open === undefined || now - open.at <= this.state.node(node).settings.ackTimeout) continue;
-      record.open = undefined;
-      record.unanswered.push(open);
+      const { pending } = record;
+      if (pending === undefined || now - pending.at <= this.state.node(node).settings.ackTimeout) continue;
+      record.pending = undefined;
+      record.unacknowledged.push(pending);
       this.report(record, node, neighbor, now);
     }
   }
 
-  private report({ answered, unanswered }: RumorLink, node: number, neighbor: number, now: number): void {
-    const missed = unanswered.length;
-    if (!this.state.isStrict('G5') && (missed < UNANSWERED_LIMIT || missed < UNANSWERED_SHARE * (missed + answered)))
+  private report({ acknowledged, unacknowledged }: RumorLink, node: number, neighbor: number, now: number): void {
+    const missed = unacknowledged.length;
+    if (
+      !this.state.isStrict('G5') &&
+      (missed < MIN_UNACKNOWLEDGED || missed < MIN_UNACKNOWLEDGED_FRACTION * (missed + acknowledged))
+    )
       return;
     const within = this.state.node(node).settings.ackTimeout;
-    const what = `did not acknowledge ${missed} of ${missed + answered} rumors from ${this.state.node(neighbor).name} with a Status within ${within} ms`;
-    this.state.violations.add('G5', node, now, what, unanswered);
+    const what = `did not acknowledge ${missed} of ${missed + acknowledged} rumors from ${this.state.node(neighbor).name} with a Status within ${within} ms`;
+    this.state.violations.add('G5', node, now, what, unacknowledged);
   }
 }
 
@@ -199,13 +202,13 @@ export class AcknowledgmentCheck extends CheckOfState implements TrafficCheck {
 const SILENT_PERIODS = 5;
 
 /** Checks that a node sends a Status in every anti-entropy interval, regardless of other activity (A1 and A2). */
-export class AntiEntropyCheck extends CheckOfState implements TrafficCheck {
+export class AntiEntropyCheck extends BaseTrafficCheck implements TrafficCheck {
   /** For each node, the time of its last Status, or the time at which the check started waiting for one. */
-  readonly records = new RecordTable<{ readonly at: number; readonly evidence: readonly Seen[] }>();
+  readonly records = new RecordTable<{ readonly at: number; readonly evidence: readonly ObservedPacket[] }>();
 
-  sent(seen: Seen): void {
+  sent(seen: ObservedPacket): void {
     if (seen.packet.kind !== 'status') return;
-    if (this.records.find(seen.from) !== undefined) this.state.violations.countKept('A1');
+    if (this.records.find(seen.from) !== undefined) this.state.violations.countPassed('A1');
     this.records.set({ at: seen.at, evidence: [seen] }, seen.from);
   }
 
@@ -234,59 +237,59 @@ export class AntiEntropyCheck extends CheckOfState implements TrafficCheck {
 }
 
 /** Minimum number of times that a node must send the same rumor before the statistical coin check applies. */
-const LEAST_SENT = 80;
+const MIN_TRANSMISSIONS = 80;
 
 /**
  * Fraction of redundant transmissions that triggers a violation. Each transmission to a peer that already has the rumor
  * requires heads, so a fair coin does not reach this fraction in millions of rumors.
  */
-const REDUNDANT_SHARE = 0.8;
+const MIN_REDUNDANT_FRACTION = 0.8;
 
 /**
  * The check is skipped if the configured coin probability exceeds this value, because such a coin can reach the
  * redundancy threshold by chance.
  */
-const FAIR_COIN = 0.55;
+const MAX_FAIR_COIN = 0.55;
 
 /** Maximum number of rumors tracked per node. When the limit is exceeded, the node's records are cleared. */
-const MOST_FOLLOWED = 4_096;
+const MAX_TRACKED_RUMORS = 4_096;
 
 interface SendRecord {
   sent: number;
   redundant: number;
-  evidence: Seen[];
+  evidence: ObservedPacket[];
   /** Every transmission of the rumor. Recorded only if G13 is strict. */
-  readonly sendings: Seen[];
+  readonly transmissions: ObservedPacket[];
 }
 
 /**
  * Checks that a node flips one coin per rumor transmission (G13), so that it does not keep sending a rumor to peers
  * that already have it.
  */
-export class CoinCheck extends CheckOfState implements TrafficCheck {
+export class CoinCheck extends BaseTrafficCheck implements TrafficCheck {
   /** The transmission record for each node and rumor. */
-  readonly records = new RecordTable<Map<string, SendRecord>>(KEEP);
+  readonly records = new RecordTable<Map<string, SendRecord>>(KEEP_RECORD);
   /** The last Status that each node received from each neighbor. Recorded only if G13 is strict. */
-  private readonly lastStatuses = new RecordTable<Seen>();
+  private readonly lastStatuses = new RecordTable<ObservedPacket>();
 
-  arrived(seen: Seen): void {
+  arrived(seen: ObservedPacket): void {
     if (hasVersionVector(seen.packet) && this.state.isStrict('G13')) this.lastStatuses.set(seen, seen.to, seen.from);
   }
 
-  sent(seen: Seen): void {
+  sent(seen: ObservedPacket): void {
     const { packet, from, to, at } = seen;
     const { settings, history } = this.state.node(from);
     // Skip route rumors, because a reference node repeatedly sends them with the ID of its next message.
-    if (packet.kind !== 'rumor' || packet.text === '' || settings.coin > FAIR_COIN) return;
+    if (packet.kind !== 'rumor' || packet.text === '' || settings.coin > MAX_FAIR_COIN) return;
     const { id, origin } = packet;
     const record = this.recordOf(from, `${id} ${origin}`);
     record.sent++;
-    if (this.state.isStrict('G13') && !history.isIncomplete) this.checkCoin(record.sendings, seen, packet);
+    if (this.state.isStrict('G13') && !history.isIncomplete) this.checkCoin(record.transmissions, seen, packet);
     if ((history.nextIdAt(to, origin) ?? 1) <= id) return;
     record.redundant++;
     record.evidence = [...record.evidence.slice(-3), seen];
-    if (record.sent < LEAST_SENT || record.redundant < REDUNDANT_SHARE * record.sent)
-      return this.state.violations.countKept('G13');
+    if (record.sent < MIN_TRANSMISSIONS || record.redundant < MIN_REDUNDANT_FRACTION * record.sent)
+      return this.state.violations.countPassed('G13');
     const what = `sent rumor ${id} from ${origin} ${record.sent} times, including ${record.redundant} times to peers that had already reported having it`;
     this.state.violations.add('G13', from, at, what, record.evidence);
   }
@@ -295,25 +298,30 @@ export class CoinCheck extends CheckOfState implements TrafficCheck {
    * Detects a second coin flip: the node resends a rumor when an acknowledgment timeout expires, although every earlier
    * transmission was acknowledged.
    */
-  private checkCoin(sendings: Seen[], seen: Seen, { id, origin }: Rumor): void {
+  private checkCoin(transmissions: ObservedPacket[], seen: ObservedPacket, { id, origin }: Rumor): void {
     const { from, at } = seen;
     const { history, settings } = this.state.node(from);
-    const heardAt = (peer: number): number => this.lastStatuses.find(from, peer)?.at ?? 0;
-    const isQuiet = [...sendings, seen].every(({ to }) => at - heardAt(to) > ANSWER_TIME);
-    const isHeld = (sent: Seen): boolean => heardAt(sent.to) > sent.at && (history.nextIdAt(sent.to, origin) ?? 1) > id;
-    const late = sendings.find((sent) => Math.abs(at - sent.at - settings.ackTimeout) < ANSWER_TIME);
-    const isSecond = late !== undefined && isQuiet && sendings.every(isHeld);
-    sendings.push(seen);
-    if (!isSecond) return;
+    const lastStatusAt = (peer: number): number => this.lastStatuses.find(from, peer)?.at ?? 0;
+    const isQuiet = [...transmissions, seen].every(({ to }) => at - lastStatusAt(to) > REPLY_WINDOW_MS);
+    const isAcknowledged = (sent: ObservedPacket): boolean =>
+      lastStatusAt(sent.to) > sent.at && (history.nextIdAt(sent.to, origin) ?? 1) > id;
+    const late = transmissions.find((sent) => Math.abs(at - sent.at - settings.ackTimeout) < REPLY_WINDOW_MS);
+    const isSecondFlip = late !== undefined && isQuiet && transmissions.every(isAcknowledged);
+    transmissions.push(seen);
+    if (!isSecondFlip) return;
     const what = `sent rumor ${id} from ${origin} again after the acknowledgment timeout, although ${this.state.node(late.to).name} had acknowledged it`;
-    this.state.violations.add('G13', from, at, what, [late, this.lastStatuses.find(from, late.to) as Seen, seen]);
+    this.state.violations.add('G13', from, at, what, [
+      late,
+      this.lastStatuses.find(from, late.to) as ObservedPacket,
+      seen,
+    ]);
   }
 
   private recordOf(node: number, rumor: string): SendRecord {
     const records = this.records.ensure(() => new Map(), node);
-    if (records.size > MOST_FOLLOWED) records.clear();
+    if (records.size > MAX_TRACKED_RUMORS) records.clear();
     let record = records.get(rumor);
-    if (record === undefined) records.set(rumor, (record = { sent: 0, redundant: 0, evidence: [], sendings: [] }));
+    if (record === undefined) records.set(rumor, (record = { sent: 0, redundant: 0, evidence: [], transmissions: [] }));
     return record;
   }
 }

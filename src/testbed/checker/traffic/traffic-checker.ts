@@ -35,9 +35,9 @@ import { AcknowledgmentCheck, AntiEntropyCheck, CoinCheck, IdleStatusCheck, Stat
 
 interface TrafficCheckerOptions extends NodeDirectory {
   /** Whether rumors spread by rumor mongering rather than by another dissemination strategy. */
-  readonly mongers: boolean;
+  readonly usesMongering: boolean;
   /** Whether nodes exchange Status packets as in rumor mongering, regardless of the dissemination strategy. */
-  readonly repairs: boolean;
+  readonly usesStatusExchange: boolean;
   /** Called the first time that a node violates a requirement. */
   readonly onViolation?: (violation: DetectedViolation) => void;
 }
@@ -59,11 +59,11 @@ export class TrafficChecker implements PacketObserver, NetworkObserver {
     const state = new CheckerState(options, this.violations);
     this.state = state;
     this.datagramCheck = new DatagramCheck(state);
-    const ofRepairs = [AcknowledgmentCheck, MissingRumorCheck, StatusLoopCheck, IdleStatusCheck, AntiEntropyCheck];
+    const statusChecks = [AcknowledgmentCheck, MissingRumorCheck, StatusLoopCheck, IdleStatusCheck, AntiEntropyCheck];
     this.checks = [
       ...[OwnRumorCheck, VectorCheck, ForwardedRumorCheck, AcceptanceCheck, HopLimitCheck, SearchBudgetCheck],
-      ...(options.repairs ? ofRepairs : []),
-      ...(options.mongers ? [MongeringCheck, CoinCheck] : []),
+      ...(options.usesStatusExchange ? statusChecks : []),
+      ...(options.usesMongering ? [MongeringCheck, CoinCheck] : []),
     ].map((CheckClass) => new CheckClass(state));
   }
 
@@ -100,7 +100,7 @@ export class TrafficChecker implements PacketObserver, NetworkObserver {
   onNodeChange(at: number, node: number, change: NodeStateChange): void {
     const isDown = change === 'crashed' || change === 'paused' || change === 'removed';
     this.state.node(node).upSince = isDown ? undefined : at;
-    if (change === 'restarted-without-state') this.state.forget(node);
+    if (change === 'restarted-without-state') this.state.clearHistory(node);
     for (const { records } of this.checks) records?.reset(node, change === 'restarted-without-state');
   }
 
@@ -124,10 +124,10 @@ export class TrafficChecker implements PacketObserver, NetworkObserver {
  * Limits for an output excerpt: the total number of lines, the lines before the requested time, and the characters per
  * line.
  */
-const SHOWN = { lines: 8, before: 3, characters: 300 };
+const EXCERPT_LIMITS = { lines: 8, before: 3, characters: 300 };
 
 /** Maximum number of recent events stored for each in-process node. */
-const MOST_EVENTS = 50;
+const MAX_EVENTS = 50;
 
 interface TimedEvent {
   readonly at: number;
@@ -138,13 +138,13 @@ interface TimedEvent {
  * Provides the recent output of a network's nodes. In-process nodes do not print anything, so their output is
  * reconstructed from their recent events.
  */
-export class LastLines {
+export class RecentOutput {
   private readonly events = new Map<number, TimedEvent[]>();
 
   constructor(private readonly engine: Engine) {
     if (engine.kind === 'processes') return;
     engine.observe({
-      onEvent: (at, node, event) => this.note(node, { at, event }),
+      onEvent: (at, node, event) => this.addEvent(node, { at, event }),
       wants: (kind) => PRINTED_KINDS.has(kind),
     });
   }
@@ -153,16 +153,18 @@ export class LastLines {
   async around(node: number, at: number): Promise<readonly PrintedLine[]> {
     const lines = (await this.engine.printed(node)) ?? this.linesOf(node);
     const next = lines.findIndex((line) => line.at >= at);
-    const last = Math.max(0, lines.length - SHOWN.lines);
-    const from = next < 0 ? last : Math.min(last, Math.max(0, next - SHOWN.before));
-    return lines.slice(from, from + SHOWN.lines).map((line) => ({ at: line.at, text: shorten(line.text) }));
+    const last = Math.max(0, lines.length - EXCERPT_LIMITS.lines);
+    const from = next < 0 ? last : Math.min(last, Math.max(0, next - EXCERPT_LIMITS.before));
+    return lines
+      .slice(from, from + EXCERPT_LIMITS.lines)
+      .map((line) => ({ at: line.at, text: truncateLine(line.text) }));
   }
 
   /** Stores an event without formatting it, because only nodes with violations need output lines. */
-  private note(node: number, event: TimedEvent): void {
-    const kept = this.events.get(node);
-    if (kept === undefined) this.events.set(node, [event]);
-    else if (kept.push(event) > MOST_EVENTS) kept.shift();
+  private addEvent(node: number, event: TimedEvent): void {
+    const recent = this.events.get(node);
+    if (recent === undefined) this.events.set(node, [event]);
+    else if (recent.push(event) > MAX_EVENTS) recent.shift();
   }
 
   private linesOf(node: number): readonly PrintedLine[] {
@@ -176,6 +178,8 @@ export class LastLines {
 }
 
 /** Truncates a line to the maximum length and escapes its nonprintable characters. */
-function shorten(text: string): string {
-  return escapeInvisible(text.length > SHOWN.characters ? `${text.slice(0, SHOWN.characters)}…` : text);
+function truncateLine(text: string): string {
+  return escapeInvisible(
+    text.length > EXCERPT_LIMITS.characters ? `${text.slice(0, EXCERPT_LIMITS.characters)}…` : text,
+  );
 }

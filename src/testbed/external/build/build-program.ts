@@ -15,7 +15,7 @@ import { type ExternalProgram, needsRecipe, type ProgramLimits } from '../../sce
 import { programFailed, type SupervisorClient } from '../../supervisor/process-handle.js';
 import { prepareSandbox, SANDBOX_PATHS, type Sandbox, sandboxOf } from '../../supervisor/sandbox.js';
 import { findRecipe } from './recipes/find-recipe.js';
-import { SKIPPED } from './recipes/recipe.js';
+import { SKIPPED_DIRECTORIES } from './recipes/recipe.js';
 import { joinPath, type SourceTree } from './recipes/source-tree.js';
 
 /**
@@ -33,8 +33,8 @@ export function applyRecipe(
   const { directory, client, isInPlace } = program;
   if (directory === undefined || !needsRecipe(program)) return { program, steps: [] };
   try {
-    const purpose = { node, client, isInPlace, mayLackPackages: node === undefined };
-    const { directory: subdirectory, steps, ...commands } = findRecipe(readSourceTree(directory), purpose);
+    const options = { node, client, isInPlace, allowMissingPackages: node === undefined };
+    const { directory: subdirectory, steps, ...commands } = findRecipe(readSourceTree(directory), options);
     return {
       program: { ...program, ...commands, client: client ?? commands.client, directory: join(directory, subdirectory) },
       steps,
@@ -46,10 +46,10 @@ export function applyRecipe(
 }
 
 /** Number of files after which a source tree scan stops. A larger submission is either a mistake or an attack. */
-const MOST_FILES = 20_000;
+const MAX_FILES = 20_000;
 
 /** Maximum number of bytes read from one file. This is large enough for Go binaries, which take tens of megabytes. */
-const MOST_BYTES = 64 * 2 ** 20;
+const MAX_FILE_BYTES = 64 * 2 ** 20;
 
 /**
  * Lists the files in a directory tree and reads them on demand. Symbolic links are skipped because they could point
@@ -62,13 +62,13 @@ export function readSourceTree(root: string): SourceTree {
   const directories = [''];
   for (
     let directory = directories.shift();
-    directory !== undefined && paths.length < MOST_FILES;
+    directory !== undefined && paths.length < MAX_FILES;
     directory = directories.shift()
   ) {
     for (const entry of listDirectory(join(root, directory))) {
       const path = joinPath(directory, entry.name);
       if (entry.isFile()) paths.push(path);
-      else if (entry.isDirectory() && !SKIPPED.has(entry.name)) directories.push(path);
+      else if (entry.isDirectory() && !SKIPPED_DIRECTORIES.has(entry.name)) directories.push(path);
     }
   }
   const texts = new Map<string, string>();
@@ -96,8 +96,8 @@ function listDirectory(path: string) {
 function readText(path: string): string {
   const file = openSync(path, 'r');
   try {
-    const room = Buffer.alloc(Math.min(fstatSync(file).size, MOST_BYTES));
-    const bytes = room.subarray(0, readSync(file, room));
+    const buffer = Buffer.alloc(Math.min(fstatSync(file).size, MAX_FILE_BYTES));
+    const bytes = buffer.subarray(0, readSync(file, buffer));
     const isWide = bytes[0] === 0xff && bytes[1] === 0xfe;
     if (!isWide && bytes.subarray(0, 8_000).includes(0)) return bytes.toString('latin1');
     return new TextDecoder(isWide ? 'utf-16le' : 'utf-8').decode(bytes).replaceAll('\r\n', '\n');
@@ -107,7 +107,7 @@ function readText(path: string): string {
 }
 
 /** Maximum size of a program directory, in bytes. Every node receives its own copy. */
-const MOST_COPIED = 512 * 2 ** 20;
+const MAX_COPY_BYTES = 512 * 2 ** 20;
 
 /**
  * Copies a directory recursively, excluding `.git`.
@@ -143,9 +143,9 @@ async function copyAll(from: string, to: string): Promise<void> {
       // Pipes, sockets and devices cannot be copied.
       if (!entry.isFile() && !entry.isDirectory() && !entry.isSymbolicLink()) return false;
       if (entry.isFile()) bytes += entry.size;
-      if (bytes > MOST_COPIED)
+      if (bytes > MAX_COPY_BYTES)
         throw invalidRequest(
-          `${from} is too large to copy for each node (more than ${MOST_COPIED} bytes); run the program in place instead (--in-place or "inPlace: true")`,
+          `${from} is too large to copy for each node (more than ${MAX_COPY_BYTES} bytes); run the program in place instead (--in-place or "inPlace: true")`,
         );
       return true;
     },
@@ -153,7 +153,7 @@ async function copyAll(from: string, to: string): Promise<void> {
 }
 
 /** Factor by which a build's memory, disk and process limits exceed those of a node. */
-const BUILD_FACTOR = 4;
+const BUILD_LIMIT_FACTOR = 4;
 
 /**
  * Fetches a program's dependencies and builds it in `directory`, which must contain its sources.
@@ -191,15 +191,16 @@ export async function runBuild(
     // These statuses mean that a command timed out (124), was not executable (126) or was not found (127).
     const isMissing = [124, 126, 127].includes(exit.status ?? 0);
     // Skip the "# package" headings that the Go compiler prints.
-    const words = exit.lines.map(({ text }) => text).filter((text) => !text.startsWith('# '));
-    const lacking = kind === 'build' ? findLacking([...words, exit.reason].join('\n'), directory) : undefined;
-    const first = words.find((text) => /^[^\s:]+:\d+/.test(text)) ?? words[0] ?? 'no output';
+    const output = exit.lines.map(({ text }) => text).filter((text) => !text.startsWith('# '));
+    const missingTool =
+      kind === 'build' ? findMissingDependency([...output, exit.reason].join('\n'), directory) : undefined;
+    const first = output.find((text) => /^[^\s:]+:\d+/.test(text)) ?? output[0] ?? 'no output';
     throw programFailed(
       what,
       { ...exit, timedOut: isLate, reason: `${first} (${command}: ${exit.reason})` },
       {
         step: kind,
-        ...(lacking ? { missingTool: lacking } : exit.timedOut === true && { silent: 'yes' }),
+        ...(missingTool ? { missingTool: missingTool } : exit.timedOut === true && { silent: 'yes' }),
         ...(isMissing && { missing: first }),
       },
     );
@@ -217,18 +218,18 @@ type CommandKind = 'fetch' | 'build';
  * Matches build errors caused by a missing system header, library, package, program or network connection. Headers
  * included with quotes are not matched, because they belong to the submission.
  */
-const NOT_FOUND =
+const MISSING_DEPENDENCY =
   /fatal error: (\S+): No such file[^]*#include *<\1>|cannot find -l([\w.+-]+)|Package '?([\w.+-]+)'?,? .*not found|exec: "([\w.+-]+)": executable file not found|sh: \d+: ([\w.+-]+): not found[^]*(?:\*\*\* .*Error|status) 127|(network) is unreachable/;
 
 /**
  * Describes a build dependency that is missing from this machine. Returns undefined if the output names no such
  * dependency or the submission contains it.
  */
-function findLacking(output: string, directory: string): string | undefined {
-  const name = NOT_FOUND.exec(output)?.slice(1).join(''); // Exactly one capture group contains the name.
-  const isHandedIn = (path: string): boolean =>
+function findMissingDependency(output: string, directory: string): string | undefined {
+  const name = MISSING_DEPENDENCY.exec(output)?.slice(1).join(''); // Exactly one capture group contains the name.
+  const isSubmitted = (path: string): boolean =>
     `/${path}`.endsWith(`/${name}`) || basename(path).startsWith(`lib${name}.`);
-  if (name === undefined || readSourceTree(directory).paths.some(isHandedIn)) return undefined;
+  if (name === undefined || readSourceTree(directory).paths.some(isSubmitted)) return undefined;
   return `the build requires ${name}, which is neither in the submission nor installed on this machine; install it or set a different "build" command`;
 }
 
@@ -273,7 +274,12 @@ function buildLimits({
   isSandboxed,
 }: ExternalProgram): Partial<ProgramLimits> {
   if (!isSandboxed) return { output };
-  return { output, memory: BUILD_FACTOR * memory, disk: BUILD_FACTOR * disk, processes: BUILD_FACTOR * processes };
+  return {
+    output,
+    memory: BUILD_LIMIT_FACTOR * memory,
+    disk: BUILD_LIMIT_FACTOR * disk,
+    processes: BUILD_LIMIT_FACTOR * processes,
+  };
 }
 
 /** Matches the environment variables that configure package registries, proxies and certificates. */
@@ -327,7 +333,7 @@ function readGoSettings(): Readonly<Record<string, string>> {
 }
 
 /** Go standard library packages that nodes commonly import. Other packages are compiled on demand by each build. */
-const PACKAGES = [
+const PRECOMPILED_PACKAGES = [
   ...[
     'bufio',
     'bytes',
@@ -379,27 +385,27 @@ const PACKAGES = [
 ];
 
 /** Timeout for precompiling the Go packages, in milliseconds. It allows for a busy machine. */
-const MOST_TIME = 1_200_000;
+const PRECOMPILE_TIMEOUT_MS = 1_200_000;
 
 /**
  * Resolves to the shared Go build cache directory, or to undefined if Go is unavailable. All builds in this process
  * wait for the same promise.
  */
-let warmed: Promise<string | undefined> | undefined;
+let sharedGoCache: Promise<string | undefined> | undefined;
 
 /**
  * Returns the directory of a Go build cache that contains the precompiled standard library, populating it on first use.
  * The cache persists across runs. Sandboxed builds can only read it, so one submission cannot affect another's build.
  */
 function findGoCache(supervisor: SupervisorClient): Promise<string | undefined> {
-  warmed ??= warmGoCache(supervisor)
+  sharedGoCache ??= warmGoCache(supervisor)
     .catch(() => undefined)
     .then((cache) => {
       // Let the next build retry, because this attempt may have failed only because its supervisor was closed.
-      if (cache === undefined) warmed = undefined;
+      if (cache === undefined) sharedGoCache = undefined;
       return cache;
     });
-  return warmed;
+  return sharedGoCache;
 }
 
 async function warmGoCache(supervisor: SupervisorClient): Promise<string | undefined> {
@@ -410,12 +416,12 @@ async function warmGoCache(supervisor: SupervisorClient): Promise<string | undef
   ensureDirectory(cache);
   const directory = await mkdtemp(join(tmpdir(), 'peerster-go-'));
   supervisor.removeAtExit(directory);
-  const imports = PACKAGES.map((each) => `import _ "${each}"\n`).join('');
+  const imports = PRECOMPILED_PACKAGES.map((each) => `import _ "${each}"\n`).join('');
   await writeFile(join(directory, 'main.go'), `package main\n\n${imports}\nfunc main() {}\n`);
   const env = { ...process.env, ...buildEnvironment(directory), GOCACHE: cache };
   // Go compiles only the packages that are not cached yet. Concurrent builds can safely share the cache.
   const exit = await supervisor
     .launch({ argv: ['go', 'build', '-o', '/dev/null', 'main.go'], directory, env })
-    .exitWithin(MOST_TIME);
+    .exitWithin(PRECOMPILE_TIMEOUT_MS);
   return exit.status === 0 ? cache : undefined;
 }

@@ -31,7 +31,7 @@ import { applyRecipe, copyDirectory, runBuild, writeFiles } from './build-progra
  * this process crashes.
  */
 export class ExternalPrograms {
-  readonly freePorts = new FreePorts();
+  readonly freePorts = new PortAllocator();
   private root: Promise<string> | undefined;
   /** Cache that maps each program to its completed form, with the commands from its recipe. */
   private readonly prepared = new Map<ExternalProgram, ExternalProgram>();
@@ -125,7 +125,7 @@ export class ExternalPrograms {
     const { directory, isInPlace, isSandboxed, files, fetch, build } = program;
     const key = JSON.stringify({ directory, isInPlace, isSandboxed, files, fetch, build });
     let built = this.builds.get(key);
-    if (built === undefined) this.builds.set(key, (built = this.buildAnew(program, this.builds.size)));
+    if (built === undefined) this.builds.set(key, (built = this.buildUncached(program, this.builds.size)));
     return built;
   }
 
@@ -145,7 +145,7 @@ export class ExternalPrograms {
     const needed = [...new Set(tools)].map(
       (tool) => `command -v ${tool} || { echo '${tool} is not installed on this machine'; exit 1; }`,
     );
-    const commands = [ROOM, ...needed, ...trial, ...(isFetching ? (fetchTrial ?? []) : [])];
+    const commands = [DISK_SPACE_CHECK, ...needed, ...trial, ...(isFetching ? (fetchTrial ?? []) : [])];
     try {
       const directory = await this.createDirectory();
       await this.build({ ...program, directory, isInPlace: false, files: {}, fetch: commands, build: [] });
@@ -163,7 +163,7 @@ export class ExternalPrograms {
     if (this.root !== undefined) await removeDirectory(await this.root);
   }
 
-  private async buildAnew(program: ExternalProgram, number: number): Promise<string | undefined> {
+  private async buildUncached(program: ExternalProgram, number: number): Promise<string | undefined> {
     const { directory, isInPlace, files = {} } = program;
     if (directory === undefined) return undefined;
     if (!(await stat(directory).catch(() => undefined))?.isDirectory())
@@ -195,7 +195,7 @@ export class ExternalPrograms {
  * Shell command that fails if less than 32 MiB of disk space is free. The space is tested directly because a submission
  * could print a fake error message.
  */
-const ROOM =
+const DISK_SPACE_CHECK =
   "head -c 33554432 /dev/zero > room && rm room || { echo 'the disk is full: free some space, or set TMPDIR to a directory on another disk'; exit 1; }";
 
 /**
@@ -203,7 +203,7 @@ const ROOM =
  * must be launched with these options so that none escapes the sandbox. If `program` is undefined, the process runs
  * with the privileges of this process.
  */
-export function surroundingsOf(program: ExternalProgram | undefined, directory: string): Omit<LaunchOptions, 'argv'> {
+export function launchOptionsFor(program: ExternalProgram | undefined, directory: string): Omit<LaunchOptions, 'argv'> {
   if (program === undefined) return { directory };
   const network = hasSockets(program) ? 'shared' : 'none';
   const { disk, ...limits } = program.limits;
@@ -221,27 +221,27 @@ export function surroundingsOf(program: ExternalProgram | undefined, directory: 
  * Start of the port range for nodes. The range lies below the ephemeral ports, so the operating system does not assign
  * a chosen port to another program before the node binds it.
  */
-const FIRST = 15_000;
-const END = 32_000;
+const MIN_PORT = 15_000;
+const PORT_RANGE_END = 32_000;
 
 /**
  * Maximum number of attempts to start a node. Another program can bind a port between its allocation and the node's
  * start.
  */
-export const MOST_STARTS = 3;
+export const MAX_START_ATTEMPTS = 3;
 
 /** Allocates free ports by cycling through the port range, so that consecutive calls return different ports. */
-export class FreePorts {
-  private next = randomInt(FIRST, END);
+export class PortAllocator {
+  private next = randomInt(MIN_PORT, PORT_RANGE_END);
 
   /** Returns a port that is currently free for both UDP and TCP. */
   async take(): Promise<number> {
-    for (let tried = FIRST; tried < END; tried++) {
-      this.next = this.next + 1 < END ? this.next + 1 : FIRST;
+    for (let tried = MIN_PORT; tried < PORT_RANGE_END; tried++) {
+      this.next = this.next + 1 < PORT_RANGE_END ? this.next + 1 : MIN_PORT;
       const port = this.next; // Copy the value, because concurrent calls advance `next` during the await.
-      if (await areFree([port])) return port;
+      if (await arePortsFree([port])) return port;
     }
-    throw new Error(`all ports from ${FIRST} to ${END - 1} are in use`);
+    throw new Error(`all ports from ${MIN_PORT} to ${PORT_RANGE_END - 1} are in use`);
   }
 }
 
@@ -249,7 +249,7 @@ export class FreePorts {
  * Whether all the ports can be bound for both UDP and TCP. Callers also use this after a failed start, because a
  * program's own error messages cannot be trusted.
  */
-export async function areFree(ports: readonly number[]): Promise<boolean> {
+export async function arePortsFree(ports: readonly number[]): Promise<boolean> {
   for (const port of ports) {
     const at = { port, exclusive: true };
     if (!(await canListen(createSocket('udp4').bind(at))) || !(await canListen(createServer().listen(at))))
@@ -270,8 +270,8 @@ async function canListen(socket: Socket | Server): Promise<boolean> {
   }
 }
 
-const UDP = ['/proc/net/udp', '/proc/net/udp6'];
-const TCP = ['/proc/net/tcp', '/proc/net/tcp6'];
+const UDP_TABLES = ['/proc/net/udp', '/proc/net/udp6'];
+const TCP_TABLES = ['/proc/net/tcp', '/proc/net/tcp6'];
 
 /**
  * Whether any process has a socket bound to the port. Returns undefined on systems without /proc/net. Reading the TCP
@@ -279,9 +279,9 @@ const TCP = ['/proc/net/tcp', '/proc/net/tcp6'];
  */
 export async function isPortOpen(port: number, kind: 'udp' | 'any'): Promise<boolean | undefined> {
   const local = new RegExp(`^ *\\d+: [0-9A-F]+:${port.toString(16).toUpperCase().padStart(4, '0')} `, 'm');
-  for (const path of kind === 'udp' ? UDP : [...UDP, ...TCP]) {
+  for (const path of kind === 'udp' ? UDP_TABLES : [...UDP_TABLES, ...TCP_TABLES]) {
     const table = await readFile(path, 'latin1').catch(() => undefined);
-    if (table === undefined && path === UDP[0]) return undefined;
+    if (table === undefined && path === UDP_TABLES[0]) return undefined;
     if (table !== undefined && local.test(table)) return true;
   }
   return false;

@@ -12,12 +12,12 @@ import { parseStdioCommand } from '../../scenario/programs/commands.js';
 import type { ExternalProgram } from '../../scenario/programs/external-program.js';
 import { makePipesSync } from '../../supervisor/process-handle.js';
 import type { ProcessPipePaths } from '../../supervisor/protocol.js';
-import { ExternalPrograms, surroundingsOf } from '../build/external-programs.js';
+import { ExternalPrograms, launchOptionsFor } from '../build/external-programs.js';
 import { StdioPipes, StdioProcess } from './stdio-process.js';
-import { TurnWatchdog } from './turn-watcher.js';
+import { StepWatchdog } from './turn-watcher.js';
 
 /** Number of input and output pipe pairs created in one batch. */
-const PIPES_AT_ONCE = 32;
+const PIPE_BATCH_SIZE = 32;
 
 /** Environment variables that make programs deterministic. PYTHONHASHSEED fixes the iteration order of Python sets. */
 const ENVIRONMENT = ['PYTHONHASHSEED=0'];
@@ -26,13 +26,13 @@ const ENVIRONMENT = ['PYTHONHASHSEED=0'];
 export class ProgramPool implements ProgramStarter {
   private readonly programs = new ExternalPrograms();
   private readonly pipesDirectory = mkdtempSync(join(tmpdir(), 'peerster-stdio-'));
-  private readonly watchdog = new TurnWatchdog(this.pipesDirectory);
+  private readonly watchdog = new StepWatchdog(this.pipesDirectory);
   private readonly directories = new Map<ExternalProgram, string>();
   /** Running processes that are not assigned to a node, by program. */
   private readonly idle = new Map<ExternalProgram, StdioProcess[]>();
   private readonly open = new Set<StdioPipes>();
   private started = 0;
-  private processor: SharedProcessor | undefined;
+  private pinnedCpu: PinnedCpu | undefined;
 
   constructor() {
     this.programs.supervisor.removeAtExit(this.pipesDirectory);
@@ -42,8 +42,8 @@ export class ProgramPool implements ProgramStarter {
    * Pins this thread and all subsequently started programs to one CPU until `close` is called. Use this method only if
    * the process has no other work to do.
    */
-  shareProcessor(): void {
-    this.processor = SharedProcessor.choose();
+  pinToOneCpu(): void {
+    this.pinnedCpu = PinnedCpu.choose();
   }
 
   /**
@@ -77,7 +77,7 @@ export class ProgramPool implements ProgramStarter {
   async close(): Promise<void> {
     for (const pipes of this.open) pipes.close();
     this.open.clear();
-    this.processor?.release();
+    this.pinnedCpu?.release();
     await Promise.all([this.programs.close(), this.watchdog.close()]);
   }
 
@@ -87,18 +87,18 @@ export class ProgramPool implements ProgramStarter {
     const number = this.started++;
     const paths = this.pathsOf(number);
     const argv = [
-      ...(this.processor?.prefix ?? []),
+      ...(this.pinnedCpu?.prefix ?? []),
       '/usr/bin/env',
       ...ENVIRONMENT,
       ...parseStdioCommand(this.programs.withRecipe(program).node),
     ];
-    const surroundings = surroundingsOf(program, this.directoryOf(program));
+    const launchOptions = launchOptionsFor(program, this.directoryOf(program));
     const pidFile = join(this.pipesDirectory, `${number}.pid`);
     const pipes = new StdioPipes(paths);
     open.add(pipes);
     const handle = this.programs.supervisor.launch({
       argv,
-      ...surroundings,
+      ...launchOptions,
       pipes: { ...paths, reportsEnd: true, pidFile },
     });
     const process = new StdioProcess(pipes, watchdog, number, limits, (isReusable) => {
@@ -118,8 +118,8 @@ export class ProgramPool implements ProgramStarter {
       input: join(this.pipesDirectory, `${at}.in`),
       output: join(this.pipesDirectory, `${at}.out`),
     });
-    if (number % PIPES_AT_ONCE === 0)
-      makePipesSync(Array.from({ length: PIPES_AT_ONCE }, (_, more) => Object.values(pathsAt(number + more))).flat());
+    if (number % PIPE_BATCH_SIZE === 0)
+      makePipesSync(Array.from({ length: PIPE_BATCH_SIZE }, (_, more) => Object.values(pathsAt(number + more))).flat());
     return pathsAt(number);
   }
 }
@@ -128,7 +128,7 @@ export class ProgramPool implements ProgramStarter {
  * Pins this thread and the stdio programs to one CPU. On separate CPUs, every step must wait for the scheduler to wake
  * the other CPU. With a Go node on two cores, pinning raised the rate from 2,500 to 11,000 steps per second.
  */
-class SharedProcessor {
+class PinnedCpu {
   private constructor(
     private readonly number: string,
     private readonly allowed: string,
@@ -138,13 +138,13 @@ class SharedProcessor {
    * Pins this thread to the CPU that it is running on, which the scheduler selected by load. Returns undefined if the
    * system does not support CPU affinity.
    */
-  static choose(): SharedProcessor | undefined {
+  static choose(): PinnedCpu | undefined {
     const [, allowed] = /^Cpus_allowed_list:\s+(\S+)/m.exec(readProcFile('/proc/self/status')) ?? [];
     const number = readProcFile('/proc/self/stat')
       .replace(/^.*\) /s, '')
       .split(' ')[PROCESSOR_FIELD];
     if (allowed === undefined || number === undefined) return undefined;
-    return setProcessors(number) ? new SharedProcessor(number, allowed) : undefined;
+    return setCpuAffinity(number) ? new PinnedCpu(number, allowed) : undefined;
   }
 
   /** The command prefix that runs a program on the chosen CPU. */
@@ -154,7 +154,7 @@ class SharedProcessor {
 
   /** Restores the original CPU affinity of this thread, which processes started later inherit. */
   release(): void {
-    setProcessors(this.allowed);
+    setCpuAffinity(this.allowed);
   }
 }
 
@@ -162,7 +162,7 @@ class SharedProcessor {
 const PROCESSOR_FIELD = 36;
 
 /** Sets this thread's CPU affinity to a `taskset` CPU list. Returns false on failure. */
-function setProcessors(list: string): boolean {
+function setCpuAffinity(list: string): boolean {
   try {
     execFileSync('taskset', ['-cp', list, String(process.pid)], { stdio: 'ignore' });
     return true;

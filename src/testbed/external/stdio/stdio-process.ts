@@ -17,20 +17,20 @@ import type {
 import type { ProgramLimits } from '../../scenario/programs/external-program.js';
 import { programFailed } from '../../supervisor/process-handle.js';
 import type { ProcessPipePaths } from '../../supervisor/protocol.js';
-import type { TurnWatchdog } from './turn-watcher.js';
+import type { StepWatchdog } from './turn-watcher.js';
 
 /** Maximum number of actions in one step. */
-const MOST_ACTIONS = 100_000;
+const MAX_ACTIONS_PER_STEP = 100_000;
 
 /** Prefix of the line that the supervisor writes to the output pipe to report that the process has exited. */
-const ENDED = '{"ended":';
+const EXIT_REPORT_PREFIX = '{"ended":';
 
 /** A running program that responds to events over standard input and output. */
 export class StdioProcess implements ProgramProcess {
   /** Name of the node that the process is currently running. */
   private name = '';
   private isReusable = false;
-  private hasBegun = false;
+  private isStartSent = false;
   private hasFailed = false;
 
   /**
@@ -39,7 +39,7 @@ export class StdioProcess implements ProgramProcess {
    */
   constructor(
     private readonly pipes: Pick<StdioPipes, 'write' | 'hasMore' | 'readLine' | 'unread'>,
-    private readonly watchdog: Pick<TurnWatchdog, 'begin' | 'watch' | 'isLate'>,
+    private readonly watchdog: Pick<StepWatchdog, 'begin' | 'watch' | 'isLate'>,
     private readonly number: number,
     private readonly limits: ProgramLimits,
     private readonly onEnd: (isReusable: boolean) => void,
@@ -48,8 +48,8 @@ export class StdioProcess implements ProgramProcess {
   begin(event: StartEvent): boolean {
     if (this.isReusable) return true; // A reused process is already running and responds immediately.
     this.watchdog.begin(this.number, this.limits.start);
-    if (!this.hasBegun) this.write(toLine(event));
-    this.hasBegun = true;
+    if (!this.isStartSent) this.write(toLine(event));
+    this.isStartSent = true;
     return this.pipes.hasMore();
   }
 
@@ -61,8 +61,8 @@ export class StdioProcess implements ProgramProcess {
     const limit = isStart ? limits.start : limits.client;
     try {
       return watchdog.watch(number, limit, () => {
-        if (!isStart || !this.hasBegun) this.write(line);
-        return this.readAnswer(limit);
+        if (!isStart || !this.isStartSent) this.write(line);
+        return this.readResponse(limit);
       });
     } catch (error) {
       this.hasFailed = true;
@@ -71,7 +71,7 @@ export class StdioProcess implements ProgramProcess {
   }
 
   end(): void {
-    this.hasBegun = false;
+    this.isStartSent = false;
     this.onEnd(this.isReusable && !this.hasFailed);
   }
 
@@ -89,17 +89,19 @@ export class StdioProcess implements ProgramProcess {
   /**
    * Reads the actions of one step. Throws an Error whose message describes the program's mistake, without a subject.
    */
-  private readAnswer(limit: number): ProgramResponse {
+  private readResponse(limit: number): ProgramResponse {
     const lines: string[] = [];
     const actions: ProgramAction[] = [];
     for (let action = this.readAction(lines, limit); action !== 'done'; action = this.readAction(lines, limit)) {
       if (action.kind === 'reusable') this.isReusable = true;
-      else if (actions.push(action) > MOST_ACTIONS)
-        throw new Error(`responded to one event with more than ${MOST_ACTIONS} actions`);
+      else if (actions.push(action) > MAX_ACTIONS_PER_STEP)
+        throw new Error(`responded to one event with more than ${MAX_ACTIONS_PER_STEP} actions`);
     }
     const { unread } = this.pipes;
-    if (unread === '' || unread.trimStart().startsWith(ENDED)) return { lines, actions };
-    throw new Error(`wrote output after {"done":true}, but output is not allowed between steps: ${shorten(unread)}`);
+    if (unread === '' || unread.trimStart().startsWith(EXIT_REPORT_PREFIX)) return { lines, actions };
+    throw new Error(
+      `wrote output after {"done":true}, but output is not allowed between steps: ${truncateLine(unread)}`,
+    );
   }
 
   private readAction(lines: string[], limit: number): ProgramAction | 'done' {
@@ -113,22 +115,22 @@ export class StdioProcess implements ProgramProcess {
       );
     if (line === undefined)
       throw programFailed(`${this.name} exited`, { reason: 'the supervisor was terminated', lines: [] });
-    if (line.startsWith(ENDED)) throw this.endedBy(line);
+    if (line.startsWith(EXIT_REPORT_PREFIX)) throw this.exitError(line);
     lines.push(line);
     try {
-      return readAction(line);
+      return parseAction(line);
     } catch (error) {
-      throw new Error(`wrote a line that ${(error as Error).message}: ${shorten(line)}`, { cause: error });
+      throw new Error(`wrote a line that ${(error as Error).message}: ${truncateLine(line)}`, { cause: error });
     }
   }
 
-  private endedBy(report: string): PeersterError {
+  private exitError(report: string): PeersterError {
     const { ended, lines } = JSON.parse(report) as { ended: string; lines: readonly string[] };
     return programFailed(`${this.name} exited`, { reason: ended, lines: lines.map((text) => ({ wall: 0, text })) });
   }
 
   private describe({ message }: Error, now: number, event: string): PeersterError {
-    const when = `at ${(now / 1_000).toFixed(3)} s, in response to ${shorten(event.trimEnd())}`;
+    const when = `at ${(now / 1_000).toFixed(3)} s, in response to ${truncateLine(event.trimEnd())}`;
     return new PeersterError('PROGRAM_FAILED', `${this.name} ${message} (${when})`);
   }
 }
@@ -150,7 +152,7 @@ const BASE64 = /^[A-Za-z0-9+/]*={0,2}$/;
  *
  * @throws Error if the line is invalid. The message completes the phrase "a line that ...".
  */
-export function readAction(line: string): ProgramAction | 'done' {
+export function parseAction(line: string): ProgramAction | 'done' {
   const fields = parseObject(line);
   if (fields['done'] === true) return 'done';
   const { send, to, timer, after, print, error } = fields;
@@ -197,7 +199,7 @@ export function toLine(event: ProgramEvent): string {
 const CHUNK_BYTES = 65_536;
 
 /** Maximum line length, in UTF-16 code units. This is four times the size of the largest datagram in base64. */
-const LONGEST_LINE = 350_000;
+const MAX_LINE_CHARS = 350_000;
 
 /** Read buffer shared by all pipes. Sharing is safe because reads are synchronous. */
 const chunk = Buffer.allocUnsafe(CHUNK_BYTES);
@@ -238,7 +240,7 @@ export class StdioPipes {
         return line;
       }
       searched = this.text.length - this.position;
-      if (searched > LONGEST_LINE) throw new Error(`wrote a line longer than ${LONGEST_LINE} characters`);
+      if (searched > MAX_LINE_CHARS) throw new Error(`wrote a line longer than ${MAX_LINE_CHARS} characters`);
       if (!this.read(this.output)) return undefined;
     }
   }
@@ -248,7 +250,7 @@ export class StdioPipes {
     const output = openSync(this.paths.output, constants.O_RDONLY | constants.O_NONBLOCK);
     try {
       this.read(output);
-      this.leaveOtherSides();
+      this.reopenOneWay();
       return true;
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code !== 'EAGAIN') throw error;
@@ -264,7 +266,7 @@ export class StdioPipes {
    * Reopens each pipe in one direction only, now that the program has opened the other ends. The program's exit then
    * causes EOF or EPIPE.
    */
-  private leaveOtherSides(): void {
+  private reopenOneWay(): void {
     const both = [this.input, this.output];
     this.input = openSync(this.paths.input, 'w');
     this.output = openSync(this.paths.output, 'r');
@@ -293,9 +295,9 @@ export class StdioPipes {
 }
 
 /** Maximum number of characters of a line to quote in an error message. */
-const SHOWN = 300;
+const MAX_QUOTED_CHARS = 300;
 
 /** Truncates a line for an error message and escapes its nonprintable characters. */
-export function shorten(line: string): string {
-  return escapeInvisible(line.length > SHOWN ? `${line.slice(0, SHOWN)}…` : line);
+export function truncateLine(line: string): string {
+  return escapeInvisible(line.length > MAX_QUOTED_CHARS ? `${line.slice(0, MAX_QUOTED_CHARS)}…` : line);
 }

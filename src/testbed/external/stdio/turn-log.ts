@@ -3,22 +3,22 @@
 
 import { PeersterError } from '../../../core/protocol/errors.js';
 import type { ProgramEvent, StepObserver } from '../../engines/stdio-protocol.js';
-import { shorten, toLine } from './stdio-process.js';
+import { toLine, truncateLine } from './stdio-process.js';
 
 /** Maximum total length of the recorded responses, in characters. Steps beyond this limit are not compared. */
-const MOST_CHARACTERS = 256 * 2 ** 20;
+const MAX_RECORDED_CHARS = 256 * 2 ** 20;
 
 /** Records the responses of all stdio programs in a run, or compares them step by step with those of an earlier run. */
-export class TurnLog implements StepObserver {
+export class StepLog implements StepObserver {
   /** The error for the first response that differed from the first run. */
   difference: PeersterError | undefined;
-  private readonly answers: string[] = [];
+  private readonly responses: string[] = [];
   private characters = 0;
   /** Number of steps compared so far. */
-  private turns = 0;
+  private steps = 0;
 
   /** @param first The log of an earlier, identical run. If set, responses are compared instead of recorded. */
-  constructor(private readonly first?: TurnLog) {}
+  constructor(private readonly first?: StepLog) {}
 
   /**
    * Records or compares the response to one event.
@@ -26,26 +26,27 @@ export class TurnLog implements StepObserver {
    * @throws PROGRAM_FAILED if the response differs from the first run.
    */
   add(node: string, event: ProgramEvent, lines: readonly string[]): void {
-    const answer = lines.join('\n');
-    const before = this.first?.answers[this.turns++];
-    if (before !== undefined && before !== answer) throw (this.difference ??= differs(node, event, [before, answer]));
+    const response = lines.join('\n');
+    const before = this.first?.responses[this.steps++];
+    if (before !== undefined && before !== response)
+      throw (this.difference ??= nondeterminismError(node, event, [before, response]));
     if (this.first !== undefined) return;
-    this.characters += answer.length;
-    if (this.characters <= MOST_CHARACTERS) this.answers.push(answer);
+    this.characters += response.length;
+    if (this.characters <= MAX_RECORDED_CHARS) this.responses.push(response);
   }
 }
 
 /** Returns an error that shows the first line in which the two responses differ. */
-function differs(node: string, event: ProgramEvent, answers: readonly [string, string]): PeersterError {
-  const [linesBefore, linesNow] = answers.map((answer) => answer.split('\n')) as [string[], string[]];
+function nondeterminismError(node: string, event: ProgramEvent, responses: readonly [string, string]): PeersterError {
+  const [linesBefore, linesNow] = responses.map((response) => response.split('\n')) as [string[], string[]];
   const at = linesBefore.findIndex((line, number) => line !== linesNow[number]);
-  const [before, now] = [linesBefore, linesNow].map((lines) => shorten(lines[at] ?? ''));
+  const [before, now] = [linesBefore, linesNow].map((lines) => truncateLine(lines[at] ?? ''));
   const isOrder = linesBefore.toSorted().join() === linesNow.toSorted().join();
   const advice = isOrder
     ? 'The same lines were written in a different order; sort the entries of maps and sets before iterating over them.'
     : 'Derive all randomness from the seed in the start event, do not depend on the clock or on map iteration order, and keep no state from before the start event.';
   return new PeersterError(
     'PROGRAM_FAILED',
-    `${node} is not deterministic: it responded differently to the same event in two runs with the same seed. ${advice}\n  event   ${shorten(toLine(event).trimEnd())}\n  first   ${before}\n  second  ${now}`,
+    `${node} is not deterministic: it responded differently to the same event in two runs with the same seed. ${advice}\n  event   ${truncateLine(toLine(event).trimEnd())}\n  first   ${before}\n  second  ${now}`,
   );
 }

@@ -8,19 +8,19 @@ import type * as threads from 'node:worker_threads';
 import { InlineWorker } from '../../../node/inline-worker.js';
 
 /** Interrupts the main thread's blocking wait if a program does not finish its step in time. */
-export class TurnWatchdog {
+export class StepWatchdog {
   private readonly shared = new Int32Array(new SharedArrayBuffer(4 * Object.keys(SHARED).length));
   private readonly thread: InlineWorker;
 
   /** @param directory The directory that contains each program's pipes, named `NUMBER.in` and `NUMBER.out`. */
   constructor(directory: string) {
-    this.thread = new InlineWorker(TurnWatcher, { shared: this.shared, directory });
+    this.thread = new InlineWorker(WatchdogWorker, { shared: this.shared, directory });
     this.thread.unref();
   }
 
   /** Whether the current step has exceeded its time limit. */
   get isLate(): boolean {
-    return Atomics.load(this.shared, SHARED.lateTurn) === this.shared[SHARED.turn];
+    return Atomics.load(this.shared, SHARED.lateStep) === this.shared[SHARED.step];
   }
 
   /**
@@ -32,16 +32,16 @@ export class TurnWatchdog {
     const { shared } = this;
     shared[SHARED.limit] = limit;
     shared[SHARED.process] = process;
-    if ((shared[SHARED.turn] as number) % 2 === 0) Atomics.add(shared, SHARED.turn, 1);
+    if ((shared[SHARED.step] as number) % 2 === 0) Atomics.add(shared, SHARED.step, 1);
   }
 
   /** Runs `step`, a function that blocks until the program finishes its step, under the time limit. */
-  watch<T>(process: number, limit: number, turn: () => T): T {
+  watch<T>(process: number, limit: number, step: () => T): T {
     this.begin(process, limit);
     try {
-      return turn();
+      return step();
     } finally {
-      Atomics.add(this.shared, SHARED.turn, 1);
+      Atomics.add(this.shared, SHARED.step, 1);
     }
   }
 
@@ -54,7 +54,7 @@ export class TurnWatchdog {
  * Indexes into the Int32Array that the main thread shares with the worker. `step` is a counter that is odd while a step
  * is in progress. `lateStep` is the counter value of the last step that timed out.
  */
-export const SHARED = { turn: 0, limit: 1, process: 2, lateTurn: 3 } as const;
+export const SHARED = { step: 0, limit: 1, process: 2, lateStep: 3 } as const;
 
 /** Cumulative time that a process has spent running and waiting for a CPU, in milliseconds. */
 type ProcessTimes = readonly [ran: number, waited: number];
@@ -65,16 +65,16 @@ type ProcessTimes = readonly [ran: number, waited: number];
  *
  * The worker is created from the source text of this class, so the class must not refer to any value outside itself.
  */
-export class TurnWatcher {
+export class WatchdogWorker {
   private readonly shared: Int32Array;
   private readonly directory: string;
   private readonly fs: typeof fileSystem;
-  private lastTurn = 0;
+  private lastStep = 0;
   /**
    * Time charged to the current step, in milliseconds. It counts timer ticks rather than wall-clock time and excludes
    * CPU starvation by other programs, so that a busy machine cannot cause a timeout.
    */
-  private taken = 0;
+  private elapsed = 0;
   /** The previous sample in the current step: its time in milliseconds, and the program's CPU times by process ID. */
   private last: { readonly at: number; readonly times: ReadonlyMap<number, ProcessTimes> } | undefined;
 
@@ -88,12 +88,12 @@ export class TurnWatcher {
   }
 
   private check(interval: number): void {
-    const [turn, limit, process] = this.shared as unknown as readonly [number, number, number];
-    if (turn === this.lastTurn && turn % 2 === 1) this.taken += interval * (1 - this.waitedShare(process));
-    else [this.taken, this.last] = [0, undefined];
-    this.lastTurn = turn;
-    if (turn % 2 === 0 || this.taken <= limit) return;
-    Atomics.store(this.shared, 3, turn);
+    const [step, limit, process] = this.shared as unknown as readonly [number, number, number];
+    if (step === this.lastStep && step % 2 === 1) this.elapsed += interval * (1 - this.starvedFraction(process));
+    else [this.elapsed, this.last] = [0, undefined];
+    this.lastStep = step;
+    if (step % 2 === 0 || this.elapsed <= limit) return;
+    Atomics.store(this.shared, 3, step);
     this.release(process);
   }
 
@@ -101,7 +101,7 @@ export class TurnWatcher {
    * Returns the fraction of the time since the previous call for which other programs starved this program of CPU.
    * Contention among the program's own processes is excluded.
    */
-  private waitedShare(process: number): number {
+  private starvedFraction(process: number): number {
     const { last } = this;
     const now = { at: performance.now(), times: this.readTimes(Number(this.read(`${this.directory}/${process}.pid`))) };
     this.last = now;
@@ -111,9 +111,9 @@ export class TurnWatcher {
       return [ran - ranBefore, waited - waitedBefore] as const;
     });
     const ran = changes.reduce((sum, [each]) => sum + each, 0);
-    const longestWait = Math.max(0, ...changes.map(([, waited]) => waited));
+    const maxWait = Math.max(0, ...changes.map(([, waited]) => waited));
     const elapsed = now.at - last.at;
-    return Math.max(0, Math.min(longestWait, elapsed - ran)) / elapsed;
+    return Math.max(0, Math.min(maxWait, elapsed - ran)) / elapsed;
   }
 
   /** Returns the CPU times of a process and its descendants, or an empty map if the system does not report them. */

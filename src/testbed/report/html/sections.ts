@@ -3,7 +3,7 @@
 
 import { formatCount, formatNumber, formatPercent } from '../../../core/format.js';
 import { formatSeconds } from '../../checker/format.js';
-import { type EvidenceItem, evidenceItems, type Violation } from '../../checker/result.js';
+import { type EvidenceItem, listEvidence, type Violation } from '../../checker/result.js';
 import { percentile } from '../../recording/statistics.js';
 import { notesOf } from '../../scenario/strategy.js';
 import type { Measure } from '../../scenario/topology/measures.js';
@@ -145,7 +145,7 @@ const MAX_LISTED_VIOLATIONS = 10;
 
 function violationMarkup(violation: Violation): string {
   const title = `${violation.requirement}: ${violation.node} ${violation.description}`;
-  return `<h3>${escapeMarkup(title)}</h3>${evidenceTable(evidenceItems(violation))}`;
+  return `<h3>${escapeMarkup(title)}</h3>${evidenceTable(listEvidence(violation))}`;
 }
 
 /** Renders the custom metrics that the dissemination strategy recorded. */

@@ -10,7 +10,7 @@ import { Random } from '../../../core/protocol/random.js';
 import { timeoutSignal } from '../../../node/udp/system-clock.js';
 import { formatSeconds } from '../../checker/format.js';
 import type { ProgramEvent } from '../../engines/stdio-protocol.js';
-import { TurnLog } from '../../external/stdio/turn-log.js';
+import { StepLog } from '../../external/stdio/turn-log.js';
 import type { RumorRecord } from '../../recording/recorder.js';
 import { ActiveFaults } from '../../scenario/faults/active-faults.js';
 import { describeFault, faultDefinition, type LinkFault } from '../../scenario/faults/fault.js';
@@ -82,7 +82,7 @@ async function shrinkWith(
   scenario: Scenario,
   { timeoutMs, ...options }: ShrinkOptions,
 ): Promise<ShrinkResult | undefined> {
-  const steps = new TurnLog();
+  const steps = new StepLog();
   const failure = await runTrial(scenario, { ...options, stepObserver: steps, stopAtFirstViolation: true });
   if (hasExternalNodes(scenario)) await checkDeterministic(scenario, steps, options);
   if (failure === undefined) return undefined;
@@ -141,8 +141,8 @@ function keepFailedAssertion({ assertion, endedAt }: TrialFailure, scenario: Sce
 }
 
 /** Reruns a scenario. Throws PROGRAM_FAILED at the first step in which an external program deviates from `steps`. */
-async function checkDeterministic(scenario: Scenario, steps: TurnLog, options: TrialOptions): Promise<void> {
-  const again = new TurnLog(steps);
+async function checkDeterministic(scenario: Scenario, steps: StepLog, options: TrialOptions): Promise<void> {
+  const again = new StepLog(steps);
   await runTrial(scenario, { ...options, stepObserver: again, stopAtFirstViolation: true });
   if (again.difference !== undefined) throw again.difference;
 }
@@ -424,7 +424,7 @@ export async function makeExplicit(scenario: Scenario, options: TrialOptions): P
       explicit = withExplicitStructure(scenario, opened, options.seed);
     },
   });
-  const { names, began } = (network as ScenarioRunner).recordedRun();
+  const { names, warmUpEnd: began } = (network as ScenarioRunner).recordedRun();
   const messages = published.map(({ at, node, text }) => ({
     at: Math.max(0, at - began),
     sender: names[node] as string,

@@ -6,7 +6,7 @@
 
 import { PeersterError } from '../../../core/protocol/errors.js';
 import { Random } from '../../../core/protocol/random.js';
-import { checkAssertion, type Pair, pairsOf, type RecordedRun } from '../../checker/result.js';
+import { checkAssertion, type ExpectedDelivery, expectedDeliveries, type RecordedRun } from '../../checker/result.js';
 import { InvariantViolationError } from '../../engines/emulated/invariants.js';
 import type { NetworkObserver, NodeStateChange, RunObserverFactory } from '../../engines/network-observer.js';
 import type { ProgramStarter, StepObserver } from '../../engines/stdio-protocol.js';
@@ -112,10 +112,10 @@ function classifyLateDelivery(
   run: RecordedRun,
   paths: ReachabilityHistory,
 ): Classification {
-  const pairs = [...pairsOf(run, deadline.to)];
-  const dueAt = ({ published }: Pair): number =>
+  const pairs = [...expectedDeliveries(run, deadline.to)];
+  const dueAt = ({ published }: ExpectedDelivery): number =>
     Math.min(published + (deadline.within ?? Number.POSITIVE_INFINITY), deadline.by ?? Number.POSITIVE_INFINITY);
-  const end = paths.end - run.began;
+  const end = paths.end - run.warmUpEnd;
   const late = pairs
     .filter((pair) => pair.age === undefined || pair.published + pair.age > dueAt(pair))
     .slice(0, MAX_LATE_PAIRS);
@@ -123,7 +123,7 @@ function classifyLateDelivery(
     return { category: 'run ended before the deadline', reachableMs: 0 };
   const longest = (ignored?: PathObstacle): number =>
     late.reduce(
-      (max, pair) => Math.max(max, paths.reachableTime(pair.rumor, pair.node, run.began + dueAt(pair), ignored)),
+      (max, pair) => Math.max(max, paths.reachableTime(pair.rumor, pair.node, run.warmUpEnd + dueAt(pair), ignored)),
       0,
     );
   const reachableMs = longest();
@@ -205,7 +205,7 @@ export async function runTrial(
     const failedAssertions = assertions.flatMap((assertion) => failureOf(assertion, run, paths) ?? []);
     const failures = stopAtFirstViolation ? [...crashes, ...failedAssertions] : [...failedAssertions, ...crashes];
     const failure = failures.find(({ category }) => !(category in UNSHRINKABLE_REASONS)) ?? failures[0];
-    return failure && { ...failure, endedAt: paths.end - run.began };
+    return failure && { ...failure, endedAt: paths.end - run.warmUpEnd };
   } catch (error) {
     const { cause = error } = error as Error;
     if (signal?.aborted === true || cause instanceof PeersterError) throw signal?.aborted === true ? error : cause;
@@ -300,7 +300,7 @@ function decisionTime(assertion: Assertion, network: ScenarioRunner): number {
 
 /** Returns the time of the last publication or node start, in milliseconds since the end of the warm-up. */
 function lastStart(network: ScenarioRunner): number {
-  const { recorder, began, living } = network.recordedRun();
+  const { recorder, warmUpEnd: began, runningNodes: living } = network.recordedRun();
   const published = recorder.deliveryTable.rumors.map(({ publishedAt }) => publishedAt);
   return Math.max(began, ...published, ...living.map((node) => recorder.startedAt(node))) - began;
 }

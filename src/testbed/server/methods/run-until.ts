@@ -12,8 +12,8 @@ import {
   findMissing,
   formatObstacle,
   formatRumors,
-  holds,
-  lastHeld,
+  hasRumor,
+  highestStoredId,
   type MissingRumor,
   type NameOf,
   type Obstacle,
@@ -199,10 +199,10 @@ export function explainMissing(served: ServedNetwork, rumor: api.RumorAtNode | u
 }
 
 function explainNetwork(served: ServedNetwork): api.ExplainResponse {
-  const { missing, total, ofLiving } = findMissing(served.network, MAX_LISTED);
+  const { missing, total, totalAtLiveNodes } = findMissing(served.network, MAX_LISTED);
   const messages = toMessages(served, missing);
   return {
-    converged: ofLiving === 0,
+    converged: totalAtLiveNodes === 0,
     description: total === 0 ? 'every node has every rumor' : formatMissing(messages, total),
     missing: messages,
     missingCount: BigInt(total),
@@ -213,10 +213,10 @@ function explainRumor(served: ServedNetwork, { origin, id, node: name }: api.Rum
   const { engine, network } = served;
   const node = nodeNumber(engine, name);
   if (origin === '' || id === 0) throw invalidRequest('rumor requires an origin and an ID of at least 1');
-  if (holds(network, node, origin, id))
+  if (hasRumor(network, node, origin, id))
     return { converged: true, description: `${name} has rumor ${id} from ${origin}`, missing: [], missingCount: 0n };
-  const isHeld = engine.names.some((_, other) => isRunning(engine, other) && holds(network, other, origin, id));
-  const lastKnown = lastHeld(engine, origin);
+  const isHeld = engine.names.some((_, other) => isRunning(engine, other) && hasRumor(network, other, origin, id));
+  const lastKnown = highestStoredId(engine, origin);
   const noHolder = `no running node has rumor ${id} from ${origin}; ${lastKnown === 0 ? 'no rumors from that origin are known' : `the highest known ID is ${lastKnown}`}`;
   const first = network.recorder.countsArrivals ? id : engine.nextId(node, origin);
   const messages = toMessages(served, [{ node, origin, first, last: id }]);

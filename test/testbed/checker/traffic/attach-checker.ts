@@ -5,13 +5,13 @@ import { TrafficDecoder } from '../../../../src/testbed/engines/inference/traffi
 import type { MemoryNetwork } from '../../../support/memory-network.js';
 
 /** Interval between checks for missed deadlines, in milliseconds. */
-const CHECK_INTERVAL = 50;
+const CHECK_INTERVAL_MS = 50;
 
 /** Attaches a traffic checker to all links of an in-memory network. Call this function before adding any nodes. */
 export function attachChecker(network: MemoryNetwork): TrafficChecker {
   const checker = new TrafficChecker({
-    mongers: true,
-    repairs: true,
+    usesMongering: true,
+    usesStatusExchange: true,
     nameOf: (node) => `n${node}`,
     settingsOf: () => ({ ...settings({}), gossips: true }),
   });
@@ -29,7 +29,7 @@ export function attachChecker(network: MemoryNetwork): TrafficChecker {
     });
   const checkOverdue = () => {
     checker.tick(network.now);
-    network.queue.put(network.now + CHECK_INTERVAL, checkOverdue);
+    network.queue.put(network.now + CHECK_INTERVAL_MS, checkOverdue);
   };
   checkOverdue();
   return checker;

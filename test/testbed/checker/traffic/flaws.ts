@@ -6,7 +6,7 @@ import type { MemoryNetwork, MemoryPeer } from '../../../support/memory-network.
  * A simulated bug in a node. `replace` substitutes the node's outgoing packets, and `ignores` drops its incoming
  * packets.
  */
-export interface Flaw {
+export interface InjectedBug {
   readonly replace?: (packet: Packet, to: MemoryPeer) => readonly (Packet | Uint8Array)[];
   readonly ignores?: (packet: Packet, from: MemoryPeer) => boolean;
 }
@@ -15,7 +15,7 @@ export interface Flaw {
  * Injects a bug by intercepting a node's traffic. Call this function after attaching the checker and before adding the
  * node.
  */
-export function injectFlaw(network: MemoryNetwork, index: number, { replace, ignores }: Flaw): void {
+export function injectBug(network: MemoryNetwork, index: number, { replace, ignores }: InjectedBug): void {
   const [send, attach] = [network.send.bind(network), network.attach.bind(network)];
   network.send = (bytes, from, to) => {
     const packet = decode(bytes, 'course');

@@ -3,20 +3,20 @@ import { spawn } from 'node:child_process';
 import { describe, expect, test } from 'vitest';
 import { type Packet, rumor, status } from '../../../../src/core/protocol/packet.js';
 import {
-  FloodWatch,
+  FloodDetector,
+  findOverloadReasons,
   MachineMonitor,
   readCpuPressure,
   readCpuTicks,
   readUdpSockets,
-  SocketWatch,
-  unfitReasons,
+  SocketDropCounter,
 } from '../../../../src/testbed/checker/machine/machine-monitor.js';
 import {
-  type ProcessorReport,
-  ProcessorWatch,
+  CpuMonitor,
+  type CpuReport,
   parseThreadTimes,
   parseUsedTime,
-  readProcessorUse,
+  readCpuUsage,
 } from '../../../../src/testbed/checker/machine/processor-watch.js';
 import type { Engine } from '../../../../src/testbed/engines/engine.js';
 import { requires } from '../../../support/requires.js';
@@ -55,7 +55,7 @@ test('SocketDropCounter accumulates drops across reopened sockets and ignores so
     [1, 'proxy'],
     [2, 7],
   ]);
-  const watch = new SocketWatch(
+  const watch = new SocketDropCounter(
     (port) => owners.get(port),
     () => sockets,
   );
@@ -69,7 +69,7 @@ test('SocketDropCounter accumulates drops across reopened sockets and ignores so
 });
 
 /** A report for a machine that is busy but not overloaded. */
-const FIT = {
+const HEALTHY = {
   cores: 2,
   timerLag: { max: 40 },
   slowdown: { p90: 3 },
@@ -81,53 +81,57 @@ const FIT = {
 };
 
 test('timer stalls, CPU slowdown, CPU steal, starvation and dropped datagrams each count as overload', () => {
-  expect(unfitReasons(FIT, 1_000)).toEqual([]);
-  expect(unfitReasons({ ...FIT, timerLag: { max: 260 } }, 1_000)).toEqual(['the testbed process stalled for 260 ms']);
-  expect(unfitReasons({ ...FIT, timerLag: { max: 260 } }, 10_000)).toEqual([]);
-  expect(unfitReasons({ ...FIT, slowdown: { p90: 30 } }, 1_000)).toEqual([
+  expect(findOverloadReasons(HEALTHY, 1_000)).toEqual([]);
+  expect(findOverloadReasons({ ...HEALTHY, timerLag: { max: 260 } }, 1_000)).toEqual([
+    'the testbed process stalled for 260 ms',
+  ]);
+  expect(findOverloadReasons({ ...HEALTHY, timerLag: { max: 260 } }, 10_000)).toEqual([]);
+  expect(findOverloadReasons({ ...HEALTHY, slowdown: { p90: 30 } }, 1_000)).toEqual([
     'a CPU benchmark ran 30.0 times slower than its best time',
   ]);
-  expect(unfitReasons({ ...FIT, cpuSteal: 0.2 }, 1_000)).toEqual(['other virtual machines stole 20% of the CPU time']);
-  expect(unfitReasons({ ...FIT, cpuStarvation: 0.64 }, 1_000)).toEqual([
+  expect(findOverloadReasons({ ...HEALTHY, cpuSteal: 0.2 }, 1_000)).toEqual([
+    'other virtual machines stole 20% of the CPU time',
+  ]);
+  expect(findOverloadReasons({ ...HEALTHY, cpuStarvation: 0.64 }, 1_000)).toEqual([
     'other programs starved nodes or clients of CPU for 64% of the time',
   ]);
-  expect(unfitReasons({ ...FIT, drops: { proxy: 2, nodes: { n1: 3 } } }, 1_000)).toEqual([
+  expect(findOverloadReasons({ ...HEALTHY, drops: { proxy: 2, nodes: { n1: 3 } } }, 1_000)).toEqual([
     'the kernel dropped 2 datagrams before the proxy could forward them',
     'the kernel dropped 3 datagrams because the receive buffer of n1 was full',
   ]);
 });
 
 test('load caused by busy-waiting nodes does not count as overload, but starvation by other programs does', () => {
-  const burned = {
-    ...FIT,
+  const busyWaiting = {
+    ...HEALTHY,
     timerLag: { max: 480 },
     slowdown: { p90: 32 },
     busyProcesses: ['./node -name=n1'],
     drops: { proxy: 0, nodes: { n1: 3 } },
   };
-  expect(unfitReasons({ ...burned, busyProcesses: [] }, 1_000)).toHaveLength(3);
-  expect(unfitReasons(burned, 1_000)).toEqual([]);
-  expect(unfitReasons({ ...burned, cpuStarvation: 0.8 }, 1_000)).toHaveLength(1);
+  expect(findOverloadReasons({ ...busyWaiting, busyProcesses: [] }, 1_000)).toHaveLength(3);
+  expect(findOverloadReasons(busyWaiting, 1_000)).toEqual([]);
+  expect(findOverloadReasons({ ...busyWaiting, cpuStarvation: 0.8 }, 1_000)).toHaveLength(1);
 });
 
 test('FloodDetector detects flooding nodes, and datagrams dropped during a flood do not count as overload', () => {
-  expect(unfitReasons({ ...FIT, drops: { proxy: 2, nodes: { n1: 3 } } }, 1_000, true)).toEqual([]);
+  expect(findOverloadReasons({ ...HEALTHY, drops: { proxy: 2, nodes: { n1: 3 } } }, 1_000, true)).toEqual([]);
   const bytes = new Uint8Array(1);
-  const send = (watch: FloodWatch, count: number, packetOf: (i: number) => Packet) => {
+  const send = (watch: FloodDetector, count: number, packetOf: (i: number) => Packet) => {
     for (let i = 0; i < count; i++) watch.sent(packetOf(i), { at: 5 + i / 10, from: 7, to: 1, bytes });
     return [...watch.floods];
   };
-  expect(send(new FloodWatch(), 3_000, () => status([]))).toEqual([[7, 3_000]]);
-  expect(send(new FloodWatch(), 1_900, () => status([]))).toEqual([]);
-  expect(send(new FloodWatch(), 9_000, (i) => rumor('ann', 1 + (i % 900), 'x'))).toEqual([]);
+  expect(send(new FloodDetector(), 3_000, () => status([]))).toEqual([[7, 3_000]]);
+  expect(send(new FloodDetector(), 1_900, () => status([]))).toEqual([]);
+  expect(send(new FloodDetector(), 9_000, (i) => rumor('ann', 1 + (i % 900), 'x'))).toEqual([]);
 });
 
 test('MachineMonitor detects a blocked event loop at the next sample and reports the timer lag', async () => {
   const monitor = new MachineMonitor(100);
   const engine = { names: [], nodeOf: () => undefined } as unknown as Engine;
-  const beat = new Promise<boolean>((resolve) => monitor.start(engine, resolve));
+  const firstSample = new Promise<boolean>((resolve) => monitor.start(engine, resolve));
   for (const end = performance.now() + 150; performance.now() < end; ); // Block the event loop for 150 ms.
-  expect(await beat).toBe(true);
+  expect(await firstSample).toBe(true);
   monitor.stop();
   const { cores, timerLag, slowdown } = monitor.report(false);
   expect(cores).toBeGreaterThan(0);
@@ -144,12 +148,12 @@ interface Load {
 const SLEEPER: Load = { runs: 0.02, waits: 0 };
 
 /** Returns the report after 20 s of simulated processes with these loads on two CPUs. The first process is the root. */
-function watchProcessors(...loads: readonly Load[]): ProcessorReport {
+function monitorCpu(...loads: readonly Load[]): CpuReport {
   let now = 0;
-  const processors = new ProcessorWatch(0, 2, (pid) => {
+  const processors = new CpuMonitor(0, 2, (pid) => {
     const { runs, waits } = loads[pid] as Load;
     const children = pid === 0 ? loads.map((_, each) => each).slice(1) : [];
-    return { used: runs * now, wanted: (runs + waits) * now, waits: new Map([[pid, waits * now]]), children };
+    return { used: runs * now, runnable: (runs + waits) * now, waits: new Map([[pid, waits * now]]), children };
   });
   for (; now < 20_000; now += 50) processors.readNext(now);
   return processors.report();
@@ -157,41 +161,41 @@ function watchProcessors(...loads: readonly Load[]): ProcessorReport {
 
 describe('CpuMonitor', () => {
   test('reports starvation if a node waits for a CPU while the network uses little CPU time', () => {
-    const { starved, restless } = watchProcessors(SLEEPER, SLEEPER, { runs: 0.06, waits: 0.8 });
-    expect(starved).toBeCloseTo(0.8 * (1 - 0.05));
-    expect(restless).toEqual([]);
+    const { starvation, busyPids } = monitorCpu(SLEEPER, SLEEPER, { runs: 0.06, waits: 0.8 });
+    expect(starvation).toBeCloseTo(0.8 * (1 - 0.05));
+    expect(busyPids).toEqual([]);
   });
 
   test('reports busy-waiting nodes instead of starvation if nodes compete only with each other', () => {
-    const burner = { runs: 0.65, waits: 0.35 };
-    const { starved, restless } = watchProcessors(SLEEPER, burner, { runs: 0.02, waits: 0.5 }, burner, burner);
-    expect(starved).toBeLessThan(0.02);
-    expect(restless).toEqual([1, 3, 4]);
+    const spinner = { runs: 0.65, waits: 0.35 };
+    const { starvation, busyPids } = monitorCpu(SLEEPER, spinner, { runs: 0.02, waits: 0.5 }, spinner, spinner);
+    expect(starvation).toBeLessThan(0.02);
+    expect(busyPids).toEqual([1, 3, 4]);
   });
 
   test('reports starvation instead of busy-waiting if always-runnable nodes get little CPU time', () => {
-    const { starved, restless } = watchProcessors(SLEEPER, { runs: 0.1, waits: 0.9 }, { runs: 0.1, waits: 0.9 });
-    expect(starved).toBeGreaterThan(0.75);
-    expect(restless).toEqual([]);
+    const { starvation, busyPids } = monitorCpu(SLEEPER, { runs: 0.1, waits: 0.9 }, { runs: 0.1, waits: 0.9 });
+    expect(starvation).toBeGreaterThan(0.75);
+    expect(busyPids).toEqual([]);
   });
 
   test('detects a busy-waiting node that reuses the ID of an exited process', () => {
     let now = 0;
-    const processors = new ProcessorWatch(0, 1, (pid) => {
+    const processors = new CpuMonitor(0, 1, (pid) => {
       const ran = pid === 0 ? 0 : Math.max(0, now - 5_000);
       return {
         used: now,
-        wanted: ran,
+        runnable: ran,
         waits: new Map([[pid, 0]]),
         children: pid === 0 && (now < 4_000 || now > 5_000) ? [1] : [],
       };
     });
     for (; now < 20_000; now += 50) processors.readNext(now);
-    expect(processors.report().restless).toEqual([1]);
+    expect(processors.report().busyPids).toEqual([1]);
   });
 
   test('reports no starvation or busy-waiting before two sampling rounds have completed', () => {
-    expect(new ProcessorWatch().report()).toEqual({ starved: 0, restless: [] });
+    expect(new CpuMonitor().report()).toEqual({ starvation: 0, busyPids: [] });
   });
 });
 
@@ -209,7 +213,7 @@ describe('process statistics in /proc', () => {
 
   test('readCpuUsage returns the CPU time, threads and children of a running process', requires('linux'), () => {
     const child = spawn('sleep', ['9']);
-    const { used, waits, children } = readProcessorUse(process.pid);
+    const { used, waits, children } = readCpuUsage(process.pid);
     child.kill();
     expect(used).toBeGreaterThan(0);
     expect(waits.size).toBeGreaterThan(0);

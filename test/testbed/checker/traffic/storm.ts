@@ -19,14 +19,14 @@ interface StormNode {
 }
 
 /** Duration of the fault phase, in milliseconds of virtual time. */
-const DURATION = 40_000;
+const DURATION_MS = 40_000;
 
 /**
  * Runs a network of correct nodes of mixed implementations and returns its traffic checker. The seed determines the
  * topology, link conditions, message bursts, private messages, searches, partitions and restarts. Any reported
  * violation is a false positive.
  */
-export function checkedStorm(seed: number): TrafficChecker {
+export function runCheckedStorm(seed: number): TrafficChecker {
   const random = new Random(seed).fork('judged storm');
   const most = random.below(2) === 0 ? 5 : 150;
   const conditions = { loss: random.below(5) / 10, duplication: random.below(2) / 10, delay: { least: 1, most } };
@@ -39,9 +39,9 @@ export function checkedStorm(seed: number): TrafficChecker {
   );
   for (const [index, { peers }] of members.entries())
     for (const peer of peers) checker.onLinkChange(0, index, peer, true);
-  while (network.now < DURATION) {
+  while (network.now < DURATION_MS) {
     network.run(random.below(4_000));
-    doSomething(network, random, members, checker);
+    performRandomAction(network, random, members, checker);
   }
   network.conditions = { loss: 0, duplication: 0, delay: { least: 1, most: 5 } };
   network.run(20_000);
@@ -92,7 +92,7 @@ function spawnNode(
   });
 }
 
-function doSomething(
+function performRandomAction(
   network: MemoryNetwork,
   random: Random,
   members: readonly StormNode[],

@@ -5,7 +5,7 @@ import { describe, expect, test } from 'vitest';
 import { type Packet, privateMessage, rumor, status, want } from '../../../../src/core/protocol/packet.js';
 import { settings } from '../../../../src/core/protocol/settings.js';
 import type { UdpNode } from '../../../../src/node/udp/udp-node.js';
-import { LastLines, TrafficChecker } from '../../../../src/testbed/checker/traffic/traffic-checker.js';
+import { RecentOutput, TrafficChecker } from '../../../../src/testbed/checker/traffic/traffic-checker.js';
 import type { Engine } from '../../../../src/testbed/engines/engine.js';
 import { parseNetworkFile } from '../../../../src/testbed/scenario/yaml/network-file.js';
 import { encode } from '../../../../src/wire/codec.js';
@@ -16,14 +16,14 @@ const NEIGHBOR = 1;
 const SOURCE = 2;
 
 /** A traffic checker for three nodes, in which n0 is linked to n1 and n2. Tests script the traffic of n0. */
-class Accuser {
+class CheckerHarness {
   readonly checker: TrafficChecker;
 
   /** @param strict Requirements for which a single occurrence is a violation. */
   constructor(strict: readonly string[] = []) {
     this.checker = new TrafficChecker({
-      mongers: true,
-      repairs: true,
+      usesMongering: true,
+      usesStatusExchange: true,
       nameOf: (node) => `n${node}`,
       settingsOf: () => ({ ...settings({}), gossips: true }),
       strict: new Set(strict),
@@ -36,67 +36,74 @@ class Accuser {
     this.checker.sent(packet, { at, from: NODE, to, bytes: encode(packet, 'course') });
   }
 
-  gets(packet: Packet, from: number, at: number, isAltered = false): void {
+  receives(packet: Packet, from: number, at: number, isAltered = false): void {
     this.checker.arrived(packet, { at, from, to: NODE, bytes: encode(packet, 'course') }, isAltered);
   }
 
-  get accused(): readonly string[] {
+  get violated(): readonly string[] {
     return this.checker.violations.all.map(({ requirement }) => requirement);
   }
 }
 
 describe('CoinCheck with a rumor that is resent at the acknowledgment timeout', () => {
-  const accusedAfter = (
+  const violationsAfter = (
     strict: readonly string[],
     ...statuses: readonly (readonly [from: number, at: number, nextId: number, isAltered?: boolean])[]
   ) => {
-    const accuser = new Accuser(strict);
-    accuser.sends(rumor('n0', 1, 'text'), NEIGHBOR, 0);
+    const harness = new CheckerHarness(strict);
+    harness.sends(rumor('n0', 1, 'text'), NEIGHBOR, 0);
     for (const [from, at, nextId, isAltered] of statuses)
-      accuser.gets(status([want('n0', nextId)]), from, at, isAltered);
-    accuser.sends(rumor('n0', 1, 'text'), SOURCE, 1_000);
-    return accuser.accused;
+      harness.receives(status([want('n0', nextId)]), from, at, isAltered);
+    harness.sends(rumor('n0', 1, 'text'), SOURCE, 1_000);
+    return harness.violated;
   };
 
   test('reports G13 for a single resend of an acknowledged rumor only in strict mode', () => {
-    expect(accusedAfter(['G13'], [NEIGHBOR, 40, 2])).toEqual(['G13']);
-    expect(accusedAfter([], [NEIGHBOR, 40, 2])).toEqual([]);
+    expect(violationsAfter(['G13'], [NEIGHBOR, 40, 2])).toEqual(['G13']);
+    expect(violationsAfter([], [NEIGHBOR, 40, 2])).toEqual([]);
   });
 
   test('allows a resend if the rumor was unacknowledged, was only just acknowledged, or was requested by a neighbor', () => {
-    expect(accusedAfter(['G13'])).toEqual([]);
-    expect(accusedAfter(['G13'], [NEIGHBOR, 40, 1])).toEqual([]);
-    expect(accusedAfter(['G13'], [NEIGHBOR, 1_000, 2])).toEqual([]);
-    expect(accusedAfter(['G13'], [NEIGHBOR, 40, 2], [SOURCE, 1_000, 1])).toEqual([]);
-    expect(accusedAfter(['G13'], [NEIGHBOR, 40, 2], [SOURCE, 1_000, 1, true])).toEqual([]);
+    expect(violationsAfter(['G13'])).toEqual([]);
+    expect(violationsAfter(['G13'], [NEIGHBOR, 40, 1])).toEqual([]);
+    expect(violationsAfter(['G13'], [NEIGHBOR, 1_000, 2])).toEqual([]);
+    expect(violationsAfter(['G13'], [NEIGHBOR, 40, 2], [SOURCE, 1_000, 1])).toEqual([]);
+    expect(violationsAfter(['G13'], [NEIGHBOR, 40, 2], [SOURCE, 1_000, 1, true])).toEqual([]);
   });
 });
 
 describe('MissingRumorCheck with repeated requests for a missing rumor', () => {
-  const askedAt = (times: readonly number[], meanwhile: (checker: TrafficChecker) => void = () => {}) => {
-    const accuser = new Accuser();
-    accuser.gets(rumor('n2', 1, 'text'), SOURCE, -50);
-    accuser.sends(status([want('n2', 2)]), SOURCE, -50);
-    accuser.sends(rumor('n2', 1, 'text'), NEIGHBOR, 0);
-    meanwhile(accuser.checker);
-    for (const at of times) accuser.gets(status([want('n2', 1)]), NEIGHBOR, at);
-    return accuser.accused.filter((requirement) => requirement === 'G10');
+  const violationsAfterRequests = (
+    times: readonly number[],
+    meanwhile: (checker: TrafficChecker) => void = () => {},
+  ) => {
+    const harness = new CheckerHarness();
+    harness.receives(rumor('n2', 1, 'text'), SOURCE, -50);
+    harness.sends(status([want('n2', 2)]), SOURCE, -50);
+    harness.sends(rumor('n2', 1, 'text'), NEIGHBOR, 0);
+    meanwhile(harness.checker);
+    for (const at of times) harness.receives(status([want('n2', 1)]), NEIGHBOR, at);
+    return harness.violated.filter((requirement) => requirement === 'G10');
   };
-  const IN_VAIN = [2_000, 3_600, 5_200, 6_800, 8_400, 10_000];
+  const IGNORED_REQUEST_TIMES = [2_000, 3_600, 5_200, 6_800, 8_400, 10_000];
 
   test('does not report G10 for a burst of requests while the rumor is in flight, followed by one later request', () => {
-    expect(askedAt([10, 20, 30, 40, 50, 3_100])).toEqual([]);
+    expect(violationsAfterRequests([10, 20, 30, 40, 50, 3_100])).toEqual([]);
   });
 
   test('reports G10 if a node ignores requests for ten seconds, unless the node restarted without its state', () => {
-    expect(askedAt(IN_VAIN)).toEqual(['G10']);
-    expect(askedAt(IN_VAIN, (checker) => checker.onNodeChange(5, NODE, 'restarted-without-state'))).toEqual([]);
+    expect(violationsAfterRequests(IGNORED_REQUEST_TIMES)).toEqual(['G10']);
+    expect(
+      violationsAfterRequests(IGNORED_REQUEST_TIMES, (checker) =>
+        checker.onNodeChange(5, NODE, 'restarted-without-state'),
+      ),
+    ).toEqual([]);
   });
 });
 
 test('the checker reports A1 after five anti-entropy intervals without a Status, unless a link changed or the machine stalled', () => {
   const silentFrom = (disturb: (checker: TrafficChecker) => void): readonly string[] => {
-    const { checker } = new Accuser();
+    const { checker } = new CheckerHarness();
     const { antiEntropy, antiEntropyJitter } = settings({});
     const limit = 5 * antiEntropy * (1 + antiEntropyJitter);
     checker.tick(0);
@@ -112,33 +119,33 @@ test('the checker reports A1 after five anti-entropy intervals without a Status,
 });
 
 test('the checker reports G14 for replies to in-sync Status packets even if the machine stalls repeatedly', () => {
-  const accuser = new Accuser();
+  const harness = new CheckerHarness();
   for (let time = 0; time < 12; time++) {
-    accuser.gets(status([]), NEIGHBOR, 1_000 * time);
-    accuser.sends(status([]), NEIGHBOR, 1_000 * time + 10);
-    accuser.checker.stalled();
+    harness.receives(status([]), NEIGHBOR, 1_000 * time);
+    harness.sends(status([]), NEIGHBOR, 1_000 * time + 10);
+    harness.checker.stalled();
   }
-  expect(accuser.accused).toEqual(['G14']);
+  expect(harness.violated).toEqual(['G14']);
 });
 
 test('the checker reports I6 if a node forwards a rumor with a different text, unless the received datagram was corrupted', () => {
-  const accusedOf = (isAltered: boolean) => {
-    const accuser = new Accuser();
-    accuser.gets(rumor('n2', 1, 'tezt'), SOURCE, 0, isAltered);
-    accuser.sends(rumor('n2', 1, 'text'), NEIGHBOR, 1);
-    return accuser.accused;
+  const violationsFor = (isAltered: boolean) => {
+    const harness = new CheckerHarness();
+    harness.receives(rumor('n2', 1, 'tezt'), SOURCE, 0, isAltered);
+    harness.sends(rumor('n2', 1, 'text'), NEIGHBOR, 1);
+    return harness.violated;
   };
-  expect([accusedOf(false), accusedOf(true)]).toEqual([['I6'], []]);
+  expect([violationsFor(false), violationsFor(true)]).toEqual([['I6'], []]);
 });
 
 test('the checker allows the source of a private message to decrement the hop limit by zero or one', () => {
   const { hopLimit } = settings({});
-  const accusedOf = (sent: number) => {
-    const accuser = new Accuser();
-    accuser.sends(privateMessage('n0', 0, 'psst', 'n2', sent), NEIGHBOR, 0);
-    return accuser.accused;
+  const violationsFor = (sent: number) => {
+    const harness = new CheckerHarness();
+    harness.sends(privateMessage('n0', 0, 'psst', 'n2', sent), NEIGHBOR, 0);
+    return harness.violated;
   };
-  expect([hopLimit, hopLimit - 1, hopLimit - 2].map(accusedOf)).toEqual([[], [], ['M2']]);
+  expect([hopLimit, hopLimit - 1, hopLimit - 2].map(violationsFor)).toEqual([[], [], ['M2']]);
 });
 
 test('a violation by an in-process node includes the lines that the node would have printed', async () => {
@@ -147,13 +154,13 @@ test('a violation by an in-process node includes the lines that the node would h
     'file',
   );
   const network = await openScenario(scenario);
-  const broken = async () => (await network.evaluate()).result.violations;
+  const getViolations = async () => (await network.evaluate()).result.violations;
   await network.engine.publish(1, 'my last words');
   // Pause the node without notifying the checker, which therefore still expects Status packets.
   (network.engine.control(1) as UdpNode).pause();
-  const requirements = async () => (await broken()).map(({ requirement }) => requirement);
+  const requirements = async () => (await getViolations()).map(({ requirement }) => requirement);
   await expect.poll(requirements).toContain('A1');
-  const [accused] = (await broken()).filter(({ requirement, node }) => requirement === 'A1' && node === 'n2');
+  const [accused] = (await getViolations()).filter(({ requirement, node }) => requirement === 'A1' && node === 'n2');
   const lines = accused?.outputLines.map(({ text }) => text) ?? [];
   expect(lines).toContain('CLIENT MESSAGE my last words');
   expect(lines).toContainEqual(expect.stringMatching(/^PEERS 127\.0\.0\.1:\d+$/));
@@ -161,7 +168,7 @@ test('a violation by an in-process node includes the lines that the node would h
 
 test('RecentOutput returns eight lines around the given time, truncating long lines and escaping control characters', async () => {
   const printed = Array.from({ length: 20 }, (_, at) => ({ at, text: `line ${at}` }));
-  const lines = new LastLines({ kind: 'processes', printed: async () => printed } as unknown as Engine);
+  const lines = new RecentOutput({ kind: 'processes', printed: async () => printed } as unknown as Engine);
   const around = async (at: number) => (await lines.around(0, at)).map((line) => line.at);
   expect(await around(10)).toEqual([7, 8, 9, 10, 11, 12, 13, 14]);
   expect(await around(0)).toEqual([0, 1, 2, 3, 4, 5, 6, 7]);

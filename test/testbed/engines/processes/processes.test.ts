@@ -10,7 +10,7 @@ import { NODE_FLAGS, parseNodeArguments } from '../../../../src/cli/node/flags.j
 import { settings } from '../../../../src/core/protocol/settings.js';
 import { buildNodeFlags } from '../../../../src/testbed/engines/processes/process-engine.js';
 import type { NodeInit } from '../../../../src/testbed/engines/sockets/node-instance.js';
-import { FreePorts } from '../../../../src/testbed/external/build/external-programs.js';
+import { PortAllocator } from '../../../../src/testbed/external/build/external-programs.js';
 import { findBuiltProgram } from '../../../../src/testbed/supervisor/built-program.js';
 import { makePipes, nodeExitedError, SupervisorClient } from '../../../../src/testbed/supervisor/process-handle.js';
 import type { LaunchOptions, SupervisorMessage } from '../../../../src/testbed/supervisor/protocol.js';
@@ -209,8 +209,8 @@ test("buildNodeFlags passes the node's full configuration to the process", () =>
   });
 });
 
-test('FreePorts returns distinct ports to concurrent callers', async () => {
-  const free = new FreePorts();
+test('PortAllocator returns distinct ports to concurrent callers', async () => {
+  const free = new PortAllocator();
   const ports = await Promise.all(Array.from({ length: 20 }, () => free.take()));
   expect(new Set(ports).size).toBe(20);
 });

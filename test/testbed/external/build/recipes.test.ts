@@ -2,12 +2,12 @@
 
 import { describe, expect, test } from 'vitest';
 import { findRecipe } from '../../../../src/testbed/external/build/recipes/find-recipe.js';
-import type { Purpose, Recipe } from '../../../../src/testbed/external/build/recipes/recipe.js';
+import type { Recipe, RecipeOptions } from '../../../../src/testbed/external/build/recipes/recipe.js';
 
 /** Returns the recipe for a source tree given as a map from paths to file contents. */
 function recipeFor(
   files: Readonly<Record<string, string>>,
-  purpose?: Purpose,
+  purpose?: RecipeOptions,
 ): Required<Omit<Recipe, 'interface' | 'bin'>> & Pick<Recipe, 'interface' | 'bin'> {
   return {
     files: {},
@@ -504,7 +504,7 @@ describe('findRecipe for Python', () => {
         'say/requirements.txt': `six\n${line}\n`,
       };
       expect(() => recipeFor(client)).toThrow('say/requirements.txt requires');
-      const { fetch, steps } = recipeFor(client, { mayLackPackages: true });
+      const { fetch, steps } = recipeFor(client, { allowMissingPackages: true });
       expect([fetch.at(-1), steps.at(-1)]).toEqual([
         expect.stringContaining(':all: six 2>'),
         expect.stringContaining(`requires ${line}, `),

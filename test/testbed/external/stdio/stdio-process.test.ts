@@ -2,9 +2,9 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { NamedTimers } from '../../../../src/testbed/engines/emulated/stdio-driver.js';
 import { StdioNodeInstance } from '../../../../src/testbed/engines/emulated/stdio-manager.js';
-import { readAction, StdioProcess } from '../../../../src/testbed/external/stdio/stdio-process.js';
-import { TurnLog } from '../../../../src/testbed/external/stdio/turn-log.js';
-import { SHARED, TurnWatcher } from '../../../../src/testbed/external/stdio/turn-watcher.js';
+import { parseAction, StdioProcess } from '../../../../src/testbed/external/stdio/stdio-process.js';
+import { StepLog } from '../../../../src/testbed/external/stdio/turn-log.js';
+import { SHARED, WatchdogWorker } from '../../../../src/testbed/external/stdio/turn-watcher.js';
 import { DEFAULT_PROGRAM_LIMITS } from '../../../../src/testbed/scenario/programs/external-program.js';
 
 const EVENT = { event: 'timer', now: 1_000, timer: 'coin' } as const;
@@ -21,7 +21,7 @@ function programThatWrites(lines: readonly string[], lateAfter = Number.POSITIVE
       return read >= lateAfter;
     },
     begin: () => {},
-    watch: <T>(_process: number, _limit: number, turn: () => T) => turn(),
+    watch: <T>(_process: number, _limit: number, step: () => T) => step(),
   };
   return new StdioProcess(pipes, watchdog, 0, DEFAULT_PROGRAM_LIMITS, () => {});
 }
@@ -41,19 +41,19 @@ test('StdioProcess reports a timeout when the watchdog interrupts the read with 
 });
 
 test('StepLog reports the first line that differs from the first run, even in a long response', () => {
-  const first = new TurnLog();
+  const first = new StepLog();
   const same = `{"print":"${'a'.repeat(1_000)}"}`;
   first.add('n1', EVENT, [same, '{"print":"heads"}', '{"done":true}']);
-  const again = new TurnLog(first);
+  const again = new StepLog(first);
   expect(() => again.add('n1', EVENT, [same, '{"print":"tails"}', '{"done":true}'])).toThrow(
     /^n1 is not deterministic: .*\n {2}event {3}\{.*"coin".*\n {2}first {3}\{"print":"heads"\}\n {2}second {2}\{"print":"tails"\}$/,
   );
 });
 
 test('StepLog accepts a response that is identical to the first run', () => {
-  const first = new TurnLog();
+  const first = new StepLog();
   first.add('n1', EVENT, ['{"done":true}']);
-  expect(() => new TurnLog(first).add('n1', EVENT, ['{"done":true}'])).not.toThrow();
+  expect(() => new StepLog(first).add('n1', EVENT, ['{"done":true}'])).not.toThrow();
 });
 
 test('a message that a stdio program rejects is not recorded as published', async () => {
@@ -81,7 +81,7 @@ describe('parseAction', () => {
     ['{"print":"text"}', { kind: 'print', text: 'text' }],
     ['{"error":"no"}', { kind: 'error', reason: 'no' }],
   ])('parses %s as an action', (line, action) => {
-    expect(readAction(line)).toEqual(action);
+    expect(parseAction(line)).toEqual(action);
   });
 
   test.each([
@@ -93,7 +93,7 @@ describe('parseAction', () => {
     ['{"timer":"coin","after":0.5}', /expected format: \{"timer":/],
     ['{"done":false}', /expected format: \{"done":true\}/],
   ])('rejects %s with a message that explains the expected format', (line, reason) => {
-    expect(() => readAction(line)).toThrow(reason);
+    expect(() => parseAction(line)).toThrow(reason);
   });
 });
 
@@ -162,11 +162,11 @@ function lateAfter(...loads: readonly Load[]): number | undefined {
     'node:fs': fs,
     'node:worker_threads': { workerData: { shared, directory: 'pipes' } },
   };
-  void new TurnWatcher(((name: string) => modules[name]) as NodeJS.Require);
+  void new WatchdogWorker(((name: string) => modules[name]) as NodeJS.Require);
   shared.set([1, 1_000, 7, 0]);
   for (let tenths = 1; tenths <= 200; tenths++) {
     vi.advanceTimersByTime(100);
-    if (shared[SHARED.lateTurn] === 1) return tenths;
+    if (shared[SHARED.lateStep] === 1) return tenths;
   }
   return undefined;
 }

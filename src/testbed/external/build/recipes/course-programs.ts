@@ -6,7 +6,7 @@
 
 import { COURSE_2018 } from '../../../scenario/courses/peerster.js';
 import { COURSE_SINCE_2021 } from '../../../scenario/courses/since-2021.js';
-import { noRecipe, type Recipe } from './recipe.js';
+import { noRecipeError, type Recipe } from './recipe.js';
 import { depthOf, type Source } from './source-tree.js';
 
 const { programs } = COURSE_2018;
@@ -15,7 +15,7 @@ const { programs } = COURSE_2018;
  * Matches string literals, which are captured in group 1, as well as comments and Go struct tags, which are not
  * captured. Recognizes C-style comments and lines that start with `# `.
  */
-export const WORDS =
+export const STRINGS_AND_COMMENTS =
   /`(?:json|xml|yaml):[^`]*`|("(?:[^"\\\n]|\\.)*"|'(?:[^'\\\n]|\\.)*'|`[^`]*`)|\/\/.*|\/\*[^]*?(?:\*\/|(?![^]))|^[ \t]*# .*/gm;
 
 /**
@@ -24,7 +24,7 @@ export const WORDS =
  */
 function findFlag(text: string, name: string): string | undefined {
   if (!text.includes(name)) return undefined;
-  const code = text.replace(WORDS, '$1');
+  const code = text.replace(STRINGS_AND_COMMENTS, '$1');
   const [string, key, property] = [
     `(?<=["'\`]-{0,2}${name})(?==?["'\`])`,
     `(?<=[{,\\]]\\s*${name})(?=\\s*:)`,
@@ -86,14 +86,14 @@ export function findNode<T extends Source>(
 export function chooseOutermost<T extends Source>(
   sources: readonly T[],
   what: string,
-  isOne: (source: T) => boolean = () => true,
+  matches: (source: T) => boolean = () => true,
 ): T | undefined {
-  const candidates = sources.filter(isOne);
+  const candidates = sources.filter(matches);
   const depth = Math.min(...candidates.map(({ path }) => depthOf(path)));
   const [first, second] = candidates.filter(({ path }) => depthOf(path) === depth);
   if (second === undefined) return first;
   const names = candidates.map(({ path }) => path || 'the top-level directory').join(', ');
-  throw noRecipe(`found more than one ${what}: ${names}`);
+  throw noRecipeError(`found more than one ${what}: ${names}`);
 }
 
 /**
@@ -118,13 +118,13 @@ export function nodeCommand(
 
 function flagsOf(texts: readonly string[]): readonly string[] {
   const { ui, ...required } = programs.nodeFlags;
-  const isInOne = (isIn: (text: string) => boolean): boolean =>
+  const isInAnySource = (isIn: (text: string) => boolean): boolean =>
     texts.some((text) => usesGossipnode(text) || isIn(text));
   const optional = Object.entries(programs.optionalFlags).filter(([name]) =>
-    isInOne((text) => definesFlag(text, name)),
+    isInAnySource((text) => definesFlag(text, name)),
   );
   return [
-    ...(isInOne((text) => findFlag(text, 'UIPort') !== undefined) ? [ui] : []),
+    ...(isInAnySource((text) => findFlag(text, 'UIPort') !== undefined) ? [ui] : []),
     ...Object.values(required),
     ...optional.map(([, flag]) => flag),
   ];
@@ -142,10 +142,10 @@ function withDashes(flags: readonly string[], text: string, dashes: string): str
   const [style = ''] =
     /^-*/.exec(findFlag(text, 'gossipAddr') ?? findFlag(text, 'UIPort') ?? findFlag(text, 'msg') ?? '') ?? [];
   // Detects code that adds a single dash to each name in a list, for example `option("-" + name)`.
-  const isPutBefore = /\b(?:add_argument|add_option|option)\(\s*f?["'`]-(?:["'`]\s*\+|[{$%])/.test(text);
+  const prependsDash = /\b(?:add_argument|add_option|option)\(\s*f?["'`]-(?:["'`]\s*\+|[{$%])/.test(text);
   // These libraries accept a single dash only for one-letter flags.
-  const usual = /"github\.com\/spf13\/|\bgetopt_long\(/.test(text) ? '--' : dashes;
-  return flags.map((flag) => flag.replace(/^-/, style || (isPutBefore ? '-' : usual))).join(' ');
+  const defaultDashes = /"github\.com\/spf13\/|\bgetopt_long\(/.test(text) ? '--' : dashes;
+  return flags.map((flag) => flag.replace(/^-/, style || (prependsDash ? '-' : defaultDashes))).join(' ');
 }
 
 /**

@@ -13,8 +13,8 @@ import {
   isNode,
   nodeCommand,
 } from './course-programs.js';
-import { findGoRecipe, startInside } from './go-recipe.js';
-import { convertLineEnds, noRecipe, OUTPUT, type Purpose, type Recipe } from './recipe.js';
+import { createStartScript, findGoRecipe } from './go-recipe.js';
+import { convertLineEndings, noRecipeError, OUTPUT_DIRECTORY, type Recipe, type RecipeOptions } from './recipe.js';
 import { findJavaScriptRecipe, findPythonRecipe, installForPython, isTest } from './script-recipes.js';
 import {
   commonDirectory,
@@ -50,18 +50,18 @@ const FINDERS = [
  *
  * @throws PROGRAM_FAILED if no recipe matches.
  */
-export function findRecipe(tree: SourceTree, purpose: Purpose = {}): Recipe {
+export function findRecipe(tree: SourceTree, options: RecipeOptions = {}): Recipe {
   for (const find of FINDERS) {
-    const recipe = find(tree, purpose);
+    const recipe = find(tree, options);
     if (recipe === undefined) continue;
-    const found = isForWhole(tree, recipe, purpose) ? widen(recipe, '') : recipe;
-    return found.client === undefined && purpose.client === undefined ? withOtherClient(tree, found, purpose) : found;
+    const found = needsTopLevel(tree, recipe, options) ? moveToCommonDirectory(recipe, '') : recipe;
+    return found.client === undefined && options.client === undefined ? withOtherClient(tree, found, options) : found;
   }
   if (tree.paths.length === 0) throw new PeersterError('PROGRAM_FAILED', 'the directory contains no files');
   if (tree.paths.some((path) => path.endsWith('.go')))
-    throw noRecipe('cannot find a main package that defines -gossipAddr');
+    throw noRecipeError('cannot find a main package that defines -gossipAddr');
   const node = tree.paths.find((path) => !isTest(path) && isNode(tree.read(path)));
-  throw noRecipe(
+  throw noRecipeError(
     node === undefined
       ? 'cannot find a program that defines -gossipAddr'
       : `cannot determine how to build the node in ${node}`,
@@ -73,16 +73,17 @@ export function findRecipe(tree: SourceTree, purpose: Purpose = {}): Recipe {
  * Makefile that could build those files, are outside the recipe's directory. Returns false if the commands name a
  * program that the recipe builds.
  */
-function isForWhole({ paths }: SourceTree, recipe: Recipe, known: Purpose): boolean {
-  const wordsOf = ({ node = '', client = '' }: Purpose): readonly string[] => splitShellWords(`${node} ${client}`);
+function needsTopLevel({ paths }: SourceTree, recipe: Recipe, known: RecipeOptions): boolean {
+  const wordsOf = ({ node = '', client = '' }: RecipeOptions): readonly string[] =>
+    splitShellWords(`${node} ${client}`);
   const words = wordsOf(known);
   const isBuilt = wordsOf(known.node ? { node: recipe.node } : recipe).some(
     (word) => word.startsWith('./') && words.includes(word),
   );
-  const isThere = (path: string): boolean => paths.some((each) => isInside(each, path));
+  const exists = (path: string): boolean => paths.some((each) => isInside(each, path));
   const files = ['Makefile', ...words].map((word) => joinPath(...word.split('/')));
   return (
-    words.length > 0 && !isBuilt && files.some((path) => isThere(path) && !isThere(joinPath(recipe.directory, path)))
+    words.length > 0 && !isBuilt && files.some((path) => exists(path) && !exists(joinPath(recipe.directory, path)))
   );
 }
 
@@ -90,17 +91,17 @@ function isForWhole({ paths }: SourceTree, recipe: Recipe, known: Purpose): bool
  * Moves a recipe up to the common ancestor of its own directory and `other`. The build commands and the nodes still run
  * in the original directory.
  */
-function widen(recipe: Recipe, other: string): Recipe {
+function moveToCommonDirectory(recipe: Recipe, other: string): Recipe {
   const directory = commonDirectory([recipe.directory, other]);
   const home = pathFrom(directory, recipe.directory);
   if (home === '') return recipe;
   const inside = (command: string): string => `cd ${formatShellWord(home)} && ${command}`;
   const files = Object.entries(recipe.files ?? {}).map(([name, text]) => [joinPath(home, name), text] as const);
-  const start = `${OUTPUT}/start`;
+  const start = `${OUTPUT_DIRECTORY}/start`;
   return {
     ...recipe,
     directory,
-    files: { ...Object.fromEntries(files), [start]: startInside(home) },
+    files: { ...Object.fromEntries(files), [start]: createStartScript(home) },
     fetch: (recipe.fetch ?? []).map(inside),
     bin: recipe.bin && joinPath(home, recipe.bin),
     build: recipe.build.map(inside),
@@ -112,17 +113,17 @@ function widen(recipe: Recipe, other: string): Recipe {
  * Adds a client written in a different language than the node, if there is one. Prefers a script to a client built with
  * Make.
  */
-function withOtherClient(tree: SourceTree, narrow: Recipe, purpose: Purpose): Recipe {
+function withOtherClient(tree: SourceTree, narrow: Recipe, options: RecipeOptions): Recipe {
   const files = sourcesIn(tree, (path) => /\.(?:py|[cm]?js)$|^[^.]+$/.test(nameOf(path)) && !isTest(path));
   const scripts = files.filter(
     ({ path, text }) => (nameOf(path).includes('.') || /^#!.*python/.test(text)) && isClient(text),
   );
   const script = scripts.find(({ path }) => isInside(path, narrow.directory)) ?? scripts[0];
-  if (script === undefined) return withMadeClient(tree, narrow);
-  const recipe = widen(narrow, directoryOf(script.path));
+  if (script === undefined) return withMakefileClient(tree, narrow);
+  const recipe = moveToCommonDirectory(narrow, directoryOf(script.path));
   const isPython = !/\.[cm]?js$/.test(script.path);
   const own = isPython
-    ? installForPython(tree, [script], purpose)
+    ? installForPython(tree, [script], options)
     : { python: 'node', steps: [], fetch: [], fetchTrial: [] };
   return {
     ...recipe,
@@ -138,7 +139,7 @@ function withOtherClient(tree: SourceTree, narrow: Recipe, purpose: Purpose): Re
  * Adds a C or C++ client that a Makefile builds. Errors from `make` are ignored as long as it produces the client,
  * because the Makefile may also try to build the node with dependencies that are stored elsewhere.
  */
-function withMadeClient(tree: SourceTree, narrow: Recipe): Recipe {
+function withMakefileClient(tree: SourceTree, narrow: Recipe): Recipe {
   const source = sourcesIn(tree, (path) => /\.(?:c|cc|cpp|cxx)$/.test(path)).find(({ text }) => isClient(text));
   const makefiles = sourcesIn(tree, (path) => MAKEFILE.test(nameOf(path)));
   const built = makefiles.flatMap(({ path, text }) =>
@@ -148,7 +149,7 @@ function withMadeClient(tree: SourceTree, narrow: Recipe): Recipe {
     ({ program }) => /client/i.test(nameOf(program)) && !tree.paths.some((path) => path.startsWith(`${program}/`)),
   );
   if (source === undefined || client === undefined) return narrow;
-  const recipe = widen(narrow, directoryOf(client.path));
+  const recipe = moveToCommonDirectory(narrow, directoryOf(client.path));
   const program = formatShellWord(`./${pathFrom(recipe.directory, client.program)}`);
   const makefile = pathFrom(recipe.directory, client.path);
   return {
@@ -156,7 +157,7 @@ function withMadeClient(tree: SourceTree, narrow: Recipe): Recipe {
     steps: [...recipe.steps, `built the client with make, using ${client.path}`],
     trial: [...(recipe.trial ?? []), 'cc --version'],
     build: [
-      `${convertLineEnds(makefile)}; make -i -C ${formatShellWord(`./${directoryOf(makefile)}`)}; test -x ${program}`,
+      `${convertLineEndings(makefile)}; make -i -C ${formatShellWord(`./${directoryOf(makefile)}`)}; test -x ${program}`,
       ...recipe.build,
     ],
     client: `${program} ${clientFlags(source.text)}`,
@@ -164,9 +165,9 @@ function withMadeClient(tree: SourceTree, narrow: Recipe): Recipe {
 }
 
 /** Magic numbers at the start of executable files, decoded as Latin-1. */
-const SCRIPT = '#!';
-const LINUX = '\u007fELF';
-const OTHER_SYSTEMS = {
+const SCRIPT_MAGIC = '#!';
+const ELF_MAGIC = '\u007fELF';
+const FOREIGN_MAGIC = {
   MZ: 'Windows',
   '\u00cf\u00fa\u00ed\u00fe': 'macOS',
   '\u00ca\u00fe\u00ba\u00be': 'macOS',
@@ -184,7 +185,7 @@ function findExecutableRecipe(tree: SourceTree): Recipe | undefined {
     ({ path, text }) => isProgram(text) && (text.includes('gossipAddr') || /^peerster$/i.test(nameOf(path))),
   );
   if (node === undefined) return undefined;
-  const [, system] = Object.entries(OTHER_SYSTEMS).find(([start]) => node.text.startsWith(start)) ?? [];
+  const [, system] = Object.entries(FOREIGN_MAGIC).find(([start]) => node.text.startsWith(start)) ?? [];
   if (system !== undefined)
     throw new PeersterError(
       'PROGRAM_FAILED',
@@ -198,25 +199,27 @@ function findExecutableRecipe(tree: SourceTree): Recipe | undefined {
       (nameOf(path) === 'client' || (text.includes('UIPort') && !text.includes('gossipAddr'))),
   );
   const programs = [node, ...(client === undefined ? [] : [client])];
-  const scripts = programs.filter(({ text }) => text.startsWith(SCRIPT)).map(({ path }) => pathFrom(directory, path));
+  const scripts = programs
+    .filter(({ text }) => text.startsWith(SCRIPT_MAGIC))
+    .map(({ path }) => pathFrom(directory, path));
   const found = programs.map(({ path }) => formatShellWord(pathFrom(directory, path)));
   return {
     directory,
     steps: [`used ${found.join(' and ')} as submitted, because the node's source code was not found`],
-    build: [...(scripts.length > 0 ? [convertLineEnds(...scripts)] : []), `chmod +x ${found.join(' ')}`],
+    build: [...(scripts.length > 0 ? [convertLineEndings(...scripts)] : []), `chmod +x ${found.join(' ')}`],
     ...nodeCommand(`./${found[0]}`, [{ text: '"UIPort"' }]),
     client: client === undefined ? undefined : `./${found[1]} ${clientFlags('')}`,
   };
 }
 
 function isProgram(text: string): boolean {
-  return [SCRIPT, LINUX, ...Object.keys(OTHER_SYSTEMS)].some((start) => text.startsWith(start));
+  return [SCRIPT_MAGIC, ELF_MAGIC, ...Object.keys(FOREIGN_MAGIC)].some((start) => text.startsWith(start));
 }
 
 const MAKEFILE = /^(?:GNUm|[Mm])akefile$/;
 
 /** Matches Make targets that do not name a program. */
-const NO_PROGRAM = /^(?:all|build|clean|default|install|test|run|help|format|lint|\..*|.*[.%$=|].*)$/;
+const NON_PROGRAM_TARGET = /^(?:all|build|clean|default|install|test|run|help|format|lint|\..*|.*[.%$=|].*)$/;
 
 /**
  * Returns the recipe for a node with a Makefile, or undefined if there is none.
@@ -227,7 +230,9 @@ function findMakeRecipe(tree: SourceTree): Recipe | undefined {
   const [makefile] = tree.paths
     .filter((path) => MAKEFILE.test(nameOf(path)))
     .toSorted((a, b) => depthOf(a) - depthOf(b));
-  return makefile === undefined ? undefined : recipeForBuilt(tree, makefile, programsOf(tree.read(makefile)), 'make');
+  return makefile === undefined
+    ? undefined
+    : createBuildToolRecipe(tree, makefile, programsOf(tree.read(makefile)), 'make');
 }
 
 /**
@@ -236,7 +241,7 @@ function findMakeRecipe(tree: SourceTree): Recipe | undefined {
  *
  * @throws PROGRAM_FAILED if it is unclear which program is the node.
  */
-function recipeForBuilt(
+function createBuildToolRecipe(
   tree: SourceTree,
   file: string,
   programs: readonly string[],
@@ -250,7 +255,7 @@ function recipeForBuilt(
   const others = programs.filter((name) => name !== client);
   const node =
     others.find((name) => /peerster|gossip|node/i.test(name)) ?? (others.length === 1 ? others[0] : undefined);
-  if (node === undefined) throw noRecipe(`cannot determine from ${file} which program is the node`);
+  if (node === undefined) throw noRecipeError(`cannot determine from ${file} which program is the node`);
   const make = (name: string): string => `test -x ${formatShellWord(name)} || make ${formatShellWord(name)}`;
   return {
     directory,
@@ -259,7 +264,11 @@ function recipeForBuilt(
     ],
     // Build the programs by name if they are still missing, because the default target may only print help, for
     // example. A failure to build the client is ignored.
-    build: [convertLineEnds(nameOf(file)), command, `${client === undefined ? '' : `${make(client)}; `}${make(node)}`],
+    build: [
+      convertLineEndings(nameOf(file)),
+      command,
+      `${client === undefined ? '' : `${make(client)}; `}${make(node)}`,
+    ],
     ...nodeCommand(`./${formatShellWord(node)}`, sources),
     client:
       client && `./${formatShellWord(client)} ${clientFlags(sources.find(({ text }) => isClient(text))?.text ?? '')}`,
@@ -286,7 +295,7 @@ function programsOf(makefile: string): string[] {
     names.join(' ').trim().split(/\s+/),
   );
   return [...new Set([...linked, ...targets].map((name) => name.replace(/^\.\//, '')))].filter(
-    (name) => !NO_PROGRAM.test(name),
+    (name) => !NON_PROGRAM_TARGET.test(name),
   );
 }
 
@@ -304,9 +313,10 @@ function findScriptRecipe(tree: SourceTree): Recipe | undefined {
   const texts = [script.text, ...others.map(({ text }) => script.text + text)];
   const programs = texts.map(programsOfScript).find((names) => names.length > 0);
   const name = nameOf(script.path);
-  const build = name === 'build.sh' ? 'bash build.sh' : `cmake -B ${OUTPUT} . && cmake --build ${OUTPUT}`;
+  const build =
+    name === 'build.sh' ? 'bash build.sh' : `cmake -B ${OUTPUT_DIRECTORY} . && cmake --build ${OUTPUT_DIRECTORY}`;
   const take = `mkdir -p built && find . -type f -perm -u+x -newer ${name} -exec ln -f {} built ';'`;
-  return programs && recipeForBuilt(tree, script.path, programs, `${build} && ${take}`);
+  return programs && createBuildToolRecipe(tree, script.path, programs, `${build} && ${take}`);
 }
 
 /**
@@ -318,7 +328,7 @@ function programsOfScript(text: string): string[] {
   const filled = text.replaceAll(/\$\{PROJECT_NAME\}/g, project).replaceAll(/\bset\s+-[^;&|\n]*/g, '');
   const linked = filled.matchAll(/(?:\s-o\s*(?:\S*[/"'])?|\badd_executable\s*\(\s*"?)([\w.-]+)/g);
   const names = [...new Set([...linked].map(([, name]) => name as string))];
-  return names.filter((name) => !NO_PROGRAM.test(name)).map((name) => `built/${name}`);
+  return names.filter((name) => !NON_PROGRAM_TARGET.test(name)).map((name) => `built/${name}`);
 }
 
 /** A binary target of a Cargo package. */
@@ -354,15 +364,15 @@ function findRustRecipe(tree: SourceTree): Recipe | undefined {
       ...(hasDependencies ? ['fetched the crates listed in Cargo.toml'] : []),
     ],
     fetch: hasDependencies
-      ? [`rm -rf ${TOOL_SETTINGS} && mkdir .cargo && cargo vendor ${OUTPUT}/crates > .cargo/config.toml`]
+      ? [`rm -rf ${TOOL_SETTINGS} && mkdir .cargo && cargo vendor ${OUTPUT_DIRECTORY}/crates > .cargo/config.toml`]
       : [],
     fetchTrial: ['cargo init --quiet --vcs none --name trial && cargo add --quiet cfg-if && cargo fetch --quiet'],
     build: [
-      `cargo build --release --offline --target-dir ${OUTPUT}/target ${programs.map(({ name }) => `--bin ${name}`).join(' ')}`,
-      `mv ${programs.map(({ name }) => `${OUTPUT}/target/release/${name}`).join(' ')} ${OUTPUT} && rm -r ${OUTPUT}/target`,
+      `cargo build --release --offline --target-dir ${OUTPUT_DIRECTORY}/target ${programs.map(({ name }) => `--bin ${name}`).join(' ')}`,
+      `mv ${programs.map(({ name }) => `${OUTPUT_DIRECTORY}/target/release/${name}`).join(' ')} ${OUTPUT_DIRECTORY} && rm -r ${OUTPUT_DIRECTORY}/target`,
     ],
-    ...nodeCommand(`${OUTPUT}/${formatShellWord(node.name)}`, [node, ...sources], '--'),
-    client: client === undefined ? undefined : `${OUTPUT}/${client.name} ${clientFlags(client.text, '--')}`,
+    ...nodeCommand(`${OUTPUT_DIRECTORY}/${formatShellWord(node.name)}`, [node, ...sources], '--'),
+    client: client === undefined ? undefined : `${OUTPUT_DIRECTORY}/${client.name} ${clientFlags(client.text, '--')}`,
   };
 }
 
@@ -400,7 +410,7 @@ function valueIn(text: string, key: string): string | undefined {
 const RESOURCES = 'src/main/resources';
 
 /** Argument file that lists the Java sources for javac, because the paths might not fit on a command line. */
-const SOURCES = `${OUTPUT}/sources.txt`;
+const SOURCES = `${OUTPUT_DIRECTORY}/sources.txt`;
 
 /**
  * Returns the recipe for a Java node, or undefined if there is none. The recipe calls javac directly, because Maven and
@@ -410,21 +420,21 @@ const SOURCES = `${OUTPUT}/sources.txt`;
  */
 function findJavaRecipe(tree: SourceTree): Recipe | undefined {
   const all = sourcesIn(tree, (path) => path.endsWith('.java'));
-  const started = all.filter(({ text }) => /\bvoid\s+main\s*\(/.test(text));
-  const node = findNode(started, all, 'main class');
+  const mainClasses = all.filter(({ text }) => /\bvoid\s+main\s*\(/.test(text));
+  const node = findNode(mainClasses, all, 'main class');
   if (node === undefined) return undefined;
   const directory = projectDirectory(tree, node);
   const sources = all.filter(({ path }) => isInside(path, directory) && !`/${path}`.includes('/src/test/'));
-  const client = chooseOutermost(started, 'client class', (each) => sources.includes(each) && isClient(each.text));
+  const client = chooseOutermost(mainClasses, 'client class', (each) => sources.includes(each) && isClient(each.text));
   const jars = tree.paths.filter(
     (path) => path.endsWith('.jar') && isInside(path, directory) && !/(?:^|\/)(?:\.mvn|gradle)\//.test(path),
   );
   const libraries = jars.map((path) => pathFrom(directory, path));
-  const missing = libraries.length > 0 ? [] : importsOfOthers(sources);
-  if (missing.length > 0) throw noRecipe(formatMissing(missing));
+  const missing = libraries.length > 0 ? [] : findThirdPartyImports(sources);
+  if (missing.length > 0) throw noRecipeError(formatMissing(missing));
   const start = ({ path, text }: Source): string => {
     const name = [packageOf(text), nameOf(path).replace(/\.java$/, '')].filter((part) => part !== '').join('.');
-    return `java -cp ${formatShellWord([`${OUTPUT}/classes`, ...libraries].join(':'))} ${name}`;
+    return `java -cp ${formatShellWord([`${OUTPUT_DIRECTORY}/classes`, ...libraries].join(':'))} ${name}`;
   };
   return {
     directory,
@@ -434,9 +444,9 @@ function findJavaRecipe(tree: SourceTree): Recipe | undefined {
     ],
     files: { [SOURCES]: sources.map(({ path }) => `"${pathFrom(directory, path)}"\n`).join('') },
     build: [
-      `javac -encoding UTF-8 -d ${OUTPUT}/classes ${libraries.length === 0 ? '' : `-cp "${libraries.join(':')}" `}@${SOURCES}`,
+      `javac -encoding UTF-8 -d ${OUTPUT_DIRECTORY}/classes ${libraries.length === 0 ? '' : `-cp "${libraries.join(':')}" `}@${SOURCES}`,
       ...(tree.paths.some((path) => isInside(pathFrom(directory, path), RESOURCES))
-        ? [`cp -r ${RESOURCES}/. ${OUTPUT}/classes`]
+        ? [`cp -r ${RESOURCES}/. ${OUTPUT_DIRECTORY}/classes`]
         : []),
     ],
     ...nodeCommand(start(node), [node, ...sources]),
@@ -461,7 +471,7 @@ function packageOf(text: string): string {
 }
 
 /** Returns the imports that belong neither to the JDK nor to the given sources. */
-function importsOfOthers(sources: readonly Source[]): string[] {
+function findThirdPartyImports(sources: readonly Source[]): string[] {
   const own = new Set(sources.map(({ text }) => packageOf(text)));
   const imports = sources.flatMap(({ text }) =>
     [...text.matchAll(/^[ \t]*import\s+(?:static\s+)?([\w.]+)/gm)].map(([, name]) => name as string),

@@ -12,10 +12,10 @@ import {
   findNode,
   isClient,
   nodeCommand,
+  STRINGS_AND_COMMENTS,
   usesGossipnode,
-  WORDS,
 } from './course-programs.js';
-import { type Purpose, type Recipe, SKIPPED } from './recipe.js';
+import { type Recipe, type RecipeOptions, SKIPPED_DIRECTORIES } from './recipe.js';
 import {
   commonDirectory,
   depthOf,
@@ -39,7 +39,7 @@ interface GoProgram {
  *
  * @throws PROGRAM_FAILED if the main package is ambiguous or one of the submission's own packages is missing.
  */
-export function findGoRecipe(tree: SourceTree, { isInPlace = false }: Purpose): Recipe | undefined {
+export function findGoRecipe(tree: SourceTree, { isInPlace = false }: RecipeOptions): Recipe | undefined {
   const packages = readGoPackages(tree);
   const mains = packages.filter(({ isMain }) => isMain);
   const node = findNode(mains, packages, 'main package');
@@ -57,8 +57,12 @@ export function findGoRecipe(tree: SourceTree, { isInPlace = false }: Purpose): 
     joinPath(pathFrom(directory, client?.path ?? directory), 'client'),
     joinPath(home, 'Peerster'),
   ];
-  const [started, called, built] = paths.map((path) => freePath(tree, directory, path)) as [string, string, string];
-  const script = home === '' ? {} : { [started]: startInside(home, `./${nameOf(built)} `) };
+  const [startPath, clientPath, nodePath] = paths.map((path) => freePath(tree, directory, path)) as [
+    string,
+    string,
+    string,
+  ];
+  const script = home === '' ? {} : { [startPath]: createStartScript(home, `./${nameOf(nodePath)} `) };
   const parts = modules.map((module) => {
     const own = programs.filter((each) => each.module === module);
     return prepareModule(tree, packages, module, directory, own.map(sourceOf).join(' '));
@@ -73,12 +77,12 @@ export function findGoRecipe(tree: SourceTree, { isInPlace = false }: Purpose): 
     build: [
       ...programs.map((program, at) => {
         const isVendored = parts[modules.indexOf(program.module)]?.isVendored === true;
-        return buildCommand(program, directory, isVendored, at === 0 ? built : called);
+        return buildCommand(program, directory, isVendored, at === 0 ? nodePath : clientPath);
       }),
       ...Object.keys(script).map((path) => `chmod +x ${path}`),
     ],
-    ...nodeCommand(`./${started}`, [node, ...packages]),
-    client: client === undefined ? undefined : `${formatShellWord(`./${called}`)} ${clientFlags(client.text)}`,
+    ...nodeCommand(`./${startPath}`, [node, ...packages]),
+    client: client === undefined ? undefined : `${formatShellWord(`./${clientPath}`)} ${clientFlags(client.text)}`,
   };
 }
 
@@ -89,7 +93,7 @@ export function findGoRecipe(tree: SourceTree, { isInPlace = false }: Purpose): 
  * relative to the top level. These links replace the node's own shared-files and download directories. The links are
  * created at startup, because a build would treat them as sources.
  */
-export function startInside(home: string, program = ''): string {
+export function createStartScript(home: string, program = ''): string {
   const { directories } = COURSE_2018.programs;
   const links = `[ -L ${directories[0]} ] || { rm -rf ${directories.join(' ')}; ln -s ${'../'.repeat(depthOf(home))}* .; } 2> /dev/null`;
   return `#!/bin/sh\ncd ${formatShellWord(home)} || exit\n${links}\nexec ${program}"$@"\n`;
@@ -155,7 +159,10 @@ function checkOwnPackages({ program, module }: GoProgram, tree: SourceTree, pack
       const directory = joinPath(module.directory, pathFrom(module.path, path));
       const found = packages.find((each) => each.path === directory);
       if (found !== undefined) needed.add(found);
-      else if (isBuilt(`${directory}/any.go`) && !directory.split('/').some((name) => SKIPPED.has(name)))
+      else if (
+        isCompiledFile(`${directory}/any.go`) &&
+        !directory.split('/').some((name) => SKIPPED_DIRECTORIES.has(name))
+      )
         throw new PeersterError(
           'PROGRAM_FAILED',
           `package ${path} belongs to the submitted module but is missing from the submission`,
@@ -187,12 +194,12 @@ function prepareModule(
   const remote = dependencies.filter((path) => /^[^/]+\./.test(path)).map((path) => formatShellWord(currentName(path)));
   const file = joinPath(module.directory, 'go.mod');
   const goMod = module.isDeclared ? tree.read(file) : `module ${module.path}\n`;
-  const isHandedIn = isVendored(tree, module, dependencies);
-  const needsFetch = !isHandedIn && (dependencies.length > 0 || /^[ \t]*require\b/m.test(goMod));
-  const moved = isHandedIn ? [] : movedModules(dependencies, goMod);
+  const hasVendorDirectory = isVendored(tree, module, dependencies);
+  const needsFetch = !hasVendorDirectory && (dependencies.length > 0 || /^[ \t]*require\b/m.test(goMod));
+  const moved = hasVendorDirectory ? [] : movedModules(dependencies, goMod);
   // Leave a vendored module's go.mod unchanged. Adding a language version would make `go` check the vendor directory
   // for consistency.
-  const missing = isHandedIn && module.isDeclared ? '' : missingInGoMod(goMod, moved);
+  const missing = hasVendorDirectory && module.isDeclared ? '' : missingInGoMod(goMod, moved);
   const written = module.isDeclared && missing === '' ? {} : { [file]: `${goMod.trimEnd()}\n${missing}` };
   const files = Object.entries({ ...renamed, ...written }).map(([path, text]) => [pathFrom(root, path), text] as const);
   return {
@@ -207,14 +214,14 @@ function prepareModule(
       : [],
     trial: trialCommand(goMod),
     fetchTrial: remote.length > 0 ? [`go get ${remote.join(' ')}`] : [],
-    isVendored: needsFetch || isHandedIn,
+    isVendored: needsFetch || hasVendorDirectory,
     steps: [
       ...(module.isDeclared ? [] : [describeGoMod(tree, module)]),
       ...(Object.keys(renamed).length === 0
         ? []
         : [`rewrote imports to ${module.path}/… in ${Object.keys(renamed).join(', ')}`]),
       ...moved.map(({ from, to }) => `replaced ${from} with its new module path ${to}`),
-      ...(isHandedIn ? ['used the submitted dependencies in the vendor directory'] : []),
+      ...(hasVendorDirectory ? ['used the submitted dependencies in the vendor directory'] : []),
       ...(needsFetch ? [`fetched dependencies: ${dependencies.join(', ') || 'all modules listed in go.mod'}`] : []),
     ],
   };
@@ -227,18 +234,18 @@ function prepareModule(
 function isVendored(tree: SourceTree, { directory, isDeclared }: GoModule, dependencies: readonly string[]): boolean {
   const vendor = joinPath(directory, 'vendor');
   const isListed = tree.paths.includes(`${vendor}/modules.txt`);
-  const isThere = (path: string): boolean => tree.paths.some((each) => isInside(each, `${vendor}/${path}`));
+  const exists = (path: string): boolean => tree.paths.some((each) => isInside(each, `${vendor}/${path}`));
   if (isDeclared || isListed || dependencies.length === 0) return isDeclared && isListed;
   const own = tree.paths
-    .filter((path) => isInside(path, vendor) && isBuilt(pathFrom(vendor, path)))
+    .filter((path) => isInside(path, vendor) && isCompiledFile(pathFrom(vendor, path)))
     .map((path) => tree.read(path));
-  const needed = [...dependencies, ...own.filter((text) => !isApart(text)).flatMap(importsOf)];
-  return needed.every((path) => isStandard(path) || isThere(path));
+  const needed = [...dependencies, ...own.filter((text) => !isIgnoredFile(text)).flatMap(importsOf)];
+  return needed.every((path) => isStandard(path) || exists(path));
 }
 
 /** Returns a command that fails if the installed Go version is older than go.mod requires. */
 function trialCommand(goMod: string): string {
-  const version = /^go\s+([\d.]+)/m.exec(goMod)?.[1] ?? LANGUAGE_VERSION;
+  const version = /^go\s+([\d.]+)/m.exec(goMod)?.[1] ?? DEFAULT_GO_VERSION;
   return `printf 'module trial\\n\\ngo ${version}\\n' > go.mod && go list -m`;
 }
 
@@ -247,7 +254,7 @@ function renameAll(
   module: GoModule,
   rename: (imported: string, from: string) => string | undefined,
 ): Readonly<Record<string, string>> {
-  const files = tree.paths.filter((path) => isBuilt(path) && isInside(path, module.directory));
+  const files = tree.paths.filter((path) => isCompiledFile(path) && isInside(path, module.directory));
   const texts = files.map((path) => [path, tree.read(path)] as const);
   const changed = texts.map(
     ([path, text]) => [path, text, renameImports(text, (imported) => rename(imported, directoryOf(path)))] as const,
@@ -287,7 +294,7 @@ function inDirectory(directory: string, command: string): string {
 /** Returns the recipe step for a generated go.mod, naming a file whose imports explain the module path. */
 function describeGoMod(tree: SourceTree, { directory, path }: GoModule): string {
   const importing = tree.paths.find(
-    (each) => isBuilt(each) && isInside(each, directory) && tree.read(each).includes(`"${path}/`),
+    (each) => isCompiledFile(each) && isInside(each, directory) && tree.read(each).includes(`"${path}/`),
   );
   return `generated a go.mod file for module ${path}${importing === undefined ? '' : `, which ${pathFrom(directory, importing)} imports`}`;
 }
@@ -393,7 +400,7 @@ function renamedImport(
 ): string | undefined {
   const directory = isStandard(imported)
     ? undefined
-    : (directoryInGopath(imported, packages) ?? directoryMeant(imported, from, module));
+    : (directoryInGopath(imported, packages) ?? guessDirectory(imported, from, module));
   if (directory === undefined || !isInside(directory, module.directory)) return undefined;
   const alike = packages.filter(({ path }) => path.toLowerCase() === directory.toLowerCase());
   const found = alike.find(({ path }) => path === directory) ?? alike[0];
@@ -402,7 +409,7 @@ function renamedImport(
 }
 
 /** Returns the directory that an import probably refers to, or undefined if the import belongs to another project. */
-function directoryMeant(imported: string, from: string, module: GoModule): string | undefined {
+function guessDirectory(imported: string, from: string, module: GoModule): string | undefined {
   if (imported.startsWith('.')) return resolveDirectory(from, imported);
   if (isInside(imported, module.path)) return joinPath(module.directory, pathFrom(module.path, imported));
   const parts = imported.split('/');
@@ -433,13 +440,13 @@ interface GoPackage extends Source {
 }
 
 /** Matches an import declaration, either on a single line or as a parenthesized block. */
-const IMPORTS = /^import\s*(?:\((?:[^)"/]|"[^"]*"|\/\/.*$|\/(?!\/))*\)|[^\n(]*)/gm;
+const IMPORT_DECLARATION = /^import\s*(?:\((?:[^)"/]|"[^"]*"|\/\/.*$|\/(?!\/))*\)|[^\n(]*)/gm;
 
 /** Matches one import path, with its optional alias, inside an import declaration. */
-const IMPORTED = /^(\s*(?:import\s+)?[\w.]*\s*)(["`])([^"`\n]+)\2/gm;
+const IMPORT_SPEC = /^(\s*(?:import\s+)?[\w.]*\s*)(["`])([^"`\n]+)\2/gm;
 
 /** The first path elements of the Go standard library's packages. */
-const STANDARD = new Set(
+const STANDARD_LIBRARY_ROOTS = new Set(
   (
     'archive bufio bytes C cmp compress container context crypto database debug embed encoding errors expvar flag fmt go hash html image ' +
     'index io iter log maps math mime net os path plugin reflect regexp runtime slices sort strconv strings structs sync syscall testing ' +
@@ -451,21 +458,21 @@ const STANDARD = new Set(
  * Whether to ignore a file, because it has an `ignore` build constraint or is a launcher that only passes flags to
  * nodes.
  */
-function isApart(text: string): boolean {
+function isIgnoredFile(text: string): boolean {
   if (/^\/\/(?:go:build| \+build) ignore\b/m.test(text)) return true;
   return /\bexec\.Command/.test(text) && /"--?gossipAddr(?:"\s*[,+]|[= ])/.test(text) && !text.includes('"gossipAddr"');
 }
 
 /** Returns the Go packages in a source tree, excluding tests and vendored code. */
 function readGoPackages(tree: SourceTree): readonly GoPackage[] {
-  const files = tree.paths.filter(isBuilt);
+  const files = tree.paths.filter(isCompiledFile);
   return [...new Set(files.map(directoryOf))].flatMap((path) => {
     const own = files
       .filter((file) => directoryOf(file) === path)
       .map((file) => ({ path: file, text: tree.read(file) }));
     const mains = own.filter(({ text }) => /^func main\(/m.test(text));
     const clients = mains.length > 1 ? mains.filter(({ text }) => isClient(text)) : [];
-    const others = own.filter((file) => !clients.includes(file) && !isApart(file.text));
+    const others = own.filter((file) => !clients.includes(file) && !isIgnoredFile(file.text));
     if (clients.length === 0) return toPackage(path, others);
     // The directory has several `main` functions, so each program must be built from an explicit list of files.
     const shared = others.filter((file) => !mains.includes(file));
@@ -478,7 +485,7 @@ function readGoPackages(tree: SourceTree): readonly GoPackage[] {
 
 /** Adds to `files` every file from `others` that declares an identifier that they use, directly or transitively. */
 function withUsed(files: readonly Source[], others: readonly Source[]): readonly Source[] {
-  const code = files.map(({ text }) => text.replaceAll(WORDS, '')).join('\n');
+  const code = files.map(({ text }) => text.replaceAll(STRINGS_AND_COMMENTS, '')).join('\n');
   const isUsed = ({ text }: Source): boolean =>
     [...text.matchAll(/^(?:func|type|var|const)\s+(\w+)/gm)].some(
       ([line, name]) => !code.includes(line) && new RegExp(`\\b${name}\\b`).test(code),
@@ -498,13 +505,13 @@ function toPackage(path: string, files: readonly Source[]): GoPackage {
 }
 
 function isStandard(path: string): boolean {
-  return STANDARD.has(path.split('/', 1)[0] as string);
+  return STANDARD_LIBRARY_ROOTS.has(path.split('/', 1)[0] as string);
 }
 
 /** Rewrites the import paths in a Go file. `rename` returns the new path, or undefined to leave a path unchanged. */
 function renameImports(text: string, rename: (path: string) => string | undefined): string {
-  return text.replace(IMPORTS, (declaration) =>
-    declaration.replace(IMPORTED, (all, before: string, quote: string, path: string) => {
+  return text.replace(IMPORT_DECLARATION, (declaration) =>
+    declaration.replace(IMPORT_SPEC, (all, before: string, quote: string, path: string) => {
       const renamed = rename(path);
       return renamed === undefined ? all : `${before}${quote}${renamed}${quote}`;
     }),
@@ -514,15 +521,15 @@ function renameImports(text: string, rename: (path: string) => string | undefine
 /**
  * Whether `go build` compiles the file. Go ignores tests, `vendor`, `testdata`, and names that start with `_` or `.`.
  */
-function isBuilt(path: string): boolean {
+function isCompiledFile(path: string): boolean {
   return (
     nameOf(path).endsWith('.go') && !path.endsWith('_test.go') && !/(?:^|\/)(?:[_.]|(?:vendor|testdata)\/)/.test(path)
   );
 }
 
 function importsOf(text: string): string[] {
-  return [...text.replaceAll(WORDS, '$1').matchAll(IMPORTS)].flatMap(([declaration]) =>
-    [...declaration.matchAll(IMPORTED)].map(([, , , path]) => path as string),
+  return [...text.replaceAll(STRINGS_AND_COMMENTS, '$1').matchAll(IMPORT_DECLARATION)].flatMap(([declaration]) =>
+    [...declaration.matchAll(IMPORT_SPEC)].map(([, , , path]) => path as string),
   );
 }
 
@@ -530,22 +537,22 @@ function importsOf(text: string): string[] {
  * Go language version for submissions that do not specify one. Such submissions predate Go 1.22, which gave each loop
  * iteration its own variable. A newer version would silently fix loop variable bugs in the submission.
  */
-const LANGUAGE_VERSION = '1.21';
+const DEFAULT_GO_VERSION = '1.21';
 
 /** Modules that changed their path when they adopted go.mod, with a version to use. `go` rejects the old paths. */
-const MOVED: readonly { readonly from: string; readonly to: string; readonly version: string }[] = [
+const MOVED_MODULES: readonly { readonly from: string; readonly to: string; readonly version: string }[] = [
   { from: 'github.com/dedis/protobuf', to: 'go.dedis.ch/protobuf', version: 'v1.0.11' },
   { from: 'github.com/Sirupsen/logrus', to: 'github.com/sirupsen/logrus', version: 'v1.9.3' },
 ];
 
 /** Returns the renamed modules that are imported but not mentioned in go.mod. */
-function movedModules(imports: readonly string[], goMod: string): typeof MOVED {
-  return MOVED.filter(({ from }) => !goMod.includes(from) && imports.some((path) => isInside(path, from)));
+function movedModules(imports: readonly string[], goMod: string): typeof MOVED_MODULES {
+  return MOVED_MODULES.filter(({ from }) => !goMod.includes(from) && imports.some((path) => isInside(path, from)));
 }
 
 /** Returns the argument for `go get`. For a renamed module, this is the new path and its pinned version. */
 function currentName(imported: string): string {
-  const moved = MOVED.find(({ from, to }) => isInside(imported, from) || isInside(imported, to));
+  const moved = MOVED_MODULES.find(({ from, to }) => isInside(imported, from) || isInside(imported, to));
   return moved === undefined ? imported : `${moved.to}@${moved.version}`;
 }
 
@@ -553,9 +560,9 @@ function currentName(imported: string): string {
  * Returns the lines to append to go.mod: replacements for renamed modules, and a language version if there is none,
  * because `go` would otherwise add its own version. `go` adds the remaining requirements itself.
  */
-function missingInGoMod(text: string, moved: typeof MOVED): string {
+function missingInGoMod(text: string, moved: typeof MOVED_MODULES): string {
   const requirements = moved.map(
     ({ from, to, version }) => `\nrequire ${from} ${version}\n\nreplace ${from} => ${to} ${version}\n`,
   );
-  return [...(/^go\s+\d/m.test(text) ? [] : [`\ngo ${LANGUAGE_VERSION}\n`]), ...requirements].join('');
+  return [...(/^go\s+\d/m.test(text) ? [] : [`\ngo ${DEFAULT_GO_VERSION}\n`]), ...requirements].join('');
 }

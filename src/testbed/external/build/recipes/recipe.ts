@@ -40,7 +40,7 @@ export interface Recipe {
 }
 
 /** Options that influence recipe detection. */
-export interface Purpose {
+export interface RecipeOptions {
   /** The node command, if the user has specified it. */
   readonly node?: string | undefined;
   /** The client command, if the user has specified it. */
@@ -51,15 +51,15 @@ export interface Purpose {
    * Whether to continue without packages that cannot be installed safely. Used if a failure cannot cost the student
    * points.
    */
-  readonly mayLackPackages?: boolean;
+  readonly allowMissingPackages?: boolean;
 }
 
 /** Directory for fetched dependencies and build output. The leading dot makes build tools ignore it. */
-export const OUTPUT = '.peerster';
+export const OUTPUT_DIRECTORY = '.peerster';
 
 /** Directories that contain no source code, only dependencies, build output, shared files or system metadata. */
-export const SKIPPED = new Set([
-  ...['.git', OUTPUT, '__MACOSX', '__pycache__', ...COURSE_2018.programs.directories],
+export const SKIPPED_DIRECTORIES = new Set([
+  ...['.git', OUTPUT_DIRECTORY, '__MACOSX', '__pycache__', ...COURSE_2018.programs.directories],
   ...['node_modules', 'site-packages', 'target', 'venv', '.venv'],
 ]);
 
@@ -67,18 +67,18 @@ export const SKIPPED = new Set([
  * Returns a command that converts CRLF line endings to LF. A carriage return would otherwise become part of every
  * command in a script or Makefile.
  */
-export function convertLineEnds(...files: readonly string[]): string {
+export function convertLineEndings(...files: readonly string[]): string {
   return `sed -i 's/\\r$//' ${files.map(formatShellWord).join(' ')}`;
 }
 
 /** Advice appended to the error message if no recipe matches. */
-const BY_HAND =
+const MANUAL_COMMANDS_HINT =
   'specify the commands with --build, --node and --client, or with "build", "node" and "client" in the network file';
 
 /**
  * Returns the error for a submission that matches no recipe. The submission may still be correct, so the error asks the
  * user to specify the commands.
  */
-export function noRecipe(reason: string): PeersterError {
-  return new PeersterError('PROGRAM_FAILED', `${reason}; ${BY_HAND}`, { unclear: reason });
+export function noRecipeError(reason: string): PeersterError {
+  return new PeersterError('PROGRAM_FAILED', `${reason}; ${MANUAL_COMMANDS_HINT}`, { unclear: reason });
 }

@@ -11,7 +11,7 @@ import {
   nodeCommand,
   usesGossipnode,
 } from './course-programs.js';
-import { noRecipe, OUTPUT, type Purpose, type Recipe } from './recipe.js';
+import { noRecipeError, OUTPUT_DIRECTORY, type Recipe, type RecipeOptions } from './recipe.js';
 import {
   directoryOf,
   findDirectoryWith,
@@ -31,14 +31,14 @@ import {
 const REQUIREMENT = /^[A-Za-z0-9][\w.-]*\s*(?:\[[\w\s,.-]*\])?\s*(?:\(?[<>=!~][^;@/]*)?(?:;[^@]*)?$/;
 
 /** Files in which Python projects declare their dependencies. */
-const LISTS = ['requirements.txt', 'pyproject.toml'];
+const DEPENDENCY_FILES = ['requirements.txt', 'pyproject.toml'];
 
 /**
  * Returns the recipe for a Python node, or undefined if there is none.
  *
  * @throws PROGRAM_FAILED if the entry point is ambiguous or a requirement cannot be installed safely.
  */
-export function findPythonRecipe(tree: SourceTree, purpose: Purpose): Recipe | undefined {
+export function findPythonRecipe(tree: SourceTree, options: RecipeOptions): Recipe | undefined {
   const scripts = sourcesIn(
     tree,
     (path) => path.endsWith('.py') && nameOf(directoryOf(path)) !== 'gossipnode' && !isTest(path),
@@ -51,7 +51,7 @@ export function findPythonRecipe(tree: SourceTree, purpose: Purpose): Recipe | u
   const { python, steps, ...packages } = installForPython(
     tree,
     inside === undefined ? [node] : [node, inside],
-    purpose,
+    options,
   );
   const start = (source: Source): string => startCommand(tree, python, source, directory);
   return {
@@ -73,9 +73,13 @@ export function findPythonRecipe(tree: SourceTree, purpose: Purpose): Recipe | u
  *
  * @throws PROGRAM_FAILED if a requirement cannot be installed safely and `allowMissingPackages` is not set.
  */
-export function installForPython(tree: SourceTree, scripts: readonly Source[], { mayLackPackages = false }: Purpose) {
+export function installForPython(
+  tree: SourceTree,
+  scripts: readonly Source[],
+  { allowMissingPackages = false }: RecipeOptions,
+) {
   const files = scripts.flatMap(({ path }) => {
-    const lists = LISTS.map((name) => joinPath(findDirectoryWith(LISTS, tree, path) ?? '', name));
+    const lists = DEPENDENCY_FILES.map((name) => joinPath(findDirectoryWith(DEPENDENCY_FILES, tree, path) ?? '', name));
     return lists.find((file) => tree.paths.includes(file)) ?? [];
   });
   const source = [...new Set(files)].join(' or ');
@@ -83,17 +87,18 @@ export function installForPython(tree: SourceTree, scripts: readonly Source[], {
     ...new Set(files.flatMap((file) => (file.endsWith('.txt') ? linesOf : dependenciesIn)(tree.read(file)))),
   ];
   const packages = lines.filter((line) => REQUIREMENT.test(line));
-  const refused = lines.filter((line) => !packages.includes(line)).join(', ');
-  const reason = `${source} requires ${refused}, which pip cannot install without running the package's build code`;
-  if (refused !== '' && !mayLackPackages) throw noRecipe(reason);
-  const lacking = refused === '' ? [] : [`${reason}; it is available only if it is already installed on this machine`];
-  if (packages.length === 0) return { python: 'python3', steps: lacking, fetch: [], fetchTrial: [] };
-  const [directory, log] = [`${OUTPUT}/python`, `${OUTPUT}/pip.log`];
+  const rejected = lines.filter((line) => !packages.includes(line)).join(', ');
+  const reason = `${source} requires ${rejected}, which pip cannot install without running the package's build code`;
+  if (rejected !== '' && !allowMissingPackages) throw noRecipeError(reason);
+  const warnings =
+    rejected === '' ? [] : [`${reason}; it is available only if it is already installed on this machine`];
+  if (packages.length === 0) return { python: 'python3', steps: warnings, fetch: [], fetchTrial: [] };
+  const [directory, log] = [`${OUTPUT_DIRECTORY}/python`, `${OUTPUT_DIRECTORY}/pip.log`];
   const hint = 'if the package has no wheel, install it on this machine with python3 -m pip install';
   return {
     python: `${directory}/bin/python`,
     bin: `${directory}/bin`,
-    steps: [`installed wheels for the packages listed in ${source}: ${packages.join(', ')}`, ...lacking],
+    steps: [`installed wheels for the packages listed in ${source}: ${packages.join(', ')}`, ...warnings],
     fetch: [
       `python3 -I -m venv --clear --without-pip --system-site-packages ${directory}`,
       `python3 -I -m pip -q --disable-pip-version-check --python ${directory}/bin/python install --only-binary :all: ${packages.map(formatShellWord).join(' ')} 2> ${log} || { echo "$(tail -n 1 ${log}): ${hint}"; exit 127; }`,
@@ -108,11 +113,11 @@ export function installForPython(tree: SourceTree, scripts: readonly Source[], {
  */
 function findScript(scripts: readonly Source[], hasFlags: (text: string) => boolean, what: string): Source | undefined {
   const found = scripts.filter(({ text }) => hasFlags(text));
-  const started = found.filter(({ path, text }) => /__name__\s*==/.test(text) || nameOf(path) === '__main__.py');
+  const withMainGuard = found.filter(({ path, text }) => /__name__\s*==/.test(text) || nameOf(path) === '__main__.py');
   const users = scripts.filter(
     ({ text }) => !isNode(text) && !isClient(text) && found.some(({ path }) => imports(text, path)),
   );
-  const candidates = [started, users, found].find((some) => some.length > 0) ?? [];
+  const candidates = [withMainGuard, users, found].find((some) => some.length > 0) ?? [];
   // Prefer a file that no other candidate imports, because each chapter of the tutorial imports the previous one.
   const last = candidates.filter(({ path }) => !candidates.some(({ text }) => imports(text, path)));
   return chooseOutermost(last.length > 0 ? last : candidates, what);
@@ -143,7 +148,7 @@ function filesImported(text: string): readonly string[] {
 
 /** Returns the directory of the requirements file if it contains the import root, and the import root otherwise. */
 function projectDirectory(tree: SourceTree, path: string): string {
-  const [home, project] = [importDirectory(tree, path), findDirectoryWith(LISTS, tree, path)];
+  const [home, project] = [importDirectory(tree, path), findDirectoryWith(DEPENDENCY_FILES, tree, path)];
   return project !== undefined && isInside(home, project) ? project : home;
 }
 
@@ -200,9 +205,9 @@ interface Manifest {
 }
 
 /** Matches JavaScript and TypeScript files. */
-const SOURCE = /\.[cm]?[jt]s$/;
+const SOURCE_FILE = /\.[cm]?[jt]s$/;
 /** Matches type declarations and minified bundles, which cannot be entry points. */
-const NOT_STARTED = /\.(?:d\.ts|min\.js)$/;
+const NON_ENTRY_FILE = /\.(?:d\.ts|min\.js)$/;
 
 /**
  * Returns the recipe for a JavaScript or TypeScript node, or undefined if there is none.
@@ -211,7 +216,7 @@ const NOT_STARTED = /\.(?:d\.ts|min\.js)$/;
  *   TypeScript.
  */
 export function findJavaScriptRecipe(tree: SourceTree): Recipe | undefined {
-  const sources = sourcesIn(tree, (path) => SOURCE.test(path) && !NOT_STARTED.test(path) && !isTest(path));
+  const sources = sourcesIn(tree, (path) => SOURCE_FILE.test(path) && !NON_ENTRY_FILE.test(path) && !isTest(path));
   const node = chooseOutermost(sources, 'file with -gossipAddr', ({ text }) => isNode(text));
   if (node === undefined) return undefined;
   const directory = findDirectoryWith(['package.json'], tree, node.path) ?? directoryOf(node.path);
@@ -268,7 +273,7 @@ function buildCommands({ scripts = {}, devDependencies, dependencies }: Manifest
   if (scripts['build'] !== undefined) return ['npm run build'];
   if (!isTyped) return [];
   if ({ ...dependencies, ...devDependencies }['typescript'] !== undefined) return ['node_modules/.bin/tsc'];
-  throw noRecipe('package.json has neither a "build" script nor a dependency on typescript');
+  throw noRecipeError('package.json has neither a "build" script nor a dependency on typescript');
 }
 
 /**
