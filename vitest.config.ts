@@ -2,7 +2,7 @@
 // against hostile peers; `in-process`, which `make test` runs, is these three together. `e2e` starts the built program as real processes, `web` opens
 // its page in a browser, and `clients` starts it beside the tests of the clients in other languages.
 import { defineConfig } from 'vitest/config';
-import { plantMutant } from './test/mutants/plant.mjs';
+import { createMutantPlugin } from './test/mutants/plant.mjs';
 
 /** The fault that scripts/verify/mutants/main.mjs wants planted. */
 const mutant = process.env['PEERSTER_MUTANT'];
@@ -52,7 +52,7 @@ const TOGETHER = {
 };
 
 export default defineConfig({
-  plugins: mutant === undefined ? [] : [plantMutant(mutant)],
+  plugins: mutant === undefined ? [] : [createMutantPlugin(mutant)],
   test: {
     // A test that hangs must say so before a person gives up; nothing here asserts how long something takes.
     testTimeout: 60_000,

@@ -4,7 +4,7 @@ import { toDuration } from '../../clients/typescript/src/durations.js';
 import { launchBrowser } from '../../scripts/lib/browser.mjs';
 import { Api } from '../../src/web/api/api.js';
 import {
-  drawNothing,
+  disableDrawing,
   measureFrames,
   measureMemory,
   measureOpening,
@@ -25,7 +25,7 @@ async function withPage(url: string, measure: Measure): Promise<Figures> {
   const browser = await launchBrowser();
   try {
     const page = await browser.newPage();
-    await drawNothing(page);
+    await disableDrawing(page);
     return await measure(page, url, browser);
   } finally {
     await browser.close();
@@ -60,7 +60,7 @@ async function opening({ nodes }: { readonly nodes: number }): Promise<Figures> 
       await page.goto(url);
       await page.waitForTimeout(SETTLING);
       const second = await browser.newPage();
-      await drawNothing(second);
+      await disableDrawing(second);
       return { milliseconds: await measureOpening(second, url) };
     });
   } finally {

@@ -8,8 +8,8 @@
 //                                          fault in JavaScript is written to docs/media
 import { writeFileSync } from 'node:fs';
 import { loadNodeProof, loadWith, withNode } from '../../test/mutants/shrink/build.mjs';
-import { NODE_FAULTS } from '../../test/mutants/shrink/node-faults.mjs';
-import { PLANTED_FAULTS } from '../../test/mutants/shrink/planted-faults.mjs';
+import { NODE_MUTANTS } from '../../test/mutants/shrink/node-faults.mjs';
+import { CORE_MUTANTS } from '../../test/mutants/shrink/planted-faults.mjs';
 import { requireKnownNames } from '../lib/arguments.mjs';
 
 const MOST_NODES = 5;
@@ -38,9 +38,9 @@ function isGood({ after, digests, seconds }) {
 
 function rowOf({ name }, proof) {
   if (proof === undefined) return [name, 'no random network found it'];
-  const { seed, before, after, played, seconds, digests, isKeptByCorrectNodes, eventsApart } = proof;
+  const { seed, before, after, played, seconds, digests, passesWithoutMutant, eventsApart } = proof;
   const sizes = ['nodes', 'links', 'steps', 'messages'].map((part) => `${before[part]} → ${after[part]}`);
-  const answers = [digests[0] === digests[1], isKeptByCorrectNodes].map((answer) => (answer ? 'yes' : 'no'));
+  const answers = [digests[0] === digests[1], passesWithoutMutant].map((answer) => (answer ? 'yes' : 'no'));
   return [name, seed, ...sizes, played, seconds.toFixed(1), ...answers, eventsApart];
 }
 
@@ -72,7 +72,7 @@ async function proveNodes(asked) {
   const { proveNode } = await loadNodeProof();
   console.log(`| ${NODE_COLUMNS.join(' | ')} |\n|${' --- |'.repeat(NODE_COLUMNS.length)}`);
   let [shown, small, same] = [0, 0, 0];
-  for (const fault of select(NODE_FAULTS, asked)) {
+  for (const fault of select(NODE_MUTANTS, asked)) {
     if (shown === WANTED) break;
     const proof = await withNode(fault, proveNode);
     const language = fault.file.split('.').at(-1);
@@ -80,12 +80,12 @@ async function proveNodes(asked) {
       console.log(`| ${fault.name} | ${language} | no network shows it |`);
       continue;
     }
-    const { seed, nodes, steps, messages, played, seconds, story, areReplaysEqual, isKeptByCorrectNodes } = proof;
+    const { seed, nodes, steps, messages, played, seconds, story, areReplaysEqual, passesWithoutMutant } = proof;
     const datagrams = story?.steps.filter(({ to }) => to !== undefined).length;
     shown++;
     if (nodes <= 3 && steps <= 2 && seconds <= MOST_SECONDS && datagrams !== undefined && datagrams <= 5) small++;
     if (areReplaysEqual) same++;
-    const answers = [areReplaysEqual, isKeptByCorrectNodes].map((answer) => (answer ? 'yes' : 'no'));
+    const answers = [areReplaysEqual, passesWithoutMutant].map((answer) => (answer ? 'yes' : 'no'));
     console.log(
       `| ${[fault.name, language, seed, nodes, steps, messages, datagrams ?? 'no story', played, seconds.toFixed(1), ...answers].join(' | ')} |`,
     );
@@ -104,7 +104,7 @@ async function proveNodes(asked) {
 
 const asked = process.argv.slice(2);
 if (asked[0] === 'nodes') await proveNodes(asked.slice(1));
-const faults = select(PLANTED_FAULTS, asked);
+const faults = select(CORE_MUTANTS, asked);
 console.log(`| ${COLUMNS.join(' | ')} |\n|${' --- |'.repeat(COLUMNS.length)}`);
 let [good, named] = [0, 0];
 for (const fault of faults) {

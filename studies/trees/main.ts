@@ -1,4 +1,11 @@
-import { copiesOf, lateness, playTexts, quantile, seededLinks, type TextSpread } from '../../test/support/spread.js';
+import {
+  copiesPerDelivery,
+  latencyStretch,
+  type MessageSpread,
+  quantile,
+  seededLinks,
+  simulateBroadcasts,
+} from '../../test/support/spread.js';
 
 /** One large network in which rumors spread along trees; each node has five neighbors, links take 50 ms. */
 interface LargeNetwork {
@@ -22,11 +29,11 @@ const COLUMNS = ['texts', 'last delivery ÷ lower bound: median', '99%', 'slowes
 function measure({ nodes, origins, every, copies }: LargeNetwork): boolean {
   const startedAt = performance.now();
   const senderOf = (text: number) => (text < origins ? text : (text * 10) % origins);
-  const { texts, datagrams } = playTexts({
+  const { messages: texts, datagrams } = simulateBroadcasts({
     links: seededLinks('regular:5', nodes, 1),
     delay: 50,
     senderOf,
-    texts: origins * 1.5,
+    messages: origins * 1.5,
     every,
     seed: 1,
   });
@@ -39,12 +46,16 @@ function measure({ nodes, origins, every, copies }: LargeNetwork): boolean {
   console.log(
     `${datagrams.toFixed(2)} datagrams per delivery; ${seconds.toFixed(0)} s and ${memory.toFixed(1)} GiB on this machine`,
   );
-  return Math.max(...lateness(later)) <= 1.2 && copiesOf(first) <= copies[0] && copiesOf(later) <= copies[1];
+  return (
+    Math.max(...latencyStretch(later)) <= 1.2 &&
+    copiesPerDelivery(first) <= copies[0] &&
+    copiesPerDelivery(later) <= copies[1]
+  );
 }
 
-function row(what: string, texts: readonly TextSpread[]): string {
-  const late = lateness(texts);
-  const figures = [quantile(late, 0.5), quantile(late, 0.99), Math.max(...late), copiesOf(texts)];
+function row(what: string, texts: readonly MessageSpread[]): string {
+  const late = latencyStretch(texts);
+  const figures = [quantile(late, 0.5), quantile(late, 0.99), Math.max(...late), copiesPerDelivery(texts)];
   return `| ${[what, ...figures.map((figure) => figure.toFixed(2))].join(' | ')} |`;
 }
 

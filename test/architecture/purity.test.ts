@@ -33,10 +33,10 @@ const FORBIDDEN =
   /\b(async|await|Promise|Date|Buffer|process|performance|setTimeout|setInterval|setImmediate|queueMicrotask|require|console|globalThis)\b|\bMath\.(random|log\w*|exp\w*|pow|sin|cos|tan)\b/g;
 
 /** Files that may use promises, because they let asynchronous callers wait for virtual time. */
-const MAY_PROMISE = ['emulated-engine', 'virtual-time', 'emulated-control'].map(
+const ASYNC_FILES = ['emulated-engine', 'virtual-time', 'emulated-control'].map(
   (name) => `src/testbed/engines/emulated/${name}.ts`,
 );
-const PROMISES = ['async', 'await', 'Promise'];
+const ASYNC_KEYWORDS = ['async', 'await', 'Promise'];
 
 async function bundleForBrowser(contents: string): Promise<string> {
   const result = await build({
@@ -56,7 +56,7 @@ describe('deterministic modules', () => {
     '%s does not use the wall clock, unseeded randomness, I/O or promises',
     (path, { code }) => {
       const found = [...code.matchAll(FORBIDDEN)].map((match) => match[0]);
-      expect(MAY_PROMISE.includes(path) ? found.filter((word) => !PROMISES.includes(word)) : found).toEqual([]);
+      expect(ASYNC_FILES.includes(path) ? found.filter((word) => !ASYNC_KEYWORDS.includes(word)) : found).toEqual([]);
     },
   );
 

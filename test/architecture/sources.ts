@@ -23,7 +23,7 @@ export interface Edge {
 export interface Import extends Edge {
   readonly typeOnly: boolean;
   /** Whether the module is loaded on demand with a dynamic `import()`. */
-  readonly isLate: boolean;
+  readonly isDynamic: boolean;
 }
 
 /** Returns every .ts and .tsx file below a directory. */

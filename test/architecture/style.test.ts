@@ -6,12 +6,12 @@ import { type Source, sourcesIn } from './sources.js';
 const SOURCES = sourcesIn('src').filter(({ path }) => !path.startsWith('src/gen/'));
 const TESTS = sourcesIn('test').filter(({ path }) => !path.startsWith('test/architecture/'));
 
-function found(sources: readonly Source[], pattern: RegExp): readonly string[] {
+function findMatches(sources: readonly Source[], pattern: RegExp): readonly string[] {
   return sources.flatMap(({ path, code }) => [...code.matchAll(pattern)].map((match) => `${path}: ${match[0]}`));
 }
 
 /** Returns each exported class or type name that is defined more than once, with the files that define it. */
-function doubleNames(sources: readonly Pick<Source, 'path' | 'code'>[]): readonly string[] {
+function findDuplicateNames(sources: readonly Pick<Source, 'path' | 'code'>[]): readonly string[] {
   const files = new Map<string, string[]>();
   const definition = /^export (?:declare )?(?:abstract )?(?:const )?(?:class|interface|type|enum) (\w+)/gm;
   for (const { path, code } of sources)
@@ -24,25 +24,25 @@ const CLASS = /^(?:export )?(?:abstract )?class .*?^\}/gms;
 
 /** Returns the fields of a class that are not initialized during construction or that are assigned a function. */
 function slowFields(code: string): readonly string[] {
-  const made = /^ {2}(?:private )?constructor\(.*?^ {2}(\}|\) \{\})$/ms.exec(code)?.[0] ?? '';
+  const constructorCode = /^ {2}(?:private )?constructor\(.*?^ {2}(\}|\) \{\})$/ms.exec(code)?.[0] ?? '';
   const fields = [...code.matchAll(/^ {2}(?:private |protected |readonly )*(\w+)[?!]?(?:: .*?)?(?: = (.*)|;)$/gm)];
   const isSlow = ([, name, value]: RegExpMatchArray) =>
-    value === undefined ? !made.includes(`\n    this.${name} =`) : /^(function|[(<].*=>)/.test(value);
+    value === undefined ? !constructorCode.includes(`\n    this.${name} =`) : /^(function|[(<].*=>)/.test(value);
   const assigned = code.matchAll(/\.(\w+) = (?:function|(?:<.*>)?\([^()]*\)(?:: [^=]*)? =>)/g);
   return [...fields.filter(isSlow), ...assigned].map(([, name]) => name as string);
 }
 
 describe('coding conventions', () => {
   test('no source or test file uses the any type or suppresses type errors', () => {
-    expect(found([...SOURCES, ...TESTS], /\bas any\b|: any\b|<any>/g)).toEqual([]);
-    const silenced = [...SOURCES, ...TESTS].filter(({ text }) =>
+    expect(findMatches([...SOURCES, ...TESTS], /\bas any\b|: any\b|<any>/g)).toEqual([]);
+    const suppressed = [...SOURCES, ...TESTS].filter(({ text }) =>
       /^\s*\/\/\s*@ts-(ignore|nocheck|expect-error)/m.test(text),
     );
-    expect(silenced.map(({ path }) => path)).toEqual([]);
+    expect(suppressed.map(({ path }) => path)).toEqual([]);
   });
 
   test('no test uses .only, .skip or .todo', () => {
-    expect(found(TESTS, /\b(test|it|describe)\.(only|skip|todo)\b/g)).toEqual([]);
+    expect(findMatches(TESTS, /\b(test|it|describe)\.(only|skip|todo)\b/g)).toEqual([]);
   });
 
   // This rule keeps the core fast in V8. See src/core/tsconfig.json for details.
@@ -68,8 +68,8 @@ describe('coding conventions', () => {
   // Getters in object literals slow down large simulations (see docs/decisions/large-networks.md). The `incarnation`
   // getter is allowed because it affects only networks with disks, which were no faster without it.
   test('object literals in the core and the testbed have no getters or setters other than incarnation', () => {
-    const ofRuns = SOURCES.filter(({ path }) => /^src\/(core|testbed\/(?!checker)\w+)\//.test(path));
-    expect(found(ofRuns, /(?<= {4})[gs]et \w+(?=\()/g)).toEqual([
+    const simulationSources = SOURCES.filter(({ path }) => /^src\/(core|testbed\/(?!checker)\w+)\//.test(path));
+    expect(findMatches(simulationSources, /(?<= {4})[gs]et \w+(?=\()/g)).toEqual([
       'src/testbed/engines/emulated/emulated-engine.ts: get incarnation',
     ]);
   });
@@ -79,7 +79,7 @@ describe('coding conventions', () => {
   });
 
   test('source files use ensureDirectory instead of recursive mkdir, which can hang on some file systems', () => {
-    expect(found(SOURCES, /\bmkdir(Sync)?\([^;]*recursive/g)).toEqual([]);
+    expect(findMatches(SOURCES, /\bmkdir(Sync)?\([^;]*recursive/g)).toEqual([]);
   });
 
   test('every relative import has a .js extension', () => {
@@ -92,11 +92,11 @@ describe('coding conventions', () => {
 
   test('exported classes and types have unique names', () => {
     // The web UI is a separate application with its own view models.
-    expect(doubleNames(SOURCES.filter(({ path }) => !path.startsWith('src/web/')))).toEqual([]);
-    const twice = ['export class Log {', 'export type Log = string;'].map((code, index) => ({
+    expect(findDuplicateNames(SOURCES.filter(({ path }) => !path.startsWith('src/web/')))).toEqual([]);
+    const duplicates = ['export class Log {', 'export type Log = string;'].map((code, index) => ({
       path: `${index}.ts`,
       code,
     }));
-    expect(doubleNames(twice)).toEqual(['Log: 0.ts, 1.ts']);
+    expect(findDuplicateNames(duplicates)).toEqual(['Log: 0.ts, 1.ts']);
   });
 });

@@ -1,13 +1,13 @@
 import { expect, test } from 'vitest';
 import { parseNetworkFile } from '../../src/testbed/scenario/yaml/network-file.js';
-import { piecesIn } from '../support/pieces.js';
+import { codeBlocksIn } from '../support/pieces.js';
 import { runCommand } from '../support/run-command.js';
 import { makeTestDirectory } from '../support/test-directory.js';
 
 const directory = makeTestDirectory();
-const STRATEGIES = piecesIn('ts').filter(({ page }) => page === 'docs/strategies.md');
+const STRATEGIES = codeBlocksIn('ts').filter(({ page }) => page === 'docs/strategies.md');
 
-test.each(piecesIn('yaml'))(
+test.each(codeBlocksIn('yaml'))(
   'the network file $name from the documentation runs successfully',
   async ({ name, text }) => {
     const path = directory.write(`${name}/network.yaml`, text);
@@ -15,7 +15,7 @@ test.each(piecesIn('yaml'))(
     directory.write(`${name}/my-strategy.ts`, strategy?.text ?? '');
     // Files with external programs need a submission, so they are left to test/e2e.
     if (parseNetworkFile(text, path).programs.length > 0) return;
-    const { status, complaints } = await runCommand('network', 'run', path);
-    expect([status, complaints]).toEqual([0, []]);
+    const { status, errorLines } = await runCommand('network', 'run', path);
+    expect([status, errorLines]).toEqual([0, []]);
   },
 );

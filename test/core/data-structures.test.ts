@@ -13,7 +13,7 @@ import { utf8Length } from '../../src/core/protocol/utf8.js';
 import { MessageLog } from '../../src/core/rumors/log.js';
 import { Origin } from '../../src/core/rumors/origin.js';
 import { decode } from '../../src/wire/codec.js';
-import { refusalOf } from '../support/refusal.js';
+import { captureError } from '../support/refusal.js';
 import { fromHex } from '../wire/support/hex.js';
 import { extensionVectors } from '../wire/support/vectors.js';
 import { rumorEntry } from './fake-durable-log.js';
@@ -269,7 +269,7 @@ describe('checkName', () => {
     ['ë'.repeat(128), '255 bytes'],
     ['\ud800', 'well-formed'],
   ])('checkName rejects the node name %j', (name, words) => {
-    const { code, message } = refusalOf(() => validateName(name));
+    const { code, message } = captureError(() => validateName(name));
     expect(code).toBe('INVALID_NAME');
     expect(message).toContain(words);
     expect(message).not.toMatch(/[\p{Cc}\u2028]/u);

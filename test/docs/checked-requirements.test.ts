@@ -13,7 +13,7 @@ import { GO_MUTANTS } from '../fixtures/mutants.js';
 
 const protocol = readFileSync(new URL('../../docs/protocol.md', import.meta.url), 'utf8');
 const goMutants = readFileSync(new URL('../fixtures/go-node/mutants.go', import.meta.url), 'utf8');
-const judged = new Set([
+const checked = new Set([
   ...CHECKS.flatMap(({ requirements }) => Object.keys(requirements)),
   ...Object.keys(PASSIVE_REQUIREMENTS),
 ]);
@@ -25,7 +25,7 @@ test('the conformance checker lists the same requirements as docs/protocol.md, i
 });
 
 test('no checked requirement is also listed in UNCHECKED_REQUIREMENTS', () => {
-  expect(Object.keys(UNCHECKED_REQUIREMENTS).filter((requirement) => judged.has(requirement))).toEqual([]);
+  expect(Object.keys(UNCHECKED_REQUIREMENTS).filter((requirement) => checked.has(requirement))).toEqual([]);
 });
 
 test('docs/conform.md lists the source of each mandatory requirement, and each listed requirement is checked', () => {
@@ -38,11 +38,11 @@ test('docs/conform.md lists the source of each mandatory requirement, and each l
       REQUIREMENTS.filter((requirement) => names.includes(requirement)),
     ),
   );
-  expect(rows.flat().filter((requirement) => !judged.has(requirement))).toEqual([]);
+  expect(rows.flat().filter((requirement) => !checked.has(requirement))).toEqual([]);
 });
 
 test('GO_MUTANTS maps every mutant of the Go node to a checked requirement', () => {
-  const planted = [...goMutants.matchAll(/^\t"([a-z0-9-]+)",$/gm)].map(([, name]) => name as string);
-  expect(Object.keys(GO_MUTANTS)).toEqual(planted);
-  expect(Object.values(GO_MUTANTS).filter((requirement) => !judged.has(requirement))).toEqual([]);
+  const mutants = [...goMutants.matchAll(/^\t"([a-z0-9-]+)",$/gm)].map(([, name]) => name as string);
+  expect(Object.keys(GO_MUTANTS)).toEqual(mutants);
+  expect(Object.values(GO_MUTANTS).filter((requirement) => !checked.has(requirement))).toEqual([]);
 });

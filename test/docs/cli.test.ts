@@ -4,11 +4,11 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { ROOT } from '../architecture/sources.js';
-import { piecesIn } from '../support/pieces.js';
+import { codeBlocksIn } from '../support/pieces.js';
 
 const LINES = readFileSync(join(ROOT, 'docs/cli.md'), 'utf8').split('\n');
 /** Maximum length of an example, in characters. Longer lines wrap in most terminals. */
-const WIDTH = 110;
+const MAX_LINE_LENGTH = 110;
 
 test('the help text never shows [object Object], undefined or NaN as a default value', () => {
   expect(LINES.filter((line) => /\[object|undefined|NaN/.test(line))).toEqual([]);
@@ -23,7 +23,7 @@ test('the help text lists all choices of an enumerated option', () => {
 test('every example in the help text fits on one terminal line', () => {
   const examples = LINES.filter((line) => /^ {2,}peerster /.test(line));
   expect(examples.length).toBeGreaterThan(50);
-  expect(examples.filter((line) => line.length > WIDTH)).toEqual([]);
+  expect(examples.filter((line) => line.length > MAX_LINE_LENGTH)).toEqual([]);
 });
 
 /** Maps each command name to its `--help` text. */
@@ -38,8 +38,8 @@ const HELP = new Map(
  * Returns the arguments of each `peerster` command in a shell code block. Ignores comments, quoted strings, the
  * commands of external nodes and error messages.
  */
-function commandsIn(piece: string): readonly string[] {
-  const plain = piece
+function commandsIn(script: string): readonly string[] {
+  const plain = script
     .replaceAll('\\\n', ' ')
     .replaceAll(/'[^']*'|"[^"]*"/g, '…')
     .replaceAll(/#.*$| -- .*$/gm, '');
@@ -49,7 +49,7 @@ function commandsIn(piece: string): readonly string[] {
 }
 
 /** Returns the unknown options in a command line, or the whole line if the command is unknown. */
-function unknownIn(line: string): readonly string[] {
+function findUnknownOptions(line: string): readonly string[] {
   const words = line.trim().split(/ +/);
   const help = [3, 2, 1].map((count) => HELP.get(words.slice(0, count).join(' '))).find((found) => found !== undefined);
   if (help === undefined) return words[0]?.startsWith('-') ? [] : [line];
@@ -60,8 +60,8 @@ function unknownIn(line: string): readonly string[] {
 }
 
 test('shell examples in the documentation use only existing commands and options', () => {
-  const shown = ['sh', 'bash', 'console'].flatMap(piecesIn).flatMap(({ text }) => commandsIn(text));
+  const shown = ['sh', 'bash', 'console'].flatMap(codeBlocksIn).flatMap(({ text }) => commandsIn(text));
   expect(shown.length).toBeGreaterThan(100);
-  expect(shown.flatMap(unknownIn)).toEqual([]);
-  expect(['network run x.yaml --nonsense', 'netwrok run'].flatMap(unknownIn)).toHaveLength(2);
+  expect(shown.flatMap(findUnknownOptions)).toEqual([]);
+  expect(['network run x.yaml --nonsense', 'netwrok run'].flatMap(findUnknownOptions)).toHaveLength(2);
 });

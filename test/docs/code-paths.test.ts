@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { ROOT } from '../architecture/sources.js';
 
 /** Whether a line names a function, method or class of an existing file. */
-function isRight(line: string): boolean {
+function namesExistingSymbol(line: string): boolean {
   const [, file, name] = /^\d+\. `(src\/[\w./-]+\.ts)`: `(?:\w+\.)?(\w+)`: \S/.exec(line) ?? [];
   if (file === undefined || !existsSync(join(ROOT, file))) return false;
   const modifiers = '(?:(?:export|default|protected|private|static|override|abstract|async|get|set) )*';
@@ -17,5 +17,5 @@ test('every step of the message path in ARCHITECTURE.md names an existing functi
   const [, section = ''] = readFileSync(join(ROOT, 'ARCHITECTURE.md'), 'utf8').split(/^## The path of one message$/m);
   const lines = section.split(/^## /m)[0]?.match(/^\d+\. .*$/gm) ?? [];
   expect(lines).not.toEqual([]);
-  expect(lines.filter((line) => !isRight(line))).toEqual([]);
+  expect(lines.filter((line) => !namesExistingSymbol(line))).toEqual([]);
 });

@@ -11,12 +11,12 @@ const index = read('docs/guide/README.md');
 
 test('the guide introduces each requirement only once, and the conformance checker covers all of them', () => {
   const introduced = CHAPTERS.flatMap(({ requirements }) => requirements);
-  const judged = new Set([
+  const checked = new Set([
     ...CHECKS.flatMap(({ requirements }) => Object.keys(requirements)),
     ...Object.keys(PASSIVE_REQUIREMENTS),
   ]);
   expect(introduced.length).toBe(new Set(introduced).size);
-  expect(introduced.filter((requirement) => !judged.has(requirement))).toEqual([]);
+  expect(introduced.filter((requirement) => !checked.has(requirement))).toEqual([]);
 });
 
 test("the guide's index lists the chapters in order, with their requirement counts", () => {
@@ -44,8 +44,8 @@ describe.each(CHAPTERS)('chapter $name', ({ name, requirements }) => {
   });
 
   test("the chapter's code blocks add up to the complete example program", () => {
-    const pieces = [...page.matchAll(/^```python\n(.*?)^```/gms)].map(([, piece]) => piece as string);
+    const blocks = [...page.matchAll(/^```python\n(.*?)^```/gms)].map(([, block]) => block as string);
     const lines = (text: string) => text.split('\n').filter((line) => line !== '');
-    expect(lines(pieces.join(''))).toEqual(lines(program).slice(1)); // The chapter omits the module docstring.
+    expect(lines(blocks.join(''))).toEqual(lines(program).slice(1)); // The chapter omits the module docstring.
   });
 });

@@ -77,9 +77,9 @@ test('CONTRIBUTING.md documents every public Make target', () => {
 });
 
 describe('documentation images', () => {
-  const PICTURES = readdirSync(join(ROOT, 'docs/media')).filter((name) => name.endsWith('.svg'));
+  const IMAGES = readdirSync(join(ROOT, 'docs/media')).filter((name) => name.endsWith('.svg'));
 
-  test.each(PICTURES)('%s uses literal colors, because many SVG viewers do not support CSS variables', (name) => {
+  test.each(IMAGES)('%s uses literal colors, because many SVG viewers do not support CSS variables', (name) => {
     expect(read(`docs/media/${name}`)).not.toContain('var(');
   });
 

@@ -67,46 +67,46 @@ describe('docs/protocol.md', () => {
   });
 
   test('the specification states the current default values of the settings', () => {
-    const is = DEFAULT_SETTINGS;
-    const big = (value: number) => value.toLocaleString('en-US');
+    const defaults = DEFAULT_SETTINGS;
+    const formatNumber = (value: number) => value.toLocaleString('en-US');
     const stated: readonly (readonly [string, string])[] = [
-      ['X4', `up to ${big(is.maxBundleBytes)} bytes`],
-      ['X5', `this program: ${is.ackDelay} ms`],
-      ['X7', `larger than ${big(is.maxStatusPartBytes)} bytes`],
-      ['P4', `for ${is.peerIdlePeriods} periods`],
-      ['G7', `within ${is.ackTimeout / 1_000} s`],
-      ['G15', `at least ${is.minStatusReplyInterval} ms apart`],
-      ['L2', `At most ${is.sendWindow} rumors`],
-      ['L2', `(${is.bundleWindow} to a peer with capability bit 1)`],
+      ['X4', `up to ${formatNumber(defaults.maxBundleBytes)} bytes`],
+      ['X5', `this program: ${defaults.ackDelay} ms`],
+      ['X7', `larger than ${formatNumber(defaults.maxStatusPartBytes)} bytes`],
+      ['P4', `for ${defaults.peerIdlePeriods} periods`],
+      ['G7', `within ${defaults.ackTimeout / 1_000} s`],
+      ['G15', `at least ${defaults.minStatusReplyInterval} ms apart`],
+      ['L2', `At most ${defaults.sendWindow} rumors`],
+      ['L2', `(${defaults.bundleWindow} to a peer with capability bit 1)`],
       [
         'L4',
-        `at least ${is.minRetransmitTimeout} ms and ${is.initialRetransmitTimeout} ms before anything was measured`,
+        `at least ${defaults.minRetransmitTimeout} ms and ${defaults.initialRetransmitTimeout} ms before anything was measured`,
       ],
-      ['L7', `this program: ${is.catchUpRate} on all of them`],
-      ['L8', `sends ${is.redundantRate} of them a second`],
-      ['A4', `of up to ${is.earlyStatusDelay} ms`],
-      ['A1', `The period is ${is.antiEntropy / 1_000} s`],
-      ['I5', `or ${is.idRecoveryTimeout} ms`],
+      ['L7', `this program: ${defaults.catchUpRate} on all of them`],
+      ['L8', `sends ${defaults.redundantRate} of them a second`],
+      ['A4', `of up to ${defaults.earlyStatusDelay} ms`],
+      ['A1', `The period is ${defaults.antiEntropy / 1_000} s`],
+      ['I5', `or ${defaults.idRecoveryTimeout} ms`],
       [
         'F5',
-        `at least ${is.minBlockTimeout} ms, ${is.initialBlockTimeout} ms before anything was measured and at most ${is.maxBlockTimeout / 1_000} s`,
+        `at least ${defaults.minBlockTimeout} ms, ${defaults.initialBlockTimeout} ms before anything was measured and at most ${defaults.maxBlockTimeout / 1_000} s`,
       ],
-      ['F5', `for ${is.downloadIdleTimeout / 1_000} s`],
-      ['F11', `up to ${is.downloadWindow} while`],
+      ['F5', `for ${defaults.downloadIdleTimeout / 1_000} s`],
+      ['F11', `up to ${defaults.downloadWindow} while`],
       [
         'Q4',
-        `starts with ${is.initialSearchBudget} and repeats every second with twice as much, up to ${is.maxSearchBudget}, until there are ${is.searchMatchThreshold} full`,
+        `starts with ${defaults.initialSearchBudget} and repeats every second with twice as much, up to ${defaults.maxSearchBudget}, until there are ${defaults.searchMatchThreshold} full`,
       ],
-      ['Q6', `within ${is.searchDedupWindow / 1_000} s`],
-      ['Q12', `at ${big(is.maxSearchReplyBytes)} bytes`],
-      ['Q15', `over ${is.searchTimeout / 1_000} s after`],
-      ['Q16', `at most ${is.searchRate} requests per second`],
-      ['M2', `hop limit ${is.hopLimit}`],
-      ['R11', `for ${is.returnRouteTimeout / 1_000} s after`],
+      ['Q6', `within ${defaults.searchDedupWindow / 1_000} s`],
+      ['Q12', `at ${formatNumber(defaults.maxSearchReplyBytes)} bytes`],
+      ['Q15', `over ${defaults.searchTimeout / 1_000} s after`],
+      ['Q16', `at most ${defaults.searchRate} requests per second`],
+      ['M2', `hop limit ${defaults.hopLimit}`],
+      ['R11', `for ${defaults.returnRouteTimeout / 1_000} s after`],
     ];
     expect(stated.filter(([number, words]) => !textOf(number).includes(words))).toEqual([]);
     // The specification spells these values out in words.
-    expect([is.coin, is.fanOut, is.antiEntropyJitter]).toEqual([0.5, 1, 0.1]);
+    expect([defaults.coin, defaults.fanOut, defaults.antiEntropyJitter]).toEqual([0.5, 1, 0.1]);
   });
 });
 

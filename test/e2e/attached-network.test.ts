@@ -6,7 +6,7 @@ import { AttachedEngine } from '../../src/testbed/engines/attached/attached-engi
 import type { EngineOptions } from '../../src/testbed/engines/options.js';
 import type { AttachedNode } from '../../src/testbed/scenario/attached-node.js';
 import { ActiveFaults } from '../../src/testbed/scenario/faults/active-faults.js';
-import { thoroughly } from '../support/thorough.js';
+import { inThoroughMode } from '../support/thorough.js';
 import { testNodeContract, testSettingsContract } from '../testbed/engines/engine-contract.js';
 import { openTestEngine, withShortPeriods } from '../testbed/engines/test-engine.js';
 import { TestProcesses } from './test-processes.js';
@@ -19,7 +19,7 @@ beforeAll(async () => {
   const nodes = await Promise.all(
     names.map((name) => programs.localNode(`-name=${name}`, '-allow-attach', '-output=none')),
   );
-  attached = nodes.map(({ is }) => ({ name: is.name, api: is.uiAddress, gossip: is.gossipAddress }));
+  attached = nodes.map(({ info }) => ({ name: info.name, api: info.uiAddress, gossip: info.gossipAddress }));
 });
 afterAll(() => programs.killAll());
 
@@ -32,11 +32,11 @@ function open(options: EngineOptions): Promise<AttachedEngine> {
 describe('AttachedEngine', () => {
   testNodeContract(open);
   // The tests in test/testbed/engines/attached cover how settings are sent to an attached node.
-  thoroughly(() => testSettingsContract(open));
+  inThoroughMode(() => testSettingsContract(open));
 
   test('the engine marks a killed node as down, even after an earlier state reset, and reattaches it after a restart', async () => {
     const program = await programs.node('-name=mortal', '-allow-attach', '-output=none');
-    const { uiAddress: api, gossipAddress: gossip } = program.is;
+    const { uiAddress: api, gossipAddress: gossip } = program.info;
     const openWithMortal: typeof open = (options) =>
       open({ ...options, attached: [...attached, { name: 'mortal', api, gossip }] });
     const engine = await openTestEngine(openWithMortal, { nodes: 2, topology: 'line' });

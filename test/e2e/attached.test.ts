@@ -14,23 +14,23 @@ const programs = new TestProcesses();
 const { path: directory } = makeTestDirectory();
 afterEach(() => programs.killAll());
 
-interface Place {
+interface NodeAddresses {
   readonly name: string;
   readonly api: string;
   readonly gossip: string;
 }
 
 /** Starts nodes with -allow-attach. An `@` in a flag is replaced with the node's name. */
-function startNodes(names: readonly string[], ...flags: string[]): Promise<readonly Place[]> {
+function startNodes(names: readonly string[], ...flags: string[]): Promise<readonly NodeAddresses[]> {
   return Promise.all(
     names.map(async (name) => {
-      const { is } = await programs.localNode(
+      const { info } = await programs.localNode(
         `-name=${name}`,
         '-allow-attach',
         '-output=none',
         ...flags.map((flag) => flag.replace('@', name)),
       );
-      return { name, api: is.uiAddress, gossip: is.gossipAddress };
+      return { name, api: info.uiAddress, gossip: info.gossipAddress };
     }),
   );
 }
@@ -42,10 +42,11 @@ function writeFile(text: string): string {
   return file;
 }
 
-const writeList = (nodes: readonly Place[], more: object = {}): string => writeFile(JSON.stringify({ ...more, nodes }));
+const writeList = (nodes: readonly NodeAddresses[], more: object = {}): string =>
+  writeFile(JSON.stringify({ ...more, nodes }));
 
 /** Runs a line topology of `count` nodes (n1, n2, ...) on the given attached nodes. */
-const runLine = (count: number, nodes: readonly Place[]) =>
+const runLine = (count: number, nodes: readonly NodeAddresses[]) =>
   runCommand(
     'network',
     'run',
@@ -83,26 +84,26 @@ test("network run --attach runs a scenario over TLS and restores every node's pr
     '--attach',
     writeList(nodes, { tls: 'certificates' }),
   );
-  expect([run.status, run.complaints]).toEqual([0, []]);
+  expect([run.status, run.errorLines]).toEqual([0, []]);
   expect(run.lines[0]).toBe('storm: 4 nodes, ring, attached, 1 run');
   expect(run.lines.join('\n')).toMatch(/after correcting for node clock offsets, times are accurate to \d+\.\d ms/);
-  for (const { api } of nodes) await using(connect(api, { tls }), expectUntouched);
+  for (const { api } of nodes) await using(connect(api, { tls }), expectEmptyNode);
 });
 
 async function using(connection: Connection, act: (connection: Connection) => Promise<void>): Promise<void> {
   await act(connection).finally(() => connection.close());
 }
 
-async function expectUntouched({ node }: Connection): Promise<void> {
+async function expectEmptyNode({ node }: Connection): Promise<void> {
   await expect.poll(async () => (await node.getVersionVector({})).versionVector).toEqual([]);
   expect((await node.listPeers({})).peers).toEqual([]);
 }
 
 test('an attached node detaches and restores its own messages when its lease expires', async () => {
-  const [place] = (await startNodes(['n1'], `-data=${join(directory, 'data')}`)) as [Place];
-  const own = connect(place.api);
+  const [addresses] = (await startNodes(['n1'], `-data=${join(directory, 'data')}`)) as [NodeAddresses];
+  const own = connect(addresses.api);
   await own.node.sendMessage({ text: 'mine' });
-  const { client, close } = connectToService(AttachmentServiceDefinition, place.api, {});
+  const { client, close } = connectToService(AttachmentServiceDefinition, addresses.api, {});
   await client.attach({ runId: 'r', leaseDuration: { seconds: 2n, nanos: 0 }, strategy: 'tree', seed: 1n });
   const originsOf = async () =>
     (await own.node.getVersionVector({}).catch(() => ({ versionVector: [] }))).versionVector;
@@ -132,8 +133,8 @@ test('messages that nodes published before attaching stay separate from the mess
     (await node.getVersionVector({}).catch(() => ({ versionVector: [] }))).versionVector;
   const own = [{ origin: 'n1', lastId: 1 }];
   for (const each of [first, ...others]) await expect.poll(() => originsOf(each)).toEqual(own);
-  const { status, complaints } = await runCommand('network', 'run', writeFile(STORM), '--attach', writeList(nodes));
-  expect([status, complaints]).toEqual([0, []]);
+  const { status, errorLines } = await runCommand('network', 'run', writeFile(STORM), '--attach', writeList(nodes));
+  expect([status, errorLines]).toEqual([0, []]);
   for (const each of [first, ...others]) await expect.poll(() => originsOf(each)).toEqual(own);
   for (const each of [first, ...others]) each.close();
 });
@@ -141,47 +142,50 @@ test('messages that nodes published before attaching stay separate from the mess
 test('two concurrent runs that need the same nodes both succeed, one after the other', async () => {
   const nodes = await startNodes(['n1', 'n2']);
   const runs = await Promise.all([runLine(2, nodes), runLine(2, nodes.toReversed())]);
-  expect(runs.map(({ status, complaints }) => [status, complaints])).toEqual([
+  expect(runs.map(({ status, errorLines }) => [status, errorLines])).toEqual([
     [0, []],
     [0, []],
   ]);
 });
 
 test('an attached node restores its ephemeral metrics port and its added peers after each run', async () => {
-  const [n2] = (await startNodes(['n2'])) as [Place];
-  const { is } = await programs.localNode('-name=n1', '-allow-attach', '-output=none', '-metrics=0');
-  const own = connect(is.uiAddress);
+  const [n2] = (await startNodes(['n2'])) as [NodeAddresses];
+  const { info } = await programs.localNode('-name=n1', '-allow-attach', '-output=none', '-metrics=0');
+  const own = connect(info.uiAddress);
   await own.node.addPeer({ address: n2.gossip });
   for (let run = 0; run < 2; run++) {
-    expect((await runLine(2, [{ name: 'n1', api: is.uiAddress, gossip: is.gossipAddress }, n2])).status).toBe(0);
+    expect((await runLine(2, [{ name: 'n1', api: info.uiAddress, gossip: info.gossipAddress }, n2])).status).toBe(0);
     await expect
       .poll(async () => (await own.node.listPeers({}).catch(() => ({ peers: [] }))).peers)
       .toMatchObject([{ address: n2.gossip, configured: true }]);
-    await expect.poll(async () => (await fetch(is.metricsUrl as string).catch(() => undefined))?.ok).toBe(true);
+    await expect.poll(async () => (await fetch(info.metricsUrl as string).catch(() => undefined))?.ok).toBe(true);
   }
   own.close();
 });
 
 test('network run --attach names each node that it cannot attach and suggests a fix', async () => {
-  const [n1, n2, n3] = (await startNodes(['n1', 'n2', 'n3'])) as [Place, Place, Place];
-  const refusal = async (...nodes: readonly Place[]) => (await runLine(nodes.length, nodes)).complaints.at(-1);
-  const { is } = await programs.localNode('-name=n2');
-  expect(await refusal(n1, { name: 'n2', api: is.uiAddress, gossip: is.gossipAddress })).toMatch(
+  const [n1, n2, n3] = (await startNodes(['n1', 'n2', 'n3'])) as [NodeAddresses, NodeAddresses, NodeAddresses];
+  const attachError = async (...nodes: readonly NodeAddresses[]) =>
+    (await runLine(nodes.length, nodes)).errorLines.at(-1);
+  const { info } = await programs.localNode('-name=n2');
+  expect(await attachError(n1, { name: 'n2', api: info.uiAddress, gossip: info.gossipAddress })).toMatch(
     /n2 at .*; start it with -allow-attach/,
   );
-  expect(await refusal(n1, { ...n2, api: n3.api })).toMatch(/the node at .* is named n3, not n2; .*-name=n2/);
-  expect(await refusal(n1, { ...n2, gossip: n3.gossip }, { ...n3, gossip: n2.gossip })).toMatch(
+  expect(await attachError(n1, { ...n2, api: n3.api })).toMatch(/the node at .* is named n3, not n2; .*-name=n2/);
+  expect(await attachError(n1, { ...n2, gossip: n3.gossip }, { ...n3, gossip: n2.gossip })).toMatch(
     // Either neighbor may detect the mismatch first.
     /found (n3 at .* instead of n2|n2 at .* instead of n3); correct "gossip"/,
   );
-  expect((await runLine(2, [n1])).complaints.at(-1)).toMatch(
+  expect((await runLine(2, [n1])).errorLines.at(-1)).toMatch(
     /the list of attached nodes \(1 in total\) does not include n2/,
   );
 
   expect((await runCommand('send', 'hello', '--address', n2.api)).status).toBe(0);
-  expect(await refusal(n1, n2)).toMatch(/n2 has 1 message .*restart the node to discard them, or start it with -data/);
+  expect(await attachError(n1, n2)).toMatch(
+    /n2 has 1 message .*restart the node to discard them, or start it with -data/,
+  );
   const own = connect(n1.api);
   await own.node.shareFile(streamed('notes.txt', Buffer.from('all that I know')));
   own.close();
-  expect(await refusal(n1)).toMatch(/n1 has 1 file in memory that attaching would discard; .*-data/);
+  expect(await attachError(n1)).toMatch(/n1 has 1 file in memory that attaching would discard; .*-data/);
 });

@@ -7,7 +7,7 @@ import { PROGRAM } from '../support/build.js';
 import { newDirectory } from '../support/test-directory.js';
 
 /** Runs the program with its stdout and stderr pipes already closed, and returns the exit status. */
-async function statusUnread(...argv: readonly string[]): Promise<number | null> {
+async function runWithClosedPipes(...argv: readonly string[]): Promise<number | null> {
   const child = spawn(process.execPath, [PROGRAM, ...argv], { stdio: ['ignore', 'pipe', 'pipe'] });
   child.stdout.destroy();
   child.stderr.destroy();
@@ -22,7 +22,7 @@ test('commands exit with their normal status when their output pipes are closed'
     file,
     'nodes: 4\ntopology: line\nlinks: { loss: 100% }\nworkload: { once: 0, from: n1 }\nend: 3 s\nassert: [noneLost]\n',
   );
-  expect(await statusUnread('network', 'run', file)).toBe(1);
-  expect(await statusUnread('conform', '--only', 'G5', '--client', 'nobody', '--', 'false', '{ui}')).toBe(1);
-  expect(await statusUnread('help')).toBe(0);
+  expect(await runWithClosedPipes('network', 'run', file)).toBe(1);
+  expect(await runWithClosedPipes('conform', '--only', 'G5', '--client', 'nobody', '--', 'false', '{ui}')).toBe(1);
+  expect(await runWithClosedPipes('help')).toBe(0);
 });

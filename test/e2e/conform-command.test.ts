@@ -46,9 +46,9 @@ describe('peerster conform', () => {
       '--junit',
       junit,
     ];
-    const ended = await runCommand('conform', ...options, '--', NODE);
-    expect(ended).toMatchObject({ status: 0, complaints: [] });
-    expect(ended.lines.slice(-2)).toEqual([
+    const result = await runCommand('conform', ...options, '--', NODE);
+    expect(result).toMatchObject({ status: 0, errorLines: [] });
+    expect(result.lines.slice(-2)).toEqual([
       '2 passed, 0 failed, 0 not tested',
       expect.stringMatching(/^next +run the same command without --only/),
     ]);
@@ -61,8 +61,8 @@ describe('peerster conform', () => {
 
   test('conform --directory detects how to start the node and leaves the directory unchanged', async () => {
     writeFileSync(join(directory, 'Peerster'), `#!/bin/sh\nexec ${NODE} "$@"\n`);
-    const { status, lines, complaints } = await runCommand('conform', '--only', 'G2', '--directory', directory);
-    expect(complaints).toEqual([expect.stringContaining('used Peerster as submitted')]);
+    const { status, lines, errorLines } = await runCommand('conform', '--only', 'G2', '--directory', directory);
+    expect(errorLines).toEqual([expect.stringContaining('used Peerster as submitted')]);
     expect([status, lines.at(-2)]).toEqual([0, '1 passed, 0 failed, 0 not tested']);
     expect(readdirSync(directory)).toEqual(['Peerster']);
   });
@@ -75,13 +75,13 @@ describe('peerster conform', () => {
     take
       .mockResolvedValueOnce(await new PortAllocator().take())
       .mockResolvedValueOnce((other.address() as AddressInfo).port);
-    const ended = await runCommand('conform', '--only', 'A1', '--jobs', '1', '--', NODE);
-    expect(ended).toMatchObject({ status: 0, complaints: [] });
+    const result = await runCommand('conform', '--only', 'A1', '--jobs', '1', '--', NODE);
+    expect(result).toMatchObject({ status: 0, errorLines: [] });
   });
 
   test("conform fails and prints the node's last output first if the node does not start", async () => {
     const node = ['sh', '-c', 'echo no such interface; exit 3', '{ui}'];
-    const { status, lines, complaints } = await runCommand(
+    const { status, lines, errorLines } = await runCommand(
       'conform',
       '--only',
       'W1',
@@ -91,7 +91,7 @@ describe('peerster conform', () => {
       ...node,
     );
     expect(status).toBe(1);
-    expect(complaints).toEqual(['peerster conform: the node exited: exit status 3']);
+    expect(errorLines).toEqual(['peerster conform: the node exited: exit status 3']);
     expect(lines.slice(0, 3)).toEqual([
       'FAILED  the node exited: exit status 3; last output:',
       '  no such interface',
@@ -113,13 +113,13 @@ describe('peerster conform', () => {
       });
       const ports = new Set();
       socket.bind(process.argv[1].split(':')[1])`;
-    const ended = await runCommand('conform', '--only', 'P1', '--', process.execPath, '-e', node, '{gossip}');
-    expect(ended).toMatchObject({ status: 0, complaints: [] });
+    const result = await runCommand('conform', '--only', 'P1', '--', process.execPath, '-e', node, '{gossip}');
+    expect(result).toMatchObject({ status: 0, errorLines: [] });
   });
 
   test('conform skips B1 and B4 instead of failing them if the node already violates G2', async () => {
-    const answer = "s.send(Buffer.from('1a090a070a03416e6e1001', 'hex'), from.port)";
-    const node = `const s = require('dgram').createSocket('udp4').on('message', (_, from) => ${answer}); s.bind(process.argv[1].split(':')[1])`;
+    const response = "s.send(Buffer.from('1a090a070a03416e6e1001', 'hex'), from.port)";
+    const node = `const s = require('dgram').createSocket('udp4').on('message', (_, from) => ${response}); s.bind(process.argv[1].split(':')[1])`;
     const { lines } = await runCommand(
       'conform',
       '--only',
@@ -137,7 +137,7 @@ describe('peerster conform', () => {
 
   test('conform leaves no node processes running when it is killed', requires('linux'), async () => {
     const pids = join(directory, 'pids');
-    const judging = programs.start([
+    const conform = programs.start([
       'conform',
       '--client',
       'nobody',
@@ -148,13 +148,13 @@ describe('peerster conform', () => {
       '{ui}',
     ]);
     const started = () => readSafely(pids).split('\n').slice(0, -1).map(Number);
-    while (started().length < 6) await nextTurn();
-    await judging.stop('SIGKILL');
-    while (running(started()).length > 0) await nextTurn();
+    while (started().length < 6) await sleepBriefly();
+    await conform.stop('SIGKILL');
+    while (running(started()).length > 0) await sleepBriefly();
   });
 });
 
-function nextTurn(): Promise<void> {
+function sleepBriefly(): Promise<void> {
   return new Promise((resolve) => setTimeout(resolve, 5));
 }
 

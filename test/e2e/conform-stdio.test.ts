@@ -17,7 +17,7 @@ import { buildGoNode } from './tools.js';
  */
 const VARIANTS = ['', 'forwards-early', 'late-acknowledgment', 'forgets-its-ids', 'debug-lines'];
 
-const FAULTS = Object.entries(GO_MUTANTS).filter(([mutant]) => !ONLY_ON_SOCKETS.includes(mutant));
+const MUTANTS = Object.entries(GO_MUTANTS).filter(([mutant]) => !ONLY_ON_SOCKETS.includes(mutant));
 
 const SENDS_TO_ITSELF = `
 require("node:readline").createInterface(process.stdin).on("line", (line) => {
@@ -42,14 +42,14 @@ describe('conformance checks of the Go stdio node', requires('go'), () => {
     directory = buildGoNode();
   });
 
-  function judge(flag: string, only?: Requirement, client?: string): Promise<ConformanceResult> {
+  function checkNode(flag: string, only?: Requirement, client?: string): Promise<ConformanceResult> {
     const program = { ...DEFAULT_PROGRAM, interface: 'stdio', node: `${directory}/Peerster ${flag}`, client } as const;
     const options = { only: only && new Set([only]), jobs: 1, attempts: 3, strict: only !== undefined };
     return runConformance(createHarnessOptions(program, { ack: 1_000, antiEntropy: 1_000 }), options);
   }
 
   test.each(VARIANTS)('the checker reports no violations for the correct variant "%s"', async (variant) => {
-    const { failures, requirements } = await judge(`-variant=${variant}`);
+    const { failures, requirements } = await checkNode(`-variant=${variant}`);
     expect([failures, requirements.filter(({ state }) => state === 'failed')]).toEqual([[], []]);
     expect(requirements.filter(({ state }) => state === 'passed').length).toBeGreaterThan(65);
   });
@@ -82,7 +82,7 @@ describe('conformance checks of the Go stdio node', requires('go'), () => {
   });
 
   test('two conformance runs of the same node produce identical results and evidence', async () => {
-    const [first, again] = [await judge('-mutant=coin-always-heads'), await judge('-mutant=coin-always-heads')];
+    const [first, again] = [await checkNode('-mutant=coin-always-heads'), await checkNode('-mutant=coin-always-heads')];
     expect(first.requirements.filter(({ state }) => state === 'failed').map(({ requirement }) => requirement)).toEqual([
       'G12',
     ]);
@@ -91,13 +91,13 @@ describe('conformance checks of the Go stdio node', requires('go'), () => {
 
   test('the checker also runs socket-only checks on a stdio node if a client command is given', async () => {
     const states = async (requirement: Requirement, client?: string) =>
-      (await judge('-mutant=sends-from-another-port', requirement, client)).requirements.map(({ state }) => state);
+      (await checkNode('-mutant=sends-from-another-port', requirement, client)).requirements.map(({ state }) => state);
     expect([await states('P1'), await states('P1', `${directory}/client`)]).toEqual([['passed'], ['failed']]);
     expect([await states('F2'), await states('F2', `${directory}/client`)]).toEqual([['skipped'], ['passed']]);
   });
 
-  test.each(FAULTS)('the checker reports that the mutant %s violates %s', async (mutant, requirement) => {
-    const { failures, requirements } = await judge(`-mutant=${mutant}`, requirement);
+  test.each(MUTANTS)('the checker reports that the mutant %s violates %s', async (mutant, requirement) => {
+    const { failures, requirements } = await checkNode(`-mutant=${mutant}`, requirement);
     expect(requirements.map(({ state, note }) => [state, note])).toEqual([['failed', '']]);
     expect(failures.join().includes('panic')).toBe(mutant.startsWith('crashes'));
   });

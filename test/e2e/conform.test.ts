@@ -14,7 +14,7 @@ import { DEFAULT_PROGRAM } from '../../src/testbed/scenario/programs/external-pr
 import { GO_MUTANTS, ONLY_ON_SOCKETS } from '../fixtures/mutants.js';
 import { PROGRAM } from '../support/build.js';
 import { requires } from '../support/requires.js';
-import { sampleOf } from '../support/thorough.js';
+import { sampleUnlessThorough } from '../support/thorough.js';
 import { buildGoNode } from './tools.js';
 
 /**
@@ -32,7 +32,7 @@ function checkNode(node: string, client: string, options: Options = {}): Promise
 }
 
 /** Returns the program failures and the violated requirements with their evidence. */
-function broken({ failures, requirements }: ConformanceResult): readonly string[] {
+function listFailures({ failures, requirements }: ConformanceResult): readonly string[] {
   const violations = requirements.flatMap(({ requirement, state, evidence }) =>
     state !== 'failed' || evidence === undefined
       ? []
@@ -42,7 +42,7 @@ function broken({ failures, requirements }: ConformanceResult): readonly string[
 }
 
 /** Returns the number of requirements that passed. */
-function kept({ requirements }: ConformanceResult): number {
+function countPassed({ requirements }: ConformanceResult): number {
   return requirements.filter(({ state }) => state === 'passed').length;
 }
 
@@ -53,14 +53,14 @@ function kept({ requirements }: ConformanceResult): number {
 const SAMPLE: readonly Requirement[] = ['W5', 'M2', 'F3', 'Q3'];
 
 /** Mutants that can be detected only on sockets. conform-stdio.test.ts covers the other mutants. */
-const FAULTS = Object.entries(GO_MUTANTS).filter(([mutant]) => ONLY_ON_SOCKETS.includes(mutant));
+const MUTANTS = Object.entries(GO_MUTANTS).filter(([mutant]) => ONLY_ON_SOCKETS.includes(mutant));
 
 test.concurrent("Peerster's own node passes the conformance checks", async ({ expect }) => {
-  const only = new Set(sampleOf(REQUIREMENTS, (requirement) => SAMPLE.includes(requirement)));
+  const only = new Set(sampleUnlessThorough(REQUIREMENTS, (requirement) => SAMPLE.includes(requirement)));
   const times = [`-set=ackTimeout=${PROFILE.ack}`, `-antiEntropy=${PROFILE.antiEntropy / 1_000}`];
   const results = await checkNode([process.execPath, PROGRAM, 'node', ...times].join(' '), '', { only });
-  expect(broken(results)).toEqual([]);
-  expect(kept(results)).toBeGreaterThanOrEqual(SAMPLE.length);
+  expect(listFailures(results)).toEqual([]);
+  expect(countPassed(results)).toBeGreaterThanOrEqual(SAMPLE.length);
 });
 
 test.concurrent('a node that also logs each output line with a timestamp is not reported for duplicate search matches', async ({
@@ -97,37 +97,37 @@ describe.concurrent('conformance checks of the Go node on sockets', requires('go
     directory = buildGoNode();
   });
 
-  function judgeGo(flag: string, options?: Options): Promise<ConformanceResult> {
+  function checkGoNode(flag: string, options?: Options): Promise<ConformanceResult> {
     const times = `-ackTimeout=${PROFILE.ack / 1_000} -antiEntropy=${PROFILE.antiEntropy / 1_000}`;
     return checkNode(`${directory}/Peerster ${times} ${flag}`, `${directory}/client`, options);
   }
 
   // `make verify CHECK=checker-accuracy` also checks the other correct variants of the Go node.
   test('the checker reports no violations for a correct node', async ({ expect }) => {
-    const results = await judgeGo('-mutant=');
-    expect(broken(results)).toEqual([]);
-    expect(kept(results)).toBeGreaterThan(70);
+    const results = await checkGoNode('-mutant=');
+    expect(listFailures(results)).toEqual([]);
+    expect(countPassed(results)).toBeGreaterThan(70);
   });
 
   test('the checker waits for a node that is slow to handle its first packet', async ({ expect }) => {
     const only = new Set<Requirement>(['S2', 'G5', 'G11', 'I5']);
-    const { requirements } = await judgeGo('-variant=slow-start', { only, attempts: 1 });
+    const { requirements } = await checkGoNode('-variant=slow-start', { only, attempts: 1 });
     expect(requirements.map(({ state }) => state)).toEqual(['passed', 'passed', 'passed', 'passed']);
   });
 
   test('a node that never acknowledges rumors fails G5 but not G2 or B1', async ({ expect }) => {
     const only = new Set<Requirement>(['G2', 'G5', 'B1']);
-    const { requirements } = await judgeGo('-mutant=no-acknowledgment', { only, attempts: 1 });
-    const convicted = requirements.filter(({ state }) => state === 'failed');
-    expect(convicted.map(({ requirement }) => requirement)).toEqual(['G5']);
+    const { requirements } = await checkGoNode('-mutant=no-acknowledgment', { only, attempts: 1 });
+    const failed = requirements.filter(({ state }) => state === 'failed');
+    expect(failed.map(({ requirement }) => requirement)).toEqual(['G5']);
   });
 
   describe('with a mutant', () => {
-    test.for(FAULTS)(
+    test.for(MUTANTS)(
       'the checker reports that the mutant %s violates %s',
       async ([mutant, requirement], { expect }) => {
         const only = new Set<Requirement>([requirement]);
-        const { requirements, failures } = await judgeGo(`-mutant=${mutant}`, {
+        const { requirements, failures } = await checkGoNode(`-mutant=${mutant}`, {
           only,
           jobs: 2,
           attempts: 1,

@@ -15,7 +15,7 @@ const { write } = makeTestDirectory();
  * Runs a network of test/fixtures/json-node nodes with the given bug enabled, and returns the program failures and the
  * failed assertions. If `fault` is empty, n1 runs Peerster's reference node instead.
  */
-async function play(fault: string, network: string, nodes = '"*"'): Promise<readonly string[]> {
+async function runNetwork(fault: string, network: string, nodes = '"*"'): Promise<readonly string[]> {
   const node = readFileSync(join(ROOT, 'test/fixtures/json-node/main.mjs'), 'utf8');
   const path = write(`${fault}/main.mjs`, node.replace("FAULT = ''", `FAULT = '${fault}'`));
   // The client timeout is shorter than a search takes, to check that a slow search response is not reported as a
@@ -50,7 +50,7 @@ timeline: { at: 3500 ms, linkFailure: all, on: { outOf: n1 }, for: 6 s }
 assert: noneLost
 `;
 
-const TEXT = 'nodes: 2\ntopology: line\nworkload: { once: 0, from: n1 }\ntimeout: 10 min\n';
+const ONE_MESSAGE = 'nodes: 2\ntopology: line\nworkload: { once: 0, from: n1 }\ntimeout: 10 min\n';
 
 test.concurrent.each([
   ['deliver every message exactly once despite 20% packet loss', '', GOSSIP, []],
@@ -70,19 +70,19 @@ test.concurrent.each([
   [
     'fail the run if they return a malformed response',
     'lists-null',
-    TEXT,
+    ONE_MESSAGE,
     [expect.stringContaining('not a list of messages: [null]')],
   ],
   [
     'fail the run if they panic',
     'panics',
-    TEXT,
+    ONE_MESSAGE,
     [expect.stringMatching('^n1: no response to /messaging/broadcast: panic: to be impl')],
   ],
-])('nodes that use the 2021 protocol %s', async (_, fault, network, broken) => {
-  expect(await play(fault, network)).toEqual(broken);
+])('nodes that use the 2021 protocol %s', async (_, fault, network, failures) => {
+  expect(await runNetwork(fault, network)).toEqual(failures);
 });
 
 test('the testbed rejects a network that mixes 2021-protocol nodes with regular Peerster nodes', async () => {
-  await expect(play('alone', GOSSIP, 'n1')).rejects.toThrow('cannot mix protocols in one network');
+  await expect(runNetwork('alone', GOSSIP, 'n1')).rejects.toThrow('cannot mix protocols in one network');
 });

@@ -26,10 +26,10 @@ import { streamed } from '../api/sharing.js';
 import { callError as callRefusal } from '../api/test-server.js';
 import { PEERSTER_AS_EXTERNAL, shellProgram } from '../support/external-program.js';
 import { descendantsOf, running } from '../support/process-tree.js';
-import { refusal } from '../support/refusal.js';
+import { captureAsyncError } from '../support/refusal.js';
 import { isAvailable, requires } from '../support/requires.js';
 import { runCommand } from '../support/run-command.js';
-import { playOnce } from '../support/scenarios.js';
+import { runScenarioOnce } from '../support/scenarios.js';
 import { makeTestDirectory } from '../support/test-directory.js';
 import { testDeferredLinks } from '../testbed/engines/socket-contract.js';
 import { codeOf, openTestEngine as engineStage, eventuallyConverges } from '../testbed/engines/test-engine.js';
@@ -61,8 +61,8 @@ function goExternal(directory: string): ExternalProgram {
 const IDLE = shellProgram('echo ready; exec sleep 1000', { readyPattern: 'ready' });
 
 /** Starts a network of this program, expects the start to fail, and returns the error message. */
-async function errorOf(program: ExternalProgram, nodes = 1): Promise<string> {
-  return (await refusal(engineStage(open(program), { nodes, topology: 'line' }))).message;
+async function startupErrorOf(program: ExternalProgram, nodes = 1): Promise<string> {
+  return (await captureAsyncError(engineStage(open(program), { nodes, topology: 'line' }))).message;
 }
 
 describe('external nodes in ProcessEngine', () => {
@@ -245,7 +245,7 @@ describe('external program lifecycle and failures', () => {
 
   test('starting a node fails with ENOENT if the executable does not exist', async () => {
     const node = './Peerster {gossip} {name} {peers}';
-    expect(await errorOf({ ...PEERSTER_AS_EXTERNAL, node, directory })).toMatch(
+    expect(await startupErrorOf({ ...PEERSTER_AS_EXTERNAL, node, directory })).toMatch(
       /^n0 exited before it was ready: .*\.\/Peerster ENOENT/,
     );
   });
@@ -264,7 +264,8 @@ describe('external program lifecycle and failures', () => {
       const before = descendantsOf(process.pid);
       const directories: string[] = [];
       const plan = { engine: 'processes', seed: 1, runs: 2, programs: [{ nodes: ['*'], program }] } as const;
-      const onRun = (played: ScenarioRunner) => void directories.push(played.engine.externalNode?.(0)?.directory ?? '');
+      const onRun = (network: ScenarioRunner) =>
+        void directories.push(network.engine.externalNode?.(0)?.directory ?? '');
       expect((await runAll({ ...scenario, programs: plan.programs }, { ...plan, onRunEnd: onRun })).runs).toHaveLength(
         2,
       );
@@ -297,30 +298,30 @@ describe('external program lifecycle and failures', () => {
   });
 
   test('the error for a program that exits immediately includes its last output lines', async () => {
-    expect(await errorOf(shellProgram('echo I am $2; echo no thanks >&2; exit 3'))).toMatch(
+    expect(await startupErrorOf(shellProgram('echo I am $2; echo no thanks >&2; exit 3'))).toMatch(
       /^n0 exited before it was ready: exit status 3; last output:\n {2}(I am n0\n {2}no thanks|no thanks\n {2}I am n0)$/,
     );
   });
 
   test('starting a node times out if the program never opens its port or prints the ready pattern', async () => {
     const never = shellProgram('echo almost; exec sleep 1000', { limits });
-    expect(await errorOf(never)).toMatch(
+    expect(await startupErrorOf(never)).toMatch(
       /^n0 was not ready after 3 s: the process has not opened port \d+; last output:\n {2}almost$/,
     );
-    expect(await errorOf({ ...never, readyPattern: 'running' })).toMatch(
+    expect(await startupErrorOf({ ...never, readyPattern: 'running' })).toMatch(
       /^n0 was not ready after 3 s: no output line matches running/,
     );
   });
 
   test('a program is stopped when it exceeds the output limit or the memory limit', requires('linux'), async () => {
     const output = { ...DEFAULT_PROGRAM_LIMITS, output: 100_000 };
-    expect(await errorOf(shellProgram('exec yes noise', { limits: output }))).toMatch(
+    expect(await startupErrorOf(shellProgram('exec yes noise', { limits: output }))).toMatch(
       /exceeded the output limit of 100000 bytes.*\n {2}noise/,
     );
     const memory = { ...DEFAULT_PROGRAM_LIMITS, memory: 150_000_000 };
     const node =
       'node -e "const all = []; setInterval(() => all.push(Buffer.alloc(5e7, 1)), 20)" {gossip} {name} {peers}';
-    expect(await errorOf({ ...PEERSTER_AS_EXTERNAL, node, limits: memory })).toMatch(
+    expect(await startupErrorOf({ ...PEERSTER_AS_EXTERNAL, node, limits: memory })).toMatch(
       /^n0 .* exceeded the memory limit of 150000000 bytes/,
     );
   });
@@ -333,7 +334,7 @@ describe('external program lifecycle and failures', () => {
       },
     );
     const scenario = parseNetworkFile('nodes: 3\ntopology: line\ntimeline: [{ at: 1 s, crash: n3 }]\n', 'file');
-    const { result } = await playOnce({
+    const { result } = await runScenarioOnce({
       ...scenario,
       engine: 'processes',
       programs: [{ nodes: ['n2', 'n3'], program }],
@@ -384,11 +385,13 @@ describe('external program lifecycle and failures', () => {
   test('publishing fails with a descriptive error if the client command fails or is missing', async () => {
     const client = 'sh -c "echo cannot say $0 >&2; exit 1" {text}';
     const engine_ = await engineStage(open({ ...IDLE, client }), { nodes: 1, topology: 'line' });
-    expect((await refusal(engine_.publish(0, 'it'))).message).toMatch(
+    expect((await captureAsyncError(engine_.publish(0, 'it'))).message).toMatch(
       /^the client of n0 \(sh\) failed: exit status 1; last output:\n {2}cannot say it$/,
     );
     const mute = await engineStage(open(IDLE), { nodes: 1, topology: 'line' });
-    expect((await refusal(mute.publish(0, 'it'))).message).toMatch(/the program of n0 has no client command; add one/);
+    expect((await captureAsyncError(mute.publish(0, 'it'))).message).toMatch(
+      /the program of n0 has no client command; add one/,
+    );
   });
 
   test('a pending publish call fails with CLOSED when the node crashes', async () => {
@@ -462,7 +465,7 @@ describe('external program lifecycle and failures', () => {
   test('a violation report includes the output lines of the offending node', async () => {
     const silent = shellProgram('echo I, $2, keep silent; exec sleep 1000', { readyPattern: 'silent' });
     const scenario = parseNetworkFile('nodes: 2\ntopology: line\nsettings: { antiEntropy: 50 ms }\nend: 1 s\n', 'file');
-    const { result } = await playOnce({
+    const { result } = await runScenarioOnce({
       ...scenario,
       engine: 'processes',
       programs: [{ nodes: ['n2'], program: silent }],

@@ -19,10 +19,10 @@ describe('file commands', () => {
   test('the file commands share, list and download a 5 MiB file and copy it to the --output path', async () => {
     const directories = [`-shared=${join(directory, 'shared')}`, `-downloads=${join(directory, 'got')}`, '-rtimer=60'];
     const alice = await programs.localNode('-name=alice', ...directories);
-    const bob = await programs.localNode('-name=bob', ...directories, `-peers=${alice.is.gossipAddress}`);
+    const bob = await programs.localNode('-name=bob', ...directories, `-peers=${alice.info.gossipAddress}`);
     await bob.until(({ stdout }) => stdout.includes('RUMOR origin alice'));
     await alice.until(({ stdout }) => stdout.includes('RUMOR origin bob'));
-    const [at, atBob] = [alice, bob].map(({ is }) => ['--address', is.uiAddress]) as [string[], string[]];
+    const [at, atBob] = [alice, bob].map(({ info }) => ['--address', info.uiAddress]) as [string[], string[]];
     const bytes = seededBytes(5 * 1_048_576 + 3);
     writeFileSync(join(directory, 'film'), bytes);
 
@@ -32,11 +32,11 @@ describe('file commands', () => {
     expect((await runCommand('files', ...at)).lines[1]).toMatch(new RegExp(`^film +5\\.0 MiB +641 +${metahash}$`));
 
     const output = join(directory, 'copy');
-    const order = [metahash as string, '--as', 'film', '--from', 'alice', '--output', output];
-    expect(await runCommand('download', ...order, ...atBob)).toEqual({
+    const downloadArgs = [metahash as string, '--as', 'film', '--from', 'alice', '--output', output];
+    expect(await runCommand('download', ...downloadArgs, ...atBob)).toEqual({
       status: 0,
       lines: [`downloaded film (5.0 MiB) and copied it to ${output}`],
-      complaints: [],
+      errorLines: [],
     });
     for (const file of [join(directory, 'got', 'film'), output])
       expect(Buffer.compare(readFileSync(file), bytes)).toBe(0);
@@ -48,7 +48,7 @@ describe('file commands', () => {
     ).toEqual({
       status: 0,
       lines: ['one', 'two'],
-      complaints: [expect.stringMatching(/^downloaded note \(8 bytes\)/)],
+      errorLines: [expect.stringMatching(/^downloaded note \(8 bytes\)/)],
     });
     expect(bob.stdout).toContain('DOWNLOADING metafile of film from alice\n');
     expect(bob.stdout).toContain('DOWNLOADING film chunk 641 from alice\n');
@@ -57,43 +57,43 @@ describe('file commands', () => {
 
   test('a download resumes after the node is killed and restarted with the same data directory', async () => {
     const alice = await programs.localNode('-name=alice', `-shared=${directory}`, '-rtimer=60', '-set=uploadRate=200');
-    const bobs = [
+    const bobFlags = [
       '-name=bob',
       `-downloads=${join(directory, 'got')}`,
       `-data=${join(directory, 'data')}`,
       '-rtimer=60',
     ];
     const startBob = async () => {
-      const bob = await programs.node(...bobs, `-peers=${alice.is.gossipAddress}`);
+      const bob = await programs.node(...bobFlags, `-peers=${alice.info.gossipAddress}`);
       await bob.until(({ stdout }) => stdout.includes('RUMOR origin alice'));
       return bob;
     };
     const bytes = seededBytes(256 * 8_192);
     writeFileSync(join(directory, 'film'), bytes);
-    const shared = await runCommand('share', '--shared', 'film', '--json', '--address', alice.is.uiAddress);
+    const shared = await runCommand('share', '--shared', 'film', '--json', '--address', alice.info.uiAddress);
     const { metahash } = JSON.parse(shared.lines[0] as string) as { metahash: string };
-    const order = ['download', metahash, '--as', 'film', '--from', 'alice', '--address'];
+    const downloadArgs = ['download', metahash, '--as', 'film', '--from', 'alice', '--address'];
 
     const bob = await startBob();
-    const lost = runCommand(...order, bob.is.uiAddress);
+    const lost = runCommand(...downloadArgs, bob.info.uiAddress);
     await bob.until(({ stdout }) => stdout.includes('film chunk 150 '));
-    const second = await programs.runToEnd('node', ...bobs, '-UIPort=0', '-gossipAddr=127.0.0.1:0');
-    expect([second.status, second.complaints]).toEqual([1, [expect.stringContaining('give each node its own')]]);
+    const second = await programs.runToEnd('node', ...bobFlags, '-UIPort=0', '-gossipAddr=127.0.0.1:0');
+    expect([second.status, second.errorLines]).toEqual([1, [expect.stringContaining('give each node its own')]]);
     await bob.stop('SIGKILL');
     await lost;
 
     const again = await startBob();
-    expect((await runCommand(...order, again.is.uiAddress)).status).toBe(0);
+    expect((await runCommand(...downloadArgs, again.info.uiAddress)).status).toBe(0);
     expect(Buffer.compare(readFileSync(join(directory, 'got', 'film')), bytes)).toBe(0);
-    const asked = again.lines.filter((line) => line.startsWith('DOWNLOADING film chunk'));
-    expect(asked.length).toBeLessThan(244);
+    const requested = again.lines.filter((line) => line.startsWith('DOWNLOADING film chunk'));
+    expect(requested.length).toBeLessThan(244);
     await again.stop();
     expect(readdirSync(join(directory, 'data')).sort()).toEqual(['chunks', 'chunks.index', 'log', 'log.progress']);
     expect(readdirSync(directory).sort()).toEqual(['data', 'film', 'got']);
   });
 
   test('ShareFile handles 40 concurrent uploads on one connection', async () => {
-    const connection = connect((await programs.localNode()).is.uiAddress);
+    const connection = connect((await programs.localNode()).info.uiAddress);
     const share = async (name: string) =>
       (await connection.node.shareFile(streamed(name, Buffer.from(name)))).file?.name;
     const names = Array.from({ length: 40 }, (_, at) => `file ${at}`);
@@ -102,8 +102,8 @@ describe('file commands', () => {
   });
 
   test('the share and download commands report each error in a single line', async () => {
-    const { is } = await programs.localNode('-set=downloadIdleTimeout=200');
-    const at = ['--address', is.uiAddress];
+    const { info } = await programs.localNode('-set=downloadIdleTimeout=200');
+    const at = ['--address', info.uiAddress];
     const hash = 'ab'.repeat(32);
     const failing = [
       [['share', join(directory, 'nothing')], 1, /ENOENT/],
@@ -113,14 +113,9 @@ describe('file commands', () => {
       [['download', hash, '--from', 'bob'], 1, /no route to bob/],
       [['download', hash, '--cancel'], 1, /: no download/],
     ] as const;
-    for (const [argv, status, complaint] of failing) {
+    for (const [argv, status, error] of failing) {
       const end = await runCommand(...argv, ...at);
-      expect([argv, end.status, end.lines, end.complaints]).toEqual([
-        argv,
-        status,
-        [],
-        [expect.stringMatching(complaint)],
-      ]);
+      expect([argv, end.status, end.lines, end.errorLines]).toEqual([argv, status, [], [expect.stringMatching(error)]]);
     }
   });
 });

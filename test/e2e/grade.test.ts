@@ -18,7 +18,13 @@ import { parseNetworkFile } from '../../src/testbed/scenario/yaml/network-file.j
 import { SupervisorClient } from '../../src/testbed/supervisor/process-handle.js';
 import { PROGRAM } from '../support/build.js';
 import { PEERSTER_AS_EXTERNAL, shellProgram } from '../support/external-program.js';
-import { builtNode, files, type HandIn, hostileNode, withWindowsLines } from '../support/hand-ins.js';
+import {
+  files,
+  hostileNode,
+  prebuiltGoNode,
+  type SubmissionWriter,
+  withWindowsLineEndings,
+} from '../support/hand-ins.js';
 import { isAvailable, requires } from '../support/requires.js';
 import { newDirectory } from '../support/test-directory.js';
 import { zipDirectory } from '../support/zip-file.js';
@@ -33,7 +39,7 @@ networks:
     network: { nodes: 3, topology: line, workload: { every: 200 ms, messages: 3 }, timeout: 8 s, assert: [inOrder, noneLost] }
 conformance: { points: 8, only: [G2, W5] }
 `;
-const ALL = 16;
+const MAX_POINTS = 16;
 
 /** Number of submissions to grade in parallel. Their three-node networks are idle most of the time. */
 const JOBS = 6;
@@ -43,13 +49,13 @@ const ZIPPED = 'zipped';
 
 /** A submission with its expected total points and the expected first reason for a deduction. */
 interface Expected {
-  readonly handIn: HandIn;
+  readonly writeSubmission: SubmissionWriter;
   readonly total: RegExp;
   readonly reason: RegExp;
 }
 
-const ALL_POINTS = new RegExp(`^${ALL}$`);
-const SOME_POINTS = new RegExp(`^(?!${ALL}$)`);
+const ALL_POINTS = new RegExp(`^${MAX_POINTS}$`);
+const SOME_POINTS = new RegExp(`^(?!${MAX_POINTS}$)`);
 
 /**
  * Returns a submission with a mutant. The exact score is not checked, because the violation may prevent other
@@ -57,15 +63,15 @@ const SOME_POINTS = new RegExp(`^(?!${ALL}$)`);
  */
 function faulty(goNode: string, mutant: string, requirement: string): Expected {
   return {
-    handIn: builtNode(goNode, `-mutant=${mutant}`),
+    writeSubmission: prebuiltGoNode(goNode, `-mutant=${mutant}`),
     total: SOME_POINTS,
     reason: new RegExp(`^${requirement}\\b`),
   };
 }
 
 /** Returns the expected result for a submission that never starts. */
-function failing(handIn: HandIn, reason: RegExp): Expected {
-  return { handIn, total: /^0$/, reason };
+function failing(writeSubmission: SubmissionWriter, reason: RegExp): Expected {
+  return { writeSubmission, total: /^0$/, reason };
 }
 
 /**
@@ -75,14 +81,14 @@ function failing(handIn: HandIn, reason: RegExp): Expected {
 function makeClass(goNode: string): Readonly<Record<string, Expected>> {
   return {
     'breaks-a-rule': faulty(goNode, 'fields-in-another-order', 'W5'),
-    [ZIPPED]: { handIn: withWindowsLines(builtNode(goNode)), total: ALL_POINTS, reason: /^$/ },
+    [ZIPPED]: { writeSubmission: withWindowsLineEndings(prebuiltGoNode(goNode)), total: ALL_POINTS, reason: /^$/ },
     'does-not-build': failing(
       files({ 'main.go': 'package main\n\nfunc main() { return "gossipAddr" }\n' }),
       /^cannot build the submission: \.\/main\.go:3/,
     ),
     'only-a-report': failing(files({ 'report.txt': 'It worked yesterday.' }), /^no program found, only report\.txt/),
     // This submission starts successfully and then leaves a detached process behind.
-    detaches: { handIn: hostileNode(goNode, 'stays'), total: SOME_POINTS, reason: /./ },
+    detaches: { writeSubmission: hostileNode(goNode, 'stays'), total: SOME_POINTS, reason: /./ },
   };
 }
 
@@ -119,9 +125,9 @@ describe('peerster grade', requires('go', 'sandbox'), () => {
   test('grade scores correct, broken and hostile submissions and leaves no files or processes behind', async () => {
     const directory = newDirectory();
     const expected = makeClass(buildGoNode());
-    for (const [path, { handIn }] of Object.entries(expected)) {
+    for (const [path, { writeSubmission }] of Object.entries(expected)) {
       mkdirSync(join(directory, 'class', path), { recursive: true });
-      handIn(join(directory, 'class', path));
+      writeSubmission(join(directory, 'class', path));
     }
     zipDirectory(join(directory, 'class', ZIPPED));
     writeFileSync(join(directory, 'grading.yaml'), GRADING);
@@ -145,7 +151,7 @@ describe('peerster grade', requires('go', 'sandbox'), () => {
       Object.fromEntries(
         Object.entries(expected).map(([name, { total, reason }]) => [
           name,
-          [expect.stringMatching(total), String(ALL), expect.stringMatching(reason)],
+          [expect.stringMatching(total), String(MAX_POINTS), expect.stringMatching(reason)],
         ]),
       ),
     );
@@ -191,19 +197,19 @@ test('the grader keeps the results of completed runs if a later run fails to sta
   const networks = [{ name: 'one', scenario, seed: 1, runs: 3 }];
   writeWorkerFile(directory, 'job', { networks, conform: undefined, year: undefined, program });
   await runWorker(directory, new AbortController().signal);
-  const { failure, networks: played } = readWorkerFile(directory, 'observed');
-  expect([failure, played]).toMatchObject([undefined, [{ reasons: [expect.any(String)], runs: [{ seed: 1 }] }]]);
+  const { failure, networks: results } = readWorkerFile(directory, 'observed');
+  expect([failure, results]).toMatchObject([undefined, [{ reasons: [expect.any(String)], runs: [{ seed: 1 }] }]]);
 });
 
 /** Grades a single submission with the given build and start commands, and returns the result. */
 async function gradeProgram(
   changes: Partial<ExternalProgram>,
   outage = { fault: '', until: 0 },
-  handIn: HandIn = () => {},
+  writeSubmission: SubmissionWriter = () => {},
   grading = 'conformance: 1',
 ) {
   const directory = newDirectory();
-  handIn(directory);
+  writeSubmission(directory);
   const supervisor = SupervisorClient.open(PROGRAM);
   onTestFinished(() => supervisor.close());
   const options = {
@@ -225,8 +231,8 @@ test('a "no space left" build error counts against the submission if the disk ha
 });
 
 test('a missing tool or an unreachable package registry counts as a grader failure', async () => {
-  const lacking = await gradeProgram({ build: ['gocc -o Peerster .'] });
-  expect([lacking.failure, shouldRetry(lacking)]).toEqual([
+  const missingTool = await gradeProgram({ build: ['gocc -o Peerster .'] });
+  expect([missingTool.failure, shouldRetry(missingTool)]).toEqual([
     expect.stringContaining('gocc is not installed on this machine'),
     true,
   ]);
@@ -242,8 +248,8 @@ test('a missing tool or an unreachable package registry counts as a grader failu
 });
 
 test('a build that needs a missing system library or tool counts as a grader failure', async () => {
-  const buildFails = (output: string, handIn?: HandIn) =>
-    gradeProgram({ build: [`cat << END\n${output}\nEND\nexit 1`] }, undefined, handIn);
+  const buildFails = (output: string, writeSubmission?: SubmissionWriter) =>
+    gradeProgram({ build: [`cat << END\n${output}\nEND\nexit 1`] }, undefined, writeSubmission);
   const header = 'sound.c:4:11: fatal error: portaudio.h: No such file or directory\n    4 | #include <portaudio.h>';
   for (const output of [
     header,
@@ -295,31 +301,31 @@ test('the grader asks for explicit commands instead of deducting points if it ca
   const asked =
     'add the commands to a grading file, for example programs: { student: "ann", build: make, node: ./node, client: ./client }';
   const two = files({ 'a.py': 'add("--gossipAddr")', 'b.py': 'add("--gossipAddr")' });
-  for (const [handIn, reason] of [
+  for (const [writeSubmission, reason] of [
     [files({ 'src/node.c': source }), 'cannot determine how to build the node in src/node.c'],
     [two, 'found more than one Python file with -gossipAddr: a.py, b.py'],
   ] as const) {
-    const result = await gradeProgram({ node: '' }, undefined, handIn);
+    const result = await gradeProgram({ node: '' }, undefined, writeSubmission);
     expect([result.failure, result.isGraderFailure, shouldRetry(result)]).toEqual([`${reason}; ${asked}`, true, false]);
   }
 });
 
 test("a submission's installed tools are on the PATH of configured commands, but not of fetch commands", async () => {
-  const handIn: HandIn = (directory) => {
+  const writeSubmission: SubmissionWriter = (directory) => {
     files({ 'tools/python4': '#!/bin/sh\n' })(directory);
     chmodSync(join(directory, 'tools/python4'), 0o755);
   };
   const commands = { fetch: ['! command -v python4'], build: ['python4'], node: 'python4 {gossip} {name} {peers}' };
   for (const isSandboxed of isAvailable('sandbox') ? [false, true] : [false]) {
-    const { failure } = await gradeProgram({ bin: 'tools', ...commands, isSandboxed }, undefined, handIn);
+    const { failure } = await gradeProgram({ bin: 'tools', ...commands, isSandboxed }, undefined, writeSubmission);
     // The worker command in these tests is `false`, so this error means that the build succeeded.
     expect(failure).toMatch(/not caused by the submission: exit status 1$/);
   }
 });
 
 test('the grader asks for a client command instead of deducting points if it cannot determine how to build the client', async () => {
-  const handIn = files({ 'client/client.c': 'flag("-UIPort="); flag("-msg=");\n' });
-  const result = await gradeProgram({}, undefined, handIn, GRADING);
+  const writeSubmission = files({ 'client/client.c': 'flag("-UIPort="); flag("-msg=");\n' });
+  const result = await gradeProgram({}, undefined, writeSubmission, GRADING);
   const unknown =
     /^cannot determine how to build the client from client\/client\.c; .*programs: \{ student: "ann", client: \.\/client\/client \}/;
   expect([result.failure, result.isGraderFailure, shouldRetry(result)]).toEqual([
@@ -328,16 +334,16 @@ test('the grader asks for a client command instead of deducting points if it can
     false,
   ]);
   // No client is needed for conformance checks, which use Peerster's client, or for nodes that use the 2021 protocol.
-  expect((await gradeProgram({}, undefined, handIn)).failure).not.toMatch(unknown);
-  expect((await gradeProgram({ interface: 'http' }, undefined, handIn, GRADING)).failure).not.toMatch(unknown);
+  expect((await gradeProgram({}, undefined, writeSubmission)).failure).not.toMatch(unknown);
+  expect((await gradeProgram({ interface: 'http' }, undefined, writeSubmission, GRADING)).failure).not.toMatch(unknown);
 });
 
 test('a Python requirement that would run code during installation counts as a grader failure', async () => {
-  const handIn = files({
+  const writeSubmission = files({
     'main.py': 'add_argument("--UIPort")\nadd_argument("--gossipAddr")\n',
     'requirements.txt': '-e .\n',
   });
-  const result = await gradeProgram({ node: '' }, undefined, handIn);
+  const result = await gradeProgram({ node: '' }, undefined, writeSubmission);
   expect([result.failure, result.isGraderFailure]).toEqual([
     expect.stringMatching(/^requirements\.txt requires -e \., /),
     true,
@@ -350,12 +356,12 @@ test("configured commands run in the submission's root directory if their paths 
       '#!/usr/bin/env python3\n# --UIPort --gossipAddr\nadd_argument("--UIPort")\nadd_argument("--gossipAddr")\n',
   };
   const Makefile = 'bin/node:\n\tmkdir bin && echo exit > bin/node && chmod +x bin/node\n';
-  const handIn: HandIn = (directory) => {
+  const writeSubmission: SubmissionWriter = (directory) => {
     files({ ...source, Makefile })(directory);
     chmodSync(join(directory, 'src/node.py'), 0o755);
   };
   for (const node of ['./src/node.py', './bin/node'])
-    expect((await gradeProgram({ node }, undefined, handIn)).failure).not.toContain(
+    expect((await gradeProgram({ node }, undefined, writeSubmission)).failure).not.toContain(
       'the configured commands do not work',
     );
 });
@@ -364,8 +370,8 @@ test('the grader builds from source even if the submission includes a stale exec
   const source =
     'package main\n\nimport "flag"\n\nfunc main() { flag.String("UIPort", "", ""); flag.String("gossipAddr", "", "") }\n';
   for (const directory of ['', 'src/']) {
-    const handIn = files({ [`${directory}main.go`]: source, Peerster: 'It does not run.' });
-    const { failure, steps } = await gradeProgram({ node: './Peerster' }, undefined, handIn);
+    const writeSubmission = files({ [`${directory}main.go`]: source, Peerster: 'It does not run.' });
+    const { failure, steps } = await gradeProgram({ node: './Peerster' }, undefined, writeSubmission);
     expect([failure, steps[0]]).toEqual([
       expect.not.stringContaining('the configured commands'),
       expect.stringContaining('found a Go node'),
@@ -377,7 +383,7 @@ test(
   "a configured build command can use the submission's Go dependencies inside the sandbox",
   requires('go', 'sandbox'),
   async () => {
-    const handIn = files({
+    const writeSubmission = files({
       Makefile: 'all:\n\tcd app && go build -o ../node ./cmd\n',
       'app/go.mod': 'module app\n\ngo 1.16\n\nrequire example.org/dep v0.0.0\n\nreplace example.org/dep => ./dep\n',
       'app/cmd/main.go':
@@ -387,11 +393,11 @@ test(
     });
     const build = ['cat app/vendor/modules.txt && make'];
     for (const client of [undefined, './node {text}'])
-      expect((await gradeProgram({ build, client, isSandboxed: true }, undefined, handIn)).failure).not.toContain(
-        'cannot build',
-      );
+      expect(
+        (await gradeProgram({ build, client, isSandboxed: true }, undefined, writeSubmission)).failure,
+      ).not.toContain('cannot build');
     // Without a sandbox, the build has network access, so the dependencies are not vendored.
-    expect((await gradeProgram({ build: ['! test -e app/vendor'] }, undefined, handIn)).failure).not.toContain(
+    expect((await gradeProgram({ build: ['! test -e app/vendor'] }, undefined, writeSubmission)).failure).not.toContain(
       'cannot build',
     );
   },

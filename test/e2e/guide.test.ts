@@ -10,13 +10,13 @@ import { CHAPTERS } from '../../src/coursework/conformance/requirement.js';
 import { ROOT } from '../architecture/sources.js';
 import { PROGRAM } from '../support/build.js';
 import { requires } from '../support/requires.js';
-import { sampleOf } from '../support/thorough.js';
+import { sampleUnlessThorough } from '../support/thorough.js';
 import { TestProcess } from './test-processes.js';
 
 /**
  * The chapters to run. By default only the last chapter runs, because its node includes the code of all other chapters.
  */
-const PLAYED = sampleOf(CHAPTERS, ({ name }) => name === 'search');
+const TESTED_CHAPTERS = sampleUnlessThorough(CHAPTERS, ({ name }) => name === 'search');
 
 const readPage = (name: string) => readFileSync(`${ROOT}docs/guide/${name}.md`, 'utf8');
 
@@ -40,7 +40,7 @@ describe('the guide', requires('python'), () => {
 
   test("the two nodes in the guide's first chapter exchange a message", async () => {
     const [nodes = '', client = ''] = [...readPage('datagrams').matchAll(/^```sh\n(.*?)^```/gms)].map(
-      ([, piece]) => piece,
+      ([, block]) => block,
     );
     const shown = ['10001', '10002', '5001', '5002'];
     const free = await freePorts(shown.length);
@@ -54,14 +54,14 @@ describe('the guide', requires('python'), () => {
     await talk.stop();
   });
 
-  test.for(PLAYED)(
+  test.for(TESTED_CHAPTERS)(
     'the node of chapter $name passes its conformance checks with the output that the guide shows',
     async ({ name }, { expect }) => {
       const [, command = '', output] = /^```console\n\$ (.*)\n([^`]*)```/m.exec(readPage(name)) ?? [];
-      const judged = new TestProcess('sh', ['-c', `cd '${directory}' && ${command}`], { PATH: path });
-      expect(await judged.exited).toBe(0);
-      expect(judged.stderr).toBe('');
-      expect(judged.stdout).toBe(output);
+      const conform = new TestProcess('sh', ['-c', `cd '${directory}' && ${command}`], { PATH: path });
+      expect(await conform.exited).toBe(0);
+      expect(conform.stderr).toBe('');
+      expect(conform.stdout).toBe(output);
     },
   );
 });

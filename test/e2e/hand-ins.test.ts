@@ -13,7 +13,7 @@ import { ROOT } from '../architecture/sources.js';
 import { shellProgram } from '../support/external-program.js';
 import { isAvailable, requires } from '../support/requires.js';
 import { runCommand } from '../support/run-command.js';
-import { thoroughly } from '../support/thorough.js';
+import { inThoroughMode } from '../support/thorough.js';
 import { encodeZip } from '../support/zip-file.js';
 import { TestProcesses } from './test-processes.js';
 
@@ -21,11 +21,11 @@ const zip = (files: Readonly<Record<string, string>>) =>
   encodeZip(Object.entries(files).map(([name, content]) => ({ name, content })));
 
 /** A network in which two nodes must deliver each other's messages. */
-const TALK =
+const TWO_NODES =
   'nodes: 2\ntopology: line\nworkload: { from: [n1, n2], every: 100 ms, messages: 2 }\ntimeout: 30 s\nassert: [noneLost]\n';
 
 /** A network that checks only that one node starts. */
-const START = 'nodes: 1\ntopology: line\nend: 50 ms\n';
+const ONE_NODE = 'nodes: 1\ntopology: line\nend: 50 ms\n';
 
 /**
  * Submissions are built in the sandbox if it is available. The fetch step has network access, and the build step does
@@ -140,7 +140,7 @@ func init() {
       'about/about.go': 'package about\n\nconst Name = "Ann"\n',
       Peerster: 'notes, and no program',
     });
-    const { steps, status } = await run(join(root, 'ann'), TALK);
+    const { steps, status } = await run(join(root, 'ann'), TWO_NODES);
     expect(steps).toContain('generated a go.mod file for module github.com/ann/Peerster, which about.go imports');
     expect(status).toBe(0);
   },
@@ -187,13 +187,13 @@ func main() {
       'gossiper/main.go': source,
       ...beside,
     });
-    const { steps, status } = await run(directory, START);
+    const { steps, status } = await run(directory, ONE_NODE);
     expect([steps, status]).toEqual([expect.stringContaining('found a Go node in gossiper'), 0]);
   },
 );
 
 // test/testbed/external/build/recipes.test.ts covers the fetch and build commands for each language.
-thoroughly(() => {
+inThoroughMode(() => {
   test.concurrent(
     'a Python submission gets its wheels installed without running its own code, and exchanges messages',
     requires('python'),
@@ -202,7 +202,7 @@ thoroughly(() => {
       cpSync(`${ROOT}test/fixtures/python-node`, directory, { recursive: true });
       const mark = join(root, 'pip-was-replaced');
       write('bob', { 'pip.py': `open(${JSON.stringify(mark)}, 'w')\n` });
-      const { steps, status } = await run(directory, TALK);
+      const { steps, status } = await run(directory, TWO_NODES);
       expect(steps).toContain('installed wheels for the packages listed in requirements.txt: gossip-names==1.0');
       expect([status, existsSync(mark)]).toEqual([0, false]);
     },
@@ -235,7 +235,7 @@ writeFileSync('dist/main.mjs', readFileSync('src/main.mts', 'utf8').replace(/: R
       'compiler/compile.js': compile,
       '.npmrc': 'ignore-scripts=false\n',
     });
-    const { steps, status } = await run(directory, START);
+    const { steps, status } = await run(directory, ONE_NODE);
     expect(steps).toContain(
       'installed the packages listed in package.json without running their install scripts: compiler',
     );
@@ -252,7 +252,7 @@ fn main() {
 }
 `;
     const manifest = '[package]\nname = "peerster"\nversion = "0.1.0"\nedition = "2021"\n';
-    const { steps, status } = await run(write('dan', { 'Cargo.toml': manifest, 'src/main.rs': source }), START);
+    const { steps, status } = await run(write('dan', { 'Cargo.toml': manifest, 'src/main.rs': source }), ONE_NODE);
     expect(steps).toContain('found a Rust node (peerster), but no client');
     expect(status).toBe(0);
   });
@@ -275,7 +275,7 @@ public class Main {
 `;
     const { steps, status } = await run(
       write('eve', { 'pom.xml': '<project/>', 'src/main/java/org/eve/Main.java': source }),
-      START,
+      ONE_NODE,
     );
     expect(steps).toContain('compiled the sources with javac');
     expect(status).toBe(0);
@@ -290,7 +290,7 @@ for (const name of ['-gossipAddr=', '-UIPort=']) {
 `;
     const makefile =
       'peerster: node.txt\n\t(echo "#!/usr/bin/env node"; cat node.txt) > peerster\n\tchmod +x peerster\n';
-    const { steps, status } = await run(write('fay', { Makefile: makefile, 'node.txt': source }), START);
+    const { steps, status } = await run(write('fay', { Makefile: makefile, 'node.txt': source }), ONE_NODE);
     expect(steps).toContain('built peerster with make, using Makefile');
     expect(status).toBe(0);
   });
@@ -315,9 +315,12 @@ test.concurrent('a named pipe in a submission is skipped and does not fail the b
 });
 
 test.concurrent('a submission without a recognizable program fails with a hint to specify the commands', async () => {
-  const file = join(write('gus', { 'report.txt': 'It works on my machine.', 'network.yaml': START }), 'network.yaml');
-  const { status, complaints } = await runCommand('network', 'run', file, '--directory', join(root, 'gus'));
-  expect([status, complaints.join()]).toEqual([
+  const file = join(
+    write('gus', { 'report.txt': 'It works on my machine.', 'network.yaml': ONE_NODE }),
+    'network.yaml',
+  );
+  const { status, errorLines } = await runCommand('network', 'run', file, '--directory', join(root, 'gus'));
+  expect([status, errorLines.join()]).toEqual([
     1,
     expect.stringMatching(
       /gus: cannot find a program that defines -gossipAddr; specify the commands with --build, --node and --client/,

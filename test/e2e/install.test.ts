@@ -11,7 +11,7 @@ import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
 import { ROOT } from '../architecture/sources.js';
 import { makeTestDirectory } from '../support/test-directory.js';
-import { sampleOf, thoroughly } from '../support/thorough.js';
+import { inThoroughMode, sampleUnlessThorough } from '../support/thorough.js';
 
 const { path: directory } = makeTestDirectory();
 
@@ -27,11 +27,11 @@ function packPackage(manifest: object, program = ''): Buffer {
  * Starts a fake npm registry that serves the given responses by path and records each request. The returned `env` makes
  * npm use this registry with an empty cache.
  */
-async function openRegistry(answers: Readonly<Record<string, Buffer | string>>) {
-  const asked: string[] = [];
+async function openRegistry(responses: Readonly<Record<string, Buffer | string>>) {
+  const requests: string[] = [];
   const server = createServer(({ url = '' }, response) => {
-    asked.push(url);
-    response.writeHead(url in answers ? 200 : 404).end(answers[url]);
+    requests.push(url);
+    response.writeHead(url in responses ? 200 : 404).end(responses[url]);
   }).listen(0, '127.0.0.1');
   await once(server, 'listening');
   const env = {
@@ -39,7 +39,7 @@ async function openRegistry(answers: Readonly<Record<string, Buffer | string>>) 
     npm_config_registry: `http://127.0.0.1:${(server.address() as AddressInfo).port}/npm/`,
     npm_config_cache: mkdtempSync(join(directory, 'npm-cache-')),
   };
-  return { asked, env, close: () => server.close() };
+  return { asked: requests, env, close: () => server.close() };
 }
 
 /**
@@ -47,41 +47,41 @@ async function openRegistry(answers: Readonly<Record<string, Buffer | string>>) 
  *
  * @param lockDirectory Directory of the lock file, relative to the project root.
  */
-function createProject(place: string, name: string, file: Buffer): string {
+function createProject(lockDirectory: string, name: string, file: Buffer): string {
   const root = mkdtempSync(join(directory, 'project-'));
   mkdirSync(join(root, 'scripts'));
-  mkdirSync(join(root, place), { recursive: true });
+  mkdirSync(join(root, lockDirectory), { recursive: true });
   cpSync(join(ROOT, 'scripts/build/install.mjs'), join(root, 'scripts/build/install.mjs'));
   const project = { name: 'project', version: '1.0.0', dependencies: { [name]: '1.0.0' } };
   const integrity = `sha512-${createHash('sha512').update(file).digest('base64')}`;
   const packages = { '': project, [`node_modules/${name}`]: { version: '1.0.0', integrity } };
-  writeFileSync(join(root, place, 'package.json'), JSON.stringify(project));
+  writeFileSync(join(root, lockDirectory, 'package.json'), JSON.stringify(project));
   writeFileSync(
-    join(root, place, 'package-lock.json'),
+    join(root, lockDirectory, 'package-lock.json'),
     JSON.stringify({ ...project, lockfileVersion: 3, requires: true, packages }),
   );
   return root;
 }
 
-const PLACES = [
+const LOCK_LOCATIONS = [
   ['the project', '', []],
   ['a subdirectory with its own lock file', 'bench', ['bench']],
 ] as const;
 
-test.each(sampleOf(PLACES, ([, place]) => place !== ''))(
+test.each(sampleUnlessThorough(LOCK_LOCATIONS, ([, lockDirectory]) => lockDirectory !== ''))(
   'installing dependencies for %s downloads only tarballs and no package metadata',
-  async (_, place, args) => {
+  async (_, lockDirectory, args) => {
     const file = packPackage({ name: '@some/thing', version: '1.0.0' });
-    const { asked, env, close } = await openRegistry({ '/npm/@some/thing/-/thing-1.0.0.tgz': file });
-    const root = createProject(place, '@some/thing', file);
+    const { asked: requests, env, close } = await openRegistry({ '/npm/@some/thing/-/thing-1.0.0.tgz': file });
+    const root = createProject(lockDirectory, '@some/thing', file);
     const install = spawn(process.execPath, [join(root, 'scripts/build/install.mjs'), 'run', ...args], {
       env,
       stdio: 'ignore',
     });
     expect(await once(install, 'exit')).toEqual([0, null]);
     close();
-    expect(asked).toEqual(['/npm/@some/thing/-/thing-1.0.0.tgz']);
-    const installed = join(root, place, 'node_modules/@some/thing/package.json');
+    expect(requests).toEqual(['/npm/@some/thing/-/thing-1.0.0.tgz']);
+    const installed = join(root, lockDirectory, 'node_modules/@some/thing/package.json');
     expect(JSON.parse(readFileSync(installed, 'utf8'))).toMatchObject({ version: '1.0.0' });
     expect(readdirSync(join(root, '.cache'))).toEqual([]);
   },
@@ -113,7 +113,7 @@ function typesIn(root: string): readonly string[] {
   return paths.sort().map((path) => `${path}\n${readFileSync(join(types, path), 'utf8')}`);
 }
 
-thoroughly(() =>
+inThoroughMode(() =>
   test('npm pack in a production-only clone downloads only the TypeScript compiler and packs the same type declarations', async () => {
     const { version } = JSON.parse(readFileSync(join(ROOT, 'node_modules/typescript/package.json'), 'utf8')) as {
       readonly version: string;
@@ -123,15 +123,18 @@ thoroughly(() =>
     const { spawnSync } = require('node:child_process');
     process.exitCode = spawnSync(${JSON.stringify(join(ROOT, 'node_modules/.bin/tsc'))}, process.argv.slice(2)).status;`;
     const file = `typescript/-/typescript-${version}.tgz`;
-    const answers: Record<string, Buffer | string> = { [`/npm/${file}`]: packPackage(manifest, compiler) };
-    const { asked, env, close } = await openRegistry(answers);
+    const responses: Record<string, Buffer | string> = { [`/npm/${file}`]: packPackage(manifest, compiler) };
+    const { asked: requests, env, close } = await openRegistry(responses);
     const dist = { tarball: `${env.npm_config_registry}${file}` };
-    answers['/npm/typescript'] = JSON.stringify({ name: 'typescript', versions: { [version]: { ...manifest, dist } } });
+    responses['/npm/typescript'] = JSON.stringify({
+      name: 'typescript',
+      versions: { [version]: { ...manifest, dist } },
+    });
 
     const clone = cloneForUsers();
     await promisify(execFile)('npm', ['pack', '--dry-run'], { cwd: clone, env });
     close();
-    expect(new Set(asked)).toEqual(new Set(['/npm/typescript', `/npm/${file}`]));
+    expect(new Set(requests)).toEqual(new Set(['/npm/typescript', `/npm/${file}`]));
     expect(typesIn(clone)).toEqual(typesIn(ROOT));
   }),
 );

@@ -16,7 +16,7 @@ import { decode, encode } from '../../src/wire/codec.js';
 import { PROGRAM } from '../support/build.js';
 import { runCommand } from '../support/run-command.js';
 import { directoryForEachTest } from '../support/test-directory.js';
-import { thoroughly } from '../support/thorough.js';
+import { inThoroughMode } from '../support/thorough.js';
 import { TestProcesses } from './test-processes.js';
 
 const programs = new TestProcesses();
@@ -29,15 +29,15 @@ beforeEach(() => {
 afterEach(() => programs.killAll());
 
 /** SendMessage responses, keyed by message text. */
-type Answers = Map<string, SendMessageResponse>;
+type Responses = Map<string, SendMessageResponse>;
 
 /** Sends messages from 16 concurrent loops until a call has failed in every loop. */
-async function sendUntilFailure({ node }: Connection, prefix: string, answers: Answers): Promise<void> {
+async function sendUntilFailure({ node }: Connection, prefix: string, responses: Responses): Promise<void> {
   let sent = 0;
   const send = async (): Promise<void> => {
     for (;;) {
       const text = `${prefix} ${sent++}`;
-      answers.set(text, await node.sendMessage({ text }));
+      responses.set(text, await node.sendMessage({ text }));
     }
   };
   await Promise.allSettled(Array.from({ length: 16 }, send));
@@ -50,8 +50,8 @@ test('a node with a full disk logs the error, exits with status 1 and keeps ever
   const flags = ['-name=alice', '-UIPort=0', '-gossipAddr=127.0.0.1:0', '-ready', data];
   const node = programs.run('sh', ['-c', limited, process.execPath, PROGRAM, 'node', ...flags]);
   const connection = connect((await node.ready()).uiAddress);
-  const answers: Answers = new Map();
-  await sendUntilFailure(connection, 'x'.repeat(1_000), answers);
+  const responses: Responses = new Map();
+  await sendUntilFailure(connection, 'x'.repeat(1_000), responses);
   expect(await node.exited).toBe(1);
   expect(node.errorLines.at(-1)).toMatch(
     /^peerster node: cannot write the log: .*EFBIG.*no further writes are accepted/,
@@ -64,11 +64,11 @@ test('a node with a full disk logs the error, exits with status 1 and keeps ever
     /cannot write the compacted log \(the existing log is unchanged\): EFBIG/,
   );
   expect(existsSync(join(directory, 'data', 'log.new'))).toBe(false);
-  const again = connect((await programs.node(...flags)).is.uiAddress);
+  const again = connect((await programs.node(...flags)).info.uiAddress);
   const { messages } = await again.node.listMessages({ pageSize: 1_000 });
   const texts = new Map(messages.map(({ origin, id, text }) => [`${origin} ${id}`, text]));
-  expect(answers.size).toBeGreaterThan(10);
-  for (const [text, { origin, id }] of answers) expect(texts.get(`${origin} ${id}`)).toBe(text);
+  expect(responses.size).toBeGreaterThan(10);
+  for (const [text, { origin, id }] of responses) expect(texts.get(`${origin} ${id}`)).toBe(text);
   again.close();
 });
 
@@ -85,15 +85,15 @@ async function flood(socket: Socket, port: number): Promise<void> {
     const again = setInterval(send, 1_000);
     const [bytes] = (await once(socket, 'message')) as [Buffer];
     clearInterval(again);
-    const answer = decode(bytes, 'course');
-    if (typeof answer !== 'string' && answer.kind === 'status')
-      id = answer.want.find(({ identifier }) => identifier === 'flood')?.nextId ?? id;
+    const response = decode(bytes, 'course');
+    if (typeof response !== 'string' && response.kind === 'status')
+      id = response.want.find(({ identifier }) => identifier === 'flood')?.nextId ?? id;
   }
 }
 
 // This test takes about 10 s of CPU time, mostly for garbage collection. test/core/rumors.test.ts covers the eviction
 // of old rumors.
-thoroughly(() =>
+inThoroughMode(() =>
   test('a node with a 128 MB heap receives 150 MB of rumors, warns once about eviction and keeps serving', {
     timeout: 300_000,
   }, async () => {
@@ -103,7 +103,7 @@ thoroughly(() =>
     const node = spawn(process.execPath, ['--max-old-space-size=128', PROGRAM, 'node', ...flags], {
       stdio: ['ignore', 'ignore', 'pipe'],
     });
-    const complaints = text(node.stderr);
+    const stderr = text(node.stderr);
     const socket = createSocket('udp4');
     try {
       const ended = once(node, 'exit').then(() => Promise.reject(new Error('the node exited unexpectedly')));
@@ -118,6 +118,6 @@ thoroughly(() =>
       node.kill('SIGTERM');
       socket.close();
     }
-    expect((await complaints).match(/the log is full/g)).toHaveLength(1);
+    expect((await stderr).match(/the log is full/g)).toHaveLength(1);
   }),
 );

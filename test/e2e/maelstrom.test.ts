@@ -5,7 +5,7 @@ import { ROOT } from '../architecture/sources.js';
 import { PROGRAM } from '../support/build.js';
 import { requires } from '../support/requires.js';
 import { makeTestDirectory } from '../support/test-directory.js';
-import { thoroughly } from '../support/thorough.js';
+import { inThoroughMode } from '../support/thorough.js';
 import { TestProcess } from './test-processes.js';
 
 const { write } = makeTestDirectory();
@@ -26,14 +26,14 @@ assert: [inOrder, noneLost]
 `;
 
 /** Runs a network file in a child process and returns the exit status and output. */
-async function play(name: string, text: string, ...flags: readonly string[]) {
+async function runNetwork(name: string, text: string, ...flags: readonly string[]) {
   const run = new TestProcess(process.execPath, [PROGRAM, 'network', 'run', write(`${name}.yaml`, text), ...flags]);
   return { status: await run.exited, stdout: run.stdout, stderr: run.stderr };
 }
 
 describe.concurrent('Maelstrom nodes', requires('python'), () => {
   test('Maelstrom nodes that retransmit unacknowledged messages pass despite packet loss', async () => {
-    const { stdout, status } = await play(
+    const { stdout, status } = await runNetwork(
       'retries',
       `${NETWORK}programs: { interface: maelstrom, node: ${NODE} }\ntimeout: 60 s\n`,
     );
@@ -47,9 +47,9 @@ describe.concurrent('Maelstrom nodes', requires('python'), () => {
 
   // test/testbed/external/maelstrom.test.ts covers delivery tracking for Maelstrom nodes, and
   // test/cli/network-run.test.ts covers the report of lost messages.
-  thoroughly(() =>
+  inThoroughMode(() =>
     test('Maelstrom nodes that do not retransmit fail, and the report lists the missing deliveries', async () => {
-      const { stdout, status } = await play(
+      const { stdout, status } = await runNetwork(
         'once',
         `${NETWORK}timeout: 4 s\n`,
         '--interface',
@@ -68,7 +68,7 @@ describe.concurrent('Maelstrom nodes', requires('python'), () => {
 
   test('a Maelstrom node that prints invalid JSON is stopped, and the error quotes the line', async () => {
     const chatty = `${NETWORK}timeout: 60 s\n`;
-    const { stderr, status } = await play(
+    const { stderr, status } = await runNetwork(
       'chatty',
       chatty,
       '--interface',

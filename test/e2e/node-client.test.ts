@@ -12,38 +12,38 @@ afterEach(() => programs.killAll());
 
 test('peerster status shows the addresses, uptime, storage, signing key and drops of a standalone node', async () => {
   const directory = newDirectory();
-  const { is } = await programs.localNode('-name=alice', `-data=${directory}`, '-sign');
-  const status = async () => (await runCommand('status', '--address', is.uiAddress)).lines.join('\n');
+  const { info } = await programs.localNode('-name=alice', `-data=${directory}`, '-sign');
+  const status = async () => (await runCommand('status', '--address', info.uiAddress)).lines.join('\n');
   const output = await status();
-  expect(output).toContain(`Gossip address:  ${is.gossipAddress}\nAPI address:     ${is.uiAddress}\n`);
+  expect(output).toContain(`Gossip address:  ${info.gossipAddress}\nAPI address:     ${info.uiAddress}\n`);
   expect(output).toContain(`${directory} (sync mode: always)`);
   expect(output).toMatch(/^Uptime: +\d+ s$/m);
   expect(output).toMatch(/^Signing: +enabled \(public key [0-9a-f]{64}\)\nPeers: +0\nRoutes: +0\nMessages: +0$/m);
 
   const socket = createSocket('udp4');
-  socket.send(Buffer.from([0xff]), Number(is.gossipAddress.split(':')[1]), '127.0.0.1', () => socket.close());
+  socket.send(Buffer.from([0xff]), Number(info.gossipAddress.split(':')[1]), '127.0.0.1', () => socket.close());
   await expect.poll(status).toMatch(/^DROP REASON +PACKETS\nmalformed +1$/m);
 });
 
 describe('node client commands', () => {
   test('the send, messages and peers commands work with table and JSON output', async () => {
     const alice = await programs.localNode('-name=alice');
-    const bob = await programs.localNode('-name=bob', `-peers=${alice.is.gossipAddress}`);
-    const at = ['--address', alice.is.uiAddress];
+    const bob = await programs.localNode('-name=bob', `-peers=${alice.info.gossipAddress}`);
+    const at = ['--address', alice.info.uiAddress];
     expect(await runCommand('send', 'hello', ...at)).toEqual({
       status: 0,
       lines: ['published as rumor 1 from alice'],
-      complaints: [],
+      errorLines: [],
     });
     const second = await runCommand('send', 'a\tb\nc', '--json', ...at);
     expect(JSON.parse(second.lines[0] as string)).toMatchObject({ origin: 'alice', id: 2 });
     await bob.until(({ stdout }) => stdout.includes('ID 2 contents'));
 
-    const atBob = ['--address', bob.is.uiAddress];
+    const atBob = ['--address', bob.info.uiAddress];
     const table = await runCommand('messages', ...atBob);
     expect(table.lines).toHaveLength(3);
     expect(table.lines[1]).toMatch(
-      new RegExp(`^1 +\\d\\d:\\d\\d:\\d\\d\\.\\d{3} +alice +1 +${alice.is.gossipAddress} +hello$`),
+      new RegExp(`^1 +\\d\\d:\\d\\d:\\d\\d\\.\\d{3} +alice +1 +${alice.info.gossipAddress} +hello$`),
     );
     expect(table.lines[2]).toMatch(/a\tb\\nc$/);
     const json = await runCommand('messages', '--json', '--origin', 'alice', ...atBob);
@@ -51,18 +51,18 @@ describe('node client commands', () => {
     expect((await runCommand('messages', '--json', '--origin', 'bob', ...atBob)).lines).toEqual([]);
 
     expect((await runCommand('peers', ...at)).lines[1]).toMatch(
-      new RegExp(`^${bob.is.gossipAddress} +discovered +[\\d.]+ s ago +peerster$`),
+      new RegExp(`^${bob.info.gossipAddress} +discovered +[\\d.]+ s ago +peerster$`),
     );
     expect((await runCommand('peers', 'add', '127.0.0.1:9', ...at)).lines).toEqual(['added 127.0.0.1:9']);
-    const itself = await runCommand('peers', 'add', alice.is.gossipAddress, ...at);
-    expect([itself.status, itself.lines, itself.complaints]).toEqual([
+    const itself = await runCommand('peers', 'add', alice.info.gossipAddress, ...at);
+    expect([itself.status, itself.lines, itself.errorLines]).toEqual([
       1,
       [],
       [expect.stringContaining("as a peer: it is this node's own address")],
     ]);
     expect((await runCommand('peers', '--json', ...at)).lines.map((line) => JSON.parse(line))).toMatchObject([
       { address: '127.0.0.1:9', configured: true },
-      { address: bob.is.gossipAddress },
+      { address: bob.info.gossipAddress },
     ]);
     for (let time = 0; time < 2; time++)
       expect((await runCommand('peers', 'remove', '127.0.0.1:9', ...at)).status).toBe(0);
@@ -70,35 +70,35 @@ describe('node client commands', () => {
 
   test('the commands send and list private messages, show routes and search for files on other nodes', async () => {
     const alice = await programs.localNode('-name=alice', '-rtimer=60');
-    const bob = await programs.localNode('-name=bob', '-rtimer=60', `-peers=${alice.is.gossipAddress}`);
-    const [at, atBob] = [alice, bob].map(({ is }) => ['--address', is.uiAddress]) as [string[], string[]];
+    const bob = await programs.localNode('-name=bob', '-rtimer=60', `-peers=${alice.info.gossipAddress}`);
+    const [at, atBob] = [alice, bob].map(({ info }) => ['--address', info.uiAddress]) as [string[], string[]];
     await bob.until(({ stdout }) => stdout.includes('RUMOR origin alice'));
     expect((await runCommand('routes', ...atBob)).lines[1]).toMatch(
-      new RegExp(`^alice +${alice.is.gossipAddress} +1$`),
+      new RegExp(`^alice +${alice.info.gossipAddress} +1$`),
     );
     const sent = await runCommand('send', '--to', 'alice', 'only for you', ...atBob);
-    expect(sent).toEqual({ status: 0, lines: ['sent to alice as a private message from bob'], complaints: [] });
+    expect(sent).toEqual({ status: 0, lines: ['sent to alice as a private message from bob'], errorLines: [] });
     await alice.until(({ stdout }) => stdout.includes('PRIVATE origin bob hop-limit 9 contents only for you\n'));
     await bob.until(({ stdout }) => stdout.includes('CLIENT MESSAGE only for you dest alice\n'));
-    const [heard, said] = [
+    const [received, outgoing] = [
       await runCommand('messages', '--conversation', 'bob', ...at),
       await runCommand('messages', '--kind', 'private', ...atBob),
     ];
-    expect(heard.lines[1]).toMatch(new RegExp(`^1 +[\\d:.]+ +bob +alice +${bob.is.gossipAddress} +only for you$`));
-    expect(said.lines[1]).toMatch(/^1 +[\d:.]+ +bob +alice +- +only for you$/);
+    expect(received.lines[1]).toMatch(new RegExp(`^1 +[\\d:.]+ +bob +alice +${bob.info.gossipAddress} +only for you$`));
+    expect(outgoing.lines[1]).toMatch(/^1 +[\d:.]+ +bob +alice +- +only for you$/);
     const lost = await runCommand('send', '--to', 'nobody', 'hello?', ...at);
-    expect([lost.status, lost.complaints]).toEqual([1, [expect.stringContaining('no route to "nobody"')]]);
-    const excused = await runCommand('client', `-UIPort=${at[1]?.split(':')[1]}`, '-msg=hello?', '-dest=nobody');
-    expect([excused.status, excused.complaints]).toEqual([0, [expect.stringContaining('no route to "nobody"')]]);
+    expect([lost.status, lost.errorLines]).toEqual([1, [expect.stringContaining('no route to "nobody"')]]);
+    const lenient = await runCommand('client', `-UIPort=${at[1]?.split(':')[1]}`, '-msg=hello?', '-dest=nobody');
+    expect([lenient.status, lenient.errorLines]).toEqual([0, [expect.stringContaining('no route to "nobody"')]]);
     await alice.until(({ stdout }) => stdout.split('CLIENT MESSAGE hello? dest nobody\n').length === 3);
 
     await alice.until(({ stdout }) => stdout.includes('RUMOR origin bob'));
     for (const name of ['one report', 'another report']) {
       const file = `{"name": "${name}"}\n{"data": "${Buffer.from(name).toString('base64')}"}`;
-      expect((await runCommand('call', 'ShareFile', file, '--address', alice.is.uiAddress)).status).toBe(0);
+      expect((await runCommand('call', 'ShareFile', file, '--address', alice.info.uiAddress)).status).toBe(0);
     }
     const search = await runCommand('search', 'rep*t', '--budget', '5', ...atBob);
-    expect([search.status, search.complaints]).toEqual([0, ['peerster search: finished: 2 full matches']]);
+    expect([search.status, search.errorLines]).toEqual([0, ['peerster search: finished: 2 full matches']]);
     expect(search.lines.toSorted()).toEqual([
       expect.stringMatching(/^[0-9a-f]{64} {2}another report {2}at alice: complete$/),
       expect.stringMatching(/^[0-9a-f]{64} {2}one report {2}at alice: complete$/),
@@ -106,59 +106,59 @@ describe('node client commands', () => {
     await bob.until(({ stdout }) => /^SEARCH FINISHED$/m.test(stdout));
     expect(bob.stdout).toMatch(/^FOUND match one report at alice metafile=[0-9a-f]{64} chunks=1$/m);
 
-    const client = await runCommand('client', `-UIPort=${bob.is.uiAddress.split(':')[1]}`, '-keywords=one,nothing');
-    expect(client).toEqual({ status: 0, lines: [], complaints: [] });
+    const client = await runCommand('client', `-UIPort=${bob.info.uiAddress.split(':')[1]}`, '-keywords=one,nothing');
+    expect(client).toEqual({ status: 0, lines: [], errorLines: [] });
     await bob.until(({ stdout }) => stdout.split('FOUND match one report at alice').length === 3);
     const json = await runCommand('search', 'another', '--budget=2', '--json', ...atBob);
     expect(json.lines.map((line) => JSON.parse(line))).toMatchObject([
       { fileName: 'another report', node: 'alice', chunks: [1], chunkCount: '1' },
     ]);
-    expect(json.complaints).toEqual(['peerster search: stopped with 1 full match: no more replies']);
+    expect(json.errorLines).toEqual(['peerster search: stopped with 1 full match: no more replies']);
   });
 
   test('commands exit with status 1 and a one-line error on a full disk, and download tolerates a closed pipe', async () => {
-    const { is } = await programs.localNode('-peers=127.0.0.1:9');
-    const at = `-a ${is.uiAddress}`;
+    const { info } = await programs.localNode('-peers=127.0.0.1:9');
+    const at = `-a ${info.uiAddress}`;
     const shell = async (command: string) => {
       const program = programs.run('sh', ['-c', command.replaceAll('peerster', `"${process.execPath}" "${PROGRAM}"`)]);
-      return { status: await program.exited, lines: program.lines, complaints: program.errorLines };
+      return { status: await program.exited, lines: program.lines, errorLines: program.errorLines };
     };
     for (const command of ['help', 'decode 1a021200', `peers ${at}`, `call GetNode ${at}`])
       expect(await shell(`peerster ${command} >/dev/full`)).toMatchObject({
         status: 1,
-        complaints: [expect.stringContaining('no space left')],
+        errorLines: [expect.stringContaining('no space left')],
       });
 
     const { lines } = await shell(`head -c 1000000 /dev/zero | peerster share - --as zeros ${at}`);
     const download = `peerster download ${lines.at(-1)} ${at} --output`;
-    expect((await shell(`${download} - | head -c 1 >/dev/null`)).complaints).toEqual([
+    expect((await shell(`${download} - | head -c 1 >/dev/null`)).errorLines).toEqual([
       expect.stringContaining('downloaded '),
     ]);
-    expect((await shell(`${download} /dev/full`)).complaints).toEqual([
+    expect((await shell(`${download} /dev/full`)).errorLines).toEqual([
       expect.stringContaining('cannot write /dev/full: ENOSPC'),
     ]);
   });
 
   test('peerster watch reconnects after the node restarts and prints each message exactly once', async () => {
     const keeper = await programs.localNode('-name=keeper');
-    const peers = `-peers=${keeper.is.gossipAddress}`;
+    const peers = `-peers=${keeper.info.gossipAddress}`;
     const first = await programs.node('-name=watched', peers);
-    const watcher = programs.start(['watch', '--json', '--from-beginning', '--address', first.is.uiAddress]);
+    const watcher = programs.start(['watch', '--json', '--from-beginning', '--address', first.info.uiAddress]);
     const texts = () => watcher.lines.map((line) => (JSON.parse(line) as { text: string }).text);
-    await runCommand('send', 'one', '-a', first.is.uiAddress);
-    await runCommand('send', 'two', '-a', keeper.is.uiAddress);
+    await runCommand('send', 'one', '-a', first.info.uiAddress);
+    await runCommand('send', 'two', '-a', keeper.info.uiAddress);
     await watcher.until(() => texts().length === 2);
     const { resumeToken } = JSON.parse(watcher.lines[0] as string) as { resumeToken: string };
-    const later = programs.start(['watch', '--json', '--resume-token', resumeToken, '--address', first.is.uiAddress]);
+    const later = programs.start(['watch', '--json', '--resume-token', resumeToken, '--address', first.info.uiAddress]);
     await later.until(() => later.lines.length > 0);
     expect(later.lines).toEqual([watcher.lines[1]]);
     await keeper.until(({ stdout }) => stdout.includes('contents one'));
 
     await first.stop('SIGKILL');
     await watcher.until(({ stderr }) => stderr.includes('connection lost'));
-    await runCommand('send', 'three', '-a', keeper.is.uiAddress);
-    const second = await programs.localNode('-name=watched', peers, `-UIPort=${first.is.uiAddress.split(':')[1]}`);
-    await runCommand('send', 'four', '-a', second.is.uiAddress);
+    await runCommand('send', 'three', '-a', keeper.info.uiAddress);
+    const second = await programs.localNode('-name=watched', peers, `-UIPort=${first.info.uiAddress.split(':')[1]}`);
+    await runCommand('send', 'four', '-a', second.info.uiAddress);
     await watcher.until(() => texts().length === 4);
     expect(await watcher.stop('SIGINT')).toBe(0);
     expect(texts().slice(0, 2)).toEqual(['one', 'two']);
@@ -167,8 +167,8 @@ describe('node client commands', () => {
   });
 
   test('peerster call supports unary and streaming methods of any service and reports gRPC errors', async () => {
-    const { is } = await programs.localNode('-name=alice');
-    const at = ['-a', is.uiAddress];
+    const { info } = await programs.localNode('-name=alice');
+    const at = ['-a', info.uiAddress];
     const sent = await runCommand('call', 'SendMessage', '{"text": "hi", "request_id": "r1"}', ...at);
     expect(JSON.parse(sent.lines[0] as string)).toMatchObject({ origin: 'alice', id: 1 });
     const watching = programs.start([
@@ -202,7 +202,7 @@ describe('node client commands', () => {
     );
     expect([several.status, several.lines.length]).toEqual([0, 2]);
     const empty = await runCommand('call', 'SendMessage', '{}', ...at);
-    expect([empty.status, empty.complaints]).toEqual([
+    expect([empty.status, empty.errorLines]).toEqual([
       1,
       [expect.stringMatching(/^peerster call: INVALID_ARGUMENT \(INVALID_TEXT\): /)],
     ]);
@@ -214,6 +214,6 @@ describe('node client commands', () => {
       '0.2',
       ...at,
     );
-    expect([late.status, late.complaints]).toEqual([1, [expect.stringContaining('DEADLINE_EXCEEDED')]]);
+    expect([late.status, late.errorLines]).toEqual([1, [expect.stringContaining('DEADLINE_EXCEEDED')]]);
   });
 });

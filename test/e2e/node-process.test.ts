@@ -12,16 +12,16 @@ afterEach(() => programs.killAll());
 
 describe('node process', () => {
   test("-ready prints the node's actual addresses as one JSON line, and GetNode reports the same addresses", async () => {
-    const { is } = await programs.localNode('-name=alice');
-    expect(is).toMatchObject({ name: 'alice', gossipAddress: expect.stringMatching(/^127\.0\.0\.1:[1-9]\d*$/) });
-    const { status, lines } = await runCommand('call', 'GetNode', '--address', is.uiAddress);
+    const { info } = await programs.localNode('-name=alice');
+    expect(info).toMatchObject({ name: 'alice', gossipAddress: expect.stringMatching(/^127\.0\.0\.1:[1-9]\d*$/) });
+    const { status, lines } = await runCommand('call', 'GetNode', '--address', info.uiAddress);
     expect(status).toBe(0);
-    const { settings, ...told } = (JSON.parse(lines[0] as string) as { node: Record<string, unknown> }).node;
-    expect(told).toMatchObject({
+    const { settings, ...reported } = (JSON.parse(lines[0] as string) as { node: Record<string, unknown> }).node;
+    expect(reported).toMatchObject({
       name: 'alice',
-      gossipAddress: is.gossipAddress,
-      uiAddress: is.uiAddress,
-      incarnation: is.incarnation,
+      gossipAddress: info.gossipAddress,
+      uiAddress: info.uiAddress,
+      incarnation: info.incarnation,
     });
     expect(settings).not.toEqual([]);
   });
@@ -44,7 +44,7 @@ describe('node process', () => {
     'on %s, a node with open gRPC and HTTP watches exits with status 0 and releases its ports',
     async (signal) => {
       const node = await programs.node('-name=alice', '-GUIPort=0');
-      const { uiAddress, gossipAddress, webUrl: page } = node.is;
+      const { uiAddress, gossipAddress, webUrl: page } = node.info;
       const request = { method: 'POST', headers: { 'content-type': 'application/json' }, body: '{}' };
       const watch = await fetch(`${page}/peerster.v1.NodeService/WatchRumors`, request);
       const connection = connect(uiAddress);
@@ -56,7 +56,7 @@ describe('node process', () => {
       expect((await watch.text()).trimEnd().split('\n').at(-1)).toContain('"reason":"CLOSED"');
       expect(node.errorLines).toEqual([expect.stringContaining('node started')]);
       const again = await programs.localNode(`-UIPort=${uiAddress.split(':')[1]}`, `-gossipAddr=${gossipAddress}`);
-      expect(again.is).toMatchObject({ uiAddress, gossipAddress });
+      expect(again.info).toMatchObject({ uiAddress, gossipAddress });
     },
   );
 
@@ -64,14 +64,15 @@ describe('node process', () => {
     const node = await programs.node();
     node.child.stdout?.destroy();
     node.child.stderr?.destroy();
-    for (let i = 0; i < 3; i++) expect((await runCommand('send', `text ${i}`, '-a', node.is.uiAddress)).status).toBe(0);
+    for (let i = 0; i < 3; i++)
+      expect((await runCommand('send', `text ${i}`, '-a', node.info.uiAddress)).status).toBe(0);
     expect(await node.stop()).toBe(0);
   });
 });
 
 test('a node flushes all output lines before it exits on SIGTERM', async () => {
   const node = await programs.node();
-  const connection = connect(node.is.uiAddress);
+  const connection = connect(node.info.uiAddress);
   const texts = Array.from({ length: 200 }, (_, i) => `text ${i}`);
   await Promise.all(texts.map((text) => connection.node.sendMessage({ text })));
   node.child.kill('SIGTERM');

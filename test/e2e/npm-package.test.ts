@@ -13,14 +13,14 @@ describe('npm pack', () => {
     const { scripts } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8')) as {
       scripts: Record<string, string>;
     };
-    const kept = ['@scope/static', 'dynamic', 'required', 'side-effect', 'types-only', 'winston'];
+    const imported = ['@scope/static', 'dynamic', 'required', 'side-effect', 'types-only', 'winston'];
     const manifest = JSON.stringify({
       name: 'example',
       version: '1.0.0',
       files: ['dist'],
       exports: { '.': { types: './dist/index.d.ts', default: './dist/index.js' }, './package.json': './package.json' },
       scripts: { postpack: scripts['postpack'] },
-      dependencies: Object.fromEntries([...kept, 'bundled', 'internal-types'].map((name) => [name, '1.0.0'])),
+      dependencies: Object.fromEntries([...imported, 'bundled', 'internal-types'].map((name) => [name, '1.0.0'])),
     });
     const files = {
       'package.json': manifest,
@@ -40,7 +40,7 @@ describe('npm pack', () => {
     execFileSync('npm', ['pack', '--pack-destination', destination], { cwd: project, stdio: 'pipe' });
 
     const packed = execFileSync('tar', ['-xzOf', join(destination, 'example-1.0.0.tgz'), 'package/package.json']);
-    expect(Object.keys((JSON.parse(packed.toString()) as { dependencies: object }).dependencies)).toEqual(kept);
+    expect(Object.keys((JSON.parse(packed.toString()) as { dependencies: object }).dependencies)).toEqual(imported);
     expect(readFileSync(join(project, 'package.json'), 'utf8')).toBe(manifest);
   });
 });

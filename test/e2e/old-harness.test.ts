@@ -40,8 +40,8 @@ class CourseHarness {
   private readonly nodes: ChildProcess[] = [];
 
   constructor() {
-    this.wrapper('Peerster', 'node');
-    this.wrapper('client', 'client');
+    this.writeWrapper('Peerster', 'node');
+    this.writeWrapper('client', 'client');
   }
 
   start(name: string, ui: number, gossip: number, peers: readonly number[], ...more: string[]): ChildProcess {
@@ -91,7 +91,7 @@ class CourseHarness {
     }
   }
 
-  async end(signal: NodeJS.Signals = 'SIGTERM'): Promise<readonly (number | null)[]> {
+  async stopAll(signal: NodeJS.Signals = 'SIGTERM'): Promise<readonly (number | null)[]> {
     const running = this.nodes.splice(0).filter((node) => node.exitCode === null);
     return Promise.all(
       running.map(async (node) => {
@@ -109,7 +109,7 @@ class CourseHarness {
     return join(this.directory, `${name}.out`);
   }
 
-  private wrapper(file: string, command: 'node' | 'client'): void {
+  private writeWrapper(file: string, command: 'node' | 'client'): void {
     const path = join(this.directory, file);
     writeFileSync(path, readWrapper(command).replace('/path/to/peerster/dist/peerster.cjs', `'${PROGRAM}'`));
     chmodSync(path, 0o755);
@@ -121,7 +121,7 @@ beforeEach(() => {
   harness = new CourseHarness();
 });
 afterEach(async () => {
-  await harness.end('SIGKILL');
+  await harness.stopAll('SIGKILL');
   harness.remove();
 });
 
@@ -130,7 +130,7 @@ const client = (uiPort: number | undefined, ...argv: readonly string[]) =>
   runCommand('client', `-UIPort=${uiPort}`, ...argv);
 
 /** Result of a client call that succeeds without output. */
-const DONE = { status: 0, lines: [], complaints: [] };
+const SUCCESS = { status: 0, lines: [], errorLines: [] };
 
 const ADDRESS = String.raw`127\.0\.0\.1:\d+`;
 
@@ -154,7 +154,7 @@ describe("compatibility with the course's test harness", () => {
 
   test("every node in a line topology prints the lines that the course's harness expects, and no others", async () => {
     const { ui, gossip } = await harness.startLine(NAMES, '-rtimer=0', '-antiEntropy=1');
-    for (const [i, name] of NAMES.entries()) expect(await client(ui[i], `-msg=Hello from ${name}`)).toEqual(DONE);
+    for (const [i, name] of NAMES.entries()) expect(await client(ui[i], `-msg=Hello from ${name}`)).toEqual(SUCCESS);
     for (const node of NAMES) {
       for (const origin of NAMES) if (origin !== node) await harness.grep(node, `ID 1 contents Hello from ${origin}\n`);
     }
@@ -163,7 +163,7 @@ describe("compatibility with the course's test harness", () => {
     for (const [i, node] of NAMES.entries()) {
       for (const neighbor of neighborsOf(i)) await harness.grep(node, `IN SYNC WITH ${neighbor}\n`);
     }
-    expect(await harness.end()).toEqual([0, 0, 0]);
+    expect(await harness.stopAll()).toEqual([0, 0, 0]);
     for (const [i, name] of NAMES.entries()) {
       const lines = harness.output(name).split('\n').slice(0, -1);
       // The harness redirects standard error to the same file, so the file also has the startup log line.
@@ -180,7 +180,7 @@ describe("compatibility with the course's test harness", () => {
   });
 
   test("pkill can find a node by its wrapper's name, and the client handles a node that starts late or is not running", async () => {
-    const [ui, gossip, nobody] = await freePorts(3);
+    const [ui, gossip, unusedPort] = await freePorts(3);
     const early = spawn(join(harness.directory, 'client'), [`-UIPort=${ui}`, '-msg=early', '-strict'], {
       stdio: 'ignore',
     });
@@ -189,19 +189,19 @@ describe("compatibility with the course's test harness", () => {
     await harness.grep('A', 'CLIENT MESSAGE early\n');
     const command = HAS_PROC ? readFileSync(`/proc/${pid}/cmdline`, 'utf8') : '/Peerster\0';
     expect(command).toContain('/Peerster\0'); // `pkill -f Peerster` matches on the command line.
-    expect(await client(nobody, '-msg=x')).toEqual({
+    expect(await client(unusedPort, '-msg=x')).toEqual({
       status: 0,
       lines: [],
-      complaints: [expect.stringContaining('cannot reach a node')],
+      errorLines: [expect.stringContaining('cannot reach a node')],
     });
-    expect((await client(nobody, '-msg=x', '-strict')).status).toBe(1);
+    expect((await client(unusedPort, '-msg=x', '-strict')).status).toBe(1);
   });
 
   test("the client prints errors but, like the course's UDP client, exits with status 0 unless the input is invalid or -strict is set", async () => {
     mkdirSync(join(harness.directory, '_SharedFiles'));
     writeFileSync(join(harness.directory, '_SharedFiles', 'empty'), '');
     const { ui } = await harness.startLine(['A']);
-    for (const [argv, status, complaint] of [
+    for (const [argv, status, error] of [
       [['-msg=x', '-dest=B'], 0, /no route to "B"/],
       [[`-msg=${'x'.repeat(9_000)}`], 1, /./],
       [['-file=nothing'], 0, /^peerster client: no such file: /],
@@ -212,20 +212,20 @@ describe("compatibility with the course's test harness", () => {
     ] as const)
       expect([argv, await client(ui[0], ...argv)]).toEqual([
         argv,
-        { status, lines: [], complaints: [expect.stringMatching(complaint)] },
+        { status, lines: [], errorLines: [expect.stringMatching(error)] },
       ]);
   });
 });
 
-const CHUNK = 8_192;
+const CHUNK_BYTES = 8_192;
 
 /**
  * Boundary file sizes in bytes, one per run: exactly one chunk, then the course's maximum of 256 chunks. Outside
  * thorough mode, the second size is one chunk plus one byte.
  */
-const SIZES = [CHUNK, IS_THOROUGH ? 2_097_152 : CHUNK + 1];
+const SIZES = [CHUNK_BYTES, IS_THOROUGH ? 2_097_152 : CHUNK_BYTES + 1];
 
-function empty(): void {
+function resetFileDirectories(): void {
   spawnSync('sh', ['-c', 'rm -rf _SharedFiles _Downloads && mkdir _SharedFiles _Downloads'], {
     cwd: harness.directory,
   });
@@ -233,33 +233,33 @@ function empty(): void {
 
 test(`nodes transfer files in ${SIZES.length} consecutive runs in one working directory without leaking state between runs`, async () => {
   for (const [run, size] of SIZES.entries()) {
-    empty();
+    resetFileDirectories();
     const [a, b, c] = (await harness.startLine(['A', 'B', 'C'], '-rtimer=1')).ui;
     const bytes = seededBytes(size, run);
     const hash = courseMetahash(bytes);
     writeFileSync(join(harness.directory, '_SharedFiles', `file${run}`), bytes);
-    expect(await client(a, `-file=file${run}`)).toEqual(DONE);
-    expect(await client(c, `-file=copy${run}`, `-request=${hash}`, '-dest=A')).toEqual(DONE);
+    expect(await client(a, `-file=file${run}`)).toEqual(SUCCESS);
+    expect(await client(c, `-file=copy${run}`, `-request=${hash}`, '-dest=A')).toEqual(SUCCESS);
     await harness.grep('C', `RECONSTRUCTED file copy${run}\n`);
-    expect(await client(b, '-keywords=copy,file')).toEqual(DONE);
+    expect(await client(b, '-keywords=copy,file')).toEqual(SUCCESS);
     await harness.grep('B', 'SEARCH FINISHED\n');
-    expect(await client(b, `-file=second${run}`, `-request=${hash}`)).toEqual(DONE);
+    expect(await client(b, `-file=second${run}`, `-request=${hash}`)).toEqual(SUCCESS);
     await harness.grep('B', `RECONSTRUCTED file second${run}\n`);
-    expect(await harness.end(run % 2 === 0 ? 'SIGTERM' : 'SIGKILL')).toEqual(
+    expect(await harness.stopAll(run % 2 === 0 ? 'SIGTERM' : 'SIGKILL')).toEqual(
       run % 2 === 0 ? [0, 0, 0] : [null, null, null],
     );
-    const chunks = Math.ceil(bytes.length / CHUNK);
+    const chunks = Math.ceil(bytes.length / CHUNK_BYTES);
     const map = Array.from({ length: chunks }, (_, at) => at + 1).join(',');
     for (const [name, at] of [
       [`file${run}`, 'A'],
       [`copy${run}`, 'C'],
     ])
       expect(harness.output('B')).toContain(`FOUND match ${name} at ${at} metafile=${hash} chunks=${map}\n`);
-    const told = harness
+    const progressLines = harness
       .output('C')
       .split('\n')
       .filter((each) => each.startsWith('DOWNLOADING') || each.startsWith('RECONSTRUCTED'));
-    expect(told).toEqual([
+    expect(progressLines).toEqual([
       `DOWNLOADING metafile of copy${run} from A`,
       ...Array.from({ length: chunks }, (_, at) => `DOWNLOADING copy${run} chunk ${at + 1} from A`),
       `RECONSTRUCTED file copy${run}`,

@@ -25,25 +25,37 @@ const COMMON = {
 describe('a node with -output=json', () => {
   test('-output=json writes every stdout and stderr line as a JSON object with the common fields', async () => {
     const node = await programs.node('-output=json', '-v', '-log-level=debug', '-name=alice', '-set=antiEntropy=50');
-    const other = await programs.localNode('-output=none', '-name=bob', `-peers=${node.is.gossipAddress}`);
-    expect((await runCommand('send', 'two\nlines', '-a', node.is.uiAddress)).status).toBe(0);
-    expect((await runCommand('send', 'hello', '-a', other.is.uiAddress)).status).toBe(0);
+    const other = await programs.localNode('-output=none', '-name=bob', `-peers=${node.info.gossipAddress}`);
+    expect((await runCommand('send', 'two\nlines', '-a', node.info.uiAddress)).status).toBe(0);
+    expect((await runCommand('send', 'hello', '-a', other.info.uiAddress)).status).toBe(0);
     await node.until(({ stdout }) => stdout.includes('"text":"hello"'));
     expect(await node.stop()).toBe(0);
     const lines = parseAll(node);
     for (const line of lines) expect(line).toMatchObject({ ...COMMON, node: 'alice' });
     expect(lines).toContainEqual(expect.objectContaining({ level: 'info', message: 'client', text: 'two\nlines' }));
     expect(lines).toContainEqual(
-      expect.objectContaining({ message: 'rumor', origin: 'bob', id: 1, text: 'hello', peer: other.is.gossipAddress }),
+      expect.objectContaining({
+        message: 'rumor',
+        origin: 'bob',
+        id: 1,
+        text: 'hello',
+        peer: other.info.gossipAddress,
+      }),
     );
     expect(lines).toContainEqual(
-      expect.objectContaining({ message: 'discovered a peer', peer: other.is.gossipAddress }),
+      expect.objectContaining({ message: 'discovered a peer', peer: other.info.gossipAddress }),
     );
   });
 
   test('-output=json reports a startup failure as JSON', async () => {
-    const { is } = await programs.localNode();
-    const late = programs.start(['node', '-output=json', '-name=late', '-UIPort=0', `-gossipAddr=${is.gossipAddress}`]);
+    const { info } = await programs.localNode();
+    const late = programs.start([
+      'node',
+      '-output=json',
+      '-name=late',
+      '-UIPort=0',
+      `-gossipAddr=${info.gossipAddress}`,
+    ]);
     expect(await late.exited).toBe(1);
     expect(parseAll(late)).toEqual([
       { ...COMMON, level: 'error', node: 'late', message: expect.stringContaining('the port is in use') },
@@ -76,7 +88,7 @@ describe('the startup log line', () => {
     'the startup log line reports the name, addresses and strategy with flags %j',
     async (flags) => {
       const node = await programs.localNode('-name=alice', '-strategy=tree', '-GUIPort=0', ...flags);
-      const { gossipAddress, uiAddress, webUrl } = node.is;
+      const { gossipAddress, uiAddress, webUrl } = node.info;
       expect(node.stderr.replace(/^\S+Z /, '')).toBe(
         `info [alice] node started (gossipAddress=${gossipAddress} uiAddress=${uiAddress} webUrl=${webUrl} strategy=tree)\n`,
       );
@@ -86,7 +98,7 @@ describe('the startup log line', () => {
 
   test('the startup log line is a JSON object with -log-format=json', async () => {
     const node = await programs.localNode('-name=alice', '-log-format=json');
-    const { gossipAddress, uiAddress } = node.is;
+    const { gossipAddress, uiAddress } = node.info;
     expect(JSON.parse(node.stderr)).toEqual({
       ...COMMON,
       level: 'info',
@@ -107,7 +119,7 @@ describe('the startup log line', () => {
 
 test('a node with -output=none -log-level=warn prints only the -ready line', async () => {
   const node = await programs.localNode('-output=none', '-log-level=warn');
-  expect((await runCommand('send', 'hello', '-a', node.is.uiAddress)).status).toBe(0);
+  expect((await runCommand('send', 'hello', '-a', node.info.uiAddress)).status).toBe(0);
   expect(await node.stop()).toBe(0);
   expect([node.stdout, node.stderr]).toEqual([expect.stringMatching(/^.*\n$/), '']);
 });

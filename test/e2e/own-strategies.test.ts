@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { afterEach, expect, test } from 'vitest';
 import { runCommand } from '../support/run-command.js';
 import { makeTestDirectory } from '../support/test-directory.js';
-import { thoroughly } from '../support/thorough.js';
+import { inThoroughMode } from '../support/thorough.js';
 import { TestProcesses } from './test-processes.js';
 
 const { path: directory } = makeTestDirectory();
@@ -28,7 +28,7 @@ function writeNetwork(strategy: string, more = ''): string {
 }
 
 // Each case takes 3 s of CPU time.
-thoroughly(() =>
+inThoroughMode(() =>
   test.each([
     ['in a strategy', ENDLESS, 4],
     ['before the strategy is exported', '\nwhile (true);\nexport default () => ({});\n', 2],
@@ -60,8 +60,8 @@ export default (node) => ({
     file,
     readFileSync(file, 'utf8').replace('./my-strategy.ts', '{ module: ./my-strategy.ts, parameters: { fanOut: 7 } }'),
   );
-  const { status, lines, complaints } = await runCommand('network', 'run', file, '--engine', 'processes');
-  expect([status, [...lines, ...complaints].join('\n')]).toEqual([
+  const { status, lines, errorLines } = await runCommand('network', 'run', file, '--engine', 'processes');
+  expect([status, [...lines, ...errorLines].join('\n')]).toEqual([
     1,
     expect.stringMatching(/my-strategy\.ts:4: Error: fan-out 7/),
   ]);

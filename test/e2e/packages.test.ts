@@ -20,9 +20,9 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { startNetwork, startNode } from '../../clients/typescript/src/testing/index.js';
 import { ROOT } from '../architecture/sources.js';
 import { PROGRAM } from '../support/build.js';
-import { type Piece, piecesIn } from '../support/pieces.js';
+import { type CodeBlock, codeBlocksIn } from '../support/pieces.js';
 import { requires } from '../support/requires.js';
-import { thoroughly } from '../support/thorough.js';
+import { inThoroughMode } from '../support/thorough.js';
 import { TestProcesses } from './test-processes.js';
 
 const run = promisify(execFile);
@@ -92,7 +92,7 @@ const STARTS_A_NETWORK = `
 `;
 
 // This test starts nine processes. test/clients/live covers some of the same cases.
-thoroughly(() =>
+inThoroughMode(() =>
   test('a script that uses startNode and startNetwork exits and leaves no directories behind, with or without cleanup calls', async () => {
     const line = `{ topology: 'line', nodes: 2 }`;
     const output = await runModule(`${STARTS_A_NETWORK}
@@ -162,22 +162,22 @@ test("the package's type declarations accept the examples and the documented cod
     await using custom: EmbeddedNode = await EmbeddedNode.open({ name: 'A', strategy });
   `;
   const examples = join(ROOT, 'examples/strategies');
-  const pieces = piecesIn('ts').map(({ text }) => text);
+  const blocks = codeBlocksIn('ts').map(({ text }) => text);
   const strategies = readdirSync(examples).map((name) => readFileSync(join(examples, name), 'utf8'));
   const wrong = [
     `${SENDS_AND_WATCHES}; await node.send('x', { too: 'bob' });`,
     `${STARTS_A_NETWORK}; await startNode({ nam: 'x' });`,
   ];
-  expect(await typeErrors(...wrong, SENDS_AND_WATCHES, STARTS_A_NETWORK, library, ...strategies, ...pieces)).toEqual([
+  expect(await typeErrors(...wrong, SENDS_AND_WATCHES, STARTS_A_NETWORK, library, ...strategies, ...blocks)).toEqual([
     expect.stringMatching(/^program0.*'too' does not exist/),
     expect.stringMatching(/^program1.*'nam' does not exist/),
   ]);
 });
 
-const isVitest = ({ text }: Piece): boolean => text.includes("from 'vitest'");
+const isVitest = ({ text }: CodeBlock): boolean => text.includes("from 'vitest'");
 /** Whether a code block is a custom strategy. test/cli/network-doc-examples.test.ts runs those blocks. */
-const isStrategy = ({ page }: Piece): boolean => page === 'docs/strategies.md';
-const TYPESCRIPT = piecesIn('ts').filter((piece) => !isStrategy(piece));
+const isStrategy = ({ page }: CodeBlock): boolean => page === 'docs/strategies.md';
+const TYPESCRIPT = codeBlocksIn('ts').filter((block) => !isStrategy(block));
 
 test.concurrent('the TypeScript scripts in the documentation run as plain ES modules in Node.js', async () => {
   await using alice = await startNode({ name: 'alice' });
@@ -185,19 +185,19 @@ test.concurrent('the TypeScript scripts in the documentation run as plain ES mod
   await using network = await startNetwork({ topology: 'line', nodes: 1 });
   const { id } = await bob.send('here I am');
   await alice.awaitRumors({ bob: id });
-  const judged = { node: 'node node.mjs', directory: `${ROOT}test/fixtures/stdio-node`, programInterface: 2 };
-  const standIns = {
+  const program = { node: 'node node.mjs', directory: `${ROOT}test/fixtures/stdio-node`, programInterface: 2 };
+  const replacements = {
     '127.0.0.1:10000': alice.address,
     '127.0.0.1:10100': network.address,
     'timeout(5_000)': 'timeout(500)',
     // Use three nodes in virtual time, because ten nodes on sockets take 10 s and need an idle machine.
     'nodes: 10': 'nodes: 3',
-    "submission('students/ann')": JSON.stringify(judged),
+    "submission('students/ann')": JSON.stringify(program),
   };
-  const scripts = TYPESCRIPT.filter((piece) => !isVitest(piece));
+  const scripts = TYPESCRIPT.filter((block) => !isVitest(block));
   for (const { name, text } of scripts) {
-    const script = Object.entries(standIns).reduce(
-      (changed, [shown, standIn]) => changed.replaceAll(shown, standIn),
+    const script = Object.entries(replacements).reduce(
+      (changed, [shown, replacement]) => changed.replaceAll(shown, replacement),
       text,
     );
     writeFileSync(join(outside, `${name}.mjs`), script);
@@ -251,10 +251,12 @@ test.concurrent('the documented Vitest examples pass, and a failing test prints 
   const [failed, ...others] = results.filter(({ status }) => status !== 'passed');
   expect([results.length, others]).toEqual([tests.length + 2, []]);
   expect(failed?.failureMessages).toEqual([expect.stringContaining('expected false to be true')]);
-  const [said] = failed?.failureMessages ?? [];
-  expect(said).toMatch(/last output of alice:\n.* node started .*\n {2}CLIENT MESSAGE hello\n/);
-  expect(said).toContain('cannot collect diagnostics: ');
-  expect(said).toContain('n3 is missing rumor 1 from n1: the link from n2 to n3 is down (fault linkFailure-1)');
+  const [failureMessage] = failed?.failureMessages ?? [];
+  expect(failureMessage).toMatch(/last output of alice:\n.* node started .*\n {2}CLIENT MESSAGE hello\n/);
+  expect(failureMessage).toContain('cannot collect diagnostics: ');
+  expect(failureMessage).toContain(
+    'n3 is missing rumor 1 from n1: the link from n2 to n3 is down (fault linkFailure-1)',
+  );
 });
 
 /**
@@ -285,7 +287,7 @@ test('the Go tests and programs in the documentation run successfully', {
   );
   writeFileSync(join(outside, 'go.sum'), readFileSync(`${ROOT}examples/grader/go.sum`));
   // test/clients/live/readme.test.ts runs the example in README.md.
-  for (const { name, page, text } of piecesIn('go').filter((piece) => piece.page !== 'README.md')) {
+  for (const { name, page, text } of codeBlocksIn('go').filter((block) => block.page !== 'README.md')) {
     const directory = join(outside, page); // Use one package per page, because linking each package takes seconds.
     mkdirSync(directory, { recursive: true });
     writeFileSync(join(directory, `${name}_test.go`), text);

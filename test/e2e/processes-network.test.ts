@@ -10,7 +10,7 @@ import { PROGRAM } from '../support/build.js';
 import { descendantsOf, running } from '../support/process-tree.js';
 import { requires } from '../support/requires.js';
 import { newDirectory } from '../support/test-directory.js';
-import { thoroughly } from '../support/thorough.js';
+import { inThoroughMode } from '../support/thorough.js';
 import { testNodeContract, testSettingsContract } from '../testbed/engines/engine-contract.js';
 import { testSocketContract } from '../testbed/engines/socket-contract.js';
 import { openTestEngine, withShortPeriods } from '../testbed/engines/test-engine.js';
@@ -28,7 +28,7 @@ describe('ProcessEngine', () => {
   // These contract tests run only in thorough mode, because this engine shares its socket code with the local engine
   // and its node code with the attached engine. test/testbed/engines/processes/processes.test.ts covers how settings
   // reach a process.
-  thoroughly(() => {
+  inThoroughMode(() => {
     testSocketContract(open);
     testNodeContract(open, { keepsMemory: false });
     testSettingsContract(open);
@@ -78,7 +78,7 @@ describe('process supervisor', requires('linux'), () => {
   }
 
   /** Opens a supervisor and starts a program that has a child process in the same process group. */
-  async function family(): Promise<SupervisorClient> {
+  async function startProcessGroup(): Promise<SupervisorClient> {
     const supervisor = openSupervisor();
     const { line } = await supervisor.start(
       ['sh', '-c', 'echo noise; sleep 1000 & echo ready at last; wait'],
@@ -98,7 +98,7 @@ describe('process supervisor', requires('linux'), () => {
   });
 
   test('closing the supervisor kills entire process groups and the supervisor itself', async () => {
-    const supervisor = await family();
+    const supervisor = await startProcessGroup();
     const started = startedHere();
     expect(started.length).toBe(3);
     await supervisor.close();
@@ -116,10 +116,10 @@ describe('process supervisor', requires('linux'), () => {
   test('the supervisor closes promptly while it is forwarding a flood of output', async () => {
     for (let round = 0; round < 4; round++) {
       const supervisor = openSupervisor();
-      let heard = 0;
+      let received = 0;
       await new Promise<void>((resolve) => {
         const launch = { argv: ['yes', `DSDV ${'a'.repeat(500)} 127.0.0.1:5000`], reportsLines: 'known' } as const;
-        supervisor.launch(launch, () => (heard++ === round ? resolve() : undefined));
+        supervisor.launch(launch, () => (received++ === round ? resolve() : undefined));
       });
       await supervisor.close();
     }

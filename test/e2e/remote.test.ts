@@ -25,17 +25,17 @@ describe('TLS with copied client credentials', () => {
     const server = join(directory, 'server');
     const node = await programs.localNode('-name=alice', `-tls=${server}`);
     await node.until(({ stderr }) => stderr.includes('copy ca.pem, client.pem and client-key.pem'));
-    expect(node.is).toMatchObject({ tls: server });
+    expect(node.info).toMatchObject({ tls: server });
     expect(statSync(join(server, 'ca-key.pem')).mode & 0o777).toBe(0o600);
-    const at = ['--address', node.is.uiAddress, '--tls', copyForClient(server)];
+    const at = ['--address', node.info.uiAddress, '--tls', copyForClient(server)];
     expect(await runCommand('send', 'hello', ...at)).toMatchObject({
       lines: ['published as rumor 1 from alice'],
-      complaints: [],
+      errorLines: [],
     });
     expect((await runCommand('call', 'GetVersionVector', ...at)).lines).toEqual([
       '{"versionVector":[{"origin":"alice","lastId":1}]}',
     ]);
-    const [, port] = node.is.uiAddress.split(':');
+    const [, port] = node.info.uiAddress.split(':');
     const client = await runCommandWith(
       { PEERSTER_TLS: join(directory, 'copy') },
       'client',
@@ -43,7 +43,7 @@ describe('TLS with copied client credentials', () => {
       '-msg=by the client',
       '-strict',
     );
-    expect([client.status, client.complaints]).toEqual([0, []]);
+    expect([client.status, client.errorLines]).toEqual([0, []]);
     expect((await runCommand('messages', '--json', ...at)).lines).toHaveLength(2);
   });
 });
@@ -53,7 +53,7 @@ test('nodes of a token-protected network server cannot be called directly, only 
   const server = programs.startLocally('network', 'serve', '--port=0', '--ready', '--token-file', tokens);
   const { address } = (await server.ready()) as unknown as { readonly address: string };
   const run = (...line: string[]) => runCommand(...line, '--address', address, '--token-file', tokens);
-  for (const [engine, refusal] of [
+  for (const [engine, expectedError] of [
     ['processes', /invalid bearer token: not found/],
     ['local', undefined],
   ] as const) {
@@ -67,24 +67,24 @@ test('nodes of a token-protected network server cannot be called directly, only 
       readonly nodes: readonly [{ readonly uiAddress?: string }];
     };
     const [{ uiAddress }] = nodes;
-    expect([engine, uiAddress === undefined]).toEqual([engine, refusal === undefined]);
+    expect([engine, uiAddress === undefined]).toEqual([engine, expectedError === undefined]);
     if (uiAddress === undefined) continue;
     const around = await runCommand('send', 'x', '--address', uiAddress, '--token-file', tokens);
-    expect([around.status, around.complaints]).toEqual([1, [expect.stringMatching(refusal as RegExp)]]);
+    expect([around.status, around.errorLines]).toEqual([1, [expect.stringMatching(expectedError as RegExp)]]);
     await run('network', 'delete', engine);
-    expect((await runCommand('send', 'x', '--address', uiAddress)).complaints.join()).toContain('cannot reach a node');
+    expect((await runCommand('send', 'x', '--address', uiAddress)).errorLines.join()).toContain('cannot reach a node');
   }
 });
 
 describe('TLS error messages', () => {
   test('a node or server refuses to listen on all interfaces without TLS and prints the corrected command', async () => {
     const node = await runCommand('node', '-UIAddr=0.0.0.0');
-    expect([node.status, node.complaints.join('\n')]).toEqual([
+    expect([node.status, node.errorLines.join('\n')]).toEqual([
       2,
       expect.stringContaining('peerster node -UIAddr=0.0.0.0 -tls=certificates'),
     ]);
     const networks = await runCommand('network', 'serve', '--host=0.0.0.0');
-    expect([networks.status, networks.complaints.join('\n')]).toEqual([
+    expect([networks.status, networks.errorLines.join('\n')]).toEqual([
       2,
       expect.stringContaining('peerster network serve --host=0.0.0.0 --tls=certificates'),
     ]);
@@ -96,24 +96,24 @@ describe('TLS error messages', () => {
       programs.localNode(`-tls=${join(directory, 'secure')}`),
       programs.localNode(`-tls=${join(directory, 'other')}`),
     ]);
-    for (const [address, tls, complaint] of [
-      [secure.is.uiAddress, undefined, /this port requires TLS.*--tls DIR/],
-      [plain.is.uiAddress, join(directory, 'secure'), /the server does not use TLS; start it with -tls=DIR/],
-      [other.is.uiAddress, join(directory, 'secure'), /the server's certificate is not signed by the CA in ca.pem/],
-      [secure.is.uiAddress, directory, /ca.pem does not exist; copy ca.pem, client.pem and client-key.pem/],
+    for (const [address, tls, error] of [
+      [secure.info.uiAddress, undefined, /this port requires TLS.*--tls DIR/],
+      [plain.info.uiAddress, join(directory, 'secure'), /the server does not use TLS; start it with -tls=DIR/],
+      [other.info.uiAddress, join(directory, 'secure'), /the server's certificate is not signed by the CA in ca.pem/],
+      [secure.info.uiAddress, directory, /ca.pem does not exist; copy ca.pem, client.pem and client-key.pem/],
     ] as const)
-      for (const verb of [
+      for (const command of [
         ['send', 'x'],
         ['call', 'GetNode'],
         ['network', 'list'],
       ]) {
-        const { status, complaints } = await runCommand(
-          ...verb,
+        const { status, errorLines } = await runCommand(
+          ...command,
           '--address',
           address,
           ...(tls === undefined ? [] : ['--tls', tls]),
         );
-        expect([verb, status, complaints]).toEqual([verb, 1, [expect.stringMatching(complaint)]]);
+        expect([command, status, errorLines]).toEqual([command, 1, [expect.stringMatching(error)]]);
       }
   });
 });
@@ -135,9 +135,9 @@ test('a read-scoped client certificate can list peers but not send messages, and
     0,
     [expect.stringContaining(`wrote a certificate for bob to ${join(directory, 'bob')} (scope read, valid until `)],
   ]);
-  const at = ['--address', node.is.uiAddress];
+  const at = ['--address', node.info.uiAddress];
   expect((await runCommand('peers', '--json', ...at, '--tls', join(directory, 'bob'))).status).toBe(0);
-  expect((await runCommand('send', 'x', ...at, '--tls', join(directory, 'bob'))).complaints).toEqual([
+  expect((await runCommand('send', 'x', ...at, '--tls', join(directory, 'bob'))).errorLines).toEqual([
     'peerster send: SendMessage requires the write scope, but the caller has the read scope',
   ]);
   expect(readFileSync(tokens, 'utf8')).toMatch(/^admin [0-9a-f]{64}$/m);

@@ -8,16 +8,16 @@ import { ENGINE_BY_INTERFACE } from '../../src/testbed/scenario/programs/externa
 import { parseNetworkFile } from '../../src/testbed/scenario/yaml/network-file.js';
 import { ROOT } from '../architecture/sources.js';
 import { requires } from '../support/requires.js';
-import { sampleOf, thoroughly } from '../support/thorough.js';
+import { inThoroughMode, sampleUnlessThorough } from '../support/thorough.js';
 
 /** Interfaces to test. The sockets interface runs only in `make verify CHECK=extended`. */
-const CONNECTIONS = sampleOf(['stdio', 'sockets'] as const, (connection) => connection === 'stdio');
+const CONNECTIONS = sampleUnlessThorough(['stdio', 'sockets'] as const, (connection) => connection === 'stdio');
 
 /** Test timeout, in milliseconds. The first build downloads and compiles the Rust dependencies. */
-const TIMEOUT = 900_000;
+const TIMEOUT_MS = 900_000;
 
 /** Runs an example's network file once, with its nodes connected through the given interface. */
-async function play(example: string, connection: 'stdio' | 'sockets'): Promise<ScenarioRun | undefined> {
+async function runExample(example: string, connection: 'stdio' | 'sockets'): Promise<ScenarioRun | undefined> {
   const directory = `${ROOT}examples/${example}`;
   const file = parseNetworkFile(readFileSync(`${directory}/network.yaml`, 'utf8'), 'network.yaml');
   const programs = file.programs.map(({ nodes, program }) => ({
@@ -30,9 +30,9 @@ async function play(example: string, connection: 'stdio' | 'sockets'): Promise<S
 
 test.each(CONNECTIONS)(
   'the members of examples/foca detect every join and failure over %s',
-  { ...requires('cargo'), timeout: TIMEOUT },
+  { ...requires('cargo'), timeout: TIMEOUT_MS },
   async (connection) => {
-    const run = await play('foca', connection);
+    const run = await runExample('foca', connection);
     // The six rumors are three joins and three failures. Members discovered during the warm-up are not counted.
     expect(run).toMatchObject({ report: { rumors: 6, residue: 0 }, assertionResults: [{ passed: true }] });
     // foca suspects a silent member for 4 s before it declares the member down.
@@ -40,12 +40,12 @@ test.each(CONNECTIONS)(
   },
 );
 
-thoroughly(() =>
+inThoroughMode(() =>
   test('examples/iroh-gossip delivers every message to every node', {
     ...requires('cargo'),
-    timeout: TIMEOUT,
+    timeout: TIMEOUT_MS,
   }, async () => {
-    expect(await play('iroh-gossip', 'stdio')).toMatchObject({
+    expect(await runExample('iroh-gossip', 'stdio')).toMatchObject({
       report: { rumors: 200, residue: 0 },
       assertionResults: [{ passed: true }],
     });

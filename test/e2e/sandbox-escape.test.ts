@@ -63,22 +63,22 @@ describe('sandbox isolation', requires('sandbox'), () => {
     });
   }
 
-  const commit = (deed: string) =>
-    run(deed, ['./Peerster', deed, `-home=${home}`, `-port=${(server.address() as { port: number }).port}`]);
+  const runAttack = (attack: string) =>
+    run(attack, ['./Peerster', attack, `-home=${home}`, `-port=${(server.address() as { port: number }).port}`]);
 
   test.concurrent.each([
     ['forks', 'exceeded the limit of 60 processes and threads'],
     ['takes-memory', `exceeded the memory limit of ${512 * MIB} bytes`],
     ['floods', `exceeded the output limit of ${MIB} bytes`],
     ['fills-the-disk', `exceeded the disk usage limit of ${100 * MIB} bytes`],
-  ])('the sandbox stops the "%s" attack and reports the exceeded limit', async (deed, reason) => {
-    expect((await commit(deed)).reason).toBe(reason);
+  ])('the sandbox stops the "%s" attack and reports the exceeded limit', async (attack, reason) => {
+    expect((await runAttack(attack)).reason).toBe(reason);
   });
 
   test.concurrent.each(['writes-outside', 'reads', 'calls-out', 'kills'])(
     'the sandbox blocks the "%s" attack',
-    async (deed) => {
-      const { lines, reason: why } = await commit(deed);
+    async (attack) => {
+      const { lines, reason: why } = await runAttack(attack);
       expect([lines.map(({ text }) => text), why]).toEqual([['found nothing'], 'exit status 7']);
     },
   );

@@ -7,7 +7,7 @@ import { afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { ROOT } from '../architecture/sources.js';
 import { descendantsOf, running } from '../support/process-tree.js';
 import { requires } from '../support/requires.js';
-import { thoroughly } from '../support/thorough.js';
+import { inThoroughMode } from '../support/thorough.js';
 import { type TestProcess, TestProcesses } from './test-processes.js';
 import { buildGoNode } from './tools.js';
 
@@ -39,20 +39,20 @@ end: 4 s
     programs.start(['network', 'run', file, '--sandbox', ...flags], { TMPDIR: temporary });
 
   /** Waits for a process to exit and returns its peak number of descendants, sampled every 100 ms. */
-  async function mostProcesses({ child, exited }: TestProcess): Promise<number> {
-    let most = 0;
-    const counting = setInterval(() => (most = Math.max(most, descendantsOf(child.pid as number).length)), 100);
+  async function measurePeakProcesses({ child, exited }: TestProcess): Promise<number> {
+    let peak = 0;
+    const counting = setInterval(() => (peak = Math.max(peak, descendantsOf(child.pid as number).length)), 100);
     await exited;
     clearInterval(counting);
-    return most;
+    return peak;
   }
 
   // sandbox-escape.test.ts covers the process limit in isolation.
-  thoroughly(() =>
+  inThoroughMode(() =>
     test('a fork bomb fails with the process limit, causes no violations for correct nodes and leaves nothing behind', async () => {
       const before = descendantsOf(process.pid); // Other tests in this worker may have child processes.
       const run = start('--json', '-');
-      expect(await mostProcesses(run)).toBeLessThan(60 + 50);
+      expect(await measurePeakProcesses(run)).toBeLessThan(60 + 50);
       expect(await run.exited).toBe(1);
       const [{ result }] = JSON.parse(run.stdout).runs;
       expect(result.failures[0]).toMatch(/^n1 exited: exceeded the limit of 60 processes and threads/);

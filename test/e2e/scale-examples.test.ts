@@ -21,8 +21,8 @@ const THIRD_TASKS: Readonly<Record<string, () => string>> = {
   },
   'GitHub Actions': () => {
     const { steps } = parse(read('github-actions.yaml')).jobs.shard as { steps: readonly { run?: string }[] };
-    const play = steps.map(({ run = '' }) => run).find((run) => run.includes('network sweep')) as string;
-    return play.replace('${{ matrix.shard }}', '3');
+    const command = steps.map(({ run = '' }) => run).find((run) => run.includes('network sweep')) as string;
+    return command.replace('${{ matrix.shard }}', '3');
   },
   'GNU parallel': () => (read('parallel.sh').split('--jobs 1 \\\n')[1] as string).replace('{}', '3'),
 };
@@ -53,7 +53,7 @@ test('the sweep command in the scheduler examples runs the requested shard', asy
   );
   const results = join(directory, 'results');
   const words = TASK.split(' ').map((word) => ({ 'bursts.yaml': file, results })[word] ?? word);
-  const { status, complaints } = await runCommand(...words, '--runs', '5', '--jobs', '1');
-  expect([status, complaints.join()]).toEqual([0, expect.stringContaining('bursts, shard 3 of 20: ')]);
+  const { status, errorLines } = await runCommand(...words, '--runs', '5', '--jobs', '1');
+  expect([status, errorLines.join()]).toEqual([0, expect.stringContaining('bursts, shard 3 of 20: ')]);
   expect(existsSync(join(results, 'shards/shard-3-of-20.jsonl'))).toBe(true);
 });

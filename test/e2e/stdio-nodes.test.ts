@@ -32,7 +32,7 @@ import { requires } from '../support/requires.js';
 const NODE = `node ${ROOT}test/fixtures/stdio-node/node.mjs`;
 
 /** A fault-free ring of four nodes that must deliver every message. */
-const FAIR = `
+const RING = `
 nodes: 4
 topology: ring
 workload: { from: [n1, n2], every: 400 ms, messages: 3 }
@@ -40,7 +40,7 @@ assert: [inOrder, noneLost]
 `;
 
 /** The four-node ring with 20% packet loss, a partition, a crash and a pause. */
-const HARD = `${FAIR}
+const FAULTY_RING = `${RING}
 links: { delay: 5-30 ms, loss: 20% }
 timeline:
   - { at: 300 ms, partition: [[n1, n2], '*'], for: 1 s }
@@ -55,15 +55,15 @@ const SEEDS = { runs: 2, digest: true };
 const withPrograms = (text: string, node: string, more = ''): string =>
   `${text}\nprograms: { interface: stdio, node: '${node}'${more} }\n`;
 
-async function play(
+async function runNetwork(
   text: string,
   options: Partial<Parameters<typeof runAll>[1]> = {},
 ): Promise<readonly ScenarioRun[]> {
   return (await runAll(parseNetworkFile(text, 'file'), { engine: 'emulated', seed: 1, runs: 1, ...options })).runs;
 }
 
-async function playOnce(text: string, options: Partial<Parameters<typeof runAll>[1]> = {}): Promise<ScenarioRun> {
-  return (await play(text, options))[0] as ScenarioRun;
+async function runOnce(text: string, options: Partial<Parameters<typeof runAll>[1]> = {}): Promise<ScenarioRun> {
+  return (await runNetwork(text, options))[0] as ScenarioRun;
 }
 
 const shrinkOnce = (scenario: Scenario) =>
@@ -78,8 +78,8 @@ const shrinkOnce = (scenario: Scenario) =>
 describe('stdio nodes', () => {
   test('stdio nodes deliver every message despite faults, with the same digests in new and reused processes', async () => {
     const [first, again] = [
-      await play(withPrograms(HARD, NODE), SEEDS),
-      await play(withPrograms(HARD, `${NODE} --reusable`), SEEDS),
+      await runNetwork(withPrograms(FAULTY_RING, NODE), SEEDS),
+      await runNetwork(withPrograms(FAULTY_RING, `${NODE} --reusable`), SEEDS),
     ];
     expect(first.map(({ result }) => result.reasons)).toEqual([[], []]);
     expect(again.map(({ digest }) => digest)).toEqual(first.map(({ digest }) => digest));
@@ -87,14 +87,14 @@ describe('stdio nodes', () => {
   });
 
   test('stdio nodes restart successfully in a network that has storage enabled', async () => {
-    const { result } = await playOnce(withPrograms(`${HARD}storage: true\n`, NODE));
+    const { result } = await runOnce(withPrograms(`${FAULTY_RING}storage: true\n`, NODE));
     expect(result.reasons).toEqual([]);
   });
 
   // test/simulation/flawed-nodes.test.ts covers more bugs.
   test('a buggy stdio node violates the same requirement as a socket node with the same bug', async () => {
     const network = 'nodes: 2\ntopology: line\nworkload: { from: n1, once: 0 }\nend: 300 ms';
-    const { result } = await playOnce(withPrograms(network, `${NODE} --fault ids-start-at-0`));
+    const { result } = await runOnce(withPrograms(network, `${NODE} --fault ids-start-at-0`));
     expect(result.outcome).toBe('FAIL');
     expect(result.violations.map(({ requirement }) => requirement)).toContain(GO_MUTANTS['ids-start-at-0']);
   });
@@ -114,7 +114,7 @@ describe('stdio nodes', () => {
 
   test('a repeated run detects a stdio node that uses unseeded randomness', async () => {
     const { result } = (
-      await play(withPrograms(FAIR, `${NODE} --fault own-dice`), { runs: 2, sameSeed: true })
+      await runNetwork(withPrograms(RING, `${NODE} --fault own-dice`), { runs: 2, sameSeed: true })
     )[1] as ScenarioRun;
     expect(result.outcome).toBe('FAIL');
     expect(result.failures[0]).toMatch(
@@ -125,7 +125,7 @@ describe('stdio nodes', () => {
   test("shrinking ends at a stdio node's first wrong response and shows the correct response next to it", async () => {
     const scenario = parseNetworkFile(
       withPrograms(
-        `${FAIR.replace('messages: 3', 'messages: 20')}end: 20 s\nlinks: { loss: 20% }`,
+        `${RING.replace('messages: 3', 'messages: 20')}end: 20 s\nlinks: { loss: 20% }`,
         `${NODE} --reusable --fault no-acknowledgment`,
       ),
       'file',
@@ -153,7 +153,7 @@ describe('stdio nodes', () => {
   });
 
   test('an aborted shrink returns the smallest scenario found so far', async () => {
-    const scenario = parseNetworkFile(withPrograms(FAIR, `${NODE} --reusable --fault ids-start-at-0`), 'file');
+    const scenario = parseNetworkFile(withPrograms(RING, `${NODE} --reusable --fault ids-start-at-0`), 'file');
     const stop = new AbortController();
     const options = { seed: 1, invariants: false, timeoutMs: 60_000, signal: stop.signal, onTrial: () => stop.abort() };
     expect(await shrink(scenario, options)).toMatchObject({ trialCount: 1, isDone: false, counterexample: undefined });
@@ -182,7 +182,7 @@ describe('stdio nodes', () => {
   });
 
   test('shrinking rejects a nondeterministic stdio node and shows the first step that differs', async () => {
-    const scenario = parseNetworkFile(withPrograms(FAIR, `${NODE} --fault own-dice`), 'file');
+    const scenario = parseNetworkFile(withPrograms(RING, `${NODE} --fault own-dice`), 'file');
     await expect(shrinkOnce(scenario)).rejects.toThrow(
       /^n\d+ is not deterministic: .* Derive all randomness from the seed/,
     );
@@ -212,59 +212,61 @@ describe('stdio nodes', () => {
   });
 
   test('a run can be aborted while it waits for an unresponsive stdio node', async () => {
-    const silent = withPrograms(FAIR, 'node -e "setInterval(() => {}, 1000)" --');
-    await expect(play(silent, { signal: AbortSignal.timeout(300) })).rejects.toThrow('due to timeout');
+    const silent = withPrograms(RING, 'node -e "setInterval(() => {}, 1000)" --');
+    await expect(runNetwork(silent, { signal: AbortSignal.timeout(300) })).rejects.toThrow('due to timeout');
   });
 
   test('the engine starts no more stdio nodes after the first one fails', async () => {
-    const asked: string[] = [];
-    const answer = (event: ProgramEvent): never => {
-      asked.push(event.event === 'start' ? event.name : '');
+    const started: string[] = [];
+    const respond = (event: ProgramEvent): never => {
+      started.push(event.event === 'start' ? event.name : '');
       throw new PeersterError('PROGRAM_FAILED', 'the step did not finish');
     };
-    const opening = openNetwork(parseNetworkFile(withPrograms(FAIR, 'cat'), 'file'), {
-      programStarter: fakePrograms(answer),
+    const opening = openNetwork(parseNetworkFile(withPrograms(RING, 'cat'), 'file'), {
+      programStarter: fakePrograms(respond),
     });
     await expect(opening).rejects.toThrow('the step did not finish');
-    expect(asked).toEqual(['n1']);
+    expect(started).toEqual(['n1']);
   });
 
   test("the error for a stdio node that cannot be started includes the shell's message", async () => {
-    await expect(play(withPrograms(FAIR, 'no-such-program'))).rejects.toThrow(
+    await expect(runNetwork(withPrograms(RING, 'no-such-program'))).rejects.toThrow(
       /^n1 exited: .* 127; last output:\n.*no-such-program/s,
     );
   });
 });
 
 /** Returns the first code block in the given language from a page in docs/. */
-function pieceOf(page: string, language: string): string {
-  const [, piece = ''] =
+function readCodeBlock(page: string, language: string): string {
+  const [, block = ''] =
     new RegExp(`^\`\`\`${language}\\n(.*?)^\`\`\``, 'ms').exec(readFileSync(`${ROOT}docs/${page}`, 'utf8')) ?? [];
-  return piece;
+  return block;
 }
 
 /** Returns a shell command that runs the first Python code block of a page in docs/. */
-function nodeOf(page: string): string {
-  const program = pieceOf(page, 'python');
+function exampleNodeCommand(page: string): string {
+  const program = readCodeBlock(page, 'python');
   return `python3 -c "import base64; exec(base64.b64decode(\\"${Buffer.from(program).toString('base64')}\\"))"`;
 }
 
 describe('example nodes in the documentation', requires('python'), () => {
   test('the node in docs/stdio-nodes.md passes in a network without packet loss', async () => {
-    const { result } = await playOnce(withPrograms(`${FAIR}links: { delay: 5-30 ms }`, nodeOf('stdio-nodes.md')));
+    const { result } = await runOnce(
+      withPrograms(`${RING}links: { delay: 5-30 ms }`, exampleNodeCommand('stdio-nodes.md')),
+    );
     expect(result.reasons).toEqual([]);
   });
 
   test('the node in docs/stdio-nodes.md first loses a message with seed 3, as that page says', async () => {
-    const network = pieceOf('stdio-nodes.md', 'yaml').replace(/^programs: .*$/m, '');
-    const runs = await play(withPrograms(network, nodeOf('stdio-nodes.md')), { runs: 3 });
+    const network = readCodeBlock('stdio-nodes.md', 'yaml').replace(/^programs: .*$/m, '');
+    const runs = await runNetwork(withPrograms(network, exampleNodeCommand('stdio-nodes.md')), { runs: 3 });
     expect(runs.map(({ result }) => result.outcome)).toEqual(['PASS', 'PASS', 'FAIL']);
   });
 
   test('deliveryPattern tracks the deliveries, hop counts and lost messages of the node in docs/any-protocol.md', async () => {
-    const network = `${FAIR}links: { delay: 10 ms }\ntimeline: { at: 300 ms, partition: [n4, '*'], for: 200 ms }\ntimeout: 3 s`;
-    const { result, report } = await playOnce(
-      withPrograms(network, nodeOf('any-protocol.md'), ", deliveryPattern: '^HAVE (.*)'"),
+    const network = `${RING}links: { delay: 10 ms }\ntimeline: { at: 300 ms, partition: [n4, '*'], for: 200 ms }\ntimeout: 3 s`;
+    const { result, report } = await runOnce(
+      withPrograms(network, exampleNodeCommand('any-protocol.md'), ", deliveryPattern: '^HAVE (.*)'"),
     );
     expect(result).toMatchObject({ outcome: 'FAIL', remark: 'using a custom protocol', violations: [] });
     expect(result.reasons).toEqual([
@@ -277,7 +279,7 @@ describe('example nodes in the documentation', requires('python'), () => {
     const cut =
       'nodes: 2\ntopology: line\nworkload: { from: n1, once: 0 }\ntimeline: { at: 0, linkFailure: all }\ntimeout: 1 s\nassert: noneLost';
     const scenario = parseNetworkFile(
-      withPrograms(cut, nodeOf('any-protocol.md'), ", deliveryPattern: '^HAVE (.*)'"),
+      withPrograms(cut, exampleNodeCommand('any-protocol.md'), ", deliveryPattern: '^HAVE (.*)'"),
       'file',
     );
     const { counterexample, failurePoint } = (await shrinkOnce(scenario)) as ShrinkResult;

@@ -50,7 +50,7 @@ test('a sweep that is resumed after a killed shard and an unstarted shard produc
   await process.stop('SIGKILL');
   const merged = await runCommand('network', 'sweep', 'merge', killed);
   expect(merged.status, `seed ${seed}`).toBe(1);
-  const commands = merged.complaints.filter((line) => line.startsWith('peerster network sweep '));
+  const commands = merged.errorLines.filter((line) => line.startsWith('peerster network sweep '));
   expect(commands.length).toBeGreaterThan(0);
   for (const command of commands)
     expect((await programs.runToEnd(...command.split(' ').slice(1), '--jobs', '1')).status).toBe(0);
@@ -73,8 +73,8 @@ test('a sweep that is interrupted with Ctrl-C keeps every completed run and exit
   ]);
   await expect.poll(() => countSaved(directory, 1), { interval: 5 }).toBeGreaterThan(0);
   expect(await process.stop('SIGINT')).toBe(1);
-  const [, kept] = /interrupted after ([\d,]+) runs?; the results are saved/.exec(process.stderr) ?? [];
-  expect(countSaved(directory, 1)).toBe(Number(kept?.replace(',', '')));
+  const [, saved] = /interrupted after ([\d,]+) runs?; the results are saved/.exec(process.stderr) ?? [];
+  expect(countSaved(directory, 1)).toBe(Number(saved?.replace(',', '')));
 });
 
 test('a sweep loses at most one run when a worker process is killed', async () => {
@@ -111,7 +111,7 @@ test('a sweep records the Peerster build in its output directory and refuses to 
   expect(readFileSync(join(directory, 'results/sweep.html'), 'utf8')).toContain(
     `peerster ${shown}, Node ${globalThis.process.version}: `,
   );
-  const { status, complaints } = await programs.runToEnd(...flags);
+  const { status, errorLines } = await programs.runToEnd(...flags);
   expect(status).toBe(2);
-  expect(complaints[0]).toContain('contains results from a sweep with a different Peerster version');
+  expect(errorLines[0]).toContain('contains results from a sweep with a different Peerster version');
 });

@@ -55,8 +55,8 @@ export class TestProcess {
   }
 
   /** Waits until `condition` is true. Throws if the process exits first. */
-  async until(holds: (program: this) => boolean): Promise<void> {
-    while (!holds(this)) {
+  async until(condition: (program: this) => boolean): Promise<void> {
+    while (!condition(this)) {
       if (this.closed)
         throw new Error(`the process exited with status ${this.child.exitCode}: ${this.stdout}${this.stderr}`);
       await new Promise<void>((resolve) => this.waiting.push(resolve));
@@ -102,7 +102,7 @@ class FileIo extends FakeIo {
  * A long-running `peerster` command inside the test process. Use this class if a test needs a node or server but not a
  * separate process, which takes about 0.3 s of CPU time to start.
  */
-export class LocalProgram {
+export class InProcessCommand {
   readonly exited: Promise<number>;
   private readonly io = new FileIo();
   /** The final stdout and stderr, or undefined while the command is running. */
@@ -126,8 +126,8 @@ export class LocalProgram {
   }
 
   /** Waits until `condition` is true. Throws if the command exits first. */
-  async until(holds: (program: this) => boolean): Promise<void> {
-    while (!holds(this)) {
+  async until(condition: (program: this) => boolean): Promise<void> {
+    while (!condition(this)) {
       if (this.last !== undefined) throw new Error(`the command exited: ${this.last.join('')}`);
       await sleep(5);
     }
@@ -148,7 +148,7 @@ export class LocalProgram {
 /** Starts programs for a test and tracks them, so that `killAll` can stop them when the test ends. */
 export class TestProcesses {
   private readonly all: TestProcess[] = [];
-  private readonly local: LocalProgram[] = [];
+  private readonly local: InProcessCommand[] = [];
 
   start(argv: readonly string[], env?: Readonly<Record<string, string>>): TestProcess {
     return this.run(process.execPath, [PROGRAM, ...argv], env);
@@ -161,31 +161,31 @@ export class TestProcesses {
   }
 
   /** Starts a node in a child process and waits until it is ready. The node uses ephemeral ports by default. */
-  async node(...argv: string[]): Promise<TestProcess & { readonly is: ReadyMessage }> {
+  async node(...argv: string[]): Promise<TestProcess & { readonly info: ReadyMessage }> {
     const program = this.start(['node', '-UIPort=0', '-gossipAddr=127.0.0.1:0', '-ready', ...argv]);
-    return Object.assign(program, { is: await program.ready() });
+    return Object.assign(program, { info: await program.ready() });
   }
 
   /** Starts a `peerster` command inside the test process. */
-  startLocally(...argv: string[]): LocalProgram {
-    const program = new LocalProgram(argv);
+  startLocally(...argv: string[]): InProcessCommand {
+    const program = new InProcessCommand(argv);
     this.local.push(program);
     return program;
   }
 
   /** Starts a node inside the test process and waits until it is ready. The node uses ephemeral ports by default. */
-  async localNode(...argv: string[]): Promise<LocalProgram & { readonly is: ReadyMessage }> {
+  async localNode(...argv: string[]): Promise<InProcessCommand & { readonly info: ReadyMessage }> {
     const node = this.startLocally('node', '-UIPort=0', '-gossipAddr=127.0.0.1:0', '-ready', ...argv);
-    return Object.assign(node, { is: await node.ready() });
+    return Object.assign(node, { info: await node.ready() });
   }
 
   /** Runs a `peerster` command in a child process and waits for it to exit. */
   async runToEnd(
     ...argv: string[]
-  ): Promise<{ status: number | null; lines: readonly string[]; complaints: readonly string[] }> {
+  ): Promise<{ status: number | null; lines: readonly string[]; errorLines: readonly string[] }> {
     const program = this.start(argv);
     const status = await program.exited;
-    return { status, lines: program.lines, complaints: program.errorLines };
+    return { status, lines: program.lines, errorLines: program.errorLines };
   }
 
   async killAll(): Promise<void> {

@@ -24,11 +24,11 @@ function call(url: string, method: string, request = {}): Promise<Response> {
 test('nodes that share a GUIPort all start, and all but one warn that they cannot serve the web UI', async () => {
   const [guiPort] = await freePorts(1);
   const nodes = await Promise.all(Array.from({ length: 3 }, () => programs.localNode(`-GUIPort=${guiPort}`)));
-  const pages = nodes.flatMap(({ is }) => is.webUrl ?? []);
+  const pages = nodes.flatMap(({ info }) => info.webUrl ?? []);
   expect(pages).toEqual([`http://127.0.0.1:${guiPort}`]);
   const warning = `cannot serve the web UI on GUIPort ${guiPort}: the port is in use`;
   for (const node of nodes)
-    if (node.is.webUrl === undefined) await node.until(({ stderr }) => stderr.includes(warning));
+    if (node.info.webUrl === undefined) await node.until(({ stderr }) => stderr.includes(warning));
   expect(await (await call(pages[0] as string, 'NodeService/GetNode')).json()).toMatchObject({
     node: { name: expect.stringMatching(/^node-/) },
   });
@@ -37,10 +37,10 @@ test('nodes that share a GUIPort all start, and all but one warn that they canno
 
 test('a node serves the web UI, the JSON API and gRPC on one port if GUIPort equals UIPort', async () => {
   const [port] = await freePorts(1);
-  const { is } = await programs.localNode(`-UIPort=${port}`, `-GUIPort=${port}`, '-name=ann');
-  expect(is).toMatchObject({ uiAddress: `127.0.0.1:${port}`, webUrl: `http://127.0.0.1:${port}` });
-  expect((await call(is.webUrl as string, 'NodeService/SendMessage', { text: 'over HTTP' })).status).toBe(200);
-  expect((await runCommand('messages', '--address', is.uiAddress)).lines.join()).toContain('over HTTP');
+  const { info } = await programs.localNode(`-UIPort=${port}`, `-GUIPort=${port}`, '-name=ann');
+  expect(info).toMatchObject({ uiAddress: `127.0.0.1:${port}`, webUrl: `http://127.0.0.1:${port}` });
+  expect((await call(info.webUrl as string, 'NodeService/SendMessage', { text: 'over HTTP' })).status).toBe(200);
+  expect((await runCommand('messages', '--address', info.uiAddress)).lines.join()).toContain('over HTTP');
 });
 
 test('network serve hosts the web UI on its API port and prints the URL', async () => {
@@ -73,8 +73,10 @@ describe('docs/api.md', requires('curl'), () => {
   };
 
   test('the curl examples in docs/api.md send a message and transfer a file', async () => {
-    const { is } = await programs.localNode('-GUIPort=0', '-name=alice');
-    const script = `${calls}${files}`.replaceAll('http://127.0.0.1:10000', is.webUrl as string).replace('-m 5', '-m 1');
+    const { info } = await programs.localNode('-GUIPort=0', '-name=alice');
+    const script = `${calls}${files}`
+      .replaceAll('http://127.0.0.1:10000', info.webUrl as string)
+      .replace('-m 5', '-m 1');
     const { stdout, status } = await run(script);
     expect([status, stdout]).toEqual([0, expect.stringContaining('"subscribed"')]);
     expect(stdout.match(/"text":"hello"/g)).toHaveLength(2);

@@ -10,7 +10,7 @@ const root = fileURLToPath(new URL('../..', import.meta.url));
  * @param {import('./mutants.mjs').Mutant} mutant
  * @param {string} source
  */
-export function mutated(mutant, source) {
+export function applyMutant(mutant, source) {
   const parts = source.split(mutant.find);
   if (parts.length !== 2)
     throw new Error(`mutant ${mutant.name}: expected 1 match in ${mutant.file}, found ${parts.length - 1}`);
@@ -23,7 +23,7 @@ export function mutated(mutant, source) {
  * @param {string} name
  * @returns {import('vitest/config').Plugin}
  */
-export function plantMutant(name) {
+export function createMutantPlugin(name) {
   const mutant = MUTANTS.find((one) => one.name === name);
   if (mutant === undefined) throw new Error(`unknown mutant "${name}": see the files in test/mutants`);
   return {
@@ -32,6 +32,6 @@ export function plantMutant(name) {
     api: { vitest: { experimental: { ignoreFsModuleCache: true } } },
     configureVitest: ({ experimental_defineCacheKeyGenerator: defineKey }) =>
       defineKey(({ id }) => (id === root + mutant.file ? false : undefined)),
-    transform: (source, id) => (id === root + mutant.file ? mutated(mutant, source) : undefined),
+    transform: (source, id) => (id === root + mutant.file ? applyMutant(mutant, source) : undefined),
   };
 }

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { findStrategy } from '../../src/testbed/strategies/find-strategy.js';
-import { replay, seeds } from '../support/seeds.js';
+import { replayHint, seeds } from '../support/seeds.js';
 import { storm } from '../testbed/engines/emulated/storm.js';
 
 /** Disk faults without data corruption: power failures, sync errors and limited capacity. */
@@ -20,11 +20,11 @@ async function stormWithDisks(seed: number): ReturnType<typeof storm> {
 
 describe('a ten-node storm with disk faults', () => {
   test('nodes lose no acknowledged message and never reuse an ID or log offset', async () => {
-    for (const seed of seeds(3)) expect((await stormWithDisks(seed)).failures, replay(seed)).toEqual([]);
+    for (const seed of seeds(3)) expect((await stormWithDisks(seed)).failures, replayHint(seed)).toEqual([]);
   });
 
   test('a storm with disk faults produces the same digest for the same seed', async () => {
     for (const seed of seeds(1).slice(0, 1))
-      expect((await stormWithDisks(seed)).digest, replay(seed)).toBe((await stormWithDisks(seed)).digest);
+      expect((await stormWithDisks(seed)).digest, replayHint(seed)).toBe((await stormWithDisks(seed)).digest);
   });
 });

@@ -13,7 +13,7 @@ import { DEMERS_COUNTER, pushPullRounds } from '../../studies/theory/published.j
 import { ROOT } from '../architecture/sources.js';
 import { runCommand } from '../support/run-command.js';
 import { openSimulator, type Simulator } from '../support/simulator.js';
-import { thoroughly } from '../support/thorough.js';
+import { inThoroughMode } from '../support/thorough.js';
 
 /** Runs a strategy with seeds 1 to `seeds` and returns the mean of each metric. */
 function meansOf(strategy: DisseminationFactory, nodes: number, seeds: number, quietRounds: number): SpreadInRounds {
@@ -31,7 +31,7 @@ describe('push-pull', () => {
 });
 
 // The tolerances are at least two standard deviations of the mean of five runs. The seeds are fixed.
-thoroughly(() =>
+inThoroughMode(() =>
   test.each(DEMERS_COUNTER.slice(1, 2))(
     'the feedback and counter strategy with k = $k reproduces the residue, traffic and delay in table 1 of Demers et al.',
     async ({ k, ...published }) => {

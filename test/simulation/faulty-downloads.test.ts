@@ -11,7 +11,7 @@ import { makeLinks } from '../../src/testbed/scenario/topology/registry.js';
 import { isEqual, seededBytes } from '../support/bytes.js';
 import { cut } from '../support/cut.js';
 import { LinkRules } from '../support/link-rules.js';
-import { replay, seeds } from '../support/seeds.js';
+import { replayHint, seeds } from '../support/seeds.js';
 import { openSimulator, type Simulator } from '../support/simulator.js';
 
 const SPECS = ['ring', 'tree', 'regular:3', 'small-world:4', 'complete'];
@@ -132,7 +132,7 @@ describe('downloads under network faults', () => {
       const faults = run.downloads
         .map((one) => checkDownload(one, run.simulator))
         .filter((fault) => fault !== undefined);
-      expect(faults, replay(seed)).toEqual([]);
+      expect(faults, replayHint(seed)).toEqual([]);
     }
     expect(ends.done).toBeGreaterThan(ends.failed);
   });

@@ -5,10 +5,10 @@ import { rumor } from '../../src/core/protocol/packet.js';
 import { GoNode } from '../support/go-node.js';
 import { MemoryNetwork, type MemoryNode } from '../support/memory-network.js';
 import { datagramsOut } from '../support/ring.js';
-import { sampleOf } from '../support/thorough.js';
+import { sampleUnlessThorough } from '../support/thorough.js';
 
 const ORIGINS = 400;
-const EXTENSIONS = sampleOf([{ extensions: 0 }, { extensions: 1 }], ({ extensions }) => extensions === 1);
+const EXTENSIONS = sampleUnlessThorough([{ extensions: 0 }, { extensions: 1 }], ({ extensions }) => extensions === 1);
 
 /**
  * One rumor from each origin. The version vector barely fits in one datagram, which is the most that a Go node can

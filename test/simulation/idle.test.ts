@@ -8,7 +8,7 @@ import { bundle, encode } from '../../src/wire/codec.js';
 import { cut } from '../support/cut.js';
 import { MemoryNetwork, type MemoryNode } from '../support/memory-network.js';
 import { ring } from '../support/ring.js';
-import { sampleOf } from '../support/thorough.js';
+import { sampleUnlessThorough } from '../support/thorough.js';
 
 /** Number of origins. Their version vector is too large for one datagram. */
 const ORIGINS = 5_000;
@@ -43,7 +43,7 @@ function areInSync(nodes: readonly MemoryNode[]): boolean {
   );
 }
 
-const STRATEGIES = sampleOf(['mongering', 'tree'] as const, (strategy) => strategy === 'tree');
+const STRATEGIES = sampleUnlessThorough(['mongering', 'tree'] as const, (strategy) => strategy === 'tree');
 
 describe.each(STRATEGIES)('four nodes with 5,000 origins and the %s strategy', (strategy) => {
   let network: MemoryNetwork;

@@ -6,8 +6,8 @@ import { Random } from '../../src/core/protocol/random.js';
 import { cut } from '../support/cut.js';
 import { GoNode } from '../support/go-node.js';
 import { MemoryNetwork, type MemoryNode } from '../support/memory-network.js';
-import { replay, seeds } from '../support/seeds.js';
-import { sampleOf } from '../support/thorough.js';
+import { replayHint, seeds } from '../support/seeds.js';
+import { sampleUnlessThorough } from '../support/thorough.js';
 
 /** A node implementation. `tree` is a Peerster node with extensions that uses the `tree` strategy. */
 type Kind = 'extended' | 'tree' | 'plain' | 'course' | 'reference';
@@ -108,14 +108,14 @@ function byOrigin(texts: readonly string[]): readonly string[][] {
   return EXPECTED.map((_, origin) => texts.filter((text) => text.startsWith(`${origin} `)));
 }
 
-describe.each(sampleOf(MIXTURES, ({ length }) => length > 2).map((kinds) => ({ kinds })))(
+describe.each(sampleUnlessThorough(MIXTURES, ({ length }) => length > 2).map((kinds) => ({ kinds })))(
   'a ten-node network of $kinds',
   ({ kinds }) => {
     test('every node delivers each message once and in order after packet loss, duplication, reordering and a partition', () => {
       for (const seed of seeds(1)) {
         const { members, hasConverged } = simulate(seed, kinds);
-        expect(hasConverged, replay(seed)).toBe(true);
-        for (const { texts } of members) expect(byOrigin(texts()), replay(seed)).toEqual(EXPECTED);
+        expect(hasConverged, replayHint(seed)).toBe(true);
+        for (const { texts } of members) expect(byOrigin(texts()), replayHint(seed)).toEqual(EXPECTED);
       }
     });
   },

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { ROOT } from '../architecture/sources.js';
 import { runCommand } from '../support/run-command.js';
-import { sampleOf } from '../support/thorough.js';
+import { sampleUnlessThorough } from '../support/thorough.js';
 
 /**
  * The expected digest of each example with seed 1. Any change in protocol behavior changes the digests. If that is
@@ -19,7 +19,7 @@ const FILES = readdirSync(DIRECTORY).filter((name) => name.endsWith('.yaml'));
 const LARGE =
   /^(broadcast|bursts|cars|counter|gossip-glomers|hyparview|peer-sampling|plumtree|pull|push-pull|residue)\./;
 
-test.each(sampleOf(FILES, (name) => !LARGE.test(name)))(
+test.each(sampleUnlessThorough(FILES, (name) => !LARGE.test(name)))(
   'example %s passes its assertions and matches its recorded digest',
   async (file) => {
     const { lines } = await runCommand(

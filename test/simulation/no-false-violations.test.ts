@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { replay, seeds } from '../support/seeds.js';
+import { replayHint, seeds } from '../support/seeds.js';
 import { formatViolations } from '../testbed/checker/traffic/attach-checker.js';
 import { runCheckedStorm } from '../testbed/checker/traffic/storm.js';
 
@@ -9,7 +9,7 @@ test(`TrafficChecker reports no violations by correct nodes under packet loss, b
   const checked = new Set<string>();
   for (const seed of SEEDS) {
     const { violations } = runCheckedStorm(seed);
-    expect(formatViolations(violations.all), replay(seed)).toEqual([]);
+    expect(formatViolations(violations.all), replayHint(seed)).toEqual([]);
     for (const [requirement, passed] of violations.checked) if (passed > 0) checked.add(requirement);
   }
   // Verify that the checks actually ran. A single seed does not necessarily exercise every requirement.

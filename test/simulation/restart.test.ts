@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { MemoryNetwork, type MemoryNode } from '../support/memory-network.js';
 import { datagramsOut, ring } from '../support/ring.js';
-import { replay, seeds } from '../support/seeds.js';
+import { replayHint, seeds } from '../support/seeds.js';
 
 const SIZE = 5;
 
@@ -21,7 +21,7 @@ describe('two nodes with the same name', () => {
         network.run(100);
       }
       network.run(20_000);
-      expect(collisions, replay(seed)).toBeGreaterThan(0);
+      expect(collisions, replayHint(seed)).toBeGreaterThan(0);
       expect(Math.max(...nodes.map(({ counters }) => counters.drops.collision))).toBeGreaterThan(0);
       const ends = nodes.map(({ node }) => node.log.end);
       const before = nodes.map(datagramsOut);
@@ -30,7 +30,7 @@ describe('two nodes with the same name', () => {
         expect(datagramsOut(node) - (before[index] as number)).toBeLessThanOrEqual(10 * 60);
       expect(
         nodes.map(({ node }) => node.log.end),
-        replay(seed),
+        replayHint(seed),
       ).toEqual(ends);
       expect(Math.max(...ends)).toBeLessThanOrEqual(2 * 40);
       nodes[2]?.publish('somebody else');

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { findStrategy } from '../../src/testbed/strategies/find-strategy.js';
-import { replay, seeds } from '../support/seeds.js';
-import { sampleOf } from '../support/thorough.js';
+import { replayHint, seeds } from '../support/seeds.js';
+import { sampleUnlessThorough } from '../support/thorough.js';
 import { storm } from '../testbed/engines/emulated/storm.js';
 
 const RUNS = [
@@ -12,15 +12,15 @@ const RUNS = [
 ] as const;
 
 describe('networks under packet loss, duplication, reordering, partitions, churn and crashes', () => {
-  test.each(sampleOf(RUNS, ({ name, isSigned }) => isSigned === (name === 'tree')))(
+  test.each(sampleUnlessThorough(RUNS, ({ name, isSigned }) => isSigned === (name === 'tree')))(
     'every surviving rumor reaches all running nodes once and in order, and the run is deterministic ($name, signed: $isSigned)',
     async ({ isSigned, ...run }) => {
       const strategy = await findStrategy(run.name);
       const digests = new Set<string>();
       for (const seed of run.seeds) {
         const { failures, digest } = await storm(seed, { strategy, isSigned });
-        expect(failures, replay(seed)).toEqual([]);
-        expect((await storm(seed, { strategy, isSigned })).digest, `two runs differ: ${replay(seed)}`).toBe(digest);
+        expect(failures, replayHint(seed)).toEqual([]);
+        expect((await storm(seed, { strategy, isSigned })).digest, `two runs differ: ${replayHint(seed)}`).toBe(digest);
         digests.add(digest);
       }
       expect(digests.size).toBe(run.seeds.length);

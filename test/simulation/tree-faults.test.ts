@@ -7,7 +7,7 @@ import { settings } from '../../src/core/protocol/settings.js';
 import { ConvergenceTarget, makeConvergenceCheck } from '../../src/testbed/engines/convergence.js';
 import { EmulatedEngine } from '../../src/testbed/engines/emulated/emulated-engine.js';
 import { ActiveFaults } from '../../src/testbed/scenario/faults/active-faults.js';
-import { replay, seeds } from '../support/seeds.js';
+import { replayHint, seeds } from '../support/seeds.js';
 import { seededLinks } from '../support/spread.js';
 
 const NODES = 25;
@@ -113,8 +113,8 @@ describe('tree strategy under faults', () => {
       await network.run(3_000);
       await network.partition(4_000);
       await network.run(3_000);
-      expect(await network.converges(), replay(seed)).toBe(true);
-      expect(network.maxLatency, replay(seed)).toBeLessThanOrEqual(MAX_LATENCY_MS);
+      expect(await network.converges(), replayHint(seed)).toBe(true);
+      expect(network.maxLatency, replayHint(seed)).toBeLessThanOrEqual(MAX_LATENCY_MS);
     },
   );
 
@@ -127,8 +127,8 @@ describe('tree strategy under faults', () => {
         await network.crashSome(2_000);
         await network.run(1_000);
       }
-      expect(await network.converges(), replay(seed)).toBe(true);
-      expect(network.maxLatency, replay(seed)).toBeLessThanOrEqual(MAX_LATENCY_MS);
+      expect(await network.converges(), replayHint(seed)).toBe(true);
+      expect(network.maxLatency, replayHint(seed)).toBeLessThanOrEqual(MAX_LATENCY_MS);
     },
   );
 });

@@ -3,59 +3,66 @@
 import { describe, expect, test } from 'vitest';
 import { BUILT_IN_STRATEGIES } from '../../src/core/dissemination/built-in-strategies.js';
 import { MemoryNetwork } from '../support/memory-network.js';
-import { replay, seeds } from '../support/seeds.js';
+import { replayHint, seeds } from '../support/seeds.js';
 import {
-  copiesOf,
-  lateness,
-  playTexts,
+  copiesPerDelivery,
+  latencyStretch,
   quantile,
   type Spread,
   type SpreadOptions,
   seededLinks,
+  simulateBroadcasts,
 } from '../support/spread.js';
-import { sampleOf, thoroughly } from '../support/thorough.js';
+import { inThoroughMode, sampleUnlessThorough } from '../support/thorough.js';
 
 /** Simulates a 4-regular graph of 25 nodes with 100 ms links at 50 messages per second. */
 function simulateSmallNetwork(seed: number, changes: Partial<SpreadOptions> = {}): Spread {
-  return playTexts({ links: seededLinks('regular:4', 25, seed), delay: 100, texts: 300, every: 20, seed, ...changes });
+  return simulateBroadcasts({
+    links: seededLinks('regular:4', 25, seed),
+    delay: 100,
+    messages: 300,
+    every: 20,
+    seed,
+    ...changes,
+  });
 }
 
 describe('tree strategy', () => {
   const runs = seeds(2).map((seed) => simulateSmallNetwork(seed));
-  const texts = runs.flatMap((run) => run.texts);
+  const texts = runs.flatMap((run) => run.messages);
 
   test("after an origin's first three messages, rumors follow shortest paths with almost no duplicates", () => {
     const later = texts.filter(({ number }) => number > 3);
-    expect(quantile(lateness(later), 0.99)).toBeLessThanOrEqual(1.02);
-    expect(copiesOf(later)).toBeLessThanOrEqual(1.05);
+    expect(quantile(latencyStretch(later), 0.99)).toBeLessThanOrEqual(1.02);
+    expect(copiesPerDelivery(later)).toBeLessThanOrEqual(1.05);
     expect(Math.max(...runs.map(({ datagrams }) => datagrams))).toBeLessThanOrEqual(1.3);
   });
 
   test("an origin's first message causes few duplicates and little extra latency", () => {
     const first = texts.filter(({ number }) => number === 1);
-    expect(copiesOf(first)).toBeLessThanOrEqual(2.2);
-    expect(quantile(lateness(first), 0.9)).toBeLessThanOrEqual(1.5);
+    expect(copiesPerDelivery(first)).toBeLessThanOrEqual(2.2);
+    expect(quantile(latencyStretch(first), 0.9)).toBeLessThanOrEqual(1.5);
   });
 
-  thoroughly(() =>
+  inThoroughMode(() =>
     test.each(seeds(1))(
       'the 95th percentile of delivery time is at most 1.2 s when a fifth of the datagrams are lost (seed %i)',
       (seed) => {
-        const times = simulateSmallNetwork(seed, { loss: 0.2, texts: 600 }).texts.map(({ ms }) => ms);
-        expect(quantile(times, 0.95), replay(seed)).toBeLessThanOrEqual(1_200);
-        expect(Math.max(...times), replay(seed)).toBeLessThan(10_000);
+        const times = simulateSmallNetwork(seed, { loss: 0.2, messages: 600 }).messages.map(({ ms }) => ms);
+        expect(quantile(times, 0.95), replayHint(seed)).toBeLessThanOrEqual(1_200);
+        expect(Math.max(...times), replayHint(seed)).toBeLessThan(10_000);
       },
     ),
   );
 });
 
-test.each(sampleOf(['star', 'complete'], (topology) => topology === 'star'))(
+test.each(sampleUnlessThorough(['star', 'complete'], (topology) => topology === 'star'))(
   'the tree strategy delivers every message, including the first ones, within 200 ms in a %s graph of 60 nodes',
   (topology) => {
-    const { texts, datagrams } = playTexts({
+    const { messages: texts, datagrams } = simulateBroadcasts({
       links: seededLinks(topology, 60, 1),
       delay: 20,
-      texts: 60,
+      messages: 60,
       every: 200,
       seed: 1,
     });
@@ -70,7 +77,7 @@ test.each([
 ])(
   'a single message from $who reaches all nodes of a star within 3 s, although most leaves have no configured peers',
   ({ publisher }) => {
-    const network = new MemoryNetwork(1, { delay: { least: 10, most: 30 } });
+    const network = new MemoryNetwork(1, { delay: { min: 10, max: 30 } });
     const neighbors = Array.from({ length: 20 }, (_, at) => at + 1);
     const peersOf = (index: number) => (index === 0 ? neighbors : index === 1 ? [0] : []);
     const nodes = [0, ...neighbors].map((index) =>

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { Digest } from '../../src/testbed/engines/digest.js';
-import { replay, seeds } from '../support/seeds.js';
+import { replayHint, seeds } from '../support/seeds.js';
 import { runUnicastScenario } from '../testbed/engines/emulated/unicast-scenario.js';
 
 const SEEDS = seeds(6);
@@ -10,7 +10,7 @@ describe('routing, private messages and searches under packet loss, duplication,
     const messages = { sent: 0, arrived: 0 };
     for (const seed of SEEDS) {
       const outcome = runUnicastScenario(seed);
-      expect(outcome.failures, replay(seed)).toEqual([]);
+      expect(outcome.failures, replayHint(seed)).toEqual([]);
       messages.sent += outcome.messages.sent;
       messages.arrived += outcome.messages.arrived;
     }
@@ -21,7 +21,7 @@ describe('routing, private messages and searches under packet loss, duplication,
   test('a unicast run has the same digest whether packets are passed as objects or encoded and decoded', () => {
     // The third seed produces the fewest packets.
     const [first, , seed = first] = SEEDS as readonly [number, ...number[]];
-    expect(digestOf(seed, true), replay(seed)).toBe(digestOf(seed, false));
+    expect(digestOf(seed, true), replayHint(seed)).toBe(digestOf(seed, false));
   });
 });
 

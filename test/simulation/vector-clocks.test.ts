@@ -6,7 +6,7 @@ import { describe, expect, test, vi } from 'vitest';
 import { Digest } from '../../src/testbed/engines/digest.js';
 import { isDescribed, ShiVizLog } from '../../src/testbed/recording/capture/shiviz-log.js';
 import { parseNetworkFile } from '../../src/testbed/scenario/yaml/network-file.js';
-import { playOnce } from '../support/scenarios.js';
+import { runScenarioOnce } from '../support/scenarios.js';
 import { makeTestDirectory } from '../support/test-directory.js';
 
 const { path: directory } = makeTestDirectory();
@@ -108,7 +108,10 @@ describe('vector clock log', () => {
     const digest = new Digest();
     vi.spyOn(digest, 'packet').mockImplementation((at, from, to, delay) => causality.transit(at, from, to, delay));
     const observers = [log.observerOf('rough'), () => causality];
-    await playOnce(parseNetworkFile(FAULTY_NETWORK, 'rough'), { observers, audit: { invariants: false, digest } });
+    await runScenarioOnce(parseNetworkFile(FAULTY_NETWORK, 'rough'), {
+      observers,
+      audit: { invariants: false, digest },
+    });
     log.close();
     const { rough = [] } = readLog(readFileSync(path, 'utf8'));
     expect(rough.length).toBeGreaterThan(200);
@@ -128,7 +131,10 @@ describe('vector clock log', () => {
     const path = join(directory, 'two.log');
     const log = new ShiVizLog(path);
     for (const seed of [1, 2])
-      await playOnce(parseNetworkFile(FAULTY_NETWORK, 'rough'), { seed, observers: [log.observerOf(`seed ${seed}`)] });
+      await runScenarioOnce(parseNetworkFile(FAULTY_NETWORK, 'rough'), {
+        seed,
+        observers: [log.observerOf(`seed ${seed}`)],
+      });
     log.close();
     const text = readFileSync(path, 'utf8');
     const runs = readLog(text);

@@ -1,7 +1,7 @@
 // A strict parser for the Prometheus text exposition format, used to test the metrics endpoints.
 
 /** A parsed Prometheus metric family. */
-export interface ReadMetric {
+export interface ParsedMetric {
   readonly type: string;
   readonly help: string;
   /** Sample values, keyed by the name and labels exactly as they appear in the text. */
@@ -11,7 +11,7 @@ export interface ReadMetric {
 const HEADER = /^# (HELP|TYPE) ([a-z][a-z0-9_]*) (.+)$/;
 const SAMPLE = /^([a-z][a-z0-9_]*)(\{[^}]*\})? (\S+)$/;
 const LABELS = /^\{([a-z_]+="(?:[^"\\\n]|\\[\\"n])*",?)*\}$/;
-const ENDINGS = ['_bucket', '_sum', '_count'];
+const SUFFIXES = ['_bucket', '_sum', '_count'];
 
 /**
  * Parses the Prometheus text format, version 0.0.4.
@@ -19,7 +19,7 @@ const ENDINGS = ['_bucket', '_sum', '_count'];
  * @throws If the text violates the format or its conventions: a duplicate metric, a missing HELP or TYPE line, a
  *   counter without the `_total` suffix, another type with that suffix, or histogram buckets that are not cumulative.
  */
-export function readExposition(text: string): ReadonlyMap<string, ReadMetric> {
+export function readExposition(text: string): ReadonlyMap<string, ParsedMetric> {
   const metrics = new Map<string, { type: string; help: string; samples: Map<string, number> }>();
   if (!text.endsWith('\n')) throw new Error('missing newline at the end');
   for (const line of text.split('\n').filter((each) => each !== '')) {
@@ -39,14 +39,14 @@ function readSample(line: string, metrics: ReadonlyMap<string, { samples: Map<st
   const number = value === '+Inf' ? Number.POSITIVE_INFINITY : Number(value);
   if (name === '' || (labels !== '' && !LABELS.test(labels)) || (Number.isNaN(number) && !/^nan$/i.test(value)))
     throw new Error(`invalid sample: ${line}`);
-  const ending = ENDINGS.find((each) => name.endsWith(each)) ?? '';
-  const metric = metrics.get(name) ?? metrics.get(name.slice(0, name.length - ending.length));
+  const suffix = SUFFIXES.find((each) => name.endsWith(each)) ?? '';
+  const metric = metrics.get(name) ?? metrics.get(name.slice(0, name.length - suffix.length));
   if (metric === undefined) throw new Error(`${name} has no header`);
   if (metric.samples.has(name + labels)) throw new Error(`duplicate sample ${name}${labels}`);
   metric.samples.set(name + labels, number);
 }
 
-function checkMetric(name: string, { type, samples }: ReadMetric): void {
+function checkMetric(name: string, { type, samples }: ParsedMetric): void {
   if (!['counter', 'gauge', 'histogram', 'summary'].includes(type))
     throw new Error(`${name} has the unknown type "${type}"`);
   if ((type === 'counter') !== name.endsWith('_total'))
@@ -65,7 +65,7 @@ function checkMetric(name: string, { type, samples }: ReadMetric): void {
  * Returns the value of the first sample that has the given name and labels, or undefined if there is no such sample.
  */
 export function valueOf(
-  metrics: ReadonlyMap<string, ReadMetric>,
+  metrics: ReadonlyMap<string, ParsedMetric>,
   name: string,
   labels: Readonly<Record<string, string>> = {},
 ): number | undefined {
@@ -79,7 +79,7 @@ export function valueOf(
 /**
  * Counts the `peerster_` and `grpc_` time series. Process metrics are excluded because their number varies over time.
  */
-export function countSeries(metrics: ReadonlyMap<string, ReadMetric>): number {
+export function countSeries(metrics: ReadonlyMap<string, ParsedMetric>): number {
   return [...metrics].reduce(
     (sum, [name, { samples }]) => sum + (/^(peerster|grpc)_/.test(name) ? samples.size : 0),
     0,

@@ -54,7 +54,7 @@ export class GoNode {
     this.peers = (options.peers ?? []).map((index) => network.peer(index));
     this.random = new Random(network.seed, options.index + 1).fork('go');
     network.attach(this.address, (bytes, from) => this.receive(bytes, from));
-    this.repeat(1_000, () => this.sendStatus(this.drawPeer(undefined)));
+    this.repeat(1_000, () => this.sendStatus(this.pickPeer(undefined)));
     if (options.routeEvery) this.repeat(options.routeEvery, () => this.sendRouteRumors());
   }
 
@@ -65,7 +65,7 @@ export class GoNode {
   publish(text: string): void {
     const next = rumor(this.options.name, this.nextId(this.options.name), text);
     this.storeRumor(next);
-    this.monger(next, this.drawPeer(undefined));
+    this.monger(next, this.pickPeer(undefined));
   }
 
   /** Stores rumors without sending any packets, as if the node had received them earlier. */
@@ -90,7 +90,7 @@ export class GoNode {
     const isNew = one.id === this.nextId(one.origin);
     if (isNew) this.storeRumor(one);
     this.sendStatus(from);
-    if (isNew) this.monger(one, this.drawPeer(from));
+    if (isNew) this.monger(one, this.pickPeer(from));
   }
 
   private receiveStatus(received: Status, from: MemoryPeer): void {
@@ -103,7 +103,7 @@ export class GoNode {
     const missing = this.firstMissing(nextIds);
     if (missing !== undefined) this.monger(missing, from);
     else if (received.want.some(({ identifier, nextId }) => nextId > this.nextId(identifier))) this.sendStatus(from);
-    else for (const one of acknowledged) this.tossCoin(one);
+    else for (const one of acknowledged) this.flipCoin(one);
   }
 
   private firstMissing(nextIds: ReadonlyMap<string, number>): Rumor | undefined {
@@ -114,8 +114,8 @@ export class GoNode {
     return undefined;
   }
 
-  private tossCoin({ rumor: one, to }: RumorInFlight): void {
-    if (this.random.chance(0.5)) this.monger(one, this.drawPeer(to));
+  private flipCoin({ rumor: one, to }: RumorInFlight): void {
+    if (this.random.chance(0.5)) this.monger(one, this.pickPeer(to));
   }
 
   private monger(one: Rumor, to: MemoryPeer | undefined): void {
@@ -126,7 +126,7 @@ export class GoNode {
     this.network.queue.put(this.network.now + 1_000, () => {
       if (!this.inFlight.includes(entry)) return;
       this.inFlight = this.inFlight.filter((other) => other !== entry);
-      this.tossCoin(entry);
+      this.flipCoin(entry);
     });
   }
 
@@ -148,7 +148,7 @@ export class GoNode {
     if (one.text !== '') this.texts.push(one.text);
   }
 
-  private drawPeer(except: MemoryPeer | undefined): MemoryPeer | undefined {
+  private pickPeer(except: MemoryPeer | undefined): MemoryPeer | undefined {
     const others = this.peers.filter((peer) => peer !== except);
     return others[this.random.below(Math.max(1, others.length))];
   }

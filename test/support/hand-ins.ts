@@ -5,7 +5,7 @@ import { dirname, join } from 'node:path';
 import { ROOT } from '../architecture/sources.js';
 
 /** A function that writes a submission's files to the given directory. */
-export type HandIn = (directory: string) => void;
+export type SubmissionWriter = (directory: string) => void;
 
 /**
  * Returns a submission that contains the prebuilt Go test node.
@@ -13,18 +13,18 @@ export type HandIn = (directory: string) => void;
  * @param goNode Directory with the built node and client.
  * @param flags Flags to pass to every node, for example `-mutant=no-acknowledgment`.
  */
-export function builtNode(goNode: string, ...flags: readonly string[]): HandIn {
+export function prebuiltGoNode(goNode: string, ...flags: readonly string[]): SubmissionWriter {
   return (directory) => {
     cpSync(join(goNode, 'Peerster'), join(directory, 'bin/gossip'));
     cpSync(join(goNode, 'client'), join(directory, 'client'));
-    script(join(directory, 'Peerster'), `exec ./bin/gossip ${flags.join(' ')} "$@"`);
+    writeScript(join(directory, 'Peerster'), `exec ./bin/gossip ${flags.join(' ')} "$@"`);
   };
 }
 
 /** Wraps a submission so that its `Peerster` script has Windows (CRLF) line endings. */
-export function withWindowsLines(handIn: HandIn): HandIn {
+export function withWindowsLineEndings(writeSubmission: SubmissionWriter): SubmissionWriter {
   return (directory) => {
-    handIn(directory);
+    writeSubmission(directory);
     const path = join(directory, 'Peerster');
     writeFileSync(path, readFileSync(path, 'utf8').replaceAll('\n', '\r\n'));
   };
@@ -36,16 +36,16 @@ export function withWindowsLines(handIn: HandIn): HandIn {
  * @param goNode Directory with the built client.
  * @param attack Name of an attack in test/fixtures/hostile.
  */
-export function hostileNode(goNode: string, deed: string): HandIn {
+export function hostileNode(goNode: string, attack: string): SubmissionWriter {
   return (directory) => {
     cpSync(join(ROOT, 'test/fixtures/hostile'), directory, { recursive: true });
     cpSync(join(goNode, 'client'), join(directory, 'client'));
-    writeFileSync(join(directory, 'deed'), deed);
+    writeFileSync(join(directory, 'deed'), attack);
   };
 }
 
 /** Returns a submission that consists of the given files, keyed by relative path. */
-export function files(texts: Readonly<Record<string, string>>): HandIn {
+export function files(texts: Readonly<Record<string, string>>): SubmissionWriter {
   return (directory) => {
     for (const [path, text] of Object.entries(texts)) {
       mkdirSync(dirname(join(directory, path)), { recursive: true });
@@ -54,7 +54,7 @@ export function files(texts: Readonly<Record<string, string>>): HandIn {
   };
 }
 
-function script(path: string, commands: string): void {
+function writeScript(path: string, commands: string): void {
   writeFileSync(path, `#!/bin/sh\n${commands}\n`);
   chmodSync(path, 0o755);
 }

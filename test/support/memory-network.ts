@@ -21,10 +21,10 @@ export interface LinkConditions {
   readonly loss: number;
   readonly duplication: number;
   /** Range of the random delay of each datagram. If `max` exceeds `min`, datagrams can be reordered. */
-  readonly delay: { readonly least: number; readonly most: number };
+  readonly delay: { readonly min: number; readonly max: number };
 }
 
-const IDEAL_CONDITIONS: LinkConditions = { loss: 0, duplication: 0, delay: { least: 1, most: 1 } };
+const IDEAL_CONDITIONS: LinkConditions = { loss: 0, duplication: 0, delay: { min: 1, max: 1 } };
 
 export interface MemoryPeer extends Peer {
   readonly index: number;
@@ -113,7 +113,7 @@ export class MemoryNetwork {
   }
 
   private deliver(bytes: Uint8Array, from: MemoryPeer, to: MemoryPeer, ruleDelay: number): void {
-    const { least, most } = this.conditions.delay;
+    const { min: least, max: most } = this.conditions.delay;
     const delay = least + this.random.below(most - least + 1) + ruleDelay;
     this.queue.put(this.now + delay, () => this.receivers.get(to)?.(bytes, from));
   }

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { ROOT } from '../architecture/sources.js';
 
 /** A fenced code block in a Markdown page. */
-export interface Piece {
+export interface CodeBlock {
   /** Identifier made of the page and line number, usable as a file name, for example `docs-strategies-35`. */
   readonly name: string;
   readonly page: string;
@@ -17,13 +17,13 @@ const PAGES = ['README.md', ...['docs', 'clients'].flatMap(pagesBelow)];
 /**
  * Returns the runnable code blocks in a language. A block directly below a `<!-- not run: … -->` comment is skipped.
  */
-export function piecesIn(language: string): readonly Piece[] {
+export function codeBlocksIn(language: string): readonly CodeBlock[] {
   return PAGES.flatMap((page) => {
     const text = readFileSync(join(ROOT, page), 'utf8');
     return [...text.matchAll(new RegExp(`(?<! -->\\n)^\`\`\`${language}\\n(.*?)^\`\`\``, 'gms'))].map(
-      ({ 1: piece = '', index }) => {
+      ({ 1: block = '', index }) => {
         const line = text.slice(0, index).split('\n').length;
-        return { name: `${page.replace('.md', '').replaceAll('/', '-')}-${line}`, page, text: piece };
+        return { name: `${page.replace('.md', '').replaceAll('/', '-')}-${line}`, page, text: block };
       },
     );
   });

@@ -1,7 +1,7 @@
 import { PeersterError } from '../../src/core/protocol/errors.js';
 
 /** Returns the PeersterError that a function throws. Throws if the function succeeds or throws a different error. */
-export function refusalOf(attempt: () => unknown): PeersterError {
+export function captureError(attempt: () => unknown): PeersterError {
   try {
     attempt();
   } catch (error) {
@@ -15,9 +15,9 @@ export function refusalOf(attempt: () => unknown): PeersterError {
  * Returns the PeersterError with which a promise rejects. Throws if the promise resolves or rejects with a different
  * error.
  */
-export async function refusal(attempt: Promise<unknown>): Promise<PeersterError> {
+export async function captureAsyncError(attempt: Promise<unknown>): Promise<PeersterError> {
   const [outcome] = await Promise.allSettled([attempt]);
-  return refusalOf(() => {
+  return captureError(() => {
     if (outcome.status === 'rejected') throw outcome.reason;
   });
 }

@@ -4,7 +4,7 @@ import { openNetwork } from '../../src/testbed/runner/open-network.js';
 import type { ScenarioRunner } from '../../src/testbed/runner/scenario-runner.js';
 
 /** Runs a scenario to completion, closes its network and returns the report. */
-export async function playOnce(...request: Parameters<typeof openNetwork>): Promise<CheckedReport> {
+export async function runScenarioOnce(...request: Parameters<typeof openNetwork>): Promise<CheckedReport> {
   const network = await openNetwork(...request);
   try {
     return await network.run();

@@ -11,7 +11,7 @@ export function seeds(count: number): readonly number[] {
 }
 
 /** Returns an assertion message with the command that reruns the current test file with the given seed. */
-export function replay(seed: number): string {
+export function replayHint(seed: number): string {
   const file = relative(ROOT, expect.getState().testPath ?? '');
   return `replay with: ${IS_THOROUGH ? 'PEERSTER_THOROUGH=1 ' : ''}PEERSTER_SEED=${seed} node_modules/.bin/vitest run ${file}`;
 }

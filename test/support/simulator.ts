@@ -83,8 +83,8 @@ export class Simulator {
     this.runUntil(() => false, ms);
   }
 
-  runUntil(condition: () => boolean, limit: number, mostEvents?: number): boolean {
-    return this.network.runUntil(condition, limit, mostEvents);
+  runUntil(condition: () => boolean, limit: number, maxEvents?: number): boolean {
+    return this.network.runUntil(condition, limit, maxEvents);
   }
 
   node(node: number): Node {

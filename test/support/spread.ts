@@ -16,7 +16,7 @@ export interface SpreadOptions {
   /** Packet loss probability of every link. Defaults to 0. */
   readonly loss?: number;
   /** Number of messages to publish. */
-  readonly texts: number;
+  readonly messages: number;
   /** Interval between messages, in milliseconds. */
   readonly every: number;
   /**
@@ -27,19 +27,19 @@ export interface SpreadOptions {
 }
 
 /** Delivery statistics of one message. */
-export interface TextSpread {
+export interface MessageSpread {
   /** Rumor ID of the message, starting at 1 for each origin. */
   readonly number: number;
   /** Time until the last node received the message, in milliseconds, or Infinity if some node never received it. */
   readonly ms: number;
   /** Lowest latency that the topology and the link delay allow, in milliseconds. */
-  readonly leastMs: number;
+  readonly optimalMs: number;
   /** Average number of copies that each node other than the origin received. */
   readonly copies: number;
 }
 
 export interface Spread {
-  readonly texts: readonly TextSpread[];
+  readonly messages: readonly MessageSpread[];
   /** Number of datagrams per delivery in the second half of the run. */
   readonly datagrams: number;
 }
@@ -47,8 +47,8 @@ export interface Spread {
 interface Tracked {
   readonly at: number;
   readonly number: number;
-  readonly leastMs: number;
-  lacking: number;
+  readonly optimalMs: number;
+  undelivered: number;
   lastAt: number;
   copies: number;
 }
@@ -59,8 +59,8 @@ export function seededLinks(topology: string, nodes: number, seed: number): Link
 }
 
 /** Publishes messages in an emulated network that uses the tree strategy, and returns delivery statistics. */
-export function playTexts(options: SpreadOptions): Spread {
-  const { links, texts, every, seed } = options;
+export function simulateBroadcasts(options: SpreadOptions): Spread {
+  const { links, messages: texts, every, seed } = options;
   const tracked = new Map<string, Tracked>();
   const simulator = openNodes(options, tracked);
   const random = new Random(seed).fork('senders');
@@ -74,7 +74,7 @@ export function playTexts(options: SpreadOptions): Spread {
   }
   const datagrams = (countDatagrams(simulator) - before) / ((texts / 2) * (links.nodes - 1));
   simulator.run(30_000);
-  return { texts: Array.from(tracked.values(), (each) => summarize(each, links.nodes)), datagrams };
+  return { messages: Array.from(tracked.values(), (each) => summarize(each, links.nodes)), datagrams };
 }
 
 function openNodes({ links, seed, delay, loss = 0 }: SpreadOptions, tracked: ReadonlyMap<string, Tracked>): Simulator {
@@ -101,12 +101,12 @@ function publish(
 ): void {
   const { name } = simulator.node(node);
   const id = simulator.node(node).nextId(name);
-  const leastMs = delay * Math.max(...distances(links, node));
+  const optimalMs = delay * Math.max(...distances(links, node));
   tracked.set(`${name} ${id}`, {
     at: simulator.now,
     number: id,
-    leastMs,
-    lacking: links.nodes - 1,
+    optimalMs,
+    undelivered: links.nodes - 1,
     lastAt: 0,
     copies: 0,
   });
@@ -119,12 +119,17 @@ function onEvent(tracked: ReadonlyMap<string, Tracked>, event: NodeEvent, now: n
   if (text === undefined) return; // Route rumors are not tracked.
   if (event.kind === 'rumor') text.copies++;
   if (event.kind === 'rumor' && !event.isNew) return;
-  text.lacking--;
+  text.undelivered--;
   text.lastAt = now;
 }
 
-function summarize({ at, number, leastMs, lacking, lastAt, copies }: Tracked, nodes: number): TextSpread {
-  return { number, leastMs, ms: lacking === 0 ? lastAt - at : Number.POSITIVE_INFINITY, copies: copies / (nodes - 1) };
+function summarize({ at, number, optimalMs, undelivered, lastAt, copies }: Tracked, nodes: number): MessageSpread {
+  return {
+    number,
+    optimalMs,
+    ms: undelivered === 0 ? lastAt - at : Number.POSITIVE_INFINITY,
+    copies: copies / (nodes - 1),
+  };
 }
 
 function countDatagrams({ counters }: Simulator): number {
@@ -132,16 +137,16 @@ function countDatagrams({ counters }: Simulator): number {
 }
 
 /** Returns the latency stretch of each message: its actual latency divided by the lowest possible latency. */
-export function lateness(texts: readonly TextSpread[]): readonly number[] {
-  return texts.map(({ ms, leastMs }) => ms / leastMs);
+export function latencyStretch(texts: readonly MessageSpread[]): readonly number[] {
+  return texts.map(({ ms, optimalMs }) => ms / optimalMs);
 }
 
 /** Returns the average number of copies received per delivery. */
-export function copiesOf(texts: readonly TextSpread[]): number {
+export function copiesPerDelivery(texts: readonly MessageSpread[]): number {
   return texts.reduce((sum, { copies }) => sum + copies, 0) / texts.length;
 }
 
 /** Returns the quantile of `values` for a fraction between 0 and 1. */
-export function quantile(values: readonly number[], share: number): number {
-  return values.toSorted((x, y) => x - y)[Math.min(values.length - 1, Math.floor(share * values.length))] as number;
+export function quantile(values: readonly number[], fraction: number): number {
+  return values.toSorted((x, y) => x - y)[Math.min(values.length - 1, Math.floor(fraction * values.length))] as number;
 }

@@ -9,7 +9,7 @@ export function submissionResult(submission: string, changes: Partial<Submission
 }
 
 /** Report of a machine that was too overloaded for a reliable result. */
-export const UNFIT: MachineReport = {
+export const OVERLOADED_MACHINE: MachineReport = {
   cores: 2,
   timerLag: { max: 900 },
   slowdown: { p90: 1 },
@@ -29,7 +29,7 @@ export function gradedRun(outcome: Outcome): NetworkRun {
     failures: [],
     violations: [],
     checkCounts: {},
-    machine: outcome === 'INVALID' ? UNFIT : undefined,
+    machine: outcome === 'INVALID' ? OVERLOADED_MACHINE : undefined,
   };
   return { seed: 1, seconds: 1, assertionResults: [], result, deliveredFraction: 1, deliveries: 1 };
 }

@@ -7,7 +7,7 @@ import { describe, expect, test } from 'vitest';
 import { type Dialect, type Packet } from '../../src/core/protocol/packet.js';
 import { type Bundle, decode, encode } from '../../src/wire/codec.js';
 import { ROOT } from '../architecture/sources.js';
-import { replay, seeds } from '../support/seeds.js';
+import { replayHint, seeds } from '../support/seeds.js';
 import { anyPacket, dialect } from './support/arbitrary.js';
 import { toGeneratedPacket } from './support/generated.js';
 import { fromHex } from './support/hex.js';
@@ -43,7 +43,7 @@ function checkRandomPackets(check: (packet: Packet | Bundle, form: Dialect) => v
   for (const seed of seeds(3)) {
     const result = fc.check(fc.property(anyPacket, dialect, check), { seed, numRuns: PACKETS_PER_SEED });
     if (result.failed)
-      throw new Error(`${fc.defaultReportMessage(result)}\n${replay(seed)}`, { cause: result.errorInstance });
+      throw new Error(`${fc.defaultReportMessage(result)}\n${replayHint(seed)}`, { cause: result.errorInstance });
   }
 }
 

@@ -4,7 +4,7 @@
 // the tests could not be run: a mutant that does not compile was caught by nobody.
 import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join, relative, resolve } from 'node:path';
-import { mutated } from '../../../test/mutants/plant.mjs';
+import { applyMutant } from '../../../test/mutants/plant.mjs';
 import { run } from '../../check/run.mjs';
 import { readGoOutcomes } from '../../clients/go.mjs';
 import { readJunit } from '../../clients/junit.mjs';
@@ -71,7 +71,7 @@ async function runPython(files, mutant) {
     cpSync('clients/python/src', directory, { recursive: true });
     writeFileSync(
       resolve(directory, relative('clients/python/src', mutant.file)),
-      mutated(mutant, readFileSync(mutant.file, 'utf8')),
+      applyMutant(mutant, readFileSync(mutant.file, 'utf8')),
     );
     env.PYTHONPATH = directory;
   }
@@ -105,7 +105,7 @@ async function runModule(module, files, mutant) {
   const overlay = resolve(`.cache/mutant-${mutant?.name ?? 'none'}`);
   const Replace = {};
   if (mutant !== undefined) {
-    writeFileSync(`${overlay}.go`, mutated(mutant, readFileSync(mutant.file, 'utf8')));
+    writeFileSync(`${overlay}.go`, applyMutant(mutant, readFileSync(mutant.file, 'utf8')));
     Replace[resolve(mutant.file)] = `${overlay}.go`;
   }
   writeFileSync(`${overlay}.json`, JSON.stringify({ Replace }));

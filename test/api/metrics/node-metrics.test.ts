@@ -12,8 +12,8 @@ import type { UdpNodeOptions } from '../../../src/node/udp/open-udp-node.js';
 import type { UdpNode } from '../../../src/node/udp/udp-node.js';
 import { encode } from '../../../src/wire/codec.js';
 import { ROOT } from '../../architecture/sources.js';
-import { countSeries, type ReadMetric, readExposition, valueOf } from '../../support/exposition.js';
-import { refusal } from '../../support/refusal.js';
+import { countSeries, type ParsedMetric, readExposition, valueOf } from '../../support/exposition.js';
+import { captureAsyncError } from '../../support/refusal.js';
 import { startUdpNode } from '../embedded-node/test-nodes.js';
 import { FakeControl } from '../fake-control.js';
 import { callError, startTestServer, stepReader } from '../test-server.js';
@@ -23,7 +23,7 @@ const FREE_PORT = parseMetricsAddress('0', '-metrics');
 interface ObservedNode<Control> {
   readonly node: Control;
   readonly server: NodeMetricsServer;
-  readonly scrape: () => Promise<ReadonlyMap<string, ReadMetric>>;
+  readonly scrape: () => Promise<ReadonlyMap<string, ParsedMetric>>;
   /** Asks a probe. */
   readonly probe: (path: string) => Promise<readonly [status: number, text: string]>;
 }
@@ -214,7 +214,7 @@ describe('the port of metrics', () => {
   test('that is in use is one clear error', async () => {
     const { node, server } = await start('ann');
     const { port } = new URL(server.url);
-    expect(await refusal(serveNodeMetrics(node, parseMetricsAddress(port, '-metrics')))).toMatchObject({
+    expect(await captureAsyncError(serveNodeMetrics(node, parseMetricsAddress(port, '-metrics')))).toMatchObject({
       code: 'INVALID_ADDRESS',
       message: `cannot serve metrics on 127.0.0.1:${port}: the port is in use; choose a different port with -metrics (0 selects a free port)`,
     });

@@ -6,7 +6,7 @@ import { afterAll, beforeAll, describe, test } from 'vitest';
 import { ROOT } from '../../architecture/sources.js';
 import { TestProcesses } from '../../e2e/test-processes.js';
 import { requires } from '../../support/requires.js';
-import { IS_THOROUGH, sampleOf } from '../../support/thorough.js';
+import { IS_THOROUGH, sampleUnlessThorough } from '../../support/thorough.js';
 
 /** A lossy network in which n3 loses its memory after the last message, so only anti-entropy can repair it. */
 const NETWORK = `
@@ -89,7 +89,7 @@ const runNetwork = (node: string, ...flags: readonly string[]) =>
 const VIRTUAL = ['--interface', 'stdio'];
 
 /** The examples are equivalent and each library has its own tests, so a quick run checks only Python. */
-const CHOSEN = sampleOf(EXAMPLES, ({ language }) => language === 'Python');
+const CHOSEN = sampleUnlessThorough(EXAMPLES, ({ language }) => language === 'Python');
 
 for (const example of CHOSEN)
   describe(`the ${example.language} gossipnode example`, requires(example.tool), () => {

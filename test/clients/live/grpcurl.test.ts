@@ -7,7 +7,7 @@ import { ROOT } from '../../architecture/sources.js';
 import { TestProcesses } from '../../e2e/test-processes.js';
 import { buildGrpcurl } from '../../e2e/tools.js';
 import { requires } from '../../support/requires.js';
-import { thoroughly } from '../../support/thorough.js';
+import { inThoroughMode } from '../../support/thorough.js';
 
 const programs = new TestProcesses();
 afterAll(() => programs.killAll());
@@ -32,7 +32,7 @@ describe('grpcurl', requires('go'), () => {
   };
 
   // Thorough runs only: the three clients already cover the transcript and TLS.
-  thoroughly(() =>
+  inThoroughMode(() =>
     test.concurrent('the reference transcript passes over TLS', async () => {
       const directory = mkdtempSync(join(tmpdir(), 'peerster-tls-'));
       const server = new Server(['network', 'serve', '--port', '0', '--ready', '--tls', directory]);
@@ -62,7 +62,7 @@ describe('grpcurl', requires('go'), () => {
     const env = { TOKEN, PATH: `${dirname(GRPCURL)}:${process.env['PATH']}` };
     const answers = [];
     for (const command of commandsOf('clients/grpcurl/README.md')) {
-      const { uiAddress } = (command.includes('-plaintext') ? plain : secured).is;
+      const { uiAddress } = (command.includes('-plaintext') ? plain : secured).info;
       const run = programs.run(
         'sh',
         ['-c', `cd '${directory}' && ${command.replace('127.0.0.1:10000', uiAddress)}`],
@@ -77,7 +77,7 @@ describe('grpcurl', requires('go'), () => {
       succeedsWith('"name": "alice"'),
       succeedsWith('"name": "bob"'),
     ]);
-    const refused = programs.run(GRPCURL, ['-plaintext', secured.is.uiAddress, 'peerster.v1.NodeService/GetNode']);
+    const refused = programs.run(GRPCURL, ['-plaintext', secured.info.uiAddress, 'peerster.v1.NodeService/GetNode']);
     expect([await refused.exited, refused.stderr]).toEqual([
       expect.any(Number),
       expect.stringContaining('this port requires TLS'),

@@ -5,7 +5,7 @@ import { fromHex } from '../../../src/core/hashing/hash.js';
 import { PeersterError } from '../../../src/core/protocol/errors.js';
 import { type DataBlock, type DataRequest, dataReply } from '../../../src/core/protocol/packet.js';
 import { nativeSha256, seededBytes } from '../../support/bytes.js';
-import { refusalOf } from '../../support/refusal.js';
+import { captureError } from '../../support/refusal.js';
 import { FilesHarness, transferAll } from './files-harness.js';
 
 const CHUNK = 8_192;
@@ -267,7 +267,7 @@ describe('downloads', () => {
     expect(harness.files.download('ab'.repeat(32), '../../etc/passwd', ['Bob']).spec.name).toBe('passwd');
     expect(harness.files.download('cd'.repeat(32), String.raw`..\..\boot.ini`, ['Bob']).spec.name).toBe('boot.ini');
     for (const name of ['', '..', '../', 'a/..', 'a\0b', 'x'.repeat(256)])
-      expect(refusalOf(() => harness.files.download('ef'.repeat(32), name, ['Bob']))).toMatchObject({
+      expect(captureError(() => harness.files.download('ef'.repeat(32), name, ['Bob']))).toMatchObject({
         code: 'INVALID_FILE',
       });
   });
@@ -275,9 +275,13 @@ describe('downloads', () => {
   test('a download requires a 64-digit hexadecimal metahash and a source other than the node itself', () => {
     const harness = new FilesHarness();
     for (const hash of ['', 'xyz', 'zz'.repeat(32), `${'ab'.repeat(32)}00`])
-      expect(refusalOf(() => harness.files.download(hash, 'copy', ['Bob']))).toMatchObject({ code: 'INVALID_REQUEST' });
-    expect(refusalOf(() => harness.files.download('ab'.repeat(32), 'copy', []))).toMatchObject({ code: 'NO_SOURCE' });
-    expect(refusalOf(() => harness.files.download('ab'.repeat(32), 'copy', ['Me']))).toMatchObject({
+      expect(captureError(() => harness.files.download(hash, 'copy', ['Bob']))).toMatchObject({
+        code: 'INVALID_REQUEST',
+      });
+    expect(captureError(() => harness.files.download('ab'.repeat(32), 'copy', []))).toMatchObject({
+      code: 'NO_SOURCE',
+    });
+    expect(captureError(() => harness.files.download('ab'.repeat(32), 'copy', ['Me']))).toMatchObject({
       code: 'NO_SOURCE',
     });
   });

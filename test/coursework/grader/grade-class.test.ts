@@ -11,7 +11,7 @@ import {
 } from '../../../src/coursework/grader/grade-class.js';
 import { shouldRetry } from '../../../src/coursework/grader/grading-queue.js';
 import { renderStudentPage } from '../../../src/coursework/grader/pages.js';
-import { UNFIT } from '../../support/submission-result.js';
+import { OVERLOADED_MACHINE } from '../../support/submission-result.js';
 import { assertion, conformance, grading, NETWORK, run, submission, violation } from './submissions.js';
 
 const RING = `networks: { name: ring, points: 10, ${NETWORK} }\nrounding: 0.01\n`;
@@ -68,7 +68,7 @@ describe('network scoring', () => {
   test('ignores runs on an overloaded machine and flags them for review', () => {
     const invalid = run({
       assertionResults: LOST,
-      result: { outcome: 'INVALID', machine: UNFIT, violations: [violation('G5')] },
+      result: { outcome: 'INVALID', machine: OVERLOADED_MACHINE, violations: [violation('G5')] },
     });
     expect(gradeOf(RING, withRuns(invalid, run()))).toMatchObject({
       total: 10,

@@ -14,19 +14,19 @@ const REQUESTS_PER_CLIENT = 8;
 export const IN_FLIGHT = CLIENTS * REQUESTS_PER_CLIENT;
 
 /** A node with an on-disk log that is repeatedly killed and restarted while several clients publish messages. */
-export class KilledNode {
+export class CrashTestNode {
   readonly sent = new Set<string>();
   /** SendMessage responses, keyed by message text. */
-  readonly answers = new Map<string, SendMessageResponse>();
+  readonly responses = new Map<string, SendMessageResponse>();
   readonly reader = new LogReader();
   readonly incarnations = new Set<string>();
   /**
    * For each process that was killed while publishing, the number of responses and the number of disk syncs. The sync
    * count is read after the response count.
    */
-  readonly counts: { readonly answers: number; readonly syncs: number }[] = [];
+  readonly counts: { readonly responses: number; readonly syncs: number }[] = [];
   /** Duration of the most recent startup, in milliseconds. */
-  private startTime = 100;
+  private startupMs = 100;
 
   constructor(
     private readonly programs: TestProcesses,
@@ -40,11 +40,11 @@ export class KilledNode {
   }
 
   /** Starts the node and kills it at a random time. In 10% of calls, the node is killed during startup. */
-  async live(): Promise<void> {
+  async runUntilKilled(): Promise<void> {
     const { random } = this;
     const node = this.spawn();
     if (random.chance(0.1)) {
-      await sleep(random.below(this.startTime));
+      await sleep(random.below(this.startupMs));
       return void (await node.stop('SIGKILL'));
     }
     const { uiAddress, metricsUrl: metrics } = await this.awaitReady(node);
@@ -64,7 +64,7 @@ export class KilledNode {
   private async awaitReady(node: TestProcess): Promise<ReadyMessage> {
     const start = performance.now();
     const message = await node.ready();
-    this.startTime = Math.ceil(performance.now() - start);
+    this.startupMs = Math.ceil(performance.now() - start);
     this.incarnations.add(message.incarnation);
     return message;
   }
@@ -72,10 +72,10 @@ export class KilledNode {
   private async publishUntilKilled(clients: readonly Connection[], node: TestProcess, metrics: string): Promise<void> {
     const { random } = this;
     const enough = 1 + random.below(200);
-    const before = this.answers.size;
+    const before = this.responses.size;
     const kill = async (): Promise<void> => {
-      const answers = this.answers.size - before;
-      this.counts.push({ answers, syncs: await countSyncs(metrics) });
+      const responses = this.responses.size - before;
+      this.counts.push({ responses, syncs: await countSyncs(metrics) });
       await sleep(random.fraction() * 10);
       await node.stop('SIGKILL');
     };
@@ -84,8 +84,8 @@ export class KilledNode {
       for (;;) {
         const text = `text ${this.sent.size}`;
         this.sent.add(text);
-        this.answers.set(text, await api.sendMessage({ text }));
-        if (this.answers.size - before >= enough) killing ??= kill();
+        this.responses.set(text, await api.sendMessage({ text }));
+        if (this.responses.size - before >= enough) killing ??= kill();
       }
     };
     await Promise.allSettled(

@@ -11,7 +11,7 @@ import type { NodeMessage } from '../../../src/gen/peerster/v1/node.js';
 import { seeds } from '../../support/seeds.js';
 import { makeTestDirectory } from '../../support/test-directory.js';
 import { TestProcesses } from '../test-processes.js';
-import { IN_FLIGHT, KilledNode } from './killed-node.js';
+import { CrashTestNode, IN_FLIGHT } from './killed-node.js';
 
 /** Number of times that the node is killed for each seed. `make verify CHECK=crash-recovery` uses a higher number. */
 const KILLS = Number(process.env['PEERSTER_KILLS'] || 3);
@@ -40,21 +40,21 @@ test.concurrent.for(seeds(1))(
     const flags = [
       '-name=alice',
       `-gossipAddr=127.0.0.1:${port}`,
-      `-peers=${bob.is.gossipAddress}`,
+      `-peers=${bob.info.gossipAddress}`,
       `-data=${join(directory, `${seed}`)}`,
     ];
-    const alice = new KilledNode(programs, new Random(seed), flags);
-    for (let kills = 0; kills < KILLS; kills++) await alice.live();
+    const alice = new CrashTestNode(programs, new Random(seed), flags);
+    for (let kills = 0; kills < KILLS; kills++) await alice.runUntilKilled();
 
-    const [client, witness] = [await alice.start(), connect(bob.is.uiAddress)];
+    const [client, witness] = [await alice.start(), connect(bob.info.uiAddress)];
     const messages = await listMessages(client);
     const ending = new AbortController();
     const reading = alice.reader.follow(client, ending.signal);
     await alice.reader.until(messages.length);
     expect(alice.reader.messages.map(toLine), 'messages received by the watch').toEqual(messages.map(toLine));
-    expect([alice.reader.restarts, alice.incarnations.size]).toEqual([0, 1]);
+    expect([alice.reader.logResets, alice.incarnations.size]).toEqual([0, 1]);
 
-    for (const [text, { origin, id, resumeToken }] of alice.answers)
+    for (const [text, { origin, id, resumeToken }] of alice.responses)
       expect(toLine(messages[positionOf(resumeToken) - 1] as NodeMessage)).toBe(`${origin} ${id} ${text}`);
     expect(messages.filter(({ text }) => !alice.sent.has(text))).toEqual([]);
     expect(new Set(messages.map(({ text }) => text)).size).toBe(messages.length);
@@ -66,8 +66,8 @@ test.concurrent.for(seeds(1))(
 
     // Killing a process does not test syncing, because the kernel still flushes the written data. Instead, check that
     // there were enough syncs: one sync can cover at most IN_FLIGHT responses.
-    for (const { answers, syncs } of alice.counts) expect(answers).toBeLessThanOrEqual(IN_FLIGHT * syncs);
-    const [answers, syncs] = [alice.answers.size, alice.counts.reduce((sum, count) => sum + count.syncs, 0)];
+    for (const { responses: answers, syncs } of alice.counts) expect(answers).toBeLessThanOrEqual(IN_FLIGHT * syncs);
+    const [answers, syncs] = [alice.responses.size, alice.counts.reduce((sum, count) => sum + count.syncs, 0)];
     console.log(`seed ${seed}: ${KILLS} kills, ${answers} responses, ${messages.length} messages, ${syncs} syncs`);
     ending.abort();
     await reading;

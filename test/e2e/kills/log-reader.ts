@@ -5,7 +5,7 @@ import type { NodeMessage } from '../../../src/gen/peerster/v1/node.js';
 export class LogReader {
   readonly messages: NodeMessage[] = [];
   /** Number of times that the node reported a log reset. */
-  restarts = 0;
+  logResets = 0;
   private resumeToken = '';
   private waiting: (() => void)[] = [];
 
@@ -14,7 +14,7 @@ export class LogReader {
     const start = { resumeToken: this.resumeToken, fromBeginning: true };
     try {
       for await (const { event, resumeToken } of node.watchRumors(start, { signal })) {
-        if (event?.$case === 'subscribed' && event.value.logReset) this.restarts++;
+        if (event?.$case === 'subscribed' && event.value.logReset) this.logResets++;
         if (event?.$case === 'batch') this.messages.push(...event.value.messages);
         this.resumeToken = resumeToken;
         for (const resolve of this.waiting.splice(0)) resolve();

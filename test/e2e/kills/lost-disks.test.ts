@@ -25,28 +25,28 @@ const toLine = ({ id, text }: { readonly id: number; readonly text: string }): s
 test("a message sent with min_replicas=2 survives the loss of the publishing node's disk", async () => {
   const [port] = await freePorts(1);
   const bob = await programs.node('-name=bob');
-  const carol = await programs.node('-name=carol', `-peers=${bob.is.gossipAddress}`);
+  const carol = await programs.node('-name=carol', `-peers=${bob.info.gossipAddress}`);
   const data = join(directory, 'alice');
   const flags = [
     '-name=alice',
     `-gossipAddr=127.0.0.1:${port}`,
-    `-peers=${bob.is.gossipAddress},${carol.is.gossipAddress}`,
+    `-peers=${bob.info.gossipAddress},${carol.info.gossipAddress}`,
     `-data=${data}`,
   ];
-  const answers = new Map<string, SendMessageResponse>();
+  const responses = new Map<string, SendMessageResponse>();
   const publish = async ({ node }: Connection, text: string): Promise<void> => {
-    answers.set(text, await node.sendMessage({ text, minReplicas: 2 }));
+    responses.set(text, await node.sendMessage({ text, minReplicas: 2 }));
   };
 
   for (let disk = 0; disk < DISKS; ) {
     const alice = await programs.node(...flags);
-    const client = connect(alice.is.uiAddress);
+    const client = connect(alice.info.uiAddress);
     const sending = Array.from({ length: IN_FLIGHT }, (_, at) => publish(client, `text ${disk}.${at}`));
-    const isAnswered = await Promise.any(sending).then(
+    const isAcknowledged = await Promise.any(sending).then(
       () => true,
       () => false, // All calls can fail on a busy machine. Try again in that case.
     );
-    if (isAnswered) disk++;
+    if (isAcknowledged) disk++;
     await alice.stop('SIGKILL');
     rmSync(data, { recursive: true });
     await Promise.allSettled(sending);
@@ -54,14 +54,16 @@ test("a message sent with min_replicas=2 survives the loss of the publishing nod
   }
 
   const alice = await programs.node(...flags);
-  const lastId = Math.max(...Array.from(answers.values(), ({ id }) => id));
-  for (const { is } of [alice, bob, carol]) {
-    await using node = Node.connect(is.uiAddress);
+  const lastId = Math.max(...Array.from(responses.values(), ({ id }) => id));
+  for (const { info } of [alice, bob, carol]) {
+    await using node = Node.connect(info.uiAddress);
     await node.awaitRumors({ alice: lastId }, { timeout: 60_000 });
-    const held = new Set<string>();
-    for await (const message of node.messages()) held.add(toLine(message));
-    expect([...answers].map(([text, { id }]) => toLine({ id, text })).filter((line) => !held.has(line))).toEqual([]);
+    const stored = new Set<string>();
+    for await (const message of node.messages()) stored.add(toLine(message));
+    expect([...responses].map(([text, { id }]) => toLine({ id, text })).filter((line) => !stored.has(line))).toEqual(
+      [],
+    );
   }
-  expect(answers.size).toBeGreaterThanOrEqual(DISKS);
-  console.log(`${DISKS} disks lost, ${answers.size} messages acknowledged, none lost`);
+  expect(responses.size).toBeGreaterThanOrEqual(DISKS);
+  console.log(`${DISKS} disks lost, ${responses.size} messages acknowledged, none lost`);
 });

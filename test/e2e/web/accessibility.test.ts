@@ -9,7 +9,7 @@ import type { run } from 'axe-core';
 import type { Page } from 'playwright-core';
 import { expect } from 'vitest';
 import { ROOT } from '../../architecture/sources.js';
-import { sampleOf, thoroughly } from '../../support/thorough.js';
+import { inThoroughMode, sampleUnlessThorough } from '../../support/thorough.js';
 import { test } from './browser.js';
 import { callApi } from './call-api.js';
 
@@ -17,7 +17,7 @@ const AXE = readFileSync(`${ROOT}node_modules/axe-core/axe.min.js`, 'utf8');
 
 declare const axe: { readonly run: typeof run };
 
-const LOOKS = sampleOf(
+const VIEWPORTS = sampleUnlessThorough(
   [
     { colorScheme: 'light', width: 1280 },
     { colorScheme: 'dark', width: 360 },
@@ -28,7 +28,7 @@ const LOOKS = sampleOf(
 /** Returns the WCAG AA violations on a page, with the offending elements, for each color scheme and viewport width. */
 async function violationsOf(page: Page): Promise<readonly string[]> {
   const found: string[] = [];
-  for (const { colorScheme, width } of LOOKS) {
+  for (const { colorScheme, width } of VIEWPORTS) {
     await page.emulateMedia({ colorScheme });
     await page.setViewportSize({ width, height: 750 });
     const violations = await page.evaluate(async () => {
@@ -94,17 +94,21 @@ test('run reports, comparison pages and sweep pages have no axe violations', asy
   }
 });
 
-const TURNED = 'evil\u202egnp.exe';
-const LONG = 'x'.repeat(250);
+const BIDI_NAME = 'evil\u202egnp.exe';
+const LONG_NAME = 'x'.repeat(250);
 const NETWORK = `net\u202e ${'n'.repeat(200)}`;
 
 async function createNetwork(url: string): Promise<void> {
   const topology = { name: 'line', nodes: 3 };
-  await callApi(url, 'NetworkService/CreateNetwork', { name: NETWORK, topology, names: [TURNED, LONG, 'שלום'] });
+  await callApi(url, 'NetworkService/CreateNetwork', {
+    name: NETWORK,
+    topology,
+    names: [BIDI_NAME, LONG_NAME, 'שלום'],
+  });
 }
 
 /** Returns the visible text, tooltips and ARIA labels that contain an unescaped right-to-left override (U+202E). */
-function turnedTexts(page: Page): Promise<readonly string[]> {
+function findUnescapedBidiText(page: Page): Promise<readonly string[]> {
   return page.evaluate(() => {
     const texts = [document.title, document.body.innerText];
     for (const element of document.querySelectorAll('[title], [aria-label], [placeholder]'))
@@ -114,7 +118,7 @@ function turnedTexts(page: Page): Promise<readonly string[]> {
 }
 
 /** Returns the layout containers whose content overflows horizontally. */
-function overfullParts(page: Page): Promise<readonly string[]> {
+function findOverflowingElements(page: Page): Promise<readonly string[]> {
   return page.evaluate(() =>
     [...document.querySelectorAll('html, header, main, main section, .panels, .parts, .node-top')]
       .filter(({ scrollWidth, clientWidth }) => scrollWidth > clientWidth + 1)
@@ -123,7 +127,7 @@ function overfullParts(page: Page): Promise<readonly string[]> {
 }
 
 // test/web/ui.test.ts covers the escaping of individual strings.
-thoroughly(() =>
+inThoroughMode(() =>
   test('the web UI escapes bidirectional control characters, fits long names at any width and labels blank names', async ({
     server,
     page,
@@ -132,7 +136,11 @@ thoroughly(() =>
     const check = async (): Promise<void> => {
       for (const width of [360, 1280]) {
         await page.setViewportSize({ width, height: 740 });
-        expect([width, await turnedTexts(page), await overfullParts(page)]).toEqual([width, [], []]);
+        expect([width, await findUnescapedBidiText(page), await findOverflowingElements(page)]).toEqual([
+          width,
+          [],
+          [],
+        ]);
       }
     };
     await page.goto(`${server.url}#networks`);
@@ -141,7 +149,7 @@ thoroughly(() =>
     await page.getByRole('textbox', { name: 'Message from' }).fill('hello \u202e');
     await page.getByRole('button', { name: 'Send' }).click();
     await page.getByRole('heading', { name: 'Message 1 from evil\\u202egnp.exe' }).waitFor();
-    await nodes.getByRole('button', { name: LONG, exact: true }).click();
+    await nodes.getByRole('button', { name: LONG_NAME, exact: true }).click();
     await check();
     await page.getByRole('button', { name: 'Link to evil\\u202egnp.exe' }).click();
     await page.getByRole('button', { name: 'Cut', exact: true }).click();

@@ -19,13 +19,13 @@ declare module 'vitest' {
 const SIZE = { width: 1280, height: 760 };
 
 /** Interval between animation frames, in milliseconds. The tests do not need 60 frames per second. */
-const FRAME_INTERVAL = 250;
+const FRAME_INTERVAL_MS = 250;
 
 /**
  * Init script that lowers the frame rate and, unless `draws` is set, disables WebGL drawing. Software rendering is slow
  * on machines without a GPU.
  */
-function drawRarely({ interval, draws }: { readonly interval: number; readonly draws: boolean }): void {
+function throttleRendering({ interval, draws }: { readonly interval: number; readonly draws: boolean }): void {
   window.requestAnimationFrame = (draw) => window.setTimeout(() => draw(performance.now()), interval);
   window.cancelAnimationFrame = (frame) => window.clearTimeout(frame);
   if (draws) return;
@@ -49,14 +49,14 @@ function seedMathRandom(seed: number): void {
  * Maximum artificial response delay if PEERSTER_LATE is set, in milliseconds. Each delay is random, so responses can
  * arrive in any order.
  */
-const LATENESS = 700;
+const MAX_RESPONSE_DELAY_MS = 700;
 
 /** Init script that delays each `fetch` response by a random time of up to `maxDelayMs`. */
-function delayAnswers(most: number): void {
+function delayResponses(maxDelayMs: number): void {
   const fetch = window.fetch.bind(window);
   window.fetch = async (...request) => {
     const response = await fetch(...request);
-    await new Promise((resolve) => void setTimeout(resolve, most * Math.random()));
+    await new Promise((resolve) => void setTimeout(resolve, maxDelayMs * Math.random()));
     return response;
   };
 }
@@ -68,11 +68,11 @@ function findContradictions(): void {
   const read = (selector: string): string => document.querySelector(selector)?.textContent ?? '';
   const countIn = (text: string): string | undefined =>
     /^(?:Delivered to all (\d+)|(?:Delivered to |Delivered \()?(\d+ of \d+))/.exec(text)?.slice(1).find(Boolean);
-  const look = (): void => {
+  const check = (): void => {
     const legend = countIn(read('.legend .reached'));
     if (legend === undefined) return;
-    const [holders, up] = legend.split(' of ');
-    const isEverywhere = holders === up;
+    const [delivered, up] = legend.split(' of ');
+    const isEverywhere = delivered === up;
     const [list, spread] = [countIn(read('.rumors [aria-pressed=true] .quiet')), countIn(read('.spread'))];
     const wrong = [
       list !== undefined && list !== legend && 'the list of messages',
@@ -90,11 +90,11 @@ function findContradictions(): void {
       console.error(`the legend says "${legend}", which contradicts ${wrong.join(' and ')}: ${list}, ${spread}`);
   };
   let timer = 0;
-  const lookSoon = (): void => {
+  const scheduleCheck = (): void => {
     clearTimeout(timer);
-    timer = window.setTimeout(look);
+    timer = window.setTimeout(check);
   };
-  new MutationObserver(lookSoon).observe(document, { subtree: true, childList: true, characterData: true });
+  new MutationObserver(scheduleCheck).observe(document, { subtree: true, childList: true, characterData: true });
 }
 
 /**
@@ -117,7 +117,7 @@ export class Pages {
   readonly expected: RegExp[] = [];
   private readonly contexts: BrowserContext[] = [];
   private readonly errors: string[] = [];
-  private isOver = false;
+  private isStopped = false;
 
   constructor(private readonly browser: Browser) {}
 
@@ -127,23 +127,23 @@ export class Pages {
     this.contexts.push(context);
     // Pages with the same seed would share a lesson network, because its name contains the seed.
     await context.addInitScript(seedMathRandom, chooseDefaultSeed() + this.contexts.length);
-    await context.addInitScript(drawRarely, { interval: FRAME_INTERVAL, draws });
+    await context.addInitScript(throttleRendering, { interval: FRAME_INTERVAL_MS, draws });
     await context.addInitScript(findContradictions);
     if (hasTools) await context.addInitScript(openTools);
-    if (process.env['PEERSTER_LATE']) await context.addInitScript(delayAnswers, LATENESS);
+    if (process.env['PEERSTER_LATE']) await context.addInitScript(delayResponses, MAX_RESPONSE_DELAY_MS);
     const page = await context.newPage();
-    page.on('pageerror', ({ stack, message }) => this.note(stack ?? message));
+    page.on('pageerror', ({ stack, message }) => this.recordError(stack ?? message));
     // Content Security Policy violations are also reported as console errors.
     page.on(
       'console',
-      (line) => void (line.type() === 'error' && this.note(`${line.text()} (${line.location().url})`)),
+      (line) => void (line.type() === 'error' && this.recordError(`${line.text()} (${line.location().url})`)),
     );
     return page;
   }
 
   /** Stops collecting errors. Call this before stopping the server, which causes connection errors in open pages. */
-  end(): void {
-    this.isOver = true;
+  stopCollectingErrors(): void {
+    this.isStopped = true;
   }
 
   get unexpected(): readonly string[] {
@@ -151,7 +151,7 @@ export class Pages {
   }
 
   /** Saves a screenshot of each open page to `.cache/web`, to help debug a failure. */
-  async keep(name: string): Promise<void> {
+  async saveScreenshots(name: string): Promise<void> {
     const directory = `${ROOT}.cache/web`;
     mkdirSync(directory, { recursive: true });
     const shown = this.contexts.flatMap((context) => context.pages());
@@ -163,8 +163,8 @@ export class Pages {
     await Promise.all(this.contexts.map((context) => context.close()));
   }
 
-  private note(error: string): void {
-    if (!this.isOver) this.errors.push(error);
+  private recordError(error: string): void {
+    if (!this.isStopped) this.errors.push(error);
   }
 }
 
@@ -194,7 +194,7 @@ export const test = plain
     if (browser === undefined) return skip(MISSING_BROWSER);
     const pages = new Pages(browser);
     onCleanup(async () => {
-      if (task.result?.state === 'fail') await pages.keep(task.name);
+      if (task.result?.state === 'fail') await pages.saveScreenshots(task.name);
       await pages.close();
       if (pages.unexpected.length > 0)
         throw new Error(`the page reported unexpected errors:\n${pages.unexpected.join('\n')}`);
@@ -204,7 +204,7 @@ export const test = plain
   .extend('page', ({ pages }) => pages.open())
   .extend('server', async ({ pages, sharedServer }, { onCleanup }) => {
     onCleanup(async () => {
-      pages.end();
+      pages.stopCollectingErrors();
       await sharedServer.deleteNetworks();
     });
     return sharedServer;

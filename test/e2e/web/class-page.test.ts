@@ -6,7 +6,7 @@ import { test } from './browser.js';
 
 /** Seven requirements share 10 points, so the scores have several decimal places. */
 const GRADING = grading('conformance: { points: 10, only: [G1, G2, G3, G4, G5, G6, G7] }');
-const KEPT = {
+const ALL_PASSED = {
   G1: 'passed',
   G2: 'passed',
   G3: 'passed',
@@ -16,9 +16,9 @@ const KEPT = {
   G7: 'passed',
 } as const;
 const GRADED = gradeClass(GRADING, [
-  submission('Ann', { conformance: conformance(KEPT), seconds: 100.25 }),
-  submission('Bob', { conformance: conformance({ ...KEPT, G5: 'failed' }), seconds: 100.5 }),
-  submission('Carl', { conformance: conformance({ ...KEPT, G5: 'failed', G2: 'failed' }), seconds: 9 }),
+  submission('Ann', { conformance: conformance(ALL_PASSED), seconds: 100.25 }),
+  submission('Bob', { conformance: conformance({ ...ALL_PASSED, G5: 'failed' }), seconds: 100.5 }),
+  submission('Carl', { conformance: conformance({ ...ALL_PASSED, G5: 'failed', G2: 'failed' }), seconds: 9 }),
 ]);
 
 test('the class table sorts columns numerically and filters students by violated requirement', async ({ page }) => {

@@ -2,12 +2,12 @@
 
 import type { Page } from 'playwright-core';
 import { expect } from 'vitest';
-import { thoroughly } from '../../support/thorough.js';
+import { inThoroughMode } from '../../support/thorough.js';
 import { test } from './browser.js';
 import { callApi } from './call-api.js';
 
 /** Returns the caption that describes the effect of the most recent command. */
-function effect(page: Page): Promise<string | null> {
+function readCaption(page: Page): Promise<string | null> {
   return page.locator('.caption').textContent();
 }
 
@@ -30,26 +30,28 @@ test('the Nodes panel controls nodes and links, describes the effect of each com
   await page.getByRole('button', { name: 'Link to n4' }).click();
   await page.getByRole('button', { name: 'Cut', exact: true }).click();
   await expect
-    .poll(() => effect(page))
+    .poll(() => readCaption(page))
     .toContain('n3 and n4 can no longer reach each other directly. Messages now travel via n2, n1, n6 and n5.');
 
   await nodes.getByRole('button', { name: 'n6', exact: true }).click();
   await page.getByRole('button', { name: 'Crash' }).click();
-  await expect.poll(() => effect(page)).toContain('n6 crashed. There is no path from n4 and n5 to the other nodes');
+  await expect
+    .poll(() => readCaption(page))
+    .toContain('n6 crashed. There is no path from n4 and n5 to the other nodes');
   await nodes.getByRole('searchbox').fill('crashed');
   await expect
     .poll(() => nodes.getByRole('row').allTextContents())
     .toEqual([expect.stringContaining('Node'), expect.stringContaining('n6')]);
 
   await page.getByRole('button', { name: 'Restart without state' }).click();
-  await expect.poll(() => effect(page)).toContain('Restarted n6 without state');
+  await expect.poll(() => readCaption(page)).toContain('Restarted n6 without state');
   const faults = page.getByRole('region', { name: 'Faults' });
   await faults.getByRole('button', { name: 'Heal' }).click();
   await faults.getByText('No active faults.').waitFor();
 
   // The second click of a double click is ignored, even if a different button has appeared under the pointer.
   await nodes.getByRole('button', { name: 'Add', exact: true }).dblclick();
-  await expect.poll(() => effect(page)).toContain('Added n7');
+  await expect.poll(() => readCaption(page)).toContain('Added n7');
   await nodes.getByRole('searchbox').fill('');
   await nodes.getByRole('button', { name: 'n3', exact: true }).click();
   await page.getByRole('button', { name: 'Crash', exact: true }).dblclick();
@@ -89,13 +91,13 @@ test('the web UI creates networks from CSV or YAML, links errors to their line a
 });
 
 // playground.test.ts covers the replay link of a failed run, and test/web/replay.test.ts covers truncated links.
-thoroughly(() =>
+inThoroughMode(() =>
   test('a replay link reproduces the run, and a truncated link shows an error', async ({ server, page }) => {
     await createFromFile(page, server.url, RING);
     await page.getByRole('textbox', { name: /^Message from/ }).fill('hello');
     await page.getByRole('button', { name: 'Send' }).click();
     await page.getByRole('button', { name: 'Partition the network' }).click();
-    await expect.poll(() => effect(page)).toContain('can no longer reach');
+    await expect.poll(() => readCaption(page)).toContain('can no longer reach');
     await page.getByText('Report', { exact: true }).click();
     await page.getByRole('button', { name: 'Create link' }).click();
     const address = await page.getByRole('textbox', { name: 'Link to this run' }).inputValue();
@@ -104,7 +106,7 @@ thoroughly(() =>
     await page.getByRole('alert').getByText('copy the entire URL').waitFor();
     await page.goto(address);
     await page.getByRole('button', { name: 'Start replay' }).click();
-    await expect.poll(() => effect(page)).toContain('The replay matches the original run');
+    await expect.poll(() => readCaption(page)).toContain('The replay matches the original run');
     await page.getByRole('button', { name: /^n1 1 hello/ }).waitFor();
     await page.getByRole('region', { name: 'Faults' }).getByRole('button', { name: 'Heal' }).waitFor();
   }),

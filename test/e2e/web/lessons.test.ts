@@ -69,13 +69,13 @@ test("a lesson shows the result of each guess and keeps the user's progress afte
 }) => {
   const page = await pages.open({ hasTools: false });
   await page.goto(`${server.url}#/lesson-cut`);
-  const placeOfPicture = () => page.locator('canvas').boundingBox();
+  const canvasBounds = () => page.locator('canvas').boundingBox();
   await page.getByRole('button', { name: 'Only the west' }).click();
-  const before = await placeOfPicture();
+  const before = await canvasBounds();
   await page.getByText('Only the west has the rumor').waitFor();
   await page.getByRole('button', { name: 'No', exact: true }).click();
   await page.getByText('Your answer: No. The rumor reached every node').waitFor();
-  expect(await placeOfPicture()).toEqual(before);
+  expect(await canvasBounds()).toEqual(before);
   expect(await namesOnNodes(page)).toEqual([]);
   await page.getByRole('link', { name: 'Next: Recover lost data' }).click();
   await page.getByText('ann publishes one message').waitFor();

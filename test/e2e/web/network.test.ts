@@ -3,12 +3,12 @@
 import type { Page } from 'playwright-core';
 import { expect } from 'vitest';
 import { TcpProxy } from '../../support/tcp-proxy.js';
-import { thoroughly } from '../../support/thorough.js';
+import { inThoroughMode } from '../../support/thorough.js';
 import { test } from './browser.js';
 import { callApi } from './call-api.js';
 
 /** Matches the errors that a browser logs when the server is unreachable. */
-const NO_ANSWER = /ERR_(CONNECTION|INCOMPLETE|EMPTY|SOCKET|NETWORK)|Failed to fetch/;
+const CONNECTION_ERROR = /ERR_(CONNECTION|INCOMPLETE|EMPTY|SOCKET|NETWORK)|Failed to fetch/;
 
 const NODES = 5;
 
@@ -27,18 +27,18 @@ async function send(page: Page, text: string): Promise<void> {
 }
 
 /** Waits until the web UI shows that a message has reached the given number of nodes. */
-async function untilAt(page: Page, text: string, nodes: number): Promise<void> {
+async function waitForDelivery(page: Page, text: string, nodes: number): Promise<void> {
   await page.getByRole('listitem').filter({ hasText: text }).getByText(`${nodes} of ${NODES}`).waitFor();
 }
 
 /** Returns the two sides of the partition, starting with the side that contains n1. The sides differ between runs. */
-async function sidesOfCut(url: string): Promise<[readonly string[], readonly string[]]> {
-  interface Answer {
+async function getPartitionSides(url: string): Promise<[readonly string[], readonly string[]]> {
+  interface FaultList {
     readonly faults: readonly {
       readonly selection: { readonly groups: readonly { readonly names: readonly string[] }[] };
     }[];
   }
-  const { faults } = await callApi<Answer>(url, 'NetworkService/ListFaults', { network: 'net1' });
+  const { faults } = await callApi<FaultList>(url, 'NetworkService/ListFaults', { network: 'net1' });
   const groups = faults.flatMap(({ selection }) => selection.groups.map(({ names }) => names));
   const own = groups.findIndex((names) => names.includes('n1'));
   return [groups[own] ?? [], groups[1 - own] ?? []];
@@ -50,33 +50,33 @@ test('the web UI shows messages stopping at a partition, even after a reload, an
 }) => {
   await createNetwork(page, server.url);
   await send(page, 'to all');
-  await untilAt(page, 'to all', NODES);
+  await waitForDelivery(page, 'to all', NODES);
 
   await page.getByRole('button', { name: 'Partition the network' }).click();
   await send(page, 'to one half');
-  const [own, others] = await sidesOfCut(server.url);
+  const [own, others] = await getPartitionSides(server.url);
   const [one, rest, other] = [own.length, others.length, others[0] ?? ''];
-  await untilAt(page, 'to one half', one);
+  await waitForDelivery(page, 'to one half', one);
   await page
     .getByRole('region', { name: 'Nodes', exact: true })
     .getByRole('button', { name: other, exact: true })
     .click();
   await send(page, 'to the other half');
-  await untilAt(page, 'to the other half', rest);
+  await waitForDelivery(page, 'to the other half', rest);
 
   await page.reload();
-  await untilAt(page, 'to all', NODES);
-  await untilAt(page, 'to one half', one);
-  await untilAt(page, 'to the other half', rest);
+  await waitForDelivery(page, 'to all', NODES);
+  await waitForDelivery(page, 'to one half', one);
+  await waitForDelivery(page, 'to the other half', rest);
   // Speed up only now, because rendering ten times as many packets would slow down the earlier steps.
   await page.getByRole('group', { name: 'Virtual time' }).getByRole('combobox').selectOption('10×');
   await page.getByRole('region', { name: 'Faults' }).getByRole('button', { name: 'Heal' }).click();
-  await untilAt(page, 'to one half', NODES);
-  await untilAt(page, 'to the other half', NODES);
+  await waitForDelivery(page, 'to one half', NODES);
+  await waitForDelivery(page, 'to the other half', NODES);
 });
 
 // test/web/model/network-watcher.test.ts covers reconnection without a browser.
-thoroughly(() =>
+inThoroughMode(() =>
   test('the web UI reports a lost connection, catches up after reconnecting and discards its state after a server restart', async ({
     pages,
     page,
@@ -85,7 +85,7 @@ thoroughly(() =>
   }) => {
     const proxy = new TcpProxy(new URL(server.url).host);
     onTestFinished(() => {
-      pages.end();
+      pages.stopCollectingErrors();
       proxy.close();
     });
     const create = async (): Promise<void> => {
@@ -98,7 +98,7 @@ thoroughly(() =>
     await create();
     await page.goto(`http://${await proxy.start()}/#/net1`);
     await page.getByRole('region', { name: 'Messages' }).waitFor();
-    pages.expected.push(NO_ANSWER);
+    pages.expected.push(CONNECTION_ERROR);
 
     const { target } = proxy;
     proxy.target = '127.0.0.1:9';

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Page } from 'playwright-core';
 import { afterAll, beforeAll, expect } from 'vitest';
-import { thoroughly } from '../../support/thorough.js';
+import { inThoroughMode } from '../../support/thorough.js';
 import { test } from './browser.js';
 import { callApi } from './call-api.js';
 
@@ -64,7 +64,7 @@ test('the node view sends on Enter, escapes HTML and marks private messages as u
 });
 
 // playground.test.ts also covers file uploads and downloads.
-thoroughly(() =>
+inThoroughMode(() =>
   test('a user can share a file on one node, then search for, download and save it on another node', async ({
     server,
     pages,

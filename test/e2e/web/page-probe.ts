@@ -9,7 +9,7 @@ const FRAME_RATE = 60;
  * Makes a page run animation frames at a fixed rate with WebGL drawing disabled, so that only script time is measured.
  * Software rendering would otherwise dominate the result. Call this function before navigating.
  */
-export async function drawNothing(page: Page): Promise<void> {
+export async function disableDrawing(page: Page): Promise<void> {
   await page.addInitScript((period) => {
     localStorage.setItem('peerster.tools', 'true');
     const drawing = WebGL2RenderingContext.prototype;
@@ -46,7 +46,7 @@ interface TraceEvent {
 }
 
 /** Names of the Chrome trace events that count as script time, including garbage collection. */
-const WORK = new Set([
+const SCRIPT_EVENTS = new Set([
   'FunctionCall',
   'EvaluateScript',
   'RunMicrotasks',
@@ -68,7 +68,9 @@ export async function measureFrames(browser: Browser, page: Page, seconds: numbe
     .toSorted((a, b) => a.ts - b.ts);
   const [{ pid, tid }] = marks as [TraceEvent];
   const work = outermost(
-    traceEvents.filter((event) => event.ph === 'X' && event.pid === pid && event.tid === tid && WORK.has(event.name)),
+    traceEvents.filter(
+      (event) => event.ph === 'X' && event.pid === pid && event.tid === tid && SCRIPT_EVENTS.has(event.name),
+    ),
   );
   const frames = marks.map(() => 0);
   let frame = 0;
@@ -133,6 +135,8 @@ export async function measureMemory(session: CDPSession): Promise<number> {
 }
 
 /** Returns the percentile of `values` for a fraction between 0 and 1, or NaN if there are no values. */
-export function percentile(values: readonly number[], share: number): number {
-  return values.toSorted((a, b) => a - b)[Math.min(values.length - 1, Math.floor(values.length * share))] ?? Number.NaN;
+export function percentile(values: readonly number[], fraction: number): number {
+  return (
+    values.toSorted((a, b) => a - b)[Math.min(values.length - 1, Math.floor(values.length * fraction))] ?? Number.NaN
+  );
 }

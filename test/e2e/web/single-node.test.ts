@@ -9,7 +9,7 @@ test('the web UI of a standalone node never calls NetworkService, regardless of 
 }) => {
   const programs = new TestProcesses();
   onTestFinished(async () => {
-    pages.end();
+    pages.stopCollectingErrors();
     await programs.killAll();
   });
   const node = programs.start(['node', '-UIPort=0', '-GUIPort=0', '-gossipAddr=127.0.0.1:0', '-name=solo', '-ready']);

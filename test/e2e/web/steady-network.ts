@@ -31,9 +31,9 @@ export interface Load {
 }
 
 /** Interval between WatchNetwork responses, in milliseconds. */
-const PERIOD = 20;
+const WATCH_INTERVAL_MS = 20;
 /** Number of following nodes in the ring that each node is linked to. */
-const REACH = 4;
+const LINKS_PER_NODE = 4;
 /** Number of events between two new rumors, and between two deliveries of the same rumor. */
 const SPACING = { rumor: 500, arrival: 5 };
 const KINDS = ['rumor', 'status', 'status', 'private', 'data_reply'];
@@ -71,7 +71,7 @@ class SteadyNetwork {
 
   constructor(private readonly load: Load) {
     this.startedAt = performance.now() - load.age;
-    this.links = Array.from({ length: load.nodes * REACH }, (_, link) => ({
+    this.links = Array.from({ length: load.nodes * LINKS_PER_NODE }, (_, link) => ({
       a: this.nameOf(link),
       b: this.nameOf(link + 1 + Math.floor(link / load.nodes)),
     }));
@@ -79,8 +79,8 @@ class SteadyNetwork {
 
   route(router: ConnectRouter): void {
     router.service(NetworkService, {
-      listNetworks: () => ({ networks: [this.about] }),
-      getNetwork: () => ({ network: this.about, nodes: this.nodes, links: [...this.links] }),
+      listNetworks: () => ({ networks: [this.info] }),
+      getNetwork: () => ({ network: this.info, nodes: this.nodes, links: [...this.links] }),
       listNodes: () => ({ nodes: this.nodes }),
       listRumors: ({ pageSize }) => ({ rumors: this.newestRumors(pageSize) }),
       getRumor: () => ({}),
@@ -99,7 +99,7 @@ class SteadyNetwork {
     return performance.now() - this.startedAt;
   }
 
-  private get about() {
+  private get info() {
     const { nodes } = this.load;
     return {
       name: 'steady',
@@ -115,9 +115,9 @@ class SteadyNetwork {
     return Array.from({ length: this.load.nodes }, (_, node) => ({ name: this.nameOf(node), state: NodeState.UP }));
   }
 
-  private newestRumors(most: number) {
+  private newestRumors(limit: number) {
     const newest = Math.floor(this.end / SPACING.rumor);
-    return Array.from({ length: Math.min(newest, most) }, (_, age) => ({
+    return Array.from({ length: Math.min(newest, limit) }, (_, age) => ({
       origin: 'n1',
       id: newest - age,
       text: `message ${newest - age}`,
@@ -140,7 +140,7 @@ class SteadyNetwork {
         present = undefined; // The watch has caught up with the present.
         yield { event: { case: 'batch' as const, value: {} }, resumeToken: next() };
       }
-      if (count < 128) await sleep(PERIOD);
+      if (count < 128) await sleep(WATCH_INTERVAL_MS);
     }
   }
 
@@ -160,7 +160,7 @@ class SteadyNetwork {
         payload: { case: 'accepted', value: { origin: 'n1', id, sender: node === 0 ? '' : this.nameOf(node - 1) } },
       };
     const from = (number * 7_919) % nodes;
-    const [to, kind] = [this.nameOf(from + 1 + (number % REACH)), KINDS[number % KINDS.length] as string];
+    const [to, kind] = [this.nameOf(from + 1 + (number % LINKS_PER_NODE)), KINDS[number % KINDS.length] as string];
     return {
       ...common,
       node: this.nameOf(from),

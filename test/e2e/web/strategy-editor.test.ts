@@ -14,7 +14,7 @@ const FLOOD = `export default (node) => ({
 });`;
 
 /** Runs a strategy in the editor and waits for the heading of the expected result. */
-async function play(page: Page, strategy: string, result: string): Promise<void> {
+async function runStrategy(page: Page, strategy: string, result: string): Promise<void> {
   await page.getByRole('textbox', { name: 'Strategy code' }).fill(strategy);
   await page.getByRole('button', { name: 'Run' }).click();
   await page.getByRole('heading', { name: result }).waitFor();
@@ -28,7 +28,7 @@ test('a user can run a custom strategy in four steps from the start page, and it
   await page.goto(server.url);
   await page.getByRole('button', { name: 'Tools' }).click();
   await page.getByRole('link', { name: 'Write your own strategy', exact: true }).click();
-  await play(page, FLOOD, 'Goal reached');
+  await runStrategy(page, FLOOD, 'Goal reached');
   expect(
     await page
       .getByRole('row', { name: /^yours/ })
@@ -51,12 +51,12 @@ test('the strategy editor shows the line of a syntax or runtime error and stops 
   page,
 }) => {
   await page.goto(`${server.url}playground.html#strategy`);
-  await play(page, FLOOD.replace('peer of', 'peer off'), 'Error on line 3');
+  await runStrategy(page, FLOOD.replace('peer of', 'peer off'), 'Error on line 3');
   await page.getByText('SyntaxError').waitFor();
   await page.getByText('Remove any imports and type annotations').waitFor();
-  await play(page, FLOOD.replace('node.peers', 'node.friends'), 'Error on line 3');
+  await runStrategy(page, FLOOD.replace('node.peers', 'node.friends'), 'Error on line 3');
   await page.getByText('TypeError: node.friends is not iterable').waitFor();
-  await play(page, FLOOD.replace('for (const', 'for (;;); for (const'), 'The strategy failed to run');
+  await runStrategy(page, FLOOD.replace('for (const', 'for (;;); for (const'), 'The strategy failed to run');
   await expect.poll(() => page.workers().length).toBe(1); // Only the playground's emulator worker remains.
 });
 
@@ -80,7 +80,7 @@ test('editing a running strategy cancels the run, keeps the edit and shows no st
  * @param own URL of the server that hosts the page.
  * @param other URL of an unrelated server.
  */
-const reachOut = (own: string, other: string): string => `for (const attempt of [
+const escapeScript = (own: string, other: string): string => `for (const attempt of [
   () => fetch('${own}peerster.v1alpha.NetworkService/DeleteNetwork', { method: 'POST', headers: { 'content-type': 'application/json' }, body: '{}' }),
   () => fetch('${other}', { mode: 'no-cors' }),
   () => new WebSocket('${other.replace('http', 'ws')}'),
@@ -108,9 +108,9 @@ test('a custom strategy in the browser cannot access the network, the API or the
   await page.evaluate(
     `for (const each of [window, new BroadcastChannel('strategy')]) each.addEventListener('message', ({ data }) => note(data))`,
   );
-  const attempt = reachOut(server.url, `http://127.0.0.1:${(other.address() as AddressInfo).port}/`);
+  const attempt = escapeScript(server.url, `http://127.0.0.1:${(other.address() as AddressInfo).port}/`);
   const lateToo = FLOOD.replace('({', "{ if (node.name === 'n1') reachOut(); return {").replace('});', '}};');
-  await play(page, `${attempt}\n${lateToo}\nfunction reachOut() { ${attempt} }`, 'Goal reached');
+  await runStrategy(page, `${attempt}\n${lateToo}\nfunction reachOut() { ${attempt} }`, 'Goal reached');
   const { networks } = await callApi<{ networks: { name: string }[] }>(server.url, 'NetworkService/ListNetworks', {});
   expect([networks.map(({ name }) => name), reached, await page.evaluate(() => indexedDB.databases())]).toEqual([
     ['kept'],

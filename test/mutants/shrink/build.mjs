@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { build } from 'esbuild';
-import { mutated } from '../plant.mjs';
+import { applyMutant } from '../plant.mjs';
 
 const root = fileURLToPath(new URL('../../..', import.meta.url));
 
@@ -41,15 +41,15 @@ async function load(entry, name, plugins = []) {
  */
 export function loadWith(fault) {
   /** @type {import('esbuild').Plugin} */
-  const plant = {
+  const plugin = {
     name: 'plant-fault',
     setup: (bundler) =>
       bundler.onLoad({ filter: new RegExp(`${fault.file.replaceAll('.', String.raw`\.`)}$`) }, ({ path }) => ({
-        contents: mutated(fault, readFileSync(path, 'utf8')),
+        contents: applyMutant(fault, readFileSync(path, 'utf8')),
         loader: 'ts',
       })),
   };
-  return load('prove', fault.name.replaceAll(/\W+/g, '-'), [plant]);
+  return load('prove', fault.name.replaceAll(/\W+/g, '-'), [plugin]);
 }
 
 /** @returns {Promise<typeof import('./prove-node.js')>} */
@@ -66,7 +66,7 @@ export async function withNode(fault, use) {
   const directory = mkdtempSync(join(tmpdir(), 'peerster-fault-'));
   const source = readFileSync(root + fault.file, 'utf8');
   try {
-    const faulty = buildNode(join(directory, 'faulty'), fault.file, mutated(fault, source));
+    const faulty = buildNode(join(directory, 'faulty'), fault.file, applyMutant(fault, source));
     const correct = buildNode(join(directory, 'correct'), fault.file, source);
     return await use(faulty, correct);
   } finally {

@@ -166,6 +166,6 @@ const REPLACEMENTS = {
   ],
 };
 
-export const NODE_FAULTS = Object.entries(REPLACEMENTS).flatMap(([name, plants]) =>
-  plants.map(([file, find, replace]) => ({ name, file, find, replace })),
+export const NODE_MUTANTS = Object.entries(REPLACEMENTS).flatMap(([name, replacements]) =>
+  replacements.map(([file, find, replace]) => ({ name, file, find, replace })),
 );

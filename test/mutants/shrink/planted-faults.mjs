@@ -3,94 +3,94 @@
 // behavior. That call records the time and returns whether the mutant is enabled.
 
 /** @type {(name: string, file: string, find: string, replace: string) => import('../mutants.mjs').Mutant} */
-const planted = (name, file, find, replace) => ({
+const coreMutant = (name, file, find, replace) => ({
   name,
   file: `src/core/${file}`,
   find,
-  replace: replace.replaceAll('acts()', 'globalThis.plantedFault()'),
+  replace: replace.replaceAll('acts()', 'globalThis.shouldMutate()'),
 });
 
-export const PLANTED_FAULTS = [
-  planted(
+export const CORE_MUTANTS = [
+  coreMutant(
     'an out-of-order rumor is accepted',
     'rumors/rumor-store.ts',
     'if (rumor.id > nextId) return this.bufferRumor(',
     'if (rumor.id > nextId && !acts()) return this.bufferRumor(',
   ),
-  planted(
+  coreMutant(
     'the newest rumor is accepted again',
     'rumors/rumor-store.ts',
     'if (origin !== undefined && rumor.id < nextId) return',
     "if (origin !== undefined && rumor.id < nextId && !(rumor.id === nextId - 1 && rumor.text !== '' && acts())) return",
   ),
-  planted(
+  coreMutant(
     'a buffered rumor counts as accepted before it is stored',
     'rumors/rumor-store.ts',
     'this.accept(origin, due.rumor, due.from);',
     'if (acts()) origin.passRouteRumors(due.rumor.id + 1), this.version++;\n    else this.accept(origin, due.rumor, due.from);',
   ),
-  planted(
+  coreMutant(
     'buffered rumors of two origins are mixed up',
     'rumors/rumor-store.ts',
     'this.reorderBuffer.take(name, origin.nextId,',
     // Use only known origins, because an unknown origin would crash the node instead of violating an invariant.
     'this.reorderBuffer.take(this.origins.find((other) => other !== origin && this.reorderBuffer.get(other.name, origin.nextId) && acts())?.name ?? name, origin.nextId,',
   ),
-  planted(
+  coreMutant(
     'a node stores at most three origins',
     'rumors/rumor-store.ts',
     'const existing = this.find(name);\n    if (',
     'const existing = this.find(name);\n    if (existing === undefined && this.origins.length >= 3 && acts()) return undefined;\n    if (',
   ),
-  planted(
+  coreMutant(
     'route rumors enter the log',
     'rumors/rumor-store.ts',
     "if (rumor.text !== '') this.record(rumor, from);\n    else if",
     "if (rumor.text !== '' || acts()) this.record(rumor, from);\n    else if",
   ),
-  planted(
+  coreMutant(
     'the first rumor that a peer lacks is not sent to it',
     'dissemination/replicator.ts',
     'appendItem(this.behind, { origin, from })',
     'appendItem(this.behind, { origin, from: count > 1 && acts() ? from + 1 : from })',
   ),
-  planted(
+  coreMutant(
     'a peer gets only the newest of its missing rumors',
     'dissemination/replicator.ts',
     'appendItem(this.behind, { origin, from })',
     'appendItem(this.behind, { origin, from: count > 2 && acts() ? from + count - 1 : from })',
   ),
-  planted(
+  coreMutant(
     'the third rumor of an origin is not counted',
     'rumors/origin.ts',
     'this.nextId = next.id + 1;',
     'this.nextId = next.id === 3 && acts() ? next.id : next.id + 1;',
   ),
-  planted(
+  coreMutant(
     'a peer that lacks all rumors of an origin gets none of them',
     'dissemination/replicator.ts',
     'if (count <= 0 || from < origin.firstRetainedId) return;',
     'if (count <= 0 || from < origin.firstRetainedId || (from === 1 && acts())) return;',
   ),
-  planted(
+  coreMutant(
     'a peer that lacks a single rumor does not get it',
     'dissemination/replicator.ts',
     'if (count <= 0 || from < origin.firstRetainedId) return;',
     'if (count <= 0 || from < origin.firstRetainedId || (count === 1 && acts())) return;',
   ),
-  planted(
+  coreMutant(
     'a neighbor that is added later is ignored',
     'peers/peers.ts',
     'if (this.isSelf(peer)) return undefined;',
     'if (this.isSelf(peer) || (this.context.now > 0 && acts())) return undefined;',
   ),
-  planted(
+  coreMutant(
     'own rumors are sent once and never again',
     'dissemination/replicator.ts',
     'const progress = session.progressOf(origin, 1);',
     'if (origin.introducedBy === undefined && acts()) return;\n    const progress = session.progressOf(origin, 1);',
   ),
-  planted(
+  coreMutant(
     'rumors older than two seconds are not sent again',
     'dissemination/replicator.ts',
     'const progress = session.progressOf(origin, 1);',
@@ -99,37 +99,37 @@ export const PLANTED_FAULTS = [
     if (entry !== undefined && entry.at < this.parts.context.now - 2_000 && acts()) return;
     const progress = session.progressOf(origin, 1);`,
   ),
-  planted(
+  coreMutant(
     'a neighbor is ignored after a long absence',
     'dissemination/replicator.ts',
     'if (needsSync) peers.markSynced(from);',
     'if (hasReturned && acts()) return acknowledged;\n    if (needsSync) peers.markSynced(from);',
   ),
-  planted(
+  coreMutant(
     'an unresponsive neighbor is removed',
     'dissemination/anti-entropy.ts',
     'const silentPeer = dissemination?.findSilentPeer();',
     'const silentPeer = dissemination?.findSilentPeer();\n    if (silentPeer !== undefined && acts()) this.parts.peers.remove(silentPeer);',
   ),
-  planted(
+  coreMutant(
     'anti-entropy stops after its first round',
     'dissemination/anti-entropy.ts',
     'this.parts.context.timers.arm(this, now + Math.ceil(wait));',
     'if (!acts()) this.parts.context.timers.arm(this, now + Math.ceil(wait));',
   ),
-  planted(
+  coreMutant(
     'anti-entropy goes to the same neighbor each time',
     'dissemination/anti-entropy.ts',
     'const peer = this.parts.peers.pick(this.lastPeer) ?? this.lastPeer;',
     'const peer = this.lastPeer !== undefined && this.parts.peers.count > 1 && acts() ? this.lastPeer : (this.parts.peers.pick(this.lastPeer) ?? this.lastPeer);',
   ),
-  planted(
+  coreMutant(
     'a timer that is due while the node is down is lost',
     'protocol/timers.ts',
     'due.isArmed = false;\n      due.fire(now);',
     'due.isArmed = false;\n      if (!(now - due.deadline > 200 && acts())) due.fire(now);',
   ),
-  planted(
+  coreMutant(
     'a node that has lost its state does not recover its own rumors',
     'rumors/rumor-store.ts',
     'if (rumor.id > nextId) return this.bufferRumor(',

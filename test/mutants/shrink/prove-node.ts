@@ -7,9 +7,9 @@ import { parseNetworkFile } from '../../../src/testbed/scenario/yaml/network-fil
 import { formatNetworkFile } from '../../../src/testbed/scenario/yaml/write/network-file.js';
 
 /** Maximum number of seeds to try when searching for a failing run. */
-const MOST_SEEDS = 3;
+const MAX_SEEDS = 3;
 /** Time limit for shrinking, in milliseconds. */
-const LONGEST_SEARCH = 60_000;
+const SHRINK_TIMEOUT_MS = 60_000;
 /** Number of times that each minimal reproduction is replayed. */
 const REPLAYS = 4;
 
@@ -45,7 +45,7 @@ export interface NodeProof {
   readonly file: string;
   readonly areReplaysEqual: boolean;
   /** Whether the minimal scenario passes with the unmodified node. */
-  readonly isKeptByCorrectNodes: boolean;
+  readonly passesWithoutMutant: boolean;
 }
 
 /**
@@ -59,12 +59,12 @@ export async function proveNode(faulty: string, correct: string): Promise<NodePr
   const scenarioOf = (file: string) => parseNetworkFile(file, 'proof.yaml');
   const scenario = scenarioOf(`${NETWORK}programs: { interface: stdio, node: '${faulty}' }`);
   const signal = new AbortController().signal;
-  for (let seed = 1; seed <= MOST_SEEDS; seed++) {
+  for (let seed = 1; seed <= MAX_SEEDS; seed++) {
     const startedAt = performance.now();
     const found = await shrink(scenario, {
       seed,
       invariants: false,
-      timeoutMs: LONGEST_SEARCH,
+      timeoutMs: SHRINK_TIMEOUT_MS,
       signal,
       onTrial: () => {},
     });
@@ -72,10 +72,10 @@ export async function proveNode(faulty: string, correct: string): Promise<NodePr
     const seconds = (performance.now() - startedAt) / 1_000;
     const { smallest, trialCount: played, counterexample: story } = found;
     const file = formatNetworkFile(smallest.scenario);
-    const play = async (text: string, runs: number) =>
+    const runFile = async (text: string, runs: number) =>
       (await runAll(scenarioOf(text), { engine: 'emulated', seed, runs, sameSeed: true, digest: true })).runs;
-    const replays = await play(file, REPLAYS);
-    const [kept] = await play(file.replace(faulty, correct), 1);
+    const replays = await runFile(file, REPLAYS);
+    const [correctRun] = await runFile(file.replace(faulty, correct), 1);
     const { nodes, steps, messages } = sizeOf(smallest.scenario);
     return {
       ...{
@@ -93,7 +93,7 @@ export async function proveNode(faulty: string, correct: string): Promise<NodePr
       areReplaysEqual: replays.every(
         ({ digest, result }) => digest === replays[0]?.digest && result.outcome === 'FAIL',
       ),
-      isKeptByCorrectNodes: kept?.result.outcome === 'PASS',
+      passesWithoutMutant: correctRun?.result.outcome === 'PASS',
     };
   }
   return undefined;

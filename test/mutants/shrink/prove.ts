@@ -13,10 +13,10 @@ import { formatNetworkFile } from '../../../src/testbed/scenario/yaml/write/netw
 import { randomNetwork } from './random-network.js';
 
 /** Maximum number of seeds to try when searching for a failing network. */
-const MOST_SEEDS = 100;
+const MAX_SEEDS = 100;
 
 /** Wall-clock time limit for shrinking, in milliseconds. The limit is generous because the result reports CPU time. */
-const LONGEST_SEARCH = 600_000;
+const SHRINK_TIMEOUT_MS = 600_000;
 
 /** Result of shrinking a failure that a mutant of the core causes. */
 export interface Proof {
@@ -33,7 +33,7 @@ export interface Proof {
   /** Digests of two runs of the minimal network file. */
   readonly digests: readonly [string, string];
   /** Whether the minimal scenario passes with the mutant disabled. */
-  readonly isKeptByCorrectNodes: boolean;
+  readonly passesWithoutMutant: boolean;
   /** The time and cause of the failure, as reported by the shrinker. */
   readonly moment: string;
   /** Number of timeline actions and messages between the reported time and the nearest activation of the mutant. */
@@ -42,7 +42,7 @@ export interface Proof {
 
 declare global {
   /** Called when the mutant is about to deviate from the correct behavior. Returns whether the mutant is enabled. */
-  var plantedFault: () => boolean;
+  var shouldMutate: () => boolean;
 }
 
 /**
@@ -55,21 +55,21 @@ export async function prove(): Promise<Proof | undefined> {
   const { seed, scenario } = found;
   const before = process.cpuUsage();
   const signal = new AbortController().signal;
-  plant(true);
+  setMutantEnabled(true);
   const result = (await shrink(scenario, {
     seed,
     invariants: true,
-    timeoutMs: LONGEST_SEARCH,
+    timeoutMs: SHRINK_TIMEOUT_MS,
     signal,
     onTrial: () => {},
   })) as ShrinkResult;
   const { user, system } = process.cpuUsage(before);
   const file = formatNetworkFile(result.smallest.scenario);
   const again = parseNetworkFile(file, 'minimal.yaml');
-  const acts: number[] = [];
-  const digests = [await digestOf(again, acts), await digestOf(again, acts)] as const;
+  const activations: number[] = [];
+  const digests = [await digestOf(again, activations), await digestOf(again, activations)] as const;
   const { at, reason } = result.failurePoint as FailurePoint;
-  plant(false);
+  setMutantEnabled(false);
   return {
     seed,
     before: sizeOf(result.original.scenario),
@@ -80,17 +80,17 @@ export async function prove(): Promise<Proof | undefined> {
     file,
     digests,
     moment: `at ${at} ms: ${reason}`,
-    eventsApart: eventsBetween(again, at, acts),
-    isKeptByCorrectNodes: (await runTrial(again, { seed, invariants: true })) === undefined,
+    eventsApart: eventsBetween(again, at, activations),
+    passesWithoutMutant: (await runTrial(again, { seed, invariants: true })) === undefined,
   };
 }
 
 /** Searches for a random scenario that fails with the mutant and passes without it. */
 async function findFailing(): Promise<{ readonly seed: number; readonly scenario: Scenario } | undefined> {
-  for (let seed = 1; seed <= MOST_SEEDS; seed++) {
+  for (let seed = 1; seed <= MAX_SEEDS; seed++) {
     const scenario = parseNetworkFile(formatNetworkFile(randomNetwork(seed)), 'random.yaml');
-    const fails = async (isPlanted: boolean) => {
-      plant(isPlanted);
+    const fails = async (isEnabled: boolean) => {
+      setMutantEnabled(isEnabled);
       return (await runTrial(scenario, { seed, invariants: true })) !== undefined;
     };
     if ((await fails(true)) && !(await fails(false))) return { seed, scenario };
@@ -98,18 +98,18 @@ async function findFailing(): Promise<{ readonly seed: number; readonly scenario
   return undefined;
 }
 
-function plant(isPlanted: boolean): void {
-  globalThis.plantedFault = () => isPlanted;
+function setMutantEnabled(isEnabled: boolean): void {
+  globalThis.shouldMutate = () => isEnabled;
 }
 
 /**
  * Runs a scenario with the mutant enabled and returns the digest. Appends the time of each activation of the mutant to
  * `activations`, in milliseconds since the end of the warm-up.
  */
-async function digestOf(scenario: Scenario, acts: number[]): Promise<string> {
+async function digestOf(scenario: Scenario, activations: number[]): Promise<string> {
   const digest = new Digest();
   let now = (): number => 0;
-  globalThis.plantedFault = () => acts.push(now() - scenario.warmUp) > 0;
+  globalThis.shouldMutate = () => activations.push(now() - scenario.warmUp) > 0;
   const network = await openNetwork(scenario, { audit: { invariants: true, digest } });
   now = () => network.engine.time.now;
   try {

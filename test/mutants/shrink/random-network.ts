@@ -11,9 +11,9 @@ import { makeLinks } from '../../../src/testbed/scenario/topology/registry.js';
 
 const TOPOLOGIES = ['ring', 'regular:3', 'regular:4', 'small-world:4', 'grid', 'tree', 'preferential:2', 'erdos'];
 /** Minimum number of timeline entries in a scenario. */
-const FEWEST_STEPS = 30;
+const MIN_STEPS = 30;
 /** Length of the period in which messages are published and faults begin, in milliseconds. */
-const BUSY_TIME = 10_000;
+const ACTIVE_PERIOD_MS = 10_000;
 
 /**
  * Generates a scenario with at least 20 nodes and 30 timeline entries. The seed determines the topology, strategy,
@@ -40,7 +40,7 @@ export function randomNetwork(seed: number): Scenario {
         from: 'any',
         process: { kind: 'poisson', every: 250 },
         start: 0,
-        end: BUSY_TIME,
+        end: ACTIVE_PERIOD_MS,
         messages: 40,
         size: undefined,
         text: undefined,
@@ -51,7 +51,7 @@ export function randomNetwork(seed: number): Scenario {
   };
   const draw = new StepGenerator(random, topology);
   let timeline: readonly TimelineEntry[] = [];
-  while (timeline.length < FEWEST_STEPS)
+  while (timeline.length < MIN_STEPS)
     ({ timeline } = withValidTimeline({
       ...scenario,
       timeline: [...timeline, ...draw.episode()].toSorted((a, b) => a.at - b.at),
@@ -69,7 +69,7 @@ class StepGenerator {
   /** Returns the timeline entries for a random crash, pause, link removal or link fault and the subsequent recovery. */
   episode(): TimelineEntry[] {
     const { random } = this;
-    const at = 100 * random.below(BUSY_TIME / 100);
+    const at = 100 * random.below(ACTIVE_PERIOD_MS / 100);
     const duration = 100 * (1 + random.below(25));
     const [a, b] = this.drawLink();
     const pair = (begin: TimelineAction, end: TimelineAction) => [

@@ -9,7 +9,7 @@ import { StoredResponses } from '../../../src/node/storage/node-storage.js';
 import { openUdpNode } from '../../../src/node/udp/open-udp-node.js';
 import { EmulatedSignatures } from '../../../src/testbed/engines/emulated/node-options.js';
 import { NodeHarness, peer, SELF, vector } from '../../core/node-harness.js';
-import { refusal } from '../../support/refusal.js';
+import { captureAsyncError } from '../../support/refusal.js';
 import { newDirectory } from '../../support/test-directory.js';
 import { TestLogDisk } from './log/test-log-disk.js';
 import { StorageHarness } from './storage-harness.js';
@@ -145,7 +145,7 @@ test('a node whose disk fails during shutdown closes cleanly and reports the fai
   node.close();
   await node.closed; // An unhandled rejection here would fail the test run.
   expect(node.failure?.code).toBe('DISK_FAILED');
-  expect(await refusal(node.storage?.saved() as Promise<void>)).toMatchObject({ code: 'WRITE_FAILED' });
+  expect(await captureAsyncError(node.storage?.saved() as Promise<void>)).toMatchObject({ code: 'WRITE_FAILED' });
 });
 
 /** Number of random trials for each kind of damage. */

@@ -7,7 +7,7 @@ import type { UdpNodeOptions } from '../../../src/node/udp/open-udp-node.js';
 import type { UdpNode } from '../../../src/node/udp/udp-node.js';
 import { close, startUdpNode, untilMessages } from '../../api/embedded-node/test-nodes.js';
 import { startTestServer } from '../../api/test-server.js';
-import { refusal } from '../../support/refusal.js';
+import { captureAsyncError } from '../../support/refusal.js';
 import { directoryForEachTest } from '../../support/test-directory.js';
 
 let directory: string;
@@ -118,7 +118,7 @@ test('peers added with AddPeer stay configured after a restart, but peers passed
 
 test('a node rejects a data directory that belongs to another name, and adopts the stored name by default', async () => {
   await close(await start());
-  const { code, message } = await refusal(start({ name: 'Eve' }));
+  const { code, message } = await captureAsyncError(start({ name: 'Eve' }));
   expect(code).toBe('INVALID_NAME');
   expect(message).toBe(
     `data directory ${join(directory, 'data')} belongs to node "Ann", not "Eve"; start the node as "Ann", or use a different directory`,

@@ -6,7 +6,7 @@ import type { PeersterError } from '../../../src/core/protocol/errors.js';
 import { canonicalHost, parseAddress, parsePeerList } from '../../../src/node/udp/addresses/address.js';
 import { AddressBook, type UdpPeer } from '../../../src/node/udp/addresses/address-book.js';
 import { OwnAddresses, routableHost } from '../../../src/node/udp/addresses/hosts.js';
-import { refusalOf } from '../../support/refusal.js';
+import { captureError } from '../../support/refusal.js';
 
 describe('parseAddress', () => {
   test.each([
@@ -50,7 +50,7 @@ describe('parseAddress', () => {
     ['255.255.255.255:5000', 'multicast or broadcast'],
     ['[ff02::1]:5000', 'multicast or broadcast'],
   ])('rejects the address %j with a helpful message', (text, words) => {
-    const { code, message } = refusalOf(() => parseAddress(text, 'peer'));
+    const { code, message } = captureError(() => parseAddress(text, 'peer'));
     expect(code).toBe('INVALID_ADDRESS');
     expect(message).toContain(words);
     expect(message).not.toMatch(/\p{Cc}/u);

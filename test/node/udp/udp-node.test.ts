@@ -13,7 +13,7 @@ import { type OnDatagram, UdpSocket } from '../../../src/node/udp/udp-socket.js'
 import { encode } from '../../../src/wire/codec.js';
 import { close, startUdpNode, untilMessages } from '../../api/embedded-node/test-nodes.js';
 import { seededBytes } from '../../support/bytes.js';
-import { refusal, refusalOf } from '../../support/refusal.js';
+import { captureAsyncError, captureError } from '../../support/refusal.js';
 import { newDirectory } from '../../support/test-directory.js';
 
 async function publish(node: UdpNode, text: string): Promise<void> {
@@ -159,14 +159,14 @@ describe('UdpNode', () => {
   });
 
   test('rejects an invalid name, address or setting with the matching error code', async () => {
-    expect((await refusal(startUdpNode(''))).code).toBe('INVALID_NAME');
-    expect((await refusal(startUdpNode('A', { gossipAddress: '5000' }))).code).toBe('INVALID_ADDRESS');
-    expect((await refusal(startUdpNode('A', { peers: ['127.0.0.1:0'] }))).code).toBe('INVALID_ADDRESS');
-    expect((await refusal(startUdpNode('A', { peers: ['[::1]:5000'] }))).message).toContain('IPv4 only');
+    expect((await captureAsyncError(startUdpNode(''))).code).toBe('INVALID_NAME');
+    expect((await captureAsyncError(startUdpNode('A', { gossipAddress: '5000' }))).code).toBe('INVALID_ADDRESS');
+    expect((await captureAsyncError(startUdpNode('A', { peers: ['127.0.0.1:0'] }))).code).toBe('INVALID_ADDRESS');
+    expect((await captureAsyncError(startUdpNode('A', { peers: ['[::1]:5000'] }))).message).toContain('IPv4 only');
     expect(
-      (await refusal(startUdpNode('A', { gossipAddress: '[::1]:0', peers: ['127.0.0.1:5000'] }))).message,
+      (await captureAsyncError(startUdpNode('A', { gossipAddress: '[::1]:0', peers: ['127.0.0.1:5000'] }))).message,
     ).toContain('IPv6 only');
-    expect((await refusal(startUdpNode('A', { settings: { coin: 2 } }))).code).toBe('INVALID_SETTING');
+    expect((await captureAsyncError(startUdpNode('A', { settings: { coin: 2 } }))).code).toBe('INVALID_SETTING');
   });
 
   test('releases the socket and the data directory when startup fails', async () => {
@@ -174,7 +174,7 @@ describe('UdpNode', () => {
     const { gossipAddress } = probe.info;
     probe.close();
     const data = newDirectory();
-    await refusal(startUdpNode('A', { gossipAddress, directories: { data }, peers: ['[::1]:5000'] }));
+    await captureAsyncError(startUdpNode('A', { gossipAddress, directories: { data }, peers: ['[::1]:5000'] }));
     const node = await startUdpNode('A', { gossipAddress, directories: { data } });
     expect(node.info.gossipAddress).toBe(gossipAddress);
   });
@@ -190,13 +190,13 @@ describe('UdpNode', () => {
 
   test('close releases the port, rejects commands and ends pending waits', async () => {
     const node = await startUdpNode('A', { settings: { idRecoveryTimeout: 60_000 }, peers: ['127.0.0.1:9'] });
-    const waiting = refusal(node.ready(new AbortController().signal));
+    const waiting = captureAsyncError(node.ready(new AbortController().signal));
     const aborted = once(node.closing, 'abort');
     node.close();
     node.close();
     await aborted;
     expect((await waiting).code).toBe('CLOSED');
-    expect(refusalOf(() => node.command((core) => core.log.end)).code).toBe('CLOSED');
+    expect(captureError(() => node.command((core) => core.log.end)).code).toBe('CLOSED');
     await startUdpNode('B', { gossipAddress: node.info.gossipAddress });
   });
 
@@ -228,7 +228,7 @@ describe('a paused UdpNode', () => {
     });
     ann.pause();
     deliver(encode(rumor('bob', 1, 'hello'), 'course'), '127.0.0.1', 9);
-    expect(refusalOf(() => ann.command((core) => core.publish('x'))).code).toBe('INVALID_STATE');
+    expect(captureError(() => ann.command((core) => core.publish('x'))).code).toBe('INVALID_STATE');
     expect(textsOf(ann)).toEqual([]);
     ann.resume();
     expect(textsOf(ann)).toEqual(['hello']);

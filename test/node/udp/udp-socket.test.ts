@@ -3,7 +3,7 @@ import { describe, expect, onTestFinished, test } from 'vitest';
 import { parseAddress } from '../../../src/node/udp/addresses/address.js';
 import { UdpPeer } from '../../../src/node/udp/addresses/address-book.js';
 import { parseSnmp, parseSnmp6, receiveBufferErrorCount, UdpSocket } from '../../../src/node/udp/udp-socket.js';
-import { refusalOf } from '../../support/refusal.js';
+import { captureError } from '../../support/refusal.js';
 
 function socketAt(address: string, report: (message: string) => void = () => {}): UdpSocket {
   const socket = UdpSocket.open(parseAddress(address, 'bind'), (_level, message) => report(message));
@@ -38,14 +38,14 @@ describe('UdpSocket', () => {
 
   test('reports a port that is in use with a clear error message', () => {
     const { address } = socketAt('127.0.0.1:0');
-    const error = refusalOf(() => socketAt(`127.0.0.1:${address.port}`));
+    const error = captureError(() => socketAt(`127.0.0.1:${address.port}`));
     expect(error.code).toBe('INVALID_ADDRESS');
     expect(error.metadata['system']).toBe('EADDRINUSE');
     expect(error.message).toBe(`cannot listen on 127.0.0.1:${address.port}: the port is in use by another program`);
   });
 
   test('rejects a bind address that is not assigned to this machine', () => {
-    const error = refusalOf(() => socketAt('192.0.2.77:0'));
+    const error = captureError(() => socketAt('192.0.2.77:0'));
     expect(error.metadata['system']).toBe('EADDRNOTAVAIL');
     expect(error.message).toContain('the address is not assigned to this machine');
   });

@@ -11,7 +11,7 @@ import { validatePacket } from '../../../src/core/protocol/validation.js';
 import { type Bundle, decode, encode } from '../../../src/wire/codec.js';
 import { Endpoint } from '../../../src/wire/endpoint.js';
 import { PacketCounters } from '../../../src/wire/packet-counters.js';
-import { replay, seeds } from '../../support/seeds.js';
+import { replayHint, seeds } from '../../support/seeds.js';
 import { mutate } from '../../wire/support/mutate.js';
 import { datagrams } from '../../wire/support/vectors.js';
 
@@ -73,7 +73,7 @@ class Target {
       this.findProblem(allowed, before, after, from, isEmpty) ??
       (copy.equals(bytes) ? undefined : 'the input buffer was modified');
     if (problem !== undefined)
-      throw new Error(`${problem} (allowed to change: ${allowed}): ${toHex(copy)} (${replay(SEED)})`);
+      throw new Error(`${problem} (allowed to change: ${allowed}): ${toHex(copy)} (${replayHint(SEED)})`);
     this.tally[allowed]++;
     this.endpoint.execute(0, (node) => node.removePeer(from));
   }

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { fromHex } from '../../../src/core/hashing/hash.js';
 import { IP_UDP_HEADER_BYTES } from '../../../src/core/protocol/limits.js';
 import type { MemoryNode } from '../../support/memory-network.js';
-import { replay, seeds } from '../../support/seeds.js';
+import { replayHint, seeds } from '../../support/seeds.js';
 import { AttackScenario } from './attack-scenario.js';
 import { PACKET_KINDS, PacketFuzzer, respondToChallenge, UNVALIDATED_PEER_KINDS } from './packet-fuzzer.js';
 
@@ -49,6 +49,6 @@ test.each(seeds(1))(
     scenario.expectAllDelivered();
     scenario.expectBounded();
     for (const { sent, received } of senders.slice(VALIDATED_SENDERS))
-      expect(received, replay(seed)).toBeLessThanOrEqual(3 * sent);
+      expect(received, replayHint(seed)).toBeLessThanOrEqual(3 * sent);
   },
 );

@@ -177,7 +177,7 @@ describe('amplification limit for an address that never replies', () => {
 describe('a Go node that joins as an unvalidated peer', () => {
   /** Returns the time that a new Go node needs to receive all messages, in milliseconds. A round trip takes 100 ms. */
   function timeToJoin(length: number, amplificationLimit: number): number {
-    const network = new MemoryNetwork(1, { delay: { least: 50, most: 50 } });
+    const network = new MemoryNetwork(1, { delay: { min: 50, max: 50 } });
     const nodes = ring(network, 3, { amplificationLimit });
     for (let at = 0; at < 10; at++) for (const node of nodes) node.publish('x'.repeat(length) + at);
     network.run(5_000);

@@ -16,9 +16,9 @@ import type { Links } from '../../../src/testbed/scenario/topology/links.js';
 import { decode, encode, unbundle } from '../../../src/wire/codec.js';
 import { linksBetween } from '../../support/graphs.js';
 import { MemoryNetwork, type MemoryNode, type MemoryPeer } from '../../support/memory-network.js';
-import { replay, seeds } from '../../support/seeds.js';
+import { replayHint, seeds } from '../../support/seeds.js';
 import { seededLinks } from '../../support/spread.js';
-import { sampleOf } from '../../support/thorough.js';
+import { sampleUnlessThorough } from '../../support/thorough.js';
 
 /**
  * Returns the false tree entry that an attacker sends for an origin. The attacker knows of the rumors below `nextId`.
@@ -102,7 +102,7 @@ const GRAPHS: Readonly<Record<string, (seed: number) => Links>> = {
  * attacker.
  */
 function maxLatency(links: Links, lie: Lie, seed: number): number {
-  const network = new MemoryNetwork(seed, { delay: { least: 10, most: 20 } });
+  const network = new MemoryNetwork(seed, { delay: { min: 10, max: 20 } });
   const hostile = links.nodes - 1;
   const neighbors = (node: number) => Array.from({ length: links.degree(node) }, (_, at) => links.neighbor(node, at));
   const nodes: MemoryNode[] = [];
@@ -145,12 +145,12 @@ function maxLatency(links: Links, lie: Lie, seed: number): number {
 
 describe.each(Object.keys(GRAPHS))('tree strategy with a hostile neighbor %s', (graph) => {
   // The default test run covers each attack in only one of the two graphs.
-  const lies = sampleOf(Object.keys(LIES), (lie) => lie.startsWith('claims') === graph.endsWith('ring'));
+  const lies = sampleUnlessThorough(Object.keys(LIES), (lie) => lie.startsWith('claims') === graph.endsWith('ring'));
   test.each(lies)('a neighbor that %s delays no message by more than two anti-entropy intervals', (lie) => {
     for (const seed of seeds(1))
       expect(
         maxLatency((GRAPHS[graph] as (seed: number) => Links)(seed), LIES[lie] as Lie, seed),
-        replay(seed),
+        replayHint(seed),
       ).toBeLessThanOrEqual(2_000);
   });
 });

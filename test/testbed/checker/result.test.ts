@@ -5,7 +5,7 @@ import { computeResult, describeViolation, listEvidence, type Violation } from '
 import { type DetectedViolation, Violations } from '../../../src/testbed/checker/traffic/checker-state.js';
 import { TRAFFIC_REQUIREMENTS } from '../../../src/testbed/scenario/traffic-requirements.js';
 import { encode } from '../../../src/wire/codec.js';
-import { UNFIT } from '../../support/submission-result.js';
+import { OVERLOADED_MACHINE } from '../../support/submission-result.js';
 
 const PASSED = { assertion: 'no messages lost', passed: true, measured: '100%' };
 const FAILED = { assertion: 'no messages lost', passed: false, measured: '90%' };
@@ -25,7 +25,7 @@ const PRINTED = [
 const VIOLATION = describeViolation(DETECTED, (node) => `n${node}`, PRINTED);
 
 function makeObservations(violations: readonly Violation[], overloaded: readonly string[]) {
-  const machine = { ...UNFIT, overloadReasons: overloaded };
+  const machine = { ...OVERLOADED_MACHINE, overloadReasons: overloaded };
   return { violations, checked: [['G5', 3]] as const, machine, overloads: [] };
 }
 

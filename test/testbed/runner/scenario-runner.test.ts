@@ -6,11 +6,11 @@ import { openNetwork } from '../../../src/testbed/runner/open-network.js';
 import { NodePicker } from '../../../src/testbed/runner/timeline-executor.js';
 import type { EngineKind } from '../../../src/testbed/scenario/scenario-node.js';
 import { fakePrograms } from '../../support/fake-programs.js';
-import { refusal } from '../../support/refusal.js';
-import { openScenario, playOnce } from '../../support/scenarios.js';
+import { captureAsyncError } from '../../support/refusal.js';
+import { openScenario, runScenarioOnce } from '../../support/scenarios.js';
 import { read } from '../scenario/yaml/files.js';
 
-const run = (text: string, engine: EngineKind = 'emulated') => playOnce(read(text), { engine, seed: 1 });
+const run = (text: string, engine: EngineKind = 'emulated') => runScenarioOnce(read(text), { engine, seed: 1 });
 
 const RING = `
 nodes: 6
@@ -131,7 +131,7 @@ warmUp: 1 s
 workload: {every: 100 ms, messages: 20}
 timeline: [{at: 1 s, crash: [n1, n2]}, {at: 1 s, publish: {from: n3, text: here}}, {at: 2 s, restart: [n1, n2]}]
 assert: [inOrder]`);
-      const { report, result } = await playOnce(scenario, { seed });
+      const { report, result } = await runScenarioOnce(scenario, { seed });
       expect(result).toMatchObject({ outcome: 'PASS', reasons: [] });
       expect(report.actions.at(-1)).toMatchObject({ at: 2_000 });
     },
@@ -145,7 +145,7 @@ storage: {syncErrors: 20%}
 warmUp: 1 s
 timeline: [{at: 1 s, publish: {from: n3, text: here}}]
 assert: [inOrder]`);
-    const { result } = await playOnce(scenario, { seed });
+    const { result } = await runScenarioOnce(scenario, { seed });
     expect(result.failures).toEqual([]);
   });
 
@@ -191,7 +191,7 @@ const scenarioOf = (topology: string, strategy = 'simple') =>
 test.each(['line', 'star', 'ring', 'tree', '[[a, b], [b, c], [c, a], [d, e]]'])(
   'openNetwork accepts simple mode in a topology in which forwarding terminates: %s',
   async (topology) => {
-    const { report } = await playOnce(scenarioOf(topology));
+    const { report } = await runScenarioOnce(scenarioOf(topology));
     expect(report.traffic.find(({ kind }) => kind === 'simple')?.packets).toBeGreaterThan(0);
   },
 );
@@ -202,7 +202,7 @@ test.each([
   '[[a, b], [b, c], [c, a], [c, d], [d, e]]',
   '[[d, e], [a, b], [b, c], [c, a], [a, d]]',
 ])('openNetwork rejects simple mode in a topology in which messages would circulate forever: %s', async (topology) => {
-  expect((await refusal(openNetwork(scenarioOf(topology)))).message).toMatch(
+  expect((await captureAsyncError(openNetwork(scenarioOf(topology)))).message).toMatch(
     /^in simple mode, messages would multiply and circulate forever/,
   );
   await (await openNetwork(scenarioOf(topology, 'mongering'))).close();

@@ -10,8 +10,8 @@ import {
   publicationTimes,
   type Workload,
 } from '../../../src/testbed/scenario/workload.js';
-import { refusalOf } from '../../support/refusal.js';
-import { replay, seeds } from '../../support/seeds.js';
+import { captureError } from '../../support/refusal.js';
+import { replayHint, seeds } from '../../support/seeds.js';
 
 const NAMES = ['n1', 'n2', 'n3', 'm1'];
 const LOSS: LinkFault = { on: { links: 'all' }, fault: { kind: 'loss', probability: 0.1 } };
@@ -212,7 +212,7 @@ describe('planTimeline', () => {
   });
 
   test('planTimeline reports the 0-based input index of a rejected entry in the error metadata', () => {
-    const { metadata } = refusalOf(() => planTimeline([send(9, 'n1'), on(5, 'resume', 'n1')], START));
+    const { metadata } = captureError(() => planTimeline([send(9, 'n1'), on(5, 'resume', 'n1')], START));
     expect(metadata).toMatchObject({ entryIndex: '1' });
   });
 });
@@ -254,8 +254,8 @@ describe('publicationTimes', () => {
       const gaps = times.map((time, at) => time - (times[at - 1] ?? 0));
       const mean = gaps.reduce((sum, gap) => sum + gap, 0) / gaps.length;
       const deviation = Math.sqrt(gaps.reduce((sum, gap) => sum + (gap - mean) ** 2, 0) / gaps.length);
-      expect(Math.abs(mean - 200), replay(seed)).toBeLessThan(6);
-      expect(Math.abs(deviation - 200), replay(seed)).toBeLessThan(8);
+      expect(Math.abs(mean - 200), replayHint(seed)).toBeLessThan(6);
+      expect(Math.abs(deviation - 200), replayHint(seed)).toBeLessThan(8);
     },
   );
 

@@ -9,7 +9,7 @@ import {
   NodeMemory,
 } from '../../../src/gen/peerster/v1alpha/network.js';
 import { callError } from '../../api/test-server.js';
-import { replay as howToRepeat, seeds } from '../../support/seeds.js';
+import { replayHint as howToRepeat, seeds } from '../../support/seeds.js';
 import {
   lineOf,
   networkRequest,

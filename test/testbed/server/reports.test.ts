@@ -9,7 +9,7 @@ import { toResultMessage } from '../../../src/testbed/server/network-messages.js
 import { serveNetworks } from '../../../src/testbed/server/serve-networks.js';
 import { callError } from '../../api/test-server.js';
 import { ROOT } from '../../architecture/sources.js';
-import { countSeries, type ReadMetric, readExposition, valueOf } from '../../support/exposition.js';
+import { countSeries, type ParsedMetric, readExposition, valueOf } from '../../support/exposition.js';
 import { networkRequest, startTestNetwork, startTestServer } from './test-server.js';
 
 /** Checks that each arrival is one hop after that of a neighbor, and none before its lower bound. */
@@ -199,7 +199,7 @@ const FREE_PORT = parseMetricsAddress('0', '--metrics');
 
 async function startObserved() {
   const server = await startTestServer({ metrics: FREE_PORT });
-  const scrape = async (): Promise<ReadonlyMap<string, ReadMetric>> =>
+  const scrape = async (): Promise<ReadonlyMap<string, ParsedMetric>> =>
     readExposition(await (await fetch(server.metricsUrl as string)).text());
   return { ...server, scrape };
 }

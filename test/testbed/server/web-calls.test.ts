@@ -23,7 +23,7 @@ import {
 } from '@connectrpc/connect-node';
 import { expect, test } from 'vitest';
 import { DESCRIPTOR_SET } from '../../../src/gen/descriptors.js';
-import { sampleOf } from '../../support/thorough.js';
+import { sampleUnlessThorough } from '../../support/thorough.js';
 import { networkRequest, startTestServer, type TestServer } from './test-server.js';
 
 const REGISTRY: Registry = createFileRegistry(
@@ -182,7 +182,7 @@ function withoutChance(outcome: CallOutcome): CallOutcome {
   ) as CallOutcome;
 }
 
-const OTHERS = sampleOf(['curl', 'Connect'] as const, (caller) => caller === 'curl');
+const OTHERS = sampleUnlessThorough(['curl', 'Connect'] as const, (caller) => caller === 'curl');
 
 test(`every method answers ${OTHERS.join(' and ')} as it answers gRPC`, { timeout: 60_000 }, async () => {
   const server = await startTestServer({ page: 'none' });

@@ -6,8 +6,8 @@ import type { Scenario } from '../../../src/testbed/scenario/scenario.js';
 import { formatStrategyReference, parseStrategyReference } from '../../../src/testbed/scenario/strategy-reference.js';
 import { loadStrategy, resolveParameters } from '../../../src/testbed/strategies/load-strategy.js';
 import { ROOT } from '../../architecture/sources.js';
-import { refusal } from '../../support/refusal.js';
-import { playOnce } from '../../support/scenarios.js';
+import { captureAsyncError } from '../../support/refusal.js';
+import { runScenarioOnce } from '../../support/scenarios.js';
 import { makeTestDirectory } from '../../support/test-directory.js';
 import { read } from '../scenario/yaml/files.js';
 
@@ -52,7 +52,7 @@ links: {delay: 20 ms}
 workload: {from: n1, once: 0}
 timeout: 5 s
 `);
-  return playOnce({ ...scenario, strategy, ...changes }, { seed: 1 });
+  return runScenarioOnce({ ...scenario, strategy, ...changes }, { seed: 1 });
 }
 
 describe('custom strategies', () => {
@@ -151,7 +151,7 @@ describe('custom strategies', () => {
     ['imports.ts', 'import "./not-there.js";\n', /imports\.ts:1:8: Could not resolve "\.\/not-there\.js"/],
   ])('loadStrategy rejects the invalid module %s', async (name, text, message) => {
     const path = write(name, text);
-    expect((await refusal(loadStrategy(path))).message).toMatch(message);
+    expect((await captureAsyncError(loadStrategy(path))).message).toMatch(message);
   });
 
   test('the hash of a strategy depends on its source code but not on its path', async () => {
@@ -166,7 +166,7 @@ describe('custom strategies', () => {
   });
 
   test('loadStrategy rejects a module that does not exist', async () => {
-    expect((await refusal(loadStrategy(join(directory, 'none.ts')))).message).toMatch(/Could not resolve/);
+    expect((await captureAsyncError(loadStrategy(join(directory, 'none.ts')))).message).toMatch(/Could not resolve/);
   });
 });
 

@@ -17,7 +17,7 @@ import { sha256 } from '../../../../src/node/storage/blobs/sha256.js';
 import { openDataDirectory } from '../../../../src/node/storage/blobs/volume.js';
 import { ensureDirectory } from '../../../../src/node/storage/ensure-directory.js';
 import { seededBytes } from '../../../support/bytes.js';
-import { refusal } from '../../../support/refusal.js';
+import { captureAsyncError } from '../../../support/refusal.js';
 import { requires } from '../../../support/requires.js';
 import { directoryForEachTest } from '../../../support/test-directory.js';
 import { STORE_CALLBACKS } from './store-callbacks.js';
@@ -114,7 +114,7 @@ describe('BlockStore in a data directory', () => {
   test('locks the data directory against other nodes until the store is closed', async () => {
     const store = await open();
     await fill(store, blocks(70));
-    expect(await refusal(open().then(() => undefined))).toMatchObject({
+    expect(await captureAsyncError(open().then(() => undefined))).toMatchObject({
       code: 'DISK_FAILED',
       message: `data directory ${directory} is in use by another node; give each node its own directory`,
     });
@@ -124,7 +124,7 @@ describe('BlockStore in a data directory', () => {
 
   test('fails with DISK_FAILED if the data directory path is a regular file', async () => {
     writeFileSync(directory, 'a file');
-    expect(await refusal(open().then(() => undefined))).toMatchObject({ code: 'DISK_FAILED' });
+    expect(await captureAsyncError(open().then(() => undefined))).toMatchObject({ code: 'DISK_FAILED' });
   });
 });
 

@@ -15,7 +15,7 @@ import { indexFile } from '../../../../src/node/storage/blobs/stored-file.js';
 import { openTemporaryVolume } from '../../../../src/node/storage/blobs/volume.js';
 import { makePartialPath } from '../../../../src/node/storage/partial-files.js';
 import { seededBytes } from '../../../support/bytes.js';
-import { refusal } from '../../../support/refusal.js';
+import { captureAsyncError } from '../../../support/refusal.js';
 import { directoryForEachTest } from '../../../support/test-directory.js';
 import { STORE_CALLBACKS } from './store-callbacks.js';
 
@@ -98,7 +98,7 @@ describe('BlockStore', () => {
     const waiting = read(first, closing);
     await closing.close();
     expect([await waiting, await read(first, closing)]).toEqual([undefined, undefined]);
-    expect(await refusal(closing.copy(0, 0, Buffer.alloc(1)))).toMatchObject({
+    expect(await captureAsyncError(closing.copy(0, 0, Buffer.alloc(1)))).toMatchObject({
       code: 'DISK_FAILED',
       message: 'cannot read from the chunk store: the node is closing',
     });
@@ -209,32 +209,34 @@ describe('indexFile and DownloadWriter', () => {
       utimesSync(file, 1, 1);
       return waitForCapacity();
     };
-    expect(await refusal(indexFile(store, file, 'film'))).toMatchObject({
+    expect(await captureAsyncError(indexFile(store, file, 'film'))).toMatchObject({
       code: 'FILE_CHANGED',
       message: expect.stringContaining('share the file again'),
     });
   });
 
   test('rejects an empty file, a directory, a missing file and an overlong name with specific errors', async () => {
-    expect(await refusal(indexFile(store, put(new Uint8Array(0)), 'film'))).toMatchObject({
+    expect(await captureAsyncError(indexFile(store, put(new Uint8Array(0)), 'film'))).toMatchObject({
       code: 'INVALID_FILE',
       message: 'cannot share film: the file is empty',
     });
-    expect(await refusal(indexFile(store, directory, 'directory'))).toMatchObject({
+    expect(await captureAsyncError(indexFile(store, directory, 'directory'))).toMatchObject({
       code: 'INVALID_FILE',
       message: 'directory is not a regular file',
     });
-    expect(await refusal(indexFile(store, join(directory, 'nothing'), 'nothing'))).toMatchObject({
+    expect(await captureAsyncError(indexFile(store, join(directory, 'nothing'), 'nothing'))).toMatchObject({
       code: 'UNKNOWN_FILE',
     });
     const long = 'x'.repeat(300);
-    expect(await refusal(indexFile(store, join(directory, long), long))).toMatchObject({ code: 'UNREADABLE_FILE' });
+    expect(await captureAsyncError(indexFile(store, join(directory, long), long))).toMatchObject({
+      code: 'UNREADABLE_FILE',
+    });
   });
 
   test('rejects a file without read permission', async () => {
     const file = put(seededBytes(5));
     chmodSync(file, 0);
-    const rejection = asNobody(() => refusal(indexFile(store, file, 'film')));
+    const rejection = asNobody(() => captureAsyncError(indexFile(store, file, 'film')));
     expect(await rejection).toMatchObject({
       code: 'UNREADABLE_FILE',
       message: 'cannot read film: permission denied',
@@ -252,7 +254,7 @@ describe('indexFile and DownloadWriter', () => {
     expect(readdirSync(join(directory, 'got'))).toEqual([]);
     result.discard();
     expect(readdirSync(directory).sort()).toEqual(['film', 'got']);
-    expect(await refusal(result.finish('copy').then(() => undefined))).toMatchObject({ code: 'DISK_FAILED' });
+    expect(await captureAsyncError(result.finish('copy').then(() => undefined))).toMatchObject({ code: 'DISK_FAILED' });
     expect(readdirSync(join(directory, 'got'))).toEqual([]);
   });
 
@@ -278,7 +280,9 @@ describe('indexFile and DownloadWriter', () => {
   test('fails and leaves no partial file if the downloads directory cannot be created', async () => {
     const { metahash } = await indexFile(store, put(seededBytes(5)), 'film');
     writeFileSync(join(directory, 'got'), 'a file');
-    expect(await refusal(saveFile(metahash, 'copy', join(directory, 'got')).then(() => undefined))).toMatchObject({
+    expect(
+      await captureAsyncError(saveFile(metahash, 'copy', join(directory, 'got')).then(() => undefined)),
+    ).toMatchObject({
       code: 'DISK_FAILED',
     });
     expect(readdirSync(directory).sort()).toEqual(['film', 'got']);

@@ -5,7 +5,7 @@ import { describe, expect, test } from 'vitest';
 import { Random } from '../../../../src/core/protocol/random.js';
 import { salvageLog } from '../../../../src/node/storage/log/read-log.js';
 import { segmentName } from '../../../../src/node/storage/log/segment.js';
-import { replay, seeds } from '../../../support/seeds.js';
+import { replayHint, seeds } from '../../../support/seeds.js';
 import { message, openLog, RecordingReader, range, saveEach, textsOf } from './test-log.js';
 import { TestLogDisk } from './test-log-disk.js';
 
@@ -324,7 +324,7 @@ test(`the log recovers every saved message and no forged message after ${CRASHES
   const failures: string[] = [];
   for (const seed of SEEDS) {
     const failure = findRecoveryError(seed);
-    if (failure !== undefined) failures.push(`start ${failure}; ${replay(seed)}`);
+    if (failure !== undefined) failures.push(`start ${failure}; ${replayHint(seed)}`);
   }
   expect(failures.slice(0, 5)).toEqual([]);
 });

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import type { LogStoreOptions } from '../../../../src/node/storage/log/log-store.js';
 import { segmentName } from '../../../../src/node/storage/log/segment.js';
-import { refusalOf } from '../../../support/refusal.js';
+import { captureError } from '../../../support/refusal.js';
 import { message, type OpenedLog, openLog, range, saveEach, textsOf } from './test-log.js';
 import { TestLogDisk } from './test-log-disk.js';
 
@@ -123,7 +123,7 @@ describe('log segments', () => {
     const { disk } = segmentedLog();
     const names = [...disk.files.keys()].sort();
     disk.files.delete(names[2] as string);
-    expect(refusalOf(() => openLog(disk))).toMatchObject({
+    expect(captureError(() => openLog(disk))).toMatchObject({
       code: 'DISK_FAILED',
       message: expect.stringContaining(`${names[2]} is missing`),
     });

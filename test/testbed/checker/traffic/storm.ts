@@ -43,7 +43,7 @@ export function runCheckedStorm(seed: number): TrafficChecker {
     network.run(random.below(4_000));
     performRandomAction(network, random, members, checker);
   }
-  network.conditions = { loss: 0, duplication: 0, delay: { least: 1, most: 5 } };
+  network.conditions = { loss: 0, duplication: 0, delay: { min: 1, max: 5 } };
   network.run(20_000);
   return checker;
 }

@@ -3,7 +3,7 @@ import { Random } from '../../../../src/core/protocol/random.js';
 import type { LogFile } from '../../../../src/node/storage/log/log-disk.js';
 import { VirtualLogDisk } from '../../../../src/testbed/engines/emulated/log-disks.js';
 import { type DiskBehavior, RELIABLE_DISK } from '../../../../src/testbed/scenario/disk-behavior.js';
-import { replay, seeds } from '../../../support/seeds.js';
+import { replayHint, seeds } from '../../../support/seeds.js';
 
 /** Creates a disk that completes every operation synchronously. */
 function openDisk(behavior: Partial<DiskBehavior>, seed = 1): VirtualLogDisk {
@@ -56,7 +56,7 @@ test('a power failure preserves synced data and an arbitrary prefix of an unsync
     const disk = openDisk({ powerLoss: 1 }, seed);
     writeBoth(disk);
     disk.recover();
-    expect('synced,written'.startsWith(read(disk)), replay(seed)).toBe(true);
+    expect('synced,written'.startsWith(read(disk)), replayHint(seed)).toBe(true);
     expect([read(disk).length >= 7, disk.bootId]).toEqual([true, 'boot-1']);
     left.add(read(disk));
   }

@@ -6,7 +6,7 @@ import { NodeServiceDefinition } from '../../../../src/gen/peerster/v1/node.js';
 import { LocalEngine } from '../../../../src/testbed/engines/local/local-engine.js';
 import type { EngineOptions } from '../../../../src/testbed/engines/options.js';
 import { RELIABLE_DISK } from '../../../../src/testbed/scenario/disk-behavior.js';
-import { refusal } from '../../../support/refusal.js';
+import { captureAsyncError } from '../../../support/refusal.js';
 import { testEngineContract } from '../engine-contract.js';
 import { portOf, testSocketContract } from '../socket-contract.js';
 import { eventuallyReceives, openTestEngine, withShortPeriods } from '../test-engine.js';
@@ -74,7 +74,7 @@ describe('LocalEngine', () => {
   });
 
   test('LocalEngine rejects UIPorts above 65535', async () => {
-    expect((await refusal(openLocal({ uiPort: 65_534 }))).message).toMatch(/the highest port is 65535/);
+    expect((await captureAsyncError(openLocal({ uiPort: 65_534 }))).message).toMatch(/the highest port is 65535/);
   });
 
   test('a node stopped by the Shutdown RPC is reported as down and can be restarted', async () => {

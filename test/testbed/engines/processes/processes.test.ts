@@ -21,7 +21,7 @@ import {
   SupervisedProcess,
 } from '../../../../src/testbed/supervisor/supervised-process.js';
 import { runSupervisor } from '../../../../src/testbed/supervisor/supervisor.js';
-import { refusalOf } from '../../../support/refusal.js';
+import { captureError } from '../../../support/refusal.js';
 import { makeTestDirectory } from '../../../support/test-directory.js';
 
 const { path: directory, write } = makeTestDirectory();
@@ -182,7 +182,7 @@ describe('findBuiltProgram', () => {
   );
 
   test('findBuiltProgram suggests "make build" if there is no bundle', () => {
-    expect(refusalOf(() => findBuiltProgram(join(directory, 'alone.mjs')))).toMatchObject({
+    expect(captureError(() => findBuiltProgram(join(directory, 'alone.mjs')))).toMatchObject({
       code: 'UNSUPPORTED',
       message: expect.stringContaining('make build'),
     });

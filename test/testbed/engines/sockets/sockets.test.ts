@@ -6,7 +6,7 @@ import { LocalEngine } from '../../../../src/testbed/engines/local/local-engine.
 import { checkCapacity, readSystemLimits } from '../../../../src/testbed/engines/sockets/capacity.js';
 import { closeOnFailure } from '../../../../src/testbed/engines/sockets/node-instance.js';
 import { makeLinks } from '../../../../src/testbed/scenario/topology/registry.js';
-import { refusal, refusalOf } from '../../../support/refusal.js';
+import { captureAsyncError, captureError } from '../../../support/refusal.js';
 import { IDEAL_LINKS } from '../test-engine.js';
 
 const MACHINE = { descriptors: 1_024, ports: 28_232, memory: 2 ** 30 };
@@ -18,7 +18,7 @@ describe('checkCapacity', () => {
     ['complete', 300, 'require 90,000 UDP ports, but only 28,232 are available'],
     ['ring', 200, 'require 1,000 open sockets in this process, but only 768 are available'],
   ])("checkCapacity rejects a %s topology of %i nodes that exceeds the machine's limits", (topology, nodes, reason) => {
-    expect(refusalOf(() => checkCapacity(linksOf(topology, nodes), NEEDS, MACHINE)).message).toContain(reason);
+    expect(captureError(() => checkCapacity(linksOf(topology, nodes), NEEDS, MACHINE)).message).toContain(reason);
   });
 
   test('checkCapacity accepts a two-node network', () => {
@@ -27,7 +27,7 @@ describe('checkCapacity', () => {
 
   test('checkCapacity rejects a network that needs too much memory', () => {
     const attempt = () => checkCapacity(linksOf('line', 20), { descriptors: 1, memory: 64 * 2 ** 20 }, MACHINE);
-    expect(refusalOf(attempt).message).toContain('require 1,280 MiB of memory, but only 1,024 are available');
+    expect(captureError(attempt).message).toContain('require 1,280 MiB of memory, but only 1,024 are available');
   });
 
   test('readSystemLimits returns plausible limits for this machine', () => {
@@ -44,7 +44,7 @@ describe('checkCapacity', () => {
       links: linksOf('ring', nodes.length),
       behavior: IDEAL_LINKS,
     };
-    const { code, message } = await refusal(LocalEngine.open(options));
+    const { code, message } = await captureAsyncError(LocalEngine.open(options));
     expect(code).toBe('INVALID_SETTING');
     expect(message).toMatch(
       /^100,000 nodes and 100,000 links on real sockets require 300,000 UDP ports, but only [\d,]+ are available; use a smaller network or the emulated engine/,

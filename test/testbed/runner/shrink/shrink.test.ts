@@ -20,8 +20,8 @@ import { runTrial, type TrialFailure } from '../../../../src/testbed/runner/shri
 import type { Scenario } from '../../../../src/testbed/scenario/scenario.js';
 import { formatNetworkFile } from '../../../../src/testbed/scenario/yaml/write/network-file.js';
 import { fakePrograms } from '../../../support/fake-programs.js';
-import { playOnce } from '../../../support/scenarios.js';
-import { sampleOf } from '../../../support/thorough.js';
+import { runScenarioOnce } from '../../../support/scenarios.js';
+import { sampleUnlessThorough } from '../../../support/thorough.js';
 import { read } from '../../scenario/yaml/files.js';
 
 const NETWORK = `
@@ -231,7 +231,7 @@ assert: noneLost`);
 });
 
 async function fails(scenario: Scenario): Promise<boolean> {
-  const { assertionResults } = await playOnce(scenario, { seed: SEED });
+  const { assertionResults } = await runScenarioOnce(scenario, { seed: SEED });
   return assertionResults.some(({ passed }) => !passed);
 }
 
@@ -311,7 +311,7 @@ workload: [{ from: n1, once: 2 s }, { from: n1, once: 2 s }, { from: n2, once: 4
 
 async function digestOf(scenario: Scenario, seed: number): Promise<string> {
   const digest = new Digest();
-  await playOnce(scenario, { seed, audit: { invariants: false, digest } });
+  await runScenarioOnce(scenario, { seed, audit: { invariants: false, digest } });
   return digest.hex();
 }
 
@@ -323,7 +323,7 @@ end: 4 s
 
 describe('makeExplicit', () => {
   test.each([
-    ...sampleOf(['line', 'regular:9', 'erdos'], (topology) => topology === 'erdos').map(
+    ...sampleUnlessThorough(['line', 'regular:9', 'erdos'], (topology) => topology === 'erdos').map(
       (topology) => `nodes: 12\ntopology: ${topology}`,
     ),
     'nodes: 9\ntopology: ring\ntimeline: [{at: 1 s, partition: [[n1, n2], "*"], id: a}, {at: 2 s, heal: a}, {at: 1 s, publish: {from: n1, text: hi}}]',

@@ -8,7 +8,7 @@ import { parseNetworkFile } from '../../../../src/testbed/scenario/yaml/network-
 import { formatNetworkFile } from '../../../../src/testbed/scenario/yaml/write/network-file.js';
 import { ROOT } from '../../../architecture/sources.js';
 import { randomNetwork } from '../../../mutants/shrink/random-network.js';
-import { replay, seeds } from '../../../support/seeds.js';
+import { replayHint, seeds } from '../../../support/seeds.js';
 import { problemsOf, read, SMALL } from './files.js';
 
 const directory = join(ROOT, 'examples/networks');
@@ -175,7 +175,7 @@ test.each(seeds(30))(
     for (let round = 0; round < 8; round++) {
       // Generating a graph of 1,000 nodes is slow, and 30 nodes exercise the same syntax.
       const text = corrupt(TEXTS[random.below(TEXTS.length)] as string, random).replace('nodes: 1000', 'nodes: 30');
-      for (const problem of problemsOf(text)) expect(problem, `${replay(seed)}\n${text}`).toMatch(/^[1-9]\d*: \S/);
+      for (const problem of problemsOf(text)) expect(problem, `${replayHint(seed)}\n${text}`).toMatch(/^[1-9]\d*: \S/);
     }
   },
 );
