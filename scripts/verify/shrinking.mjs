@@ -9,7 +9,7 @@
 import { writeFileSync } from 'node:fs';
 import { loadNodeProof, loadWith, withNode } from '../../test/mutants/shrink/build.mjs';
 import { NODE_MUTANTS } from '../../test/mutants/shrink/node-faults.mjs';
-import { CORE_MUTANTS } from '../../test/mutants/shrink/planted-faults.mjs';
+import { PLANTED_FAULTS } from '../../test/mutants/shrink/planted-faults.mjs';
 import { requireKnownNames } from '../lib/arguments.mjs';
 
 const MOST_NODES = 5;
@@ -104,7 +104,7 @@ async function proveNodes(asked) {
 
 const asked = process.argv.slice(2);
 if (asked[0] === 'nodes') await proveNodes(asked.slice(1));
-const faults = select(CORE_MUTANTS, asked);
+const faults = select(PLANTED_FAULTS, asked);
 console.log(`| ${COLUMNS.join(' | ')} |\n|${' --- |'.repeat(COLUMNS.length)}`);
 let [good, named] = [0, 0];
 for (const fault of faults) {

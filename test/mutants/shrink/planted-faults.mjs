@@ -10,7 +10,7 @@ const coreMutant = (name, file, find, replace) => ({
   replace: replace.replaceAll('acts()', 'globalThis.shouldMutate()'),
 });
 
-export const CORE_MUTANTS = [
+export const PLANTED_FAULTS = [
   coreMutant(
     'an out-of-order rumor is accepted',
     'rumors/rumor-store.ts',
