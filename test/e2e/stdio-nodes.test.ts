@@ -91,7 +91,7 @@ describe('stdio nodes', () => {
     expect(result.reasons).toEqual([]);
   });
 
-  // test/simulation/flawed-nodes.test.ts covers more bugs.
+  // test/simulation/faulty-nodes.test.ts covers more bugs.
   test('a buggy stdio node violates the same requirement as a socket node with the same bug', async () => {
     const network = 'nodes: 2\ntopology: line\nworkload: { from: n1, once: 0 }\nend: 300 ms';
     const { result } = await runOnce(withPrograms(network, `${NODE} --fault ids-start-at-0`));

@@ -2,7 +2,7 @@
 import { Digest } from '../engines/digest.js';
 import type { RunObserverFactory } from '../engines/network-observer.js';
 import type { ProgramPool } from '../external/stdio/program-pool.js';
-import type { StepLog } from '../external/stdio/turn-log.js';
+import type { StepLog } from '../external/stdio/step-log.js';
 import { passRateOf, type ScenarioRun, type ScenarioRuns, summarize } from '../report/results.js';
 import type { AssertionResult } from '../scenario/assertion.js';
 import { needsRecipe } from '../scenario/programs/external-program.js';
@@ -60,7 +60,7 @@ async function runEach(
   const isRepeated = programStarter !== undefined && options.sameSeed === true;
   let first: StepLog | undefined;
   for (let number = 0; number < options.runs; number++) {
-    const stepLog = isRepeated ? new (await import('../external/stdio/turn-log.js')).StepLog(first) : undefined;
+    const stepLog = isRepeated ? new (await import('../external/stdio/step-log.js')).StepLog(first) : undefined;
     first ??= stepLog; // With the same seed, external programs must repeat the steps of the first run.
     runs.push(await runOne(scenario, options, number, { programStarter, stepLog }));
   }

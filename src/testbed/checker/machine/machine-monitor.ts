@@ -12,7 +12,7 @@ import { parseAddress } from '../../../node/udp/addresses/address.js';
 import type { Engine } from '../../engines/engine.js';
 import type { ObservedDatagram, PacketObserver } from '../../engines/network-observer.js';
 import { percentile } from '../../recording/statistics.js';
-import { CpuMonitor } from './processor-watch.js';
+import { CpuMonitor } from './cpu-monitor.js';
 
 /** Interval between timer lag samples, in milliseconds. */
 export const SAMPLE_INTERVAL_MS = 50;

@@ -14,7 +14,7 @@ import { makePipesSync } from '../../supervisor/process-handle.js';
 import type { ProcessPipePaths } from '../../supervisor/protocol.js';
 import { ExternalPrograms, launchOptionsFor } from '../build/external-programs.js';
 import { StdioPipes, StdioProcess } from './stdio-process.js';
-import { StepWatchdog } from './turn-watcher.js';
+import { StepWatchdog } from './step-watchdog.js';
 
 /** Number of input and output pipe pairs created in one batch. */
 const PIPE_BATCH_SIZE = 32;

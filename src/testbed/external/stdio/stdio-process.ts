@@ -17,7 +17,7 @@ import type {
 import type { ProgramLimits } from '../../scenario/programs/external-program.js';
 import { programFailed } from '../../supervisor/process-handle.js';
 import type { ProcessPipePaths } from '../../supervisor/protocol.js';
-import type { StepWatchdog } from './turn-watcher.js';
+import type { StepWatchdog } from './step-watchdog.js';
 
 /** Maximum number of actions in one step. */
 const MAX_ACTIONS_PER_STEP = 100_000;

@@ -10,7 +10,7 @@ import { Random } from '../../../core/protocol/random.js';
 import { timeoutSignal } from '../../../node/udp/system-clock.js';
 import { formatSeconds } from '../../checker/format.js';
 import type { ProgramEvent } from '../../engines/stdio-protocol.js';
-import { StepLog } from '../../external/stdio/turn-log.js';
+import { StepLog } from '../../external/stdio/step-log.js';
 import type { RumorRecord } from '../../recording/recorder.js';
 import { ActiveFaults } from '../../scenario/faults/active-faults.js';
 import { describeFault, faultDefinition, type LinkFault } from '../../scenario/faults/fault.js';

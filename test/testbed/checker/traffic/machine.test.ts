@@ -3,6 +3,13 @@ import { spawn } from 'node:child_process';
 import { describe, expect, test } from 'vitest';
 import { type Packet, rumor, status } from '../../../../src/core/protocol/packet.js';
 import {
+  CpuMonitor,
+  type CpuReport,
+  parseThreadTimes,
+  parseUsedTime,
+  readCpuUsage,
+} from '../../../../src/testbed/checker/machine/cpu-monitor.js';
+import {
   FloodDetector,
   findOverloadReasons,
   MachineMonitor,
@@ -11,13 +18,6 @@ import {
   readUdpSockets,
   SocketDropCounter,
 } from '../../../../src/testbed/checker/machine/machine-monitor.js';
-import {
-  CpuMonitor,
-  type CpuReport,
-  parseThreadTimes,
-  parseUsedTime,
-  readCpuUsage,
-} from '../../../../src/testbed/checker/machine/processor-watch.js';
 import type { Engine } from '../../../../src/testbed/engines/engine.js';
 import { requires } from '../../../support/requires.js';
 

@@ -7,7 +7,7 @@ import { encode } from '../../src/wire/codec.js';
 import { GoNode } from '../support/go-node.js';
 import { MemoryNetwork } from '../support/memory-network.js';
 import { attachChecker, formatViolations } from '../testbed/checker/traffic/attach-checker.js';
-import { type InjectedBug, injectBug } from '../testbed/checker/traffic/flaws.js';
+import { type InjectedBug, injectBug } from '../testbed/checker/traffic/inject-bug.js';
 
 const SIZE = 5;
 const FAULTY_NODE = 1;
