@@ -14,8 +14,8 @@ type Kind = 'extended' | 'tree' | 'plain' | 'course' | 'reference';
 
 const NODES = 10;
 const ROUNDS = 6;
-const IDEAL_CONDITIONS = { loss: 0, duplication: 0, delay: { least: 1, most: 5 } };
-const BAD_CONDITIONS = { loss: 0.3, duplication: 0.1, delay: { least: 1, most: 60 } };
+const IDEAL_CONDITIONS = { loss: 0, duplication: 0, delay: { min: 1, max: 5 } };
+const BAD_CONDITIONS = { loss: 0.3, duplication: 0.1, delay: { min: 1, max: 60 } };
 
 /** The combinations to test. Each list is assigned to the nodes round-robin. */
 const MIXTURES: readonly (readonly Kind[])[] = [

@@ -113,8 +113,8 @@ export class MemoryNetwork {
   }
 
   private deliver(bytes: Uint8Array, from: MemoryPeer, to: MemoryPeer, ruleDelay: number): void {
-    const { min: least, max: most } = this.conditions.delay;
-    const delay = least + this.random.below(most - least + 1) + ruleDelay;
+    const { min, max } = this.conditions.delay;
+    const delay = min + this.random.below(max - min + 1) + ruleDelay;
     this.queue.put(this.now + delay, () => this.receivers.get(to)?.(bytes, from));
   }
 }
