@@ -2,7 +2,7 @@
 // against hostile peers; `in-process`, which `make test` runs, is these three together. `e2e` starts the built program as real processes, `web` opens
 // its page in a browser, and `clients` starts it beside the tests of the clients in other languages.
 import { defineConfig } from 'vitest/config';
-import { createMutantPlugin } from './test/mutants/plant.mjs';
+import { createMutantPlugin } from './test/mutants/apply.mjs';
 
 /** The fault that scripts/verify/mutants/main.mjs wants planted. */
 const mutant = process.env['PEERSTER_MUTANT'];

@@ -13,7 +13,7 @@ import { utf8Length } from '../../src/core/protocol/utf8.js';
 import { MessageLog } from '../../src/core/rumors/log.js';
 import { Origin } from '../../src/core/rumors/origin.js';
 import { decode } from '../../src/wire/codec.js';
-import { captureError } from '../support/refusal.js';
+import { captureError } from '../support/capture-error.js';
 import { fromHex } from '../wire/support/hex.js';
 import { extensionVectors } from '../wire/support/vectors.js';
 import { rumorEntry } from './fake-durable-log.js';

@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { ROOT } from '../architecture/sources.js';
-import { codeBlocksIn } from '../support/pieces.js';
+import { codeBlocksIn } from '../support/code-blocks.js';
 
 const LINES = readFileSync(join(ROOT, 'docs/cli.md'), 'utf8').split('\n');
 /** Maximum length of an example, in characters. Longer lines wrap in most terminals. */

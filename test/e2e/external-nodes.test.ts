@@ -24,9 +24,9 @@ import { DEFAULT_PROGRAM_LIMITS, type ExternalProgram } from '../../src/testbed/
 import { parseNetworkFile } from '../../src/testbed/scenario/yaml/network-file.js';
 import { streamed } from '../api/sharing.js';
 import { callError as callRefusal } from '../api/test-server.js';
+import { captureAsyncError } from '../support/capture-error.js';
 import { PEERSTER_AS_EXTERNAL, shellProgram } from '../support/external-program.js';
 import { descendantsOf, running } from '../support/process-tree.js';
-import { captureAsyncError } from '../support/refusal.js';
 import { isAvailable, requires } from '../support/requires.js';
 import { runCommand } from '../support/run-command.js';
 import { runScenarioOnce } from '../support/scenarios.js';

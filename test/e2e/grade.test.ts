@@ -18,14 +18,14 @@ import { parseNetworkFile } from '../../src/testbed/scenario/yaml/network-file.j
 import { SupervisorClient } from '../../src/testbed/supervisor/process-handle.js';
 import { PROGRAM } from '../support/build.js';
 import { PEERSTER_AS_EXTERNAL, shellProgram } from '../support/external-program.js';
+import { isAvailable, requires } from '../support/requires.js';
 import {
   files,
   hostileNode,
   prebuiltGoNode,
   type SubmissionWriter,
   withWindowsLineEndings,
-} from '../support/hand-ins.js';
-import { isAvailable, requires } from '../support/requires.js';
+} from '../support/submissions.js';
 import { newDirectory } from '../support/test-directory.js';
 import { zipDirectory } from '../support/zip-file.js';
 import { TestProcess } from './test-processes.js';

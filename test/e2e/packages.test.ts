@@ -20,7 +20,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { startNetwork, startNode } from '../../clients/typescript/src/testing/index.js';
 import { ROOT } from '../architecture/sources.js';
 import { PROGRAM } from '../support/build.js';
-import { type CodeBlock, codeBlocksIn } from '../support/pieces.js';
+import { type CodeBlock, codeBlocksIn } from '../support/code-blocks.js';
 import { requires } from '../support/requires.js';
 import { inThoroughMode } from '../support/thorough.js';
 import { TestProcesses } from './test-processes.js';

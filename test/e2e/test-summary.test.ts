@@ -34,7 +34,7 @@ function runVitest(files: Readonly<Record<string, string>>, env: NodeJS.ProcessE
   const header = "import { describe, expect, test } from 'vitest';\n";
   writeFiles(Object.fromEntries(Object.entries(files).map(([path, text]) => [path, header + text])));
   cpSync(`${ROOT}vitest.config.ts`, join(directory, 'vitest.config.ts'));
-  for (const path of ['node_modules', 'package.json', 'scripts', 'test/mutants/plant.mjs', 'test/support']) {
+  for (const path of ['node_modules', 'package.json', 'scripts', 'test/mutants/apply.mjs', 'test/support']) {
     mkdirSync(dirname(join(directory, path)), { recursive: true });
     symlinkSync(ROOT + path, join(directory, path));
   }

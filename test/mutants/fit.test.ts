@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
+import { applyMutant } from './apply.mjs';
 import { MUTANTS } from './mutants.mjs';
-import { applyMutant } from './plant.mjs';
 import { PLANTED_FAULTS } from './shrink/planted-faults.mjs';
 
 const source = (file: string): string => readFileSync(fileURLToPath(new URL(`../../${file}`, import.meta.url)), 'utf8');

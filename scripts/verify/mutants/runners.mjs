@@ -4,7 +4,7 @@
 // the tests could not be run: a mutant that does not compile was caught by nobody.
 import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join, relative, resolve } from 'node:path';
-import { applyMutant } from '../../../test/mutants/plant.mjs';
+import { applyMutant } from '../../../test/mutants/apply.mjs';
 import { run } from '../../check/run.mjs';
 import { readGoOutcomes } from '../../clients/go.mjs';
 import { readJunit } from '../../clients/junit.mjs';

@@ -5,7 +5,7 @@ import { fromHex } from '../../../src/core/hashing/hash.js';
 import { PeersterError } from '../../../src/core/protocol/errors.js';
 import { type DataBlock, type DataRequest, dataReply } from '../../../src/core/protocol/packet.js';
 import { nativeSha256, seededBytes } from '../../support/bytes.js';
-import { captureError } from '../../support/refusal.js';
+import { captureError } from '../../support/capture-error.js';
 import { FilesHarness, transferAll } from './files-harness.js';
 
 const CHUNK = 8_192;

@@ -11,7 +11,7 @@ import type { NodeMessage } from '../../../src/gen/peerster/v1/node.js';
 import { seeds } from '../../support/seeds.js';
 import { makeTestDirectory } from '../../support/test-directory.js';
 import { TestProcesses } from '../test-processes.js';
-import { CrashTestNode, IN_FLIGHT } from './killed-node.js';
+import { CrashTestNode, IN_FLIGHT } from './crash-test-node.js';
 
 /** Number of times that the node is killed for each seed. `make verify CHECK=crash-recovery` uses a higher number. */
 const KILLS = Number(process.env['PEERSTER_KILLS'] || 3);

@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { build } from 'esbuild';
-import { applyMutant } from '../plant.mjs';
+import { applyMutant } from '../apply.mjs';
 
 const root = fileURLToPath(new URL('../../..', import.meta.url));
 

@@ -9,7 +9,7 @@ import { StoredResponses } from '../../../src/node/storage/node-storage.js';
 import { openUdpNode } from '../../../src/node/udp/open-udp-node.js';
 import { EmulatedSignatures } from '../../../src/testbed/engines/emulated/node-options.js';
 import { NodeHarness, peer, SELF, vector } from '../../core/node-harness.js';
-import { captureAsyncError } from '../../support/refusal.js';
+import { captureAsyncError } from '../../support/capture-error.js';
 import { newDirectory } from '../../support/test-directory.js';
 import { TestLogDisk } from './log/test-log-disk.js';
 import { StorageHarness } from './storage-harness.js';

@@ -7,7 +7,7 @@ import type { UdpNodeOptions } from '../../../src/node/udp/open-udp-node.js';
 import type { UdpNode } from '../../../src/node/udp/udp-node.js';
 import { close, startUdpNode, untilMessages } from '../../api/embedded-node/test-nodes.js';
 import { startTestServer } from '../../api/test-server.js';
-import { captureAsyncError } from '../../support/refusal.js';
+import { captureAsyncError } from '../../support/capture-error.js';
 import { directoryForEachTest } from '../../support/test-directory.js';
 
 let directory: string;

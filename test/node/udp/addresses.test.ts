@@ -6,7 +6,7 @@ import type { PeersterError } from '../../../src/core/protocol/errors.js';
 import { canonicalHost, parseAddress, parsePeerList } from '../../../src/node/udp/addresses/address.js';
 import { AddressBook, type UdpPeer } from '../../../src/node/udp/addresses/address-book.js';
 import { OwnAddresses, routableHost } from '../../../src/node/udp/addresses/hosts.js';
-import { captureError } from '../../support/refusal.js';
+import { captureError } from '../../support/capture-error.js';
 
 describe('parseAddress', () => {
   test.each([

@@ -13,7 +13,7 @@ import { type OnDatagram, UdpSocket } from '../../../src/node/udp/udp-socket.js'
 import { encode } from '../../../src/wire/codec.js';
 import { close, startUdpNode, untilMessages } from '../../api/embedded-node/test-nodes.js';
 import { seededBytes } from '../../support/bytes.js';
-import { captureAsyncError, captureError } from '../../support/refusal.js';
+import { captureAsyncError, captureError } from '../../support/capture-error.js';
 import { newDirectory } from '../../support/test-directory.js';
 
 async function publish(node: UdpNode, text: string): Promise<void> {

@@ -3,7 +3,7 @@ import { describe, expect, onTestFinished, test } from 'vitest';
 import { parseAddress } from '../../../src/node/udp/addresses/address.js';
 import { UdpPeer } from '../../../src/node/udp/addresses/address-book.js';
 import { parseSnmp, parseSnmp6, receiveBufferErrorCount, UdpSocket } from '../../../src/node/udp/udp-socket.js';
-import { captureError } from '../../support/refusal.js';
+import { captureError } from '../../support/capture-error.js';
 
 function socketAt(address: string, report: (message: string) => void = () => {}): UdpSocket {
   const socket = UdpSocket.open(parseAddress(address, 'bind'), (_level, message) => report(message));

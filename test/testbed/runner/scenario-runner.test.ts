@@ -5,8 +5,8 @@ import type { ProgramEvent, ProgramResponse } from '../../../src/testbed/engines
 import { openNetwork } from '../../../src/testbed/runner/open-network.js';
 import { NodePicker } from '../../../src/testbed/runner/timeline-executor.js';
 import type { EngineKind } from '../../../src/testbed/scenario/scenario-node.js';
+import { captureAsyncError } from '../../support/capture-error.js';
 import { fakePrograms } from '../../support/fake-programs.js';
-import { captureAsyncError } from '../../support/refusal.js';
 import { openScenario, runScenarioOnce } from '../../support/scenarios.js';
 import { read } from '../scenario/yaml/files.js';
 

@@ -10,7 +10,7 @@ import {
   publicationTimes,
   type Workload,
 } from '../../../src/testbed/scenario/workload.js';
-import { captureError } from '../../support/refusal.js';
+import { captureError } from '../../support/capture-error.js';
 import { replayHint, seeds } from '../../support/seeds.js';
 
 const NAMES = ['n1', 'n2', 'n3', 'm1'];

@@ -6,7 +6,7 @@ import type { Scenario } from '../../../src/testbed/scenario/scenario.js';
 import { formatStrategyReference, parseStrategyReference } from '../../../src/testbed/scenario/strategy-reference.js';
 import { loadStrategy, resolveParameters } from '../../../src/testbed/strategies/load-strategy.js';
 import { ROOT } from '../../architecture/sources.js';
-import { captureAsyncError } from '../../support/refusal.js';
+import { captureAsyncError } from '../../support/capture-error.js';
 import { runScenarioOnce } from '../../support/scenarios.js';
 import { makeTestDirectory } from '../../support/test-directory.js';
 import { read } from '../scenario/yaml/files.js';

@@ -17,7 +17,7 @@ import { sha256 } from '../../../../src/node/storage/blobs/sha256.js';
 import { openDataDirectory } from '../../../../src/node/storage/blobs/volume.js';
 import { ensureDirectory } from '../../../../src/node/storage/ensure-directory.js';
 import { seededBytes } from '../../../support/bytes.js';
-import { captureAsyncError } from '../../../support/refusal.js';
+import { captureAsyncError } from '../../../support/capture-error.js';
 import { requires } from '../../../support/requires.js';
 import { directoryForEachTest } from '../../../support/test-directory.js';
 import { STORE_CALLBACKS } from './store-callbacks.js';

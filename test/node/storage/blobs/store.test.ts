@@ -15,7 +15,7 @@ import { indexFile } from '../../../../src/node/storage/blobs/stored-file.js';
 import { openTemporaryVolume } from '../../../../src/node/storage/blobs/volume.js';
 import { makePartialPath } from '../../../../src/node/storage/partial-files.js';
 import { seededBytes } from '../../../support/bytes.js';
-import { captureAsyncError } from '../../../support/refusal.js';
+import { captureAsyncError } from '../../../support/capture-error.js';
 import { directoryForEachTest } from '../../../support/test-directory.js';
 import { STORE_CALLBACKS } from './store-callbacks.js';
 

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import type { LogStoreOptions } from '../../../../src/node/storage/log/log-store.js';
 import { segmentName } from '../../../../src/node/storage/log/segment.js';
-import { captureError } from '../../../support/refusal.js';
+import { captureError } from '../../../support/capture-error.js';
 import { message, type OpenedLog, openLog, range, saveEach, textsOf } from './test-log.js';
 import { TestLogDisk } from './test-log-disk.js';
 

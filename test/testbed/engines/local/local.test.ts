@@ -6,7 +6,7 @@ import { NodeServiceDefinition } from '../../../../src/gen/peerster/v1/node.js';
 import { LocalEngine } from '../../../../src/testbed/engines/local/local-engine.js';
 import type { EngineOptions } from '../../../../src/testbed/engines/options.js';
 import { RELIABLE_DISK } from '../../../../src/testbed/scenario/disk-behavior.js';
-import { captureAsyncError } from '../../../support/refusal.js';
+import { captureAsyncError } from '../../../support/capture-error.js';
 import { testEngineContract } from '../engine-contract.js';
 import { portOf, testSocketContract } from '../socket-contract.js';
 import { eventuallyReceives, openTestEngine, withShortPeriods } from '../test-engine.js';

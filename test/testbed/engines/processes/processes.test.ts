@@ -21,7 +21,7 @@ import {
   SupervisedProcess,
 } from '../../../../src/testbed/supervisor/supervised-process.js';
 import { runSupervisor } from '../../../../src/testbed/supervisor/supervisor.js';
-import { captureError } from '../../../support/refusal.js';
+import { captureError } from '../../../support/capture-error.js';
 import { makeTestDirectory } from '../../../support/test-directory.js';
 
 const { path: directory, write } = makeTestDirectory();

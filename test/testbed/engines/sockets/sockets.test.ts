@@ -6,7 +6,7 @@ import { LocalEngine } from '../../../../src/testbed/engines/local/local-engine.
 import { checkCapacity, readSystemLimits } from '../../../../src/testbed/engines/sockets/capacity.js';
 import { closeOnFailure } from '../../../../src/testbed/engines/sockets/node-instance.js';
 import { makeLinks } from '../../../../src/testbed/scenario/topology/registry.js';
-import { captureAsyncError, captureError } from '../../../support/refusal.js';
+import { captureAsyncError, captureError } from '../../../support/capture-error.js';
 import { IDEAL_LINKS } from '../test-engine.js';
 
 const MACHINE = { descriptors: 1_024, ports: 28_232, memory: 2 ** 30 };
