@@ -76,8 +76,7 @@ const INTERFACE_HELP =
 export const conformCommand = commanderCommand((io: Io) =>
   new Parser('peerster conform')
     .description(
-      'Check a node against the numbered requirements in docs/protocol.md. Scripted peers exchange datagrams with the node and verify what it ' +
-        'sends and prints. Each requirement is reported as passed, failed (with the expected and actual datagrams) or not tested. ' +
+      'Check a node against the numbered requirements in docs/protocol.md. Scripted peers exchange datagrams with the node and verify what it sends and prints. Each requirement is reported as passed, failed (with the expected and actual datagrams) or not tested. ' +
         'Requirements that are not part of the course produce warnings, which do not affect the exit status.',
     )
     .argument(

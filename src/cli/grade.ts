@@ -89,8 +89,7 @@ next run retries them.`;
 const gradeSubmissions = commanderCommand((io: Io) =>
   new Parser('peerster grade')
     .description(
-      'Grade student submissions. Builds each submission, runs it in test networks, checks it against the protocol, and writes grades.csv ' +
-        'and HTML reports for the class and for each student.',
+      'Grade student submissions. Builds each submission, runs it in test networks, checks it against the protocol, and writes grades.csv and HTML reports for the class and for each student.',
     )
     .argument('<dir...>', 'directories or archives that contain submissions')
     .option(

@@ -157,9 +157,7 @@ function serveParser(io: Io): Parser {
   const parser = new Parser('serve')
     .summary('serve the API that creates and controls networks')
     .description(
-      'Serves the NetworkService API and the NodeService API of every node on a single port. Clients in any language can create and control ' +
-        'networks that run in virtual time, on real sockets or as separate processes. Ctrl-C stops all networks. With --data, networks on ' +
-        'real sockets are restored when the server restarts.',
+      'Serves the NetworkService API and the NodeService API of every node on a single port. Clients in any language can create and control networks that run in virtual time, on real sockets or as separate processes. Ctrl-C stops all networks. With --data, networks on real sockets are restored when the server restarts.',
     )
     .option('--port <port>', 'port to listen on; 0 picks a free port', integerParser(0, 65_535), DEFAULT_PORTS.apiPort)
     .option('--host <address>', 'address to listen on', '127.0.0.1')
@@ -234,8 +232,7 @@ function diffParser(io: Io): Parser {
   return new Parser('diff')
     .summary('show where two runs diverge')
     .description(
-      'Simulates two runs, A and B, and shows where they diverge: the first datagram or event that differs, the events that led up to it ' +
-        'on that node, and the effect on other nodes. If an option has two values, such as 1,2, the first applies to A and the second to B.',
+      'Simulates two runs, A and B, and shows where they diverge: the first datagram or event that differs, the events that led up to it on that node, and the effect on other nodes. If an option has two values, such as 1,2, the first applies to A and the second to B.',
     )
     .argument('<file>', 'network file, or - for standard input')
     .argument('[other]', 'network file for run B (default: the same file as run A)')
@@ -312,8 +309,7 @@ function shrinkParser(io: Io): Parser {
   const parser = new Parser('shrink')
     .summary('reduce a failing run to a minimal reproduction')
     .description(
-      'Simulates a network file with a failing seed and writes a new file with the fewest nodes, links, messages and steps that still ' +
-        'violate the same assertion, requirement or invariant. External stdio nodes are supported (see docs/stdio-nodes.md).',
+      'Simulates a network file with a failing seed and writes a new file with the fewest nodes, links, messages and steps that still violate the same assertion, requirement or invariant. External stdio nodes are supported (see docs/stdio-nodes.md).',
     )
     .argument('<file>', 'network file, or - for standard input')
     .option(

@@ -170,8 +170,7 @@ async function planRun(source: NetworkFileText, flags: RunFlags, io: Io): Promis
   const { engine, seed } = resolveFlags(flags, scenario);
   if (engine !== 'emulated')
     throw new UsageError(
-      `cannot compare runs of ${file} because the ${engine} engine is not deterministic; add --engine emulated, ` +
-        'or compare packet captures with "peerster network run --pcap" and "peerster decode --pcap"',
+      `cannot compare runs of ${file} because the ${engine} engine is not deterministic; add --engine emulated, or compare packet captures with "peerster network run --pcap" and "peerster decode --pcap"`,
     );
   const [{ scenario: variant }] = await loadVariants(scenario, flags, source);
   return {

@@ -382,8 +382,7 @@ export async function checkFile(file: string, io: Io): Promise<void> {
   const scenario = await parseScenario(await readNetworkText(file, io), [], io);
   const { nodes, engine, timeline, assertions } = scenario;
   io.out(
-    `${describeInput(file)}: ${formatNumber(nodes.length)} nodes, ${engine}; ${formatCount(timeline.length, 'timeline entry', 'timeline entries')}, ` +
-      `${formatCount(assertions.length, 'assertion')}\n${describeGraph(scenario)}`,
+    `${describeInput(file)}: ${formatNumber(nodes.length)} nodes, ${engine}; ${formatCount(timeline.length, 'timeline entry', 'timeline entries')}, ${formatCount(assertions.length, 'assertion')}\n${describeGraph(scenario)}`,
   );
   for (const note of notesOf(scenario)) io.err(`note: ${note}\n`);
 }

@@ -55,8 +55,7 @@ export function sweepParser(io: Io): Parser {
     )
     .option(
       '--until <ci=fraction>',
-      'stop a combination early once its result is precise enough; ci=5% stops when the half-width of the 95% confidence interval ' +
-        'of the median time to full delivery is at most 5% of that median',
+      'stop a combination early once its result is precise enough; ci=5% stops when the half-width of the 95% confidence interval of the median time to full delivery is at most 5% of that median',
       parsePrecision,
     )
     .addOption(firstSeedOption())

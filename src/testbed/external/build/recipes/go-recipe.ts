@@ -448,9 +448,7 @@ const IMPORT_SPEC = /^(\s*(?:import\s+)?[\w.]*\s*)(["`])([^"`\n]+)\2/gm;
 /** The first path elements of the Go standard library's packages. */
 const STANDARD_LIBRARY_ROOTS = new Set(
   (
-    'archive bufio bytes C cmp compress container context crypto database debug embed encoding errors expvar flag fmt go hash html image ' +
-    'index io iter log maps math mime net os path plugin reflect regexp runtime slices sort strconv strings structs sync syscall testing ' +
-    'text time unicode unique unsafe weak'
+    'archive bufio bytes C cmp compress container context crypto database debug embed encoding errors expvar flag fmt go hash html image index io iter log maps math mime net os path plugin reflect regexp runtime slices sort strconv strings structs sync syscall testing text time unicode unique unsafe weak'
   ).split(' '),
 );
 
