@@ -75,7 +75,7 @@ export const CLIENT_FLAGS: readonly Flag[] = [
   {
     name: 'file',
     placeholder: 'NAME',
-    description: 'file in _SharedFiles to share; with -request, the name to save the download as',
+    description: 'name of the file to share from _SharedFiles, or of the file to create with -request',
   },
   {
     name: 'index',

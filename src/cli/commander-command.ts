@@ -300,7 +300,7 @@ export function parseUiAddress(text: string): string {
 const INTERFACE_HINTS: ReadonlyMap<string, string> = new Map([
   [
     'stdio',
-    '; omit this option for nodes built with gossipnode, which also support sockets, or use "peerster conform" for other stdio nodes (see docs/stdio-nodes.md)',
+    '. Nodes built with gossipnode also support sockets, so you can omit this option. To test other stdio nodes, use "peerster conform" (see docs/stdio-nodes.md)',
   ],
   [
     'maelstrom',

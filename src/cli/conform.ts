@@ -70,7 +70,7 @@ failed, or nothing could be tested; 2 usage error.
 See docs/conform.md for details of the checks.`;
 
 const INTERFACE_HELP =
-  'how to run the node: sockets, or stdio in virtual time with sockets only for the checks that require them (default: sockets)';
+  'node interface: sockets or stdio; with stdio, checks run in virtual time unless they require sockets (default: sockets)';
 
 /** The `peerster conform` command. */
 export const conformCommand = commanderCommand((io: Io) =>
@@ -90,19 +90,19 @@ export const conformCommand = commanderCommand((io: Io) =>
     .option('--directory <dir>', 'program directory; each node and its client run in a separate copy of it')
     .option(
       '--sandbox',
-      'run the node and client in a Linux sandbox that can access only loopback and a copy of --directory or the current directory',
+      'run the node and client in a sandbox, with access only to the loopback interface and a copy of the program directory (Linux only)',
     )
     .addOption(
       new Option(
         '--profile <profile>',
-        "course year (2018 or 2019), or the node's timeouts in seconds, such as 10 or ack=1,anti-entropy=10",
+        'timeouts that the node uses, given as a course year (2018 or 2019) or in seconds (for example 10 or ack=1,anti-entropy=10)',
       )
         .default({ ack: 1_000, antiEntropy: 1_000 } satisfies CourseProfile, '1')
         .argParser(parseProfile),
     )
     .option(
       '--only <names>',
-      'check only these requirements, sections or chapters of docs/guide, for example G5,M,rumors',
+      'check only these requirements, specification sections or guide chapters, for example G5,M,rumors',
       parseRequirements,
     )
     .option(

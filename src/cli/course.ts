@@ -59,7 +59,7 @@ export const courseCommand = commanderCommand((io: Io) =>
         )
         .option(
           '--continuemongering <probability>',
-          'probability of continuing to monger with another neighbor once a neighbor is in sync',
+          'probability of forwarding a rumor to another neighbor after a Status shows that the previous neighbor is in sync',
           parseFraction,
           0.5,
         )
@@ -114,7 +114,9 @@ async function start(flags: StartFlags, io: Io): Promise<void> {
     const proxy = formatAddress({ host, port: bound });
     const page = flags.uiport === undefined ? undefined : await serveWebUi(node, flags.uiport);
     for (const [at, address] of [proxy, node.address].entries()) replaceFile(files[at] as string, address, 0o644);
-    io.out(`${node.address} is controlled at http://${proxy}${page === undefined ? '' : `, and watched at ${page}`}\n`);
+    io.out(
+      `Node ${node.address} started. Control API: http://${proxy}${page === undefined ? '' : `, web UI: ${page}`}\n`,
+    );
     await stopped;
   } finally {
     for (const file of files) rmSync(file, { force: true });

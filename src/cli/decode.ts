@@ -46,7 +46,7 @@ export const decodeCommand = commanderCommand((io) =>
     .addOption(
       new Option(
         '--dialect <dialect>',
-        'dialect for decoding private messages if the capture has no Status packet from the sender',
+        "dialect to assume for private messages if it cannot be detected from the sender's Status packets",
       )
         .choices(['course', 'reference'])
         .default('course'),

@@ -169,7 +169,7 @@ async function grade(paths: readonly string[], flags: GradeFlags, io: Io): Promi
   );
   if (missingPlaceholders.length > 0 && grading.conformance !== undefined)
     io.err(
-      `warning: a client command is missing the placeholders ${missingPlaceholders.join(', ')}; checks that need them are skipped and cost no points\n`,
+      `warning: a client command is missing the placeholders ${missingPlaceholders.join(', ')}; checks that need them are skipped without penalty\n`,
     );
   const isSandboxed = shouldSandbox(flags, io);
   const program = findBuiltProgram();
@@ -276,7 +276,9 @@ function readGrading(
   const directory = dirname(file ?? '.');
   const text = file === undefined ? `profile: ${profile ?? 2018}\nhomework: ${homework ?? 3}` : readText(file);
   try {
-    const grading = parseGradingFile(text, file ?? 'the default grading', (path) => readText(resolve(directory, path)));
+    const grading = parseGradingFile(text, file ?? 'the default grading file', (path) =>
+      readText(resolve(directory, path)),
+    );
     checkNetworks(grading);
     return grading;
   } catch (error) {

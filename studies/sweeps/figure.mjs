@@ -20,13 +20,13 @@ export function drawFigure(combinations) {
   const legend = distinct('strategy').map((label, index) => ({ label, dot: charts.dotStyle(index) }));
   // Each loss rate is a separate chart with its own time axis, because packet loss changes the times most.
   const rows = distinct('loss').map((loss, row) =>
-    charts.renderChart(`Time to the last delivery against datagrams per delivery, with ${loss * 100}% loss`, {
+    charts.renderChart(`Time to the last delivery against packets per delivery, with ${loss * 100}% loss`, {
       width: 940,
       height: 240,
       marginTop: 30,
       marginRight: LEGEND_WIDTH_PX + 10,
       fx: { label: null, domain: distinct('topology'), tickFormat: (topology) => `${topology}, loss ${loss * 100}%` },
-      x: { label: 'datagrams per delivery', domain: [0, maxCost * 1.05], ticks: 5 },
+      x: { label: 'packets per delivery', domain: [0, maxCost * 1.05], ticks: 5 },
       y: { label: 'last delivery (s)', zero: true, nice: true, ticks: 5 },
       marks: [
         legend.map(({ label }, index) => {

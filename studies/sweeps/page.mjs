@@ -25,7 +25,7 @@ How should nodes spread a text: along trees, or by mongering, and then with whic
 
 ${topologies.join('\n')}
 
-![Time to all deliveries over datagrams per delivery, for each topology and loss](../media/dissemination-study.svg)
+![Time to all deliveries over packets per delivery, for each topology and loss](../media/dissemination-study.svg)
 
 A point is a way to spread: how long the last delivery took, and how many datagrams were sent for each. Medians of ${combinations[0].runs} seeds; bars are their 95% confidence
 intervals.
@@ -40,7 +40,7 @@ So take trees, the default, unless links lose much and every tenth of a second c
 
 ## The figures
 
-| topology | loss | ${WAYS.map(({ name }) => `${name}: ms | datagrams`).join(' | ')} |
+| topology | loss | ${WAYS.map(({ name }) => `${name}: ms | packets`).join(' | ')} |
 | --- | --: |${WAYS.map(() => ' --: | --: |').join('')}
 ${combinations
   .filter(({ strategy }) => strategy === 'tree')

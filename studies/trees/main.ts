@@ -44,7 +44,7 @@ function measure({ nodes, origins, every, copies }: LargeNetwork): boolean {
   console.log(`${row('first of an origin', first)}\n${row('from the fourth on', later)}\n`);
   const memory = process.resourceUsage().maxRSS / 2 ** 20;
   console.log(
-    `${datagrams.toFixed(2)} datagrams per delivery; ${seconds.toFixed(0)} s and ${memory.toFixed(1)} GiB on this machine`,
+    `${datagrams.toFixed(2)} packets per delivery; ${seconds.toFixed(0)} s and ${memory.toFixed(1)} GiB on this machine`,
   );
   return (
     Math.max(...latencyStretch(later)) <= 1.2 &&

@@ -187,9 +187,13 @@ describe('peerster log', () => {
       mkdirSync(join(data, 'tls/old'));
       await run('backup', data, backup);
       renameSync(join(data, 'log'), join(data, 'log.new'));
-      expect((await run('check', data)).status).toMatch(/killed while replacing the log .* start the node/);
+      expect((await run('check', data)).status).toMatch(
+        /only partially replaced because a process was killed; start the node/,
+      );
       mkdirSync(join(data, 'log')); // Simulate an interrupted restore into a new directory.
-      expect((await run('check', data)).status).toMatch(/killed while replacing the log .* restore the backup again/);
+      expect((await run('check', data)).status).toMatch(
+        /only partially replaced because a process was killed; restore the backup again/,
+      );
       rmSync(join(data, 'log'), { recursive: true });
       expect((await run('restore', backup, data)).status).toMatch(/already contains a log/);
       renameSync(join(data, 'log'), join(data, 'log.new'));

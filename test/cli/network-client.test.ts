@@ -124,7 +124,9 @@ describe('network server commands', () => {
     const { status, stderr } = await run('network', ...create, './my-strategy.ts');
     expect([status, stderr]).toEqual([
       1,
-      expect.stringMatching(/^peerster network: cannot run custom strategy \/.*\/my-strategy\.ts: the server runs /),
+      expect.stringMatching(
+        /^peerster network: cannot run custom strategy \/.*\/my-strategy\.ts: custom strategies must apply /,
+      ),
     ]);
   });
 
@@ -201,7 +203,7 @@ describe('network server commands', () => {
       [['messages', '--origin', 'n2'], 'no matching messages yet'],
       [['messages', '--conversation', 'n2'], 'no private messages yet; send one with "peerster send --to n2 TEXT"'],
       [['files'], 'no files yet; share one with "peerster share FILE"'],
-      [['routes'], 'no routes yet; routes are learned'],
+      [['routes'], 'no routes yet; to learn a route'],
     ] as const) {
       const { status, stdout, stderr } = await run(...argv, ...at);
       expect([status, stdout, stderr]).toEqual([0, '', expect.stringContaining(hint)]);
@@ -314,7 +316,7 @@ describe('network server commands', () => {
     const { status, stderr } = await run('network', 'list');
     expect(status).toBe(1);
     expect(stderr).toMatch(
-      /^peerster network: cannot connect to a network server at .*; start one with "peerster network serve", or specify its address/,
+      /^peerster network: cannot connect to a network server at .*; start one with "peerster network serve", or use --address/,
     );
   });
 });

@@ -143,7 +143,7 @@ describe('custom metrics', () => {
   test.each([
     [
       "'view size', 3",
-      'cannot record metric "view size": at most 32 metrics are allowed, and a name must start with a letter, contain only letters, digits and underscores, and not be one of seed, engine, strategy, time_ms, node',
+      'cannot record metric "view size": invalid name or more than 32 metrics. Names must start with a letter and contain only letters, digits and underscores. These names are reserved: seed, engine, strategy, time_ms, node',
     ],
     ["'node', 3", 'cannot record metric "node"'],
     ["'estimate', 0 / 0", 'node.record: invalid value NaN for metric "estimate": must be a finite number'],

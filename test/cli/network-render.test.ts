@@ -53,7 +53,7 @@ async function expectRefusal(network: string, lab: string): Promise<void> {
   const { status, io } = await render('compose', network, '--output-dir', lab);
   expect([status, io.stderr]).toEqual([
     2,
-    expect.stringContaining(`compose.yaml already exists and was modified or not generated from ${network}`),
+    expect.stringContaining(`compose.yaml already exists and is not an unmodified file generated from ${network}`),
   ]);
   expect(readFileSync(join(lab, 'compose.yaml'), 'utf8')).toBe(before);
 }

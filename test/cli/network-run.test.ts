@@ -46,7 +46,7 @@ describe('peerster network run', () => {
     [
       'simple mode',
       'topology: ring\nstrategy: simple',
-      /^only datagrams are counted because messages in simple mode have no IDs/m,
+      /^only packets are counted because messages in simple mode have no IDs/m,
     ],
     ['links with 100% packet loss', 'topology: line\nlinks: {loss: 100%}', /^no messages were delivered$/m],
   ])('explains why there is no coverage curve for %s', async (name, shape, line) => {

@@ -187,5 +187,5 @@ test('network run --attach names each node that it cannot attach and suggests a 
   const own = connect(n1.api);
   await own.node.shareFile(streamed('notes.txt', Buffer.from('all that I know')));
   own.close();
-  expect(await attachError(n1)).toMatch(/n1 has 1 file in memory that attaching would discard; .*-data/);
+  expect(await attachError(n1)).toMatch(/n1 has 1 file in memory that would be lost by attaching to it; .*-data/);
 });

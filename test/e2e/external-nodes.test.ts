@@ -386,11 +386,11 @@ describe('external program lifecycle and failures', () => {
     const client = 'sh -c "echo cannot say $0 >&2; exit 1" {text}';
     const engine_ = await engineStage(open({ ...IDLE, client }), { nodes: 1, topology: 'line' });
     expect((await captureAsyncError(engine_.publish(0, 'it'))).message).toMatch(
-      /^the client of n0 \(sh\) failed: exit status 1; last output:\n {2}cannot say it$/,
+      /^the client for n0 \(sh\) failed: exit status 1; last output:\n {2}cannot say it$/,
     );
     const mute = await engineStage(open(IDLE), { nodes: 1, topology: 'line' });
     expect((await captureAsyncError(mute.publish(0, 'it'))).message).toMatch(
-      /the program of n0 has no client command; add one/,
+      /no client command is configured for n0; add one/,
     );
   });
 

@@ -303,7 +303,7 @@ test('the grader asks for explicit commands instead of deducting points if it ca
   const two = files({ 'a.py': 'add("--gossipAddr")', 'b.py': 'add("--gossipAddr")' });
   for (const [writeSubmission, reason] of [
     [files({ 'src/node.c': source }), 'cannot determine how to build the node in src/node.c'],
-    [two, 'found more than one Python file with -gossipAddr: a.py, b.py'],
+    [two, 'found more than one Python file that defines -gossipAddr: a.py, b.py'],
   ] as const) {
     const result = await gradeProgram({ node: '' }, undefined, writeSubmission);
     expect([result.failure, result.isGraderFailure, shouldRetry(result)]).toEqual([`${reason}; ${asked}`, true, false]);

@@ -113,7 +113,7 @@ describe('node client commands', () => {
     expect(json.lines.map((line) => JSON.parse(line))).toMatchObject([
       { fileName: 'another report', node: 'alice', chunks: [1], chunkCount: '1' },
     ]);
-    expect(json.errorLines).toEqual(['peerster search: stopped with 1 full match: no more replies']);
+    expect(json.errorLines).toEqual(['peerster search: stopped after 1 full match because no more nodes replied']);
   });
 
   test('commands exit with status 1 and a one-line error on a full disk, and download tolerates a closed pipe', async () => {

@@ -51,7 +51,7 @@ test('AddNodes rejects a stdio node unless the network was created with an exter
   const late = await callError(networks.addNodes({ network: 'ours', nodes: [joining] }));
   expect(late).toMatchObject({
     reason: 'UNSUPPORTED',
-    message: expect.stringMatching(/create the network with at least one external program/),
+    message: expect.stringMatching(/the network must be created with at least one external node/),
   });
 });
 

@@ -29,7 +29,7 @@ test('evaluateStrategy diagnoses a skipped neighbor, a lost packet and a redunda
   const [, node, neighbor] = isLost.exec(lost?.text as string) as unknown as [string, string, string];
   expect(lost?.datagrams).toContainEqual(expect.stringMatching(new RegExp(`^\\d+ ms: ${neighbor} → ${node}, lost$`)));
   expect((await diagnose(flood, efficient))?.text).toMatch(
-    /^n\d+ sent message 1 from n1 to n\d+, which received it from another node/,
+    /^n\d+ sent message 1 from n1 to n\d+, but n\d+ received it from another node/,
   );
 });
 

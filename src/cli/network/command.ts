@@ -83,7 +83,7 @@ not delivered in time or the network fails to start; 2 for a usage error.`;
 function parseNodeCount(text: string): number {
   if (/^\d+$/.test(text) && Number(text) > MAX_UP_NODES) {
     throw new InvalidArgumentError(
-      `must be an integer between 2 and ${MAX_UP_NODES} because each node opens real sockets; to emulate a larger network, set "nodes: ${text}" in a network file and use "peerster network run"`,
+      `must be an integer between 2 and ${MAX_UP_NODES} because each node opens real sockets. To emulate a larger network, set "nodes: ${text}" in a network file and use "peerster network run"`,
     );
   }
   return integerParser(2, MAX_UP_NODES)(text);
@@ -123,7 +123,11 @@ function upParser(io: Io): Parser {
         'engine that runs the nodes; defaults to processes with --node, attached with --attach, and local otherwise',
       ).choices(ENGINE_KINDS),
     )
-    .addOption(attachOption('use the running nodes listed in this file; --nodes sets how many (see docs/attached.md)'))
+    .addOption(
+      attachOption(
+        'attach to the running nodes listed in this file; use --nodes to choose how many (see docs/attached.md)',
+      ),
+    )
     .optionsGroup('Port options:')
     .option(
       '--port <port>',
@@ -132,7 +136,7 @@ function upParser(io: Io): Parser {
     )
     .option(
       '--ui-port <port>',
-      `UIPort of the first node, with consecutive ports for the other nodes; 0 picks free ports; local engine only (default: ${DEFAULT_PORTS.uiPort}, or free ports if any is in use)`,
+      `first of the consecutive UIPorts to assign to the nodes, or 0 to pick free ports; requires the local engine (default: ${DEFAULT_PORTS.uiPort} if available)`,
       integerParser(0, 65_535),
     );
   return addProgramOptions(parser)
@@ -167,11 +171,11 @@ function serveParser(io: Io): Parser {
     )
     .option(
       '--data <dir>',
-      'persist networks that use real sockets in this directory and restore them on startup (created if missing)',
+      'directory in which to save networks so that they survive a server restart (created if missing); emulated networks are not saved',
     )
     .addOption(
       attachOption(
-        'use the running nodes listed in this file for networks that do not specify an engine (see docs/attached.md)',
+        'file that lists running nodes to attach to when a network does not specify an engine (see docs/attached.md)',
       ),
     )
     .optionsGroup('Security options:')
@@ -192,7 +196,7 @@ function serveParser(io: Io): Parser {
     .optionsGroup('Monitoring options:')
     .option(
       '--metrics <[address:]port>',
-      'serve Prometheus /metrics, /livez and /readyz over HTTP; listens on loopback if no address is given; port 0 picks a free port (see docs/monitoring.md)',
+      'serve Prometheus metrics (/metrics) and health probes (/livez, /readyz) over HTTP; the address defaults to loopback, and port 0 picks a free port (see docs/monitoring.md)',
       parseMetrics,
     )
     .addOption(new Option('--output <format>', 'output format').choices(['text', 'json', 'none']).default('text'))
@@ -309,7 +313,7 @@ function shrinkParser(io: Io): Parser {
   const parser = new Parser('shrink')
     .summary('reduce a failing run to a minimal reproduction')
     .description(
-      'Simulates a network file with a failing seed and writes a new file with the fewest nodes, links, messages and steps that still violate the same assertion, requirement or invariant. External stdio nodes are supported (see docs/stdio-nodes.md).',
+      'Reduces a failing run to a minimal reproduction and writes it as a new network file. Nodes, links, messages and steps are removed as long as the same assertion, requirement or invariant still fails. External stdio nodes are supported (see docs/stdio-nodes.md).',
     )
     .argument('<file>', 'network file, or - for standard input')
     .option(
@@ -431,7 +435,7 @@ export function runParser(io: Io): Parser {
       new Option('--engine <name>', 'engine that runs the nodes; overrides the network file').choices(ENGINE_KINDS),
     )
     .addOption(
-      attachOption('use the running nodes listed in this file; implies --engine attached (see docs/attached.md)'),
+      attachOption('attach to the running nodes listed in this file; implies --engine attached (see docs/attached.md)'),
     )
     .optionsGroup('Output options:')
     .option('--json <file>', 'write the reports as JSON; - for standard output')
@@ -439,12 +443,9 @@ export function runParser(io: Io): Parser {
     .option('--html <file>', 'write the report as an HTML page with charts')
     .option(
       '--deliveries <file>',
-      'write a CSV file with one row per message and node that has it at the end of the run; the first line is a comment with the command',
+      'write the deliveries as CSV, one row per message and receiving node; a comment on the first line records the command',
     )
-    .option(
-      '--custom-metrics <file>',
-      'write the metrics recorded by a custom strategy as CSV, sampled for each node at regular intervals',
-    )
+    .option('--custom-metrics <file>', 'write periodic per-node samples of the custom strategy metrics to a CSV file')
     .option('--pcap <dir>', 'write packet captures of the datagrams sent and received on all links')
     .option('--shiviz <file>', 'write a vector clock log that ShiViz can display as a causality diagram')
     .option('--digest', 'print a SHA-256 digest of all packets and events in each run (emulated engine only)');

@@ -160,7 +160,7 @@ async function planRuns(
   const [a, b] = runs.map(({ scenario }) => hasExternalNodes(scenario));
   if (a === b) return runs;
   throw new UsageError(
-    'cannot compare external nodes with built-in nodes because they use different random numbers; use "peerster network shrink" to find the first incorrect response of an external node',
+    'cannot compare external nodes with built-in nodes because they make different random choices; use "peerster network shrink" to find the first incorrect response of an external node',
   );
 }
 
@@ -208,8 +208,8 @@ function formatDiff(requested: RunPair<RequestedRun>, diff: RunsDiff): string {
 
 const DIFFERENT_LINKS_NOTE = [
   '',
-  'The links also differ because a random topology depends on the seed. To use the same links with both seeds,',
-  'list them in the network file or choose a fixed topology such as ring or grid:5.',
+  'The links also differ because a random topology depends on the seed.',
+  'To use the same links with both seeds, list them in the network file or choose a fixed topology such as ring or grid:5.',
 ];
 
 /** Lists the requirements that external nodes violated in a run, with the evidence for the earliest violation. */
@@ -230,7 +230,7 @@ function formatMatchingRuns({ runs: [a, b], nodes }: RunsDiff): string[] {
     return [`The runs are identical: ${nodes} nodes, ${formatSeconds(a.endedAt)}, digest ${a.digest}`];
   if (a.endedAt === b.endedAt)
     return [
-      'Every node performed the same actions at the same times. The runs differ only in what nodes announce to each other, or in the order of nodes within a millisecond.',
+      'Every node performed the same actions at the same times. The digests differ only because of protocol extension fields in the packets, or because simultaneous events on different nodes ran in a different order.',
     ];
   const [shorter, longer] = a.endedAt < b.endedAt ? SIDES : SIDES.toReversed();
   return [

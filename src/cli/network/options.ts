@@ -127,7 +127,7 @@ export function addProgramOptions(parser: Parser): Parser {
     .option('--build <command>', 'shell command that builds the program, run once before any node starts')
     .option(
       '--directory <dir>',
-      'directory of the external program, copied for each node; for course submissions, the commands are detected automatically (see docs/external-nodes.md)',
+      'directory of the external program; each node runs in its own copy, and the commands for course submissions are detected automatically (see docs/external-nodes.md)',
     )
     .option('--in-place', 'run all nodes in the program directory instead of in separate copies')
     .option(
@@ -137,7 +137,7 @@ export function addProgramOptions(parser: Parser): Parser {
     .addOption(
       new Option(
         '--interface <name>',
-        'interface of the external nodes, sockets by default; stdio is JSON Lines in virtual time, and http is the EPFL course API since 2021',
+        'interface of the external nodes; stdio uses JSON Lines in virtual time, and http uses the EPFL course API introduced in 2021 (default: sockets)',
       ).choices(PROGRAM_INTERFACES),
     )
     .optionsGroup(GENERAL_OPTIONS);

@@ -133,7 +133,7 @@ function writeFiles(directory: string, files: Readonly<Record<string, string>>, 
     const other = paths.find(({ path }) => existsSync(path) && !isRenderedFrom(source, readFileSync(path, 'utf8')));
     if (other !== undefined)
       throw new UsageError(
-        `${other.path} already exists and was modified or not generated from ${describeInput(from.file)}; delete it or choose a different --output-dir`,
+        `${other.path} already exists and is not an unmodified file generated from ${describeInput(from.file)}; delete it or choose a different --output-dir`,
       );
     ensureDirectory(directory);
     for (const { path, text } of paths) replaceFile(path, text);

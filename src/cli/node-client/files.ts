@@ -68,7 +68,7 @@ export const shareCommand = commanderCommand((io) =>
   )
     .argument('<file>', 'local file to share, or - for standard input')
     .option(...JSON_OPTION)
-    .option('--as <name>', 'name to share the file as (default: the file name)')
+    .option('--as <name>', 'name under which to share the file (default: the file name)')
     .option('--shared', "treat <file> as a path in the node's shared directory")
     .action((file: string, flags: ShareFlags) => shareFile(file, flags, io)),
 );
@@ -237,5 +237,5 @@ function formatEnd({ reason, fullMatchCount }: SearchEnded): string {
   if (reason === SearchEndReason.SEARCH_END_REASON_CANCELED) return `canceled after ${full}`;
   return reason === SearchEndReason.SEARCH_END_REASON_FOUND
     ? `finished: ${full}`
-    : `stopped with ${full}: no more replies`;
+    : `stopped after ${full} because no more nodes replied`;
 }

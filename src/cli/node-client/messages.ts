@@ -175,7 +175,7 @@ async function sendMessage(argument: string, flags: SendFlags, io: Io): Promise<
  */
 function rethrowWithRetryHint(error: unknown, requestId: string | undefined): never {
   if (!(error instanceof PeersterError) || error.reason !== 'TIMED_OUT' || requestId === undefined) throw error;
-  const without = error.metadata['id'] === '0' ? '' : '; otherwise the message will be published again';
+  const without = error.metadata['id'] === '0' ? '' : '. A retry without this ID publishes the message again';
   throw new ExplainedError(
     error.metadata['commandLine'] ?? error.message,
     `To keep waiting, retry with --request-id ${requestId}${without}.`,
@@ -290,7 +290,7 @@ function formatAge(time: Peer['lastHeardTime']): string {
 }
 
 const NO_ROUTES_HINT =
-  'no routes yet; routes are learned from rumors, so publish a message on another node or start that node with -rtimer=SECONDS';
+  'no routes yet; to learn a route to another node, publish a message on that node or start it with -rtimer=SECONDS';
 const ROUTES_EXAMPLES = ['peerster routes', 'peerster routes --address 127.0.0.1:10001 --json'];
 
 /** The `peerster routes` command. */

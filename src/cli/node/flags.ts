@@ -23,7 +23,7 @@ export const NODE_FLAG_GROUPS: FlagGroups = {
       name: 'name',
       placeholder: 'NAME',
       description:
-        'node name, used as the origin of its messages (default: node-PORT-HASH, derived from the machine and gossip address; random if the gossip port is 0)',
+        'name of the node, used as the origin of its messages (default: node-PORT-HASH, or a random name if the gossip port is 0)',
     },
     {
       name: 'gossipAddr',
@@ -171,7 +171,7 @@ export const NODE_FLAG_GROUPS: FlagGroups = {
       name: 'sign-key',
       placeholder: 'FILE',
       description:
-        'private signing key, created if missing (default: sign-key.pem in the data directory, or a new key on each start without -data)',
+        'private signing key file, created if missing (default: sign-key.pem in the data directory, or a temporary key if -data is not set)',
     },
     {
       name: 'trusted-keys',

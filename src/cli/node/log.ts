@@ -260,7 +260,7 @@ async function restore(
     await restoreBackup(backup, directory, replace);
   });
   io.out(
-    `Restored ${backup} to ${directory}. Start the node with peers to recover newer messages, including its own.\n`,
+    `Restored ${backup} to ${directory}. To recover messages published after the backup, including the node's own, start it with at least one peer.\n`,
   );
 }
 
@@ -304,7 +304,7 @@ function findLog(dataDirectory: string): LogDisk {
     // An empty log directory means that a restore into a new directory was interrupted, so the new log is incomplete.
     const isRestored = existsSync(logDirectory(dataDirectory));
     const advice = isRestored ? 'restore the backup again' : 'start the node to finish the replacement, then try again';
-    throw new Error(`a process was killed while replacing the log in ${dataDirectory}; ${advice}`);
+    throw new Error(`the log in ${dataDirectory} was only partially replaced because a process was killed; ${advice}`);
   }
   throw new Error(`no log found in ${dataDirectory}; specify the directory passed to "peerster node -data"`);
 }

@@ -241,7 +241,8 @@ function measure(assertion: Assertion, run: RecordedRun): Measurement {
   }
   const deadline = deadlineOf(assertion);
   if (deadline !== undefined) return measureDelivered(deadline, run);
-  if (!run.isOrdered) return { passed: true, measured: 'not tested: these nodes store messages as unordered sets' };
+  if (!run.isOrdered)
+    return { passed: true, measured: 'not tested because these nodes do not track the order of messages' };
   const { count, examples } = run.report().outOfOrder;
   const skips = (early: OrderViolation, { origin, id }: OrderViolation) =>
     early.origin === origin && early.expected <= id && id < early.id;

@@ -141,5 +141,5 @@ export class RunMonitor {
 function describeBusyProcesses([first, ...others]: readonly string[]): string[] {
   if (first === undefined) return [];
   const more = others.length === 0 ? '' : `, and ${others.length} more`;
-  return [`the network's own processes used most of the CPU by busy-waiting: ${first}${more}`];
+  return [`processes in the test network used most of the CPU time by busy-waiting: ${first}${more}`];
 }

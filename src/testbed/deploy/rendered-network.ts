@@ -147,7 +147,7 @@ export function localAddress(firstPort: number, at: number): string {
   const port = firstPort + at;
   if (port > MAX_PORT)
     throw invalidRequest(
-      `not enough ports: each node requires one, and only ${at} are available starting at ${firstPort}; use fewer nodes or a lower --port`,
+      `not enough ports: each node needs its own port, but only ${at} are available starting at ${firstPort}; use fewer nodes or a lower --port`,
     );
   return `127.0.0.1:${port}`;
 }

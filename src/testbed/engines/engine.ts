@@ -9,7 +9,7 @@
 import { apiError } from '../../api/api-error.js';
 import type { RouteCredentials } from '../../api/node-route.js';
 import type { Peer } from '../../core/protocol/context.js';
-import type { PeersterError } from '../../core/protocol/errors.js';
+import { PeersterError } from '../../core/protocol/errors.js';
 import type { Want } from '../../core/protocol/packet.js';
 import type { NodeControl } from '../../node/control/node-control.js';
 import type { LinkFault } from '../scenario/faults/fault.js';
@@ -63,7 +63,7 @@ export interface Engine {
    */
   pause(node: number): Promise<void>;
   resume(node: number): Promise<void>;
-  /** Links two nodes and makes them peers. Throws INVALID_STATE if they are already linked. */
+  /** Links two nodes and makes them peers. Throws INVALID_STATE if they are already linked or are the same node. */
   link(a: number, b: number): Promise<void>;
   /**
    * Cuts the link between two nodes and removes each from the other's peers. Throws INVALID_STATE if they are not
@@ -142,6 +142,11 @@ export function countNetwork(engine: Engine): NetworkCounts {
     ends += engine.neighbors(node).size;
   }
   return { nodes, up, links: ends / 2 };
+}
+
+/** Returns the error for an attempt to link a node to itself. */
+export function selfLinkError(name: string): PeersterError {
+  return new PeersterError('INVALID_STATE', `cannot link ${name} to itself; specify two different nodes`);
 }
 
 /** Returns the error for an attempt to restart a killed process with its memory. */

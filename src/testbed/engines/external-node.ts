@@ -153,7 +153,7 @@ export abstract class ExternalNode {
    * evidence.
    */
   protected async unpublishedError(missing: string): Promise<PeersterError> {
-    return new PeersterError('PROGRAM_FAILED', `${this.name}: the node accepted the message, but ${missing}`);
+    return new PeersterError('PROGRAM_FAILED', `${this.name}: the message was accepted, but ${missing}`);
   }
 
   /** Calls `listener` with each parsed output line. Returns a function that removes the listener. */

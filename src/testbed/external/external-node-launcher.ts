@@ -143,7 +143,7 @@ async function waitForPorts(name: string, [gossip, ui]: readonly number[], signa
     if (isGossipOpen === undefined)
       throw new PeersterError(
         'UNSUPPORTED',
-        `cannot detect open ports on this system; set a ready pattern for the program of ${name}`,
+        `cannot detect open ports on this system; set a ready pattern so that the testbed can detect when ${name} has started`,
       );
     if (isGossipOpen && (ui === undefined || (await isPortOpen(ui, 'any')))) return;
     await setTimeout(POLL_INTERVAL_MS, undefined, { signal });
@@ -188,7 +188,7 @@ class ExternalInstance extends SupervisedInstance {
     const launchOptions = launchOptionsFor(program, directory);
     const limits = { ...launchOptions.limits, output: MAX_CLIENT_OUTPUT_BYTES };
     const exit = await this.supervisor.runClient({ argv, ...launchOptions, limits }, program.limits.client);
-    if (exit.status !== 0) throw programFailed(`the client of ${name} (${argv[0]}) failed`, exit);
+    if (exit.status !== 0) throw programFailed(`the client for ${name} (${argv[0]}) failed`, exit);
   }
 
   /**
@@ -229,13 +229,13 @@ class ExternalInstance extends SupervisedInstance {
     if (template === undefined)
       throw new PeersterError(
         'UNSUPPORTED',
-        `the program of ${name} has no client command; add one, for example ./client/client -UIPort={ui} -msg={text}`,
+        `no client command is configured for ${name}; add one, for example ./client/client -UIPort={ui} -msg={text}`,
       );
     for (const [placeholder, value] of Object.entries(call)) {
       if (value !== undefined && !template.has(placeholder))
         throw new PeersterError(
           'UNSUPPORTED',
-          `the client command of ${name} has no {${placeholder}} placeholder; add the placeholder to the command`,
+          `the client command for ${name} has no {${placeholder}} placeholder; add the placeholder to the command`,
         );
     }
     return template.expand({ ...call, ui: String(uiPort), name });

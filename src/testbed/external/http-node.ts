@@ -93,7 +93,7 @@ export class HttpInstance extends SupervisedInstance {
     if (text === undefined || dest === undefined || Object.values(others).some((value) => value !== undefined))
       throw new PeersterError(
         'UNSUPPORTED',
-        `${this.name} is controlled over HTTP, and the testbed supports only text messages for such nodes`,
+        `${this.name} uses the HTTP interface, for which the testbed supports only text messages`,
       );
     const address = this.init.addressOf(dest);
     if (address === undefined) throw new PeersterError('UNKNOWN_NODE', `unknown node "${dest}"`);

@@ -227,7 +227,7 @@ export class MaelstromInstance extends SupervisedInstance {
     const node = this.init.network.find(to);
     if (node === undefined) throw new MessageError(`a message to unknown node "${to}"`);
     if (!this.linked.has(to)) {
-      const advice = 'a node that chooses its own neighbors requires "topology: complete"';
+      const advice = 'set "topology: complete" if nodes choose their own neighbors';
       throw new MessageError(`a message to "${to}", which is not its neighbor; ${advice}`);
     }
     const bytes = addChecksum(message);
@@ -370,7 +370,7 @@ export class BroadcastSet extends SelfReportedState {
     for (const [number, due] of this.dueTimes) {
       if (due > askedAt || reply.has(number)) continue;
       throw new MessageError(
-        `a "read" reply that omits message ${number}, which it had already ${this.reported.has(number) ? 'returned' : 'acknowledged'}`,
+        `a "read" reply that omits message ${number}, which the node had already ${this.reported.has(number) ? 'returned' : 'acknowledged'}`,
       );
     }
   }

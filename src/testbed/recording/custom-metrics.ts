@@ -57,7 +57,7 @@ export class CustomMetricCollector {
     const isColumn = /^[a-z]\w*$/i.test(name) && !SAMPLE_COLUMNS.includes(name);
     if (!this.names.has(name) && (!isColumn || this.names.size === MAX_METRICS))
       throw new TypeError(
-        `cannot record metric "${name}": at most ${MAX_METRICS} metrics are allowed, and a name must start with a letter, contain only letters, digits and underscores, and not be one of ${SAMPLE_COLUMNS.join(', ')}`,
+        `cannot record metric "${name}": invalid name or more than ${MAX_METRICS} metrics. Names must start with a letter and contain only letters, digits and underscores. These names are reserved: ${SAMPLE_COLUMNS.join(', ')}`,
       );
     this.samples(0);
     this.names.add(name);

@@ -306,7 +306,7 @@ function checkSimpleModeLinks(links: Links): void {
   for (let start = 0; start < links.nodes; start++)
     if (parents[start] === UNVISITED && hasCycleAndBranch(links, start, parents))
       throw invalidRequest(
-        'in simple mode, messages would multiply and circulate forever in this topology; use a ring, line, star or tree topology, or the tree or mongering strategy',
+        'cannot use simple mode with this topology because messages would multiply forever. Use a ring, line, star or tree topology, or switch to the tree or mongering strategy',
       );
 }
 

@@ -383,7 +383,7 @@ async function findExternalFailure(
     throw (
       first ??
       new Error(
-        `${namesOf(engine, builtInNodes)} exited unexpectedly (${lastLine ?? 'no output; check the machine that it runs on'})`,
+        `${namesOf(engine, builtInNodes)} exited unexpectedly (${lastLine ?? 'no output; check the logs on the host machine'})`,
       )
     );
   }

@@ -284,7 +284,7 @@ function messageOf(error: unknown): string {
 }
 
 const FILES_UNSUPPORTED_MESSAGE =
-  'publishing files requires nodes for the EPFL course (2021 or later); remove "files" from the workload';
+  'publishing files requires nodes that implement the EPFL course protocol of 2021 or later; remove "files" from the workload';
 
 /**
  * Publishes workload messages at their scheduled times. Each message and each sender's schedule has an independent

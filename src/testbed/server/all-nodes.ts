@@ -55,9 +55,7 @@ export function checkAllNodesMethod(path: string): void {
   const names: readonly string[] = Object.values(SERVICE.methods).map(({ name }) => name);
   const name = path.slice(path.lastIndexOf('/') + 1);
   if (!names.includes(name))
-    throw invalidRequest(
-      `${name} requires a single node; specify a node name instead of *, which supports only ${watchRumors.name}`,
-    );
+    throw invalidRequest(`${name} requires a single node; specify a node name (only ${watchRumors.name} accepts "*")`);
 }
 
 /** For a reader that has nothing yet. */
@@ -135,7 +133,7 @@ function readNexts(text: string, isKnown: (node: string) => boolean): ResumeToke
     // refused below
   }
   throw invalidRequest(
-    'invalid resume_token: must be a token returned by a watch of all nodes; omit it to watch new messages, or set from_beginning to start at the oldest message',
+    'invalid resume_token: the token was not returned by a watch of all nodes. Omit it to watch new messages, or set from_beginning to start at the oldest message',
   );
 }
 

@@ -349,7 +349,7 @@ function silentSources({ name: own, record }: ExternalNode, name: string, source
   const hasRoute = source === undefined || record.routeList().some(({ destination }) => destination === source);
   const hint = hasRoute
     ? ''
-    : `; ${own} has not received a rumor from ${source} and may have no route to it, so publish a message on ${source} first`;
+    : `; ${own} may have no route to ${source} because it has received no rumors from that node. Publish a message on ${source} first`;
   return new PeersterError(
     'SOURCES_UNRESPONSIVE',
     `timed out after ${DOWNLOAD_SILENCE / 1_000} s waiting for the download of ${name} to make progress${hint}`,
@@ -360,7 +360,7 @@ function checkRequest(metahash: string, { sources }: api.DownloadFileRequest): v
   if (fromHex(metahash) === undefined) throw invalidRequest('metahash must be 64 hexadecimal digits');
   if (sources.length > 1)
     throw invalidRequest(
-      'EPFL course nodes download from a single source; specify one source, or none if a search has already found the file',
+      'EPFL course nodes can download from only one source; specify a single source, or omit it if a search has already found the file',
     );
 }
 

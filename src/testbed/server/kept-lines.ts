@@ -57,7 +57,7 @@ export class KeptLines {
     if (this.count === 0)
       throw new PeersterError(
         'INVALID_STATE',
-        `this network does not store output lines; create it with max_output_lines and at most ${MAX_LINES} nodes`,
+        `this network does not store output lines; to store them, set max_output_lines when creating a network of at most ${MAX_LINES} nodes`,
       );
     return this.byNode.get(node)?.[notable ? 'notable' : 'all'].list ?? [];
   }

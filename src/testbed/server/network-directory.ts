@@ -104,7 +104,7 @@ export class NetworkDirectory {
     try {
       const saved = JSON.parse(readFileSync(this.file, 'utf8')) as Partial<SavedNetwork> | null;
       if (saved?.request === undefined || saved.nodes === undefined)
-        throw new Error('not a network saved by a Peerster server');
+        throw new Error('the file was not saved by a Peerster network server');
       return saved as SavedNetwork;
     } catch (error) {
       throw invalidRequest(`cannot read ${this.file}: ${(error as Error).message}`);

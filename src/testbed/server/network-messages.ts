@@ -244,7 +244,7 @@ export function checkServedStrategy(name: string, { allowsStrategies = false, ch
   }
   throw new PeersterError(
     'UNSUPPORTED',
-    `cannot run custom strategy ${name}: the server runs custom strategies only for a whole network and only if started with --allow-strategies; alternatively, run a network file with "peerster network run"`,
+    `cannot run custom strategy ${name}: custom strategies must apply to the whole network and require a server started with --allow-strategies. Alternatively, run a network file with "peerster network run"`,
   );
 }
 

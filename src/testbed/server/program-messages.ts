@@ -121,7 +121,7 @@ function checkSandbox(program: ExternalProgram): void {
   const advice = 'use the STDIO interface, or run a network file with "peerster network run --sandbox"';
   throw new PeersterError(
     'UNSUPPORTED',
-    `the server cannot sandbox nodes that use sockets, because they share its network access; ${advice}`,
+    `the server cannot sandbox nodes that use sockets because they need access to the host network; ${advice}`,
   );
 }
 

@@ -355,9 +355,7 @@ class CommandHistory {
   add(command: TimelineCommand): void {
     const { now: at, rounds, isVirtual, isInterrupted } = this.time;
     if (isInterrupted === true)
-      this.omit(
-        `the exact timing of a "${command.$case}" command (replayed after all other events in the same millisecond)`,
-      );
+      this.omit(`the exact timing of a "${command.$case}" command (it is replayed at the end of the same millisecond)`);
     if (isVirtual && this.commands.length <= MOST_COMMANDS) this.commands.push({ at, rounds, command });
   }
 

@@ -300,7 +300,7 @@ function readKinds(requested: readonly api.NetworkEventKind[], isTraced: boolean
   if (unknown !== undefined) throw invalidRequest(`invalid filter.kinds value ${unknown}: must be a NetworkEventKind`);
   if (requested.includes(trace) !== isTraced)
     throw invalidRequest(
-      'watching traces requires both NETWORK_EVENT_KIND_TRACE in filter.kinds (or an empty filter.kinds) and at least one kind in filter.trace_kinds',
+      'to watch traces, set filter.trace_kinds and either include NETWORK_EVENT_KIND_TRACE in filter.kinds or leave filter.kinds empty',
     );
   return new Set(requested);
 }

@@ -132,7 +132,7 @@ function runUserCode<T>(act: () => T, path: string, compiled: CompiledModule): T
 function readOrder(module: string, exported: unknown): boolean {
   if (exported === undefined || exported === 'any') return exported === 'any';
   throw invalidRequest(
-    `${module}: "order" must be 'any' if it is exported; omit it to receive each origin's rumors in ID order`,
+    `${module}: the exported "order" value must be 'any'; remove the export to receive each origin's rumors in ID order`,
   );
 }
 

@@ -66,7 +66,7 @@ warmUp: 0
   steps: [
     {
       caption:
-        'Each node forwards a rumor, then flips a coin and repeats on heads. How many nodes will a rumor from n1 reach?',
+        'Each node forwards a rumor to one neighbor and flips a coin. On heads, it forwards the rumor again. How many nodes will a rumor from n1 reach?',
       answers: ['All 20', 'Most of them', 'Only a few'],
       onAnswer: (runner) => runner.publishFrom('n1'),
       isComplete: ({ model }) => model.rumors.newest.length > 0,
@@ -192,7 +192,7 @@ const trafficLesson: Lesson = {
     },
     {
       caption:
-        'Comparing finds missing messages, but every comparison costs packets. How often should neighbors compare?',
+        'Neighbors find missing messages by comparing what they have, but each comparison costs packets. How often should they compare?',
       answers: ['Never', 'Once a second', '20 times a second'],
       onAnswer: (runner) =>
         runner.compare([
@@ -205,7 +205,7 @@ const trafficLesson: Lesson = {
       caption: (runner) => {
         const [never] = runner.results.value;
         const isLucky = never !== undefined && never.reached === never.nodes;
-        return `${runner.describeAnswer(1)}${isLucky ? 'By luck, no comparison was needed' : 'Never comparing leaves gaps, as shown below'}. Comparing too often wastes packets.`;
+        return `${runner.describeAnswer(1)}${isLucky ? 'By luck, no comparison was needed' : 'Without comparisons, some nodes miss the message, as shown below'}. Comparing too often wastes packets.`;
       },
     },
   ],

@@ -40,7 +40,7 @@ export function describeDisconnect(a: string, b: string, summary: string): Resul
 export function describePartitionResult(sides: readonly (readonly string[])[]): ResultDescriber {
   const [first, second] = sides.map((names) => listNames(names, 3));
   return () =>
-    `${first} can no longer reach ${second}. Messages stay on their own side until you heal the partition, and then both sides catch up.`;
+    `${first} can no longer reach ${second}. Messages cannot cross the partition. Both sides will catch up after you heal it.`;
 }
 
 export function describeHealResult(): string {

@@ -79,7 +79,7 @@ function toRows(report: NetworkReport): readonly ReportRow[] {
     timeRow(report, 0.95, 'Time to 95% coverage'),
     { ...timeRow(report, 1, 'Time to 100% coverage'), bound: formatTime(fromDuration(lowerBoundTime)) },
     { name: 'Max hops', value: String(maxHops), bound: String(lowerBoundHops) },
-    { ...costRow('Rumors sent per delivery', report.rumorsPerDelivery, 2), bound: '1' },
+    { ...costRow('Rumors per delivery', report.rumorsPerDelivery, 2), bound: '1' },
     costRow('Packets per delivery', report.packetsPerDelivery, 1),
     costRow('Bytes per delivery, with headers', report.bytesWithHeadersPerDelivery, 0),
     costRow('Max packets per node', Number(report.maxPacketsPerNode), 0),

@@ -299,7 +299,7 @@ function MessageForm({
     >
       <textarea
         aria-label={partner === undefined ? 'Message to everyone' : `Message to ${partner}`}
-        placeholder={partner === undefined ? 'Write to everyone' : `Write to ${partner}`}
+        placeholder={partner === undefined ? 'Send a message to everyone' : `Send a message to ${partner}`}
         rows={Math.min(8, draft.value.split('\n').length)}
         value={draft.value}
         onInput={({ currentTarget }) => (draft.value = currentTarget.value)}

@@ -135,7 +135,7 @@ function RouteTable({
               type="button"
               class="plain"
               dir="auto"
-              title={`Write to ${destination}`}
+              title={`Send a message to ${destination}`}
               onClick={() => (inbox.selectedPartner.value = destination)}
             >
               {destination}

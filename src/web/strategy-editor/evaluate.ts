@@ -243,7 +243,7 @@ class MessageSpread {
       redundant &&
       this.toDiagnosis(
         redundant,
-        (from, to) => `${from} sent ${this.title} to ${to}, which received it from another node.`,
+        (from, to) => `${from} sent ${this.title} to ${to}, but ${to} received it from another node first.`,
       )
     );
   }

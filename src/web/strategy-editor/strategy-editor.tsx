@@ -201,7 +201,8 @@ function ResultView({ outcome, next }: { readonly outcome: EvaluationMessage; re
         <>
           <h3>First problem</h3>
           <p>
-            {diagnosis.text} {diagnosis.datagrams.length > 0 && 'These packets carried the message near the two nodes:'}
+            {diagnosis.text}{' '}
+            {diagnosis.datagrams.length > 0 && 'These packets carried the message to or from the two nodes:'}
           </p>
           <ol>
             {diagnosis.datagrams.map((datagram) => (

@@ -78,6 +78,7 @@ export function testEngineContract(open: OpenEngine): void {
     });
     expect(await codeOf(engine.link(0, 1))).toBe('INVALID_STATE');
     expect(await codeOf(engine.link(1, 1))).toBe('INVALID_STATE');
+    await expect(engine.link(1, 1)).rejects.toThrow(/^cannot link \S+ to itself/);
     expect(await codeOf(engine.unlink(0, 2))).toBe('INVALID_STATE');
     expect(changes).toEqual([]);
     await engine.link(2, 0);

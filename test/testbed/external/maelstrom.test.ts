@@ -183,7 +183,7 @@ describe('BroadcastSet validation of read replies', () => {
     set.addReadReply(numbers, 0, 10);
     expect(() => set.addReadReply([], 5, 20)).not.toThrow(); // This request was sent before the first reply arrived.
     expect(() => set.addReadReply([], 20, 30)).toThrow(
-      `a "read" reply that omits message ${numbers[0]}, which it had already returned`,
+      `a "read" reply that omits message ${numbers[0]}, which the node had already returned`,
     );
   });
 
@@ -191,7 +191,7 @@ describe('BroadcastSet validation of read replies', () => {
     const { set, numbers } = setOf(['n1', 'a']);
     set.addAcknowledged(numbers[0] as number, 100);
     expect(() => set.addReadReply([], 1_099, 1_100)).not.toThrow();
-    expect(() => set.addReadReply([], 1_100, 1_101)).toThrow('which it had already acknowledged');
+    expect(() => set.addReadReply([], 1_100, 1_101)).toThrow('which the node had already acknowledged');
   });
 
   test('rejects a read reply that contains a duplicate or a value that was never broadcast', () => {

@@ -98,7 +98,7 @@ test('the HTML report contains the outcome and all charts, and loads no external
 test('the HTML report shows the lower bounds for latency and rumors per delivery', () => {
   const html = pageOf(RING);
   expect(html).toContain('lower bound 120 ms');
-  expect(html).toContain('Rumors sent per delivery: 1.18 (the lower bound is 1).');
+  expect(html).toContain('Rumors per delivery: 1.18 (the lower bound is 1).');
 });
 
 test('the HTML report of several runs shows the mean, a percentile band and a row per seed', async () => {

@@ -203,7 +203,7 @@ test.each([
   '[[d, e], [a, b], [b, c], [c, a], [a, d]]',
 ])('openNetwork rejects simple mode in a topology in which messages would circulate forever: %s', async (topology) => {
   expect((await captureAsyncError(openNetwork(scenarioOf(topology)))).message).toMatch(
-    /^in simple mode, messages would multiply and circulate forever/,
+    /^cannot use simple mode with this topology because messages would multiply forever/,
   );
   await (await openNetwork(scenarioOf(topology, 'mongering'))).close();
 });

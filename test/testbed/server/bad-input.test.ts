@@ -212,7 +212,7 @@ test('commands on nobody, unknown names and times that cannot be are refused', a
     'delivered.version_vector must have at least one entry',
   );
   expect(await refused(networks.explain({ rumor: { origin: 'n1', node: 'n2' } }))).toBe(
-    'rumor requires an origin and an ID of at least 1',
+    'the "rumor" condition requires an origin and an ID of at least 1',
   );
   expect(await refused(networks.listNodes({ pageToken: 'x' }))).toContain('omit it to start from the first page');
   expect((await networks.listNodes({})).nodes).toHaveLength(5);

@@ -262,10 +262,10 @@ test('what only one node can do is refused for all of them', async () => {
   const { node } = await startTestNetwork('ring', 3);
   for (const destination of ['', 'n2'])
     await expect(node('*').sendMessage({ text: 'a', destination })).rejects.toThrow(
-      'SendMessage requires a single node; specify a node name instead of *',
+      'SendMessage requires a single node; specify a node name (only WatchRumors accepts "*")',
     );
   await expect(read(node('*'), 1, { resumeToken: '12.x.y' })).rejects.toThrow(
-    'invalid resume_token: must be a token returned by a watch of all nodes',
+    'invalid resume_token: the token was not returned by a watch of all nodes',
   );
 });
 

@@ -126,7 +126,7 @@ test('lines that nobody wanted are not there, and the error says how to want the
   const { networks } = await startTestNetwork('line', 2);
   expect(await callError(networks.listOutputLines({ node: 'n1' }))).toMatchObject({
     reason: 'INVALID_STATE',
-    message: expect.stringContaining('create it with max_output_lines'),
+    message: expect.stringContaining('set max_output_lines when creating'),
   });
   expect(await callError(networks.listOutputLines({ node: 'm1' }))).toMatchObject({ reason: 'UNKNOWN_NODE' });
 });

@@ -145,7 +145,7 @@ describe('custom strategies', () => {
     [
       'order.ts',
       "export const order = 'newest';\nexport default () => ({});\n",
-      /order\.ts: "order" must be 'any' if it is exported; omit it/,
+      /order\.ts: the exported "order" value must be 'any'; remove the export/,
     ],
     ['thrown.ts', '\nthrow new Error("at once");\n', /thrown\.ts:2: Error: at once/],
     ['imports.ts', 'import "./not-there.js";\n', /imports\.ts:1:8: Could not resolve "\.\/not-there\.js"/],

@@ -144,7 +144,7 @@ test('the recovery lesson ends when the restarted node gets its message back', a
 
 test('the traffic lesson compares three trials and deletes their networks', async () => {
   const driver = await LessonDriver.start(LESSONS[3] as Lesson);
-  await driver.advanceUntil('How often should neighbors compare?');
+  await driver.advanceUntil('How often should they compare?');
   const shown = driver.model.rumors.newest[0]?.countReplicas(driver.model.changes.states, driver.model.now);
   await driver.answer('Never');
   const [never, sometimes, often] = driver.runner.results.value;

@@ -77,9 +77,9 @@ export async function callServer(
 function describeFailure(error: PeersterError, { address }: NetworkClientFlags): string {
   const { code, message, reason, metadata } = error;
   if (isUnreachable(error))
-    return `cannot connect to a network server at ${address}; start one with "peerster network serve", or specify its address with --address`;
+    return `cannot connect to a network server at ${address}; start one with "peerster network serve", or use --address if it is running elsewhere`;
   if (code === Status.UNIMPLEMENTED && reason === '')
-    return `${address} is a single node, not a network server; start a server with "peerster network serve", or specify its address with --address`;
+    return `${address} is a single node, not a network server; start a server with "peerster network serve", or use --address to connect to a running server`;
   return (metadata['commandLine'] ?? message) || Status[code];
 }
 
@@ -405,7 +405,7 @@ export async function explain({ networks, network }: HandlerContext, words: read
   const [origin = '', id = '', node = ''] = words;
   if (words.length !== 0 && (words.length !== 3 || !/^[1-9]\d{0,9}$/.test(id)))
     throw new UsageError(
-      'invalid arguments: expected ORIGIN ID NODE (for example "explain alice 1 n7"), or no arguments to explain the whole network',
+      'invalid arguments: expected ORIGIN ID NODE (for example "explain alice 1 n7"), or no arguments to list all missing rumors',
     );
   const rumor = words.length === 0 ? undefined : { origin, id: Number(id), node };
   const response = await networks.explain({ network, rumor });

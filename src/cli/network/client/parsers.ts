@@ -53,7 +53,7 @@ const COMMANDS: readonly CommandDefinition[] = [
         'persist messages across node restarts, and across server restarts if the server uses --data',
       ),
       attachOption(
-        'use the running nodes listed in this file; their addresses must be reachable from the server (see docs/attached.md)',
+        'attach to the running nodes listed in this file; the server must be able to reach them (see docs/attached.md)',
       ),
       new Option('--seed <number>', 'random seed (default: from the network file, or chosen at random)').argParser(
         integerParser(0, Number.MAX_SAFE_INTEGER),
@@ -104,12 +104,15 @@ const COMMANDS: readonly CommandDefinition[] = [
     group: MANAGEMENT,
     summary: 'run a network until a condition is met',
     args: [
-      ['<condition...>', '"converged" (every node has every rumor) or "rumor ORIGIN ID" (the nodes have that rumor)'],
+      [
+        '<condition...>',
+        'condition to wait for: "converged" (every node has every rumor) or "rumor ORIGIN ID" (the rumor has been delivered)',
+      ],
     ],
     options: [
       new Option(
         '--timeout <duration>',
-        'time limit on the network clock; exit with status 1 if the condition is not met in time',
+        'timeout, measured in network time; exit with status 1 if the condition is not met in time',
       ).default('1min'),
       new Option('--at <nodes>', 'nodes that must have the rumor (default: all running nodes)'),
     ],
@@ -133,7 +136,7 @@ const COMMANDS: readonly CommandDefinition[] = [
     name: 'explain',
     group: INSPECTION,
     summary: 'explain which rumors have not been delivered and why',
-    args: [['[rumor...]', 'ORIGIN ID NODE, to explain why one node is missing one rumor']],
+    args: [['[rumor...]', 'rumor and node to explain, given as ORIGIN ID NODE (default: all missing rumors)']],
     examples: ['explain', 'explain n1 1 n7'],
     loadHandler: async () => (await loadCommands()).explain,
   },
@@ -182,7 +185,10 @@ const COMMANDS: readonly CommandDefinition[] = [
         'groups of nodes to isolate from each other, each written as a,b or n1..n5; a single group is isolated from all other nodes',
       ],
     ],
-    options: [new Option('--one-way', 'block only traffic from earlier groups to later groups'), ...FAULT_OPTIONS],
+    options: [
+      new Option('--one-way', 'block traffic in one direction only, from each group to the groups listed after it'),
+      ...FAULT_OPTIONS,
+    ],
     examples: ['partition n1..n5', 'partition n1 n2', 'partition n1,n2 n3,n4 --for 10s'],
     loadHandler: async () => (await loadCommands()).partition,
   },

@@ -217,7 +217,7 @@ function explainNoCurve(runs: Reports): string {
     report.traffic.some(({ kind, packets }) => kind === 'simple' && packets > 0),
   );
   return isSimple
-    ? 'only datagrams are counted because messages in simple mode have no IDs to track'
+    ? 'only packets are counted because messages in simple mode have no IDs to track'
     : 'no messages were delivered';
 }
 

@@ -233,7 +233,7 @@ async function formatReplayHint(strategy: StrategyRuns, sources: readonly InputF
  * whereas the command for a single seed starts a fresh process.
  */
 const STALE_STATE_HINT =
-  'if this seed passes on its own, the program may not be resetting its state when it receives "start"';
+  'if the run passes when repeated alone, check that the program resets its state on every "start" event';
 
 /**
  * Returns a hint with the command that shrinks the first failed run. The hint is empty if shrinking is not possible: it

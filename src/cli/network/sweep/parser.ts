@@ -55,7 +55,7 @@ export function sweepParser(io: Io): Parser {
     )
     .option(
       '--until <ci=fraction>',
-      'stop a combination early once its result is precise enough; ci=5% stops when the half-width of the 95% confidence interval of the median time to full delivery is at most 5% of that median',
+      'stop running a combination once its median time to full delivery is precise enough; for example, ci=5% requires a 95% confidence interval of ±5% or less',
       parsePrecision,
     )
     .addOption(firstSeedOption())
@@ -65,7 +65,7 @@ export function sweepParser(io: Io): Parser {
     .addOption(
       new Option(
         '--engine <name>',
-        'engine that runs the nodes; overrides the network file; real-time engines run one network at a time',
+        'engine that runs the nodes; only the emulated engine supports parallel runs (default: from the network file)',
       ).choices(['emulated', 'local', 'processes']),
     )
     .addHelpText('after', EXAMPLES)

@@ -277,10 +277,10 @@ export function findOverloadReasons(
       ? [`the testbed process stalled for ${Math.round(timerLag.max)} ms`]
       : []),
     ...(slowdown.p90 > OVERLOAD_THRESHOLDS.slowdown && !hasBusyWaiters
-      ? [`a CPU benchmark ran ${slowdown.p90.toFixed(1)} times slower than its best time`]
+      ? [`a CPU benchmark took ${slowdown.p90.toFixed(1)} times as long as its fastest run`]
       : []),
     ...(cpuSteal > OVERLOAD_THRESHOLDS.stolen
-      ? [`other virtual machines stole ${Math.round(cpuSteal * 100)}% of the CPU time`]
+      ? [`other virtual machines took ${Math.round(cpuSteal * 100)}% of the CPU time (steal time)`]
       : []),
     ...(cpuStarvation > OVERLOAD_THRESHOLDS.starvation
       ? [`other programs starved nodes or clients of CPU for ${Math.round(cpuStarvation * 100)}% of the time`]

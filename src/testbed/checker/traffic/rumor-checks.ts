@@ -234,7 +234,7 @@ export class OwnRumorCheck extends BaseTrafficCheck implements TrafficCheck {
   }
 
   private reportSkipped(node: number, at: number, own: OwnRumorRecord): void {
-    const what = `skipped rumor ID ${own.missing}: it sent higher IDs, but never that one, although neighbors requested it ${own.requests} times`;
+    const what = `skipped rumor ID ${own.missing} and sent higher IDs, although neighbors requested the skipped rumor ${own.requests} times`;
     this.state.violations.add('G1', node, at, what, [...[...own.sent.values()].slice(-2), ...own.evidence.slice(-2)]);
     resetMissing(own, own.missing);
   }
@@ -375,7 +375,7 @@ export class MissingRumorCheck extends BaseTrafficCheck implements TrafficCheck 
     const isRepeated =
       request.evidence.length >= UNSERVED_THRESHOLD && at - since >= 3 * Math.max(ackTimeout, antiEntropy);
     if (!isRepeated && !(this.state.isStrict('G10') && request.evidence.length >= STRICT_UNSERVED_THRESHOLD)) return;
-    const what = `did not send ${this.state.node(from).name} any of its missing rumors, such as rumor ${nextId} from ${origin}, which was requested ${request.evidence.length} times`;
+    const what = `did not send ${this.state.node(from).name} any of the rumors it was missing (for example, rumor ${nextId} from ${origin} was requested ${request.evidence.length} times)`;
     this.state.violations.add('G10', to, at, what, request.evidence);
     this.records.delete(to, from);
   }

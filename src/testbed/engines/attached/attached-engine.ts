@@ -370,7 +370,7 @@ export class AttachedLinks implements SocketLinks {
     if (reportedName !== '')
       throw new PeersterError(
         'INVALID_STATE',
-        `${name} found ${reportedName} at ${gossip} instead of ${unreached}; correct "gossip" in the node list`,
+        `${name} expected node ${unreached} at ${gossip} but found ${reportedName}; correct "gossip" in the node list`,
       );
     if (!isLastTry) return false;
     const senders = unknownSenders.join(', ');

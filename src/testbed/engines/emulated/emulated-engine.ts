@@ -14,7 +14,7 @@ import { type ExternalProgram, programFor } from '../../scenario/programs/extern
 import type { NodeState, RestartMemory, ScenarioNode } from '../../scenario/scenario-node.js';
 import { type Incremental, runToCompletion } from '../../scenario/topology/incremental.js';
 import { createConnections } from '../connections.js';
-import { type Engine, memoryLostError, type Neighbors, type NetworkCounts } from '../engine.js';
+import { type Engine, memoryLostError, type Neighbors, type NetworkCounts, selfLinkError } from '../engine.js';
 import type { ExternalNode } from '../external-node.js';
 import type {
   DatagramObserver,
@@ -222,7 +222,7 @@ export class EmulatedEngine extends Simulator implements Engine, EmulatedControl
     const { prepareProgram } = this.options;
     if (prepareProgram !== undefined) return prepareProgram(program);
     const reason =
-      'cannot add an external program to an emulated network that was created without any; create the network with at least one external program';
+      'cannot add an external node to this emulated network; the network must be created with at least one external node';
     throw new PeersterError('UNSUPPORTED', reason);
   }
 
@@ -263,6 +263,7 @@ export class EmulatedEngine extends Simulator implements Engine, EmulatedControl
 
   private checkLink(a: number, b: number, isLinked: boolean): void {
     for (const node of [a, b]) this.nodes.check(node, ['up', 'paused', 'down']);
+    if (a === b && !isLinked) throw selfLinkError(this.names[a] as string);
     if (a !== b && this.areLinked(a, b) === isLinked) return;
     throw new PeersterError(
       'INVALID_STATE',

@@ -213,7 +213,7 @@ export class StdioNodeInstance extends ExternalNode {
     if (text === undefined || Object.values(others).some((value) => value !== undefined))
       throw new PeersterError(
         'UNSUPPORTED',
-        `${this.name} is a stdio node and does not support file sharing; send only messages, or run it on UDP sockets`,
+        `${this.name} is a stdio node and does not support file sharing; to share files, run it on UDP sockets`,
       );
     this.send(text, dest);
   }

@@ -12,7 +12,7 @@ import { type Rumor, type Status, type Want, want } from '../../../core/protocol
 export abstract class InferredState {
   private readonly waiters = new Set<{ readonly text: string; readonly resolve: (id: number) => void }>();
   /** Error message fragment that describes the missing evidence when a submitted message is never published. */
-  readonly missingEvidence: string = 'no rumor with that text and a new ID (1 or higher) was sent';
+  readonly missingEvidence: string = 'the node did not send the message as a rumor with a new ID (1 or higher)';
 
   abstract vector(): readonly Want[];
   abstract nextId(origin: string): number;

@@ -127,7 +127,7 @@ export abstract class SelfReportedState extends InferredState {
  * submitted becomes the origin.
  */
 export class OutputInferredState extends SelfReportedState {
-  override readonly missingEvidence = 'no output line reported its delivery';
+  override readonly missingEvidence = 'the node did not print a delivery line for the message';
 
   /**
    * @param pattern Matches the delivery lines. The payload is the first capture group, or the whole match if there is

@@ -49,9 +49,9 @@ export function checkCapacity(links: Links, perNode: Omit<SystemLimits, 'ports'>
   ] as const;
   for (const [resource, needed, left] of needs) {
     if (needed <= left) continue;
-    const network = `${formatNumber(nodes)} nodes and ${formatNumber(ends / 2)} links on real sockets`;
-    const reason = `require ${formatNumber(needed)} ${resource}, but only ${formatNumber(left)} are available`;
-    throw invalidSetting(`${network} ${reason}; use a smaller network or the emulated engine`);
+    throw invalidSetting(
+      `${formatNumber(nodes)} nodes and ${formatNumber(ends / 2)} links on real sockets require ${formatNumber(needed)} ${resource}, but only ${formatNumber(left)} are available; use a smaller network or the emulated engine`,
+    );
   }
 }
 

@@ -19,7 +19,7 @@ import type { SocketAddress } from '../../scenario/courses/course.js';
 import { courseOfNetwork } from '../../scenario/programs/external-program.js';
 import type { EngineKind, NodeState, RestartMemory, ScenarioNode } from '../../scenario/scenario-node.js';
 import { toTopology } from '../../scenario/topology/links.js';
-import { type Engine, memoryLostError, type Neighbors } from '../engine.js';
+import { type Engine, memoryLostError, type Neighbors, selfLinkError } from '../engine.js';
 import type { ExternalNode } from '../external-node.js';
 import { TrafficInference } from '../inference/traffic-inference.js';
 import {
@@ -198,7 +198,8 @@ export abstract class SocketEngine<Links extends SocketLinks = SocketLinks> impl
   link(a: number, b: number): Promise<void> {
     return this.command([a, b], async () => {
       for (const node of [a, b]) this.slotOf(node).checkState('up', 'paused', 'down');
-      if (a === b || this.areLinked(a, b)) throw this.linkError(a, b, 'are already linked');
+      if (a === b) throw selfLinkError(this.names[a] as string);
+      if (this.areLinked(a, b)) throw this.linkError(a, b, 'are already linked');
       await this.openLink(a, b);
       const results = await Promise.allSettled([this.addPeer(a, b), this.addPeer(b, a)]);
       // The link exists even if a hung node failed to add the peer.
@@ -232,7 +233,7 @@ export abstract class SocketEngine<Links extends SocketLinks = SocketLinks> impl
     if (instance.publishFile === undefined)
       throw new PeersterError(
         'UNSUPPORTED',
-        `${this.names[node]} does not support publishing files; this requires a node for the EPFL course (2021 or later)`,
+        `${this.names[node]} cannot publish files; only nodes that implement the EPFL course protocol of 2021 or later support this`,
       );
     return instance.publishFile(content);
   }

@@ -230,7 +230,7 @@ function findMissingDependency(output: string, directory: string): string | unde
   const isSubmitted = (path: string): boolean =>
     `/${path}`.endsWith(`/${name}`) || basename(path).startsWith(`lib${name}.`);
   if (name === undefined || readSourceTree(directory).paths.some(isSubmitted)) return undefined;
-  return `the build requires ${name}, which is neither in the submission nor installed on this machine; install it or set a different "build" command`;
+  return `the build requires ${name}, which was not found in the submission or on this machine; install it or set a different "build" command`;
 }
 
 /**

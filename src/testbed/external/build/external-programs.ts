@@ -170,7 +170,7 @@ export class ExternalPrograms {
       throw invalidRequest(`program directory ${directory} does not exist`);
     if (isInPlace && Object.keys(files).length > 0)
       throw invalidRequest(
-        `cannot run ${directory} in place: the build generates ${Object.keys(files).join(', ')}, which requires a copy of the directory`,
+        `cannot run ${directory} in place: the build must run in a copy of the directory because it generates ${Object.keys(files).join(', ')}`,
       );
     const buildDirectory = isInPlace ? directory : join(await this.rootDirectory(), `build-${number}`);
     if (!isInPlace) {

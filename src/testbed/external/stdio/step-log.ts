@@ -43,8 +43,8 @@ function nondeterminismError(node: string, event: ProgramEvent, responses: reado
   const [before, now] = [linesBefore, linesNow].map((lines) => truncateLine(lines[at] ?? ''));
   const isOrder = linesBefore.toSorted().join() === linesNow.toSorted().join();
   const advice = isOrder
-    ? 'The same lines were written in a different order; sort the entries of maps and sets before iterating over them.'
-    : 'Derive all randomness from the seed in the start event, do not depend on the clock or on map iteration order, and keep no state from before the start event.';
+    ? 'The node wrote the same lines in a different order. Sort the entries of maps and sets before iterating over them.'
+    : 'Derive all randomness from the seed in the start event, and reset all state on that event. Do not depend on the system clock or on map iteration order.';
   return new PeersterError(
     'PROGRAM_FAILED',
     `${node} is not deterministic: it responded differently to the same event in two runs with the same seed. ${advice}\n  event   ${truncateLine(toLine(event).trimEnd())}\n  first   ${before}\n  second  ${now}`,

@@ -114,7 +114,11 @@ export function requirementsSection({ runs }: StrategyRuns): Section | undefined
   const content =
     htmlTable(['requirement', 'description', 'checks passed', 'violated by'], rows) +
     violations.map(violationMarkup).join('');
-  return { heading: 'Protocol requirements', content, caption: 'Checked against the traffic of all runs.' };
+  return {
+    heading: 'Protocol requirements',
+    content,
+    caption: 'The requirements were checked against the traffic from all runs.',
+  };
 }
 
 /** Reports the machine load during the first run. */
@@ -125,7 +129,7 @@ export function machineSection({ runs }: StrategyRuns): Section | undefined {
   const rows = [
     ['CPU cores', String(report.cores)],
     ['max timer lag', `${formatNumber(report.timerLag.max)} ms`],
-    ['slowdown relative to the fastest sample (p90)', `${report.slowdown.p90.toFixed(1)}×`],
+    ['CPU benchmark slowdown (p90)', `${report.slowdown.p90.toFixed(1)}×`],
     [
       'CPU pressure (time spent waiting for a CPU)',
       report.cpuPressure === undefined ? 'unknown' : formatPercent(report.cpuPressure),
@@ -213,7 +217,7 @@ function trafficSection({ runs, summary }: StrategyRuns): Section {
   const caption =
     redundancy === undefined
       ? 'Nothing was delivered.'
-      : `Rumors sent per delivery: ${formatNumber(rumorsPerDelivery?.median ?? 0)} (the lower bound is 1). Redundant rumor packets received per delivery: ${formatNumber(redundancy.median)}.`;
+      : `Rumors per delivery: ${formatNumber(rumorsPerDelivery?.median ?? 0)} (the lower bound is 1). Redundant rumor packets received per delivery: ${formatNumber(redundancy.median)}.`;
   const table = htmlTable(['kind', 'packets', 'bytes', 'bytes with headers'], rows);
   return { heading, caption, content: `<figure>${barChart(heading, bars)}</figure>${table}` };
 }

@@ -27,11 +27,11 @@ export const SWEEP_METRICS = [
     number: 'lastDelivery',
   },
   { column: 'residue', title: 'residue (fraction of deliveries missing at the end)', number: 'residue' },
-  { column: 'rumors_per_delivery', title: 'rumors sent per delivery', number: 'rumorsPerDelivery' },
-  { column: 'packets_per_delivery', title: 'packets sent per delivery', number: 'packetsPerDelivery' },
+  { column: 'rumors_per_delivery', title: 'rumors per delivery', number: 'rumorsPerDelivery' },
+  { column: 'packets_per_delivery', title: 'packets per delivery', number: 'packetsPerDelivery' },
   {
     column: 'bytes_with_headers_per_delivery',
-    title: 'bytes sent per delivery, with headers',
+    title: 'bytes per delivery, with headers',
     number: 'bytesWithHeadersPerDelivery',
   },
   {
@@ -44,7 +44,7 @@ export const SWEEP_METRICS = [
     title: 'strategy bytes per delivery, with headers',
     number: 'strategyBytesWithHeadersPerDelivery',
   },
-  { column: 'max_packets_per_node', title: 'packets sent by the busiest node', number: 'maxPacketsPerNode' },
+  { column: 'max_packets_per_node', title: 'max packets per node', number: 'maxPacketsPerNode' },
 ] as const satisfies readonly SweepMetric[];
 
 type MetricColumn = (typeof SWEEP_METRICS)[number]['column'];

@@ -279,7 +279,7 @@ class CounterexampleBuilder {
     const given = [...inputs, event].slice(-MAX_EVIDENCE_STEPS).map((each) => this.describeInput(each, name));
     const text = splitFailure(message).title.replace(`${name} `, '');
     const end: CounterexampleStep = { at: event.now, from: name, text, kind: 'wrong' };
-    return this.assemble('a program must respond to every event until the network stops', [...given, end]);
+    return this.assemble('the stdio protocol, which requires a valid response to every event', [...given, end]);
   }
 
   /**

@@ -49,9 +49,9 @@ const FAILS_AT_ANY_SIZE = 'fails at any size';
 
 /** The failure categories that cannot be shrunk usefully, each with an explanation for the user. */
 export const UNSHRINKABLE_REASONS: Readonly<Record<string, string>> = {
-  [NOTHING_PUBLISHED]: 'no messages were published, and a smaller network would not publish any either',
-  [FAILS_AT_ANY_SIZE]:
-    'any smaller network would also violate this bound, so a minimal reproduction would not be informative',
+  [NOTHING_PUBLISHED]:
+    'the run failed because no messages were published; add a workload or check that its senders are running',
+  [FAILS_AT_ANY_SIZE]: 'the assertion would fail for a network of any size; check the limit that it sets',
 };
 
 /** Minimum fraction of the original failure's reachable time that a smaller scenario must retain. */

@@ -266,7 +266,7 @@ function readProvenance(path: string): SweepProvenance | undefined {
   if (!existsSync(file)) return undefined;
   try {
     const sweep = JSON.parse(readFileSync(file, 'utf8')) as SweepProvenance | null;
-    if (!Array.isArray(sweep?.parameters)) throw new Error('not a sweep description');
+    if (!Array.isArray(sweep?.parameters)) throw new Error('the file does not describe a sweep');
     return sweep;
   } catch (error) {
     throw invalidRequest(
@@ -351,7 +351,7 @@ function parseLines(path: string): [ShardHeader, ...unknown[]] {
     return [first as ShardHeader, ...others];
   } catch (error) {
     throw invalidRequest(
-      `cannot read ${path}: ${(error as Error).message}; delete the file and rerun the sweep to repeat its runs`,
+      `cannot read ${path}: ${(error as Error).message}; delete the file and rerun the sweep to regenerate its results`,
     );
   }
 }

@@ -346,7 +346,9 @@ function* readGraph(
     return { nodes: scenarioNodesFor(request, all, policy), topology: name, describedLinks: [], notes: [] };
   }
   if (names.length > 0)
-    throw invalidRequest('names requires a topology; links and nodes already include the node names');
+    throw invalidRequest(
+      '"names" can be used only with "topology"; "links" and "nodes" already specify the node names',
+    );
   const notes: string[] = [];
   const { names: all, links, described = [] } = yield* readNamedGraph(shape, (note) => notes.push(note));
   checkSize(engine, all.length);

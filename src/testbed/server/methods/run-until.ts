@@ -212,7 +212,8 @@ function explainNetwork(served: ServedNetwork): api.ExplainResponse {
 function explainRumor(served: ServedNetwork, { origin, id, node: name }: api.RumorAtNode): api.ExplainResponse {
   const { engine, network } = served;
   const node = nodeNumber(engine, name);
-  if (origin === '' || id === 0) throw invalidRequest('rumor requires an origin and an ID of at least 1');
+  if (origin === '' || id === 0)
+    throw invalidRequest('the "rumor" condition requires an origin and an ID of at least 1');
   if (hasRumor(network, node, origin, id))
     return { converged: true, description: `${name} has rumor ${id} from ${origin}`, missing: [], missingCount: 0n };
   const isHeld = engine.names.some((_, other) => isRunning(engine, other) && hasRumor(network, other, origin, id));

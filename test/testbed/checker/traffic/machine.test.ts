@@ -87,10 +87,10 @@ test('timer stalls, CPU slowdown, CPU steal, starvation and dropped datagrams ea
   ]);
   expect(findOverloadReasons({ ...HEALTHY, timerLag: { max: 260 } }, 10_000)).toEqual([]);
   expect(findOverloadReasons({ ...HEALTHY, slowdown: { p90: 30 } }, 1_000)).toEqual([
-    'a CPU benchmark ran 30.0 times slower than its best time',
+    'a CPU benchmark took 30.0 times as long as its fastest run',
   ]);
   expect(findOverloadReasons({ ...HEALTHY, cpuSteal: 0.2 }, 1_000)).toEqual([
-    'other virtual machines stole 20% of the CPU time',
+    'other virtual machines took 20% of the CPU time (steal time)',
   ]);
   expect(findOverloadReasons({ ...HEALTHY, cpuStarvation: 0.64 }, 1_000)).toEqual([
     'other programs starved nodes or clients of CPU for 64% of the time',

@@ -216,7 +216,7 @@ test("awaitNeighbors fails immediately if the wrong node responds at a neighbor'
   } as unknown as NodeAttachment);
   await attachedLinks.link(0, 1);
   await expect(attachedLinks.awaitNeighbors()).rejects.toThrow(
-    'ann found eve at bob:1 instead of bob; correct "gossip"',
+    'ann expected node bob at bob:1 but found eve; correct "gossip"',
   );
   expect(refreshCount).toBe(1);
 });

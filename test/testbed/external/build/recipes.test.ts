@@ -121,7 +121,7 @@ describe('findRecipe for Go', () => {
     expect(build[0]).toBe('go build -mod=vendor -o Peerster .');
     expect(steps).toEqual([
       'found a Go node in the top-level directory, and its client in client',
-      'generated a go.mod file for module github.com/ann/Peerster, which main.go imports',
+      'generated a go.mod file for module github.com/ann/Peerster (name taken from an import in main.go)',
       'fetched dependencies: github.com/gorilla/mux',
     ]);
   });
@@ -695,7 +695,9 @@ describe('findRecipe for Java', () => {
   test('adds submitted JAR files to the class path and rejects a submission that omits its libraries', () => {
     const source = NODE.replace(';', ';\nimport com.google.protobuf.Message;');
     const files = { 'org/ann/Main.java': source };
-    expect(() => recipeFor(files)).toThrow(/import com\.google\.protobuf\.Message.* copy the JAR files to lib/);
+    expect(() => recipeFor(files)).toThrow(
+      /import com\.google\.protobuf\.Message.* Copy the JAR files to the lib directory/,
+    );
     const { node } = recipeFor({ ...files, 'lib/protobuf.jar': '' });
     expect(node).toContain('java -cp .peerster/classes:lib/protobuf.jar org.ann.Main ');
   });

@@ -86,9 +86,9 @@ assert: noneLost`);
   );
 
   test.each([
-    ['assert: { coverage: { at: 4 s, atMost: 5% } }', 'would also violate this bound'],
-    ['assert: { residue: { atLeast: 50% } }', 'would also violate this bound'],
-    ['assert: { packetsPerDelivery: { atLeast: 1000 } }', 'would also violate this bound'],
+    ['assert: { coverage: { at: 4 s, atMost: 5% } }', 'would fail for a network of any size'],
+    ['assert: { residue: { atLeast: 50% } }', 'would fail for a network of any size'],
+    ['assert: { packetsPerDelivery: { atLeast: 1000 } }', 'would fail for a network of any size'],
     ['timeline: { at: 0, crash: "*" }\nassert: noneLost', 'no messages were published'],
   ])('rejects a failure that cannot be shrunk usefully and explains why: %s', async (text, reason) => {
     await expect(shrinkAll(`end: 5 s\n${text}`)).rejects.toThrow(new RegExp(`cannot shrink ".*": .*${reason}`));

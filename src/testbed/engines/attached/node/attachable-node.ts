@@ -91,7 +91,7 @@ export class RunAttachment {
   check(run: string): void {
     if (run === this.options.run) return;
     const seconds = Math.max(1, Math.ceil((this.expiresAt - performance.now()) / 1_000));
-    const advice = `stop that run, or wait ${seconds} s for its lease to expire (unless the lease is renewed)`;
+    const advice = `stop the other run, or wait ${seconds} s for its lease to expire if it is no longer running`;
     throw nodeError(
       'INVALID_STATE',
       this.name,
@@ -356,7 +356,11 @@ export class AttachableNode {
     if (messages === 0 && files === 0) return;
     const contents = messages > 0 ? formatCount(messages, 'message') : formatCount(files, 'file');
     const advice = 'restart the node to discard them, or start it with -data to keep them';
-    throw nodeError('INVALID_STATE', info.name, `has ${contents} in memory that attaching would discard; ${advice}`);
+    throw nodeError(
+      'INVALID_STATE',
+      info.name,
+      `has ${contents} in memory that would be lost by attaching to it; ${advice}`,
+    );
   }
 
   /**

@@ -255,7 +255,7 @@ function createBuildToolRecipe(
   const others = programs.filter((name) => name !== client);
   const node =
     others.find((name) => /peerster|gossip|node/i.test(name)) ?? (others.length === 1 ? others[0] : undefined);
-  if (node === undefined) throw noRecipeError(`cannot determine from ${file} which program is the node`);
+  if (node === undefined) throw noRecipeError(`cannot determine which program in ${file} is the node`);
   const make = (name: string): string => `test -x ${formatShellWord(name)} || make ${formatShellWord(name)}`;
   return {
     directory,
@@ -482,5 +482,5 @@ function findThirdPartyImports(sources: readonly Source[]): string[] {
 
 function formatMissing(missing: readonly string[]): string {
   const shown = missing.slice(0, 3).join(', ');
-  return `the Java sources import ${shown}, but Maven and Gradle cannot fetch libraries without running the project's code; copy the JAR files to lib, for example with "mvn dependency:copy-dependencies -DoutputDirectory=lib"`;
+  return `the Java sources import ${shown}, which cannot be fetched safely because Maven and Gradle run the project's code. Copy the JAR files to the lib directory, for example with "mvn dependency:copy-dependencies -DoutputDirectory=lib"`;
 }

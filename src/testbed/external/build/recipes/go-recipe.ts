@@ -296,7 +296,7 @@ function describeGoMod(tree: SourceTree, { directory, path }: GoModule): string 
   const importing = tree.paths.find(
     (each) => isCompiledFile(each) && isInside(each, directory) && tree.read(each).includes(`"${path}/`),
   );
-  return `generated a go.mod file for module ${path}${importing === undefined ? '' : `, which ${pathFrom(directory, importing)} imports`}`;
+  return `generated a go.mod file for module ${path}${importing === undefined ? '' : ` (name taken from an import in ${pathFrom(directory, importing)})`}`;
 }
 
 /** Whether the package's path within a module is a valid import path. Go rejects spaces and non-ASCII characters. */
@@ -447,9 +447,9 @@ const IMPORT_SPEC = /^(\s*(?:import\s+)?[\w.]*\s*)(["`])([^"`\n]+)\2/gm;
 
 /** The first path elements of the Go standard library's packages. */
 const STANDARD_LIBRARY_ROOTS = new Set(
-  (
-    'archive bufio bytes C cmp compress container context crypto database debug embed encoding errors expvar flag fmt go hash html image index io iter log maps math mime net os path plugin reflect regexp runtime slices sort strconv strings structs sync syscall testing text time unicode unique unsafe weak'
-  ).split(' '),
+  'archive bufio bytes C cmp compress container context crypto database debug embed encoding errors expvar flag fmt go hash html image index io iter log maps math mime net os path plugin reflect regexp runtime slices sort strconv strings structs sync syscall testing text time unicode unique unsafe weak'.split(
+    ' ',
+  ),
 );
 
 /**

@@ -43,7 +43,7 @@ export function findPythonRecipe(tree: SourceTree, options: RecipeOptions): Reci
     tree,
     (path) => path.endsWith('.py') && nameOf(directoryOf(path)) !== 'gossipnode' && !isTest(path),
   );
-  const node = findScript(scripts, isNode, 'Python file with -gossipAddr');
+  const node = findScript(scripts, isNode, 'Python file that defines -gossipAddr');
   if (node === undefined) return undefined;
   const client = findScript(scripts, isClient, 'Python client file') ?? (usesGossipnode(node.text) ? node : undefined);
   const directory = projectDirectory(tree, node.path);
@@ -91,7 +91,7 @@ export function installForPython(
   const reason = `${source} requires ${rejected}, which pip cannot install without running the package's build code`;
   if (rejected !== '' && !allowMissingPackages) throw noRecipeError(reason);
   const warnings =
-    rejected === '' ? [] : [`${reason}; it is available only if it is already installed on this machine`];
+    rejected === '' ? [] : [`${reason}; the package must already be installed on this machine`];
   if (packages.length === 0) return { python: 'python3', steps: warnings, fetch: [], fetchTrial: [] };
   const [directory, log] = [`${OUTPUT_DIRECTORY}/python`, `${OUTPUT_DIRECTORY}/pip.log`];
   const hint = 'if the package has no wheel, install it on this machine with python3 -m pip install';
@@ -217,7 +217,7 @@ const NON_ENTRY_FILE = /\.(?:d\.ts|min\.js)$/;
  */
 export function findJavaScriptRecipe(tree: SourceTree): Recipe | undefined {
   const sources = sourcesIn(tree, (path) => SOURCE_FILE.test(path) && !NON_ENTRY_FILE.test(path) && !isTest(path));
-  const node = chooseOutermost(sources, 'file with -gossipAddr', ({ text }) => isNode(text));
+  const node = chooseOutermost(sources, 'file that defines -gossipAddr', ({ text }) => isNode(text));
   if (node === undefined) return undefined;
   const directory = findDirectoryWith(['package.json'], tree, node.path) ?? directoryOf(node.path);
   const client = chooseOutermost(
