@@ -174,7 +174,7 @@ test('network run --attach names each node that it cannot attach and suggests a 
   expect(await attachError(n1, { ...n2, api: n3.api })).toMatch(/the node at .* is named n3, not n2; .*-name=n2/);
   expect(await attachError(n1, { ...n2, gossip: n3.gossip }, { ...n3, gossip: n2.gossip })).toMatch(
     // Either neighbor may detect the mismatch first.
-    /found (n3 at .* instead of n2|n2 at .* instead of n3); correct "gossip"/,
+    /expected node (n2 at .* but found n3|n3 at .* but found n2); correct "gossip"/,
   );
   expect((await runLine(2, [n1])).errorLines.at(-1)).toMatch(
     /the list of attached nodes \(1 in total\) does not include n2/,

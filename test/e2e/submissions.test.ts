@@ -141,7 +141,9 @@ func init() {
       Peerster: 'notes, and no program',
     });
     const { steps, status } = await run(join(root, 'ann'), TWO_NODES);
-    expect(steps).toContain('generated a go.mod file for module github.com/ann/Peerster, which about.go imports');
+    expect(steps).toContain(
+      'generated a go.mod file for module github.com/ann/Peerster (name taken from an import in about.go)',
+    );
     expect(status).toBe(0);
   },
 );

@@ -194,7 +194,7 @@ test("AttachedEngine fails to open, instead of hanging, if the first node's toke
     attached,
     linkFaults,
   });
-  await expect(opened).rejects.toThrow('there is no /no/tokens');
+  await expect(opened).rejects.toThrow('/no/tokens does not exist');
 });
 
 test("awaitNeighbors fails immediately if the wrong node responds at a neighbor's address", async () => {

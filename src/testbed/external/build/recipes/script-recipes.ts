@@ -90,8 +90,7 @@ export function installForPython(
   const rejected = lines.filter((line) => !packages.includes(line)).join(', ');
   const reason = `${source} requires ${rejected}, which pip cannot install without running the package's build code`;
   if (rejected !== '' && !allowMissingPackages) throw noRecipeError(reason);
-  const warnings =
-    rejected === '' ? [] : [`${reason}; the package must already be installed on this machine`];
+  const warnings = rejected === '' ? [] : [`${reason}; the package must already be installed on this machine`];
   if (packages.length === 0) return { python: 'python3', steps: warnings, fetch: [], fetchTrial: [] };
   const [directory, log] = [`${OUTPUT_DIRECTORY}/python`, `${OUTPUT_DIRECTORY}/pip.log`];
   const hint = 'if the package has no wheel, install it on this machine with python3 -m pip install';
