@@ -45,7 +45,7 @@ export function importsOf({ path, text }: Source): readonly Import[] {
     from: path,
     to: resolve(path, (match[2] ?? match[3] ?? match[4]) as string),
     typeOnly: match[1] !== undefined,
-    isLate: match[4] !== undefined,
+    isDynamic: match[4] !== undefined,
   }));
 }
 

@@ -60,19 +60,19 @@ export function seededLinks(topology: string, nodes: number, seed: number): Link
 
 /** Publishes messages in an emulated network that uses the tree strategy, and returns delivery statistics. */
 export function simulateBroadcasts(options: SpreadOptions): Spread {
-  const { links, messages: texts, every, seed } = options;
+  const { links, messages, every, seed } = options;
   const tracked = new Map<string, Tracked>();
   const simulator = openNodes(options, tracked);
   const random = new Random(seed).fork('senders');
   const senderOf = options.senderOf ?? (() => random.below(links.nodes));
   simulator.run(3_000);
   let before = 0;
-  for (let text = 0; text < texts; text++) {
-    if (text === texts / 2) before = countDatagrams(simulator);
+  for (let text = 0; text < messages; text++) {
+    if (text === messages / 2) before = countDatagrams(simulator);
     publish(simulator, options, senderOf(text), tracked);
     simulator.run(every);
   }
-  const datagrams = (countDatagrams(simulator) - before) / ((texts / 2) * (links.nodes - 1));
+  const datagrams = (countDatagrams(simulator) - before) / ((messages / 2) * (links.nodes - 1));
   simulator.run(30_000);
   return { messages: Array.from(tracked.values(), (each) => summarize(each, links.nodes)), datagrams };
 }
@@ -137,13 +137,13 @@ function countDatagrams({ counters }: Simulator): number {
 }
 
 /** Returns the latency stretch of each message: its actual latency divided by the lowest possible latency. */
-export function latencyStretch(texts: readonly MessageSpread[]): readonly number[] {
-  return texts.map(({ ms, optimalMs }) => ms / optimalMs);
+export function latencyStretch(messages: readonly MessageSpread[]): readonly number[] {
+  return messages.map(({ ms, optimalMs }) => ms / optimalMs);
 }
 
 /** Returns the average number of copies received per delivery. */
-export function copiesPerDelivery(texts: readonly MessageSpread[]): number {
-  return texts.reduce((sum, { copies }) => sum + copies, 0) / texts.length;
+export function copiesPerDelivery(messages: readonly MessageSpread[]): number {
+  return messages.reduce((sum, { copies }) => sum + copies, 0) / messages.length;
 }
 
 /** Returns the quantile of `values` for a fraction between 0 and 1. */

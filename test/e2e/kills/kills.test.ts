@@ -66,9 +66,9 @@ test.concurrent.for(seeds(1))(
 
     // Killing a process does not test syncing, because the kernel still flushes the written data. Instead, check that
     // there were enough syncs: one sync can cover at most IN_FLIGHT responses.
-    for (const { responses: answers, syncs } of alice.counts) expect(answers).toBeLessThanOrEqual(IN_FLIGHT * syncs);
-    const [answers, syncs] = [alice.responses.size, alice.counts.reduce((sum, count) => sum + count.syncs, 0)];
-    console.log(`seed ${seed}: ${KILLS} kills, ${answers} responses, ${messages.length} messages, ${syncs} syncs`);
+    for (const { responses, syncs } of alice.counts) expect(responses).toBeLessThanOrEqual(IN_FLIGHT * syncs);
+    const [responses, syncs] = [alice.responses.size, alice.counts.reduce((sum, count) => sum + count.syncs, 0)];
+    console.log(`seed ${seed}: ${KILLS} kills, ${responses} responses, ${messages.length} messages, ${syncs} syncs`);
     ending.abort();
     await reading;
     client.close();

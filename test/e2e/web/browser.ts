@@ -9,13 +9,6 @@ import { chooseDefaultSeed } from '../../../src/testbed/runner/default-seed.js';
 import { ROOT } from '../../architecture/sources.js';
 import { NetworkServer } from './network-server.js';
 
-declare module 'vitest' {
-  interface TaskMeta {
-    /** Describes a prerequisite of the test that is missing on this machine. */
-    lacks?: string;
-  }
-}
-
 const SIZE = { width: 1280, height: 760 };
 
 /** Interval between animation frames, in milliseconds. The tests do not need 60 frames per second. */
