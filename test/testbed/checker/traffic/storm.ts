@@ -28,8 +28,8 @@ const DURATION_MS = 40_000;
  */
 export function runCheckedStorm(seed: number): TrafficChecker {
   const random = new Random(seed).fork('judged storm');
-  const most = random.below(2) === 0 ? 5 : 150;
-  const conditions = { loss: random.below(5) / 10, duplication: random.below(2) / 10, delay: { min: 1, max: most } };
+  const max = random.below(2) === 0 ? 5 : 150;
+  const conditions = { loss: random.below(5) / 10, duplication: random.below(2) / 10, delay: { min: 1, max } };
   const network = new MemoryNetwork(seed, conditions);
   const size = 3 + random.below(6);
   const checker = attachChecker(network);
