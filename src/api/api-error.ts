@@ -1,6 +1,8 @@
+// Errors with two versions of their message: one names RPCs and fields, and the other names commands and flags.
+
 import { type ErrorCode, PeersterError } from '../core/protocol/errors.js';
 
-/** Parts of the API, and what they are to somebody who types commands. */
+/** Maps API terms in error messages to their command-line equivalents. */
 const COMMANDS = {
   CreateNetwork: 'peerster network create',
   ListFaults: 'peerster network get',
@@ -18,10 +20,13 @@ const COMMANDS = {
   min_replicas: '--min-replicas',
 } as const;
 
-/** A sentence in which `say` names parts of the API as the reader knows them. */
+/** Builds an error message. `term` translates an API term for the reader, who may be using the API or the CLI. */
 export type ApiSentence = (say: (part: keyof typeof COMMANDS) => string) => string;
 
-/** An error that names parts of the API. Its metadata key `commandLine` is the sentence for somebody who typed a command and knows neither methods nor fields. */
+/**
+ * Creates an error whose message refers to RPCs or request fields. The metadata key `commandLine` contains the same
+ * message in terms of CLI commands and flags.
+ */
 export function apiError(
   code: ErrorCode,
   sentence: ApiSentence,

@@ -1,44 +1,49 @@
-// The context of a call as the methods have it, and how long its caller waits.
+// Helpers for call contexts: reading the deadline of a call, and creating a context for an HTTP request.
 import { type CallContext, Metadata } from 'nice-grpc-common';
 import { MAX_TIMER_DELAY_MS } from '../node/udp/system-clock.js';
 
-/** Metadata with the deadline of a call, ms since 1970. */
+/** Metadata key for the deadline of a call, in milliseconds since the Unix epoch. */
 export const DEADLINE_KEY = 'peerster-deadline';
 
-/** Part of the time left, and its bounds in ms, by which an answer goes out before the caller gives up. */
+/** How early a handler responds before the deadline: a fraction of the remaining time, clamped to a range. */
 const MARGIN = { part: 0.1, min: 10, max: 500 };
 
-/** The deadline of the call, ms since 1970; Infinity without one. */
+/** Returns the deadline of a call, in milliseconds since the Unix epoch, or Infinity if there is no deadline. */
 export function deadlineOf({ metadata }: CallContext): number {
   return Number(metadata.get(DEADLINE_KEY) ?? Number.POSITIVE_INFINITY);
 }
 
-/** Calls `act` when the handler must answer so that the caller still hears it. Real time, whatever the node's. Returns the way to call it off. */
+/**
+ * Invokes `callback` shortly before the call's deadline, while a response can still reach the client. The timer uses
+ * real time even if the node runs in virtual time.
+ *
+ * @returns A function that cancels the timer.
+ */
 export function beforeDeadline(call: CallContext, act: () => void): () => void {
   const timer = setTimeout(act, Math.min(timeToAnswer(call), MAX_TIMER_DELAY_MS));
   return () => clearTimeout(timer);
 }
 
-/** ms; Infinity without a deadline. */
+/** Returns the time until the handler must respond, in milliseconds, or Infinity if there is no deadline. */
 function timeToAnswer(call: CallContext): number {
   const left = deadlineOf(call) - Date.now();
   if (left === Number.POSITIVE_INFINITY) return left;
   return Math.max(0, left - Math.min(MARGIN.max, Math.max(MARGIN.min, left * MARGIN.part)));
 }
 
-/** A call as HTTP brings it. */
+/** The parts of an HTTP request that make up a call context. */
 interface HttpCall {
   readonly headers: Iterable<readonly [name: string, value: string | readonly string[] | undefined]>;
-  /** Aborted when the caller is gone. */
+  /** Signal that is aborted when the client disconnects. */
   readonly signal: AbortSignal;
-  /** ms that the caller waits; undefined: for ever. */
+  /** The client's timeout, in milliseconds. Undefined means no timeout. */
   readonly timeout?: number | undefined;
 }
 
-/** Headers that are for the API. The others are about the connection or the browser. */
+/** Matches the HTTP headers that become call metadata. Other headers concern only the connection or the browser. */
 const API_HEADER = /^peerster-/;
 
-/** The context of a call as the methods know it. */
+/** Creates a gRPC call context for an HTTP request, so that handlers need not distinguish the two protocols. */
 export function createCallContext({ headers, signal, timeout = Number.POSITIVE_INFINITY }: HttpCall): CallContext {
   const metadata = Metadata();
   for (const [name, value] of headers) if (API_HEADER.test(name)) metadata.set(name, toAscii(String(value)));
@@ -46,12 +51,15 @@ export function createCallContext({ headers, signal, timeout = Number.POSITIVE_I
   return { metadata, peer: '', header: Metadata(), trailer: Metadata(), sendHeader: () => {}, signal };
 }
 
-/** Metadata has no other characters: a name with an accent is percent-encoded. `value`: its bytes, as Node.js reads them. */
+/**
+ * Percent-encodes a header value unless it is printable ASCII, which gRPC metadata requires. Node.js decodes headers as
+ * Latin-1, so the bytes are first reinterpreted as UTF-8.
+ */
 function toAscii(value: string): string {
   return /^[ -~]*$/.test(value) ? value : encodeURIComponent(Buffer.from(value, 'latin1').toString());
 }
 
-/** Headers are ASCII, so a name with other characters comes percent-encoded. What cannot be decoded stays as it is. */
+/** Decodes a percent-encoded header value, such as a non-ASCII node name. Returns malformed input unchanged. */
 export function decodePercent(text: string): string {
   try {
     return decodeURIComponent(text);

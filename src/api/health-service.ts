@@ -8,8 +8,11 @@ import { whenAborted } from '../node/when-aborted.js';
 import type { Handlers } from './method.js';
 
 /**
- * grpc.health.v1 of some services, and of the server as a whole, which has the name '': they serve until `ending` is aborted; those of a `node` once it may
- * issue ids of its own.
+ * Creates the handlers of the standard gRPC health service, grpc.health.v1. The handlers report on `services` and on
+ * the server as a whole, whose service name is the empty string.
+ *
+ * The status is SERVING until `shutdownSignal` is aborted. If `node` is given, the status is NOT_SERVING until the node
+ * is ready to assign rumor IDs.
  */
 export function healthService(
   services: readonly string[],
@@ -31,7 +34,8 @@ export function healthService(
       const over = AbortSignal.any([signal, ending]);
       yield { status: statusOf(service) };
       if (names.includes(service) && !isReady()) {
-        await node?.ready(over).catch(() => {}); // the call or the server has ended
+        // A rejection means that the call or the server has ended, which is handled below.
+        await node?.ready(over).catch(() => {});
         if (!over.aborted) yield { status: statusOf(service) };
       }
       await whenAborted(over);

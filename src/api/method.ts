@@ -1,25 +1,28 @@
-// The methods of an API, one list for whoever calls: gRPC clients, browsers, `curl`, this process. A method takes and returns encoded messages. Behind it
-// stands a handler, a plain function of the decoded ones; what that throws becomes a status here, and the call is counted here.
+// A transport-independent representation of RPC methods, shared by gRPC, the HTTP gateway and in-process clients.
+//
+// A `Method` takes and returns encoded messages. `bindService` creates methods from handlers, which are plain functions
+// on decoded messages. `instrumentMethod` adds call metrics and converts exceptions to gRPC statuses.
 import { type CallContext, type CallOptions, Status } from 'nice-grpc-common';
 import { invalidRequest } from '../core/protocol/errors.js';
 import { answerError, emitWarning, type OnInternalError } from './status.js';
 
-/** The request of a call, or a stream of them. */
+/** An encoded request, or a stream of encoded requests for a client-streaming method. */
 export type RequestBytes = Uint8Array | AsyncIterable<Uint8Array>;
 
+/** The path of a method, and whether its requests and responses are streamed. */
 export interface MethodShape {
-  /** `/package.Service/Method`. */
+  /** Method path, in the form `/package.Service/Method`. */
   readonly path: string;
   readonly requestStream: boolean;
   readonly responseStream: boolean;
 }
 
-/** A method of the API. Whoever wants its only response takes `single` of them. */
+/** An RPC method that operates on encoded messages. A unary method yields exactly one response. */
 export interface Method extends MethodShape {
   readonly call: (requests: RequestBytes, context: CallContext) => AsyncIterable<Uint8Array>;
 }
 
-/** The response of a method that has no stream of them. It is read to its end, which the trailer follows. */
+/** Returns the only response of a unary call. The stream is read to its end so that the trailers are complete. */
 export async function single<Item>(responses: AsyncIterable<Item>): Promise<Item> {
   let response: Item | undefined;
   for await (const each of responses) response = each;
@@ -34,7 +37,7 @@ interface MethodDefinition {
   readonly responseStream: boolean;
 }
 
-/** A service as it is generated from its `.proto`. */
+/** A service definition generated from a `.proto` file. */
 interface ServiceDefinition {
   readonly fullName: string;
   readonly methods: Readonly<Record<string, MethodDefinition>>;
@@ -44,12 +47,12 @@ type MessageOf<Type> = Type extends { decode(input: Uint8Array): infer Message }
 type RequestOf<Method extends MethodDefinition> = Method['requestStream'] extends true
   ? AsyncIterable<MessageOf<Method['requestType']>>
   : MessageOf<Method['requestType']>;
-/** An item of a stream may be encoded already: one that goes to many readers is encoded once. */
+/** The return type of a handler. Streams may yield encoded bytes, so that a broadcast response is encoded only once. */
 type ResponseOf<Method extends MethodDefinition> = Method['responseStream'] extends true
   ? AsyncIterable<MessageOf<Method['responseType']> | Uint8Array>
   : MessageOf<Method['responseType']> | Promise<MessageOf<Method['responseType']>>;
 
-/** What carries out the methods of a service. Handlers throw PeersterErrors. */
+/** The handlers that implement the methods of a service. Handlers report failures by throwing a PeersterError. */
 export type Handlers<Service extends ServiceDefinition> = {
   readonly [Name in keyof Service['methods']]: (
     request: RequestOf<Service['methods'][Name]>,
@@ -57,7 +60,7 @@ export type Handlers<Service extends ServiceDefinition> = {
   ) => ResponseOf<Service['methods'][Name]>;
 };
 
-/** The shapes of a service's methods. */
+/** Returns the path and the streaming flags of each method of a service. */
 export function shapesOf({ fullName, methods }: ServiceDefinition): MethodShape[] {
   return Object.values(methods).map(({ name, requestStream, responseStream }) => ({
     path: `/${fullName}/${name}`,
@@ -66,7 +69,7 @@ export function shapesOf({ fullName, methods }: ServiceDefinition): MethodShape[
   }));
 }
 
-/** The methods of a service with their handlers. */
+/** Creates the methods of a service from its definition and its handlers. */
 export function methodsOf<Service extends ServiceDefinition>(service: Service, handlers: Handlers<Service>): Method[] {
   const shapes = shapesOf(service);
   return Object.entries(service.methods).map(([key, definition], index) =>
@@ -74,7 +77,7 @@ export function methodsOf<Service extends ServiceDefinition>(service: Service, h
   );
 }
 
-/** What is generated for a message. */
+/** The generated codec of a protobuf message type. */
 interface MessageType {
   fromPartial(message: unknown): unknown;
   decode(bytes: Uint8Array): unknown;
@@ -114,7 +117,10 @@ export async function* mapStream<In, Out>(
   for await (const item of items) yield convert(item);
 }
 
-/** A client of a service, used as that of gRPC: it takes messages or parts of them. `call`: where its calls go. */
+/**
+ * Creates a client with the same interface as a nice-grpc client, including support for partial request messages. The
+ * client passes encoded requests to `call`.
+ */
 export function clientOf(
   { fullName, methods }: ServiceDefinition,
   call: (path: string, requests: RequestBytes, options: CallOptions) => AsyncIterable<Uint8Array>,
@@ -135,29 +141,32 @@ export function clientOf(
   return Object.fromEntries(calls);
 }
 
-/** Counts the calls of an API, however they come. */
+/** Observes API calls on all transports, for example to record metrics. */
 export interface CallObserver {
-  /** A method is served. */
+  /** Registers a method when the server starts. */
   add(method: MethodShape): void;
-  /** A call begins. Returns what is to be called once with its status, when it ends. */
+  /** Records the start of a call. Returns a function to call exactly once, with the final status. */
   begin(method: MethodShape): (status: Status) => void;
 }
 
 export interface AnswerOptions {
-  /** Called with what a method threw that is no `PeersterError`; the caller gets INTERNAL. */
+  /** Callback for exceptions that are not a `PeersterError`. The client receives the status INTERNAL. */
   readonly onInternalError?: OnInternalError | undefined;
-  /** Called for each call. */
+  /** Observer that is notified of every call. */
   readonly calls?: CallObserver | undefined;
 }
 
-/** A method as its callers have it: its calls are counted, and what it throws becomes a status with its details in the trailer. */
+/**
+ * Wraps a method to report its calls to the observer and to convert its exceptions to gRPC statuses, with error details
+ * in the trailers.
+ */
 export function answered(method: Method, { onInternalError = emitWarning, calls }: AnswerOptions): Method {
   calls?.add(method);
   return {
     ...method,
     async *call(requests, context) {
       const end = calls?.begin(method);
-      let status = Status.CANCELLED; // the reader may leave at any response
+      let status = Status.CANCELLED; // This status remains if the consumer stops iterating early.
       try {
         for await (const response of method.call(requests, context)) yield response;
         if (!context.signal.aborted) status = Status.OK;

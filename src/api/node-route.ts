@@ -1,4 +1,5 @@
-// Where calls for a node go. A server of networks, and a node that may be replaced, answer for nodes that are elsewhere: in this process, or behind a port.
+// Routing of API calls to nodes. The network server, and a server whose node can be replaced, forward each call to a
+// node that runs either in this process or behind another port.
 import { setMaxListeners } from 'node:events';
 import type { CallContext } from 'nice-grpc-common';
 import { HealthDefinition } from '../gen/grpc/health/v1/health.js';
@@ -7,21 +8,24 @@ import { healthService } from './health-service.js';
 import { type Handlers, type Method, methodsOf, type RequestBytes, shapesOf } from './method.js';
 import { closedError } from './status.js';
 
-/** A route to the API of one node. Methods are named by their paths, and messages are bytes. */
+/** A channel to the API of one node. Methods are identified by path, and messages are passed in encoded form. */
 export interface NodeRoute {
-  /** Throws ServerErrors whose details are in the context's trailer already, and PeersterErrors. */
+  /** Calls a method. Throws a PeersterError, or a ServerError whose details are already in the context's trailers. */
   call(path: string, requests: RequestBytes, context: CallContext): AsyncIterable<Uint8Array>;
-  /** Ends all calls. */
+  /** Terminates all calls on this route. */
   close(): void;
 }
 
-/** How a node in another process is called where it asks who calls: a directory of certificates, a token. */
+/** Credentials for calling a node in another process: a certificate directory, a bearer token, or both. */
 export interface RouteCredentials {
   readonly tls?: string | undefined;
   readonly token?: string | undefined;
 }
 
-/** NodeService, and grpc.health.v1 of it and of `others`, until `ending` is aborted. */
+/**
+ * Creates the methods of NodeService and of the health service. The health service reports on NodeService and
+ * `otherServices` until `shutdownSignal` is aborted.
+ */
 export function nodeMethods(
   service: Handlers<typeof NodeServiceDefinition>,
   ending: AbortSignal,
@@ -32,7 +36,10 @@ export function nodeMethods(
   return [...methodsOf(NodeServiceDefinition, service), ...methodsOf(HealthDefinition, health)];
 }
 
-/** All methods of a node, its health included. `routeFor`: returns where a call goes, or throws what its caller gets. */
+/**
+ * Creates NodeService and health methods that forward each call to the route that `routeFor` selects. If `routeFor`
+ * throws, the call fails with that error.
+ */
 export function routedMethods(routeFor: (path: string, call: CallContext) => Pick<NodeRoute, 'call'>): Method[] {
   return [...shapesOf(NodeServiceDefinition), ...shapesOf(HealthDefinition)].map((shape) => ({
     ...shape,
@@ -40,20 +47,24 @@ export function routedMethods(routeFor: (path: string, call: CallContext) => Pic
   }));
 }
 
-/** Metadata with the node of a call. */
+/** Metadata key that names the node to which a call is addressed. */
 export const NODE_METADATA = 'peerster-node';
 
-/** A route to a node whose API is served in this process. */
+/** A route to a node in this process. */
 export class LocalNodeRoute implements NodeRoute {
   private readonly closeController = new AbortController();
   private readonly methods: ReadonlyMap<string, Method>;
 
-  /** `closing`: aborted when the node ends. `serve`: makes its methods, which work until `ending`. */
+  /**
+   * @param closing Signal that is aborted when the node closes.
+   * @param serve Creates the node's methods, which must stop when the given signal is aborted.
+   */
   constructor(closing: AbortSignal, serve: (ending: AbortSignal) => readonly Method[]) {
     const ending = this.closeController.signal;
-    setMaxListeners(0, ending); // each call that waits may listen
+    setMaxListeners(0, ending); // Every waiting call may add a listener, so disable the listener limit.
     this.methods = new Map(serve(ending).map((method) => [method.path, method]));
-    closing.addEventListener('abort', () => this.close(), { once: true, signal: ending }); // a node that restarts gets a new route
+    // A route lasts only as long as its node. A restarted node gets a new route.
+    closing.addEventListener('abort', () => this.close(), { once: true, signal: ending });
   }
 
   call(path: string, requests: RequestBytes, context: CallContext): AsyncIterable<Uint8Array> {

@@ -1,3 +1,6 @@
+// The implementation of NodeService for one node. SendMessage is implemented in this file, and most other handlers are
+// in the `methods` directory.
+
 import type { CallContext } from 'nice-grpc-common';
 import { fingerprint } from '../core/hashing/fingerprint.js';
 import type { Node, PositionedEntry } from '../core/node.js';
@@ -20,12 +23,13 @@ import { watchEvents } from './methods/watch-events.js';
 import { IdempotencyCache } from './server/idempotency-cache.js';
 import type { ServiceContext } from './service-context.js';
 
-/** Called with the request whose message is published at this moment: once, whoever repeats it, and whatever becomes of the answer. */
+/**
+ * Callback for the moment when a request's message is published. It runs once per message, even if the request is
+ * retried or the response is never delivered.
+ */
 export type OnPublish = (request: SendMessageRequest) => void;
 
-/**
- * NodeService of one node: a line for each method. SendMessage stands below; the others have their files in `methods`.
- */
+/** Creates the NodeService handlers for one node. */
 export function nodeService(
   context: ServiceContext,
   onPublish: OnPublish = () => {},
@@ -58,15 +62,16 @@ export function nodeService(
   };
 }
 
-/** The answer leaves before the node begins to close. */
+/** Closes the node in the next event-loop iteration, so that the response is sent first. */
 function shutdown({ control }: ServiceContext): ShutdownResponse {
   setImmediate(() => control.close());
   return {};
 }
 
 /**
- * SendMessage: publishes each text once, also where the request comes twice. A node that has just started waits until it may issue its first id; with a log
- * on disk, an answer waits until the message is saved.
+ * Implements SendMessage. Requests with the same request ID publish only one message. A call to a newly started node
+ * waits until the node can assign rumor IDs. If the node has a data directory, the call also waits until the message
+ * has been persisted.
  */
 class MessageSender {
   private readonly answers = new IdempotencyCache<SendMessageResponse>();
@@ -77,25 +82,29 @@ class MessageSender {
   ) {
     const origin = context.control.info.name;
     for (const { requestId, fingerprint: request, id, position } of context.control.storage?.responses() ?? []) {
-      // Read where it is asked for: there may be thousands, on a disk.
+      // Build each response lazily, because there may be thousands and each may require a disk read.
       this.answers.restore(requestId, request, () =>
         Promise.resolve({ origin, id, resumeToken: resumeTokenAfter(context, id, position) }),
       );
     }
   }
 
-  /** Throws NO_ROUTE, INVALID_TEXT, TEXT_TOO_LONG, IDS_EXHAUSTED, INVALID_REQUEST, REQUEST_ID_REUSED, DISK_FAILED, WRITE_FAILED and CLOSED; with `min_replicas` TOO_FEW_PEERS and TIMED_OUT. */
+  /**
+   * Sends a message. Throws NO_ROUTE, INVALID_TEXT, TEXT_TOO_LONG, IDS_EXHAUSTED, INVALID_REQUEST, REQUEST_ID_REUSED,
+   * DISK_FAILED, WRITE_FAILED or CLOSED. With `min_replicas`, it can also throw TOO_FEW_PEERS or TIMED_OUT.
+   */
   send(request: SendMessageRequest, call: CallContext): Promise<SendMessageResponse> {
     return request.minReplicas > 1 ? this.sendReplicated(request, call) : this.publishOnce(request, call.signal);
   }
 
-  /** Publishes a text, and waits until so many nodes hold it. That of a repeat may be published already. */
+  /** Publishes a message, unless the request is a retry, and waits until `min_replicas` nodes have stored it. */
   private async sendReplicated(request: SendMessageRequest, call: CallContext): Promise<SendMessageResponse> {
     const { minReplicas, requestId } = request;
     const wait = waitOf(request, call);
     checkMinReplicas(this.context.control, request);
     if (!this.answers.has(requestId)) {
-      // Neighbors may hold another text under an id that this node has forgotten: that would pass for a copy.
+      // Wait until ID recovery is final. Otherwise, a neighbor that has an older message with the same ID would be
+      // counted as a replica.
       await this.awaitReplicas(0, minReplicas, ({ areIdsFinal }) => areIdsFinal, wait);
     }
     const response = await this.publishOnce(request, call.signal);
@@ -108,7 +117,10 @@ class MessageSender {
     return response;
   }
 
-  /** Sees to it that neighbors get the own rumor of an id, or for 0 say which they hold, until `holds`. Throws TIMED_OUT. */
+  /**
+   * Asks the neighbors to store this node's rumor `id`, and waits until `isDone` returns true. If `id` is 0, the
+   * neighbors are only asked which rumors they have. Throws TIMED_OUT.
+   */
   private async awaitReplicas(
     id: number,
     minReplicas: number,
@@ -131,13 +143,14 @@ class MessageSender {
   private publishOnce(message: SendMessageRequest, signal: AbortSignal): Promise<SendMessageResponse> {
     const { text, destination, requestId } = message;
     if (requestId === '') return this.publish(message, signal);
-    // The answer belongs to the id: that the first call is canceled must not fail its repeats.
+    // Retries share the result, so publish with the server's signal. Canceling the first call must not fail its
+    // retries.
     const content = destination === '' ? text : `${destination}\0${text}`;
     const request = { requestId, fingerprint: fingerprint(content) };
     return this.answers.answer(requestId, content, () => this.publish(message, this.context.ending, request));
   }
 
-  /** `request`: kept together with the message, where a disk keeps them. */
+  /** Publishes a message. If the node has storage, `request` is persisted with the message to deduplicate retries. */
   private async publish(
     message: SendMessageRequest,
     signal: AbortSignal,
@@ -157,14 +170,18 @@ class MessageSender {
     if (storage === undefined) return response;
     const answerOnceSaved = (): Promise<SendMessageResponse> => storage.saved().then(() => response);
     return answerOnceSaved().catch((error: unknown) => {
-      // A full disk has not saved it yet: a repeat must not publish it again.
+      // The message is published but not yet persisted, for example because the disk is full. A retry must wait for the
+      // write instead of publishing again.
       if (request !== undefined) this.answers.restore(request.requestId, request.fingerprint, answerOnceSaved);
       throw error;
     });
   }
 }
 
-/** Throws TOO_FEW_PEERS, and INVALID_REQUEST for a text that no neighbor acknowledges. */
+/**
+ * Validates `min_replicas`. Throws TOO_FEW_PEERS if the node has too few neighbors, and INVALID_REQUEST for simple and
+ * private messages, which are not acknowledged.
+ */
 function checkMinReplicas(control: NodeControl, { minReplicas, destination }: SendMessageRequest): void {
   const { simple, neighbors } = control.query((node) => node);
   if (simple || destination !== '')
@@ -180,7 +197,10 @@ function checkMinReplicas(control: NodeControl, { minReplicas, destination }: Se
   throw apiError('TOO_FEW_PEERS', sentence, { peerCount: String(peers) });
 }
 
-/** `resume_token` after a message of an earlier run. A log that was salvaged counts anew: what stands there now may be another one, and readers begin with the oldest. */
+/**
+ * Returns the resume token after a message that was sent before a restart. Salvaging a damaged log renumbers its
+ * entries, so if the message is no longer at `position`, the token points to the oldest entry instead.
+ */
 function resumeTokenAfter({ log, resumeTokenAt }: ServiceContext, id: number, position: number): string {
   const isMoved = position >= log.next || (position >= log.oldest && log.at(position).id !== id);
   return resumeTokenAt(isMoved ? log.oldest : position + 1);

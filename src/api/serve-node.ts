@@ -1,3 +1,5 @@
+// The entry point of this module: starts the gRPC server for a single node.
+
 import { setMaxListeners } from 'node:events';
 import type { CallContext } from 'nice-grpc-common';
 import { PeersterError } from '../core/protocol/errors.js';
@@ -17,16 +19,19 @@ import { closedError } from './status.js';
 export type { GrpcServer } from './server/listen.js';
 
 export interface ServeOptions extends BindOptions, AnswerOptions {
-  /** The program's version, for GetNode. */
+  /** Program version that GetNode reports. */
   readonly version: string;
-  /** Why the node refuses to share, search and download files, if it does. */
+  /** If set, ShareFile, SearchFiles and DownloadFile fail with UNSUPPORTED and this message. */
   readonly noFiles?: string;
 }
 
-/** Serves NodeService, grpc.health.v1 and reflection for a node. Throws INVALID_ADDRESS where it cannot or must not bind. */
+/**
+ * Starts a gRPC server with NodeService, the health service and reflection for a node. Throws INVALID_ADDRESS if the
+ * address cannot be bound, or if it is public and has neither TLS nor the `insecure` option.
+ */
 export function serveNode(control: NodeControl, options: ServeOptions): Promise<ListeningServer> {
   const ending = new AbortController();
-  setMaxListeners(0, ending.signal); // each call that waits may listen
+  setMaxListeners(0, ending.signal); // Every waiting call may add a listener, so disable the listener limit.
   control.closing.addEventListener('abort', () => ending.abort(closedError()), { once: true });
   const service = nodeService(new ServiceContext(control, options.version, ending.signal));
   const methods = [
@@ -39,7 +44,10 @@ export function serveNode(control: NodeControl, options: ServeOptions): Promise<
   return listen({ ...options, ending }, methods);
 }
 
-/** A method that refuses calls for another node: they are meant for a server of networks, and what a wrong one publishes cannot be taken back. */
+/**
+ * Wraps a method to reject calls that are addressed to another node. Such calls are meant for a network server, and a
+ * message that the wrong node publishes cannot be retracted. Also rejects file methods if `noFiles` is set.
+ */
 function forNode(name: string, method: Method, noFiles?: string): Method {
   const check = ({ metadata }: CallContext): void => {
     if (noFiles !== undefined && /(Share|Search|Download)File/.test(method.path))
@@ -58,7 +66,7 @@ function forNode(name: string, method: Method, noFiles?: string): Method {
   return { ...method, call };
 }
 
-/** Answers every call of AttachmentService with the flag that is missing. In bytes, so that nothing of that service is loaded. */
+/** Returns AttachmentService stubs that tell the client to use -allow-attach, without loading the service's code. */
 function refusedAttachments(): Method[] {
   const call = (): never => {
     throw new PeersterError('UNSUPPORTED', 'this node does not allow a testbed to attach; start it with -allow-attach');

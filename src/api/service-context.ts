@@ -6,25 +6,28 @@ import { toMessage } from './messages/log-messages.js';
 import { encodeResumeToken } from './messages/resume-token.js';
 import type { Handlers } from './method.js';
 
-/** One for methods that only read. */
+/** The service context for handlers that do not modify the node. */
 export type ReadonlyServiceContext = ServiceContext<ReadonlyNodeControl>;
 
 type NodeHandlers = Handlers<typeof NodeServiceDefinition>;
 
-/** What carries out a method of NodeService for the node of a context. */
+/** The handler of a NodeService method, which receives the node's service context as its first argument. */
 export type NodeMethod<Name extends keyof NodeHandlers, Context = ServiceContext> = (
   context: Context,
   ...call: Parameters<NodeHandlers[Name]>
 ) => ReturnType<NodeHandlers[Name]>;
 
-/** What the methods of one node's service share. */
+/** State and helpers that the NodeService handlers of one node share. */
 export class ServiceContext<Control extends ReadonlyNodeControl = NodeControl> {
   readonly log: MessageLog;
   readonly notifier: ChangeNotifier;
   private readonly cache: CachedResponse[] = [];
   readonly wallTime = (at: number): number => this.control.wallTime(at);
 
-  /** `ending`: aborted when the node or this server begins to close. `epochOf`: see NodeMessage; undefined where nobody knows. */
+  /**
+   * @param shutdownSignal Signal that is aborted when the node or the server starts to close.
+   * @param epochOf Returns the epoch of a rumor (see `NodeMessage.epoch`). Undefined if epochs are not tracked.
+   */
   constructor(
     readonly control: Control,
     readonly version: string,
@@ -35,22 +38,25 @@ export class ServiceContext<Control extends ReadonlyNodeControl = NodeControl> {
     this.notifier = new ChangeNotifier(control, ending);
   }
 
-  /** Of the log. */
+  /** The current incarnation of the node's log. */
   get incarnation(): string {
     return this.control.info.incarnation;
   }
 
-  /** The API's `resume_token` for a reader that has read all below a position of the log. */
+  /** Returns the resume token for a client that has read all entries before `position`. */
   readonly resumeTokenAt = (position: number): string => encodeResumeToken(this.log, this.incarnation, position);
 
-  /** The API's message for an entry of the log. */
+  /** Converts the log entry at `position` to a NodeMessage. */
   readonly messageAt = (position: number): NodeMessage => {
     const entry = this.log.at(position);
     const epoch = entry.kind === 'rumor' ? this.epochOf?.(entry.origin, entry.id) : undefined;
     return toMessage(entry, position, this.wallTime, this.resumeTokenAt(position + 1), epoch);
   };
 
-  /** The response of WatchRumors with the message at a position alone: the same for every watcher, so it is encoded once for all of them. */
+  /**
+   * Returns the encoded WatchRumors response that contains only the message at `position`. The response is the same for
+   * all watchers, so it is cached.
+   */
   responseAt(position: number): Uint8Array {
     const { incarnation } = this;
     const cached = this.cache[position % CACHE_SIZE];
@@ -66,7 +72,7 @@ export function responseWith(messages: NodeMessage[], resumeToken: string): Watc
   return { event: { $case: 'batch', value: { messages } }, resumeToken };
 }
 
-/** Encoded responses kept: over the lag with which a watcher still gets messages one by one. */
+/** Number of cached responses. It exceeds the backlog at which a watcher switches from single messages to batches. */
 const CACHE_SIZE = 32;
 
 interface CachedResponse {

@@ -28,11 +28,11 @@ const TABLE: readonly [ErrorCode, Status][] = [
   ['CLOSED', Status.UNAVAILABLE],
 ];
 
-test('each error has its one status', () => {
+test("toStatus maps each error code to the expected gRPC status", () => {
   expect(TABLE.map(([code]) => [code, toStatus(new PeersterError(code, 'in words')).error.code])).toEqual(TABLE);
 });
 
-test('what should not have been thrown is INTERNAL, is reported, and ends nothing but the call', async () => {
+test("an unexpected exception fails only its call, with INTERNAL, and is reported without leaking to the client", async () => {
   const control = new FakeControl();
   control.command = () => {
     throw new TypeError('a secret of the node');
@@ -45,7 +45,7 @@ test('what should not have been thrown is INTERNAL, is reported, and ends nothin
   expect((await client.getNode({})).node?.name).toBe('ann');
 });
 
-test('a fault inside a watch is INTERNAL too', async () => {
+test("an unexpected exception in a watch fails the stream with INTERNAL", async () => {
   const control = new FakeControl();
   const { client, faults } = await startTestServer(control);
   const watch = stepReader(client.watchRumors({}));
@@ -60,17 +60,17 @@ test('a fault inside a watch is INTERNAL too', async () => {
   expect(control.listeners).toBe(0);
 });
 
-test('a message that quotes half a surrogate pair, or very much, can still be sent', async () => {
+test("toStatus truncates long messages and replaces unpaired surrogates", async () => {
   const cases = ['\uD83D', '🦎'.repeat(10_000), `${'x'.repeat(599)}🦎`];
   for (const text of cases) {
     const { error, details } = toStatus(new PeersterError('INVALID_ADDRESS', text, { address: text }));
     expect(() => encodeURI(error.details)).not.toThrow();
     expect(error.details.length).toBeLessThan(1_000);
-    expect(details.length).toBeLessThan(6_000); // a third more in base64, and clients accept 8 KiB
+    expect(details.length).toBeLessThan(6_000); // Base64 adds a third, and clients accept about 8 KiB of trailers.
   }
 });
 
-/** Calls any method with any bytes. Resolves with the status, OK included. */
+/** Calls a method with arbitrary request bytes, and resolves to the final status, which may be OK. */
 function callRaw(
   client: Client,
   name: keyof typeof NodeServiceDefinition.methods,
@@ -94,7 +94,7 @@ function callRaw(
 
 const METHODS = Object.keys(NodeServiceDefinition.methods) as (keyof typeof NodeServiceDefinition.methods)[];
 
-test('a request that is no message is refused by every method', async () => {
+test("every method rejects an undecodable request with INVALID_ARGUMENT", async () => {
   const { server, control } = await startTestServer();
   const raw = new Client(server.address, credentials.createInsecure());
   for (const method of METHODS) {
@@ -106,12 +106,12 @@ test('a request that is no message is refused by every method', async () => {
   expect(control.closing.aborted).toBe(false);
 });
 
-test('no request ends the node', async () => {
+test("randomly generated requests cause no internal errors", async () => {
   const { server, client, faults, control } = await startTestServer();
   for (let i = 0; i < 20; i++) control.accept('bob', 'x');
   const raw = new Client(server.address, credentials.createInsecure());
   const requests = METHODS.filter((method) => method !== 'shutdown' && method !== 'awaitRumors');
-  // Bytes that look like fields come further than bytes at random.
+  // Bytes that are structured like protobuf fields exercise more code than purely random bytes do.
   const field = fc.tuple(fc.integer({ min: 1, max: 6 }), fc.constantFrom(0, 1, 2, 5), fc.uint8Array({ maxLength: 12 }));
   const message = fc
     .array(field, { maxLength: 4 })

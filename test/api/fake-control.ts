@@ -10,15 +10,15 @@ import type { FileControl, NodeControl } from '../../src/node/control/node-contr
 import { SYSTEM_CLOCK } from '../../src/node/udp/system-clock.js';
 import { PacketCounters } from '../../src/wire/packet-counters.js';
 
-/** What a test wants to be different. */
+/** Overrides for the defaults of `FakeControl`. */
 interface FakeControlOptions {
   readonly log?: MessageLog;
   readonly incarnation?: string;
-  /** Whether own ids may be issued from the start. */
+  /** Whether the node can assign rumor IDs from the start. */
   readonly settled?: boolean;
 }
 
-/** A node with a real log and vector and no network: the test decides what arrives and when. */
+/** A fake node with a real log and no network. The test decides which messages arrive, and when. */
 export class FakeControl implements NodeControl {
   readonly info;
   readonly clock = SYSTEM_CLOCK;
@@ -56,7 +56,7 @@ export class FakeControl implements NodeControl {
     return this.closeController.signal;
   }
 
-  /** Watches of the log and the vector, and traces, that are open. */
+  /** Number of registered change listeners and event listeners. */
   get listeners(): number {
     return this.changeListeners.size + this.eventListeners.size;
   }
@@ -65,7 +65,7 @@ export class FakeControl implements NodeControl {
     this.mayIssueIds = true;
   }
 
-  /** A rumor comes from another node (or, without `receivedFrom`, is published here). */
+  /** Appends a message to the log, as if it had been received from `via` or, without `via`, published locally. */
   accept(origin: string, text: string, via?: Peer, kind: LogEntry['kind'] = 'rumor'): PositionedEntry {
     const id = this.nextIds.get(origin) ?? 1;
     this.nextIds.set(origin, id + 1);
@@ -73,7 +73,7 @@ export class FakeControl implements NodeControl {
     return { entry, position: this.log.append(entry) };
   }
 
-  /** Ends a turn: tells those who wait. */
+  /** Notifies the change listeners, as a real node does at the end of an event-loop iteration. */
   endTurn(): void {
     for (const listener of this.changeListeners) listener();
   }
@@ -174,7 +174,7 @@ export class FakeControl implements NodeControl {
   }
 }
 
-/** A real node that nothing has come to, for what no test sets up. */
+/** Creates a real node without peers, which supplies the parts that the fake does not implement. */
 function idleNode(): Node {
   const outbox = { send: () => {}, sizeOf: () => 0, wants: () => false, emit: () => {} };
   const place = { address: '127.0.0.1:5000', peers: [], isSelf: () => false };

@@ -5,7 +5,7 @@ import { SETTING_NAMES } from '../../src/core/protocol/settings.js';
 import { FakeControl } from './fake-control.js';
 import { callError, startTestServer } from './test-server.js';
 
-test('GetNode tells who the node is and what it has counted', async () => {
+test("GetNode returns the node's identity and counters", async () => {
   const { client, control } = await startTestServer();
   control.accept('bob', 'x');
   control.counters.countIn('rumor', 118);
@@ -34,7 +34,7 @@ test('GetNode tells who the node is and what it has counted', async () => {
   });
 });
 
-test('GetNode tells every setting with its unit', async () => {
+test("GetNode returns every setting with its unit", async () => {
   const { client } = await startTestServer();
   const { settings = [] } = (await client.getNode({})).node ?? {};
   expect(settings.map(({ name }) => name)).toEqual(SETTING_NAMES);
@@ -42,7 +42,7 @@ test('GetNode tells every setting with its unit', async () => {
   expect(settings.every(({ unit }) => unit !== '')).toBe(true);
 });
 
-test('a peer can be added, listed and removed, again and again', async () => {
+test("a peer can be added, listed and removed, and RemovePeer is idempotent", async () => {
   const { client } = await startTestServer();
   const peer = { address: '127.0.0.1:5001', configured: true, lastHeardTime: undefined, dialect: 0 };
   expect(await client.addPeer({ address: '127.0.0.1:5001' })).toEqual({ peer });
@@ -51,7 +51,7 @@ test('a peer can be added, listed and removed, again and again', async () => {
   expect(await client.listPeers({})).toEqual({ peers: [], nextPageToken: '' });
 });
 
-test.each(['addPeer', 'removePeer'] as const)('%s refuses what is no address, however long', async (method) => {
+test.each(['addPeer', 'removePeer'] as const)("%s rejects empty, malformed and very long addresses", async (method) => {
   const { client } = await startTestServer();
   for (const address of ['', 'nonsense', '語'.repeat(500_000)])
     expect(await callError(client[method]({ address }))).toMatchObject({
@@ -60,7 +60,7 @@ test.each(['addPeer', 'removePeer'] as const)('%s refuses what is no address, ho
     });
 });
 
-test('SendMessage answers with the origin and the id of the message', async () => {
+test("SendMessage returns the origin and the ID of the message", async () => {
   const { client, control } = await startTestServer();
   control.accept('bob', 'first');
   expect(await client.sendMessage({ text: 'hello' })).toMatchObject({ origin: 'ann', id: 1 });
@@ -78,13 +78,13 @@ test.each([
     Status.INVALID_ARGUMENT,
     'INVALID_REQUEST',
   ],
-])('SendMessage refuses %s and publishes nothing', async (_what, request, code, reason) => {
+])("SendMessage rejects %s and publishes nothing", async (_what, request, code, reason) => {
   const { client, control } = await startTestServer();
   expect(await callError(client.sendMessage(request))).toMatchObject({ code, reason });
   expect(control.log.end).toBe(0);
 });
 
-test('SendMessage waits until the node may issue its own ids', async () => {
+test("SendMessage waits until the node can assign rumor IDs", async () => {
   const { client, control } = await startTestServer(new FakeControl({ settled: false }));
   const answers = [client.sendMessage({ text: 'early' }), client.sendMessage({ text: 'with id', requestId: 'r' })];
   await client.getNode({});
@@ -93,7 +93,7 @@ test('SendMessage waits until the node may issue its own ids', async () => {
   expect(new Set((await Promise.all(answers)).map(({ id }) => id))).toEqual(new Set([1, 2]));
 });
 
-test('a repeat with the same request id returns the first answer and publishes nothing', async () => {
+test("a retry with the same request ID returns the first response without publishing again", async () => {
   const { client, control } = await startTestServer();
   const first = await client.sendMessage({ text: 'once', requestId: 'r1' });
   expect(await client.sendMessage({ text: 'once', requestId: 'r1' })).toEqual(first);
@@ -101,7 +101,7 @@ test('a repeat with the same request id returns the first answer and publishes n
   expect(await client.sendMessage({ text: 'once', requestId: 'r2' })).toMatchObject({ id: 2 });
 });
 
-test('a repeat while the first is on its way gets the same answer, also if the first is canceled', async () => {
+test("a retry of a pending request succeeds even if the first call is canceled", async () => {
   const { client, control } = await startTestServer(new FakeControl({ settled: false }));
   const caller = new AbortController();
   const first = client.sendMessage({ text: 'once', requestId: 'r' }, { signal: caller.signal });
@@ -114,7 +114,7 @@ test('a repeat while the first is on its way gets the same answer, also if the f
   expect(control.log.end).toBe(1);
 });
 
-test('a request id that comes with another text is refused', async () => {
+test("SendMessage rejects a request ID that was used for a different message", async () => {
   const { client, control } = await startTestServer();
   await client.sendMessage({ text: 'one', requestId: 'r' });
   expect(await callError(client.sendMessage({ text: 'two', requestId: 'r' }))).toMatchObject({
@@ -124,13 +124,13 @@ test('a request id that comes with another text is refused', async () => {
   expect(control.log.end).toBe(1);
 });
 
-test('what was refused may be tried again under the same request id', async () => {
+test("the request ID of a rejected request can be reused", async () => {
   const { client } = await startTestServer();
   await callError(client.sendMessage({ text: '', requestId: 'r' }));
   expect(await client.sendMessage({ text: 'right', requestId: 'r' })).toMatchObject({ id: 1 });
 });
 
-test('only so many request ids are remembered, and the oldest goes first', async () => {
+test("IdempotencyCache evicts the oldest request ID when it is full", async () => {
   const answers = new IdempotencyCache<number>(2);
   const ask = (id: string, answer: number) => answers.answer(id, '', () => Promise.resolve(answer));
   expect([await ask('a', 1), await ask('b', 2), await ask('c', 3)]).toEqual([1, 2, 3]);

@@ -22,7 +22,7 @@ interface Asking {
 
 const packages = loadPackageDefinition(loadFileDescriptorSetFromBuffer(Buffer.from(DESCRIPTOR_SET, 'base64')));
 
-/** A reflection client that shares no code with the server but the descriptors of the two versions' messages. */
+/** Creates a reflection client that shares only the message descriptors with the server. */
 function reflect(address: string, version: string): Asking {
   const path = ['grpc', 'reflection', version, 'ServerReflection'];
   const Reflection = path.reduce<unknown>(
@@ -46,7 +46,7 @@ function reflect(address: string, version: string): Asking {
   };
 }
 
-test('reflection v1 and v1alpha list the services and give the files of each symbol', async () => {
+test("reflection v1 and v1alpha list the services and return the file descriptor of each symbol", async () => {
   const { server } = await startTestServer();
   for (const version of ['v1', 'v1alpha']) await checkReflection(server.address, version);
 });

@@ -15,7 +15,7 @@ import { NodeServiceDefinition } from '../../src/gen/peerster/v1/node.js';
 import { FakeControl } from './fake-control.js';
 import { callError, startTestServer, stepReader } from './test-server.js';
 
-/** HealthCheckResponse.ServingStatus. */
+/** Values of the HealthCheckResponse.ServingStatus enum. */
 const SERVING = 1;
 const NOT_SERVING = 2;
 const SERVICE_UNKNOWN = 3;
@@ -27,13 +27,13 @@ function failure(host: string, port = 0): Promise<unknown> {
   );
 }
 
-test('the real port is reported', async () => {
+test("a server that is started on port 0 reports the bound port", async () => {
   const { server, client } = await startTestServer();
   expect(server.address).toMatch(/^127\.0\.0\.1:[1-9]\d*$/);
   expect((await client.getNode({})).node?.name).toBe('ann');
 });
 
-test('a call that is meant for another node, of a network, is refused and not carried out here', async () => {
+test("the server rejects a call that is addressed to another node", async () => {
   const { client, control } = await startTestServer();
   const callFor = (name: string) => ({ metadata: Metadata({ 'peerster-node': name }) });
   expect((await client.getNode({}, callFor('ann'))).node?.name).toBe('ann');
@@ -47,12 +47,12 @@ test('a call that is meant for another node, of a network, is refused and not ca
   expect(control.query((node) => node.nextId('ann'))).toBe(1);
 });
 
-test.each(['127.0.0.1', '127.1.2.3', 'localhost', '::1', '[::1]'])('%s is served without a question', async (host) => {
+test.each(['127.0.0.1', '127.1.2.3', 'localhost', '::1', '[::1]'])("the server binds to the loopback address %s without -insecure", async (host) => {
   expect(await failure(host)).toBeUndefined();
 });
 
 test.each(['0.0.0.0', '::', '192.0.2.1', 'example.org', '127.0.0.1.example.org', '::ffff:192.0.2.1'])(
-  '%s is refused without -insecure',
+  "the server refuses to bind to %s without -insecure",
   async (host) => {
     const error = (await failure(host)) as PeersterError;
     expect(error).toBeInstanceOf(PeersterError);
@@ -61,12 +61,12 @@ test.each(['0.0.0.0', '::', '192.0.2.1', 'example.org', '127.0.0.1.example.org',
   },
 );
 
-test('with -insecure any address of this machine is served', async () => {
+test("the server binds to the wildcard address with -insecure", async () => {
   const { client } = await startTestServer(new FakeControl(), { host: '0.0.0.0', insecure: true });
   expect((await client.getNode({})).node?.name).toBe('ann');
 });
 
-test('a busy port is one clear error and nothing else', async () => {
+test("serveNode explains that the port is in use", async () => {
   const other = createTcpServer();
   const port = await new Promise<number>((resolve) =>
     other.listen(0, '127.0.0.1', () => resolve((other.address() as { port: number }).port)),
@@ -79,12 +79,13 @@ test('a busy port is one clear error and nothing else', async () => {
   );
 });
 
-test('a port that another program takes at the same moment is one clear error, too', async () => {
+test("listen explains that the port is in use if another server takes it during startup", async () => {
   const other = createTcpServer();
   const { server } = await startTestServer();
-  await server.close(); // its port is free now
+  await server.close(); // Free the port.
   const options = { host: '127.0.0.1', port: server.port, insecure: false, ending: new AbortController() };
-  const calls = { add: () => void other.listen(server.port), begin: () => () => {} }; // between the first look at the port and taking it
+  // `add` runs just before `listen` binds, so the other server takes the port at the last moment.
+  const calls = { add: () => void other.listen(server.port), begin: () => () => {} };
   const [method] = reflectionMethods([]);
   await expect(listen({ ...options, calls }, [method as Method])).rejects.toMatchObject({
     code: 'INVALID_ADDRESS',
@@ -93,7 +94,7 @@ test('a port that another program takes at the same moment is one clear error, t
   other.close();
 });
 
-test('an address that this machine does not have is one clear error', async () => {
+test("serveNode explains that the address is not assigned to this machine", async () => {
   const options = { host: '192.0.2.1', port: 0, version: '1', insecure: true };
   await expect(serveNode(new FakeControl(), options)).rejects.toMatchObject({
     code: 'INVALID_ADDRESS',
@@ -101,7 +102,7 @@ test('an address that this machine does not have is one clear error', async () =
   });
 });
 
-test('a client that leaves all its connections open locks out nobody', async () => {
+test("a client that leaks connections does not lock out other clients", async () => {
   const { server, client } = await startTestServer();
   const port = Number(server.address.split(':')[1]);
   const idle = Array.from({ length: LIMITS.apiConnections }, () => connect(port, '127.0.0.1').on('error', () => {}));
@@ -112,7 +113,7 @@ test('a client that leaves all its connections open locks out nobody', async () 
   for (const socket of idle) socket.destroy();
 });
 
-test('a connection without a call for ten minutes is closed', async () => {
+test("the server closes a connection that has been idle for ten minutes", async () => {
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'Date'] });
   try {
     const { server } = await startTestServer();
@@ -125,7 +126,7 @@ test('a connection without a call for ten minutes is closed', async () => {
   }
 });
 
-test('calls are refused on a connection with too many answers that nobody reads', async () => {
+test("the server refuses calls on a connection with too many unread responses", async () => {
   const { server, control } = await startTestServer();
   for (let id = 1; id <= 200; id++) control.accept('bob', 'x'.repeat(8_000));
   const session = connectHttp2(`http://${server.address}`, { settings: { initialWindowSize: 0 } });
@@ -144,7 +145,7 @@ test('calls are refused on a connection with too many answers that nobody reads'
   session.destroy();
 });
 
-test('when the node closes, every open call ends with UNAVAILABLE', async () => {
+test("every open call fails with UNAVAILABLE when the node closes", async () => {
   const { client, control, server } = await startTestServer();
   const watches = [stepReader(client.watchRumors({})), stepReader(client.watchEvents({}))];
   for (const watch of watches) await watch.next();
@@ -158,7 +159,7 @@ test('when the node closes, every open call ends with UNAVAILABLE', async () => 
   await server.close();
 });
 
-test('new calls on a closing node are UNAVAILABLE', async () => {
+test("new calls to a closing node fail with UNAVAILABLE", async () => {
   const { client, control } = await startTestServer();
   control.close();
   expect(await callError(client.sendMessage({ text: 'x' }))).toMatchObject({
@@ -167,7 +168,7 @@ test('new calls on a closing node are UNAVAILABLE', async () => {
   });
 });
 
-test('a text that waits for the node to settle is refused when the node closes', async () => {
+test("a SendMessage call that is waiting for ID recovery fails when the node closes", async () => {
   const control = new FakeControl({ settled: false });
   const { client } = await startTestServer(control);
   const call = callError(client.sendMessage({ text: 'x', requestId: 'r' }));
@@ -176,7 +177,7 @@ test('a text that waits for the node to settle is refused when the node closes',
   expect(await call).toMatchObject({ code: Status.UNAVAILABLE, reason: 'CLOSED' });
 });
 
-test('the server closes although a watcher does not read', async () => {
+test("the server closes even if a watcher has stopped reading", async () => {
   const { client, server, control } = await startTestServer();
   for (let i = 0; i < 30_000; i++) control.accept('bob', 'x'.repeat(100));
   await stepReader(client.watchRumors({ fromBeginning: true })).next();
@@ -185,13 +186,13 @@ test('the server closes although a watcher does not read', async () => {
   await expect(client.getNode({})).rejects.toMatchObject({ code: Status.UNAVAILABLE });
 });
 
-test('closing twice is closing once, and the port is free at once', async () => {
+test("closing the server is idempotent and releases the port immediately", async () => {
   const server = await serveNode(new FakeControl(), { host: '127.0.0.1', port: 0, version: '1', insecure: false });
   await Promise.all([server.close(), server.close()]);
   expect(await failure('127.0.0.1', Number(server.address.split(':')[1]))).toBeUndefined();
 });
 
-test('health is served, and tells when the node closes', async () => {
+test("the health service reports SERVING until the node closes", async () => {
   const { channel, control } = await startTestServer();
   const health = createClient(HealthDefinition, channel);
   for (const service of ['', 'peerster.v1.NodeService'])
@@ -207,7 +208,7 @@ test('health is served, and tells when the node closes', async () => {
   expect(await watch.next()).toEqual({ status: NOT_SERVING });
 });
 
-test('health says that a node serves once it may issue ids', async () => {
+test("the health service reports NOT_SERVING until the node can assign rumor IDs", async () => {
   const { channel, control } = await startTestServer(new FakeControl({ settled: false }));
   const health = createClient(HealthDefinition, channel);
   expect(await health.check({})).toEqual({ status: NOT_SERVING });

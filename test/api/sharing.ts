@@ -2,19 +2,20 @@ import { once } from 'node:events';
 import { connect } from 'node:http2';
 import { ShareFileRequest } from '../../src/gen/peerster/v1/node.js';
 
-/** The requests of ShareFile for a file in the shared directory. */
+/** Yields the ShareFile request for a file in the shared directory. */
 export async function* byPath(path: string) {
   yield { content: { $case: 'path', value: path } } as const;
 }
 
-/** Those for a file that comes along in these pieces. */
+/** Yields the ShareFile requests that upload a file in the given pieces. */
 export async function* streamed(name: string, ...pieces: readonly Uint8Array[]) {
   yield { content: { $case: 'name', value: name } } as const;
   for (const piece of pieces) yield { content: { $case: 'data', value: piece } } as const;
 }
 
 /**
- * Begins to share bytes and is gone. Not a client of gRPC, because these are told of the answer first. `metadata`: of the call.
+ * Starts an upload and then drops the connection. This uses raw HTTP/2 because a gRPC client would end the call
+ * cleanly. `metadata` is sent with the call.
  */
 export async function shareAndDisconnect(
   address: string,

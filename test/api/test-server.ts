@@ -14,11 +14,11 @@ export interface TestServer<Control extends NodeControl = FakeControl> {
   readonly server: ListeningServer;
   readonly channel: Channel;
   readonly client: NodeClient;
-  /** What the server reported as faults. */
+  /** Exceptions that the server reported as internal errors. */
   readonly faults: unknown[];
 }
 
-/** A server on a free port of the loopback, and a client of it. Both are closed at the end of the test. */
+/** Starts a server on a free loopback port and connects a client. Both close when the test ends. */
 export async function startTestServer<Control extends NodeControl = FakeControl>(
   control: Control = new FakeControl() as NodeControl as Control,
   options: Partial<ServeOptions> = {},
@@ -49,7 +49,7 @@ export interface CallError {
   readonly metadata: Record<string, string>;
 }
 
-/** The error that a call ends with. Throws unless it has exactly one ErrorInfo, of the domain "peerster". */
+/** Returns the error of a failed call. Throws unless the error has exactly one ErrorInfo in the domain "peerster". */
 export async function callError(call: Promise<unknown>): Promise<CallError> {
   const error = await call.then(
     () => new Error('the call succeeded'),
@@ -65,7 +65,7 @@ export async function callError(call: Promise<unknown>): Promise<CallError> {
   return { code: error.code, message: error.details, reason, metadata };
 }
 
-/** A stream that is read step by step. */
+/** Wraps a stream so that a test can read the next response, or all remaining responses. */
 export function stepReader<Response>(stream: AsyncIterable<Response>): {
   next(): Promise<Response>;
   rest(): Promise<Response[]>;
@@ -88,7 +88,7 @@ export function messagesOf(response: WatchRumorsResponse): NodeMessage[] {
   return response.event?.$case === 'batch' ? response.event.value.messages : [];
 }
 
-/** Reads messages until there are so many. */
+/** Reads from a WatchRumors stream until at least `count` messages have arrived. */
 export async function collect(stream: { next(): Promise<WatchRumorsResponse> }, count: number): Promise<NodeMessage[]> {
   const all: NodeMessage[] = [];
   while (all.length < count) all.push(...messagesOf(await stream.next()));

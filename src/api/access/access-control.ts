@@ -1,3 +1,9 @@
+// Authentication and authorization of API calls, for both gRPC and HTTP/1.1.
+//
+// A caller authenticates with a client certificate, a bearer token, or both. Each credential carries a scope, which
+// must include the scope that the method requires (see method-scopes.ts). Long-running calls are checked again every
+// second, so that they end when a token is revoked or a certificate expires.
+
 import type { X509Certificate } from 'node:crypto';
 import type { EventEmitter } from 'node:events';
 import type { IncomingMessage, ServerResponse } from 'node:http';
@@ -10,34 +16,34 @@ import { neededScope } from './method-scopes.js';
 import { type AccessScope, includesScope, isScope, missingScope, SCOPE_KEY } from './scope.js';
 import type { TokenFile } from './token-file.js';
 
-/** A call before anything of it is read but its headers. */
+/** A call whose headers have been received but whose body has not been read yet. */
 interface IncomingCall {
-  /** `/package.Service/Method`. */
+  /** Method path, in the form `/package.Service/Method`. */
   readonly path: string;
-  /** Identifies the connection: the same object for all its calls. */
+  /** Object that identifies the connection. All calls on a connection share the same object. */
   readonly connection: object;
   readonly socket: Socket;
-  /** The header of this name. */
+  /** Value of the `authorization` header. */
   readonly authorization: string | undefined;
-  /** Emits `close` once the call is over. */
+  /** Response stream, which emits `close` when the call ends. */
   readonly answer: EventEmitter;
-  /** Breaks the call off. Called again while it is not over. */
+  /** Terminates the call with an error. Invoked again at every check until the call has closed. */
   end(reason: PeersterError): void;
 }
 
-/** ms after which it is looked again whether a running call is still allowed. */
+/** Interval between authorization checks of active calls, in milliseconds. */
 const CHECK_INTERVAL = 1_000;
 
 const NO_TOKEN = "missing bearer token; send one of the tokens listed in the server's -token-file";
 const UNKNOWN_TOKEN = "invalid bearer token: not found in the server's -token-file";
 
-/** Decides who may call what: by certificates where a port speaks TLS, and by tokens where there is a file of them. */
+/** Authorizes calls by client certificate if the port uses TLS, and by bearer token if there is a token file. */
 export class AccessControl {
-  /** Called for each call that is refused. */
+  /** Callback for every call that `authorize` rejects. */
   onRefused: (path: string, code: PeersterError['code']) => void = () => {};
-  /** By connection; a sentence where it has no caller that counts. */
+  /** Cached result of certificate verification for each connection: the caller, or an error message. */
   private readonly callers = new WeakMap<object, Caller | string>();
-  /** Calls that end when their caller may not make them any more. */
+  /** Calls in progress, which are terminated if their credentials become invalid. */
   private readonly running = new Set<IncomingCall>();
   private checking: NodeJS.Timeout | undefined;
 
@@ -47,8 +53,11 @@ export class AccessControl {
   ) {}
 
   /**
-   * The scope of the caller; undefined for a method that is for everybody. Throws UNAUTHENTICATED and MISSING_SCOPE. A watch ends once its caller may
-   * not call it any more: a token was taken back, or a certificate has expired.
+   * Authorizes a call, and keeps checking the call until it ends. The call is terminated if its token is revoked or its
+   * certificate expires.
+   *
+   * @returns The caller's scope, or undefined if the method is public.
+   * @throws PeersterError with the code UNAUTHENTICATED or MISSING_SCOPE.
    */
   admit(call: IncomingCall): AccessScope | undefined {
     try {
@@ -61,7 +70,7 @@ export class AccessControl {
     }
   }
 
-  /** One timer for all calls, which most do not live to see. */
+  /** Registers a call for periodic checks. All calls share one timer because most end before the first check. */
   private keepChecking(call: IncomingCall): void {
     this.running.add(call);
     call.answer.once('close', () => this.running.delete(call));
@@ -97,8 +106,9 @@ export class AccessControl {
   }
 
   /**
-   * All that is valid counts: a browser sends an old token beside its certificate. A token that came in plain text to a port with TLS is lost, and
-   * does not count.
+   * Returns the highest scope among the caller's valid credentials. An invalid credential does not override a valid
+   * one, because a browser may send a stale token cookie along with its certificate. A token that is sent in plaintext
+   * to a TLS port is treated as compromised and ignored.
    */
   private identify({ connection, socket, authorization }: IncomingCall): AccessScope {
     const tokens = authorization === undefined || (this.speaksTls && !isEncrypted(socket)) ? undefined : this.tokens;
@@ -120,10 +130,10 @@ export class AccessControl {
   }
 }
 
-/** A client whose certificate the server accepts. */
+/** A client whose certificate has been verified. */
 interface Caller {
   readonly scope: AccessScope;
-  /** When the certificate expires, ms since 1970. */
+  /** Expiration time of the certificate, in milliseconds since the Unix epoch. */
   readonly expiresAt: number;
 }
 
@@ -132,7 +142,7 @@ const THREE_FILES = "ca.pem, client.pem and client-key.pem from the server's -tl
 const PLAIN_TEXT = `this port requires TLS, but the request was sent in plaintext; connect with ${THREE_FILES} (peerster --tls DIR)`;
 const NO_CERTIFICATE = `missing client certificate; connect with ${THREE_FILES} (peerster --tls DIR)`;
 
-/** The client of a connection, as its certificate says; where there is none that counts, the reason as a sentence. */
+/** Returns the caller that the client certificate identifies, or an error message if there is no valid certificate. */
 function identifyCaller(socket: Socket | TLSSocket): Caller | string {
   if (!isEncrypted(socket)) return PLAIN_TEXT;
   const certificate = socket.getPeerX509Certificate();
@@ -153,7 +163,7 @@ export function isEncrypted(socket: Socket | TLSSocket): socket is TLSSocket {
   return 'encrypted' in socket && socket.encrypted;
 }
 
-/** `code`: OpenSSL's. */
+/** Converts an OpenSSL certificate verification error code to a message for the client. */
 function describeProblem(code: string, name: string, { validFrom, validTo }: X509Certificate): string {
   if (code === 'CERT_HAS_EXPIRED') return expiredCertificate(Date.parse(validTo));
   if (code === 'CERT_NOT_YET_VALID')
@@ -164,8 +174,10 @@ function describeProblem(code: string, name: string, { validFrom, validTo }: X50
 }
 
 /**
- * Checks that a request may call the method of this path, and notes the scope of its caller in it. `end`: ends the call; it is called again while it is
- * not over. Throws UNAUTHENTICATED and MISSING_SCOPE.
+ * Authorizes an HTTP request for the method at `path`, and stores the caller's scope in the request headers. If the
+ * credentials later become invalid, `end` is called repeatedly until the response closes.
+ *
+ * @throws PeersterError with the code UNAUTHENTICATED or MISSING_SCOPE.
  */
 export function admitRequest(
   { socket, headers }: IncomingMessage,
@@ -174,14 +186,16 @@ export function admitRequest(
   { path, end }: { readonly path: string; readonly end: (reason: PeersterError) => void },
 ): void {
   const authorization = headers.authorization ?? readCookie(headers.cookie ?? '', socket);
-  delete headers[SCOPE_KEY]; // what the caller wrote there
+  delete headers[SCOPE_KEY]; // Never trust a scope that the client supplied.
   const scope = access.admit({ path, connection: socket, socket, authorization, answer: response, end });
   if (scope !== undefined) headers[SCOPE_KEY] = scope;
 }
 
 /**
- * Answers `/?token=TOKEN`, by which people open the page: browsers send the token from then on by themselves, and no script can read it. Returns
- * false for any other request.
+ * Handles the web UI's login link, `/?token=TOKEN`, by storing the token in a cookie and redirecting to the page. The
+ * cookie is HttpOnly, so scripts cannot read the token.
+ *
+ * @returns False if the URL has no token, in which case no response is sent.
  */
 export function acceptToken({ url = '', socket }: IncomingMessage, response: ServerResponse): boolean {
   const token = new URLSearchParams(url.split('?', 2)[1]).get('token');
@@ -197,7 +211,7 @@ function readCookie(cookies: string, socket: Socket): string | undefined {
   return cookie === undefined ? undefined : decodePercent(cookie.slice(prefix.length));
 }
 
-/** Cookies are of a host, and each node on it has a port. */
+/** Returns the name of the token cookie. The name includes the port because all ports of a host share cookies. */
 function cookieName({ localPort }: Socket): string {
   return `peerster-token-${localPort}`;
 }

@@ -1,9 +1,14 @@
+// The table of the scope that each RPC requires.
+
 import type { AccessScope } from './scope.js';
 
-/** The scope that a method needs. `public`: none, not even credentials. */
+/** The scope that a method requires. A `public` method requires no credentials. */
 type NeededScope = AccessScope | 'public';
 
-/** Every method that can be called remotely. One that is not here is refused: a new method needs a decision. */
+/**
+ * Required scopes, by service and method name. A port with access control rejects methods that are missing from this
+ * table, so every new method needs an explicit entry.
+ */
 const SERVICES: Readonly<Record<string, Readonly<Record<string, NeededScope>>>> = {
   'peerster.v1.NodeService': {
     GetNode: 'read',
@@ -13,11 +18,11 @@ const SERVICES: Readonly<Record<string, Readonly<Record<string, NeededScope>>>> 
     AddPeer: 'write',
     RemovePeer: 'write',
     ListPeers: 'read',
-    SearchFiles: 'write', // it asks other nodes
+    SearchFiles: 'write', // A search sends packets to other nodes.
     CancelSearch: 'write',
     ListRoutes: 'read',
     AnnounceRoute: 'write',
-    ShareFile: 'write', // a path of the machine needs `admin`
+    ShareFile: 'write', // Sharing a file by its path on the server requires `admin`.
     ListFiles: 'read',
     DownloadFile: 'write',
     ReadFile: 'read',
@@ -28,13 +33,13 @@ const SERVICES: Readonly<Record<string, Readonly<Record<string, NeededScope>>>> 
     Shutdown: 'admin',
   },
   'peerster.v1alpha.NetworkService': {
-    CreateNetwork: 'write', // programs and strategies of the caller need `admin`
+    CreateNetwork: 'write', // Running external programs or custom strategies requires `admin`.
     ListNetworks: 'read',
     GetNetwork: 'read',
     DeleteNetwork: 'write',
     ListNodes: 'read',
     ListLinks: 'read',
-    AddNodes: 'write', // programs of the caller need `admin`
+    AddNodes: 'write', // Running external programs requires `admin`.
     RemoveNodes: 'write',
     CrashNodes: 'write',
     RestartNodes: 'write',
@@ -49,7 +54,7 @@ const SERVICES: Readonly<Record<string, Readonly<Record<string, NeededScope>>>> 
     Advance: 'write',
     RunUntil: 'write',
     SetSpeed: 'write',
-    AwaitConverged: 'write', // it lets virtual time pass
+    AwaitConverged: 'write', // This method advances virtual time.
     WatchNetwork: 'read',
     Explain: 'read',
     ListRumors: 'read',
@@ -65,7 +70,8 @@ const SERVICES: Readonly<Record<string, Readonly<Record<string, NeededScope>>>> 
     WatchDatagrams: 'admin',
     Detach: 'admin',
   },
-  // Probes have no credentials. A watch stays open, so that strangers could take all connections by it.
+  // Health probes have no credentials. Watch requires credentials because anonymous clients could otherwise exhaust the
+  // connection limit with open streams.
   'grpc.health.v1.Health': { Check: 'public', List: 'public', Watch: 'read' },
   'grpc.reflection.v1.ServerReflection': { ServerReflectionInfo: 'read' },
   'grpc.reflection.v1alpha.ServerReflection': { ServerReflectionInfo: 'read' },
@@ -77,12 +83,12 @@ const BY_PATH: ReadonlyMap<string, NeededScope> = new Map(
   ),
 );
 
-/** The paths of a service's methods, as `/package.Service/Method`. */
+/** Returns the paths of a service's methods, in the form `/package.Service/Method`. */
 export function methodPaths(service: string): readonly string[] {
   return Object.keys(SERVICES[service] ?? {}).map((method) => `/${service}/${method}`);
 }
 
-/** The scope that a method needs, by its path `/package.Service/Method`. Undefined: nobody has decided that, so nobody may call it. */
+/** Returns the scope that the method at `path` requires, or undefined if the method is unknown and must be rejected. */
 export function neededScope(path: string): NeededScope | undefined {
   return BY_PATH.get(path);
 }

@@ -1,4 +1,5 @@
-// A port that asks who calls. Calls that are not allowed are answered before the gRPC library sees them.
+// Adds TLS and access control to a gRPC port. Unauthorized calls are rejected at the HTTP/2 layer, before the gRPC
+// library receives them.
 import { X509Certificate } from 'node:crypto';
 import {
   constants,
@@ -18,27 +19,28 @@ import { AccessControl } from './access-control.js';
 import { type AccessScope, limitScope, SCOPE_KEY } from './scope.js';
 import { TokenFile } from './token-file.js';
 
-/** The files by which a port identifies its callers. */
+/** The certificate directory and the token file with which a port authenticates clients. */
 export interface AccessOptions {
-  /** Directory with the certificates of a server, made where they are missing: then the port speaks TLS. */
+  /** Directory with the server's certificates, which are created if missing. Setting this option enables TLS. */
   readonly tls?: string | undefined;
-  /** File of tokens, made where it is missing. */
+  /** Path of the bearer token file, which is created if missing. */
   readonly tokenFile?: string | undefined;
-  /** Called with hints for the person who runs the server, a sentence each. */
+  /** Callback for notices to the operator, for example that the server certificate has expired. */
   readonly onAdvice?: ((advice: string) => void) | undefined;
 }
 
-/** A port that only callers with a certificate or a token may use. */
+/** Access control for a port that requires a client certificate or a bearer token. */
 export interface PortAccess {
   readonly control: AccessControl;
-  /** The directory of certificates and the file of tokens, as absolute paths. */
+  /** Absolute path of the certificate directory, or undefined if TLS is disabled. */
   readonly tls: string | undefined;
+  /** Absolute path of the token file, or undefined if bearer tokens are disabled. */
   readonly tokenFile: string | undefined;
-  /** Takes the port over. */
+  /** Installs TLS and access control on the listeners of a bound port. */
   protect(port: Omit<SharedPortOptions, 'secure'>): SharedPort;
 }
 
-/** Throws INVALID_SETTING where the files cannot be used. */
+/** Loads the certificates and tokens, and creates missing files. Throws INVALID_SETTING if a file is unusable. */
 export async function openPortAccess({ tls, tokenFile, onAdvice = () => {} }: AccessOptions): Promise<PortAccess> {
   const directory = tls === undefined ? undefined : new CertificateDirectory(tls);
   const isNew = directory !== undefined && (await completeDirectory(directory));
@@ -83,8 +85,8 @@ type OnStream = (
 ) => void;
 
 /**
- * Lets the server of a gRPC library have only the calls that are allowed, each with the scope of its caller. The others are answered before a byte of
- * their messages is read.
+ * Wraps the stream listeners of a gRPC server so that they receive only authorized calls, with the caller's scope in
+ * the headers. Other calls are rejected before their request body is read.
  */
 function protectGrpc(listener: Server, access: AccessControl): void {
   const server = listener as Http2Server;
@@ -117,9 +119,9 @@ function admit(
   });
 }
 
-/** Answers a call as the library does where a method throws. */
+/** Rejects a call with a gRPC trailers-only response, as the library does when a handler throws. */
 function refuse(stream: ServerHttp2Stream, error: PeersterError): void {
-  stream.on('error', () => {}); // the caller is gone
+  stream.on('error', () => {}); // Ignore errors from a client that has already disconnected.
   if (stream.destroyed || stream.closed) return;
   stream.respond(
     { ':status': 200, 'content-type': 'application/grpc+proto', ...statusHeaders(error) },
@@ -128,10 +130,13 @@ function refuse(stream: ServerHttp2Stream, error: PeersterError): void {
   stream.close(constants.NGHTTP2_NO_ERROR);
 }
 
-/** Ends an answer that has begun, with the error in place of the library's status. A caller that does not read it is cut off the next time. */
+/**
+ * Ends a response that has already started, sending `error` in the trailers instead of the library's status. If the
+ * client does not read the trailers, the next invocation resets the stream.
+ */
 function breakOff(stream: ServerHttp2Stream, error: PeersterError): void {
   if (stream.destroyed || stream.writableEnded) return stream.close(constants.NGHTTP2_REFUSED_STREAM);
-  stream.on('error', () => {}); // the library may still write
+  stream.on('error', () => {}); // The library may still write to the ended stream.
   stream.removeAllListeners('wantTrailers');
   stream.once('wantTrailers', () => stream.sendTrailers(statusHeaders(error)));
   stream.end();

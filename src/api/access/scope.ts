@@ -1,7 +1,12 @@
+// Scopes, the permission levels of certificates and bearer tokens.
+
 import type { CallContext } from 'nice-grpc';
 import { PeersterError } from '../../core/protocol/errors.js';
 
-/** What a caller may do. `read`: look. `write`: also act on nodes and networks. `admin`: also end a node, and reach the machine that it runs on. */
+/**
+ * Scopes from lowest to highest. `read` allows queries. `write` also allows changes to nodes and networks. `admin` also
+ * allows shutting down a node and accessing the machine on which the node runs.
+ */
 export const SCOPES = ['read', 'write', 'admin'] as const;
 export type AccessScope = (typeof SCOPES)[number];
 
@@ -9,30 +14,32 @@ export function isScope(text: string): text is AccessScope {
   return (SCOPES as readonly string[]).includes(text);
 }
 
-/** Whether who has a scope may do what needs another one. */
+/** Reports whether `scope` grants at least the permissions of `required`. */
 export function includesScope(scope: AccessScope, needed: AccessScope): boolean {
   return SCOPES.indexOf(scope) >= SCOPES.indexOf(needed);
 }
 
 /**
- * The scope of a call. `own`: that of its caller. `asked`: what the caller has written, which can only be less: a server of networks that forwards the
- * call of somebody else gives it the scope of that one.
+ * Returns the effective scope of a call. A caller may request a scope lower than the granted scope, but never a higher
+ * one. The network server uses this to forward a call with the scope of the original caller.
  */
 export function limitScope(own: AccessScope | undefined, asked: unknown): AccessScope | undefined {
   return own !== undefined && typeof asked === 'string' && isScope(asked) && includesScope(own, asked) ? asked : own;
 }
 
-/** Metadata with the scope of the caller. A server with certificates or tokens sets it for every call: what the caller wrote there is gone. */
+/** Metadata key for the caller's scope. A server with access control overwrites the value on every call. */
 export const SCOPE_KEY = 'peerster-scope';
 
-/** Whether the server of a call asks who calls: it has certificates or tokens. */
+/** Reports whether the call arrived on a server that authenticates clients with certificates or tokens. */
 export function hasAccessControl({ metadata }: CallContext): boolean {
   return metadata.has(SCOPE_KEY);
 }
 
 /**
- * For methods that need more for some of their requests. Throws MISSING_SCOPE. `action`: what the request asks for. A server without certificates
- * and tokens lets everybody do everything.
+ * Throws MISSING_SCOPE unless the caller has the required scope. Handlers use this for requests that need a higher
+ * scope than the method does in general. A server without access control allows every request.
+ *
+ * @param action Description of the requested operation, for the error message.
  */
 export function requireScope({ metadata }: CallContext, needed: AccessScope, action: string): void {
   const scope = metadata.get(SCOPE_KEY);

@@ -6,20 +6,23 @@ import { fileVersion } from '../../node/storage/blobs/stored-file.js';
 import { createFile } from '../../node/storage/partial-files.js';
 import { type AccessScope, isScope, SCOPES } from './scope.js';
 
-/** ms after which the file is looked at again: a token whose line is gone counts no longer. */
+/** Minimum interval between checks of the token file for changes, in milliseconds. */
 const CHECK_INTERVAL = 1_000;
 
-/** A file of tokens, each on a line with its scope before it. It is made with one new token where there is none. */
+/**
+ * A file of bearer tokens, with one `SCOPE TOKEN` entry per line. A missing file is created with one random admin
+ * token. The file is reloaded when it changes, so deleting a line revokes the token.
+ */
 export class TokenFile {
   readonly path: string;
-  /** Called with a sentence for people where the file has changed and cannot be used as it is. */
+  /** Callback that receives a warning if the file cannot be reloaded. */
   onFault: (fault: string) => void = () => {};
-  /** By the hashes of the tokens, so that the time of a search says nothing of them. */
+  /** Scopes, keyed by the SHA-256 hash of the token so that lookup times reveal nothing about the tokens. */
   private scopes: ReadonlyMap<string, AccessScope> = new Map();
   private version = '';
   private checkedAt = 0;
 
-  /** Throws INVALID_SETTING for a file that cannot be read, or has something else in it. */
+  /** Loads the file. Throws INVALID_SETTING if the file is unreadable or malformed. */
   constructor(path: string) {
     this.path = resolve(path);
     try {
@@ -33,13 +36,13 @@ export class TokenFile {
     }
   }
 
-  /** The scope of a token; undefined: nobody has it, or no longer. */
+  /** Returns the scope of a token, or undefined if the token is unknown or has been revoked. */
   find(token: string): AccessScope | undefined {
     if (performance.now() - this.checkedAt > CHECK_INTERVAL) this.refresh();
     return this.scopes.get(hash(token));
   }
 
-  /** Reads the file again where it has changed. One that is gone has no tokens. */
+  /** Reloads the file if it has changed. If the file is missing or unreadable, all tokens are rejected. */
   private refresh(): void {
     this.checkedAt = performance.now();
     try {
@@ -55,7 +58,7 @@ export class TokenFile {
     }
   }
 
-  /** A slip of the pen must not lock everybody out: with a wrong line the tokens stay as they were. */
+  /** Replaces the tokens. If a line is malformed, the previous tokens stay valid so that a typo locks no client out. */
   private replaceTokens(text: string): void {
     try {
       this.scopes = parseTokens(text);
@@ -76,11 +79,12 @@ function parseTokens(text: string): ReadonlyMap<string, AccessScope> {
   return scopes;
 }
 
-/** `TOKEN`, of the scope admin, or `SCOPE TOKEN`. */
+/** Parses a line of the form `SCOPE TOKEN`, or `TOKEN` for a token with the admin scope. */
 function parseLine(line: string, number: number): [hash: string, scope: AccessScope] {
   const [first = '', second, ...rest] = line.split(/\s+/);
   if (line.includes('#')) throw new Error(`line ${number}: a token must not contain "#", which starts a comment`);
-  if (second === undefined && !isScope(first)) return [hash(first), 'admin']; // a scope alone has lost its token
+  // A scope name alone on a line is an entry with a missing token, so it must not become an admin token.
+  if (second === undefined && !isScope(first)) return [hash(first), 'admin'];
   if (second !== undefined && isScope(first) && rest.length === 0) return [hash(second), first];
   throw new Error(`line ${number}: expected "TOKEN" or "SCOPE TOKEN", where SCOPE is one of ${SCOPES.join(', ')}`);
 }

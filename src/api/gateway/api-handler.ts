@@ -1,4 +1,8 @@
-// Answers calls over HTTP/1.1 by the same methods as gRPC: JSON by hand, everything else by the Connect library, files as they are.
+// The HTTP/1.1 gateway to the API, which calls the same handlers as the gRPC server. There are three kinds of requests:
+//
+// - Plain JSON calls, which this file decodes and encodes itself.
+// - Other Connect and gRPC-Web calls, which the Connect library handles.
+// - File uploads and downloads under `/files/`, whose bodies are the raw file contents.
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { pipeline } from 'node:stream/promises';
 import { type DescMethod, fromBinary, type Message, toBinary, toJson } from '@bufbuild/protobuf';
@@ -27,10 +31,10 @@ import { DETAILS_KEY, toStatus } from '../status.js';
 import { type CallHandler, type HttpHandler, refuse } from './http-handler.js';
 import { REGISTRY, readRequest } from './json.js';
 
-/** So that a proxy on the way hands on each message of a stream at once. */
+/** Response headers that stop reverse proxies from buffering the messages of a stream. */
 const UNBUFFERED = Object.entries({ 'x-accel-buffering': 'no', 'cache-control': 'no-cache, no-transform' });
 
-/** Answers requests for the API: calls of its methods, and transfers of files. */
+/** Creates the HTTP handler for RPCs and file transfers. */
 export function createApiHandler(methods: readonly Method[], access?: AccessControl): HttpHandler {
   const [answerCall, answerFile] = [createCallHandler(methods), createFileHandler(methods)];
   return async (request, response) => {
@@ -50,17 +54,21 @@ function isTransfer({ url = '' }: IncomingMessage): boolean {
   return url.startsWith(FILES_PATH);
 }
 
-/** Throws a ConnectError for a request that its caller may not make. */
+/** Authorizes a request. Throws a ConnectError if the caller may not make the call. */
 function admit(request: IncomingMessage, response: ServerResponse, access: AccessControl, call: AbortController): void {
   try {
     admitRequest(request, response, access, { path: methodOf(request), end: (reason) => end(response, call, reason) });
   } catch (error) {
-    request.resume(); // browsers look at an answer only after they have sent everything
+    // Drain the request body, because browsers read the response only after sending the whole request.
+    request.resume();
     throw error instanceof PeersterError ? toRefusal(error) : error;
   }
 }
 
-/** Ends a call that its caller may no longer make. The answer says why, in the way of its protocol; the next time it ends in any case. */
+/**
+ * Terminates a call whose credentials have become invalid. The first invocation aborts the handler, which then reports
+ * the error in the call's protocol. A second invocation ends the response forcibly.
+ */
 function end(response: ServerResponse, call: AbortController, reason: PeersterError): void {
   const error = toRefusal(reason);
   if (call.signal.aborted) sendError(response, error);
@@ -72,14 +80,14 @@ function toRefusal(refused: PeersterError): ConnectError {
   return toConnectError(error, details);
 }
 
-/** The path of the method that a request is for. */
+/** Returns the path of the RPC that a request invokes. File transfers map to ShareFile and ReadFile. */
 function methodOf(request: IncomingMessage): string {
   if (!isTransfer(request)) return (request.url as string).split('?', 1)[0] as string;
   const { shareFile, readFile } = NodeServiceDefinition.methods;
   return `/${NodeServiceDefinition.fullName}/${(request.method === 'PUT' ? shareFile : readFile).name}`;
 }
 
-/** The error as the Connect protocol writes it. One that comes after the first bytes breaks the response off. */
+/** Sends an error in the Connect JSON format, or destroys the response if its headers have already been sent. */
 function sendError(response: ServerResponse, error: ConnectError): void {
   if (response.headersSent) return void response.destroy();
   response.writeHead(codeToHttpStatus(error.code), { 'content-type': 'application/json' });
@@ -89,12 +97,12 @@ function sendError(response: ServerResponse, error: ConnectError): void {
 const JSON_TYPE = /^application\/json\b/i;
 const CONTENT_TYPES = /^application\/(json|proto|connect\+(json|proto)|grpc-web(-text)?(\+(json|proto))?)\b/i;
 
-/** More bytes than any response has: callers are on this machine, where compression only costs time. */
+/** A size threshold that no response reaches. This disables compression, which only slows down local clients. */
 const UNCOMPRESSED = 0xffff_ffff;
 
 /**
- * Answers calls, `POST /package.Service/Method`, by the Connect protocol: the body of a request is JSON, or a binary message. gRPC-Web works, too.
- * Methods with a stream of requests are left out, which browsers cannot send.
+ * Creates the handler for `POST /package.Service/Method`. The handler supports the Connect protocol, with JSON or
+ * binary messages, and gRPC-Web. Client-streaming methods are unavailable because browsers cannot stream requests.
  */
 function createCallHandler(encoded: readonly Method[]): CallHandler {
   const methods = describeMethods(encoded);
@@ -118,7 +126,7 @@ function createCallHandler(encoded: readonly Method[]): CallHandler {
   };
 }
 
-/** By the paths of the methods. */
+/** Creates the Connect library's handlers, keyed by method path. */
 function createConnectHandlers(methods: Iterable<MessageMethod>): ReadonlyMap<string, UniversalHandler> {
   const router = createConnectRouter({
     jsonOptions: { registry: REGISTRY, ignoreUnknownFields: false },
@@ -141,7 +149,10 @@ function toCallContext({ requestHeader, signal, timeoutMs }: HandlerContext): Ca
   return createCallContext({ headers: requestHeader, signal, timeout: timeoutMs() });
 }
 
-/** Not by the library's own adapter, which writes a line on standard error for each caller that leaves. */
+/**
+ * Passes a request to a Connect handler. The library's own Node.js adapter is not used because it logs to standard
+ * error whenever a client disconnects.
+ */
 async function answerByConnect(
   request: IncomingMessage,
   response: ServerResponse,
@@ -152,15 +163,16 @@ async function answerByConnect(
   await universalResponseToNodeResponse(answer, response);
 }
 
-/** Throws for other bytes, which would become other texts. */
+/** Strict decoder that throws on invalid UTF-8 instead of silently inserting replacement characters. */
 const UTF8 = new TextDecoder('utf-8', { fatal: true });
 
-/** The header with the ms that a caller waits, by the Connect protocol. */
+/** Name of the Connect protocol header that carries the client's timeout, in milliseconds. */
 const TIMEOUT = 'connect-timeout-ms';
 
 /**
- * Answers a call with JSON in JSON. A single response is as the Connect protocol has it, for half of what its library takes. Streams have binary
- * frames there; here they have a line for each response, to be read in a terminal. An error after the first line is the last one, as `{"error": …}`.
+ * Handles a call with a JSON body. A unary response follows the Connect protocol, but takes half as long as it does
+ * with the Connect library. A streaming response uses JSON Lines instead of Connect's binary frames, so that it is
+ * readable in a terminal. If an error occurs after the first line, the last line is `{"error": …}`.
  */
 async function answerJson(
   request: IncomingMessage,
@@ -200,7 +212,7 @@ async function* toLines(responses: AsyncIterable<Message>, method: MessageMethod
   }
 }
 
-/** A method of the API whose messages can be written as JSON. It throws its errors as the Connect protocol has them. */
+/** Adapts a method to decoded messages, which can be converted to JSON, and converts its errors to ConnectErrors. */
 class MessageMethod {
   constructor(
     readonly descriptor: DescMethod,
@@ -216,14 +228,15 @@ class MessageMethod {
     try {
       for await (const response of this.method.call(toBinary(input, request), context))
         yield fromBinary(output, response);
-      context.signal.throwIfAborted(); // methods end then as if all were said
+      // Handlers return normally when the call is aborted, so check for that explicitly.
+      context.signal.throwIfAborted();
     } catch (error) {
       throw toFinalError(error, context);
     }
   }
 }
 
-/** The methods that HTTP/1.1 can call, by their paths: those without a stream of requests. */
+/** Returns the methods that can be called over HTTP/1.1, keyed by path. Client-streaming methods are excluded. */
 function describeMethods(methods: readonly Method[]): ReadonlyMap<string, MessageMethod> {
   return new Map(
     methods.flatMap((method) => {
@@ -240,10 +253,13 @@ function findDescriptor(path: string): DescMethod | undefined {
   return REGISTRY.getService(service)?.methods.find((method) => method.name === name);
 }
 
-/** Where files are: `PUT /files/NAME` shares one, `GET /files/METAHASH/NAME` returns one. */
+/** URL prefix for file transfers. `PUT /files/NAME` shares a file, and `GET /files/METAHASH/NAME` reads a file. */
 const FILES_PATH = '/files/';
 
-/** Answers requests below `FILES_PATH`, because browsers cannot stream requests. It throws errors as the Connect protocol has them. */
+/**
+ * Creates the handler for file transfers, which need their own endpoint because browsers cannot make client-streaming
+ * calls. The handler throws ConnectErrors.
+ */
 function createFileHandler(methods: readonly Method[]): CallHandler {
   const byPath = new Map(methods.map((method) => [method.path, method]));
   return async (request, response, signal) => {
@@ -268,7 +284,7 @@ function createFileHandler(methods: readonly Method[]): CallHandler {
   };
 }
 
-/** The parts of a path below `FILES_PATH`, and the query. */
+/** Splits a file URL into its query and the decoded path segments after `FILES_PATH`. */
 function parseUrl(url: string): { readonly segments: readonly [string, ...string[]]; readonly query: URLSearchParams } {
   const [path = '', query] = url.split('?', 2);
   try {
@@ -279,7 +295,7 @@ function parseUrl(url: string): { readonly segments: readonly [string, ...string
   }
 }
 
-/** A link has no headers, so its query names the node: `?node=n1&network=net1`. */
+/** Converts the query `?node=n1&network=net1` to call metadata, because a hyperlink cannot set headers. */
 function toHeaders(query: URLSearchParams): [name: string, value: string][] {
   return ['node', 'network'].flatMap((name) => {
     const value = query.get(name);
@@ -287,7 +303,7 @@ function toHeaders(query: URLSearchParams): [name: string, value: string][] {
   });
 }
 
-/** Shares the body of a request under a name. */
+/** Shares the request body as a file with the given name. */
 async function receiveFile(
   request: IncomingMessage,
   response: ServerResponse,
@@ -308,7 +324,7 @@ async function* toShareRequests(request: IncomingMessage, name: string): AsyncGe
   for await (const value of readPieces(request)) yield { content: { $case: 'data', value } };
 }
 
-/** Answers with a file, to be saved under a name or its own. */
+/** Sends a file as an attachment. `name` overrides the file name that the browser suggests when saving. */
 async function sendFile(
   response: ServerResponse,
   node: NodeServiceClient,
@@ -329,7 +345,7 @@ async function sendFile(
   await pipeline(data, response, { signal });
 }
 
-/** A file that the node has just begun to read. */
+/** Returns the description of a file. The file must exist, so call this only after ReadFile has responded. */
 async function findFile(node: NodeServiceClient, metahash: string): Promise<NodeFile> {
   for (let pageToken = ''; ; ) {
     const { files, nextPageToken } = await node.listFiles({ pageToken });
@@ -339,17 +355,17 @@ async function findFile(node: NodeServiceClient, metahash: string): Promise<Node
   }
 }
 
-/** As RFC 8187 wants it. */
+/** Percent-encodes a file name for the Content-Disposition header, as specified in RFC 8187. */
 function encodeFilename(name: string): string {
   return encodeURIComponent(name).replaceAll(/['()*]/g, (mark) => `%${mark.charCodeAt(0).toString(16)}`);
 }
 
-/** Most bytes of one message, as for gRPC. */
+/** Maximum size of a request message, in bytes. The gRPC server has the same limit. */
 const MOST_BYTES = 4 * 1_024 * 1_024;
 
 /**
- * The body of a request, piece by piece. What its reader leaves is read and dropped: browsers look at an answer only after they have sent everything.
- * Throws CANCELLED where the client breaks off.
+ * Yields the chunks of a request body. If the consumer stops early, the rest of the body is discarded, because browsers
+ * read the response only after sending the whole request. Throws CANCELLED if the client aborts the request.
  */
 async function* readPieces(request: IncomingMessage): AsyncGenerator<Buffer, void> {
   try {
@@ -361,7 +377,7 @@ async function* readPieces(request: IncomingMessage): AsyncGenerator<Buffer, voi
   }
 }
 
-/** The whole body of a request with one message. Throws RESOURCE_EXHAUSTED for one that is too large. */
+/** Reads the entire body of a request. Throws RESOURCE_EXHAUSTED if the body exceeds the size limit. */
 async function readMessage(request: IncomingMessage): Promise<Buffer> {
   const pieces: Buffer[] = [];
   let length = 0;
@@ -374,7 +390,10 @@ async function readMessage(request: IncomingMessage): Promise<Buffer> {
   return Buffer.concat(pieces);
 }
 
-/** Waits for the first item of a stream, so that an error before it can be answered by a status. Returns the whole stream. */
+/**
+ * Waits for the first item of a stream, so that an early error can still set the HTTP status. Returns the entire
+ * stream, including the first item.
+ */
 async function startStream<Item>(items: AsyncIterable<Item>): Promise<AsyncGenerator<Item, void>> {
   const iterator = items[Symbol.asyncIterator]();
   return continueStream(iterator, await iterator.next());
@@ -391,13 +410,13 @@ async function* continueStream<Item>(
   }
 }
 
-/** An error of the API as the Connect protocol has it: the same code, text and details. `details`: its google.rpc.Status. */
+/** Converts a gRPC error to a ConnectError. `details` is the encoded google.rpc.Status, if there is one. */
 function toConnectError(error: ServerError, details: unknown): ConnectError {
-  const code = Code[Code[error.code] as keyof typeof Code]; // both protocols have the same numbers
+  const code = Code[Code[error.code] as keyof typeof Code]; // Connect and gRPC use the same numeric status codes.
   return new ConnectError(error.details, code, undefined, details instanceof Uint8Array ? readDetails(details) : []);
 }
 
-/** The error that a call ends with: why it was ended from outside, or else what its method has thrown. */
+/** Returns the error to report for a failed call. An abort reason takes precedence over the handler's error. */
 function toFinalError(error: unknown, context: CallContext): unknown {
   const { reason } = context.signal as { readonly reason: unknown };
   if (reason instanceof ConnectError) return reason;
@@ -406,7 +425,7 @@ function toFinalError(error: unknown, context: CallContext): unknown {
 
 type ErrorDetail = NonNullable<ConstructorParameters<typeof ConnectError>[3]>[number];
 
-/** Details of types that the API does not have are left out. */
+/** Decodes the details of a google.rpc.Status, skipping details of unknown message types. */
 function readDetails(bytes: Uint8Array): ErrorDetail[] {
   const status = REGISTRY.getMessage('google.rpc.Status');
   if (status === undefined) return [];

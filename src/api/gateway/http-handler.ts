@@ -1,11 +1,13 @@
+// Handler types and error responses that the HTTP servers share. This file does not load the Connect library.
+
 import type { IncomingMessage, ServerResponse } from 'node:http';
 
-/** Answers a request. */
+/** A function that handles an HTTP request. */
 export type HttpHandler = (request: IncomingMessage, response: ServerResponse) => void | Promise<void>;
 
 /**
- * Answers a request for the API. `signal`: aborted when the caller is gone, or may not make the call any more: then its reason is the ConnectError to end
- * with.
+ * A function that handles an API request. `signal` is aborted when the client disconnects or its credentials become
+ * invalid. In the latter case, the abort reason is the ConnectError to send.
  */
 export type CallHandler = (
   request: IncomingMessage,
@@ -13,14 +15,17 @@ export type CallHandler = (
   signal: AbortSignal,
 ) => void | Promise<void>;
 
-/** Errors of the Connect protocol by the HTTP status that means the same. */
+/** Connect error codes, keyed by the equivalent HTTP status. */
 const CODES: Readonly<Record<number, string>> = {
   403: 'permission_denied',
   404: 'unimplemented',
   408: 'deadline_exceeded',
 };
 
-/** Answers a request that is none for this server with a line that says what to do; a call of the Connect protocol with an error of that, which its client shows. */
+/**
+ * Rejects a request with an explanation. Connect requests receive a Connect error, which clients can display. Other
+ * requests receive plain text.
+ */
 export function refuse(response: ServerResponse, status: number, reason: string): void {
   const type = response.req.headers['content-type'] ?? '';
   const error = { code: CODES[status] ?? 'invalid_argument', message: reason };
@@ -31,7 +36,7 @@ export function refuse(response: ServerResponse, status: number, reason: string)
   else response.writeHead(status, { 'content-type': 'text/plain; charset=utf-8' }).end(`${reason}\n`);
 }
 
-/** The end of a stream: a flag, the length in four bytes, and JSON. */
+/** Encodes a Connect end-of-stream frame: a flags byte, a four-byte length and the JSON payload. */
 function lastMessage(json: string): Buffer {
   const head = Buffer.from([2, 0, 0, 0, 0]);
   const body = Buffer.from(json);

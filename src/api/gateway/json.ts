@@ -1,3 +1,6 @@
+// Parses requests in the proto3 JSON format. If the protobuf library rejects a request, this file checks the request
+// against the schema to produce an error that names the field and the expected value.
+
 import {
   createFileRegistry,
   type DescField,
@@ -13,10 +16,13 @@ import { FileDescriptorSetSchema } from '@bufbuild/protobuf/wkt';
 import { invalidRequest } from '../../core/protocol/errors.js';
 import { DESCRIPTOR_SET } from '../../gen/descriptors.js';
 
-/** All services and messages of the API. They take longer to read than a call, so there is one for all servers of a process. */
+/** Descriptors of all API services and messages. They are slow to parse, so all servers in a process share them. */
 export const REGISTRY = createFileRegistry(fromBinary(FileDescriptorSetSchema, Buffer.from(DESCRIPTOR_SET, 'base64')));
 
-/** Reads a request in proto3 JSON. Throws INVALID_REQUEST, which names the mistake and, unlike the library's errors, what would be right. */
+/**
+ * Parses a request in the proto3 JSON format. Throws INVALID_REQUEST with a message that, unlike the library's errors,
+ * lists the valid fields or values.
+ */
 export function readRequest(type: DescMessage, text: string): Message {
   try {
     return fromJsonString(type, text, { registry: REGISTRY });
@@ -34,7 +40,10 @@ function parse(type: DescMessage, text: string): JsonValue {
   }
 }
 
-/** Throws for the first mistake. `path`: the position in the request, as `origins[0].`; empty at the top. */
+/**
+ * Throws INVALID_REQUEST for the first invalid field of a message. `path` is the location of the message in the
+ * request, for example `versionVector[0].`, and is empty at the top level.
+ */
 function checkMessage(type: DescMessage, json: JsonValue, path: string): void {
   const claimed = new Map<object, string>();
   for (const [key, value] of Object.entries(asObject(json, path, type.name))) {
@@ -50,7 +59,7 @@ function asObject(json: JsonValue, path: string, name: string): Readonly<Record<
   return refuseValue(path, json, `a JSON object (${name})`);
 }
 
-/** Both spellings are right: `requestId` and `request_id`. */
+/** Looks up a field by its JSON name (`requestId`) or its proto name (`request_id`). */
 function fieldOf(type: DescMessage, key: string, path: string): DescField {
   const field = type.fields.find(({ name, jsonName }) => key === name || key === jsonName);
   if (field !== undefined) return field;
@@ -61,7 +70,7 @@ function fieldOf(type: DescMessage, key: string, path: string): DescField {
   throw invalidRequest(`${formatPath(path)}unknown field "${key}" in ${type.name}; ${known}`);
 }
 
-/** A field stands once, and of the fields of a oneof one. */
+/** Throws if a field is set twice, or if more than one field of a oneof is set. */
 function checkExclusive(claimed: Map<object, string>, field: DescField, key: string, path: string): void {
   const slot = field.oneof ?? field;
   const other = claimed.get(slot);
@@ -80,7 +89,10 @@ function checkField(field: DescField, json: JsonValue, path: string): void {
   } else checkValue(field, json, path, json);
 }
 
-/** `whole`: the value as the field has it, in a list or a map of its own where the field is one. */
+/**
+ * Checks a single value of a field. For a repeated or map field, `wrapped` is the value inside a one-element list or
+ * map. Otherwise, `wrapped` is the value itself.
+ */
 function checkValue(field: DescField, json: JsonValue, path: string, whole: JsonValue): void {
   const { message, enum: enumeration } = field;
   if (message !== undefined && !TIMES.has(message.typeName)) return checkMessage(message, json, `${path}.`);
@@ -108,18 +120,18 @@ function refuseValue(path: string, json: JsonValue, expected: string): never {
   );
 }
 
-/** `origins[0]: ` for `origins[0].`. */
+/** Formats a field path as the prefix of an error message, for example `filter.` as `filter: `. */
 function formatPath(path: string): string {
   return path === '' ? '' : `${path.replace(/\.$/, '')}: `;
 }
 
-/** The types of messages whose JSON form is a string, with an example. */
+/** Example values for the well-known message types that JSON represents as strings. */
 const TIMES: ReadonlyMap<string, string> = new Map([
   ['google.protobuf.Timestamp', '2026-11-02T10:11:12.131Z'],
   ['google.protobuf.Duration', '1.5s'],
 ]);
 
-/** What the API has of protobuf's types, for error messages. */
+/** Descriptions of the protobuf scalar types that the API uses, for error messages. */
 const SCALARS: Readonly<Partial<Record<ScalarType, string>>> = {
   [ScalarType.STRING]: 'a string',
   [ScalarType.BOOL]: 'true or false',

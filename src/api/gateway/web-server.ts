@@ -1,5 +1,5 @@
-// The HTTP/1.1 side of a port: the page, and the API for browsers and `curl`. Who may come in is decided here: pages of other sites, names that lead
-// here by a trick, and requests that never end are refused.
+// The HTTP/1.1 server, which serves the web UI and exposes the API to browsers and `curl`. The server rejects
+// cross-origin API requests, unknown host names (to prevent DNS rebinding) and requests that stall.
 import { readFileSync } from 'node:fs';
 import { createServer, type IncomingMessage, type RequestListener, type Server, type ServerResponse } from 'node:http';
 import { createServer as createTcpServer, isIP, type Socket, type Server as TcpServer } from 'node:net';
@@ -17,31 +17,33 @@ import { SharedPort } from '../server/shared-port.js';
 import { type HttpHandler, refuse } from './http-handler.js';
 
 interface WebOptions {
-  /** The page: an HTML file. */
+  /** Path of the web UI's HTML file. */
   readonly page: string;
-  /** The port of the gRPC server, or another; 0: any free one. */
+  /** TCP port to listen on, which may be the gRPC server's port. 0 selects a free port. */
   readonly port: number;
-  /** Where else browsers find the page, as `https://lab.example.org`: what stands in front of this server. */
+  /** Additional origins under which a reverse proxy publishes the web UI, for example `https://lab.example.org`. */
   readonly origins?: readonly string[] | undefined;
 }
 
 export interface WebServer {
-  /** Of the page, for a browser on this machine. */
+  /** URL at which a browser on this machine can open the web UI. */
   readonly url: string;
-  /** Lets calls end, and resolves once every connection is gone, within 0.2 s. */
+  /** Gives open requests a short grace period, then closes all connections. Resolves within 0.2 s. */
   close(): Promise<void>;
 }
 
-/** ms in which more of a request must come. */
+/** Maximum time to wait for more data from an incomplete request, in milliseconds. */
 const SILENCE_LIMIT = 30_000;
 
 /**
- * Serves the page, the API as JSON and files over HTTP/1.1, on the port of a gRPC server or beside it. Rejects where another port cannot be bound.
- * Where this version of Node.js cannot share a port, it takes a free one.
+ * Serves the web UI, the JSON API and file transfers over HTTP/1.1, either on the gRPC server's port or on a separate
+ * port. If this version of Node.js cannot share the gRPC port, a free port is used instead. Rejects if a separate port
+ * cannot be bound.
  */
 export async function serveWeb(grpc: ListeningServer, { page, port, origins = [] }: WebOptions): Promise<WebServer> {
   const answer = createWebHandler(grpc, page, new Callers(origins, !isLoopback(grpc.host)));
-  const http = createServer({ requestTimeout: 0 }, answer); // an upload may take long
+  // Disable the overall request timeout, because uploads can take a long time.
+  const http = createServer({ requestTimeout: 0 }, answer);
   requireProgress(http, SILENCE_LIMIT);
   grpc.connections.watchHttp(http);
   http.on('connection', (socket: Socket) => socket.setNoDelay(true).setKeepAlive(true, PING_AFTER));
@@ -64,7 +66,10 @@ export async function serveWeb(grpc: ListeningServer, { page, port, origins = []
   };
 }
 
-/** What listens on another port than that of gRPC: the HTTP server itself, or one whose connections are encrypted as they are there. */
+/**
+ * Returns the listener for a separate HTTP port. If the gRPC port has access control, connections pass through
+ * `sharedPort` so that they get the same TLS handling. Otherwise, the HTTP server listens directly.
+ */
 function listenerFor(http: Server, sharedPort: SharedPort | undefined): TcpServer {
   if (sharedPort === undefined) return http;
   const listener = createTcpServer();
@@ -72,7 +77,7 @@ function listenerFor(http: Server, sharedPort: SharedPort | undefined): TcpServe
   return listener;
 }
 
-/** Returns the way to wait until each request that has come is answered. */
+/** Tracks open responses, and returns a function that waits for the currently open responses to finish. */
 function trackResponses(http: Server): () => Promise<unknown> {
   const open = new Set<Promise<void>>();
   http.on('request', (_, response) => {
@@ -82,16 +87,16 @@ function trackResponses(http: Server): () => Promise<unknown> {
   return () => Promise.all(open);
 }
 
-/** Where a browser on this machine finds a server of this host. */
+/** Replaces a wildcard address with the loopback address, which a local browser can connect to. */
 function toLoopback(host: string): string {
   if (!isUnspecified(host)) return host;
   return host === '::' ? '::1' : '127.0.0.1';
 }
 
-/** The page in one file, beside the page: a strategy of a reader's own runs in the browser, by the engine that is in there. */
+/** File name of the playground, which is stored next to the web UI and runs custom strategies in the browser. */
 const PLAYGROUND = 'playground.html';
 
-/** Answers every request of the web server: the page at `/`, the page in one file at its name, the API everywhere else. */
+/** Creates the top-level handler, which serves the web UI at `/`, the playground, and the API on all other paths. */
 function createWebHandler(
   { methods, port, access: secured }: ListeningServer,
   page: string,
@@ -108,8 +113,10 @@ function createWebHandler(
   return (request, response) => {
     const answerPage = pages.get((request.url ?? '').replace(/^\/|\?.*$/g, ''));
     const isPage = answerPage !== undefined;
-    const foreignHost = speaksTls ? undefined : callers.hostProblem(request); // a certificate shows that the browser is where it wants to be
-    const problem = foreignHost ?? (isPage ? undefined : callers.originProblem(request)); // links of other pages may lead to this one
+    // With TLS, the server certificate already prevents DNS rebinding.
+    const foreignHost = speaksTls ? undefined : callers.hostProblem(request);
+    // Pages skip the origin check because other sites may link to them.
+    const problem = foreignHost ?? (isPage ? undefined : callers.originProblem(request));
     if (problem !== undefined) refuse(response, 403, problem);
     else if (!isPage) answerApi(request, response);
     else if (speaksTls && !isEncrypted(request.socket)) redirectToTls(request, response);
@@ -121,11 +128,12 @@ function redirectToTls(
   { headers, socket: { localAddress = '', localPort = 0 } }: IncomingMessage,
   response: ServerResponse,
 ): void {
-  const host = headers.host ?? formatAddress({ host: localAddress, port: localPort }); // HTTP/1.0 needs none
+  // HTTP/1.0 requests may omit the Host header.
+  const host = headers.host ?? formatAddress({ host: localAddress, port: localPort });
   refuse(response.setHeader('location', `https://${host}/`), 308, `this port requires TLS; use https://${host}/`);
 }
 
-/** Its libraries are loaded with the first call, so that a node that nobody looks at starts as quickly as ever. */
+/** Creates an API handler that loads the Connect library on the first request, so that startup stays fast. */
 function createLazyApiHandler(methods: readonly Method[], access: AccessControl | undefined): RequestListener {
   let loaded: Promise<HttpHandler> | undefined;
   const load = async (): Promise<HttpHandler> => (await import('./api-handler.js')).createApiHandler(methods, access);
@@ -136,19 +144,20 @@ function createLazyApiHandler(methods: readonly Method[], access: AccessControl 
 }
 
 /**
- * Closes connections on which nothing has come for `limit` ms although the client is to send something. A request may take as long as it wants while
- * it makes progress, and so may its answer.
+ * Closes connections on which the client has sent nothing for `timeoutMs` while a request is expected or incomplete.
+ * There is no limit on the total duration of a request that makes progress, or on the duration of a response.
  */
 export function requireProgress(http: Server, limit: number): void {
   http.setTimeout(limit);
   http.on('request', (request, response) => {
     request.on('timeout', () => onSilence(request, response, limit));
-    response.on('timeout', () => {}); // without a listener its connection would be closed
+    response.on('timeout', () => {}); // Without a listener, Node.js would close the connection of a slow response.
   });
 }
 
 function onSilence(request: IncomingMessage, response: ServerResponse, limit: number): void {
-  if (request.readableLength > 0) return void request.socket.setTimeout(limit); // it is the server that has not read on
+  // Unread data means that the server is slow, not the client, so restart the timer.
+  if (request.readableLength > 0) return void request.socket.setTimeout(limit);
   if (response.headersSent) return void response.destroy();
   refuse(
     response.setHeader('connection', 'close'),
@@ -157,15 +166,15 @@ function onSilence(request: IncomingMessage, response: ServerResponse, limit: nu
   );
 }
 
-/** No name server of the Internet can make such a name lead somewhere. */
+/** Matches single-label names and `.local` names, which public DNS servers cannot resolve. */
 const LOCAL_NAME = /^[^.]+$|\.local$/;
 
-/** By which names browsers may call this server, and from which pages. */
+/** Decides which Host and Origin headers the web server accepts. */
 class Callers {
   private readonly origins: ReadonlySet<string | undefined>;
   private readonly hosts: ReadonlySet<string | undefined>;
 
-  /** `isOpen`: other machines reach it, also by names that are known in their network alone. */
+  /** If `isExposed` is true, other machines can reach the server, so local network names are also accepted. */
   constructor(
     origins: readonly string[],
     private readonly isOpen: boolean,
@@ -175,8 +184,8 @@ class Callers {
   }
 
   /**
-   * Why a request is refused for its Host header; undefined: it is not. A foreign name may be made to lead to this machine (DNS rebinding), and then
-   * its pages are of the same origin.
+   * Returns an error message if the Host header is not allowed, or undefined otherwise. This prevents DNS rebinding, in
+   * which an attacker's domain resolves to this machine so that the attacker's pages pass the same-origin check.
    */
   hostProblem({ headers: { host = '' } }: IncomingMessage): string | undefined {
     const name = parseUrl(`http://${host}`)?.hostname;
@@ -185,7 +194,7 @@ class Callers {
     return `host "${host}" is not allowed; use this machine's IP address, localhost or ${hostname()}, or start the server with --public-url (see docs/remote.md)`;
   }
 
-  /** Why a request is refused for where it comes from; undefined: it is not. Pages of other origins must not use the API of this machine. */
+  /** Returns an error message if the request comes from a page of a disallowed origin, or undefined otherwise. */
   originProblem({ headers, socket }: IncomingMessage): string | undefined {
     const { origin } = headers;
     const scheme = isEncrypted(socket) ? 'https' : 'http';
@@ -202,7 +211,7 @@ function parseUrl(text: string): URL | undefined {
   return URL.canParse(text) ? new URL(text) : undefined;
 }
 
-/** Whether a name is an address, or one that only this machine has. */
+/** Reports whether a host name is an IP address, a localhost name or this machine's name. */
 function isOwnHost(name: string): boolean {
   return (
     isIP(name.replace(/^\[(.*)\]$/, '$1')) !== 0 ||
@@ -212,12 +221,17 @@ function isOwnHost(name: string): boolean {
   );
 }
 
-/** Where the page finds the gRPC port and the services of its server: it asks for nothing that is not there. */
+/**
+ * Matches the position in the HTML at which the server inserts its gRPC port and service names. The web UI calls only
+ * the services that are listed there.
+ */
 const SERVICES = /(?<=<meta name="services" content=")/;
 
 /**
- * Answers with the page, which is read with the first request. What scripts may do is said in its markup. `services`: the gRPC port, and the names of those that
- * it can call.
+ * Creates a handler that serves an HTML file, which is read on the first request. The file defines its own content
+ * security policy.
+ *
+ * @param services The gRPC port, followed by the names of the available services.
  */
 function createPageHandler(file: string, services: readonly string[]): RequestListener {
   let page: Page | undefined;
@@ -235,7 +249,7 @@ interface Page {
   readonly compressed: Buffer;
 }
 
-/** Undefined where there is none. */
+/** Reads and compresses an HTML file. Returns undefined if the file cannot be read. */
 function loadPage(file: string, services: readonly string[]): Page | undefined {
   try {
     const html = Buffer.from(readFileSync(file, 'utf8').replace(SERVICES, services.join(' ')));

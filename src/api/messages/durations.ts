@@ -2,10 +2,13 @@ import { fromDuration } from '../../../clients/typescript/src/durations.js';
 import { invalidRequest } from '../../core/protocol/errors.js';
 import type { Duration } from '../../gen/google/protobuf/duration.js';
 
-/** 1,000 years. Whoever asks for more means for ever, and no moment in the answers can be after the year 9999. */
+/** Upper limit for durations: 1,000 years. The limit keeps timestamps within the protobuf range (year 9999). */
 const MOST_MS = 31_557_600_000_000;
 
-/** Milliseconds: of a network's time, which may be more than a timer of this machine can wait. Throws INVALID_REQUEST where it is negative or no Duration. */
+/**
+ * Converts a protobuf Duration to milliseconds. The result can exceed the maximum delay of a Node.js timer, because
+ * durations may refer to virtual time. Throws INVALID_REQUEST if the duration is negative or malformed.
+ */
 export function toMilliseconds(duration: Duration, field: string): number {
   const { seconds, nanos } = duration;
   if (seconds < 0n || nanos < 0 || nanos > 999_999_999) {

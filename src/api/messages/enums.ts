@@ -1,13 +1,15 @@
-// Words of ours as enums of the API, and back. A value has the name of its enum before the word: `in-sync` is EVENT_KIND_IN_SYNC.
+// Converts between internal kebab-case strings and protobuf enums, whose values are prefixed with the name of the enum.
+// For example, `in-sync` corresponds to EVENT_KIND_IN_SYNC.
 
-/** Both ways, as TypeScript has an enum. */
+/** A numeric TypeScript enum, which maps names to numbers and numbers to names. */
 type ApiEnum = Readonly<Record<string, string | number>>;
 
+/** Returns the enum value that corresponds to a kebab-case name. */
 export function toEnum<Enum extends ApiEnum>(type: Enum, word: string): Enum[keyof Enum] {
   return type[`${prefixOf(type)}${word.replaceAll('-', '_').toUpperCase()}`] as Enum[keyof Enum];
 }
 
-/** `unspecified` for a value that is not set, and empty for one that this version does not know. */
+/** Returns the kebab-case name of an enum value: `unspecified` for zero, and an empty string for unknown values. */
 export function toWord(type: ApiEnum, value: number): string {
   const name = value < 0 ? '' : String(type[value] ?? '');
   return name.slice(prefixOf(type).length).replaceAll('_', '-').toLowerCase();

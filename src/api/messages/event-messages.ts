@@ -1,3 +1,5 @@
+// Converts node events to the API's TraceEvent messages.
+
 import { toTimestamp } from '../../../clients/typescript/src/durations.js';
 import { formatAddress } from '../../core/protocol/address.js';
 import { invalidRequest } from '../../core/protocol/errors.js';
@@ -18,12 +20,12 @@ import {
 } from '../../gen/peerster/v1/node.js';
 import { toEnum } from './enums.js';
 
-/** The API's number for each kind of event. */
+/** Maps each event kind to its protobuf enum value. */
 export const API_KINDS = Object.fromEntries(EVENT_KINDS.map((kind) => [kind, toEnum(ApiKind, kind)])) as Readonly<
   Record<EventKind, ApiKind>
 >;
 
-/** None asked for: all. Throws INVALID_REQUEST for a kind that does not exist. */
+/** Converts the event kinds of a request. An empty list selects all kinds. Throws INVALID_REQUEST for unknown kinds. */
 export function toEventKinds(asked: readonly ApiKind[]): ReadonlySet<EventKind> {
   const kinds = asked.map((number) => {
     const kind = EVENT_KINDS.find((candidate) => API_KINDS[candidate] === number);
@@ -64,12 +66,12 @@ const DETAILS: { readonly [K in EventKind]: (event: Extract<NodeEvent, { kind: K
   dropped: ({ from, reason, bytes }) => ({ peer: formatAddress(from), reason, sizeBytes: bytes }),
 };
 
-/** `at`: ms since 1970. */
+/** Converts a node event to a TraceEvent. `at` is the time of the event, in milliseconds since the Unix epoch. */
 export function toEvent(event: NodeEvent, at: number): TraceEvent {
   return TraceEvent.fromPartial({ kind: API_KINDS[event.kind], time: toTimestamp(at), ...detailsOf(event) });
 }
 
-/** The fields of the API's TraceEvent that an event of this kind has, beside kind and time. */
+/** Returns the TraceEvent fields that are specific to the event's kind, which excludes `kind` and `time`. */
 export function detailsOf(event: NodeEvent): Details {
   const details = DETAILS[event.kind] as (event: NodeEvent) => Details;
   return details(event);

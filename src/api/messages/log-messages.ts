@@ -1,3 +1,5 @@
+// Converts log entries to API messages, and applies the message filters of ListMessages and WatchRumors.
+
 import { toTimestamp } from '../../../clients/typescript/src/durations.js';
 import { formatAddress } from '../../core/protocol/address.js';
 import { invalidRequest } from '../../core/protocol/errors.js';
@@ -12,8 +14,12 @@ const KINDS: Readonly<Record<LogEntryKind, MessageKind>> = {
 };
 
 /**
- * The API's message for the entry at a position of the log. `wallTime`: from the node's clock to ms since 1970. `resume_token`: for whoever goes on after it.
- * `epoch`: of its id.
+ * Converts a log entry to a NodeMessage.
+ *
+ * @param position Zero-based position of the entry in the log.
+ * @param wallTime Converts a time on the node's clock to milliseconds since the Unix epoch.
+ * @param resumeToken Token that resumes reading after this entry.
+ * @param epoch Epoch of the rumor's ID, if known.
  */
 export function toMessage(
   entry: LogEntry,
@@ -37,20 +43,23 @@ export function toMessage(
   };
 }
 
-/** An estimate of a message's encoded bytes; texts outside ASCII may take three times as many. */
+/** Estimates the encoded size of a message, in bytes. Non-ASCII text can be up to three times larger. */
 export function roughBytes(entry: LogEntry): number {
   return entry.text.length + entry.origin.length + 48;
 }
 
-/** A filter of log entries. Each field that is undefined allows all. */
+/** A filter for log entries. An undefined field matches every entry. */
 export interface EntryFilter {
   readonly kind: LogEntryKind | undefined;
   readonly origin: string | undefined;
-  /** The origin or the destination of a private message. */
+  /** Name of a node that must be the origin or the destination of the private message. */
   readonly conversation: string | undefined;
 }
 
-/** Throws INVALID_REQUEST for a kind that does not exist, and for a conversation that is not of private messages. */
+/**
+ * Converts the filter of a request. Throws INVALID_REQUEST if the kind is unknown, or if `conversation` is combined
+ * with a kind other than private.
+ */
 export function toEntryFilter(filter: MessageFilter | undefined): EntryFilter {
   const { origin = '', conversation = '', kind: number = MessageKind.MESSAGE_KIND_UNSPECIFIED } = filter ?? {};
   const kind = toKind(number);

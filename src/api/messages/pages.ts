@@ -1,25 +1,27 @@
+// Pagination for list methods (AIP-158), which take `page_size` and `page_token` and return `next_page_token`.
+//
+// A page token contains the position of the next page and a checksum. The checksum covers the position and a key that
+// identifies the list, so a token from another method or filter is rejected instead of returning the wrong page.
+
 import { fingerprint } from '../../core/hashing/fingerprint.js';
 import { invalidRequest } from '../../core/protocol/errors.js';
 
-/**
- * Pages of lists. Every list method takes `page_size` and `page_token`, and returns `next_page_token`. The token has the place where the next page
- * begins, and a checksum of that and of what is listed: with another method or filter it would give a wrong page, and is refused.
- */
+/** The pagination fields of a list request. */
 export interface PageRequest {
   readonly pageSize: number;
   readonly pageToken: string;
 }
 
-/** The size of a page that names none, and the most that one can have. */
+/** The default and maximum number of items per page. */
 export interface PageBounds {
   readonly fallback: number;
   readonly most: number;
 }
 
-/** Those of lists whose items are small. */
+/** Page size limits for lists of small items. */
 const SMALL_ITEMS: PageBounds = { fallback: 1_000, most: 10_000 };
 
-/** Throws INVALID_REQUEST for a negative size. */
+/** Returns the requested page size, after applying the default and the maximum. Throws INVALID_REQUEST if negative. */
 export function pageSizeOf(
   { pageSize }: Pick<PageRequest, 'pageSize'>,
   { fallback, most }: PageBounds = SMALL_ITEMS,
@@ -31,7 +33,10 @@ export function pageSizeOf(
   return pageSize === 0 ? fallback : Math.min(pageSize, most);
 }
 
-/** A page of a list that is at hand. `what`: the list, with all that selects its items. Throws INVALID_REQUEST. */
+/**
+ * Returns the requested page of an in-memory list. `listKey` identifies the list and all filters that were applied.
+ * Throws INVALID_REQUEST if the page size or token is invalid.
+ */
 export function pageOf<Item>(
   items: readonly Item[],
   request: PageRequest,
@@ -42,13 +47,13 @@ export function pageOf<Item>(
   return { page: items.slice(begin, end), nextPageToken: end < items.length ? writePageToken(what, end) : '' };
 }
 
-/** `place`: numbers by which the list method finds the beginning of the next page. */
+/** Creates a page token. `cursor` is any sequence of numbers from which the list method can locate the next page. */
 export function writePageToken(what: string, ...place: readonly number[]): string {
   const numbers = place.join('.');
   return `${numbers}.${fingerprint(`${numbers} ${what}`).toString(36)}`;
 }
 
-/** The numbers of a token; none for the first page. Throws INVALID_REQUEST. */
+/** Returns the cursor in a page token, which is empty for the first page. Throws INVALID_REQUEST for a bad token. */
 export function readPageToken({ pageToken }: Pick<PageRequest, 'pageToken'>, what: string): readonly number[] {
   if (pageToken === '') return [];
   const place = pageToken.split('.').slice(0, -1).map(Number);

@@ -1,34 +1,41 @@
+// Resume tokens, the opaque strings with which clients continue a watch or a listing.
+//
+// A token has 17 base-64 digits: 7 for the position in the log, 5 for a checksum of the preceding entry, and 5 for a
+// hash of the log's incarnation. The checksum and the hash detect a token from a different log, for example after a
+// restart without a data directory or after a restore from a backup.
+
 import { fingerprint } from '../../core/hashing/fingerprint.js';
 import { invalidRequest, PeersterError } from '../../core/protocol/errors.js';
 import type { LogEntry } from '../../core/rumors/log.js';
 
-/** Entries numbered without gaps: what the log of a node and the events of a network have in common. */
+/** A sequence of consecutively numbered entries, such as a node's message log or a network's event log. */
 interface NumberedLog {
-  /** Position of the oldest entry that is kept. */
+  /** Position of the oldest retained entry. */
   readonly oldest: number;
-  /** Position after the last one. */
+  /** Position after the newest entry. */
   readonly end: number;
-  /** The entry at a position that is kept. */
+  /** Returns the entry at a position, which must still be retained. */
   at(position: number): object;
 }
 
-/** Where to read on. `logReset`: the text was of another log, so this one is read from its beginning. */
+/** The position at which to resume. If `logReset` is true, the token came from another log and reading starts over. */
 export interface StartPosition {
   readonly number: number;
   readonly logReset: boolean;
 }
 
-/** The digits of `resume_token`, and where each of its three numbers ends. */
+/** The base-64 alphabet of resume tokens. */
 const DIGITS = '0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZ_abcdefghijklmnopqrstuvwxyz~';
 const CODES = new TextEncoder().encode(DIGITS);
+// Character offsets at which the three fields of a token end.
 const [POSITION, CHECKSUM, INCARNATION] = [7, 12, 17];
 
-/** The characters of the last `resume_token`. Each message has one, so it must be short, and written in no time. */
+/** Reusable buffer for the character codes of a token. Encoding must be fast because every message has a token. */
 const written = new Array<number>(INCARNATION).fill(0);
 
 /**
- * The API's `resume_token` for a reader that has read all below `position`. Whoever gives it back goes on there, with whichever method and filter. It has the
- * position, a checksum of the entry before, and the log's incarnation; callers take it as it is.
+ * Returns the resume token for a client that has read all entries before `position`. The token is valid for any method
+ * and filter that reads the same log.
  */
 export function encodeResumeToken(log: NumberedLog, incarnation: string, position: number): string {
   write(position, 0, POSITION);
@@ -45,7 +52,7 @@ function write(value: number, from: number, to: number): void {
   }
 }
 
-/** How many entries the reader has behind it. */
+/** Returns the log position in a resume token, which equals the number of entries that precede the next entry. */
 export const positionOf = (token: string): number => read(token, 0, POSITION);
 
 function read(token: string, from: number, to: number): number {
@@ -55,7 +62,10 @@ function read(token: string, from: number, to: number): number {
   );
 }
 
-/** Where `resume_token` leads. Throws INVALID_REQUEST for a text that nobody returned, and RESUME_TOKEN_EXPIRED. */
+/**
+ * Returns the position at which a token resumes. Throws INVALID_REQUEST if the token is malformed, and
+ * RESUME_TOKEN_EXPIRED if the next entry is no longer retained.
+ */
 export function readResumeToken(token: string, log: NumberedLog, incarnation: string): StartPosition {
   const start = decodeResumeToken(token, log, incarnation);
   if (start.number < log.oldest)
@@ -67,8 +77,9 @@ export function readResumeToken(token: string, log: NumberedLog, incarnation: st
 }
 
 /**
- * The same, also where that is no longer kept. A log that has another entry before it, or none, is another one, as after a restore from a
- * backup.
+ * Decodes a resume token, even if the log no longer retains its position. The token belongs to a different log if the
+ * incarnation differs, the position is past the end, or the preceding entry has changed. The last two cases occur after
+ * a restore from a backup.
  */
 export function decodeResumeToken(
   token: string,
@@ -86,31 +97,37 @@ export function decodeResumeToken(
   return isOther ? { number: log.oldest, logReset: true } : { number, logReset: false };
 }
 
-/** Its metadata key `oldestOffset` is the number of the oldest entry that is kept, from 1. */
+/** Creates a RESUME_TOKEN_EXPIRED error whose `oldestOffset` metadata is the offset of the oldest retained entry. */
 export function gone(message: string, log: NumberedLog): PeersterError {
   return new PeersterError('RESUME_TOKEN_EXPIRED', message, { oldestOffset: String(log.oldest + 1) });
 }
 
-/** The last answer of `idOf`: one message after the other asks for the same. */
+/** Cached result of `hashIncarnation`, because consecutive messages almost always have the same incarnation. */
 let latest = { incarnation: '', id: 0 };
 
-/** 30 bits. */
+/** Returns a 30-bit hash of an incarnation. */
 function idOf(incarnation: string): number {
   if (latest.incarnation !== incarnation) latest = { incarnation, id: fingerprint(incarnation) % 2 ** 30 };
   return latest.id;
 }
 
-/** The checksum of an entry that is no longer there. */
+/** Checksum value that stands for an entry that is no longer retained. */
 const NOT_KEPT = 0;
 
-/** 30 bits of an entry. The beginning of its text is enough, since rumors have an id of their own. */
+/**
+ * Returns a nonzero 30-bit checksum of an entry, or `NO_CHECKSUM` if the entry is not retained. Hashing a prefix of the
+ * text is enough because the origin and the ID already distinguish rumors.
+ */
 function checksumAt(log: NumberedLog, position: number): number {
   if (position < log.oldest) return NOT_KEPT;
   const { origin = '', id = 0, text = '' } = log.at(position) as Partial<LogEntry>;
   return mix(mix(id, origin, origin.length), text, 24) >>> 2 || 1;
 }
 
-/** One multiplication a character: with `fingerprint`, watches were a tenth slower. */
+/**
+ * Mixes a prefix of `text` into a hash, with one multiplication per character. Using `fingerprint` here made watches
+ * about 10% slower.
+ */
 function mix(hash: number, text: string, most: number): number {
   let mixed = hash;
   for (let at = 0; at < text.length && at < most; at++) mixed = Math.imul(mixed ^ text.charCodeAt(at), 2_654_435_761);

@@ -1,3 +1,5 @@
+// Builds the responses of GetNode and GetVersionVector.
+
 import { toTimestamp } from '../../../clients/typescript/src/durations.js';
 import { toHex } from '../../core/hashing/hash.js';
 import { DROP_REASONS } from '../../core/protocol/events.js';
@@ -48,7 +50,7 @@ export function describeSettings(settings: Settings): Setting[] {
   return SETTING_NAMES.map((name) => ({ name, value: settings[name], unit: SETTING_DEFINITIONS[name].unit }));
 }
 
-/** A node's name, incarnation and addresses. */
+/** Returns a node's name, incarnation and addresses. */
 export function identityOf({
   info,
 }: ReadonlyNodeControl): Pick<Node, 'name' | 'incarnation' | 'gossipAddress' | 'uiAddress'> {
@@ -60,7 +62,10 @@ export function identityOf({
   };
 }
 
-/** The API's counters. `lost`: datagrams lost in the machine's receive buffers. */
+/**
+ * Converts packet counters to the API's message. `receiveErrorCount` is the number of datagrams that the operating
+ * system dropped because the receive buffer was full, or undefined if that number is unavailable.
+ */
 export function countersOf(counters: PacketCounters, sendErrorCount: number, lost: number | undefined): Counters {
   return {
     packets: packetCounts(counters),

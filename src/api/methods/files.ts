@@ -1,4 +1,4 @@
-// The methods of a node for files: sharing, reading, searching and downloading.
+// NodeService handlers for sharing, reading, searching for and downloading files.
 import type { CallContext } from 'nice-grpc-common';
 import type { LocalFile } from '../../core/files/catalog.js';
 import type { Download } from '../../core/files/download.js';
@@ -27,7 +27,7 @@ function toFile({ name, metahash, size = 0, chunkCount, storedChunkCount }: Loca
   };
 }
 
-/** Throws INVALID_REQUEST, MISSING_SCOPE and what `FileControl` throws. */
+/** Shares a file by path or from streamed data. Throws INVALID_REQUEST, MISSING_SCOPE or a `FileControl` error. */
 export const shareFile: NodeMethod<'shareFile'> = async ({ control }, requests, call) => {
   const stream = requests[Symbol.asyncIterator]();
   const first = contentOf(await stream.next());
@@ -40,7 +40,7 @@ export const shareFile: NodeMethod<'shareFile'> = async ({ control }, requests, 
   );
 };
 
-/** A path is of the machine that the node runs on. Throws MISSING_SCOPE. */
+/** Throws MISSING_SCOPE if a caller without the admin scope shares by path, which reads from the node's machine. */
 export function checkPathScope(content: ShareFileRequest['content'], call: CallContext): void {
   if (content?.$case === 'path') requireScope(call, 'admin', 'sharing a file by path');
 }
@@ -55,14 +55,18 @@ export const readFile: NodeMethod<'readFile'> = async function* ({ control }, { 
   for await (const data of control.files.content(metahash.toLowerCase())) yield { data };
 };
 
-/** What follows a name. `signal`: of the call. Throws INVALID_REQUEST. */
+/**
+ * Yields the data of the ShareFile requests that follow the file name. Throws INVALID_REQUEST if a request has other
+ * content, and throws the abort reason of `signal` if the call was canceled.
+ */
 export async function* dataOf(
   stream: AsyncIterator<ShareFileRequest>,
   signal: AbortSignal,
 ): AsyncGenerator<Uint8Array> {
   for (;;) {
     const next = await stream.next();
-    if (next.done === true) return signal.throwIfAborted(); // a call that breaks off ends its stream too
+    // A canceled call also ends the stream, and must not be mistaken for a complete upload.
+    if (next.done === true) return signal.throwIfAborted();
     const content = contentOf(next);
     if (content?.$case !== 'data')
       throw invalidRequest('after the request with the file name, each request must contain only data');
@@ -70,12 +74,15 @@ export async function* dataOf(
   }
 }
 
-/** Undefined at the end of the stream. */
+/** Returns the content of a ShareFile request, or undefined at the end of the stream. */
 export function contentOf({ done, value }: IteratorResult<ShareFileRequest>): ShareFileRequest['content'] {
   return done === true ? undefined : value.content;
 }
 
-/** The end of the call is not that of the download. Throws why the download failed, and CLOSED. */
+/**
+ * Starts a download, or joins a running one, and streams its progress. The download continues if the call ends. Throws
+ * the download's error if it fails, and CLOSED if the node closes.
+ */
 export const downloadFile: NodeMethod<'downloadFile'> = async function* (context, request, { signal }) {
   const download = context.control.command(({ files, routes }) =>
     files.download(request.metahash, request.name, routes.resolveDestinations(request.sources)),
@@ -107,7 +114,10 @@ function toProgress({
   };
 }
 
-/** The end of the call is not that of the search. Throws INVALID_REQUEST, UNKNOWN_SEARCH, TOO_MANY_SEARCHES, INVALID_STATE and CLOSED. */
+/**
+ * Starts a search, or joins an existing one, and streams its matches. The search continues if the call ends. Throws
+ * INVALID_REQUEST, UNKNOWN_SEARCH, TOO_MANY_SEARCHES, INVALID_STATE or CLOSED.
+ */
 export const searchFiles: NodeMethod<'searchFiles'> = async function* (context, request, { signal }) {
   const search = begin(context, request);
   yield { event: { $case: 'started', value: { searchId: search.id } } };
@@ -120,7 +130,7 @@ export const searchFiles: NodeMethod<'searchFiles'> = async function* (context, 
 
 export const cancelSearch: NodeMethod<'cancelSearch'> = ({ control }, { searchId }) => {
   findSearch(control, searchId);
-  control.command(({ services }) => services.searches.cancel(searchId)); // without effect where it is over
+  control.command(({ services }) => services.searches.cancel(searchId)); // Canceling a finished search has no effect.
   return {};
 };
 

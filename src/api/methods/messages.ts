@@ -1,4 +1,7 @@
-// The methods of a node for its messages: pages of its log, the stream of what it accepts, and the wait for rumors.
+// NodeService handlers that read the message log: ListMessages, WatchRumors and AwaitRumors.
+//
+// A watcher's only state is its position in the log. Nothing is buffered per watcher, so a slow client falls behind
+// without using memory, and fails with RESUME_TOKEN_EXPIRED once the log has discarded its position.
 import { setImmediate } from 'node:timers/promises';
 import type { CallContext } from 'nice-grpc-common';
 import { invalidRequest } from '../../core/protocol/errors.js';
@@ -32,13 +35,16 @@ import { type NodeMethod, type ReadonlyServiceContext, responseWith } from '../s
 
 const PAGE: PageBounds = { fallback: 100, most: LIMITS.pageMessages };
 
-/** Entries looked at for one page: a filter that matches little gives short pages, not a busy node. */
+/** Maximum number of entries to scan per page. A selective filter yields short pages instead of blocking the node. */
 const PAGE_SCAN = 65_536;
 
-/** A page of the log; with `wait` once there is something for it. Throws INVALID_REQUEST, RESUME_TOKEN_EXPIRED, CLOSED. */
+/**
+ * Returns a page of the log. If the page would be empty and `wait_timeout` is set, waits for a matching message (long
+ * polling). Throws INVALID_REQUEST, RESUME_TOKEN_EXPIRED or CLOSED.
+ */
 export const listMessages: NodeMethod<'listMessages', ReadonlyServiceContext> = async (context, request, call) => {
   const { control, notifier } = context;
-  // Whoever has heard that a message was accepted finds it in the list, also while it is on its way to the disk.
+  // Wait for pending writes, so that a client that has seen a message being accepted also finds it in the list.
   await awaitSavedForReaders(control);
   let page = pageOf(context, request);
   if (request.waitTimeout === undefined) return page;
@@ -67,14 +73,17 @@ function pageOf(context: ReadonlyServiceContext, request: ListMessagesRequest): 
   };
 }
 
-/** Most of the log that is read at once. `entries`: that are looked at. */
+/** Limits on a single read of the log. `entries` counts scanned entries, whether or not they match the filter. */
 interface Portion {
   readonly messages: number;
   readonly bytes: number;
   readonly entries: number;
 }
 
-/** The positions of entries that match, from one on, and where to read on: everything before it matches, or is among them. Throws RESUME_TOKEN_EXPIRED. */
+/**
+ * Scans the log from `start` until a limit is reached. Returns the positions of the matching entries and the position
+ * at which to continue. Throws RESUME_TOKEN_EXPIRED if an entry is no longer retained.
+ */
 function readLog(
   log: MessageLog,
   start: number,
@@ -102,7 +111,10 @@ function readLog(
   return { found, position, hasMore: hasMore() };
 }
 
-/** The position after the message that a token names, in this direction. Backward, what is no longer kept would have come last: nothing follows. */
+/**
+ * Returns the position that follows a page token's message in the direction of reading. When reading backward,
+ * discarded entries are not an error; the listing just ends earlier.
+ */
 function startAfter(token: string, isBackward: boolean, { log, incarnation }: ReadonlyServiceContext): number {
   const { number, logReset } = decodeResumeToken(token, log, incarnation, 'page_token');
   if (!logReset && (isBackward || number >= log.oldest)) return isBackward ? number - 2 : number;
@@ -113,10 +125,13 @@ function startAfter(token: string, isBackward: boolean, { log, incarnation }: Re
 }
 
 const PROGRESS_INTERVAL = { usual: 10_000, least: 100 };
-/** Ms of its time that an emulated network runs for a watch after its last message: one that says no more would run for ever. */
+/**
+ * Maximum virtual time that a watch advances after its last message, in milliseconds. Without this limit, a watch on a
+ * quiet emulated network would keep the emulator running forever.
+ */
 const PATIENCE = 60_000;
 
-/** The stream ends with the call. Throws CLOSED when the node closes. */
+/** Streams messages until the client ends the call. Throws CLOSED when the node closes. */
 export const watchRumors: NodeMethod<'watchRumors', ReadonlyServiceContext> = async function* (
   context,
   request,
@@ -160,7 +175,7 @@ export const watchRumors: NodeMethod<'watchRumors', ReadonlyServiceContext> = as
   }
 };
 
-/** Waits, and lets virtual time pass meanwhile, for so many ms at the most. */
+/** Waits for a notification while letting virtual time advance by at most `ms` milliseconds. */
 async function waitRunning(waiter: Waiter, clock: NodeClock, ms: number): Promise<void> {
   const endRun = clock.beginWait();
   const callOff = clock.after(Math.max(0, ms), endRun);
@@ -185,15 +200,15 @@ function startOf(
   return { number: fromBeginning ? log.oldest : log.end, logReset: false };
 }
 
-/** Due entries from which on a reader gets several in one response. */
+/** Minimum backlog, in entries, at which a watcher receives messages in batches. */
 const CATCHING_UP = 16;
 const ONE: Portion = { messages: 1, bytes: 1, entries: CATCHING_UP };
-/** `entries`: before other calls get their turn. */
+/** Limits for one batch. The `entries` limit keeps a selective filter from starving other calls. */
 const BATCH: Portion = { messages: LIMITS.batchMessages, bytes: LIMITS.batchBytes, entries: 8_192 };
 
 /**
- * The next response for a reader that has read all below `position`, and how far it has read then. Undefined where nothing has matched this time: there may
- * still be some due. A reader is nothing but its position: a slow one lags.
+ * Returns the next response for a watcher at `position`, and the watcher's new position. The response is undefined if
+ * none of the scanned entries matched, even though unscanned entries may remain.
  */
 function readOn(
   context: ReadonlyServiceContext,
@@ -213,7 +228,10 @@ function readOn(
   };
 }
 
-/** Returns once the node holds the vector. Throws TIMED_OUT at the timeout or just before the call's deadline, CLOSED, INVALID_REQUEST. */
+/**
+ * Waits until the node has every rumor in the requested version vector. Throws TIMED_OUT after the timeout or shortly
+ * before the call's deadline, CLOSED, or INVALID_REQUEST.
+ */
 export const awaitRumors: NodeMethod<'awaitRumors', ReadonlyServiceContext> = async (context, request, call) => {
   checkVector(request.versionVector);
   const vector = request.versionVector.map(({ origin, lastId }) => [origin, lastId + 1] as const);
@@ -225,7 +243,10 @@ export const awaitRumors: NodeMethod<'awaitRumors', ReadonlyServiceContext> = as
   };
 };
 
-/** As long as the request says, and until just before the deadline of its call. Throws INVALID_REQUEST. */
+/**
+ * Returns wait options that expire after the request's timeout or shortly before the call's deadline, whichever comes
+ * first. Throws INVALID_REQUEST if the timeout is invalid.
+ */
 export function waitOf({ timeout }: { readonly timeout?: Duration | undefined }, call: CallContext): WaitOptions {
   return {
     timeout: timeout === undefined ? Number.POSITIVE_INFINITY : toMilliseconds(timeout, 'timeout'),

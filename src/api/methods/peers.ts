@@ -1,3 +1,5 @@
+// NodeService handlers for peers and routes.
+
 import { toTimestamp } from '../../../clients/typescript/src/durations.js';
 import type { PeerInfo } from '../../core/node.js';
 import { formatAddress } from '../../core/protocol/address.js';
@@ -6,7 +8,7 @@ import { type Peer, PeerDialect } from '../../gen/peerster/v1/node.js';
 import { pageOf } from '../messages/pages.js';
 import type { NodeMethod, ReadonlyServiceContext, ServiceContext } from '../service-context.js';
 
-/** Throws INVALID_ADDRESS, also for the node's own, and TOO_MANY_PEERS. */
+/** Adds a configured peer. Throws TOO_MANY_PEERS, or INVALID_ADDRESS if the address is invalid or the node's own. */
 export const addPeer: NodeMethod<'addPeer'> = async (context, { address }) => {
   const peer = await context.control.resolve(address);
   const added = context.control.command((node) => node.addPeer(peer));
@@ -16,7 +18,7 @@ export const addPeer: NodeMethod<'addPeer'> = async (context, { address }) => {
   return { peer: toPeer(context, added) };
 };
 
-/** Without effect where it is no peer: who got no answer may ask again. Throws INVALID_ADDRESS. */
+/** Removes a peer. An unknown peer is ignored, so the call is safe to retry. Throws INVALID_ADDRESS. */
 export const removePeer: NodeMethod<'removePeer'> = async (context, { address }) => {
   const peer = await context.control.resolve(address);
   context.control.command((node) => node.removePeer(peer));
@@ -24,7 +26,7 @@ export const removePeer: NodeMethod<'removePeer'> = async (context, { address })
   return {};
 };
 
-/** A peer that a user has added or removed is so after a crash, too. */
+/** Persists the peer list, so that the change survives a crash. */
 async function savePeers({ control: { storage } }: ServiceContext): Promise<void> {
   storage?.recordPeers();
   await storage?.saved();
@@ -61,7 +63,7 @@ function toDialect(dialect: PeerInfo['dialect'], capabilities: number): PeerDial
   return dialect === 'course' ? PeerDialect.PEER_DIALECT_COURSE : PeerDialect.PEER_DIALECT_REFERENCE;
 }
 
-/** Throws INVALID_STATE in simple mode, and CLOSED. */
+/** Publishes a route rumor. Throws INVALID_STATE in simple mode, and CLOSED if the node closes. */
 export const announceRoute: NodeMethod<'announceRoute'> = async ({ control }, _, { signal }) => {
   await control.ready(signal);
   control.command((node) => {

@@ -1,3 +1,5 @@
+// The WatchEvents handler. Unlike messages, events are not stored in a log, so each watcher has its own bounded queue.
+
 import type { NodeEvent } from '../../core/protocol/events.js';
 import { LIMITS } from '../../core/protocol/limits.js';
 import type { WatchEventsResponse } from '../../gen/peerster/v1/node.js';
@@ -9,7 +11,7 @@ interface QueuedEvent {
   readonly at: number;
 }
 
-/** The events that a watcher has not read yet. Bounded: those that do not fit are only counted. */
+/** A bounded queue of events that a watcher has not read yet. Events that do not fit are dropped and counted. */
 export class WatchQueue {
   private events: QueuedEvent[] = [];
   private bytes = 0;
@@ -29,7 +31,7 @@ export class WatchQueue {
     this.bytes += bytesOf(event);
   }
 
-  /** The queued events, and how many were missed after them. Empties the queue. */
+  /** Empties the queue. Returns the queued events and the number of later events that were dropped. */
   take(): { events: readonly QueuedEvent[]; missed: number } {
     const taken = { events: this.events, missed: this.missed };
     this.events = [];
@@ -38,7 +40,7 @@ export class WatchQueue {
   }
 }
 
-/** About the bytes that an event keeps in memory beside itself. */
+/** Estimates the memory that an event's payload retains, in bytes. */
 function bytesOf(event: NodeEvent): number {
   if ('rumor' in event) return event.rumor.text.length + (event.rumor.raw?.length ?? 0);
   if (event.kind === 'status') return event.status.want.length * WANT_BYTES;
@@ -47,11 +49,11 @@ function bytesOf(event: NodeEvent): number {
   return event.kind === 'found' ? event.match.chunks.length * CHUNK_NUMBER_BYTES : 0;
 }
 
-/** Of an entry of a vector with its name. */
+/** Estimated size of a version vector entry, including the origin's name, in bytes. */
 const WANT_BYTES = 64;
 const CHUNK_NUMBER_BYTES = 8;
 
-/** Ends with the call; throws CLOSED when the node closes and INVALID_REQUEST for an unknown kind. */
+/** Streams events until the call ends. Throws CLOSED when the node closes, and INVALID_REQUEST for an unknown kind. */
 export const watchEvents: NodeMethod<'watchEvents', ReadonlyServiceContext> = async function* (
   context,
   request,

@@ -2,13 +2,16 @@ import { Status } from 'nice-grpc-common';
 import type { MetricRegistry, Sample } from '../../node/metrics/metric-registry.js';
 import type { CallObserver, MethodShape } from '../method.js';
 
-/** Upper bounds in seconds: a message is answered within a millisecond, a download takes as long as it takes. */
+/** Histogram bucket bounds, in seconds. They range from sub-millisecond sends to long downloads. */
 const BUCKETS = [0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 60];
 
 const METHOD_LABELS = ['grpc_type', 'grpc_service', 'grpc_method'];
 const CODE_LABELS = [...METHOD_LABELS, 'grpc_code'];
 
-/** The calls of an API by method and status. Names and labels are those that other gRPC servers have, so that their dashboards fit. */
+/**
+ * Prometheus metrics for API calls, by method and status. The names and labels follow the conventions of other gRPC
+ * servers, so that existing dashboards work.
+ */
 export class CallMetrics implements CallObserver {
   private readonly countStarted;
   private readonly countHandled;
@@ -34,7 +37,7 @@ export class CallMetrics implements CallObserver {
     this.noteDuration = metrics.durationHistogram({ ...duration, buckets: BUCKETS });
   }
 
-  /** All methods are there from the start: a rate over a counter that appears with its first event misses that one. */
+  /** Initializes a method's counters to zero. Otherwise, Prometheus's `rate()` would miss the first call. */
   add(method: MethodShape): void {
     const labels = labelsOf(method);
     this.countStarted(labels, 0);

@@ -1,4 +1,4 @@
-// The HTTP port with the metrics and the health of a program.
+// An HTTP server for Prometheus metrics and for liveness and readiness probes.
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { formatAddress } from '../../core/protocol/address.js';
@@ -9,27 +9,30 @@ import type { HttpHandler } from '../gateway/http-handler.js';
 import { openPort, reasonOf } from '../server/bind.js';
 import { ConnectionLimit } from '../server/connection-limit.js';
 
-/** The health of a program, for probes. Each method returns the reason if the answer is no. */
+/** Health checks of a process. Each check returns a description of the problem, or undefined if the check passes. */
 export interface Health {
-  /** Why the program should be started again. */
+  /** Returns the reason why the process should be restarted, if any. */
   livenessProblem(): Promise<string | undefined>;
-  /** Why it should not be sent any work now. */
+  /** Returns the reason why the process should not receive requests now, if any. */
   readinessProblem(): string | undefined;
 }
 
 export interface MetricsServer {
-  /** `http://ip:port/metrics`. */
+  /** URL of the metrics endpoint, in the form `http://ip:port/metrics`. */
   readonly url: string;
   readonly port: number;
   close(): Promise<void>;
 }
 
-/** Connections at a time: a few Prometheus servers and probes. One more closes an idle one: else anybody could keep probes out, and have the node restarted. */
+/**
+ * Maximum number of concurrent connections. At the limit, a new connection evicts an idle one. Otherwise, any client
+ * could block the liveness probe and cause the node to be restarted.
+ */
 const MOST_CONNECTIONS = 64;
 
 /**
- * Serves `/metrics`, `/livez` and `/readyz` over HTTP. Nothing there has a text or changes anything, so there is neither encryption nor a password.
- * Throws INVALID_ADDRESS where it cannot bind.
+ * Serves `/metrics`, `/livez` and `/readyz` over HTTP. The endpoints are read-only and expose no message contents, so
+ * they use neither TLS nor authentication. Throws INVALID_ADDRESS if the port cannot be bound.
  */
 export async function serveMetrics(
   { host, port, flag }: MetricsAddress,
@@ -82,18 +85,18 @@ function createMetricsHandler(metrics: MetricRegistry, health: Health): HttpHand
   };
 }
 
-/** Where to serve metrics. */
+/** The address on which to serve metrics. */
 export interface MetricsAddress {
   readonly host: string;
-  /** 0: any free one. */
+  /** TCP port. 0 selects a free port. */
   readonly port: number;
-  /** The flag that says so, for error messages. */
+  /** Name of the flag that set the address, for error messages. */
   readonly flag: string;
 }
 
 /**
- * `9100`, which only this machine reaches, or `address:port`. Other machines may read metrics wherever the user names such an address: they have no
- * texts and change nothing. Throws INVALID_ADDRESS.
+ * Parses `address:port`, or a bare port such as `9100`, which binds to the loopback address. Public addresses are
+ * allowed without TLS because metrics are read-only and contain no messages. Throws INVALID_ADDRESS.
  */
 export function parseMetricsAddress(text: string, flag: string): MetricsAddress {
   const { host, port } = parseAddress(/^\d+$/.test(text) ? `127.0.0.1:${text}` : text, 'bind');

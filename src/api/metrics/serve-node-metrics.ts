@@ -7,12 +7,15 @@ import type { CallObserver } from '../method.js';
 import { CallMetrics } from './call-metrics.js';
 import { type Health, type MetricsAddress, type MetricsServer, serveMetrics } from './metrics-server.js';
 
-/** The metrics of a node and the observer that counts the calls of its API. */
+/** A node's metrics server, with the observer that records the node's API calls. */
 export interface NodeMetricsServer extends MetricsServer {
   readonly calls: CallObserver;
 }
 
-/** Serves the metrics and the health of a node. `standsStill`: whether somebody lets it stand still on purpose. Throws INVALID_ADDRESS where it cannot bind. */
+/**
+ * Serves a node's metrics and health probes. `isPaused` reports whether the node has been paused deliberately. Throws
+ * INVALID_ADDRESS if the port cannot be bound.
+ */
 export async function serveNodeMetrics(
   control: NodeControl,
   address: MetricsAddress,
@@ -25,18 +28,24 @@ export async function serveNodeMetrics(
   return { ...(await serveMetrics(address, metrics, healthOfNode(control, standsStill))), calls };
 }
 
-/** Ms by which a timer of the node may be late. A machine that is too busy for that is no reason to start the node again. */
+/**
+ * Timer delay after which a node counts as stalled, in milliseconds. The threshold is high so that a busy machine does
+ * not cause a restart.
+ */
 const LATE = 30_000;
 
 /**
- * The health of a node. It is alive while it takes its turns: an event loop that stands still answers nothing at all, and timers that are long
- * overdue show that the node stands still in a loop that goes on. It is ready once it may issue ids of its own. `standsStill`: whether somebody lets
- * it stand still on purpose.
+ * Creates the health checks of a node.
+ *
+ * The liveness check fails if the node's timers are long overdue although the event loop is running, unless `isPaused`
+ * reports a deliberate pause. If the event loop itself is blocked, the probe gets no response at all. The readiness
+ * check passes once the node can assign rumor IDs.
  */
 export function healthOfNode(control: NodeControl, standsStill = (): boolean => false): Health {
   return {
     async livenessProblem() {
-      await setImmediate(); // after the turn in which a suspended process goes on
+      // Yield to the event loop, so that a process that was just resumed can run its overdue timers first.
+      await setImmediate();
       await setImmediate();
       const overdue = control.clock.now() - control.query(({ nextDeadline }) => nextDeadline);
       return overdue > LATE && !control.closing.aborted && !standsStill()

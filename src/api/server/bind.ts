@@ -1,3 +1,5 @@
+// Validates listen addresses, binds ports, and explains failures in terms of the command's flags.
+
 import { once } from 'node:events';
 import type { AddressInfo, Server } from 'node:net';
 import { formatAddress } from '../../core/protocol/address.js';
@@ -6,17 +8,19 @@ import { isLoopback } from '../../node/udp/addresses/address.js';
 import type { AccessOptions } from '../access/port-access.js';
 
 export interface BindOptions extends AccessOptions {
-  /** An address of this machine, or `localhost`. */
+  /** An IP address of this machine, or `localhost`. */
   readonly host: string;
-  /** 0: any free one. */
+  /** TCP port. 0 selects a free port. */
   readonly port: number;
-  /** Allows an address that others can reach without encryption. */
+  /** Whether to allow a non-loopback address without TLS. */
   readonly insecure: boolean;
-  /** Names for error messages; by default those of a node's UIPort. */
+  /** Port and flag names for error messages. The default is `UI_PORT_LABELS`. */
   readonly labels?: PortLabels;
 }
 
-/** What error messages call the port, and the command and the flags that open it. */
+/**
+ * The names by which error messages refer to a port, to the command that opens the port, and to the command's flags.
+ */
 export interface PortLabels {
   readonly port: string;
   readonly command: string;
@@ -35,7 +39,10 @@ export const UI_PORT: PortLabels = {
   insecureFlag: '-insecure',
 };
 
-/** The address to bind to, in its plain form. Throws INVALID_ADDRESS for one that others can reach without encryption, unless that is allowed. */
+/**
+ * Returns the host to bind to, with `localhost` resolved and IPv6 brackets removed. Throws INVALID_ADDRESS for a
+ * non-loopback address unless TLS or `insecure` is set.
+ */
 export function checkBindHost({ host, insecure, tls, tokenFile, labels = UI_PORT }: Omit<BindOptions, 'port'>): string {
   const plain = host === 'localhost' ? '127.0.0.1' : host.replace(/^\[(.*)\]$/, '$1');
   if (insecure || tls !== undefined || isLoopback(plain)) return plain;
@@ -50,7 +57,10 @@ export function checkBindHost({ host, insecure, tls, tokenFile, labels = UI_PORT
   );
 }
 
-/** Why the gRPC library cannot bind: of the system's error it passes on the text alone, and none where it has found no address. */
+/**
+ * Converts a bind failure of the gRPC library to an INVALID_ADDRESS error. The library includes the system error code
+ * only in its message, and omits the code if the host could not be resolved.
+ */
 export function toBindError({ message }: Error, { port, labels = UI_PORT }: BindOptions, host: string): PeersterError {
   const reason = reasonOf({ code: /\bE[A-Z]{4,}\b/.exec(message)?.[0] ?? 'ENOTFOUND', message }, labels.portFlag);
   return new PeersterError(
@@ -59,14 +69,17 @@ export function toBindError({ message }: Error, { port, labels = UI_PORT }: Bind
   );
 }
 
-/** Lets a server listen on a port that nobody else has, 0 for any free one. Returns the port. Rejects with the system's error: see `reasonOf`. */
+/**
+ * Binds a server exclusively to a port, where 0 selects a free port, and returns the bound port. Rejects with the
+ * system error, which `describeBindError` can explain.
+ */
 export async function openPort(server: Server, host: string, port: number): Promise<number> {
   server.listen({ host, port, exclusive: true });
   await once(server, 'listening');
   return (server.address() as AddressInfo).port;
 }
 
-/** Why a port cannot be bound. `portFlag`: the flag that chooses another. */
+/** Explains why a port could not be bound. `portFlag` is the flag with which the user can choose another port. */
 export function reasonOf(error: unknown, portFlag: string): string {
   const { code, message } = error as NodeJS.ErrnoException;
   if (code === 'EADDRINUSE')
@@ -76,7 +89,7 @@ export function reasonOf(error: unknown, portFlag: string): string {
   return message;
 }
 
-/** The origins of pages: `https://lab.example.org` of anything below it. Throws INVALID_SETTING for what is no address of a page. */
+/** Returns the origin of each URL, such as `https://lab.example.org`. Throws INVALID_SETTING for a non-HTTP URL. */
 export function readOrigins(urls: readonly string[]): string[] {
   return urls.map((url) => {
     if (!/^https?:/.test(url) || !URL.canParse(url))

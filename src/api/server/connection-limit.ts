@@ -5,18 +5,19 @@ import type { Socket, Server as TcpServer } from 'node:net';
 type Connection = Socket | Http2Session;
 
 /**
- * The open connections of a server, up to a limit. One more closes the one that has had no call for the longest time, as web servers do, so that a
- * client that leaves its connections open locks nobody out. Where each has an open call, the new one is closed.
+ * Limits the number of open connections of a server. At the limit, a new connection evicts the connection that has been
+ * idle the longest, so that a client that leaks connections cannot lock out other clients. If every connection has an
+ * active call, the new connection is closed instead.
  */
 export class ConnectionLimit {
-  /** With the number of their open calls. */
+  /** Number of active calls on each open connection. */
   private readonly calls = new Map<Connection, number>();
-  /** Those without a call, in the order of their last ones. */
+  /** Connections without an active call, starting with the least recently used. */
   private readonly idle = new Set<Connection>();
 
   constructor(private readonly most: number) {}
 
-  /** Counts the connections of a gRPC server. */
+  /** Applies the limit to the HTTP/2 sessions of a gRPC server. */
   watchGrpc(listener: TcpServer): void {
     const server = listener as Http2Server;
     server.on('session', (session) => this.add(session));
@@ -38,13 +39,13 @@ export class ConnectionLimit {
     idlest.destroy();
   }
 
-  /** Counts a connection no longer: it is closed, or has become one of another kind. */
+  /** Stops tracking a connection that has closed or has been handed over to a protocol server. */
   remove(connection: Connection): void {
     this.calls.delete(connection);
     this.idle.delete(connection);
   }
 
-  /** `call`: says when it is over. */
+  /** Marks a connection as busy until `call` emits `close`. */
   private onCall(connection: Connection, call: { once(event: 'close', listener: () => void): unknown }): void {
     this.change(connection, 1);
     call.once('close', () => this.change(connection, -1));

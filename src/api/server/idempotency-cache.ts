@@ -3,18 +3,24 @@ import { LIMITS } from '../../core/protocol/limits.js';
 import { apiError } from '../api-error.js';
 
 interface CachedAnswer<Answer> {
-  /** A fingerprint: a text itself would take its 8 KiB. */
+  /** Fingerprint of the request. Storing the request itself could take 8 KiB per entry. */
   readonly request: number;
   readonly answer: () => Promise<Answer>;
 }
 
-/** Answers by request id, pending ones included: a repeated request gets the first answer. Failures are not kept. */
+/**
+ * Caches responses by request ID, so that a retry receives the response of the first attempt, even while that attempt
+ * is pending. Failures are not cached. When the cache is full, the oldest entry is evicted.
+ */
 export class IdempotencyCache<Answer> {
   private readonly answers = new Map<string, CachedAnswer<Answer>>();
 
   constructor(private readonly capacity: number = LIMITS.requestIds) {}
 
-  /** Throws REQUEST_ID_REUSED where the id came with another question, INVALID_REQUEST for an id too long to remember. */
+  /**
+   * Returns the cached response for `id`, or calls `run` and caches its result. Throws REQUEST_ID_REUSED if the ID was
+   * used for a different request, and INVALID_REQUEST if the ID is too long.
+   */
   answer(id: string, request: string, act: () => Promise<Answer>): Promise<Answer> {
     if (id.length > LIMITS.requestIdLength)
       throw apiError(
@@ -32,12 +38,15 @@ export class IdempotencyCache<Answer> {
     return cached.answer();
   }
 
-  /** Whether a request of this id was answered, or is about to be. */
+  /** Reports whether a request with this ID has succeeded or is still pending. */
   has(id: string): boolean {
     return this.answers.has(id);
   }
 
-  /** Sets what a repeat is answered: after an earlier run, or where the first call did not wait long enough. `request`: its fingerprint. */
+  /**
+   * Sets the response for retries of a request that was accepted before a restart, or whose message was published
+   * although the call failed. `request` is the fingerprint of the request.
+   */
   restore(id: string, request: number, answer: () => Promise<Answer>): void {
     this.answers.set(id, { request, answer });
   }

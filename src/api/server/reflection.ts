@@ -1,18 +1,20 @@
+// gRPC server reflection, which lets tools such as grpcurl discover the API.
+
 import { DESCRIPTOR_SET } from '../../gen/descriptors.js';
 import { HealthDefinition } from '../../gen/grpc/health/v1/health.js';
 import { type Method, mapStream } from '../method.js';
 
-/** The two versions have the same messages; older tools know v1alpha only. */
+/** Versions of the reflection protocol. Both use the same messages, but older tools support only v1alpha. */
 const VERSIONS = ['v1', 'v1alpha'];
 
 type Answer = Method['call'];
 
-/** The reflection service, which lists `services`, health and itself. */
+/** Creates the reflection methods, which list `services`, the health service and the reflection service itself. */
 export function reflectionMethods(services: readonly string[]): Method[] {
   const reflection = VERSIONS.map((version) => `grpc.reflection.${version}.ServerReflection`);
   const all = [...services, HealthDefinition.fullName, ...reflection];
   let loaded: Promise<Answer> | undefined;
-  // The library and its messages are loaded only when a client asks.
+  // Load the reflection library and the descriptors on the first call, to keep startup fast.
   const call: Answer = async function* (requests, context) {
     loaded ??= load(all);
     yield* (await loaded)(requests, context);

@@ -1,32 +1,37 @@
+// Serves gRPC and HTTP/1.1, with or without TLS, on one TCP port. The first bytes of a plaintext connection select the
+// protocol. On a TLS connection, ALPN selects the protocol.
+
 import type { Server as HttpServer } from 'node:http';
 import type { Server, Socket } from 'node:net';
 import type { Server as SecureServer, TLSSocket } from 'node:tls';
 import type { ConnectionLimit } from './connection-limit.js';
 
-/** The first characters of every HTTP/2 connection, and so of every gRPC client's: no method of HTTP/1.1 begins like this. */
+/**
+ * Start of the HTTP/2 connection preface, which every gRPC client sends. No HTTP/1.1 method starts with these bytes.
+ */
 const HTTP2 = 'PRI';
-/** The first byte of every TLS connection. */
+/** First byte of every TLS connection, the content type of a handshake record. */
 const TLS = '\x16';
-/** ms for a new connection to show its protocol. */
+/** Maximum time to wait for the first bytes of a new connection, in milliseconds. */
 const SILENCE_LIMIT = 10_000;
 
 type Accept = (this: Server, socket: Socket) => void;
 
 export interface SharedPortOptions {
-  /** The servers of a gRPC port, one for each of its addresses. */
+  /** The gRPC server's listeners, one for each bound address. */
   readonly listeners: readonly Server[];
   readonly connections: ConnectionLimit;
-  /** Encrypts the connections of clients that begin with TLS. */
+  /** TLS server for connections that start with a TLS handshake. Undefined if TLS is disabled. */
   readonly secure?: SecureServer | undefined;
 }
 
-/** The port of a gRPC server on which an HTTP/1.1 server may answer, too, and both over TLS: the first bytes of each connection decide. */
+/** Takes over the listeners of a gRPC server, and dispatches each connection to the gRPC, HTTP/1.1 or TLS server. */
 export class SharedPort {
   private http: HttpServer | undefined;
   private readonly acceptGrpc: (socket: Socket) => void;
-  /** Connections that have not shown their protocol yet. */
+  /** Connections whose protocol has not been detected yet. */
   private readonly undecided = new Set<Socket>();
-  /** Those of them that agree on a key, by the addresses of both ends. */
+  /** Raw sockets that were passed to the TLS server, keyed by their local and remote addresses. */
   private readonly handshakes = new Map<string, Socket>();
 
   constructor(private readonly options: SharedPortOptions) {
@@ -44,18 +49,18 @@ export class SharedPort {
     return this.http !== undefined;
   }
 
-  /** From now on connections that do not speak HTTP/2 are for this server. */
+  /** Dispatches all future connections that do not use HTTP/2 to `http`. */
   serveHttp(http: HttpServer): void {
-    http.emit('listening'); // only then does it keep track of its connections and their time limits
+    http.emit('listening'); // An HTTP server tracks connections and enforces their timeouts only after this event.
     this.http = http;
   }
 
-  /** Takes the connections of another server, too. */
+  /** Dispatches the connections of an additional listener in the same way. */
   share(listener: Server): void {
     listener.on('connection', (socket: Socket) => this.accept(socket));
   }
 
-  /** Closes the connections that no server has yet. */
+  /** Closes the connections that have not been dispatched to a server yet. */
   close(): void {
     for (const socket of this.undecided) socket.destroy();
   }
@@ -95,12 +100,15 @@ export class SharedPort {
   }
 }
 
-/** The addresses and ports of both ends, which identify an open connection. */
+/** Returns a key that identifies an open connection by its local and remote addresses and ports. */
 function endsOf({ remoteAddress, remotePort, localAddress, localPort }: Socket): string {
   return `${remoteAddress} ${remotePort} ${localAddress} ${localPort}`;
 }
 
-/** Calls `decide` with the first characters once they show the protocol; they can be read again. A connection that stays silent or breaks is closed. */
+/**
+ * Calls `onPrefix` with the first bytes of a connection, as soon as they identify the protocol. The bytes are pushed
+ * back onto the socket. The connection is closed on a timeout or an error.
+ */
 function readStart(socket: Socket, decide: (start: string) => void): void {
   const close = (): void => void socket.destroy();
   socket.setTimeout(SILENCE_LIMIT, close);

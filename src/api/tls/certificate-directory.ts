@@ -4,7 +4,7 @@ import { join, resolve } from 'node:path';
 import { fileVersion } from '../../node/storage/blobs/stored-file.js';
 import { createFile, replaceFile } from '../../node/storage/partial-files.js';
 
-/** The files of a directory of certificates. Clients need three of them: `ca.pem`, `client.pem` and `client-key.pem`. */
+/** File names in a certificate directory. A client needs only `ca.pem`, `client.pem` and `client-key.pem`. */
 export type CertificateFile =
   | 'ca.pem'
   | 'ca-key.pem'
@@ -13,17 +13,17 @@ export type CertificateFile =
   | 'client.pem'
   | 'client-key.pem';
 
-/** What a server with TLS shows, and the authority whose clients it lets in, as PEM. */
+/** A TLS server's certificate and key, and the certificate authority that it trusts for clients, in PEM format. */
 interface ServerCertificates {
   readonly ca: string;
   readonly cert: string;
   readonly key: string;
 }
 
-/** What a server reads of its directory. */
+/** The files that a server loads from its certificate directory. */
 const SERVER_FILES = ['ca.pem', 'server.pem', 'server-key.pem'] as const;
 
-/** A directory with the certificates of a server, or the copy that a client has. Its methods throw what the system throws. */
+/** A directory with the certificates and keys of a server or a client. Methods propagate file system errors. */
 export class CertificateDirectory {
   readonly path: string;
 
@@ -39,7 +39,7 @@ export class CertificateDirectory {
     return readFileSync(join(this.path, file), 'utf8');
   }
 
-  /** Makes a file unless there is one. */
+  /** Creates a file, unless the file already exists. */
   create(file: CertificateFile, text: string): void {
     createFile(join(this.path, file), text);
   }
@@ -48,7 +48,10 @@ export class CertificateDirectory {
     replaceFile(join(this.path, file), text);
   }
 
-  /** Throws for files without a certificate or a key, too: TLS takes an empty `ca.pem` for all authorities of the web, and serves nobody without the others. */
+  /**
+   * Reads and validates the server's files. Validation is essential because Node.js treats an empty `ca.pem` as
+   * trusting all public certificate authorities, and fails every handshake if the certificate or key is empty.
+   */
   readServer(): ServerCertificates {
     const [ca, cert, key] = SERVER_FILES.map((file) => this.read(file)) as [string, string, string];
     for (const certificate of [ca, cert]) void new X509Certificate(certificate);
@@ -56,13 +59,16 @@ export class CertificateDirectory {
     return { ca, cert, key };
   }
 
-  /** Another text after each change of what a server reads. */
+  /** An opaque string that changes whenever one of the server's files changes. */
   get serverVersion(): string {
     return SERVER_FILES.map((file) => fileVersion(join(this.path, file))).join(' ');
   }
 }
 
-/** A field of a certificate's subject: CN is the name, OU the scope. '' where it is missing. Node.js writes a part a line and escapes line breaks. */
+/**
+ * Returns a field of a certificate's subject, or an empty string if the field is missing. CN contains the client's name
+ * and OU contains its scope. Node.js prints one field per line and escapes line breaks in values.
+ */
 export function subjectOf({ subject }: X509Certificate, part: 'CN' | 'OU'): string {
   return new RegExp(`^${part}=(.*)$`, 'm').exec(subject ?? '')?.[1] ?? '';
 }

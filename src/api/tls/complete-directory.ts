@@ -1,4 +1,5 @@
-// Makes the certificates that are missing in a directory, and renews that of the server in time.
+// A minimal certificate authority (CA) for mutual TLS. Creates the missing files of a certificate directory, renews the
+// server certificate before it expires, and issues client certificates.
 import { createPrivateKey, generateKeyPairSync, X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
 import { hostname, networkInterfaces } from 'node:os';
@@ -9,15 +10,19 @@ import type { AccessScope } from '../access/scope.js';
 import { type CertificateDirectory, type CertificateFile, subjectOf } from './certificate-directory.js';
 import type { Signer } from './sign-certificate.js';
 
-/** Days that new certificates are valid. Some browsers take no server's for more than 825. */
+/** Validity periods of new certificates, in days. Some browsers reject server certificates valid for over 825 days. */
 export const VALID_DAYS = { authority: 3_650, server: 730, client: 3_650 };
 
-/** ms before its end at which a server's certificate is renewed. */
+/** How long before its expiration a server certificate is renewed, in milliseconds. */
 const RENEW_BEFORE = 30 * 86_400_000;
 
 /**
- * Makes the files that a server's directory lacks, and renews the server's certificate where that is due. Returns whether the authority is new. Each file
- * appears as a whole, and each certificate is made for the key that is there: any number of processes may do this at once. Throws INVALID_SETTING.
+ * Creates the missing files of a server's certificate directory, and renews the server certificate if necessary.
+ * Several processes may do this concurrently, because files are written atomically and each certificate is issued for
+ * the key that is on disk.
+ *
+ * @returns Whether the directory had no certificate authority before.
+ * @throws PeersterError with the code INVALID_SETTING if the directory is unusable.
  */
 export async function completeDirectory(directory: CertificateDirectory): Promise<boolean> {
   try {
@@ -36,7 +41,10 @@ export async function completeDirectory(directory: CertificateDirectory): Promis
   }
 }
 
-/** Signs the server's certificate anew, for all names and addresses that it had, those of this machine and `hosts`. Throws as `signerOf` does. */
+/**
+ * Issues a new server certificate that covers this machine's names and addresses, `hosts`, and the hosts of the
+ * previous certificate. Throws INVALID_SETTING if the CA key is missing or does not match.
+ */
 export async function renewServer(
   directory: CertificateDirectory,
   days = VALID_DAYS.server,
@@ -51,7 +59,10 @@ export async function renewServer(
   );
 }
 
-/** The authority of a directory, which signs. Throws INVALID_SETTING where its key is elsewhere, or another's: nobody would trust what that signs. */
+/**
+ * Loads the CA certificate and key of a directory. Throws INVALID_SETTING if the key is missing or does not match the
+ * certificate, because no client would trust the resulting signatures.
+ */
 export function signerOf(directory: CertificateDirectory): Signer {
   if (!directory.has('ca-key.pem'))
     throw invalidSetting(
@@ -63,7 +74,7 @@ export function signerOf(directory: CertificateDirectory): Signer {
   return { certificate, key };
 }
 
-/** The private key in a file, made if there is none. */
+/** Returns the private key in a file, after generating a P-256 key if the file does not exist. */
 export function ensureKey(directory: CertificateDirectory, file: CertificateFile): string {
   if (!directory.has(file)) {
     const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
@@ -73,7 +84,7 @@ export function ensureKey(directory: CertificateDirectory, file: CertificateFile
 }
 
 async function createAuthority(directory: CertificateDirectory): Promise<void> {
-  // Another process may be making them: it makes the authority first.
+  // Check for ca.pem again afterward. A concurrent process creates ca.pem before the other certificates.
   const orphan = (['server.pem', 'client.pem'] as const).find((file) => directory.has(file));
   if (orphan !== undefined && !directory.has('ca.pem'))
     throw new Error(`found ${orphan} but no ca.pem; restore ca.pem, or use an empty directory`);
@@ -95,7 +106,7 @@ async function createClient(directory: CertificateDirectory): Promise<void> {
   );
 }
 
-/** Without the authority's key nothing can be made. */
+/** Throws if the server certificate or key is missing. Without the CA key, they cannot be created. */
 function checkServer(directory: CertificateDirectory): void {
   if (lacksOne(directory, 'server.pem', 'server-key.pem'))
     throw new Error(
@@ -107,7 +118,10 @@ function lacksOne(directory: CertificateDirectory, ...files: readonly Certificat
   return files.some((file) => !directory.has(file));
 }
 
-/** Whether a certificate of our own authority ends soon, or lacks a name or an address of this machine. */
+/**
+ * Reports whether the server certificate expires soon or omits a name or address of this machine. Certificates from
+ * another CA are never renewed.
+ */
 function isOutdated(directory: CertificateDirectory): boolean {
   const certificate = new X509Certificate(directory.read('server.pem'));
   if (!certificate.checkIssued(new X509Certificate(directory.read('ca.pem')))) return false;
@@ -117,26 +131,27 @@ function isOutdated(directory: CertificateDirectory): boolean {
   );
 }
 
-/** In every server's certificate: our clients look for this name, so that a server is known at any address. */
+/** Host name in every server certificate. Peerster clients verify this name, so they can connect at any address. */
 const SERVER_NAME = 'peerster';
 
-/** Names and addresses of a certificate, at the most. Machines that share one, such as containers, add theirs. */
+/** Maximum number of hosts to carry over from a certificate. Containers that share a directory each add their own. */
 const MOST_HOSTS = 50;
 
-/** The names and addresses by which this machine is reached, for browsers and tools that look for them. */
+/** Returns this machine's names and IP addresses, which browsers and other tools expect in the certificate. */
 export function ownHosts(): string[] {
   const addresses = Object.values(networkInterfaces()).flatMap((each) => each ?? []);
-  const ips = addresses.filter(({ scopeid = 0 }) => scopeid === 0).map(({ address }) => address); // others are of one link only
+  // Skip link-local addresses.
+  const ips = addresses.filter(({ scopeid = 0 }) => scopeid === 0).map(({ address }) => address);
   return [...new Set([SERVER_NAME, 'localhost', hostname().toLowerCase(), '127.0.0.1', '::1', ...ips])];
 }
 
-/** The names and addresses of a certificate. */
+/** Returns the DNS names and IP addresses that a certificate covers, up to `MAX_HOSTS`. */
 export function hostsOf({ subjectAltName = '' }: X509Certificate): string[] {
   const hosts = [...subjectAltName.matchAll(/(?:DNS|IP Address):([^,]+)/g)].map(([, host = '']) => host);
   return hosts.map((host) => (isIP(host) === 6 ? shorten(host) : host)).slice(0, MOST_HOSTS);
 }
 
-/** 0:0:0:0:0:0:0:1 as the system writes it, ::1. */
+/** Converts an IPv6 address to its canonical form, for example 0:0:0:0:0:0:0:1 to ::1. */
 function shorten(ipv6: string): string {
   return new URL(`http://[${ipv6}]`).hostname.slice(1, -1);
 }
@@ -145,7 +160,7 @@ export function isForHost(certificate: X509Certificate, host: string): boolean {
   return (isIP(host) === 0 ? certificate.checkHost(host) : certificate.checkIP(host)) !== undefined;
 }
 
-/** Whom a certificate is for, and what it allows. */
+/** The name, scope and validity period of a client certificate. */
 export interface ClientIdentity {
   readonly name: string;
   readonly scope: AccessScope;
@@ -153,8 +168,8 @@ export interface ClientIdentity {
 }
 
 /**
- * Makes the directory that a client is given, with its three files, or renews the certificate there. Throws INVALID_SETTING for a directory of somebody else, and
- * where the authority has no key here.
+ * Issues or renews a client certificate, and writes the three files that the client needs to the directory `client`.
+ * Throws INVALID_SETTING if that directory belongs to another client or server, or if the CA key is unavailable.
  */
 export async function issueClient(
   server: CertificateDirectory,

@@ -3,15 +3,20 @@ import { createServer, type Server } from 'node:tls';
 import { invalidSetting } from '../../core/protocol/errors.js';
 import type { CertificateDirectory } from './certificate-directory.js';
 
-/** ms that a client may take to agree on a key. */
+/** Maximum duration of a TLS handshake, in milliseconds. */
 const HANDSHAKE_LIMIT = 10_000;
-/** ms after which the certificates are looked at again when somebody connects: renewed ones need no restart. */
+/** Minimum interval between checks for renewed certificates, in milliseconds. A new connection triggers the check. */
 const CHECK_INTERVAL = 10_000;
 
 /**
- * A TLS server without a port: connections that another server has accepted are emitted on it as `connection`, and it emits each as `secureConnection` once
- * that is encrypted. It asks clients for a certificate and lets them in with any or none, so that their calls can be answered with a reason. `speaksHttp`: whether HTTP/1.1 is answered, too.
- * Throws INVALID_SETTING for certificates that cannot be used.
+ * Creates a TLS server that does not listen on a port. Emit `connection` on the server to pass it an accepted socket;
+ * the server emits `secureConnection` after the handshake.
+ *
+ * The server requests a client certificate but completes the handshake even without a valid one, so that calls can be
+ * rejected with a helpful error.
+ *
+ * @param servesHttp Reports whether the port also serves HTTP/1.1.
+ * @throws PeersterError with the code INVALID_SETTING if the certificates cannot be loaded.
  */
 export function createSecureServer(
   directory: CertificateDirectory,
@@ -22,11 +27,12 @@ export function createSecureServer(
     requestCert: true,
     rejectUnauthorized: false,
     handshakeTimeout,
-    // Who speaks both is a browser or curl, which sends JSON; a gRPC client offers HTTP/2 alone.
+    // Prefer HTTP/1.1. Clients that offer both protocols are browsers or curl, whereas gRPC clients offer only HTTP/2.
     ALPNCallback: ({ protocols: offered }) =>
       (speaksHttp() ? ['http/1.1', 'h2'] : ['h2']).find((protocol) => offered.includes(protocol)),
   });
-  server.on('tlsClientError', (_, socket) => void socket.destroy()); // Node.js leaves one open that has taken too long
+  // Node.js leaves the socket open after a handshake timeout.
+  server.on('tlsClientError', (_, socket) => void socket.destroy());
   const loader = new CertificateLoader(server, directory);
   try {
     loader.load();
@@ -37,7 +43,7 @@ export function createSecureServer(
   return server;
 }
 
-/** Gives a server the certificates of a directory, and again when they have changed. */
+/** Loads a directory's certificates into a TLS server, and reloads them when the files change. */
 class CertificateLoader {
   private version = '';
   private checkedAt = 0;
@@ -47,12 +53,13 @@ class CertificateLoader {
     private readonly directory: CertificateDirectory,
   ) {}
 
-  /** Throws what the system and OpenSSL throw. */
+  /** Loads the certificates if they have changed. Propagates file system and OpenSSL errors. */
   load(): void {
     this.checkedAt = performance.now();
     const { serverVersion } = this.directory;
     if (serverVersion === this.version) return;
-    // Without tickets who comes again is examined again. The server forgets what it has been given for an earlier context.
+    // Disable session tickets, so that the client certificate is verified on every connection. The option must be
+    // repeated here because `setSecureContext` discards earlier options.
     this.server.setSecureContext({ ...this.directory.readServer(), secureOptions: constants.SSL_OP_NO_TICKET });
     this.version = serverVersion;
   }
@@ -62,7 +69,7 @@ class CertificateLoader {
     try {
       this.load();
     } catch {
-      // The files are being changed: the old ones are used until the new ones fit together.
+      // The files may be partly updated. Keep the old certificates until the new set is consistent.
     }
   }
 }

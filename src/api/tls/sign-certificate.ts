@@ -1,27 +1,29 @@
+// Creates X.509 certificates. This file is imported lazily because the X.509 library is needed only for signing.
+
 import 'reflect-metadata';
 import { createPrivateKey, createPublicKey, type KeyObject, randomBytes, webcrypto } from 'node:crypto';
 import { isIP } from 'node:net';
 import * as x509 from '@peculiar/x509';
 import type { AccessScope } from '../access/scope.js';
 
-/** A certificate and its key, or just what signs, as PEM. */
+/** The certificate and private key of a certificate authority, in PEM format. */
 export interface Signer {
   readonly certificate: string;
   readonly key: string;
 }
 
 interface Validity {
-  /** From now on. A certificate of 0 days has expired at once. */
+  /** Validity period from now, in days. A value of 0 produces a certificate that has already expired. */
   readonly days: number;
 }
 
 const DAY = 86_400_000;
-/** ms that the clock of another machine may be late. */
+/** Time by which certificates are backdated to tolerate clock skew, in milliseconds. */
 const CLOCK_SKEW = 3_600_000;
 
 const { KeyUsageFlags, ExtendedKeyUsage } = x509;
 
-/** A certificate of an authority that signs itself. `key`: its private key as PEM. */
+/** Creates a self-signed CA certificate. `key` is the CA's private key, in PEM format. */
 export async function signAuthority(key: string, name: string, { days }: Validity): Promise<string> {
   const privateKey = createPrivateKey(key);
   const publicKey = toSpki(privateKey);
@@ -39,7 +41,7 @@ export async function signAuthority(key: string, name: string, { days }: Validit
   });
 }
 
-/** A certificate for a server that is reached by these names and addresses. */
+/** Creates a server certificate for the given host names and IP addresses. */
 export function signServer(
   authority: Signer,
   key: string,
@@ -53,7 +55,7 @@ export function signServer(
   ]);
 }
 
-/** A certificate for a client, which may do what its scope allows. */
+/** Creates a client certificate, with the client's name in the CN field and its scope in the OU field. */
 export function signClient(
   authority: Signer,
   key: string,
@@ -101,7 +103,8 @@ async function sign(
     false,
     ['sign'],
   );
-  const serialNumber = `01${randomBytes(15).toString('hex')}`; // positive
+  // The leading byte keeps the serial number positive, as RFC 5280 requires.
+  const serialNumber = `01${randomBytes(15).toString('hex')}`;
   const certificate = await x509.X509CertificateGenerator.create({
     ...content,
     serialNumber,
@@ -111,7 +114,7 @@ async function sign(
   return `${certificate.toString('pem')}\n`;
 }
 
-/** An authority of the user's own may have any kind of key. */
+/** Returns the signature algorithm for a key. A user-supplied CA may have an ECDSA, Ed25519 or RSA key. */
 function algorithmOf({
   asymmetricKeyType,
   asymmetricKeyDetails,

@@ -22,7 +22,7 @@ test.each<[string, string, (client: NodeClient) => Promise<unknown>, readonly st
   ['SendMessage', 'SendMessage', (client) => client.sendMessage({ text: 'x' }), ['write', 'admin']],
   ['sharing a file by path', 'ShareFile', (client) => client.shareFile(byPath('x')), ['admin']],
   ['Shutdown', 'Shutdown', (client) => client.shutdown({}), ['admin']],
-])('%s is for the scopes that allow it', async (action, method, call, allowed) => {
+])("%s is allowed only for callers with a sufficient scope", async (action, method, call, allowed) => {
   const { server, directory } = await startSecureServer();
   for (const scope of ['read', 'write', 'admin'] as const) {
     const answer = call(connectWith(server.address, await makeClientDirectory(directory, scope)));
@@ -39,7 +39,7 @@ test.each<[string, string, (client: NodeClient) => Promise<unknown>, readonly st
   }
 });
 
-test('a caller cannot give itself a scope', async () => {
+test("a caller cannot raise its scope with the peerster-scope header", async () => {
   const { server, directory } = await startSecureServer();
   const client = connectWith(server.address, await makeClientDirectory(directory, 'write'), '', {
     'peerster-scope': 'admin',
@@ -47,7 +47,7 @@ test('a caller cannot give itself a scope', async () => {
   await expect(client.shareFile(byPath('x'))).rejects.toMatchObject({ code: Status.PERMISSION_DENIED });
 });
 
-test('a caller can do less than it may: so a server of networks that forwards calls is no way around the scope of their callers', async () => {
+test("a caller can lower its scope with the peerster-scope header, as the network server does when forwarding", async () => {
   const { server, directory } = await startSecureServer();
   const admin = await makeClientDirectory(directory, 'admin');
   const callAs = (scope: string) =>
@@ -57,13 +57,14 @@ test('a caller can do less than it may: so a server of networks that forwards ca
     await expect(callAs(scope)).rejects.not.toMatchObject({ code: Status.PERMISSION_DENIED });
 });
 
-test('who has no certificate, one of another authority or one that has expired is told so', async () => {
+test("the server explains why it rejects a missing, foreign or expired certificate, or a plaintext call", async () => {
   const { server, directory } = await startSecureServer();
   const other = await startSecureServer();
   const foreign = await makeClientDirectory(other.directory, 'admin');
   const expired = await makeClientDirectory(directory, 'admin', 0);
   const anonymous = newDirectory();
-  for (const client of [foreign, anonymous]) copyFileSync(join(directory, 'ca.pem'), join(client, 'ca.pem')); // they know the server
+  // Make these clients trust the server's certificate authority.
+  for (const client of [foreign, anonymous]) copyFileSync(join(directory, 'ca.pem'), join(client, 'ca.pem'));
   for (const [client, reason] of [
     [
       connectWith(server.address, foreign),
@@ -88,7 +89,7 @@ test('who has no certificate, one of another authority or one that has expired i
   }
 });
 
-test('a certificate that expires ends what its open connection may do', async () => {
+test("the server rejects calls on an open connection after the client certificate expires", async () => {
   const { server, directory } = await startSecureServer();
   const client = connectWith(server.address, await makeClientDirectory(directory, 'read', 1));
   await client.getNode({});
@@ -100,11 +101,12 @@ test('a certificate that expires ends what its open connection may do', async ()
   }
 });
 
-test('a token opens a server with or without TLS, and its line says what it allows', async () => {
+test("a bearer token grants its configured scope, with or without TLS", async () => {
   const tokenFile = makeTokenFile('# for the harness\nread  looks-only # of the dashboard\n\nall-of-it\n');
   const secure = await startSecureServer({ tokenFile });
   const plain = await startTestServer(new FakeControl(), { tokenFile });
-  for (const file of ['client.pem', 'client-key.pem']) rmSync(join(secure.directory, file)); // whoever has a token needs none
+  // A client with a token needs no certificate.
+  for (const file of ['client.pem', 'client-key.pem']) rmSync(join(secure.directory, file));
   for (const [address, tls] of [
     [secure.server.address, secure.directory],
     [plain.server.address, ''],
@@ -126,7 +128,7 @@ test('a token opens a server with or without TLS, and its line says what it allo
   );
 });
 
-test('a watch ends when its token is taken back', async () => {
+test("a watch fails with UNAUTHENTICATED when its token is revoked", async () => {
   const tokenFile = makeTokenFile('read of-bob\nof-alice');
   const { server } = await startTestServer(new FakeControl(), { tokenFile });
   const [bob, alice] = ['of-bob', 'of-alice'].map((token) =>
@@ -142,7 +144,7 @@ test('a watch ends when its token is taken back', async () => {
   expect(await alice.next()).toMatchObject({ event: { $case: 'batch' } });
 });
 
-test('one timer looks after all calls, and none is left after them', () => {
+test("AccessControl uses one timer for all calls and stops it after the last call ends", () => {
   const tokenFile = makeTokenFile('secret');
   const access = new AccessControl(false, new TokenFile(tokenFile));
   vi.useFakeTimers();
@@ -166,7 +168,7 @@ test('one timer looks after all calls, and none is left after them', () => {
   }
 });
 
-test.each(['TLSv1.2', 'TLSv1.3'] as const)('who resumes a session of %s is examined again', async (version) => {
+test.each(['TLSv1.2', 'TLSv1.3'] as const)("a resumed %s session does not bypass client certificate verification", async (version) => {
   const { server, directory } = await startSecureServer();
   const [ca, cert, key] = ['ca.pem', 'client.pem', 'client-key.pem'].map((file) => readFileSync(join(directory, file)));
   const call = async (options: SecureClientSessionOptions) => {
@@ -193,7 +195,7 @@ test.each(['TLSv1.2', 'TLSv1.3'] as const)('who resumes a session of %s is exami
   expect((await call({ session })).refusal).toContain('missing%20client%20certificate');
 });
 
-test('a token in plain text does not count where the port speaks TLS', async () => {
+test("a TLS port rejects a token that is sent in plaintext", async () => {
   const tokenFile = makeTokenFile('secret');
   const { server } = await startSecureServer({ tokenFile });
   expect(await callError(connectWith(server.address, '', 'secret').getNode({}))).toMatchObject({
@@ -201,28 +203,29 @@ test('a token in plain text does not count where the port speaks TLS', async () 
   });
 });
 
-test('a call that breaks off while it is refused ends nothing but itself', async () => {
+test("the server keeps running when a client resets a stream that is being rejected", async () => {
   const { server, client } = await startTestServer(new FakeControl(), { tokenFile: join(newDirectory(), 'tokens') });
   const settings = '000000040000000000';
-  const headers = '000009010400000001838604022f78010178'; // POST /x
-  const reset = '00000403000000000100000002'; // with INTERNAL_ERROR
+  const headers = '000009010400000001838604022f78010178'; // HEADERS frame for `POST /x`.
+  const reset = '00000403000000000100000002'; // RST_STREAM frame with INTERNAL_ERROR.
   const socket = connect(Number(server.address.split(':')[1]), '127.0.0.1');
   socket.write(
     `PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n${Buffer.from(settings + headers + reset, 'hex').toString('latin1')}`,
     'latin1',
   );
-  expect(await callError(client.getNode({}))).toMatchObject({ reason: 'UNAUTHENTICATED' }); // an error that nobody handles fails the run
+  // An unhandled stream error in the server would fail the test run.
+  expect(await callError(client.getNode({}))).toMatchObject({ reason: 'UNAUTHENTICATED' });
   socket.destroy();
 });
 
-test('probes need no credentials, but a watch does', async () => {
+test("the health service allows Check without credentials but rejects Watch", async () => {
   const { channel } = await startSecureServer();
   const health = createClient(HealthDefinition, channel);
   expect(await health.check({})).toEqual({ status: 1 });
   await expect(stepReader(health.watch({})).next()).rejects.toMatchObject({ code: Status.UNAUTHENTICATED });
 });
 
-test('refused calls are counted among those of their method, and made-up methods are not', async () => {
+test("call metrics count rejected calls of known methods and ignore unknown methods", async () => {
   const ended: [path: string, status: Status][] = [];
   const calls = {
     add: () => {},
@@ -250,19 +253,19 @@ const methods = [...REGISTRY].flatMap((type) =>
   type.kind === 'service' ? type.methods.map(({ name }) => `/${type.typeName}/${name}`) : [],
 );
 
-test('every method of the API has a scope: without one nobody may call it from another machine', () => {
+test("every API method has a required scope", () => {
   expect(methods).toContain('/peerster.v1.NodeService/SendMessage');
   expect(methods.filter((path) => neededScope(path) === undefined)).toEqual([]);
 });
 
-test('only probes need no credentials', () => {
+test("only the health probes are public", () => {
   expect(methods.filter((path) => neededScope(path) === 'public')).toEqual([
     '/grpc.health.v1.Health/Check',
     '/grpc.health.v1.Health/List',
   ]);
 });
 
-test('what ends a node, or takes it into a run, needs the highest scope', () => {
+test("only Shutdown and AttachmentService methods require the admin scope", () => {
   const highest = methods.filter((path) => neededScope(path) === 'admin');
   expect(highest.filter((path) => !path.startsWith('/peerster.v1alpha.AttachmentService/'))).toEqual([
     '/peerster.v1.NodeService/Shutdown',

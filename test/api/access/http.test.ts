@@ -18,7 +18,7 @@ interface Answer {
   readonly text: string;
 }
 
-/** Sends a request as curl does: it offers both versions of HTTP, and looks for the address in the certificate. */
+/** Sends an HTTPS request like curl does, offering both HTTP versions and verifying the address in the certificate. */
 function askSecurely(
   url: string,
   directory: string,
@@ -60,7 +60,7 @@ async function startSecureWeb(port?: number) {
 test.each([
   ['on the port of gRPC', undefined],
   ['on a port of its own', 0],
-])('curl and browsers call over TLS %s, with a certificate of the scope that the method needs', async (_, port) => {
+])("HTTPS calls %s require a certificate with a sufficient scope", async (_, port) => {
   const { web, directory, server } = await startSecureWeb(port);
   expect(web.url).toMatch(/^https:/);
   const method = `${web.url}/peerster.v1.NodeService/SendMessage`;
@@ -82,7 +82,7 @@ test.each([
   expect((await connectWith(server.address, directory).getNode({})).node?.name).toBe('ann');
 });
 
-test('a link with a token opens the page, and from then on the browser has the token', async () => {
+test("a login link stores its token in a cookie that authenticates later same-origin requests", async () => {
   const { web, directory } = await startSecureWeb();
   const opened = await askSecurely(`${web.url}/?token=secret`, directory, { anonymous: true });
   expect([opened.status, opened.headers.location]).toEqual([303, './']);
@@ -105,7 +105,7 @@ test('a link with a token opens the page, and from then on the browser has the t
   ).toBe(403);
 });
 
-test('an old token does not hide a valid certificate, and of two that are valid the wider scope counts', async () => {
+test("a stale token does not override a valid certificate, and the higher of two valid scopes applies", async () => {
   const { web, directory } = await startSecureWeb();
   const method = `${web.url}/peerster.v1.NodeService/SendMessage`;
   const reader = await makeClientDirectory(directory, 'read');
@@ -117,7 +117,7 @@ test('an old token does not hide a valid certificate, and of two that are valid 
   ]);
 });
 
-test('a call whose token is taken back ends with the reason', async () => {
+test("open HTTP calls fail with UNAUTHENTICATED when their token is revoked", async () => {
   const tokenFile = makeTokenFile('of-alice\nof-bob');
   const control = new FakeControl();
   control.files.shareBytes = async (_, pieces) => {
@@ -156,7 +156,7 @@ test('a call whose token is taken back ends with the reason', async () => {
     expect([answer.status, await answer.text()]).toEqual([401, expect.stringMatching(reason)]);
 });
 
-test('who comes in plain text is led to TLS', async () => {
+test("a TLS port redirects plaintext page requests to HTTPS and rejects plaintext API calls", async () => {
   const { server } = await startSecureWeb();
   const url = `http://${server.address}`;
   expect(await ask(url)).toMatchObject({ status: 308, headers: { location: `https://${server.address}/` } });

@@ -13,7 +13,7 @@ import { newDirectory } from '../../support/test-directory.js';
 import { FakeControl } from '../fake-control.js';
 import { type NodeClient, startTestServer, type TestServer } from '../test-server.js';
 
-/** A server that speaks TLS, and its directory of certificates. */
+/** Starts a test server with TLS, and returns the server with its certificate directory. */
 export async function startSecureServer(
   options: Partial<ServeOptions> = {},
 ): Promise<TestServer & { readonly directory: string }> {
@@ -21,7 +21,7 @@ export async function startSecureServer(
   return { ...(await startTestServer(new FakeControl(), { tls: directory, ...options })), directory };
 }
 
-/** The directory of a client of this scope, made by a server's authority. */
+/** Creates a client directory with a certificate of the given scope, issued by the CA in the directory `server`. */
 export async function makeClientDirectory(server: string, scope: AccessScope, days = 1): Promise<string> {
   const directory = newDirectory();
   await issueClient(new CertificateDirectory(server), new CertificateDirectory(directory), {
@@ -32,14 +32,14 @@ export async function makeClientDirectory(server: string, scope: AccessScope, da
   return directory;
 }
 
-/** The path of a new file of tokens. */
+/** Writes a temporary token file and returns its path. */
 export function makeTokenFile(text: string): string {
   const path = join(newDirectory(), 'tokens');
   writeFileSync(path, text);
   return path;
 }
 
-/** A client with what a directory and a token show. `more`: other metadata of its calls. */
+/** Creates a client that authenticates with a certificate directory and a token, and sends `extraMetadata`. */
 export function connectWith(
   address: string,
   tls: string,

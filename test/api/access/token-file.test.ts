@@ -8,7 +8,7 @@ afterEach(() => void vi.restoreAllMocks());
 
 const open = (text: string) => new TokenFile(makeTokenFile(text));
 
-test('blanks, comments and the line ends of other systems are no part of a token', () => {
+test("TokenFile ignores whitespace, comments, a byte order mark and CRLF line endings", () => {
   const tokens = open('\uFEFF# issue#5\r\n\r\n  read \t one  # of ann\r\ntwo\r\n');
   expect(['one', 'two', 'read', '', 'two\r'].map((token) => tokens.find(token))).toEqual([
     'read',
@@ -24,18 +24,19 @@ test.each([
   ['a token with a #', 'admin half#half\n'],
   ['a scope that there is not', 'reader one\n'],
   ['two tokens on a line', 'read one two\n'],
-])('%s is refused, and allows nothing', (_, text) => {
+])("TokenFile rejects a file that contains %s", (_, text) => {
   expect(() => open(text)).toThrow(
     /cannot load token file .*: line 1: (expected "TOKEN" or "SCOPE TOKEN"|a token must not contain "#")/,
   );
 });
 
-test('a wrong line in a file that is in use is reported once, and the tokens of before count until it is mended', () => {
+test("TokenFile warns once and keeps the old tokens after a bad edit, and rejects all tokens if the file is deleted", () => {
   const tokens = open('read one\n');
   const faults: string[] = [];
   tokens.onFault = (fault) => void faults.push(fault);
   let now = performance.now();
-  vi.spyOn(performance, 'now').mockImplementation(() => (now += 2_000)); // each search looks at the file
+  // Advance the clock so that every lookup checks the file for changes.
+  vi.spyOn(performance, 'now').mockImplementation(() => (now += 2_000));
   const search = () => ['one', 'two'].map((token) => tokens.find(token));
   expect(search()).toEqual(['read', undefined]);
   writeFileSync(tokens.path, 'write two\nreader three\n');

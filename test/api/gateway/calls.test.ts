@@ -8,7 +8,7 @@ import { newDirectory } from '../../support/test-directory.js';
 import { callError } from '../test-server.js';
 import { ask, call, startWebServer, talk } from './test-web-server.js';
 
-test('an error has the code, the text and the reason that gRPC gives', async () => {
+test("a JSON error has the same code, message and reason as the gRPC error", async () => {
   const { client, web } = await startWebServer();
   const { message, reason } = await callError(client.sendMessage({ text: '' }));
   const { status, text } = await call(web.url, 'SendMessage', { text: '' });
@@ -20,7 +20,7 @@ test('an error has the code, the text and the reason that gRPC gives', async () 
   });
 });
 
-test('what is no call is answered with what to do', async () => {
+test("the gateway rejects a wrong content type, HTTP method or path with the matching status", async () => {
   const { web } = await startWebServer();
   const method = `${web.url}/peerster.v1.NodeService/GetNode`;
   const form = { method: 'POST', headers: { 'content-type': 'application/x-www-form-urlencoded' }, body: '{}' };
@@ -33,7 +33,7 @@ test('what is no call is answered with what to do', async () => {
     expect([path, (await ask(`${web.url}${path}`, { method: 'POST' })).status]).toEqual([path, 404]);
 });
 
-test('a request that is no JSON, or has what its message has not, is refused with the place', async () => {
+test("the gateway rejects malformed JSON and unknown fields with status 400", async () => {
   const { web } = await startWebServer();
   for (const method of ['SendMessage', 'WatchRumors']) {
     const { status, text } = await call(web.url, method, { nothing: 1 });
@@ -58,13 +58,13 @@ test.each([
     { filter: { kind: 'rumor' } },
     'filter.kind: unknown MessageKind value "rumor"; valid values: MESSAGE_KIND_UNSPECIFIED, ',
   ],
-])('a wrong request of %s is answered with what would be right', async (method, request, message) => {
+])("the error for an invalid %s request describes the valid input", async (method, request, message) => {
   const { web } = await startWebServer();
   const { status, text } = await call(web.url, method, request);
   expect([status, JSON.parse(text).message]).toEqual([400, expect.stringContaining(message)]);
 });
 
-test('a text that is no Unicode is refused, not changed', async () => {
+test("the gateway rejects invalid Unicode instead of replacing it", async () => {
   const { control, web } = await startWebServer();
   for (const body of [Buffer.from('{"text":"caf\xe9"}', 'latin1'), '{"text":"\\ud800"}']) {
     const options = { method: 'POST', headers: { 'content-type': 'application/json' }, body };
@@ -74,7 +74,7 @@ test('a text that is no Unicode is refused, not changed', async () => {
   expect(control.log.end).toBe(0);
 });
 
-test('a request may be as large as over gRPC, and no larger', async () => {
+test("the gateway enforces the same request size limit as gRPC", async () => {
   const { client, web } = await startWebServer();
   const text = 'x'.repeat(4 * 1_024 * 1_024);
   await expect(client.sendMessage({ text })).rejects.toMatchObject({ code: Status.RESOURCE_EXHAUSTED });
@@ -88,7 +88,7 @@ test('a request may be as large as over gRPC, and no larger', async () => {
   });
 });
 
-test('a stream has a line of JSON for each response, and an error in its last one', async () => {
+test("a JSON stream has one line per response and reports an error in its last line", async () => {
   const { control, web } = await startWebServer();
   control.accept('bob', 'first\nline');
   const all = call(web.url, 'WatchRumors', { fromBeginning: true });
@@ -111,7 +111,7 @@ test.each([
   ['WatchRumors', 'application/json', '{}'],
   ['WatchEvents', 'application/connect+proto', new Uint8Array(5)],
   ['AwaitRumors', 'application/json', '{"versionVector":[{"origin":"bob","lastId":1}]}'],
-])('a caller of %s who is gone ends the call, and nothing is reported', async (method, type, body) => {
+])("%s ends without an internal error when the HTTP client disconnects", async (method, type, body) => {
   const { control, web, faults } = await startWebServer();
   const leaving = new AbortController();
   const options = { method: 'POST', headers: { 'content-type': type }, body, signal: leaving.signal };
@@ -123,7 +123,7 @@ test.each([
   expect(faults).toEqual([]);
 });
 
-test('a call that may take so long answers before, with what is missing', async () => {
+test("AwaitRumors reports the missing rumors before the Connect timeout expires", async () => {
   const { web } = await startWebServer();
   const answer = await call(
     web.url,
@@ -137,7 +137,7 @@ test('a call that may take so long answers before, with what is missing', async 
   ]);
 });
 
-/** Without the port of the server. */
+/** Host header values, without a port, that the server must accept. */
 const OWN_HOSTS = [
   '127.0.0.1',
   'localhost',
@@ -157,12 +157,12 @@ const FOREIGN_HOSTS = [
   'localhost:99999',
 ];
 
-test.each([...OWN_HOSTS, 'localhost:1'])('a request for the host %s is answered', async (host) => {
+test.each([...OWN_HOSTS, 'localhost:1'])("the web server accepts the Host header %s", async (host) => {
   const { web } = await startWebServer();
   expect((await call(web.url, 'GetNode', {}, { host })).status).toBe(200);
 });
 
-test.each(FOREIGN_HOSTS)('a request for the host "%s" is refused, for the page, too', async (host) => {
+test.each(FOREIGN_HOSTS)("the web server rejects the Host header \"%s\" for both the API and the web UI", async (host) => {
   const { web, faults } = await startWebServer();
   for (const answer of [await call(web.url, 'GetNode', {}, { host }), await ask(web.url, { headers: { host } })]) {
     expect(answer.status).toBe(403);
@@ -174,7 +174,7 @@ test.each(FOREIGN_HOSTS)('a request for the host "%s" is refused, for the page, 
   expect(faults).toEqual([]);
 });
 
-test('a refused call is answered in its own protocol, so that its caller can show why', async () => {
+test("the web server rejects a cross-origin call with an error in the protocol of the request", async () => {
   const { web } = await startWebServer();
   const message = expect.stringContaining('cross-origin requests from http://other.example are not allowed');
   const headers = { origin: 'http://other.example' };
@@ -192,7 +192,7 @@ test('a refused call is answered in its own protocol, so that its caller can sho
   expect(JSON.parse(body.subarray(5).toString())).toEqual({ error: { code: 'permission_denied', message } });
 });
 
-test('a proxy in front may have another name, and hands on what is streamed', async () => {
+test("the web server accepts a configured public origin and disables proxy buffering", async () => {
   const { web } = await startWebServer(undefined, { origins: ['https://lab.example'] });
   const { status, headers } = await call(
     web.url,
@@ -209,14 +209,14 @@ test('a proxy in front may have another name, and hands on what is streamed', as
   expect((await call(web.url, 'GetNode', {}, { host: 'other.example' })).status).toBe(403);
 });
 
-test('a request without a host is refused', async () => {
+test("the web server rejects a request without a Host header", async () => {
   const { web } = await startWebServer();
   expect(await talk(web.url, 'GET / HTTP/1.0\r\n\r\n')).toMatch(/^HTTP\/1.1 403 .*host "" is not allowed/s);
   expect(await talk(web.url, 'GET / HTTP/1.1\r\nHost:\r\nConnection: close\r\n\r\n')).toMatch(/^HTTP\/1.1 403 /);
   expect(await talk(web.url, 'GET / HTTP/1.1\r\nConnection: close\r\n\r\n')).toMatch(/^HTTP\/1.1 400 /);
 });
 
-test('pages of this server may call it, whatever they write its address like', async () => {
+test("the web server accepts same-origin requests regardless of how the address is written", async () => {
   const { web } = await startWebServer();
   const port = new URL(web.url).port;
   for (const [host, origin] of [
@@ -229,7 +229,7 @@ test('pages of this server may call it, whatever they write its address like', a
 });
 
 test.each(['http://evil.example', 'https://127.0.0.1', 'http://127.0.0.1:1', 'null', ''])(
-  'a page of the origin "%s" can neither call nor share nor read',
+  "a page from the origin \"%s\" cannot call methods, upload files or read files",
   async (origin) => {
     const { web, control } = await startWebServer();
     const answers = [
@@ -242,7 +242,7 @@ test.each(['http://evil.example', 'https://127.0.0.1', 'http://127.0.0.1:1', 'nu
   },
 );
 
-test('a picture or a link of another site reads no file, but a link may lead to the page', async () => {
+test("another site can link to the web UI but cannot load files", async () => {
   const { web } = await startWebServer();
   for (const site of ['cross-site', 'same-site']) {
     const headers = { 'sec-fetch-site': site };
@@ -253,13 +253,13 @@ test('a picture or a link of another site reads no file, but a link may lead to 
 
 const HTML = '<!doctype html><title>Peerster</title>ünï';
 
-/** Where a page will be. */
+/** Returns a temporary path for the web UI's HTML file, which does not exist yet. */
 function makePagePath(): string {
   const directory = newDirectory();
   return join(directory, 'page.html');
 }
 
-test('the page is at the root, whatever the query, and compressed for who can read that', async () => {
+test("the web server serves the web UI at the root path with any query, and supports gzip", async () => {
   const page = makePagePath();
   writeFileSync(page, HTML);
   const { web } = await startWebServer(undefined, { page });
@@ -274,7 +274,7 @@ test('the page is at the root, whatever the query, and compressed for who can re
   expect(await ask(web.url, { method: 'POST' })).toMatchObject({ status: 405, headers: { allow: 'GET, HEAD' } });
 });
 
-test('a page that was not built says so, and is there once it is', async () => {
+test("the web server returns 404 until the web UI has been built", async () => {
   const page = makePagePath();
   const { web } = await startWebServer(undefined, { page });
   expect(await ask(web.url)).toMatchObject({ status: 404, text: 'the web UI has not been built; run "make build"\n' });
@@ -282,7 +282,7 @@ test('a page that was not built says so, and is there once it is', async () => {
   expect((await ask(web.url)).text).toBe(HTML);
 });
 
-test('the page names the services of its server', async () => {
+test("the web server inserts its service names into the HTML of the web UI", async () => {
   const page = makePagePath();
   writeFileSync(page, '<meta name="services" content="">');
   const { web } = await startWebServer(undefined, { page });

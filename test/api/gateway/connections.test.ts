@@ -11,10 +11,10 @@ import { ConnectionLimit } from '../../../src/api/server/connection-limit.js';
 import { SharedPort } from '../../../src/api/server/shared-port.js';
 import { call, startWebServer, talk } from './test-web-server.js';
 
-/** What every HTTP/2 client begins with, and an empty frame of settings. */
+/** The HTTP/2 connection preface, followed by an empty SETTINGS frame. */
 const HTTP2_START = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\x04\0\0\0\0\0', 'latin1');
 
-test('gRPC and HTTP are answered at once on one port', async () => {
+test("one port serves gRPC and HTTP calls concurrently", async () => {
   const { client, server, web } = await startWebServer();
   expect(web.url).toBe(`http://${server.address}`);
   const texts = Array.from({ length: 40 }, (_, number) => `text ${number}`);
@@ -27,7 +27,7 @@ test('gRPC and HTTP are answered at once on one port', async () => {
   expect(messages.map(({ text }) => text).sort()).toEqual(texts.sort());
 });
 
-test('a first byte with which both protocols begin decides nothing yet', async () => {
+test("protocol detection waits for more bytes when the first byte is ambiguous", async () => {
   const { web } = await startWebServer();
   expect(await talk(web.url, 'P', 'OST /none HTTP/1.0\r\nHost: localhost\r\n\r\n')).toMatch(/^HTTP\/1.1 404 /);
   const { port } = new URL(web.url);
@@ -35,11 +35,11 @@ test('a first byte with which both protocols begin decides nothing yet', async (
   for (const byte of HTTP2_START)
     await new Promise((resolve) => socket.write(Buffer.of(byte), () => setImmediate(resolve)));
   const [settings] = (await once(socket, 'data')) as [Buffer];
-  expect(settings[3]).toBe(4); // the type of a frame of settings
+  expect(settings[3]).toBe(4); // Frame type 4 is SETTINGS.
   socket.destroy();
 });
 
-test('the web server has a port of its own where it is asked to, and where the port of gRPC cannot be shared', async () => {
+test("the web server uses a separate port on request, or if the gRPC port cannot be shared", async () => {
   const apart = await startWebServer(undefined, { port: 0 });
   expect(apart.web.url).not.toContain(apart.server.address);
   expect((await call(apart.web.url, 'GetNode')).status).toBe(200);
@@ -52,7 +52,7 @@ test('the web server has a port of its own where it is asked to, and where the p
 });
 
 test.each(['WatchRumors', 'AwaitRumors'])(
-  'when the node closes, %s ends with a reason, and every connection is gone',
+  "closing the node fails %s with CLOSED and closes all connections",
   async (method) => {
     const { client, control, server, web } = await startWebServer();
     const [silent, idle] = [connect(server.port, '127.0.0.1'), await openHttp(web.url)];
@@ -68,7 +68,7 @@ test.each(['WatchRumors', 'AwaitRumors'])(
   },
 );
 
-test('a stream whose reader has stopped keeps no server from closing', async () => {
+test("a client that stops reading a stream does not prevent the server from closing", async () => {
   const { control, server, web } = await startWebServer();
   for (let i = 0; i < 1_500; i++) control.accept('bob', 'x'.repeat(8_000));
   const socket = connect(server.port, '127.0.0.1');
@@ -84,7 +84,7 @@ test('a stream whose reader has stopped keeps no server from closing', async () 
   await ended;
 });
 
-test('a silent connection makes room where too many are open, whichever protocol it speaks', async () => {
+test("the connection limit evicts idle connections, whether or not their protocol is known", async () => {
   const http = createHttpServer((_, response) => response.end('from HTTP'));
   const grpc = createServer((socket) => socket.resume().end('from gRPC')).listen(0, '127.0.0.1');
   await once(grpc, 'listening');
@@ -107,7 +107,7 @@ test('a silent connection makes room where too many are open, whichever protocol
   await once(grpc.close(), 'close');
 });
 
-/** A connection on which HTTP has answered, and which stays open. */
+/** Opens a keep-alive HTTP connection and waits for the first response. */
 async function openHttp(url: string): Promise<Socket> {
   const socket = connect(Number(new URL(url).port), '127.0.0.1');
   socket.write('GET / HTTP/1.1\r\nHost: localhost\r\n\r\n');
@@ -115,7 +115,7 @@ async function openHttp(url: string): Promise<Socket> {
   return socket;
 }
 
-test('an open call keeps its connection, and where all have one the newcomer is refused', async () => {
+test("the connection limit rejects a new connection if all connections have an active call", async () => {
   const http = createHttpServer(
     (request, response) => void (request.url === '/end' ? response.end('done') : response.write('first, ')),
   );
@@ -136,7 +136,7 @@ test('an open call keeps its connection, and where all have one the newcomer is 
   http.close();
 });
 
-test('a gRPC connection is idle once its last call is over', async () => {
+test("the connection limit can evict a gRPC connection after its last call ends", async () => {
   const server = createHttp2Server().listen(0, '127.0.0.1');
   await once(server, 'listening');
   new ConnectionLimit(2).watchGrpc(server);
@@ -160,10 +160,10 @@ test('a gRPC connection is idle once its last call is over', async () => {
   server.close();
 });
 
-/** ms without a byte. */
+/** Idle timeout for the tests, in milliseconds. */
 const LIMIT = 500;
 
-/** A connection to a server that requires progress. */
+/** Starts an HTTP server with an idle timeout, and connects to that server. */
 async function connectTo(answer: RequestListener): Promise<Socket> {
   const http = createHttpServer({ requestTimeout: 0 }, answer).listen(0, '127.0.0.1');
   requireProgress(http, LIMIT);
@@ -172,7 +172,7 @@ async function connectTo(answer: RequestListener): Promise<Socket> {
   return connect((http.address() as AddressInfo).port, '127.0.0.1');
 }
 
-test('a request whose body does not come is refused with the reason, and its connection closed', async () => {
+test("the web server responds with 408 and closes the connection when a request body stalls", async () => {
   const socket = await connectTo(
     (request, response) =>
       void text(request).then(
@@ -184,7 +184,7 @@ test('a request whose body does not come is refused with the reason, and its con
   expect(await text(socket)).toMatch(/^HTTP\/1.1 408 [^]*timed out after 0.5 s waiting for the rest of the request/);
 });
 
-test('a slow body that goes on coming arrives, and an answer may take its time', async () => {
+test("the idle timeout does not affect a slow but steady upload or a slow response", async () => {
   const socket = await connectTo((request, response) => {
     void text(request).then((body) => setTimeout(() => response.end(`got ${body}`), 2 * LIMIT));
   });

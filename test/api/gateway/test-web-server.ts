@@ -11,7 +11,7 @@ interface TestWebServer<Control extends NodeControl> extends TestServer<Control>
   readonly web: WebServer;
 }
 
-/** A server of a node with a web server on the same port, or on another one. Closed at the end of the test. */
+/** Starts a test server and a web server, by default on the same port. Both close when the test ends. */
 export async function startWebServer<Control extends NodeControl = FakeControl>(
   control?: Control,
   {
@@ -33,7 +33,7 @@ interface Answer {
   readonly text: string;
 }
 
-/** Sends a request with just these headers, unlike `fetch`. */
+/** Sends an HTTP request. Unlike `fetch`, this function allows any header and does not normalize the path. */
 export function ask(
   url: string,
   {
@@ -58,7 +58,7 @@ export function ask(
   });
 }
 
-/** Calls a method of NodeService with JSON. */
+/** Calls a NodeService method with a JSON request. */
 export function call(
   url: string,
   method: string,
@@ -72,7 +72,7 @@ export function call(
   });
 }
 
-/** Sends bytes on a connection, piece by piece, and returns everything that came until the server closed it. */
+/** Writes each piece separately to a new TCP connection, and returns all data received until the server closes it. */
 export async function talk(url: string, ...pieces: readonly (string | Uint8Array)[]): Promise<string> {
   const { hostname, port } = new URL(url);
   const socket = connect({ host: hostname, port: Number(port), noDelay: true });

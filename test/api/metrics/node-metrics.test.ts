@@ -24,7 +24,7 @@ interface ObservedNode<Control> {
   readonly node: Control;
   readonly server: NodeMetricsServer;
   readonly scrape: () => Promise<ReadonlyMap<string, ParsedMetric>>;
-  /** Asks a probe. */
+  /** Sends a GET request to the metrics server, and returns the status and the body. */
   readonly probe: (path: string) => Promise<readonly [status: number, text: string]>;
 }
 
@@ -42,13 +42,13 @@ async function observe<Control extends NodeControl>(node: Control): Promise<Obse
   return { node, server, probe: ask, scrape: async () => readExposition((await ask('/metrics'))[1]) };
 }
 
-/** A node whose log is on a disk that the test plays. */
+/** Creates a fake node whose log disk is controlled by the test. */
 function controlWithDisk(logDisk: ObservedDisk): NodeControl {
   return Object.assign(new FakeControl(), { logDisk, storage: { bytes: 4_096 } as StorageControl });
 }
 
-describe('the metrics of a node', () => {
-  test('show what it has accepted, sent and heard, and whom it knows', async () => {
+describe("node metrics", () => {
+  test("the metrics report accepted messages, traffic, peers and routes", async () => {
     const ann = await start('ann');
     const bob = await start('bob', { peers: [ann.node.info.gossipAddress] });
     await bob.node.ready();
@@ -80,7 +80,7 @@ describe('the metrics of a node', () => {
     expect(valueOf(there, 'process_resident_memory_bytes')).toBeGreaterThan(1e6);
   });
 
-  test('have no text, and not one series more for origins and peers that somebody invents', async () => {
+  test("the metrics expose no message text and gain no series from forged origins or peers", async () => {
     const { node, probe, scrape } = await start('ann');
     const before = countSeries(await scrape());
     const attackers = await Promise.all(Array.from({ length: 20 }, () => openSocket()));
@@ -95,7 +95,7 @@ describe('the metrics of a node', () => {
     expect((await probe('/metrics'))[1]).not.toMatch(/secret|origin-/);
   });
 
-  test('count retransmissions to a peer that does not answer', async () => {
+  test("the metrics count retransmissions to an unresponsive peer", async () => {
     const silent = await openSocket();
     const { node, scrape } = await start('ann', {
       peers: [`127.0.0.1:${silent.address().port}`],
@@ -105,7 +105,7 @@ describe('the metrics of a node', () => {
     await expect.poll(async () => valueOf(await scrape(), 'peerster_retransmissions_total')).toBeGreaterThan(0);
   });
 
-  test('have the syncs of a log on disk', async () => {
+  test("the metrics report the size of the log on disk and the duration of syncs", async () => {
     const logDisk: ObservedDisk = { onSync() {} };
     const { scrape } = await observe(controlWithDisk(logDisk));
     for (const ms of [0.2, 3, 700]) logDisk.onSync(ms);
@@ -116,7 +116,7 @@ describe('the metrics of a node', () => {
     expect(valueOf(metrics, 'peerster_log_sync_duration_seconds_bucket', { le: '0.005' })).toBe(2);
   });
 
-  test('count the calls of its API by method and status, by gRPC and by JSON', async () => {
+  test("the metrics count API calls by method and status", async () => {
     const { node, server, scrape } = await start('ann');
     const { client, server: api } = await startTestServer(node, { calls: server.calls });
     await client.sendMessage({ text: 'hello' });
@@ -131,14 +131,14 @@ describe('the metrics of a node', () => {
     expect(valueOf(metrics, 'grpc_server_handling_seconds_count', labels)).toBe(2);
     const watched = { grpc_method: 'WatchRumors', grpc_type: 'server_stream' };
     expect(valueOf(metrics, 'grpc_server_started_total', watched)).toBe(1);
-    expect(valueOf(metrics, 'grpc_server_handled_total', watched)).toBe(0); // it is still open
+    expect(valueOf(metrics, 'grpc_server_handled_total', watched)).toBe(0); // The stream is still open.
     expect(valueOf(metrics, 'grpc_server_started_total', { grpc_method: 'Shutdown' })).toBe(0);
     node.close();
     await callError(watch.next());
     expect(valueOf(await scrape(), 'grpc_server_handled_total', { ...watched, grpc_code: 'UNAVAILABLE' })).toBe(1);
   });
 
-  test('are all that the dashboard and the alerts ask for', async () => {
+  test("the node exports every metric that the example dashboard and alerts use", async () => {
     const { scrape } = await observe(controlWithDisk({ onSync() {} }));
     const known = new Set(['up', ...(await scrape()).keys()]);
     for (const file of ['dashboard.json', 'alerts.yml']) {
@@ -152,21 +152,22 @@ describe('the metrics of a node', () => {
   });
 });
 
-describe('the probes of a node', () => {
-  test('say that it is alive from the start, and ready once it may issue ids', async () => {
+describe("health probes", () => {
+  test("a node is live immediately and becomes ready once it can assign rumor IDs", async () => {
     const silent = await openSocket();
     const settings = { idRecoveryTimeout: 60_000 };
     const { node, probe, scrape } = await start('ann', { peers: [`127.0.0.1:${silent.address().port}`], settings });
     expect(await probe('/livez')).toEqual([200, 'ok\n']);
     expect(await probe('/readyz')).toEqual([503, expect.stringContaining('cannot publish until a peer reports')]);
     expect(valueOf(await scrape(), 'peerster_ready')).toBe(0);
-    await start('bob', { peers: [node.info.gossipAddress] }); // it says at once what it holds: nothing of ann
+    // Bob immediately sends a Status, which shows that ann has not used any IDs.
+    await start('bob', { peers: [node.info.gossipAddress] });
     await node.ready();
     expect(await probe('/readyz')).toEqual([200, 'ok\n']);
     expect(valueOf(await scrape(), 'peerster_ready')).toBe(1);
   });
 
-  test('say that a node stands still whose timers are long overdue, unless somebody wants that', async () => {
+  test("the liveness probe fails if timers are long overdue, unless the node was paused deliberately", async () => {
     const { node } = await start('ann');
     node.pause();
     const inAMinute = Object.assign(Object.create(node) as NodeControl, {
@@ -177,7 +178,7 @@ describe('the probes of a node', () => {
     expect(await healthOfNode(inAMinute, () => true).livenessProblem()).toBeUndefined();
   });
 
-  test('are answered also where somebody else holds many connections open', async () => {
+  test("probes succeed while another client keeps many connections open", async () => {
     const { server, probe } = await start('ann');
     const open = Array.from({ length: 100 }, () =>
       connect(Number(new URL(server.url).port), '127.0.0.1').on('error', () => {}),
@@ -187,14 +188,14 @@ describe('the probes of a node', () => {
     for (const socket of open) socket.destroy();
   });
 
-  test('say that a closing node is not ready, and need not be started again', async () => {
+  test("a closing node is live but not ready", async () => {
     const { node, probe } = await start('ann');
     node.close();
     expect(await probe('/readyz')).toEqual([503, 'the node is closing\n']);
     expect(await probe('/livez')).toEqual([200, 'ok\n']);
   });
 
-  test('are the only things there', async () => {
+  test("the metrics server rejects unknown paths and POST requests", async () => {
     const { server, probe } = await start('ann');
     expect(await probe('/')).toEqual([404, 'not found; valid paths: /metrics, /livez, /readyz\n']);
     expect((await fetch(server.url, { method: 'POST' })).status).toBe(405);
@@ -202,8 +203,8 @@ describe('the probes of a node', () => {
   });
 });
 
-describe('the port of metrics', () => {
-  test('is open to this machine only, unless an address is named', () => {
+describe("metrics address", () => {
+  test("a bare metrics port binds to the loopback address", () => {
     expect(parseMetricsAddress('9100', '-metrics')).toEqual({ host: '127.0.0.1', port: 9_100, flag: '-metrics' });
     expect(parseMetricsAddress('0.0.0.0:9100', '-metrics')).toMatchObject({ host: '0.0.0.0', port: 9_100 });
     expect(() => parseMetricsAddress(':9100', '-metrics')).toThrow(
@@ -211,7 +212,7 @@ describe('the port of metrics', () => {
     );
   });
 
-  test('that is in use is one clear error', async () => {
+  test("serveNodeMetrics explains that the port is in use", async () => {
     const { node, server } = await start('ann');
     const { port } = new URL(server.url);
     expect(await captureAsyncError(serveNodeMetrics(node, parseMetricsAddress(port, '-metrics')))).toMatchObject({

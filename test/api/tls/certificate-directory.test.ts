@@ -22,7 +22,7 @@ beforeEach(() => void (directory = new CertificateDirectory(newDirectory())));
 const certificateOf = (file: 'ca.pem' | 'server.pem' | 'client.pem'): X509Certificate =>
   new X509Certificate(directory.read(file));
 
-test('nodes that make one directory at the same moment end up with certificates that fit together', async () => {
+test("concurrent initialization of one directory produces a consistent set of certificates", async () => {
   await Promise.all(Array.from({ length: 8 }, () => completeDirectory(new CertificateDirectory(directory.path))));
   expect(readdirSync(directory.path).sort()).toEqual([
     'ca-key.pem',
@@ -36,12 +36,13 @@ test('nodes that make one directory at the same moment end up with certificates 
   for (const name of ['server', 'client'] as const) {
     const certificate = certificateOf(`${name}.pem`);
     expect(certificate.checkIssued(authority) && certificate.verify(authority.publicKey)).toBe(true);
-    createSecureContext({ cert: directory.read(`${name}.pem`), key: directory.read(`${name}-key.pem`) }); // it throws for another's key
+    // This throws if the key does not match the certificate.
+    createSecureContext({ cert: directory.read(`${name}.pem`), key: directory.read(`${name}-key.pem`) });
   }
   for (const file of readdirSync(directory.path)) expect(statSync(join(directory.path, file)).mode & 0o077).toBe(0);
 });
 
-test('a second start changes nothing, and one in the last month renews the certificate for the same key', async () => {
+test("the server certificate is renewed, with the same key, only when it expires within 30 days", async () => {
   expect(await completeDirectory(directory)).toBe(true);
   const first = directory.read('server.pem');
   expect(await completeDirectory(directory)).toBe(false);
@@ -55,7 +56,7 @@ test('a second start changes nothing, and one in the last month renews the certi
   expect(new Set(hostsOf(renewed)).size).toBe(hostsOf(renewed).length);
 });
 
-test('the copy of a client serves nobody, and a directory without its authority is not made anew', async () => {
+test("initialization rejects a client's directory and a directory that has lost ca.pem", async () => {
   await completeDirectory(directory);
   for (const file of ['ca-key.pem', 'server.pem', 'server-key.pem']) rmSync(join(directory.path, file));
   await expect(completeDirectory(directory)).rejects.toThrow('a server requires server.pem and server-key.pem');
@@ -63,16 +64,17 @@ test('the copy of a client serves nobody, and a directory without its authority 
   await expect(completeDirectory(directory)).rejects.toThrow('found client.pem but no ca.pem');
 });
 
-test('a file that is no certificate is named', async () => {
+test("the error for an invalid ca.pem names the directory", async () => {
   await completeDirectory(directory);
   writeFileSync(join(directory.path, 'ca.pem'), 'x');
   await expect(completeDirectory(directory)).rejects.toThrow(directory.path);
 });
 
-test('a server starts with no file that would let in strangers or nobody', async () => {
+test("the server rejects empty certificate files, and renewal rejects a mismatched CA key", async () => {
   await completeDirectory(directory);
   const authority = directory.read('ca-key.pem');
-  rmSync(join(directory.path, 'ca-key.pem')); // nothing is made or renewed: the files are the user's own
+  // Without the CA key, the directory resembles one with user-supplied certificates.
+  rmSync(join(directory.path, 'ca-key.pem'));
   for (const file of ['ca.pem', 'server.pem', 'server-key.pem'] as const) {
     const text = directory.read(file);
     directory.replace(file, '');
@@ -86,13 +88,14 @@ test('a server starts with no file that would let in strangers or nobody', async
   await renewServer(directory);
 });
 
-test('a connection that never agrees on a key is closed', async () => {
+test("the TLS server closes a connection that never completes the handshake", async () => {
   await completeDirectory(directory);
   const server = createSecureServer(directory, () => true, 10).listen(0, '127.0.0.1');
   await once(server, 'listening');
   const socket = connect((server.address() as AddressInfo).port, '127.0.0.1');
-  socket.write(Buffer.from([0x16, 3, 1, 2, 0, 1])); // the beginning of a ClientHello
-  socket.on('error', () => {}); // on a busy machine the server may close before it has read this
+  socket.write(Buffer.from([0x16, 3, 1, 2, 0, 1])); // Send only the start of a ClientHello.
+  // On a busy machine, the server may close the connection before reading the data, which causes a reset.
+  socket.on('error', () => {});
   await new Promise((resolve) => socket.resume().once('close', resolve));
   server.close();
 });
