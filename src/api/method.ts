@@ -1,6 +1,6 @@
 // A transport-independent representation of RPC methods, shared by gRPC, the HTTP gateway and in-process clients.
 //
-// A `Method` takes and returns encoded messages. `bindService` creates methods from handlers, which are plain functions
+// An `RpcMethod` takes and returns encoded messages. `bindService` creates methods from handlers, which are plain functions
 // on decoded messages. `instrumentMethod` adds call metrics and converts exceptions to gRPC statuses.
 import { type CallContext, type CallOptions, Status } from 'nice-grpc-common';
 import { invalidRequest } from '../core/protocol/errors.js';

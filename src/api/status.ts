@@ -1,29 +1,32 @@
-// What callers of the API get where a method throws: a gRPC status, whose details have the reason for programs, one ErrorInfo with the error's code and its
-// metadata.
+// Converts exceptions to gRPC statuses. Each status carries one google.rpc.ErrorInfo with the error's code and
+// metadata, so that programs can handle errors without parsing messages.
 import { BinaryWriter } from '@bufbuild/protobuf/wire';
 import { type CallContext, ServerError, Status } from 'nice-grpc-common';
 import { ErrorInfo } from 'nice-grpc-error-details';
 import { PeersterError } from '../core/protocol/errors.js';
 import { STATUS } from './status-codes.js';
 
-/** Metadata in the trailer of a failed call: its google.rpc.Status. */
+/** Trailer key for the encoded google.rpc.Status of a failed call. */
 export const DETAILS_KEY = 'grpc-status-details-bin';
 
-/** A status with its google.rpc.Status, encoded. */
+/** A gRPC error together with its encoded google.rpc.Status. */
 interface DetailedStatus {
   readonly error: ServerError;
   readonly details: Uint8Array;
 }
 
-/** Called with a fault of this program: what a method threw that is no `PeersterError`. */
+/** Callback for an exception that is not a `PeersterError`, which indicates a bug in the server. */
 export type OnInternalError = (message: string, error: unknown) => void;
 
-/** The default `OnInternalError`: a warning of the process. */
+/** The default `OnInternalError` callback, which emits a process warning. */
 export function emitWarning(message: string, error: unknown): void {
   process.emitWarning(`${message}: ${error instanceof Error ? error.stack : String(error)}`);
 }
 
-/** The error to throw for what a method has thrown, its details already in the trailer. What another server has answered stays as it is. */
+/**
+ * Converts a handler's exception to a ServerError, and writes the error details to the trailers. An existing
+ * ServerError, such as one forwarded from another server, is returned unchanged.
+ */
 export function answerError(
   error: unknown,
   { signal, trailer }: CallContext,
@@ -40,7 +43,7 @@ export function toStatus({ code, message, metadata }: PeersterError): DetailedSt
   return detailed(STATUS[code], code, message, metadata);
 }
 
-/** The status for a fault of this program. The cause goes to the log, not to the caller. */
+/** Returns the status for an unexpected exception. The cause is logged but not revealed to the client. */
 function internal(): DetailedStatus {
   return detailed(Status.INTERNAL, 'INTERNAL', 'internal error; see the server log for details');
 }
@@ -49,7 +52,10 @@ function canceled(): DetailedStatus {
   return detailed(Status.CANCELLED, 'CANCELLED', 'the caller canceled the call');
 }
 
-/** Characters of a status message and of one fact. They travel in HTTP/2 trailers, of which clients accept about 8 KiB. */
+/**
+ * Maximum lengths of a status message and of a metadata value, in characters. Both are sent in HTTP/2 trailers, which
+ * clients limit to about 8 KiB.
+ */
 const LONGEST = { message: 600, fact: 1_000 };
 
 function detailed(
@@ -66,20 +72,20 @@ function detailed(
   return { error: new ServerError(code, message), details: encodeStatus(code, message, info) };
 }
 
-/** A google.rpc.Status with one ErrorInfo. */
+/** Encodes a google.rpc.Status that contains one ErrorInfo. */
 function encodeStatus(code: Status, message: string, info: Uint8Array): Uint8Array {
   const writer = new BinaryWriter().uint32(8).int32(code).uint32(18).string(message);
   writer.uint32(26).fork().uint32(10).string(`type.googleapis.com/${ErrorInfo.$type}`).uint32(18).bytes(info).join();
   return writer.finish();
 }
 
-/** Cut to a length, and well-formed: half a surrogate pair cannot be percent-encoded, so that the transport would throw. */
+/** Truncates a string and replaces unpaired surrogates, which would make the transport's percent-encoding throw. */
 function truncate(text: string, longest: number): string {
   const cut = text.length <= longest ? text : `${text.slice(0, longest)}…`;
   return cut.replace(/\p{Surrogate}/gu, '\uFFFD');
 }
 
-/** Why the calls of a server end that closes. */
+/** Returns the error with which calls fail when the server shuts down. */
 export function closedError(): PeersterError {
   return new PeersterError('CLOSED', 'the server is shutting down');
 }

@@ -90,9 +90,9 @@ test("AwaitRumors truncates its timeout error when thousands of origins are miss
 test.each([
   ['an entry without an origin', { versionVector: [{ origin: '', lastId: 1 }] }],
   ['a last_id of 0', { versionVector: [{ origin: 'bob', lastId: 0 }] }],
-  ['a name that no node can have', { versionVector: [{ origin: 'b'.repeat(256), lastId: 0 }] }],
+  ['an origin name that is too long', { versionVector: [{ origin: 'b'.repeat(256), lastId: 0 }] }],
   ['a negative timeout', { timeout: { seconds: -1n, nanos: 0 } }],
-  ['a timeout with nonsensical nanos', { timeout: { seconds: 0n, nanos: 2_000_000_000 } }],
+  ['a timeout with out-of-range nanos', { timeout: { seconds: 0n, nanos: 2_000_000_000 } }],
 ])("AwaitRumors rejects %s", async (_what, request) => {
   const { client } = await startTestServer();
   expect(await callError(client.awaitRumors(request))).toMatchObject({

@@ -165,10 +165,10 @@ test("ListMessages returns an empty page for an empty log", async () => {
 
 test.each([
   ['a negative page_size', { pageSize: -1 }],
-  ['a page_token that is none', { pageToken: 'garbage' }],
+  ['a malformed page_token', { pageToken: 'garbage' }],
   ['a page_token with a huge number', { pageToken: `${'9'.repeat(30)}.first-run` }],
-  ['a filter by a kind that does not exist', { filter: { kind: MessageKind.UNRECOGNIZED } }],
-  ['a conversation of rumors', { filter: { conversation: 'bob', kind: MessageKind.MESSAGE_KIND_RUMOR } }],
+  ['a filter with an unknown kind', { filter: { kind: MessageKind.UNRECOGNIZED } }],
+  ['a conversation filter combined with the rumor kind', { filter: { conversation: 'bob', kind: MessageKind.MESSAGE_KIND_RUMOR } }],
 ])("ListMessages rejects %s", async (_what, request) => {
   const { client } = await startTestServer(filled(3));
   expect(await callError(client.listMessages(request))).toMatchObject({

@@ -79,7 +79,7 @@ test("CancelSearch ends the search stream, is idempotent, and rejects an unknown
   await stream.next();
   await ann.client.cancelSearch({ searchId: 1 });
   expect(await stream.rest()).toEqual([ended(SearchEndReason.SEARCH_END_REASON_CANCELED, 0)]);
-  expect(await ann.client.cancelSearch({ searchId: 1 }), 'again').toEqual({});
+  expect(await ann.client.cancelSearch({ searchId: 1 }), 'second CancelSearch call').toEqual({});
   expect(await callError(ann.client.cancelSearch({ searchId: 7 }))).toMatchObject({
     code: Status.NOT_FOUND,
     reason: 'UNKNOWN_SEARCH',
@@ -110,10 +110,10 @@ test("WatchEvents reports search matches and the end of a search", async () => {
 });
 
 test.each([
-  ['no keyword', { keywords: [] }, 'INVALID_REQUEST'],
+  ['an empty keyword list', { keywords: [] }, 'INVALID_REQUEST'],
   ['an empty keyword', { keywords: [''] }, 'INVALID_REQUEST'],
-  ['a budget without end', { keywords: ['f'], budget: 2n ** 64n - 1n }, 'INVALID_REQUEST'],
-  ['the id of no search', { searchId: 3 }, 'UNKNOWN_SEARCH'],
+  ['an excessive budget', { keywords: ['f'], budget: 2n ** 64n - 1n }, 'INVALID_REQUEST'],
+  ['an unknown search ID', { searchId: 3 }, 'UNKNOWN_SEARCH'],
 ])("SearchFiles rejects %s", async (_what, request, reason) => {
   const ann = await start();
   expect(await callError(stepReader(ann.client.searchFiles(request)).next())).toMatchObject({ reason });

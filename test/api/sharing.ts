@@ -38,7 +38,7 @@ export async function shareAndDisconnect(
   await once(call, 'close');
 }
 
-/** A message as it travels in gRPC. */
+/** Adds the five-byte gRPC length prefix to an encoded message. */
 function toGrpcFrame(message: Uint8Array): Uint8Array {
   const frame = new Uint8Array(5 + message.length);
   new DataView(frame.buffer).setUint32(1, message.length);

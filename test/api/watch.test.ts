@@ -114,9 +114,9 @@ async function resumeTokenAt(texts: readonly string[], incarnation = 'first-run'
 }
 
 test.each([
-  ['an earlier run', () => resumeTokenAt(['old'], 'zeroth-run')],
-  ['a log that was longer before it was restored from a backup', () => resumeTokenAt(['new', 'and lost'])],
-  ['a log that has gone on in another way since then', () => resumeTokenAt(['lost'])],
+  ['an earlier incarnation', () => resumeTokenAt(['old'], 'zeroth-run')],
+  ['beyond the end of a restored log', () => resumeTokenAt(['new', 'and lost'])],
+  ['a log that has since diverged', () => resumeTokenAt(['lost'])],
 ])("a resume token from %s restarts the watch at the beginning and sets log_reset", async (_what, next) => {
   const { client, control } = await startTestServer();
   control.accept('bob', 'new');
@@ -149,7 +149,7 @@ test("a watch fails with RESUME_TOKEN_EXPIRED when it falls behind the retained 
 });
 
 test.each([
-  ['a next that nobody returned', { resumeToken: '17' }, Status.INVALID_ARGUMENT, 'INVALID_REQUEST'],
+  ['a malformed resume_token', { resumeToken: '17' }, Status.INVALID_ARGUMENT, 'INVALID_REQUEST'],
   [
     'a progress_interval under 100 ms',
     { progressInterval: { seconds: 0n, nanos: 99_000_000 } },
@@ -163,7 +163,7 @@ test.each([
     'INVALID_REQUEST',
   ],
   [
-    'a kind that does not exist',
+    'an unknown message kind',
     { filter: { kind: MessageKind.UNRECOGNIZED } },
     Status.INVALID_ARGUMENT,
     'INVALID_REQUEST',

@@ -1,3 +1,5 @@
+// The gRPC server. Binds a port, serves a list of RPC methods, and applies connection limits and access control.
+
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import type { Http2Session, ServerHttp2Stream } from 'node:http2';
 import type { AddressInfo, Server } from 'node:net';
@@ -24,26 +26,29 @@ import { ConnectionLimit } from './connection-limit.js';
 import type { SharedPort } from './shared-port.js';
 
 interface ListenOptions extends BindOptions, AnswerOptions {
-  /** Aborted when the server begins to close: by its own `close`, or by the node that it serves. */
+  /** Controller that is aborted when the server or its node starts to close. */
   readonly ending: AbortController;
 }
 
 export interface GrpcServer {
-  /** `ip:port`, with the real port. */
+  /** The bound address, as `ip:port`. */
   readonly address: string;
-  /** Ends open streams with UNAVAILABLE, refuses new calls, and resolves once every connection is gone, within 0.2 s. */
+  /** Fails open streams with UNAVAILABLE, rejects new calls and closes all connections. Resolves within 0.2 s. */
   close(): Promise<void>;
 }
 
-/** Milliseconds for calls to end by themselves, before they are cut off. */
+/** Time that open calls have to finish during shutdown before they are terminated, in milliseconds. */
 export const GRACE = 150;
-/** Milliseconds of silence after which a connection is tested: else the watch of a caller whose machine has failed would stay open for ever. */
+/**
+ * Idle time after which a connection is probed, in milliseconds. Without keepalives, the watches of a client whose
+ * machine has failed would stay open forever.
+ */
 export const PING_AFTER = 60_000;
 
 /**
- * Limits of one connection. A caller whose machine has failed, or who reads nothing at all, does not answer the pings; one that has had no call
- * for ten minutes is asked to connect again when it needs to. Answers that nobody reads may take a sixteenth of the memory, at most 64 MB,
- * before further calls are refused.
+ * Returns the per-connection limits of the gRPC server. Keepalive pings detect clients that have failed or stopped
+ * reading. A connection without calls is closed after ten minutes. If unread responses exceed 64 MB or one sixteenth of
+ * the available memory, further calls on the connection are refused.
  */
 function connectionLimits(): ChannelOptions {
   return {
@@ -55,21 +60,21 @@ function connectionLimits(): ChannelOptions {
   };
 }
 
-/** A gRPC server whose methods and port can be used in other ways, too. */
+/** A gRPC server that exposes its methods and listeners, so that the web server can share them. */
 export interface ListeningServer extends GrpcServer, BoundPort {
   readonly host: string;
   readonly methods: readonly Method[];
-  /** Those of the gRPC server. */
+  /** The limit on the number of open connections. */
   readonly connections: ConnectionLimit;
-  /** Undefined where everybody may call everything. */
+  /** The port's access control, or undefined if the server does not authenticate clients. */
   readonly access: PortAccess | undefined;
-  /** Undefined where the gRPC server has the port for itself. */
+  /** The dispatcher that access control installed on the port, or undefined if there is no access control. */
   readonly sharedPort: SharedPort | undefined;
 }
 
 /**
- * A gRPC server with these methods. Throws INVALID_ADDRESS where it cannot or must not bind, and INVALID_SETTING for certificates and
- * tokens that cannot be used.
+ * Starts a gRPC server with the given methods. Throws INVALID_ADDRESS if the address cannot be bound or is not allowed,
+ * and INVALID_SETTING if the certificates or the token file are unusable.
  */
 export async function listen(options: ListenOptions, handled: readonly Method[]): Promise<ListeningServer> {
   const { port: wanted, ending, calls } = options;
@@ -101,10 +106,13 @@ export async function listen(options: ListenOptions, handled: readonly Method[])
   };
 }
 
-/** Ports that are being opened. */
+/** Number of `bindQuietly` calls in progress. */
 let binding = 0;
 
-/** The library writes a line of its own where it cannot bind. To test the port first would open it twice, and clients may be waiting for it. */
+/**
+ * Binds the server with gRPC logging disabled, because the library logs its own error if binding fails. Testing the
+ * port beforehand would open it twice, which would mislead clients that are waiting for the port.
+ */
 async function bindQuietly(server: GrpcListener, address: string): Promise<number> {
   const usual = process.env['GRPC_NODE_VERBOSITY'] ?? process.env['GRPC_VERBOSITY'] ?? 'ERROR';
   if (binding++ === 0) setLogVerbosity(logVerbosity.NONE);
@@ -116,7 +124,7 @@ async function bindQuietly(server: GrpcListener, address: string): Promise<numbe
   }
 }
 
-/** A method as the gRPC library has it: its messages stay as they are. */
+/** Returns a gRPC method definition whose serializers pass bytes through unchanged. */
 function inBytes({
   path,
   requestStream,
@@ -132,12 +140,15 @@ function inBytes({
   return { path, requestStream, responseStream, ...codec, options: {} };
 }
 
-/** The gRPC library wants the response itself of a method that has only one. */
+/** Adapts a method with a single response to the gRPC library, which expects a promise instead of a stream. */
 function respondOnce({ call }: Method) {
   return (requests: RequestBytes, context: CallContext): Promise<Uint8Array> => single(call(requests, context));
 }
 
-/** Counts the calls that are refused before a method sees them. Those of unknown methods are nobody's: strangers could make up any number. */
+/**
+ * Returns a callback that records calls rejected by access control. Unknown methods are not recorded, because
+ * unauthenticated clients could otherwise create unlimited metric labels.
+ */
 function observeRefusals(methods: readonly Method[], calls: CallObserver): (path: string, code: ErrorCode) => void {
   return (path, code) => {
     const method = methods.find((each) => each.path === path);
@@ -145,7 +156,7 @@ function observeRefusals(methods: readonly Method[], calls: CallObserver): (path
   };
 }
 
-/** What asks for certificates and tokens is loaded only where there are any. */
+/** Loads the access control code, but only if TLS or tokens are configured. */
 async function openAccess(options: ListenOptions): Promise<PortAccess | undefined> {
   if (options.tls === undefined && options.tokenFile === undefined) return undefined;
   const { openPortAccess } = await import('../access/port-access.js');
@@ -158,31 +169,31 @@ async function close(server: GrpcListener, ending: AbortController): Promise<voi
   server.forceShutdown();
 }
 
-/** Node.js reports here each server that begins to listen, from 20.16 and 22.3 on. */
+/** Diagnostics channel on which Node.js reports each server that starts listening (since 20.16 and 22.3). */
 const LISTENING = 'tracing:net.server.listen:asyncStart';
 
-/** A port, and the servers that listen there: one for each address of the host. */
+/** A bound port and its listeners, one for each address of the host. */
 interface BoundPort {
   readonly port: number;
-  /** Empty where this version of Node.js does not report them. */
+  /** The listening servers. Empty if this version of Node.js does not report them. */
   readonly listeners: readonly Server[];
 }
 
-/** Calls what binds a port and returns that with its servers, which the gRPC libraries keep to themselves. */
+/** Calls `bind` and returns the port together with its listeners, which the gRPC libraries do not expose. */
 async function findListeners(bind: () => Promise<number>): Promise<BoundPort> {
   const servers: Server[] = [];
   const note = (message: unknown): void => void servers.push((message as { readonly server: Server }).server);
   subscribe(LISTENING, note);
   try {
     const port = await bind();
-    // Others may have begun to listen meanwhile.
+    // Filter by port, because unrelated servers may have started listening at the same time.
     return { port, listeners: servers.filter((server) => (server.address() as AddressInfo | null)?.port === port) };
   } finally {
     unsubscribe(LISTENING, note);
   }
 }
 
-/** Hands the deadline of a call to its handler: nice-grpc's context has none. Calls without one do not pay for it. */
+/** Copies the deadline of a call, if it has one, into the metadata, because nice-grpc's context omits deadlines. */
 const passDeadline: ServerInterceptor = (_method, call) => {
   const deadline = Number(call.getDeadline());
   if (deadline === Number.POSITIVE_INFINITY) return call as ServerInterceptingCall;
@@ -198,11 +209,12 @@ const passDeadline: ServerInterceptor = (_method, call) => {
 };
 
 /**
- * Hands on the end of a stream of requests only where the client has ended it in order. A connection that breaks ends its streams too; and some
- * clients, grpc-js among them, cancel a call by ending its stream and resetting it right afterward.
+ * Reports the end of a request stream only if the client closed the stream cleanly. A broken connection also ends its
+ * streams, and some clients, including grpc-js, cancel a call by ending the stream and resetting it immediately
+ * afterward. The gRPC library reports all of these cases as a normal end.
  *
- * HTTP/2 keeps the order of what a client sends, so two round trips show it: the client answers the first ping after the step in which it ended the
- * stream, together with the reset at the latest, and the second one after that. The library itself shows only the end.
+ * HTTP/2 preserves the order of frames, so two ping round trips distinguish the cases. The client acknowledges the
+ * first ping no earlier than it sends any reset, so the reset arrives before the second acknowledgment.
  */
 const confirmStreamEnds: ServerInterceptor = (method, call) => {
   if (!method.requestStream || method.responseStream) return call as ServerInterceptingCall;
@@ -212,7 +224,7 @@ const confirmStreamEnds: ServerInterceptor = (method, call) => {
   });
 };
 
-/** Calls `pass` unless the stream is canceled: then the library tells that. */
+/** Calls `pass` after two round trips, unless the stream has been reset. The library reports a reset by itself. */
 function confirmEnd(stream: ServerHttp2Stream, pass: () => void): void {
   const { session } = stream;
   if (stream.closed || session === undefined) return;
@@ -223,14 +235,14 @@ function confirmEnd(stream: ServerHttp2Stream, pass: () => void): void {
 
 const roundTrips = new WeakMap<Http2Session, RoundTrips>();
 
-/** The pings of a connection, one at a time: it allows few. */
+/** Sends one ping at a time on an HTTP/2 session, because a session allows only a few outstanding pings. */
 class RoundTrips {
   private waiting: (() => void)[] = [];
   private isPinging = false;
 
   constructor(private readonly session: Http2Session) {}
 
-  /** Calls `act` after a round trip that begins now or later; never where the connection breaks. */
+  /** Calls `callback` after a round trip that starts now or later. If the connection fails, the call never happens. */
   after(act: () => void): void {
     this.waiting.push(act);
     if (!this.isPinging) this.ping();

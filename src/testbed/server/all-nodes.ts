@@ -1,5 +1,8 @@
-// All nodes of a network as one, `peerster-node: *`: whatever any of them accepts comes in one stream. It follows the nodes across their crashes and restarts,
-// takes in those that join, and its `resume_token` has that of every node, so that a reader goes on after a restart of its own.
+// The pseudo-node `peerster-node: *`, which merges the messages that all nodes of a network accept into one stream.
+//
+// The watch opens one WatchRumors stream per node, reopens it after a crash or restart, and includes nodes that join
+// later. Messages that a restarted node delivers again are deduplicated. The resume token combines the tokens of all
+// nodes, so a client can resume after its own restart.
 import { setTimeout } from 'node:timers/promises';
 import type { CallContext } from 'nice-grpc-common';
 import { fromTimestamp } from '../../../clients/typescript/src/durations.js';
@@ -22,35 +25,36 @@ const { fullName, methods } = api.NodeServiceDefinition;
 const { watchRumors, listMessages, getVersionVector } = methods;
 const SERVICE = { fullName, methods: { watchRumors, listMessages, getVersionVector } };
 
-/** ms until a node that is up but ended its stream is asked again. */
+/** Delay before reopening the stream of a node that is still up, in milliseconds. */
 const PAUSE = 50;
-/** ms after which a watch begins without the nodes that have not answered: their processes may hang. */
+/** Maximum time to wait for all nodes before confirming a watch, in milliseconds. A node's process may hang. */
 const PATIENCE = 1_000;
-/** Bytes of `resume_token` in one response: it grows with the number of nodes, and each message has one. */
+/** Budget for resume tokens per response, in bytes. Every message has a token, which grows with the number of nodes. */
 const NEXT_BYTES = 1_000_000;
 
-/** A network as far as this needs it. */
+/** The parts of a `HostedNetwork` that the merged watch uses. */
 interface NodesOfNetwork {
   readonly engine: Engine;
   readonly nodeRoutes: { to(node: number): NodeRoute };
   readonly epochs: Epochs;
-  /** Aborted when it begins to close. */
+  /** Signal that is aborted when the network starts to close. */
   readonly closing: AbortSignal;
-  /** Throws CLOSED then. */
+  /** Throws CLOSED if the network is closing. */
   checkOpen(): void;
 }
 
-/** The methods that all nodes have together. ListMessages only waits for what the stream will bring. */
+/** Creates the methods of the pseudo-node. ListMessages returns no messages; it only waits until there are some. */
 export function allNodesMethods(served: NodesOfNetwork): Method[] {
   const handlers: Handlers<typeof SERVICE> = {
     watchRumors: (request, call) => new AllNodesWatch(served, request, call).responses(),
     listMessages: (request, call) => awaitMessage(served, request, call),
-    getVersionVector: () => ({ versionVector: [] }), // the stream leaves out by itself what a restarted node tells again
+    // Clients need no version vector, because the merged watch already removes duplicates after a restart.
+    getVersionVector: () => ({ versionVector: [] }),
   };
   return methodsOf(SERVICE, handlers);
 }
 
-/** Throws INVALID_REQUEST for a method that only one node has. */
+/** Throws INVALID_REQUEST if the method at `path` requires a single node. */
 export function checkAllNodesMethod(path: string): void {
   const names: readonly string[] = Object.values(SERVICE.methods).map(({ name }) => name);
   const name = path.slice(path.lastIndexOf('/') + 1);
@@ -58,16 +62,18 @@ export function checkAllNodesMethod(path: string): void {
     throw invalidRequest(`${name} requires a single node; specify a node name (only ${watchRumors.name} accepts "*")`);
 }
 
-/** For a reader that has nothing yet. */
+/** The combined resume token of a client that has not read anything yet. */
 const BEGINNING = '*{}';
 
 /**
- * The `resume_token` of each node, by its name, and all of them as one text: their JSON. Of a node that was not up when a watch from now on began it has the time, too,
- * as `next@ms`, since 1970: what the node had accepted until then is not new.
+ * The resume tokens of all nodes, by node name. The combined token is `*` followed by a JSON object.
+ *
+ * If a node was unavailable when a watch of new messages started, its entry has the form `TOKEN@TIME`, with the time in
+ * milliseconds since the Unix epoch. Messages that the node accepted before that time are not new.
  */
 class ResumeTokens {
   private readonly byNode = new Map<string, string>();
-  /** The part of each node in the JSON. Every message has all of them, and only one has changed since the message before. */
+  /** Cached JSON fragment of each node. Every message needs all fragments, but only one changes per message. */
   private readonly parts = new Map<string, string>();
   private written: string | undefined;
 
@@ -79,12 +85,16 @@ class ResumeTokens {
     return (this.written ??= `*{${[...this.parts.values()].join()}}`);
   }
 
-  /** Undefined for a node that is to be read from its beginning. */
+  /** Returns the resume token of a node, or undefined if there is none yet. */
   get(node: string): string | undefined {
     return this.byNode.get(node)?.split('@')[0] || undefined;
   }
 
-  /** Negative for what is old; 0 where virtual time has stood still since, and it may be either. */
+  /**
+   * Returns how long after the node was marked absent a message was accepted, in milliseconds, or Infinity if the node
+   * was never absent. A negative result means that the message is old. Zero is ambiguous, because virtual time may not
+   * have advanced.
+   */
   ageOf(node: string, acceptedAt: number): number {
     return acceptedAt - Number(this.absentAt(node) ?? Number.NEGATIVE_INFINITY);
   }
@@ -98,7 +108,7 @@ class ResumeTokens {
     this.write(node, absentAt === undefined ? next : `${next}@${absentAt}`);
   }
 
-  /** For a node that is gone: else this would grow with all that there ever were. */
+  /** Deletes the entry of a removed node, so that the token does not grow without bound. */
   remove(node: string): void {
     this.byNode.delete(node);
     this.parts.delete(node);
@@ -117,10 +127,10 @@ class ResumeTokens {
   }
 }
 
-/** What `ResumeTokens` has of a node. */
+/** Matches the entry of one node: an optional resume token, followed by an optional `@TIME`. */
 const ONE_TOKEN = /^([\w~]{17})?(@\d{1,15}(\.\d+)?)?$/;
 
-/** `isKnown`: whether there is a node of this name. */
+/** Parses a combined resume token, and drops the entries of nodes for which `isKnown` returns false. */
 function readNexts(text: string, isKnown: (node: string) => boolean): ResumeTokens {
   if (text === '') return new ResumeTokens();
   try {
@@ -130,39 +140,42 @@ function readNexts(text: string, isKnown: (node: string) => boolean): ResumeToke
     if (entries?.every(([, next]) => ONE_TOKEN.test(next)) === true)
       return new ResumeTokens(entries.filter(([name]) => isKnown(name)));
   } catch {
-    // refused below
+    // Malformed JSON is reported below.
   }
   throw invalidRequest(
     'invalid resume_token: the token was not returned by a watch of all nodes. Omit it to watch new messages, or set from_beginning to start at the oldest message',
   );
 }
 
-/** A response of a node that waits for its turn. */
+/** A response from one node, queued for the merged stream. */
 interface Arrival {
   readonly node: string;
   readonly response: api.WatchRumorsResponse;
-  /** Lets the node's stream go on. */
+  /** Signals that the response has been consumed, which lets the node's stream continue. */
   readonly taken: () => void;
 }
 
 class AllNodesWatch {
   private readonly tokens: ResumeTokens;
   private readonly seen = new Map<string, Deduplicator>();
-  /** Last ids by origin, of the nodes that were down when the watch began. */
+  /** Version vectors of the nodes that were unavailable when the watch started, by node name. */
   private readonly absentVectors = new Map<string, ReadonlyMap<string, number>>();
-  /** Whether a node has lost the log that `resume_token` is of: its messages come again. */
+  /** Whether some node no longer has the log that the resume token refers to, so that its messages may repeat. */
   private hasRestarted = false;
   private readonly followed = new Set<number>();
   private readonly arrivals: Arrival[] = [];
   private readonly waiter = new Waiter();
-  /** What ends the watch. */
+  /** The error that terminates the watch, if any. */
   private failure: Error | undefined;
-  /** Whether nodes that are followed from now on are read from their beginning. */
+  /** Whether new streams start at the beginning of the log for nodes without a resume token. */
   private isFromBeginning: boolean;
-  /** They end the streams of the nodes with this one, however its reader leaves. With one signal for all, to listen to it takes ever longer. */
+  /**
+   * Controllers that end the per-node streams when the merged stream ends. Each stream has its own controller because
+   * adding a listener to a shared signal takes time proportional to the number of listeners.
+   */
   private readonly endings = new Set<AbortController>();
   private hasEnded = false;
-  /** Nodes whose first response is awaited before the watch stands. */
+  /** Nodes whose first response must arrive before the subscription is confirmed. */
   private readonly starting = new Set<number>();
 
   constructor(
@@ -186,7 +199,7 @@ class AllNodesWatch {
         (_, node) => !this.followed.has(node) && engine.state(node) !== 'removed' && this.noteAbsent(node),
       );
       await this.awaitStart();
-      this.checkFailure(); // a wrong request
+      this.checkFailure(); // Report an invalid request before confirming the subscription.
       this.isFromBeginning = true;
       yield {
         event: { $case: 'subscribed', value: { logReset: this.hasRestarted, virtualTime: engine.time.isVirtual } },
@@ -209,7 +222,10 @@ class AllNodesWatch {
     }
   }
 
-  /** Until the nodes that are up have answered. Who goes on somewhere need not wait for all: there is something to read. */
+  /**
+   * Waits until every running node has responded, or until the timeout. A watch that resumes or starts from the
+   * beginning proceeds as soon as any response is queued.
+   */
   private async awaitStart(): Promise<void> {
     let isOver = false;
     const callOff = SYSTEM_CLOCK.after(PATIENCE, () => {
@@ -226,7 +242,7 @@ class AllNodesWatch {
     if (this.failure !== undefined) throw this.failure;
   }
 
-  /** Every message with a `resume_token` that covers all nodes. */
+  /** Converts a node's response to merged responses, in which every message carries the combined resume token. */
   private *read({ node, response: { event, resumeToken } }: Arrival): Generator<api.WatchRumorsResponse> {
     const messages = event?.$case === 'batch' ? event.value.messages : [];
     const fresh = messages.filter((message) => this.isNewAt(node, message) && this.seenOf(node).add(message));
@@ -239,18 +255,19 @@ class AllNodesWatch {
       yield { event: { $case: 'batch', value: { messages: part } }, resumeToken: this.tokens.text };
     }
     this.tokens.set(node, resumeToken);
-    // Who waits for a message that was left out learns that it has been looked at: an emulated network stands still until then.
+    // Report progress past skipped messages. Otherwise, a client that waits with the old token would keep an emulated
+    // network from advancing.
     if (event?.$case === 'progress' || fresh.length < messages.length)
       yield { event: { $case: 'progress', value: {} }, resumeToken: this.tokens.text };
   }
 
-  /** Whether a node that was down when the watch began has accepted a message since then. */
+  /** Reports whether a node accepted a message after the watch marked it absent. Always true if it was never absent. */
   private isNewAt(node: string, { acceptTime, origin, id }: api.NodeMessage): boolean {
     const age = this.tokens.ageOf(node, fromTimestamp(acceptTime));
     return age === 0 ? id === 0 || id > (this.absentVectors.get(node)?.get(origin) ?? 0) : age > 0;
   }
 
-  /** What a node holds. */
+  /** Returns a node's version vector, with epochs. */
   private statusOf(node: number): api.VersionVectorEntry[] {
     const { engine, epochs } = this.served;
     const origins = engine.vector(node).map(toVersionVectorEntry);
@@ -261,15 +278,17 @@ class AllNodesWatch {
     const { engine } = this.served;
     const name = engine.names[node] as string;
     if (!this.isFromBeginning) this.tokens.noteAbsent(name, engine.time.toWall(engine.time.now));
-    else if (this.tokens.get(name) !== undefined || !this.hasBeenDown(node)) return; // its reader has something of it, or is to get what it has accepted since
+    // The client either has a token for this node, or must still receive what the node accepted since the watch
+    // started.
+    else if (this.tokens.get(name) !== undefined || !this.hasBeenDown(node)) return;
     const held = this.statusOf(node);
     this.absentVectors.set(name, new Map(held.map(({ origin, lastId }) => [origin, lastId])));
     const seen = this.seenOf(name);
     seen.markSeen(held);
-    seen.startNewLog(); // it may come back without its memory, and get everything again
+    seen.startNewLog(); // The node may restart without its state and receive every rumor again.
   }
 
-  /** Whether a node is down, and has been since the watch first began. */
+  /** Reports whether a node is down and has been down since the watch originally started. */
   private hasBeenDown(node: number): boolean {
     const { engine, epochs } = this.served;
     const name = engine.names[node] as string;
@@ -282,7 +301,7 @@ class AllNodesWatch {
     return seen;
   }
 
-  /** Reads a node's own stream for as long as it lasts, and again once it is back. */
+  /** Starts reading a node's stream if the node is up, and reopens the stream whenever it ends. */
   private follow(node: number, isStarting = false): void {
     const { engine } = this.served;
     if (!this.followed.has(node) && engine.state(node) === 'removed') this.forget(engine.names[node] as string);
@@ -322,18 +341,19 @@ class AllNodesWatch {
     const client = clientOf(SERVICE, callNode) as api.NodeServiceClient;
     for await (const response of client.watchRumors({ ...this.request, ...start })) {
       const isLate = this.isFromBeginning && !start.fromBeginning && this.tokens.get(name) === undefined;
-      if (signal.aborted || isLate) return; // what it accepted since the watch began would be left out: it is asked again
+      // A stream that subscribed late would skip messages accepted since the watch started, so return and reopen it.
+      if (signal.aborted || isLate) return;
       await this.note(node, name, response);
     }
   }
 
-  /** Resolves once the reader has taken it. */
+  /** Queues a node's response for the merged stream. Except for a subscription, resolves once it has been consumed. */
   private async note(node: number, name: string, response: api.WatchRumorsResponse): Promise<void> {
     if (response.event?.$case === 'subscribed') {
       if (response.event.value.logReset) this.seenOf(name).startNewLog();
       this.hasRestarted ||= response.event.value.logReset;
       this.tokens.set(name, response.resumeToken);
-      // Who waits for messages of its earlier log goes on by the `resume_token` of this one.
+      // Send progress, so that a client that waits with a token from the node's previous log receives the new token.
       const progress = { event: { $case: 'progress', value: {} }, resumeToken: response.resumeToken } as const;
       if (!this.starting.delete(node)) this.arrivals.push({ node: name, response: progress, taken: () => {} });
       return this.waiter.wake();
@@ -345,13 +365,16 @@ class AllNodesWatch {
   }
 }
 
-/** Whether a node's stream has ended because the node did. */
+/** Reports whether a stream failed because its node stopped. */
 function isCut(error: unknown): boolean {
   const code = error instanceof PeersterError ? STATUS[error.code] : (error as { readonly code?: unknown }).code;
   return code === STATUS.CLOSED || (error instanceof PeersterError && error.code === 'INVALID_STATE');
 }
 
-/** Returns once some node has a message after `page_token`: then there is another page. An emulated network runs until then, and no further. */
+/**
+ * Waits until some node has a message after `page_token`, and signals this with a nonempty `next_page_token`. An
+ * emulated network advances only up to that message.
+ */
 async function awaitMessage(
   served: NodesOfNetwork,
   request: api.ListMessagesRequest,
@@ -368,7 +391,10 @@ async function awaitMessage(
   return { messages: [], nextPageToken: isThere ? resumeToken : '', resumeToken };
 }
 
-/** Whether a node in this process has a message that its reader has not. After the first look only what has grown is looked at. */
+/**
+ * Returns a predicate that reports whether an in-process node has a message that the client has not read. Each
+ * evaluation scans only the entries that were added since the previous one.
+ */
 function makeCheck(engine: Engine, { pageToken, filter }: api.ListMessagesRequest): () => boolean {
   const tokens = readNexts(pageToken, (name) => engine.find(name) !== undefined);
   const wanted = toEntryFilter(filter);
@@ -382,7 +408,8 @@ function makeCheck(engine: Engine, { pageToken, filter }: api.ListMessagesReques
       const incarnation = control?.info.incarnation ?? engine.externalNode?.(node)?.incarnationId ?? '';
       const start =
         next === undefined ? { number: log.oldest, logReset: false } : decodeResumeToken(next, log, incarnation);
-      if (start.logReset) return true; // the stream still has what the node held before, or shows that it has another log
+      // The stream has either messages from the previous log or a new token to deliver.
+      if (start.logReset) return true;
       const from = looked[node] ?? start.number;
       looked[node] = log.end;
       for (let position = Math.max(from, log.oldest); position < log.end; position++)
@@ -391,7 +418,8 @@ function makeCheck(engine: Engine, { pageToken, filter }: api.ListMessagesReques
       return false;
     });
   let isThere = false;
-  return () => (isThere ||= hasMore()); // it may be asked again, and what was found counts as looked at then
+  // Remember a positive result, because later evaluations skip the entries that were already scanned.
+  return () => (isThere ||= hasMore());
 }
 
 async function hasArrival(

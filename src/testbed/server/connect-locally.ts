@@ -1,4 +1,5 @@
-// The API in this process without a port, for the TypeScript client: the same methods, messages, errors and signals.
+// An in-process connection for the TypeScript client. It uses no port, but has the same methods, messages, errors and
+// cancellation behavior as a gRPC connection.
 import { type CallContext, ClientError, ServerError } from 'nice-grpc-common';
 import type { ServerConnection } from '../../../clients/typescript/src/connect.js';
 import { fromGrpcError } from '../../../clients/typescript/src/errors.js';
@@ -10,7 +11,7 @@ import { type NetworkServiceClient, NetworkServiceDefinition } from '../../gen/p
 import { localApiOf } from './network-service.js';
 import { Networks } from './networks.js';
 
-/** A connection to emulated networks of this process, which end with it. */
+/** Returns a connection that hosts emulated networks in this process. Closing the connection closes the networks. */
 export function connectLocally(): ServerConnection {
   return createLazyConnection('', async () => openLocally());
 }
@@ -18,7 +19,8 @@ export function connectLocally(): ServerConnection {
 function openLocally(): ServerConnection {
   const networks = new Networks({
     allowsPrograms: false,
-    allowsStrategies: true, // they are of whoever runs this process
+    // Custom strategies are safe here, because they come from the program that owns this process.
+    allowsStrategies: true,
     advice: 'start a server with startNetwork from peerster/testing',
   });
   const methods = localApiOf(networks);
@@ -33,14 +35,14 @@ function openLocally(): ServerConnection {
   };
 }
 
-/** Calls methods as gRPC does, with the same errors and signals. `headers`: metadata of every call. */
+/** Returns a transport that calls `methods` with gRPC's error and cancellation behavior, and sends `headers`. */
 function callTo(
   methods: ReadonlyMap<string, Method>,
   headers: Readonly<Record<string, string>> = {},
 ): Parameters<typeof clientOf>[1] {
   return async function* call(path, requests, { signal }) {
     signal?.throwIfAborted();
-    const left = new AbortController(); // the method ends with its reader
+    const left = new AbortController(); // Cancels the handler when the consumer stops reading.
     const context = createCallContext({
       headers: Object.entries(headers),
       signal: signal === undefined ? left.signal : AbortSignal.any([signal, left.signal]),

@@ -1,3 +1,7 @@
+// Epoch tracking for a network. If every node that stored an origin's latest rumors loses its state, the origin reuses
+// their IDs for different messages. Nodes cannot detect this, but the server observes all nodes and starts a new epoch.
+// Clients use the epoch to distinguish the new messages from the ones that they have already seen.
+
 import type { CallContext } from 'nice-grpc-common';
 import type { RequestBytes } from '../../api/method.js';
 import type { NodeRoute } from '../../api/node-route.js';
@@ -12,63 +16,65 @@ import type { NodeStateChange } from '../engines/network-observer.js';
 import type { GrpcProxy } from './grpc-proxy.js';
 
 interface OriginEpochs {
-  /** The id of its last text. */
+  /** ID of the origin's latest message. */
   last: number;
-  /** The first id of each of its epochs. */
+  /** The first ID of each of the origin's epochs. */
   readonly starts: number[];
-  /** When it published its last text, or crashed after that. What its disk has kept is reported again, with the times that it has there, and is no new text. */
+  /**
+   * Time of the origin's latest publication or crash. Messages that are restored from disk are reported again with
+   * their original timestamps, so comparing against this time distinguishes them from new messages.
+   */
   latestAt: number;
 }
 
-/** The highest number in this process, of networks with real sockets: several may follow one another within a second. */
+/** Highest epoch of any real-time network in this process. Several networks may be created within one second. */
 let highest = 0;
 
-/** Ms by which the clocks of two processes may disagree on when a text was published. */
+/** Maximum expected difference between the clocks of two processes, in milliseconds. */
 const TOLERANCE = 5;
 
-/**
- * Which epoch the ids of an origin belong to. If all nodes that knew its last texts have lost their memory, it gives out their ids again, for other texts:
- * another epoch begins there. With it a watch knows these from what its reader has seen.
- */
+/** Assigns an epoch to each rumor ID of each origin, and starts a new epoch when an origin reuses an ID. */
 export class Epochs {
   private readonly byOrigin = new Map<string, OriginEpochs>();
   /**
-   * Seconds since 1970 for a network with real sockets, since one of the same name may follow: later epochs have higher numbers. One that comes back with its
-   * logs has its old one. In virtual time all is the same in each run.
+   * The initial epoch. A real-time network uses the Unix time in seconds, so that a later network with the same name
+   * has higher epochs. A network that is restored with its logs continues from its saved epoch. An emulated network
+   * starts at 1, to stay deterministic.
    */
   first: number;
-  /** Epochs that the origin with the most has begun after its first one. */
+  /** Highest number of additional epochs that any origin has started. */
   private later = 0;
 
   /**
-   * Nodes of which others have an id that is not known from themselves: they have lost their memory, and are cut off, or it is that of a route rumor. They
-   * are waited for once.
+   * Origins for which waiting for an epoch has timed out, with the rumor ID that was awaited. This happens if the
+   * origin has lost its state and is partitioned, or if the ID belongs to a route rumor. Later calls do not wait again.
    */
   readonly isolated = new Map<string, number>();
 
-  /** `hasStorage`: whether nodes keep their logs. */
+  /** `hasStorage` is true if the nodes persist their logs. */
   constructor(
     private readonly engine: Engine,
     private readonly hasStorage: boolean,
   ) {
     this.first = engine.time.isVirtual ? 1 : (highest = Math.max(Math.floor(Date.now() / 1_000), highest + 1));
     engine.observe({
-      // A SimpleMessage has no id.
+      // Ignore messages without an ID, such as simple messages.
       onAccepted: (at, node, origin, id, from) =>
         void (id > 0 && from < 0 && engine.names[node] === origin && this.note(at, origin, id)),
       onNodeChange: (at, node, change) => this.onNodeChange(at, engine.names[node] as string, change),
     });
   }
 
-  /** The highest number so far. */
+  /** The highest epoch so far. */
   get last(): number {
     return this.first + this.later;
   }
 
+  /** Returns the epoch of a rumor. */
   readonly of = (origin: string, id: number): number =>
     this.first + Math.max(0, this.byOrigin.get(origin)?.starts.findLastIndex((start) => start <= id) ?? 0);
 
-  /** When a node that is down now has crashed: ms of the network's time. */
+  /** Returns the time at which a node that is currently down crashed, in milliseconds of network time. */
   downSince(name: string): number {
     return this.originOf(name).latestAt;
   }
@@ -95,14 +101,14 @@ export class Epochs {
   }
 }
 
-/** ms until the epoch of a text is taken for known. */
+/** Maximum time to wait for the engine to observe a rumor at its origin, in milliseconds. */
 const PATIENCE = 1_000;
 
-/** The route to a node in a process of its own, which does not know the epochs of its network: its answers get them here. */
+/** A route to a node in another process. Nodes do not know about epochs, so the route adds them to responses. */
 export class RemoteNodeRoute implements NodeRoute {
   private proxy: GrpcProxy | undefined;
 
-  /** `address`: ip:port of the node's UIPort. */
+  /** `address` is the node's API address, as `ip:port`. */
   constructor(
     private readonly engine: Engine,
     private readonly epochs: Epochs,
@@ -135,9 +141,10 @@ export class RemoteNodeRoute implements NodeRoute {
     }
   }
 
-  /** Throws where its credentials cannot be read: the next call tries again. */
+  /** Creates the proxy on first use. Throws if the credentials cannot be read, in which case the next call retries. */
   private async connect(): Promise<GrpcProxy> {
-    const { GrpcProxy } = await import('./grpc-proxy.js'); // emulated networks do without gRPC
+    // Load gRPC lazily, because emulated networks do not need it.
+    const { GrpcProxy } = await import('./grpc-proxy.js');
     const { engine, node, address } = this;
     return (this.proxy ??= new GrpcProxy(address, engine.names[node] as string, engine.credentialsOf?.(node)));
   }
@@ -148,7 +155,10 @@ export class RemoteNodeRoute implements NodeRoute {
     for (const message of rumors) message.epoch = this.epochs.of(message.origin, message.id);
   }
 
-  /** What a process has published is known by another stream than its answers: its epoch is known only then. `lastIds`: by origin. */
+  /**
+   * Waits until the epochs of the given rumors are known. The engine learns of publications on a separate stream, which
+   * may lag behind the response. `lastIds` maps each origin to its highest rumor ID.
+   */
   private async awaitEpochs(lastIds: ReadonlyMap<string, number>, { signal }: CallContext): Promise<void> {
     await Promise.all([...lastIds].map(([origin, id]) => this.awaitEpoch(origin, id, signal)));
   }

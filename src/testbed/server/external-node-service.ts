@@ -1,4 +1,5 @@
-// NodeService of a node that is a program of others: what its client can do, and what was seen of it, in the messages of our own nodes.
+// NodeService for external nodes, which have no gRPC API of their own. Commands run the external program's client.
+// Queries are answered from the packets and output lines that the testbed has observed.
 import { createReadStream, createWriteStream } from 'node:fs';
 import { rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -37,7 +38,7 @@ import { makePartialPath } from '../../node/storage/partial-files.js';
 import type { Engine } from '../engines/engine.js';
 import type { ExternalNode } from '../engines/external-node.js';
 
-/** NodeService of an external node: a line for each method. */
+/** Creates the NodeService handlers for an external node. */
 export function externalNodeService(
   node: ExternalNode,
   context: ReadonlyServiceContext,
@@ -98,8 +99,8 @@ function describeNode({ record, startTime }: ExternalNode, context: ReadonlyServ
 }
 
 /**
- * SendMessage of an external node, which calls its client. Throws INVALID_TEXT, TEXT_TOO_LONG, INVALID_REQUEST, REQUEST_ID_REUSED, PROGRAM_FAILED,
- * UNSUPPORTED.
+ * Creates the SendMessage handler for an external node. The handler throws INVALID_TEXT, TEXT_TOO_LONG,
+ * INVALID_REQUEST, REQUEST_ID_REUSED, PROGRAM_FAILED or UNSUPPORTED.
  */
 function messageSender(
   node: ExternalNode,
@@ -142,7 +143,7 @@ async function publish(
   };
 }
 
-/** The position after an own rumor; for anything else the end of the log. */
+/** Returns the log position after the node's own rumor `id`, or the end of the log if there is no such rumor. */
 function endOf({ name, record: { log } }: ExternalNode, id: number): number {
   for (let position = log.end - 1; id > 0 && position >= log.oldest; position--) {
     const entry = log.at(position);
@@ -151,7 +152,7 @@ function endOf({ name, record: { log } }: ExternalNode, id: number): number {
   return log.end;
 }
 
-/** The control of an external node, which reads its inferred state. */
+/** Creates a read-only `NodeControl` from the observed and inferred state of an external node. */
 export function externalNodeControl(engine: Engine, node: ExternalNode): ReadonlyNodeControl {
   const { time } = engine;
   const { name, incarnationId: incarnation, gossipAddress, startTime, inferredState, record } = node;
@@ -186,15 +187,15 @@ export function externalNodeControl(engine: Engine, node: ExternalNode): Readonl
   };
 }
 
-/** Bytes of one response of ReadFile. */
+/** Maximum amount of data in one ReadFile response, in bytes. */
 const READ_BYTES = 64 * 1_024;
 
-/** Why a path is not taken as a file. */
+/** Error codes which mean that a path does not refer to a regular file. */
 const NOT_A_FILE = ['UNKNOWN_FILE', 'INVALID_FILE'];
 
-/** The files of an external node, in the two directories of course nodes. */
+/** The files of an external node, which the EPFL course (CS-438) places in `_SharedFiles` and `_Downloads`. */
 class ExternalNodeFiles {
-  /** Files shared and downloaded through this API, by metahash. */
+  /** Files that were shared or downloaded through this API, by metahash. */
   private readonly filesByMetahash = new Map<string, { readonly file: api.NodeFile; readonly path: string }>();
 
   constructor(readonly node: ExternalNode) {}
@@ -203,9 +204,12 @@ class ExternalNodeFiles {
     return [...this.filesByMetahash.values()].map(({ file }) => file);
   }
 
-  /** Throws INVALID_REQUEST, MISSING_SCOPE, INVALID_FILE, UNKNOWN_FILE, PROGRAM_FAILED, UNSUPPORTED. */
+  /**
+   * Shares a file. Throws INVALID_REQUEST, MISSING_SCOPE, INVALID_FILE, UNKNOWN_FILE, PROGRAM_FAILED or UNSUPPORTED.
+   */
   async share(requests: AsyncIterable<api.ShareFileRequest>, call: CallContext): Promise<api.ShareFileResponse> {
-    if (!this.node.supports('file')) await this.node.callClient({ file: '' }); // refuses it before a file is written
+    // This call throws UNSUPPORTED, which rejects the request before any file is written.
+    if (!this.node.supports('file')) await this.node.callClient({ file: '' });
     const stream = requests[Symbol.asyncIterator]();
     const first = contentOf(await stream.next());
     checkPathScope(first, call);
@@ -221,7 +225,7 @@ class ExternalNodeFiles {
     return { file };
   }
 
-  /** Throws UNKNOWN_FILE. */
+  /** Streams the contents of a file. Throws UNKNOWN_FILE unless it was shared or downloaded through this API. */
   async *read(metahash: string): AsyncGenerator<api.ReadFileResponse> {
     const known = this.filesByMetahash.get(metahash.toLowerCase());
     if (known === undefined)
@@ -230,7 +234,7 @@ class ExternalNodeFiles {
       yield { data: data as Buffer };
   }
 
-  /** The file at a path, and its metahash; undefined where there is none or an empty one. */
+  /** Computes the metahash of a file and registers the file. Returns undefined if the file is missing or empty. */
   async indexFile(path: string, name: string): Promise<api.NodeFile | undefined> {
     const indexer = new HashTreeBuilder(sha256, () => {});
     let isEmpty = true;
@@ -253,7 +257,7 @@ class ExternalNodeFiles {
     return file;
   }
 
-  /** Writes a file that appears only when it is complete. */
+  /** Writes a shared file atomically, by renaming a temporary file once it is complete. */
   private async writeShared(path: string, pieces: AsyncIterable<Uint8Array>): Promise<void> {
     ensureDirectory(join(this.node.directory, '_SharedFiles'));
     const partialPath = makePartialPath(this.node.directory);
@@ -266,7 +270,7 @@ class ExternalNodeFiles {
   }
 }
 
-/** The lines that a node prints from now on. */
+/** A queue of the output lines that a node prints after the queue is created. */
 class PrintedLines {
   private readonly waiter = new Waiter();
   private lines: ParsedLine[] = [];
@@ -279,7 +283,7 @@ class PrintedLines {
     });
   }
 
-  /** Waits for a line, at most `ms`. Returns all that have come since the last call. */
+  /** Waits up to `ms` milliseconds for a line, then returns all lines that have arrived since the previous call. */
   async take(ms: number): Promise<readonly ParsedLine[]> {
     const timer = setTimeout(() => this.waiter.wake(), ms);
     await this.waiter.wait();
@@ -288,13 +292,15 @@ class PrintedLines {
   }
 }
 
-/** ms between two checks for the file, and ms without news after which a download fails. */
+/** Interval between checks for the downloaded file, in milliseconds. */
 const POLL_INTERVAL = 250;
+/** Time without progress after which a download fails, in milliseconds. */
 const DOWNLOAD_SILENCE = 30_000;
 
 /**
- * The client of the node is called, its lines are the progress, and the download ends when the requested file is in the node's directory. Throws
- * INVALID_REQUEST, INVALID_FILE, CORRUPT_FILE, SOURCES_UNRESPONSIVE, PROGRAM_FAILED.
+ * Starts a download with the node's client, and derives progress from the node's output lines. The download is complete
+ * when the file appears in `_Downloads` with the requested metahash. Throws INVALID_REQUEST, INVALID_FILE,
+ * CORRUPT_FILE, SOURCES_UNRESPONSIVE or PROGRAM_FAILED.
  */
 const download: NodeMethod<'downloadFile', ExternalNodeFiles> = async function* (files, request, { signal }) {
   const { node } = files;
@@ -328,7 +334,7 @@ function isOfDownload(line: ParsedLine, name: string): line is DownloadLine {
   return (line.kind === 'downloading' || line.kind === 'reconstructed') && line.file === name;
 }
 
-/** `chunk`: the one that is being asked for, from 1; 0 is the metafile. */
+/** Returns a progress response. `chunk` is the 1-based index of the chunk being requested, or 0 for the metafile. */
 function progressTo(chunk: number): api.DownloadFileResponse {
   const storedChunkCount = BigInt(Math.max(chunk - 1, 0));
   return {
@@ -344,7 +350,9 @@ function corruptFile(name: string, metahashOnDisk: string | undefined): Peerster
   return new PeersterError('CORRUPT_FILE', `the node printed RECONSTRUCTED, but _Downloads/${name} ${found}`);
 }
 
-/** Programs of the course learn routes from rumors only. */
+/**
+ * Creates the error for a stalled download. It hints at a missing route, since course nodes learn routes from rumors.
+ */
 function silentSources({ name: own, record }: ExternalNode, name: string, source: string | undefined): PeersterError {
   const hasRoute = source === undefined || record.routeList().some(({ destination }) => destination === source);
   const hint = hasRoute
@@ -364,10 +372,13 @@ function checkRequest(metahash: string, { sources }: api.DownloadFileRequest): v
     );
 }
 
-/** ms without a match after which a search ends: a node doubles its budget up to 32 in 5 s. */
+/** Time without a match after which a search ends, in milliseconds. A node needs 5 s to reach the maximum budget. */
 const SEARCH_SILENCE = 8_000;
 
-/** The client of the node is called, and its lines are the matches. The number of a file's chunks is in the answers that the node got. Throws INVALID_REQUEST, UNKNOWN_SEARCH, UNSUPPORTED, PROGRAM_FAILED. */
+/**
+ * Starts a search with the node's client, and derives matches from the node's output lines. Chunk counts come from the
+ * search replies that the node received. Throws INVALID_REQUEST, UNKNOWN_SEARCH, UNSUPPORTED or PROGRAM_FAILED.
+ */
 const search: NodeMethod<'searchFiles', ExternalNode> = async function* (
   node,
   { keywords, budget, searchId },

@@ -1,3 +1,5 @@
+// A transparent gRPC proxy, through which the network server reaches nodes that run in other processes.
+
 import { once } from 'node:events';
 import { Client, type ClientDuplexStream, Metadata, type ServiceError, status } from '@grpc/grpc-js';
 import { type CallContext, ServerError, Status } from 'nice-grpc';
@@ -8,17 +10,20 @@ import type { RouteCredentials } from '../../api/node-route.js';
 import { DETAILS_KEY } from '../../api/status.js';
 import { PeersterError } from '../../core/protocol/errors.js';
 
-/** Metadata that belongs to the connection, not to the call. The scope of the caller goes on: the node's methods ask for it. */
+/**
+ * Matches metadata keys that apply to a single hop and are not forwarded. `peerster-scope` is forwarded because the
+ * node's handlers check the scope of the original caller.
+ */
 const CONNECTION_METADATA =
   /^(:|grpc-|peerster-(?!scope$)|authorization$|user-agent$|content-|te$|host$|connection$|keep-alive$|transfer-encoding$|upgrade$)/;
 
-/** A route to a node in a process of its own: forwards calls, answers, errors and trailers unchanged. */
+/** Forwards calls to a node in another process, and returns its responses, errors and trailers unchanged. */
 export class GrpcProxy {
   private readonly client: Client;
-  /** That of every call. */
+  /** Metadata with the proxy's own credentials, which is added to every call. */
   private readonly ownMetadata: readonly (readonly [string, string])[];
 
-  /** `address`: ip:port of its UIPort. */
+  /** `address` is the node's API address, as `ip:port`. */
   constructor(
     private readonly address: string,
     private readonly name: string,
@@ -29,7 +34,7 @@ export class GrpcProxy {
     this.ownMetadata = Object.entries(metadata);
   }
 
-  /** On the wire each method is a stream both ways, so that one kind of call does for all. */
+  /** Forwards a call as a bidirectional stream. On the wire, all four kinds of gRPC methods have this form. */
   async *call(path: string, requests: RequestBytes, incoming: CallContext): AsyncGenerator<Uint8Array> {
     const ended = new AbortController();
     const call = this.client.makeBidiStreamRequest(path, asBuffer, (bytes) => bytes, this.metadataFor(incoming), {
@@ -43,7 +48,7 @@ export class GrpcProxy {
       throw this.toError(error as ServiceError, incoming);
     } finally {
       ended.abort();
-      call.cancel(); // the reader may have left early
+      call.cancel(); // Cancel the call in case the consumer stopped reading early.
     }
   }
 
@@ -57,7 +62,7 @@ export class GrpcProxy {
     return metadata;
   }
 
-  /** The node's error, or CLOSED if the node did not answer. */
+  /** Converts the node's error, or returns CLOSED if the node was unreachable. */
   private toError({ code, details, metadata }: ServiceError, incoming: CallContext): Error {
     if (code === status.UNAVAILABLE && metadata?.get(DETAILS_KEY).length === 0) {
       return new PeersterError(
@@ -72,7 +77,7 @@ export class GrpcProxy {
 
 type OutgoingCall = ClientDuplexStream<Uint8Array, Buffer>;
 
-/** Forwards one request or a stream of them, no faster than the node reads them. */
+/** Forwards one request or a stream of requests, with backpressure. */
 async function forwardRequests(
   requests: RequestBytes,
   call: OutgoingCall,
@@ -85,11 +90,11 @@ async function forwardRequests(
     callerSignal.throwIfAborted();
     call.end();
   } catch {
-    call.cancel(); // the caller or the call has ended: both are handled elsewhere
+    call.cancel(); // The client disconnected or the call ended. Both cases are reported elsewhere.
   }
 }
 
-/** Cancels the call when its caller leaves, and returns headers and trailers to the caller. */
+/** Cancels the outgoing call if the client disconnects, and copies response headers and trailers to the client. */
 function forwardEvents(call: OutgoingCall, { signal, header, trailer }: CallContext): void {
   const cancel = (): void => call.cancel();
   if (signal.aborted) cancel();

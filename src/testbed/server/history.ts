@@ -1,3 +1,5 @@
+// The event log of a network, from which WatchNetwork and RunUntil read.
+
 import { toDuration } from '../../../clients/typescript/src/durations.js';
 import { toEnum } from '../../api/messages/enums.js';
 import { toEvent } from '../../api/messages/event-messages.js';
@@ -7,24 +9,24 @@ import type { Engine } from '../engines/engine.js';
 import type { NetworkObserver } from '../engines/network-observer.js';
 import { DROP } from '../scenario/links/link-rule.js';
 
-/** An event of a network. Nodes are numbers. */
+/** An event in a network. Nodes are identified by their index in the engine. */
 export interface HistoryEntry {
   readonly kind: api.NetworkEventKind;
-  /** ms of the network's time. */
+  /** Time of the event, in milliseconds of network time. */
   readonly at: number;
-  /** Undefined for a fault, which is about links. */
+  /** The node at which the event occurred. Undefined for fault events, which apply to links. */
   readonly node?: number;
-  /** The other end of the link. */
+  /** The other end of the link, for link and packet events. */
   readonly other?: number;
-  /** That of an accepted rumor. */
+  /** The rumor's origin, if the event is the acceptance of a rumor. */
   readonly origin?: string;
-  /** That of a trace. */
+  /** The node event, if this is a trace event. */
   readonly event?: NodeEvent;
-  /** The rest as a message, which is made for readers only. */
+  /** Builds the API payload. This is deferred because most events are never read. */
   readonly payload: () => api.NetworkEvent['payload'];
 }
 
-/** A datagram on its way: most entries are such, and a function for each would take more memory than the rest. */
+/** A packet event. Most entries are packets, so this class saves memory by avoiding a closure per entry. */
 class SentPacket implements HistoryEntry {
   constructor(
     private readonly history: History,
@@ -50,14 +52,16 @@ class SentPacket implements HistoryEntry {
   }
 }
 
-/** Events kept for readers. A power of two; about 8 MB. */
+/** Default number of retained events, which take about 8 MB. */
 const DEFAULT_CAPACITY = 65_536;
 
 /**
- * The last events of a network, numbered from 0. Changes of nodes, links and faults are recorded always. Packets and deliveries cost time, so
- * their recording starts with the first reader; then it goes on, so that a reader can resume.
+ * A ring buffer of a network's most recent events, numbered from 0.
  *
- * Invariant: every number from `oldest` up to `end` can be read.
+ * Changes to nodes, links and faults are always recorded. Recording packets and deliveries is expensive, so it starts
+ * with the first reader. It then stays enabled so that readers can resume.
+ *
+ * Invariant: every position from `oldest` up to, but not including, `end` can be read.
  */
 export class History {
   end = 0;
@@ -91,16 +95,17 @@ export class History {
     return this.entries[number % this.capacity] as HistoryEntry;
   }
 
-  /** Starts recording everything, if it has not started, and adds these kinds of traces. */
+  /** Starts recording packets and deliveries if necessary, and adds the given kinds of trace events. */
   start(tracedKinds: readonly EventKind[]): void {
     const before = this.tracedKinds.size;
     for (const kind of tracedKinds) this.tracedKinds.add(kind);
     if (this.stopObserving !== undefined && this.tracedKinds.size === before) return;
-    this.stopObserving?.(); // an engine calls `wants` when an observer is added
+    // Register a new observer, because an engine evaluates `wants` only when an observer is added.
+    this.stopObserving?.();
     this.stopObserving = this.engine.observe(this.createObserver());
   }
 
-  /** Calls `listener` after each event; it must not block. Returns the function that removes it. */
+  /** Calls `listener` after each event. The listener must not block. Returns a function that removes the listener. */
   listen(listener: (entry: HistoryEntry) => void): () => void {
     this.listeners.add(listener);
     return () => void this.listeners.delete(listener);
@@ -120,7 +125,9 @@ export class History {
     });
   }
 
-  /** Observes traces only if some are selected: engines build events only for observers that want them. */
+  /**
+   * Creates the observer. It omits `onEvent` unless traces are selected, so that engines do not build unused events.
+   */
   private createObserver(): NetworkObserver {
     const observer: NetworkObserver = {
       onPacket: (at, node, other, kind, bytes, delay) =>
@@ -146,7 +153,7 @@ export class History {
     for (const listener of this.listeners) listener(entry);
   }
 
-  /** Empty for a number that no node has. */
+  /** Returns the name of a node, or an empty string if no node has this index. */
   nameOf(node = -1): string {
     return this.engine.names[node] ?? '';
   }

@@ -1,22 +1,22 @@
-// The printed lines of a network's nodes that are kept for ListOutputLines: the last ones, and all that are notable.
+// Stores the recent output lines of a network's nodes for ListOutputLines.
 import { PeersterError } from '../../core/protocol/errors.js';
 import type { NodeEvent } from '../../core/protocol/events.js';
 import { LineFormatter, PRINTED_KINDS } from '../../node/logging/line-formatter.js';
 import type { Engine } from '../engines/engine.js';
 
-/** Most lines of all nodes of a network together. The longest text makes a line of 8 KiB. */
+/** Maximum number of output lines across all nodes of a network. A line can be as long as 8 KiB. */
 const MAX_LINES = 100_000;
 
 interface NodeLines {
   readonly lines: LineFormatter;
   readonly all: RecentLines;
-  /** Kept apart: a node that is quiet for a while would push them out. */
+  /** Notable lines have their own buffer because routine status lines would soon displace them. */
   readonly notable: RecentLines;
 }
 
-/** The last lines of many. */
+/** A buffer of the most recent `count` lines. */
 class RecentLines {
-  /** Up to twice as many as are returned, so that most additions move nothing. */
+  /** Up to twice `count` lines, so that trimming is rare. */
   private kept: string[] = [];
 
   constructor(private readonly count: number) {}
@@ -31,15 +31,18 @@ class RecentLines {
   }
 }
 
-/** The last lines of nodes in this process. They print nothing: the lines are made of their events, if the request for the network asks for them. */
+/**
+ * The recent output lines of in-process nodes. These nodes print nothing, so the lines are formatted from their events.
+ * The store is enabled by `max_output_lines` in the network's request.
+ */
 export class KeptLines {
   private readonly byNode = new Map<number, NodeLines>();
   readonly stop: () => void;
 
-  /** Lines kept of each node; 0: none. */
+  /** Number of lines to retain per node. 0 disables the store. */
   private readonly count: number;
 
-  /** `requested`: lines to keep of each node; fewer are kept if there are many nodes. */
+  /** `requested` is the number of lines to retain per node. It is reduced if the total would exceed `maxLines`. */
   constructor(
     private readonly engine: Engine,
     requested: number,
@@ -52,7 +55,7 @@ export class KeptLines {
       : () => {};
   }
 
-  /** The lines of a node, or only the notable ones, oldest first. Throws INVALID_STATE where none are kept. */
+  /** Returns a node's lines, or only its notable lines, oldest first. Throws INVALID_STATE if the store is disabled. */
   of(node: number, notable = false): readonly string[] {
     if (this.count === 0)
       throw new PeersterError(
@@ -79,21 +82,21 @@ export class KeptLines {
   }
 }
 
-/** What nodes print of every packet, also while nothing happens, and where a process is reached. */
+/** Matches routine output: lines that nodes print for every packet even when idle, and the ready line. */
 const QUIET_LINE = /^(STATUS from|PEERS|MONGERING with|FLIPPED COIN sending|IN SYNC WITH|DSDV|\{"ready":true)\b/;
 
-/** The line of a rumor up to the address of the neighbor that it came from. */
+/** Matches the start of a line for a received message, up to and including the sender's address. */
 const RECEIVED_LINE = /^((?:RUMOR|SIMPLE MESSAGE) origin .*? from )(\S+):(\d+)(?= )/;
 
-/** Whether a line says what happened: a rumor, a file, an error. */
+/** Reports whether a line describes a significant event, such as a rumor, a file transfer or an error. */
 export function isNotable(line: string): boolean {
   return !QUIET_LINE.test(line);
 }
 
-/** A line with the name of the neighbor in place of its address. */
+/** Replaces the sender's address in a line for a received message with the sender's name. */
 export function nameNeighbor(line: string, engine: Engine): string {
   return line.replace(RECEIVED_LINE, (all, start: string, host: string, port: string) => {
-    // An emulated address has the node's number.
+    // In an emulated address, the port is the node's index.
     const node = host === 'virtual' ? Number(port) : engine.nodeOf({ host, port: Number(port) });
     return node === undefined ? all : `${start}${engine.names[node]}`;
   });

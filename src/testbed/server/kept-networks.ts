@@ -1,4 +1,5 @@
-// Networks that outlive their server: how one stands is written after each command, and made again from that.
+// Persistence of networks across server restarts. The server writes a `NetworkSnapshot` after every command. To restore
+// a network, it repeats the original CreateNetwork request and then applies the differences in the snapshot.
 import { randomUUID } from 'node:crypto';
 import type { CallContext } from 'nice-grpc-common';
 import { toDuration } from '../../../clients/typescript/src/durations.js';
@@ -15,13 +16,13 @@ import type { NodeState } from '../scenario/scenario-node.js';
 import type { NetworkDirectory, SavedNetwork } from './network-directory.js';
 import type { ServedNetwork } from './served-network.js';
 
-/** ms in which several changes are noted together, and after which it is tried again where there was no room. */
+/** Delays in milliseconds: for batching changes into one snapshot, and for retrying after a failed write. */
 const [SAVE_EVERY, RETRY_AFTER] = [100, 1_000];
 
-/** Faults that have ended whose ids are kept: who repeats a command that heals one is to learn that it has. */
+/** Maximum number of ended fault IDs in a snapshot. They let a retried HealFaults call succeed after a restart. */
 const MOST_ENDED = 1_000;
 
-/** Keeps a network in a directory from now on, also after what changes it by itself, such as a fault that ends. */
+/** Persists a network in `directory` from now on, including changes without a command, such as an expiring fault. */
 export function keepNetwork(served: ServedNetwork, directory: NetworkDirectory): void {
   served.directory = directory;
   let timer: NodeJS.Timeout | undefined;
@@ -30,7 +31,8 @@ export function keepNetwork(served: ServedNetwork, directory: NetworkDirectory):
     try {
       if (!served.closing.aborted) saveNetwork(served);
     } catch {
-      timer = setTimeout(save, RETRY_AFTER); // whoever sends a command meanwhile learns the reason
+      // Retry later. In the meantime, commands report the write error to their callers.
+      timer = setTimeout(save, RETRY_AFTER);
     }
   };
   const saveSoon = (): void => void (timer ??= setTimeout(save, SAVE_EVERY));
@@ -39,11 +41,12 @@ export function keepNetwork(served: ServedNetwork, directory: NetworkDirectory):
   served.closing.addEventListener('abort', () => clearTimeout(timer));
 }
 
-/** Notes how a network stands, if it is kept. Throws DISK_FAILED. */
+/** Writes a snapshot if the network is persistent. Throws DISK_FAILED. */
 export function saveNetwork(served: ServedNetwork): void {
   const { name, request, engine, faults, added, directory, epochs, formerNames } = served;
   if (directory === undefined) return;
-  const lasting = faults.list().filter(({ id }) => faults.remainingMs(id) !== 0); // one that is about to end would be refused later
+  // Skip faults that are about to expire, because a duration of zero would be rejected on restore.
+  const lasting = faults.list().filter(({ id }) => faults.remainingMs(id) !== 0);
   const ending = faults.list().filter(({ id }) => faults.remainingMs(id) === 0);
   const inForce = lasting.map((fault) =>
     api.Fault.toJSON(toFaultMessage(fault.id, fault, faults.remainingMs(fault.id))),
@@ -55,7 +58,8 @@ export function saveNetwork(served: ServedNetwork): void {
   }));
   const present = states.flatMap((node) => (node.state === 'removed' ? [] : [node.name]));
   const groups = lasting.flatMap(({ on }) => (on.links === 'all' ? [] : on.groups));
-  const orphaned = groups.flatMap((group) => unmatchedPatterns(group, present)); // a fault may be about nodes that have all been removed
+  // A fault may refer only to removed nodes. Keep those nodes, so that the fault is still valid on restore.
+  const orphaned = groups.flatMap((group) => unmatchedPatterns(group, present));
   const nodes = states.filter(
     (node) => node.state !== 'removed' || orphaned.some((pattern) => matchesPatterns([pattern], node.name)),
   );
@@ -78,7 +82,7 @@ export function saveNetwork(served: ServedNetwork): void {
   });
 }
 
-/** The same after a command. Its error says that the command was carried out. */
+/** Writes a snapshot after a command. On failure, the error explains that the command has still taken effect. */
 export function saveChange(served: ServedNetwork): void {
   try {
     saveNetwork(served);
@@ -90,7 +94,7 @@ export function saveChange(served: ServedNetwork): void {
   }
 }
 
-/** The scenario of a network that comes back, with the links that its nodes had. */
+/** Returns the scenario with its topology replaced by the links in the snapshot. */
 export function withSavedLinks(scenario: Scenario, { nodes }: SavedNetwork): Scenario {
   const isThere = new Set(scenario.nodes.map(({ name }) => name));
   const links = nodes.flatMap(({ name, links: others }) => others.map((other) => [name, other] as const));
@@ -98,8 +102,9 @@ export function withSavedLinks(scenario: Scenario, { nodes }: SavedNetwork): Sce
 }
 
 /**
- * What is in force from the first datagram on while a network comes back: no text may cross its faults, or reach a node that was down, before these are as they
- * were. All others gossip at once, since they have to learn which ids they have used.
+ * Returns temporary faults that are active from the first packet while a network is being restored. They prevent
+ * messages from crossing saved faults or reaching nodes that were not up. All other nodes gossip immediately, because
+ * they need to recover the rumor IDs that they have used.
  */
 export function returningFaults(scenario: Scenario, { nodes, faults }: SavedNetwork): LinkFault[] {
   const names = scenario.nodes.map(({ name }) => name);
@@ -109,7 +114,8 @@ export function returningFaults(scenario: Scenario, { nodes, faults }: SavedNetw
     const on = readLinkSelection(selection, (named) =>
       (named?.names ?? []).filter((name) => unmatchedPatterns([name], names).length === 0),
     );
-    const groups = on.links === 'all' ? [] : on.groups.filter((group) => group.length > 0); // the others are added later
+    // Ignore groups whose nodes have not been added yet.
+    const groups = on.links === 'all' ? [] : on.groups.filter((group) => group.length > 0);
     return { on: on.links === 'all' ? on : { ...on, groups }, fault: readFaultKind(kind) };
   });
   const isolated = { on: { links: 'of', groups: [resting] }, fault: { kind: 'linkFailure' } } as const;
@@ -119,10 +125,10 @@ export function returningFaults(scenario: Scenario, { nodes, faults }: SavedNetw
   }));
 }
 
-/** Prefix of the ids of these faults. No caller's fault has it. */
+/** ID prefix of the temporary faults. It is random so that it cannot collide with a client's fault. */
 const RETURNING = `returning ${randomUUID()} `;
 
-/** Changes a network that was made again as it began into what it was when it was saved. What its file had planned is over. */
+/** Brings a newly recreated network to the state in a snapshot. The network file's timeline is not resumed. */
 export async function restoreNetwork(
   { name: network, engine, epochs, hasStorage, formerNames, network: { faults: inForce } }: ServedNetwork,
   {
@@ -141,7 +147,8 @@ export async function restoreNetwork(
   inForce.markEnded(endedFaults);
   const asAdded = new Map(added.map((node) => api.NewNode.fromJSON(node)).map((node) => [node.name, node]));
   const missing = nodes.filter(({ name }) => engine.find(name) === undefined);
-  const toAdd = missing.map(({ name }) => api.NewNode.fromPartial({ ...asAdded.get(name), name, neighbors: [] })); // its file may have added it
+  // A node that the network file's timeline added has no saved request, so only its name is known.
+  const toAdd = missing.map(({ name }) => api.NewNode.fromPartial({ ...asAdded.get(name), name, neighbors: [] }));
   if (toAdd.length > 0) await service.addNodes({ network, nodes: toAdd }, call);
   const had = new Set(nodes.flatMap(({ name, links }) => links.map((other) => formatLink(name, other))));
   const has = new Set(
@@ -165,23 +172,24 @@ export async function restoreNetwork(
   if (gone !== undefined) await service.removeNodes(gone, call);
   if (down !== undefined) await service.crashNodes(down, call);
   if (paused !== undefined) await service.pauseNodes(paused, call);
-  await service.addLinks({ network, links: parseLinks([...had].filter((link) => !has.has(link))) }, call); // last: they lead to nodes that were added later
+  // Add links last, because some of them lead to nodes that were added above.
+  await service.addLinks({ network, links: parseLinks([...had].filter((link) => !has.has(link))) }, call);
   for (const { id } of inForce.list()) if (id.startsWith(RETURNING)) inForce.remove(id);
 }
 
-/** None if it would have ended. */
+/** Shortens a fault's duration by `ms`. Returns an empty list if the fault would have expired. */
 function withoutTimePassed(fault: api.Fault, ms: number): api.Fault[] {
   if (fault.duration === undefined) return [fault];
   const left = toMilliseconds(fault.duration, 'duration') - ms;
   return left > 0 ? [{ ...fault, duration: toDuration(left) }] : [];
 }
 
-/** The names of the neighbors that were added later, so that each link is listed once. */
+/** Returns the names of a node's neighbors with a higher index, so that each link is listed once. */
 function linksOf(engine: Engine, node: number): string[] {
   return [...engine.neighbors(node)].filter((other) => other > node).map((other) => engine.names[other] as string);
 }
 
-/** The same for both directions. */
+/** Returns a key for a link that does not depend on the order of its ends. */
 function formatLink(a: string, b: string): string {
   return JSON.stringify(a < b ? [a, b] : [b, a]);
 }

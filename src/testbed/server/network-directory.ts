@@ -1,5 +1,6 @@
-// What `peerster network serve --data DIR` keeps of a network with real sockets, so that it comes back with its server: how it was made, how it stands
-// now, and the data of its nodes. It is written before a command is answered. An emulated network is nowhere but in its process, and ends with it.
+// On-disk storage for `peerster network serve --data DIR`. Each network on the `local` or `processes` engine has a
+// directory with a snapshot (`network.json`) and the data directories of its nodes. The snapshot is written before a
+// command returns. Emulated networks are never persisted.
 import { closeSync, existsSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { invalidRequest, PeersterError } from '../../core/protocol/errors.js';
@@ -8,27 +9,32 @@ import { openLocked } from '../../node/storage/open-locked.js';
 import { removeAbandoned, replaceFile, toDirectoryName } from '../../node/storage/partial-files.js';
 import type { NodeState } from '../scenario/scenario-node.js';
 
-/** A network as it stood. Messages of the API are in their JSON form. */
+/** The persisted state of a network. API messages are stored in their JSON form. */
 export interface SavedNetwork {
   readonly request: unknown;
-  /** Nodes that were added later. */
+  /** The NewNode requests of nodes that were added after the network was created. */
   readonly added: readonly unknown[];
   readonly nodes: readonly { readonly name: string; readonly state: NodeState; readonly links: readonly string[] }[];
   readonly faults: readonly unknown[];
-  /** See `ServedNetwork.formerNames`. */
+  /** Names of removed nodes, which cannot be reused. */
   readonly formerNames?: readonly string[];
-  /** Ms since 1970: until then the faults with a duration had the rest of it. */
+  /**
+   * Time of the snapshot, in milliseconds since the Unix epoch. Remaining fault durations are relative to this time.
+   */
   readonly savedAt?: number;
-  /** See `Epochs.last`. */
+  /** The highest epoch in the network. */
   readonly epoch?: number;
-  /** Ids of faults that are over. */
+  /** IDs of faults that have been healed or have expired. */
   readonly endedFaults?: readonly string[];
 }
 
-/** In the directory of all networks: locked while a server has it. No network's directory begins with a dot. */
+/** Name of the lock file in the server's data directory. Network directory names never start with a dot. */
 const LOCK = '.lock';
 
-/** Takes the directory in which a server keeps its networks. Returns how to give it back. Throws DISK_FAILED where it cannot, or another server has it. */
+/**
+ * Locks a server's data directory, and returns a function that releases the lock. Throws DISK_FAILED if the directory
+ * is unusable or another server has locked it.
+ */
 export async function takeNetworkDirectory(directory: string): Promise<() => void> {
   try {
     ensureDirectory(directory, 0o700);
@@ -43,9 +49,13 @@ export async function takeNetworkDirectory(directory: string): Promise<() => voi
   );
 }
 
-/** It says that a directory is being made or removed. One that has no other file was so when its server was killed, and nobody needs what is in it. */
+/**
+ * Name of the marker file in a directory that is being created or deleted. If a directory has the marker but no
+ * snapshot, the server was killed during that operation and the directory can safely be removed.
+ */
 const UNFINISHED = 'unfinished';
 
+/** The directory in which one network is persisted. */
 export class NetworkDirectory {
   private readonly file: string;
   private readonly mark: string;
@@ -55,13 +65,13 @@ export class NetworkDirectory {
     this.mark = join(path, UNFINISHED);
   }
 
-  /** The one that is there for a network of this name. */
+  /** Returns the directory of the named network, or undefined if it does not exist. */
   static find(directory: string, name: string): NetworkDirectory | undefined {
     const path = join(directory, toDirectoryName(name));
     return existsSync(path) ? new NetworkDirectory(path) : undefined;
   }
 
-  /** The directory for a new network, whose name is free. */
+  /** Creates the directory for a new network. Throws NAME_IN_USE if a nonempty directory already has that name. */
   static create(directory: string, name: string): NetworkDirectory {
     const path = join(directory, toDirectoryName(name));
     const created = new NetworkDirectory(path);
@@ -75,7 +85,9 @@ export class NetworkDirectory {
     return created;
   }
 
-  /** Those of the networks that a server had. What is left of one that it was making or deleting when it was killed is removed. */
+  /**
+   * Returns the directories of all saved networks, and removes those left over from an interrupted create or delete.
+   */
   static all(directory: string): NetworkDirectory[] {
     const found = readdirSync(directory).map((name) => new NetworkDirectory(join(directory, name)));
     for (const each of found)
@@ -84,12 +96,12 @@ export class NetworkDirectory {
     return found.filter(({ file }) => existsSync(file));
   }
 
-  /** The directory in which the nodes have theirs. */
+  /** Path of the directory that contains the nodes' data directories. */
   get nodes(): string {
     return join(this.path, 'nodes');
   }
 
-  /** Throws DISK_FAILED. */
+  /** Replaces the snapshot atomically. Throws DISK_FAILED. */
   write(saved: SavedNetwork): void {
     try {
       replaceFile(this.file, JSON.stringify(saved));
@@ -99,7 +111,7 @@ export class NetworkDirectory {
     }
   }
 
-  /** Throws INVALID_REQUEST where it cannot be read. */
+  /** Reads the snapshot. Throws INVALID_REQUEST if the file is unreadable or malformed. */
   read(): SavedNetwork {
     try {
       const saved = JSON.parse(readFileSync(this.file, 'utf8')) as Partial<SavedNetwork> | null;
@@ -113,7 +125,8 @@ export class NetworkDirectory {
 
   remove(): void {
     if (existsSync(this.file)) renameSync(this.file, this.mark);
-    rmSync(this.nodes, { recursive: true, force: true }); // before the mark
+    // Delete the node data before the marker, so that an interrupted removal is finished at the next start.
+    rmSync(this.nodes, { recursive: true, force: true });
     rmSync(this.path, { recursive: true, force: true });
   }
 }

@@ -1,4 +1,5 @@
-// Networks, faults and timelines as messages of the API, in both directions. Fields and names come from the definitions in src/testbed/scenario.
+// Converts networks, faults and timelines to and from API messages. Field and action names come from the definitions in
+// src/testbed/scenario.
 
 import { toDuration, toTimestamp } from '../../../clients/typescript/src/durations.js';
 import { apiError } from '../../api/api-error.js';
@@ -58,7 +59,7 @@ export function toNodeMessage(engine: Engine, node: number): api.NetworkNode {
   };
 }
 
-/** The links of a node to nodes with a higher number, so that each link is listed once. */
+/** Returns a node's links to nodes with a higher index, so that each link is listed once. */
 export function toLinkMessages(engine: Engine, node: number): api.NetworkLink[] {
   const others = [...engine.neighbors(node)].filter((other) => other > node).sort((a, b) => a - b);
   return others.map((other) => ({ a: engine.names[node] as string, b: engine.names[other] as string }));
@@ -78,7 +79,7 @@ export function readAttachedMessage({
   return { name, api: apiAddress, gossip: gossipAddress, tls: tls || undefined, tokenFile: tokenFile || undefined };
 }
 
-/** The fault of a message, whose values are checked when it is added. Throws INVALID_REQUEST and UNKNOWN_NODE. */
+/** Converts a Fault message. Its values are validated when it is added. Throws INVALID_REQUEST or UNKNOWN_NODE. */
 export function readFault(
   engine: Engine,
   message: api.Fault,
@@ -93,7 +94,7 @@ export function readFault(
   };
 }
 
-/** The faults that all links have from the beginning. Throws INVALID_REQUEST. */
+/** Converts link settings to the base faults that apply to all links from the start. Throws INVALID_REQUEST. */
 export function readLinkSettings({ delay, loss = 0 }: Partial<api.LinkSettings> = {}): LinkFault[] {
   const kinds: api.Fault['kind'][] = [];
   if (delay !== undefined) kinds.push({ $case: 'delay', value: delay });
@@ -108,7 +109,10 @@ function readLastingMs(duration: Duration): number {
   return ms;
 }
 
-/** The timeline of a request. Names are checked when it is played. Throws INVALID_REQUEST with the number of the entry. */
+/**
+ * Converts the entries of a timeline. Node names are validated when the timeline is scheduled. Throws INVALID_REQUEST
+ * with the number of the invalid entry.
+ */
 export function readTimeline(engine: Engine, entries: readonly api.TimelineEntry[], random: Random): TimelineEntry[] {
   return readEach(entries, ({ at, action }) => ({
     at: readWholeMs(at, 'at'),
@@ -116,7 +120,7 @@ export function readTimeline(engine: Engine, entries: readonly api.TimelineEntry
   }));
 }
 
-/** The same for the commands of a replay, whose times are exact. */
+/** Converts the entries of a replay. Unlike a timeline, a replay can have fractional times and `settle` actions. */
 export function readReplay(engine: Engine, entries: readonly api.TimelineEntry[], random: Random): TimedCommand[] {
   return readEach(entries, ({ at, action }) => ({
     at: at === undefined ? 0 : toMilliseconds(at, 'at'),
@@ -156,7 +160,7 @@ function readAction(engine: Engine, command: api.TimelineEntry['action'], random
   return { do: command.$case, ...Object.fromEntries(entries) } as TimelineAction;
 }
 
-/** The reverse of `readAction`. */
+/** Converts a timeline action to its API form. This is the inverse of `readAction`. */
 export function toCommand(action: TimelineAction): TimelineCommand {
   const select = (names: NodePatterns): api.NodeSelection => ({ names: [...names], all: false, count: 0 });
   switch (action.do) {
@@ -184,7 +188,10 @@ export function toCommand(action: TimelineAction): TimelineCommand {
   }
 }
 
-/** A fault of a timeline may be on nodes that are added before it is due: names that are unknown now stay as they are written. */
+/**
+ * Reads a node selection but leaves unknown names unresolved, because a timeline may add those nodes before the fault
+ * starts.
+ */
 function readLaterPatterns(engine: Engine, selection: api.NodeSelection | undefined, random: Random): NodePatterns {
   try {
     return readNodePatterns(engine, selection, random);
@@ -207,7 +214,7 @@ function checkNewNode({ name, program }: api.NewNode): void {
     );
 }
 
-/** What stands otherwise in messages, by its unit. */
+/** Converters for action fields whose API form differs from their scenario form, keyed by the field's unit. */
 const READERS: Partial<Record<KindField['unit'], (value: never) => unknown>> = {
   nodes: readUnresolvedPatterns,
   ends: ({ a, b }: api.NetworkLink) => [a, b],
@@ -216,7 +223,7 @@ const READERS: Partial<Record<KindField['unit'], (value: never) => unknown>> = {
   strategy: (value: string) => readStrategy(value),
 };
 
-/** Names and patterns as they are written: they are resolved when the entry is checked. */
+/** Returns names and patterns without resolving them. They are resolved when the timeline entry is validated. */
 function readUnresolvedPatterns(selection: api.NodeSelection | readonly string[] | undefined): NodePatterns {
   if (selection === undefined) return [];
   if (!('names' in selection)) return selection;
@@ -228,14 +235,17 @@ function readUnresolvedPatterns(selection: api.NodeSelection | readonly string[]
 }
 
 /**
- * The dissemination strategy of a request; undefined where it chooses none. Throws INVALID_REQUEST, and UNSUPPORTED for a strategy of the user's own where the policy does
- * not allow it.
+ * Returns the dissemination strategy of a request, or undefined if the request does not set one. Throws INVALID_REQUEST
+ * for an invalid name, and UNSUPPORTED for a custom strategy that the policy does not allow.
  */
 export function readStrategy(text: string, policy: ProgramPolicy = NO_PROGRAMS): string | undefined {
   return text === '' ? undefined : checkServedStrategy(checkStrategyName(text), policy);
 }
 
-/** Returns the name of a strategy that a server may run. Throws UNSUPPORTED for others, and MISSING_SCOPE for callers whose strategies it does not run. */
+/**
+ * Returns `name` if the strategy may run. For a custom strategy, throws UNSUPPORTED if the server does not allow custom
+ * strategies, and MISSING_SCOPE if the caller lacks the admin scope.
+ */
 export function checkServedStrategy(name: string, { allowsStrategies = false, checkCaller }: ProgramPolicy): string {
   if (isStrategyName(name)) return name;
   if (allowsStrategies) {

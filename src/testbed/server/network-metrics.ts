@@ -1,4 +1,4 @@
-// What a server of networks shows to Prometheus: its networks, their nodes and their traffic.
+// Prometheus metrics of the network server, which cover its networks, their nodes and their traffic.
 
 import type { CallObserver } from '../../api/method.js';
 import { CallMetrics } from '../../api/metrics/call-metrics.js';
@@ -9,9 +9,9 @@ import { countNetwork } from '../engines/engine.js';
 import { ENGINE_KINDS, type EngineKind } from '../scenario/scenario-node.js';
 import type { ServedNetwork } from './served-network.js';
 
-/** What a network has done since it began. */
+/** Cumulative counters of a network. */
 interface Progress {
-  /** Seconds of its time. */
+  /** Elapsed network time, in seconds. */
   readonly seconds: number;
   readonly datagrams: number;
   readonly lost: number;
@@ -20,7 +20,7 @@ interface Progress {
 
 const NOTHING: Progress = { seconds: 0, datagrams: 0, lost: 0, deliveries: 0 };
 
-/** The metrics that only grow: the name, what it counts, and its part of the progress. */
+/** The name, help text and source field of each counter metric. */
 const COUNTERS = [
   [
     'network_time_seconds_total',
@@ -37,11 +37,11 @@ const COUNTERS = [
 ] as const;
 
 /**
- * The metrics of all networks of a server together, by engine. No network or node has a series of its own: tests make thousands of networks, and
- * one of them may have a million nodes. GetReport has the numbers of one network.
+ * Metrics for all networks of a server, aggregated by engine. There are no per-network or per-node series, because
+ * tests create thousands of networks and a network can have a million nodes. Use GetReport for a single network.
  */
 class NetworkMetrics {
-  /** The networks that have not ended, with their progress when it was last read. */
+  /** The open networks, with their counter values at the last reading. */
   private readonly networks = new Map<ServedNetwork, Progress>();
   private readonly totals = new Map<EngineKind, Progress>(ENGINE_KINDS.map((kind) => [kind, NOTHING]));
 
@@ -69,7 +69,7 @@ class NetworkMetrics {
     for (const [name, help, part] of COUNTERS) metrics.counter(describe(name, help), () => this.count(part));
   }
 
-  /** Counts a new network until it ends. */
+  /** Includes a new network in the metrics until the network closes. */
   readonly add = (network: ServedNetwork): void => {
     this.networks.set(network, NOTHING);
     network.closing.addEventListener('abort', () => {
@@ -91,7 +91,7 @@ class NetworkMetrics {
     return [...this.totals].map(([engine, progress]) => ({ labels: { engine }, value: progress[part] }));
   }
 
-  /** Adds what a network has done since it was last read. Its recording may have begun anew meanwhile, at 0. */
+  /** Adds a network's growth since the last reading to the totals. A decrease means that its recorder was reset. */
   private read(network: ServedNetwork): void {
     const [before, now] = [this.networks.get(network) ?? NOTHING, progressOf(network)];
     const total = this.totals.get(network.engine.kind) ?? NOTHING;
@@ -113,21 +113,24 @@ function progressOf({ engine, network: { recorder } }: ServedNetwork): Progress 
   return { seconds: engine.time.now / 1_000, datagrams, lost: load.lost, deliveries };
 }
 
-/** The metrics of a server of networks, and what counts for them. */
+/** The metrics server of a network server, with the hooks that feed its metrics. */
 export interface NetworkMetricsServer extends MetricsServer {
   readonly calls: CallObserver;
-  /** To be called with each new network. */
+  /** Callback to invoke for each new network. */
   readonly onNetwork: (network: ServedNetwork) => void;
 }
 
-/** Serves the metrics and the health of a server of networks, which is ready until `ending` is aborted. Throws INVALID_ADDRESS. */
+/**
+ * Serves the metrics and health probes of a network server, which is ready until `shutdownSignal` is aborted. Throws
+ * INVALID_ADDRESS if the port cannot be bound.
+ */
 export async function serveNetworkMetrics(address: MetricsAddress, ending: AbortSignal): Promise<NetworkMetricsServer> {
   const metrics = new MetricRegistry();
   const networks = new NetworkMetrics(metrics);
   addProcessMetrics(metrics);
   const calls = new CallMetrics(metrics);
   const server = await serveMetrics(address, metrics, {
-    livenessProblem: () => Promise.resolve(undefined), // an event loop that stands still does not answer
+    livenessProblem: () => Promise.resolve(undefined), // Responding at all proves that the event loop is running.
     readinessProblem: () => (ending.aborted ? 'the server is shutting down' : undefined),
   });
   return { ...server, calls, onNetwork: networks.add };

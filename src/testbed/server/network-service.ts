@@ -1,3 +1,6 @@
+// The API of the network server. It consists of NetworkService, whose larger handlers are in the `methods` directory,
+// and of NodeService, whose calls are routed to a node by the `peerster-network` and `peerster-node` metadata.
+
 import { type CallContext, Metadata } from 'nice-grpc-common';
 import { toDuration } from '../../../clients/typescript/src/durations.js';
 import { apiError } from '../../api/api-error.js';
@@ -37,7 +40,7 @@ import { describeNames, nodeNumber } from './select-nodes.js';
 import type { NetworkMethod, ServedNetwork } from './served-network.js';
 import { watchNetwork } from './watch-network.js';
 
-/** NetworkService: a line for each method. */
+/** Creates the NetworkService handlers. */
 export function networkService(networks: Networks): Methods {
   const find: FindNetwork = ({ network }) => networks.find(network);
   return { ...commandMethods(networks, find), ...queryMethods(networks, find) };
@@ -47,7 +50,7 @@ type FindNetwork = (request: { readonly network: string }) => ServedNetwork;
 type Methods = Handlers<typeof NetworkServiceDefinition>;
 
 function commandMethods(networks: Networks, find: FindNetwork) {
-  /** A network that is kept beyond its server is saved before the command is answered. */
+  /** Runs a command, and saves a persistent network before responding. */
   const change = async <T>(
     request: { readonly network: string },
     act: (served: ServedNetwork) => T | Promise<T>,
@@ -113,7 +116,7 @@ function queryMethods(networks: Networks, find: FindNetwork) {
   } satisfies Partial<Methods>;
 }
 
-/** Most nodes and links in the answer to GetNetwork; the list methods return all. */
+/** Maximum numbers of nodes and links in a GetNetwork response. ListNodes and ListLinks return the complete lists. */
 const MAX_LISTED = { nodes: 1_000, links: 10_000 };
 
 const getNetwork: NetworkMethod<'getNetwork'> = (served) => {
@@ -153,7 +156,8 @@ function describeFault({ faults }: ServedNetwork, fault: ActiveFault): Fault {
 }
 
 const runTimeline: NetworkMethod<'runTimeline'> = (served, { entries, deferValidation }) => {
-  if (entries.length === 0 && !deferValidation) throw invalidRequest('the timeline has no entries'); // a replay may have none
+  // A replay may be empty, but a timeline may not.
+  if (entries.length === 0 && !deferValidation) throw invalidRequest('the timeline has no entries');
   const end = deferValidation
     ? playCommands(served, readReplay(served.engine, entries, served.random))
     : playChecked(served, entries);
@@ -161,7 +165,10 @@ const runTimeline: NetworkMethod<'runTimeline'> = (served, { entries, deferValid
   return { endTime: toDuration(end) };
 };
 
-/** In virtual time the steps of a timeline are played as their replay will be, so that the two cannot differ. */
+/**
+ * Validates and schedules a timeline. In virtual time, the steps are scheduled exactly as in a replay, so that the run
+ * and its replay cannot diverge.
+ */
 function playChecked(served: ServedNetwork, entries: readonly TimelineEntry[]): number {
   const { engine, random, network } = served;
   const timeline = readTimeline(engine, entries, random);
@@ -171,7 +178,11 @@ function playChecked(served: ServedNetwork, entries: readonly TimelineEntry[]): 
   return engine.time.now + (planned.at(-1)?.at ?? 0);
 }
 
-/** The end of a planned fault is a step of its own, and a replay has no field for its random sequence. There a heal that has found no fault would heal all. */
+/**
+ * Converts a planned step to its form in a replay. A fault loses its duration, because its end is a separate step, and
+ * its random sequence, which a replay cannot express. A heal without IDs is dropped, because in a replay it would heal
+ * all faults.
+ */
 function asInReplay({ at, action }: TimedCommand & { action: TimelineAction }): readonly TimedCommand[] {
   if (action.do !== 'fault') return action.do === 'heal' && action.ids.length === 0 ? [] : [{ at, action }];
   const { sequence: _, ...fault } = action.fault;
@@ -182,17 +193,17 @@ function playCommands({ network, commands }: ServedNetwork, steps: readonly Time
   return network.timeline.scheduleCommands(steps, (action) => commands.add(toCommand(action)));
 }
 
-/** What a server of networks serves. */
+/** Names of the services that a network server provides. */
 export const SERVICES = [NetworkServiceDefinition.fullName, NodeServiceDefinition.fullName];
 
-/** Metadata with the network of a call if there are several. */
+/** Metadata key that names the network of a call. It is optional if the server has only one network. */
 const NETWORK_METADATA = 'peerster-network';
-/** In place of a node's name. */
+/** The node name that addresses all nodes of a network. */
 const ALL_NODES = '*';
 
 /**
- * The API of a server of networks: NetworkService, and NodeService and health of every node of every network. A health call without a node is about the
- * server, whose services serve until `ending` is aborted.
+ * Creates the methods of a network server: NetworkService, plus NodeService and the health service of every node. A
+ * health call that names no node refers to the server, which reports SERVING until `shutdownSignal` is aborted.
  */
 export function apiOf(networks: Networks, ending: AbortSignal): Method[] {
   const server = new LocalNodeRoute(ending, () => methodsOf(HealthDefinition, healthService(SERVICES, ending)));
@@ -208,8 +219,8 @@ export function apiOf(networks: Networks, ending: AbortSignal): Method[] {
 const SEND_MESSAGE = `/${NodeServiceDefinition.fullName}/${NodeServiceDefinition.methods.sendMessage.name}`;
 
 /**
- * SendMessage that waits for a route, until just before the call's deadline: a private message to a node of the same network that nobody has heard of
- * asks that node to announce one.
+ * Wraps SendMessage to discover routes. If the sender of a private message has no rumor from the destination yet, the
+ * destination is asked to announce a route. The call waits for the route until shortly before its deadline.
  */
 function withRoute(method: Method, networks: Networks): Method {
   return {
@@ -223,7 +234,7 @@ function withRoute(method: Method, networks: Networks): Method {
   };
 }
 
-/** Empty for bytes that are no request, too: the method refuses them. */
+/** Returns the destination in a SendMessage request, or an empty string if the request cannot be decoded. */
 function destinationOf(request: Uint8Array): string {
   try {
     return SendMessageRequest.decode(request).destination;
@@ -232,7 +243,7 @@ function destinationOf(request: Uint8Array): string {
   }
 }
 
-/** ms of its time that an emulated network runs for a route. */
+/** Maximum time to wait for a route, in milliseconds of network time. */
 const PATIENCE = 60_000;
 
 async function awaitRoute({ served, node }: FoundNode, destination: string, call: CallContext): Promise<void> {
@@ -243,27 +254,29 @@ async function awaitRoute({ served, node }: FoundNode, destination: string, call
   const deadline = new AbortController();
   const callOff = beforeDeadline(call, () => deadline.abort());
   const signal = AbortSignal.any([call.signal, deadline.signal, served.closing]);
-  const own = { ...call, signal, header: Metadata(), trailer: Metadata() }; // what is answered is not for the caller
+  // Use separate headers and trailers, so that these internal calls do not affect the client's response.
+  const own = { ...call, signal, header: Metadata(), trailer: Metadata() };
   const clientAt = (at: number): NodeServiceClient =>
     clientOf(NodeServiceDefinition, (path, requests) =>
       nodeRoutes.to(at).call(path, requests, own),
     ) as NodeServiceClient;
   try {
     const { versionVector } = await clientAt(node).getVersionVector({});
-    if (versionVector.some(({ origin }) => origin === destination)) return; // the engine may not have seen it yet: no log has route rumors
+    // Ask the node itself. The engine may not have observed a route rumor, because logs do not contain them.
+    if (versionVector.some(({ origin }) => origin === destination)) return;
     await clientAt(to).announceRoute({});
     await clientAt(node).awaitRumors({
       versionVector: [{ origin: destination, lastId: 1 }],
       timeout: toDuration(PATIENCE),
     });
   } catch {
-    // It cannot, or there is no time left: the node that sends says what is missing.
+    // Route discovery failed or timed out. SendMessage then reports the missing route.
   } finally {
     callOff();
   }
 }
 
-/** The same API without a server, for callers in this process: its methods by their paths. */
+/** Creates the network server's methods for in-process callers, keyed by path. */
 export function localApiOf(networks: Networks, options: AnswerOptions = {}): ReadonlyMap<string, Method> {
   return new Map(
     apiOf(networks, new AbortController().signal).map((method) => [method.path, answered(method, options)]),
@@ -274,7 +287,7 @@ function isAboutServer(path: string, { metadata }: CallContext): boolean {
   return path.startsWith(`/${HealthDefinition.fullName}/`) && !metadata.has(NODE_METADATA);
 }
 
-/** Throws what `findNode` throws, CLOSED and INVALID_STATE. */
+/** Returns the route for a call. Throws the errors of `findNode`, and CLOSED if the node is unavailable. */
 function findRoute(networks: Networks, path: string, call: CallContext): NodeRoute {
   if (isForAllNodes(call)) {
     checkAllNodesMethod(path);
@@ -297,7 +310,7 @@ function findNetwork(networks: Networks, { metadata }: CallContext): ServedNetwo
   return networks.find(decodePercent(metadata.get(NETWORK_METADATA) ?? ''));
 }
 
-/** Throws UNKNOWN_NETWORK, UNKNOWN_NODE, and INVALID_REQUEST for a call that does not say which node. */
+/** Returns the node that a call names. Throws UNKNOWN_NETWORK, UNKNOWN_NODE, or INVALID_REQUEST if it names none. */
 function findNode(networks: Networks, call: CallContext): FoundNode {
   const served = findNetwork(networks, call);
   const { engine } = served;

@@ -1,3 +1,6 @@
+// The registry of a server's networks. A network is pending while it is being created, then open, then deleting. Its
+// name is reserved in all three states.
+
 import { apiError } from '../../api/api-error.js';
 import { PeersterError } from '../../core/protocol/errors.js';
 import { validateName } from '../../core/protocol/node-name.js';
@@ -8,30 +11,32 @@ import { NetworkDirectory } from './network-directory.js';
 import { NO_PROGRAMS, type ProgramPolicy } from './program-messages.js';
 import type { ServedNetwork } from './served-network.js';
 
-/** ms without a call that names it after which a temporary network ends. */
+/** Time without a call after which a temporary network is deleted, in milliseconds. */
 const ABSENCE = 120_000;
 
 /** A network that is being created. */
 interface PendingNetwork {
   readonly abortController: AbortController;
-  /** Resolves once the network is created, or nothing is left of it. */
+  /** Resolves when the network has been created, or when a failed creation has been cleaned up. */
   readonly settled: Promise<unknown>;
 }
 
-/** The networks of one server, by their names. */
+/** The networks of one server, by name. */
 export class Networks {
   private readonly byName = new Map<string, ServedNetwork>();
-  /** Networks that are being set up, by their names. */
+  /** Networks that are being created, by name. */
   private readonly pending = new Map<string, PendingNetwork>();
-  /** Those that are being deleted: their names are free once nothing is left of them. */
+  /** Networks that are being deleted. Their names become available when the deletion completes. */
   private readonly ending = new Map<string, Promise<void>>();
-  /** Those that an earlier server had and this one could not open: the reasons, by their directories. */
+  /** Error messages of saved networks that could not be restored, by directory path. */
   readonly lost = new Map<string, string>();
   private isClosed = false;
 
   /**
-   * `programs`: the external programs that nodes may run. `engines`: those that can run here: in a browser only the emulated one. `onAdded`: called
-   * with each new network. `dataDirectory`: where networks with real sockets are kept beyond this server.
+   * @param programs Policy for external programs and custom strategies.
+   * @param engines Engines that are available. A browser supports only the emulated engine.
+   * @param onAdded Callback for each new network.
+   * @param dataDirectory Directory in which networks on the `local` and `processes` engines are persisted.
    */
   constructor(
     readonly programs: ProgramPolicy = NO_PROGRAMS,
@@ -40,12 +45,15 @@ export class Networks {
     readonly dataDirectory?: string | undefined,
   ) {}
 
-  /** All but the temporary ones, which only who knows their names can find. */
+  /** All networks except temporary ones, which can be found only by name. */
   get listed(): readonly ServedNetwork[] {
     return [...this.byName.values()].filter(({ request }) => request?.temporary !== true);
   }
 
-  /** The network of this name. An empty name stands for the only one that is listed. Throws UNKNOWN_NETWORK, INVALID_REQUEST and CLOSED. */
+  /**
+   * Returns the named network. An empty name selects the only listed network. Throws UNKNOWN_NETWORK, INVALID_REQUEST,
+   * CLOSED, or INVALID_STATE if the network is still being created.
+   */
   find(name: string): ServedNetwork {
     const [first, second] = this.listed;
     if (name === '' && first !== undefined && second === undefined) return first;
@@ -60,22 +68,23 @@ export class Networks {
     return found;
   }
 
-  /** The network of this name, once it is set up; undefined where there is none. */
+  /** Returns the named network after any pending creation has finished, or undefined if there is no such network. */
   async findLater(name: string): Promise<ServedNetwork | undefined> {
     await this.pending.get(name)?.settled;
     return this.byName.get(name);
   }
 
   /**
-   * Adds the network that `create` makes, under the requested name or a free one. `signal` is aborted when the network is deleted meanwhile.
-   * Throws NAME_IN_USE, INVALID_NAME, and CLOSED for a deleted one.
+   * Registers the network that `create` returns, under the requested name or a generated one. The signal passed to
+   * `create` is aborted if the network is deleted during creation. Throws NAME_IN_USE, INVALID_NAME or CLOSED.
    */
   async add(
     requestedName: string,
     create: (name: string, signal: AbortSignal) => Promise<ServedNetwork>,
   ): Promise<ServedNetwork> {
     const ending = this.ending.get(requestedName);
-    if (ending !== undefined) await ending.catch(() => {}); // who deletes it is told what went wrong
+    // Errors of the deletion are reported to the caller that requested it.
+    if (ending !== undefined) await ending.catch(() => {});
     if (this.isClosed) throw this.unknownNetwork(requestedName);
     const name = requestedName === '' ? this.freeName() : this.checkNew(requestedName);
     const abortController = new AbortController();
@@ -92,7 +101,7 @@ export class Networks {
     }
   }
 
-  /** Throws UNSUPPORTED for an engine that cannot run here. */
+  /** Throws UNSUPPORTED if the engine is not available in this environment. */
   checkEngine(engine: EngineKind): void {
     if (this.engines.includes(engine)) return;
     throw new PeersterError(
@@ -101,7 +110,7 @@ export class Networks {
     );
   }
 
-  /** Closes a network, or cancels its creation. Throws UNKNOWN_NETWORK and INVALID_REQUEST. */
+  /** Deletes a network and its directory, or cancels its creation. Throws UNKNOWN_NETWORK or INVALID_REQUEST. */
   async remove(name: string): Promise<void> {
     const pendingNetwork = this.pending.get(name);
     if (pendingNetwork === undefined) {
@@ -116,7 +125,7 @@ export class Networks {
     await pendingNetwork.settled;
   }
 
-  /** Closes all networks. There will be no others. */
+  /** Closes all networks, and prevents new ones from being added. */
   async close(): Promise<void> {
     this.isClosed = true;
     await Promise.all([
@@ -137,26 +146,28 @@ export class Networks {
   }
 
   private checkNew(name: string): string {
-    validateName(name, 'network'); // it is printed within lines, too
+    validateName(name, 'network'); // Network names appear in output lines, so they follow the same rules as node names.
     if (this.isTaken(name))
       throw new PeersterError(
         'NAME_IN_USE',
         `network "${name}" already exists; choose another name or delete the network first`,
       );
     const lost = this.describeLost(name);
-    if (lost !== undefined) throw new PeersterError('NAME_IN_USE', `${lost}, or choose another name`); // a new one would hide it
+    // A new network with this name would hide the one that could not be restored.
+    if (lost !== undefined) throw new PeersterError('NAME_IN_USE', `${lost}, or choose another name`);
     return name;
   }
 
   private freeName(): string {
     for (let number = 1; ; number++) {
       const name = `net${number}`;
-      const isKept = this.dataDirectory !== undefined && NetworkDirectory.find(this.dataDirectory, name) !== undefined; // one that did not come back
+      // Skip the names of saved networks that could not be restored.
+      const isKept = this.dataDirectory !== undefined && NetworkDirectory.find(this.dataDirectory, name) !== undefined;
       if (!isKept && !this.isTaken(name)) return name;
     }
   }
 
-  /** Why a network of this name has not come back with its server, and what to do; undefined where there is none. */
+  /** Returns an error message if a saved network with this name could not be restored, or undefined otherwise. */
   private describeLost(name: string): string | undefined {
     const directory = this.dataDirectory === undefined ? undefined : NetworkDirectory.find(this.dataDirectory, name);
     const reason = directory && this.lost.get(directory.path);

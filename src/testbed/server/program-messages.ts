@@ -1,4 +1,4 @@
-// Programs and strategies that a caller of the API brings along, and who may do that.
+// Converts ExternalProgram messages, and enforces the server's policy on running code that clients supply.
 import { isAbsolute } from 'node:path';
 import type { CallContext } from 'nice-grpc';
 import { requireScope } from '../../api/access/scope.js';
@@ -20,30 +20,35 @@ import {
 } from '../scenario/programs/external-program.js';
 import { checkProgram } from '../scenario/programs/program-check.js';
 
-/** The external programs that a server starts as nodes, and other code of its callers that it runs. */
+/** Determines which client-supplied code a server runs, and the default program and attached nodes of its networks. */
 export interface ProgramPolicy {
-  /** Requests may name any program. Then every client can run commands on the server's machine. */
+  /** Whether requests may specify external programs, which lets clients run commands on the server's machine. */
   readonly allowsPrograms: boolean;
-  /** Network files may bring dissemination strategies of their own, which run with the rights of the server. */
+  /** Whether requests may include custom dissemination strategies, which run with the server's privileges. */
   readonly allowsStrategies?: boolean;
-  /** For every node in a process of its own that has no other program. */
+  /** Program for nodes that have no program of their own, if the network's engine matches the program's interface. */
   readonly defaultProgram?: ExternalProgram | undefined;
-  /** Nodes that run already, for requests that name no others. */
+  /** Running nodes to attach to if a request does not list any. */
   readonly attached?: readonly AttachedNode[];
-  /** What to do for external programs, where requests may name none. */
+  /** Hint for the error message when external programs are not allowed. */
   readonly advice?: string;
-  /** Makes sure that the caller may run code here, where the server allows that at all. Throws MISSING_SCOPE. */
+  /** Throws MISSING_SCOPE unless the current caller may perform `action`. */
   readonly checkCaller?: (action: string) => void;
 }
 
 export const NO_PROGRAMS: ProgramPolicy = { allowsPrograms: false };
 
-/** The policy of a server for one caller: who runs code on its machine can do everything there. */
+/**
+ * Returns the policy for one call. Running code requires the admin scope, because code has full access to the machine.
+ */
 export function policyFor(call: CallContext, policy: ProgramPolicy): ProgramPolicy {
   return { ...policy, checkCaller: (action) => requireScope(call, 'admin', action) };
 }
 
-/** The program of a message. Throws UNSUPPORTED where the server allows none, MISSING_SCOPE, INVALID_SETTING, INVALID_REQUEST. */
+/**
+ * Converts and validates an ExternalProgram message. Throws UNSUPPORTED if the server does not allow programs, and
+ * otherwise MISSING_SCOPE, INVALID_SETTING or INVALID_REQUEST.
+ */
 export function readProgram(
   message: api.ExternalProgram | undefined,
   policy: ProgramPolicy,
@@ -83,20 +88,22 @@ export function readProgram(
   return program;
 }
 
-/** Throws UNSUPPORTED for a server that starts no programs of its callers, and MISSING_SCOPE for a caller whose programs it does not start. */
+/**
+ * Throws UNSUPPORTED if the server does not allow external programs, and MISSING_SCOPE if the caller may not run them.
+ */
 export function checkProgramsAllowed({ allowsPrograms, advice, checkCaller }: ProgramPolicy): void {
   const toDo = advice ?? 'start it with --allow-programs to let clients run arbitrary commands';
   if (!allowsPrograms) throw new PeersterError('UNSUPPORTED', `this server does not allow external programs; ${toDo}`);
   checkCaller?.('starting a program');
 }
 
-/** Throws INVALID_SETTING for a relative path: clients do not know where the server runs. */
+/** Throws INVALID_SETTING for a relative path, because clients do not know the server's working directory. */
 export function checkDirectory({ directory }: ExternalProgram): void {
   if (directory !== undefined && !isAbsolute(directory))
     throw invalidSetting(`invalid directory "${directory}": must be an absolute path on the server`);
 }
 
-/** Throws UNSUPPORTED where this system has no sandbox for the programs that ask for one. */
+/** Throws UNSUPPORTED if a program requires a sandbox and this system cannot provide one. */
 export async function checkSandboxAvailable(programs: readonly (ExternalProgram | undefined)[]): Promise<void> {
   if (!programs.some((program) => program?.isSandboxed)) return;
   const { sandboxUnavailableReason } = await import('../supervisor/isolated-run.js');
@@ -108,7 +115,10 @@ export async function checkSandboxAvailable(programs: readonly (ExternalProgram 
     );
 }
 
-/** Throws INVALID_REQUEST, and UNSUPPORTED for nodes on sockets: they reach this server, and so whatever it reaches. */
+/**
+ * Validates a sandboxed program. Throws INVALID_REQUEST for incompatible options, and UNSUPPORTED for nodes that use
+ * sockets, because they would share the server's network access.
+ */
 function checkSandbox(program: ExternalProgram): void {
   const { isInPlace, directory } = program;
   if (directory === undefined)
@@ -135,7 +145,8 @@ function readInterface(requested: api.ProgramInterface): ProgramInterface {
 function readLimits(message: api.ProgramLimits | undefined): ProgramLimits {
   if (message === undefined) return DEFAULT_PROGRAM_LIMITS;
   const readMs = (limit: Duration | undefined, name: string, fallback: number): number =>
-    limit === undefined ? fallback : Math.min(toMilliseconds(limit, `limits.${name}`), MAX_TIMER_DELAY_MS / 2); // two may be waited for at once
+    // Allow only half the maximum timer delay, because two limits may be added together.
+    limit === undefined ? fallback : Math.min(toMilliseconds(limit, `limits.${name}`), MAX_TIMER_DELAY_MS / 2);
   const { build, start, client, memory, output, openFiles, processes, disk } = DEFAULT_PROGRAM_LIMITS;
   return {
     build: readMs(message.build, 'build', build),

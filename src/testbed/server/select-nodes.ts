@@ -1,3 +1,6 @@
+// Resolves the NodeSelection of a request to node indexes. A selection consists of names, ranges (`n1..n5`) and glob
+// patterns, and may request a random sample.
+
 import { invalidRequest, PeersterError } from '../../core/protocol/errors.js';
 import { findEquivalentName } from '../../core/protocol/names.js';
 import type { Random } from '../../core/protocol/random.js';
@@ -6,13 +9,16 @@ import type { NodeSelection } from '../../gen/peerster/v1alpha/network.js';
 import type { Engine } from '../engines/engine.js';
 import { formatNames, isGlob, matchesGlob, type NodePatterns } from '../scenario/node-patterns.js';
 
-/** Most names compared with a misspelled one. */
+/** Maximum number of node names to consider when suggesting a correction for a misspelled name. */
 const MAX_NAMES_COMPARED = 10_000;
 
-/** Ranges and patterns in one selection: each is compared with every node. */
+/** Maximum number of ranges and patterns in one selection. Each requires a scan of all nodes. */
 const MOST_RANGES = 100;
 
-/** The number of a node that is not gone, also where its name is typed in another spelling of the same letters. Throws UNKNOWN_NODE with a suggestion. */
+/**
+ * Returns the index of a node, accepting any Unicode normalization form of its name. Throws UNKNOWN_NODE if the node
+ * does not exist or has been removed.
+ */
 export function nodeNumber(engine: Engine, name: string): number {
   const node = engine.find(name) ?? engine.find(findEquivalentName(name, engine.names) ?? name);
   if (node !== undefined && engine.state(node) !== 'removed') return node;
@@ -22,13 +28,16 @@ export function nodeNumber(engine: Engine, name: string): number {
   throw new PeersterError('UNKNOWN_NODE', `unknown node "${name}"; ${advice}`);
 }
 
-/** The names that a call may give, in words: the first ones, and how many more there are. */
+/** Lists the first few node names and the number of remaining nodes, for use in an error message. */
 export function describeNames(engine: Engine): string {
   const present = engine.names.filter((_, node) => engine.state(node) !== 'removed');
   return present.length === 0 ? 'this network has no nodes yet' : `available nodes: ${formatNames(present)}`;
 }
 
-/** The numbers of the nodes selected, each once, in their order. Throws UNKNOWN_NODE; INVALID_REQUEST where nothing is selected. */
+/**
+ * Returns the indexes of the selected nodes, sorted and without duplicates. Throws UNKNOWN_NODE, or INVALID_REQUEST if
+ * the selection is empty or invalid.
+ */
 export function selectNodes(engine: Engine, selection: NodeSelection | undefined, random: Random): number[] {
   if (selection === undefined || (selection.names.length === 0 && !selection.all))
     throw invalidRequest('no nodes selected; specify node names or select all nodes');
@@ -43,7 +52,10 @@ export function selectNodes(engine: Engine, selection: NodeSelection | undefined
   return drawNodes(found.sort(byNumber), selection.count, random);
 }
 
-/** Patterns stay patterns, so that they include nodes that join later; everything else becomes the names of today's nodes. */
+/**
+ * Converts a selection to node patterns. Globs are preserved so that they also match nodes that join later. A selection
+ * with ranges or a count is resolved to the names of the current nodes.
+ */
 export function readNodePatterns(engine: Engine, selection: NodeSelection | undefined, random: Random): NodePatterns {
   const nodes = selectNodes(engine, selection, random);
   if (selection !== undefined && selection.count === 0) {
@@ -57,7 +69,7 @@ function presentNodes(engine: Engine): number[] {
   return [...engine.names.keys()].filter((node) => engine.state(node) !== 'removed');
 }
 
-/** The nodes for a name, a range or a pattern. */
+/** Returns the nodes that match a name, a range or a glob pattern. */
 function resolveName(engine: Engine, text: string): number[] {
   if (engine.find(text) !== undefined) return [nodeNumber(engine, text)];
   const range = /^(.+)\.\.(.+)$/.exec(text);
@@ -77,7 +89,10 @@ function nodesInRange(engine: Engine, first: string, last: string): number[] {
   return presentNodes(engine).filter((node) => node >= from && node <= to);
 }
 
-/** So many of these nodes, in their order; 0: all. Throws INVALID_REQUEST where there are not so many. */
+/**
+ * Returns a sorted random sample of `count` nodes, or all nodes if `count` is 0. Throws INVALID_REQUEST if there are
+ * too few nodes.
+ */
 export function drawNodes(from: readonly number[], count: number, random: Random): number[] {
   if (count > from.length) throw invalidRequest(`invalid count ${count}: the selection has only ${from.length} nodes`);
   const nodes = [...from];

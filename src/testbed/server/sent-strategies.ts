@@ -7,18 +7,18 @@ import type { Scenario } from '../scenario/scenario.js';
 import { mapStrategies } from '../scenario/strategy.js';
 import { parseStrategyReference } from '../scenario/strategy-reference.js';
 
-/** A scenario whose dissemination strategies a caller has sent, and the files that they are in on this machine. */
+/** A scenario whose custom strategies were uploaded by a client and written to temporary files. */
 export interface ScenarioWithFiles {
   readonly scenario: Scenario;
-  /** Removes the files; to be called when no node needs the strategies any more. */
+  /** Deletes the temporary files. Call this once no node needs the strategies anymore. */
   readonly remove: () => void;
 }
 
 type SentFiles = Readonly<Record<string, Uint8Array>>;
 
 /**
- * Writes what was sent with a scenario into a directory of its own, from which its strategies are loaded. An absolute path is a module of this machine. Throws
- * INVALID_REQUEST for a module that was not sent.
+ * Writes uploaded files to a temporary directory, and points the scenario's strategies at them. An absolute path refers
+ * to a module on the server and is left unchanged. Throws INVALID_REQUEST if a module was not uploaded.
  */
 export function writeSentStrategies(scenario: Scenario, files: SentFiles): ScenarioWithFiles {
   const root = makeTemporaryDirectory('sent');
@@ -48,8 +48,9 @@ function locate(reference: string, directory: string, files: SentFiles): string 
   return `${join(directory, path)}${reference.slice(path.length)}`;
 }
 
-/** How many directories up these paths lead: so deep they are written, and none leads out of the directory. */
+/** Returns the highest number of `..` segments in any path. Files are nested this deep so that no path can escape. */
 function deepestAscent(paths: readonly string[]): number {
-  const ascents = paths.map((path) => normalize(path).split(/[/\\]/).lastIndexOf('..') + 1); // they stand at the beginning
+  // After normalization, all `..` segments are at the start of the path.
+  const ascents = paths.map((path) => normalize(path).split(/[/\\]/).lastIndexOf('..') + 1);
   return Math.max(0, ...ascents);
 }

@@ -1,3 +1,6 @@
+// The entry point of the network server (`peerster network serve`). Restores saved networks, then serves the API, the
+// web UI and metrics.
+
 import { setMaxListeners } from 'node:events';
 import type { CallContext } from 'nice-grpc-common';
 import type { PortAccess } from '../../api/access/port-access.js';
@@ -22,32 +25,32 @@ import type { ProgramPolicy } from './program-messages.js';
 import { ServedNetwork } from './served-network.js';
 
 interface ServeNetworksOptions extends BindOptions {
-  /** Called with unexpected errors of methods, for which the caller gets INTERNAL. */
+  /** Callback for unexpected exceptions in handlers. The client receives the status INTERNAL. */
   readonly onInternalError?: OnInternalError;
-  /** The external programs that nodes may run. */
+  /** Policy for external programs and custom strategies. */
   readonly programs?: ProgramPolicy;
-  /** A directory from which networks with real sockets come back, and in which they are kept. Unset: all end with the server. */
+  /** Directory in which `local` and `processes` networks are persisted. If unset, all networks end with the server. */
   readonly dataDirectory?: string | undefined;
-  /** A network that exists from the start. */
+  /** A running network to host from the start, and its name. */
   readonly network?: readonly [name: string, network: ScenarioRunner];
-  /** The web page, an HTML file, to be served on the same port with the API for browsers; without it the port speaks gRPC only. */
+  /** Path of the web UI's HTML file. If set, the port also serves the web UI and the HTTP gateway. */
   readonly page?: string;
-  /** See WebOptions. */
+  /** Additional origins under which a reverse proxy publishes the web UI. */
   readonly origins?: readonly string[] | undefined;
-  /** Where Prometheus and probes ask; undefined: nowhere. */
+  /** Address for Prometheus metrics and health probes. If unset, they are not served. */
   readonly metrics?: MetricsAddress | undefined;
 }
 
 export interface NetworkServer extends GrpcServer {
-  /** `http://ip:port`; undefined without a page. */
+  /** URL of the web UI, or undefined if the web UI is not served. */
   readonly pageUrl: string | undefined;
-  /** `http://ip:port/metrics`; undefined where there are none. */
+  /** URL of the metrics endpoint, or undefined if metrics are not served. */
   readonly metricsUrl: string | undefined;
-  /** Undefined where everybody may call everything. */
+  /** The port's access control, or undefined if the server does not authenticate clients. */
   readonly access: PortAccess | undefined;
 }
 
-/** The names of the port and its flags. */
+/** Names of the network server's port and flags, for error messages. */
 export const NETWORK_PORT: PortLabels = {
   port: 'network port',
   command: 'peerster network serve',
@@ -58,12 +61,12 @@ export const NETWORK_PORT: PortLabels = {
 };
 
 /**
- * Serves NetworkService and the API of every node of every network, with health and reflection. Closing the server closes the networks. Throws
- * INVALID_ADDRESS where it cannot or must not bind.
+ * Starts a server with NetworkService, the API of every node, the health service and reflection. Closing the server
+ * closes its networks. Throws INVALID_ADDRESS if the address cannot be bound or is not allowed.
  */
 export async function serveNetworks(options: ServeNetworksOptions): Promise<NetworkServer> {
   const ending = new AbortController();
-  setMaxListeners(0, ending.signal); // each call that waits may listen
+  setMaxListeners(0, ending.signal); // Every waiting call may add a listener, so disable the listener limit.
   const metrics = await serveMetrics(options.metrics, ending.signal);
   const networks = new Networks(options.programs, ENGINE_KINDS, metrics?.onNetwork, options.dataDirectory);
   const { network, dataDirectory } = options;
@@ -80,7 +83,7 @@ export async function serveNetworks(options: ServeNetworksOptions): Promise<Netw
     await restoreNetworks(networks, options, ending.signal);
     if (network !== undefined)
       await networks.add(network[0], (name) => Promise.resolve(new ServedNetwork(name, network[1])));
-    return listen(listening, methods); // whoever finds the port open finds them, and the page
+    return listen(listening, methods); // Open the port last, so that the first client already finds all networks.
   };
   const server = await open().catch(async (error: unknown) => {
     await end();
@@ -97,7 +100,7 @@ export async function serveNetworks(options: ServeNetworksOptions): Promise<Netw
   return { address: server.address, pageUrl: web?.url, metricsUrl: metrics?.url, access: server.access, close };
 }
 
-/** Its libraries are loaded only for who wants metrics. */
+/** Starts the metrics server if an address is given. The Prometheus library is loaded only in that case. */
 async function serveMetrics(
   address: MetricsAddress | undefined,
   ending: AbortSignal,
@@ -107,7 +110,7 @@ async function serveMetrics(
   return serveNetworkMetrics(address, ending);
 }
 
-/** Where it throws, nothing is left of the network but its directory. */
+/** Restores one network. On failure, the network is closed but its directory is preserved. */
 async function restoreFrom(
   directory: NetworkDirectory,
   networks: Networks,
@@ -126,7 +129,7 @@ async function restoreFrom(
   }
 }
 
-/** Brings back the networks that an earlier server had. One that fails stays as it is in its directory, and the server's user is told why. */
+/** Restores all saved networks. A failure is reported through `onNotice` and leaves that directory untouched. */
 async function restoreNetworks(networks: Networks, options: ServeNetworksOptions, signal: AbortSignal): Promise<void> {
   const { dataDirectory, tls, tokenFile, onAdvice = () => {} } = options;
   if (dataDirectory === undefined) return;

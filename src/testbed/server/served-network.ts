@@ -1,3 +1,6 @@
+// `HostedNetwork`, the server's state for one running network, and its three helpers: `NodeRoutes` connects API calls
+// to nodes, `TimedFaults` heals faults when their duration expires, and `CommandHistory` records commands for replays.
+
 import { randomUUID } from 'node:crypto';
 import { setMaxListeners } from 'node:events';
 import type { CallContext } from 'nice-grpc';
@@ -35,31 +38,31 @@ import type { NetworkDirectory } from './network-directory.js';
 import { NO_PROGRAMS, type ProgramPolicy } from './program-messages.js';
 
 interface ServedNetworkOptions {
-  /** How nodes spread rumors that have no strategy of their own, as the caller has written it; by default as the scenario says. */
+  /** The default dissemination strategy, as written in the request. Defaults to the scenario's strategy. */
   readonly strategy?: string;
-  /** The external programs that added nodes may run. */
+  /** Policy for the external programs of nodes that are added later. */
   readonly programs?: ProgramPolicy;
-  /** Of the run, if one is made. */
+  /** Digest of the run, if one was requested. */
   readonly digest?: Digest | undefined;
-  /** What made the network; undefined: the command line did. */
+  /** The request that created the network, or undefined if it was started from the command line. */
   readonly request?: CreateNetworkRequest | undefined;
 }
 
 type NetworkHandlers = Handlers<typeof NetworkServiceDefinition>;
 
-/** What carries out a method of NetworkService for the network that a request names. */
+/** The handler of a NetworkService method, which receives the requested network as its first argument. */
 export type NetworkMethod<Name extends keyof NetworkHandlers> = (
   served: ServedNetwork,
   ...call: Parameters<NetworkHandlers[Name]>
 ) => ReturnType<NetworkHandlers[Name]>;
 
-/** A network with everything that its server keeps for it. */
+/** A running network, together with the state that the server maintains for it. */
 export class ServedNetwork {
-  /** Part of every position among its events. */
+  /** Identifier of this network's event log, which is part of every WatchNetwork resume token. */
   readonly incarnation = randomUUID();
-  /** Wall clock, ms since 1970. */
+  /** Wall-clock creation time, in milliseconds since the Unix epoch. */
   readonly createdAt = Date.now();
-  /** When a call named it last, by `performance.now()`. */
+  /** Time of the last call that named this network, from `performance.now()`. */
   calledAt = performance.now();
   readonly history: History;
   readonly faults: TimedFaults;
@@ -68,21 +71,21 @@ export class ServedNetwork {
   readonly lines: KeptLines;
   readonly programs: ProgramPolicy;
   readonly digest: Digest | undefined;
-  /** How nodes spread rumors that have no strategy of their own. */
+  /** The dissemination strategy of nodes that do not specify their own. */
   readonly strategy: string;
   readonly commands: CommandHistory;
   readonly request: CreateNetworkRequest | undefined;
-  /** Nodes that were added by a command, by name. */
+  /** The requests of nodes that were added by a command, by node name. */
   readonly added = new Map<string, NewNode>();
-  /** Of nodes that were removed before the server started: their texts may still be there. */
+  /** Names of nodes that were removed before a server restart. They stay reserved because their rumors may remain. */
   readonly formerNames = new Set<string>();
-  /** Where the network is kept beyond its server; undefined: nowhere. */
+  /** The directory in which the network is persisted, or undefined if the network is not persistent. */
   directory: NetworkDirectory | undefined;
-  /** For random choices in requests. */
+  /** Source of randomness for requests that select random nodes. */
   readonly random: Random;
   readonly engine: Engine;
   private readonly closeController = new AbortController();
-  /** Aborted when the network begins to close. */
+  /** Signal that is aborted when the network starts to close. */
   readonly closing: AbortSignal = this.closeController.signal;
   private lastCommand: Promise<unknown> = Promise.resolve();
   private closed: Promise<void> | undefined;
@@ -107,20 +110,21 @@ export class ServedNetwork {
     this.nodeRoutes = new NodeRoutes(engine, this.commands, this.epochs);
     this.lines = new KeptLines(engine, request?.maxOutputLines ?? 0);
     this.random = new Random(engine.seed).fork('requests');
-    setMaxListeners(0, this.closeController.signal); // each call that waits may listen
+    // Every waiting call may add a listener, so disable the listener limit.
+    setMaxListeners(0, this.closeController.signal);
   }
 
-  /** The route to all nodes together. */
+  /** The route to the pseudo-node `*`, which represents all nodes. */
   get allNodes(): NodeRoute {
     return (this.allNodesRoute ??= new LocalNodeRoute(this.closing, () => allNodesMethods(this)));
   }
 
-  /** Whether its nodes keep their logs. */
+  /** Whether the nodes persist their logs. */
   get hasStorage(): boolean {
     return this.network.scenario.storage !== undefined;
   }
 
-  /** The settings of nodes that have none of their own. */
+  /** The network-wide settings, which individual nodes may override. */
   get settings(): Settings {
     return settings(this.network.scenario.settings);
   }
@@ -130,7 +134,7 @@ export class ServedNetwork {
     if (this.closing.aborted) throw this.closing.reason as Error;
   }
 
-  /** Runs commands one after another: each finds the network as the one before has left it. */
+  /** Runs a command after all earlier commands have finished. Throws CLOSED if the network is closing by then. */
   runExclusively<T>(command: () => T | Promise<T>): Promise<T> {
     const result = this.lastCommand.then(() => {
       this.checkOpen();
@@ -155,9 +159,9 @@ export class ServedNetwork {
   }
 }
 
-/** The routes to the nodes of one network, each created for the first call. */
+/** The routes to the nodes of one network. Each route is created on first use. */
 class NodeRoutes {
-  /** With where the node is reached: an object in this process, or ip:port. */
+  /** Routes by node index. `location` is the node's in-process object, or its `ip:port`. */
   private readonly byNode = new Map<number, { readonly location: object | string; readonly route: NodeRoute }>();
   private readonly stopObserving: () => void;
 
@@ -166,14 +170,14 @@ class NodeRoutes {
     private readonly commands: CommandHistory,
     private readonly epochs: Epochs,
   ) {
-    // The calls of a node end with it, as they do where it was a process.
+    // End a node's calls when the node stops, as would happen if it were a separate process.
     this.stopObserving = engine.observe({
       onNodeChange: (_at, node, change) =>
         change === 'crashed' || change === 'removed' ? this.closeRoute(node) : undefined,
     });
   }
 
-  /** Throws CLOSED for a node that is down or paused: whoever follows it tries again. */
+  /** Returns the route to a node. Throws CLOSED if the node is down or paused, which makes watching clients retry. */
   to(node: number): NodeRoute {
     const { engine } = this;
     const name = engine.names[node] as string;
@@ -207,7 +211,7 @@ class NodeRoutes {
     );
   }
 
-  /** The API of an external node, made of what its client can do and of what was observed of it. */
+  /** Creates a route that emulates the API of an external node from its client program and observed behavior. */
   private createExternalRoute(node: ExternalNode): NodeRoute {
     const control = externalNodeControl(this.engine, node);
     return this.createLocalRoute(node.name, node.ending, (ending, onPublish) =>
@@ -234,39 +238,41 @@ class NodeRoutes {
   }
 }
 
-/** A fault and its duration in ms; undefined: until it is healed. */
+/** A fault and its duration in milliseconds. Without a duration, the fault is active until it is healed. */
 export interface TimedFault {
   readonly fault: LinkFault;
   readonly duration: number | undefined;
 }
 
-/** The faults that come and go while a network runs. What its links do from the beginning is not among them. */
+/** The faults that are added and healed while a network runs. Base faults from the link settings are excluded. */
 class TimedFaults {
-  /** For faults that heal by themselves: when, in ms of the network's time, and how to cancel that. */
+  /** Expiration time, in milliseconds of network time, and cancel function for each fault that has a duration. */
   private readonly expiries = new Map<string, { readonly at: number; readonly cancel: () => void }>();
 
   constructor(
     private readonly engine: Engine,
     private readonly faults: ActiveFaults,
-    /** Called with the id of a fault that has healed by itself. */
+    /** Callback that receives the ID of each fault that expires. */
     private readonly onExpiry: (id: string) => void,
   ) {
-    faults.onChange((id) => this.cancelExpiry(id)); // a timeline may heal one, and add another with its id
+    // Cancel the expiration on any change, because a timeline may heal a fault and then reuse its ID.
+    faults.onChange((id) => this.cancelExpiry(id));
   }
 
   list(): readonly ActiveFault[] {
     return this.faults.list().filter(({ isBase }) => !isBase);
   }
 
-  /** The ms until a fault heals by itself; undefined: it does not. */
+  /** Returns the time until a fault expires, in milliseconds, or undefined if the fault has no duration. */
   remainingMs(id: string): number | undefined {
     const expiry = this.expiries.get(id);
     return expiry && Math.max(0, expiry.at - this.engine.time.now);
   }
 
-  /** Adds all faults or none. Throws what `ActiveFaults.add` throws. */
+  /** Adds either all faults or none, and returns their IDs. Throws the errors of `ActiveFaults.add`. */
   add(faults: readonly TimedFault[]): string[] {
-    for (const { fault } of faults) checkFault(fault); // before any of them takes an id
+    // Validate all faults first, so that a rejected request does not consume generated IDs.
+    for (const { fault } of faults) checkFault(fault);
     const ids: string[] = [];
     try {
       for (const { fault } of faults) ids.push(this.faults.add(fault));
@@ -278,7 +284,10 @@ class TimedFaults {
     return ids;
   }
 
-  /** Heals those of these faults that are still in force; no ids: all. Returns them. Throws UNKNOWN_FAULT, before any is healed, for one that never was among them. */
+  /**
+   * Heals the requested faults, or all faults if the list is empty, and returns the IDs of those that were still
+   * active. Throws UNKNOWN_FAULT, without healing anything, if an ID is neither active nor ended.
+   */
   heal(requested: readonly string[]): string[] {
     const inForce = this.list().map(({ id }) => id);
     const unknown = requested.find((id) => !inForce.includes(id) && !this.faults.hasEnded(id));
@@ -315,24 +324,24 @@ class TimedFaults {
   }
 }
 
-/** Commands that are kept. A harness may give millions, of which nobody passes on a link. */
+/** Maximum number of commands in a replay. A harness may send millions, which would be too many to share as a link. */
 const MOST_COMMANDS = 10_000;
-/** Omitted commands that are named. */
+/** Maximum number of descriptions of omitted commands. */
 const MOST_OMITTED = 100;
 
 export type TimelineCommand = NonNullable<TimelineEntry['action']>;
 
 interface GivenCommand {
-  /** ms of the network's time. */
+  /** Time of the command, in milliseconds of network time. */
   readonly at: number;
-  /** Of the network's time: how often it had gone on within this moment. */
+  /** Number of simulator rounds that had already run at that time (see `Time.rounds`). */
   readonly rounds: number;
   readonly command: TimelineCommand;
 }
 
 const SETTLE: TimelineCommand = { $case: 'settle', value: true };
 
-/** The commands that a network in virtual time was given since its creation: what its replay is made of. */
+/** Records the commands that an emulated network has received, from which GetReplay builds a replay. */
 class CommandHistory {
   private request: CreateNetworkRequest | undefined;
   private readonly commands: GivenCommand[] = [];
@@ -340,18 +349,18 @@ class CommandHistory {
 
   constructor(private readonly time: Time) {}
 
-  /** What was done to the nodes besides, and a replay does not do again: a line each. */
+  /** Descriptions of the operations that a replay cannot reproduce. */
   get omitted(): readonly string[] {
     return [...this.omittedCommands];
   }
 
-  /** Begins with the network as a request made it. */
+  /** Starts recording for the network that `request` created, and discards the commands issued during creation. */
   begin(request: CreateNetworkRequest): void {
     this.request = request;
     this.commands.length = 0;
   }
 
-  /** Notes a command that is done now. */
+  /** Records a command at the current network time. */
   add(command: TimelineCommand): void {
     const { now: at, rounds, isVirtual, isInterrupted } = this.time;
     if (isInterrupted === true)
@@ -363,7 +372,10 @@ class CommandHistory {
     if (this.omittedCommands.size < MOST_OMITTED) this.omittedCommands.add(command);
   }
 
-  /** The request, and the commands in the order in which they were done. Throws UNSUPPORTED and INVALID_STATE where there can be no replay. */
+  /**
+   * Returns the original request and the commands in execution order. Throws UNSUPPORTED or INVALID_STATE if the
+   * network cannot be replayed.
+   */
   read(): { readonly request: CreateNetworkRequest; readonly commands: readonly GivenCommand[] } {
     const { request, commands, time } = this;
     if (!time.isVirtual)
@@ -385,7 +397,7 @@ class CommandHistory {
     return { request, commands: this.withSettling() };
   }
 
-  /** With a command to settle each time that time had gone on within one moment before the next command, or before now. */
+  /** Returns the commands, with a `settle` command for each simulator round that ran without advancing the clock. */
   private withSettling(): GivenCommand[] {
     const { now, rounds } = this.time;
     let last = { at: 0, rounds: 0 };
@@ -399,7 +411,7 @@ class CommandHistory {
 
 type NodeService = ReturnType<typeof nodeService>;
 
-/** Commands to nodes that a replay cannot do again. */
+/** NodeService methods that a replay cannot reproduce. */
 const OMITTED = [
   'announceRoute',
   'addPeer',
@@ -410,7 +422,7 @@ const OMITTED = [
   'shutdown',
 ] as const satisfies (keyof NodeService)[];
 
-/** The service of a node, with its commands noted for a replay. */
+/** Creates a node's service, wrapped so that its commands are recorded for a replay. */
 function recordCommands(
   node: string,
   history: CommandHistory,
@@ -421,7 +433,8 @@ function recordCommands(
     else if (minReplicas <= 1) history.add({ $case: 'publish', value: { node, text } });
   });
   const sendMessage = (request: SendMessageRequest, call: CallContext): Promise<SendMessageResponse> => {
-    if (request.minReplicas > 1) history.omit(`a message with min_replicas from ${node}`); // nodes ask one another for these, also before it is published
+    // Replication exchanges extra packets, even before the message is published, and a replay would not send them.
+    if (request.minReplicas > 1) history.omit(`a message with min_replicas from ${node}`);
     return service.sendMessage(request, call) as Promise<SendMessageResponse>;
   };
   return { ...service, sendMessage, ...Object.fromEntries(OMITTED.map((name) => [name, omitted(name)])) };

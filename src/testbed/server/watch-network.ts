@@ -1,4 +1,5 @@
-// The stream of what happens in a network: chosen by the reader, in order, and summed up where there is more than anybody reads.
+// The WatchNetwork handler. It streams either the individual events that match a filter, in order, or per-interval
+// totals for networks that produce more events than a client can read.
 import { setImmediate } from 'node:timers/promises';
 import { toDuration } from '../../../clients/typescript/src/durations.js';
 import { apiError } from '../../api/api-error.js';
@@ -16,11 +17,12 @@ import type { HistoryEntry } from './history.js';
 import { nodeNumber } from './select-nodes.js';
 import type { NetworkMethod, ServedNetwork } from './served-network.js';
 
-/** Most events in one response, and most events scanned before other calls get their turn. */
+/** Maximum number of events in one response. */
 const MAX_EVENTS_PER_RESPONSE = 128;
+/** Maximum number of events to scan before yielding to other calls. */
 const MAX_EVENTS_SCANNED = 8_192;
 
-/** Ends with the call; throws CLOSED when the network is deleted. */
+/** Streams events or aggregates until the call ends. Throws CLOSED when the network is deleted. */
 export const watchNetwork: NetworkMethod<'watchNetwork'> = async function* (served, request, { signal }) {
   const filter = readEventFilter(served.engine, request.filter);
   const interval = readInterval(request);
@@ -148,10 +150,10 @@ async function* streamAggregates(
   }
 }
 
-/** Most sums that wait for a slow reader; more are counted as missed. */
+/** Maximum number of aggregates to buffer for a slow client. Further aggregates are dropped and counted. */
 const MAX_FINISHED = 1_024;
 
-/** Sums what happens in intervals of a network's time. Those in which nothing happens are left out. */
+/** Aggregates events over fixed intervals of network time. Intervals without events are skipped. */
 class Aggregator {
   private current: IntervalTotals | undefined;
   private upNodeCount: number;
@@ -161,7 +163,11 @@ class Aggregator {
   private readonly startedAt: number;
   private readonly stopObserving: () => void;
 
-  /** `nodes`: only at these, empty: all. `interval`: ms. `onFinished` must only take note. */
+  /**
+   * @param nodes Indexes of the nodes whose events are counted. An empty set selects all nodes.
+   * @param interval Length of an interval, in milliseconds.
+   * @param onFinished Callback for each completed interval. It runs inside the engine and must not change the network.
+   */
   constructor(
     private readonly engine: Engine,
     private readonly nodes: ReadonlySet<number>,
@@ -181,7 +187,7 @@ class Aggregator {
     });
   }
 
-  /** Removes and returns the finished sums, and the number of later ones that were dropped. */
+  /** Removes and returns the completed aggregates, together with the number of later aggregates that were dropped. */
   take(): { readonly sums: readonly api.NetworkAggregate[]; readonly missed: number } {
     const taken = { sums: this.finished, missed: this.missed };
     this.finished = [];
@@ -204,7 +210,7 @@ class Aggregator {
     if (totals !== undefined) totals.changes++;
   }
 
-  /** The sums of the interval with `at`, if one of these nodes is selected. */
+  /** Returns the totals of the interval that contains `at`, or undefined if neither node is selected. */
   private totalsAt(at: number, node: number, otherNode = node): IntervalTotals | undefined {
     if (this.nodes.size > 0 && !this.nodes.has(node) && !this.nodes.has(otherNode)) return undefined;
     if (this.current === undefined || at >= this.current.end) this.startInterval(at);
@@ -228,7 +234,7 @@ class Aggregator {
   }
 }
 
-/** The sums of one interval of a network's time. */
+/** Event counts for one interval of network time. */
 class IntervalTotals {
   published = 0;
   deliveries = 0;
@@ -236,7 +242,7 @@ class IntervalTotals {
   lost = 0;
   private readonly byKind = new Map<string, { packets: number; bytes: number }>();
 
-  /** ms of the network's time. */
+  /** The bounds of the interval are in milliseconds of network time. */
   constructor(
     readonly begin: number,
     readonly end: number,
@@ -271,15 +277,15 @@ class IntervalTotals {
 
 const KINDS = Object.values(api.NetworkEventKind).filter((kind) => Number(kind) > 0) as readonly api.NetworkEventKind[];
 
-/** The events that a call selects. */
+/** A parsed NetworkEventFilter. */
 interface EventFilter {
   readonly tracedKinds: ReadonlySet<EventKind>;
-  /** Numbers; empty: all. */
+  /** Indexes of the selected nodes. An empty set selects all nodes. */
   readonly nodes: ReadonlySet<number>;
   matches(entry: HistoryEntry): boolean;
 }
 
-/** Throws UNKNOWN_NODE, and INVALID_REQUEST for kinds that do not exist or contradict one another. */
+/** Parses an event filter. Throws UNKNOWN_NODE, or INVALID_REQUEST for unknown or inconsistent event kinds. */
 export function readEventFilter(engine: Engine, filter: api.NetworkEventFilter | undefined): EventFilter {
   const nodes = new Set(filter?.nodes.map((name) => nodeNumber(engine, name)));
   const traced = new Set(filter === undefined || filter.traceKinds.length === 0 ? [] : toEventKinds(filter.traceKinds));

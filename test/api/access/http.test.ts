@@ -58,8 +58,8 @@ async function startSecureWeb(port?: number) {
 }
 
 test.each([
-  ['on the port of gRPC', undefined],
-  ['on a port of its own', 0],
+  ['on the gRPC port', undefined],
+  ['on a separate port', 0],
 ])("HTTPS calls %s require a certificate with a sufficient scope", async (_, port) => {
   const { web, directory, server } = await startSecureWeb(port);
   expect(web.url).toMatch(/^https:/);

@@ -20,9 +20,9 @@ test("TokenFile ignores whitespace, comments, a byte order mark and CRLF line en
 });
 
 test.each([
-  ['a scope that has lost its token', 'read\n'],
-  ['a token with a #', 'admin half#half\n'],
-  ['a scope that there is not', 'reader one\n'],
+  ['a scope without a token', 'read\n'],
+  ['a token with a # character', 'admin half#half\n'],
+  ['an unknown scope', 'reader one\n'],
   ['two tokens on a line', 'read one two\n'],
 ])("TokenFile rejects a file that contains %s", (_, text) => {
   expect(() => open(text)).toThrow(

@@ -9,8 +9,8 @@ import { encode } from '../../../src/wire/codec.js';
 import { rejectionOf } from '../../support/rejection.js';
 import { startNode } from './test-nodes.js';
 
-describe('the library', () => {
-  test('opens a node with nothing but a name', async () => {
+describe("EmbeddedNode", () => {
+  test("a node opens with only a name and uses a free loopback port", async () => {
     const node = await startNode('A');
     expect(node.name).toBe('A');
     expect(node.gossipAddress).toMatch(/^127\.0\.0\.1:[1-9]\d*$/);
@@ -18,7 +18,7 @@ describe('the library', () => {
     expect(node.peers()).toEqual([]);
   });
 
-  test('spreads by trees unless told otherwise, and refuses a setting that would do nothing then', async () => {
+  test("a node uses the tree strategy by default and rejects mongering-only settings", async () => {
     const a = await startNode('A');
     const b = await startNode('B', { peers: [a.gossipAddress] });
     let coins = 0;
@@ -26,7 +26,7 @@ describe('the library', () => {
     await a.awaitRumors({ B: (await b.send('I am here')).id });
     for (const text of ['one', 'two', 'three']) await b.awaitRumors({ A: (await a.send(text)).id });
     await a.awaitRumors({ B: (await b.send('all is here')).id });
-    expect(coins).toBe(0); // mongering flips one for each
+    expect(coins).toBe(0); // Rumor mongering would flip a coin for each rumor.
     const message =
       "setting coin applies only to the mongering strategy, but nodes use tree by default; add strategy: 'mongering'";
     expect(await rejectionOf(EmbeddedNode.open({ name: 'D', settings: { coin: 0.3 } }))).toMatchObject({
@@ -36,7 +36,7 @@ describe('the library', () => {
     await startNode('D', { settings: { coin: 0.3 }, strategy: 'mongering' });
   });
 
-  test('refuses a strategy that does not exist, and the path of one', async () => {
+  test("open rejects an unknown strategy name and a path to a strategy file", async () => {
     const refused = (strategy: string) => rejectionOf(EmbeddedNode.open({ name: 'A', strategy: strategy as 'tree' }));
     expect((await refused('treee')).message).toBe('unknown dissemination strategy "treee"; did you mean "tree"?');
     expect((await refused('./my-strategy.ts')).message).toMatch(
@@ -51,7 +51,7 @@ describe('the library', () => {
       'strategy: the strategy must be an object such as { onRumor(rumor, from) { … } }, got a promise',
     ],
     [() => ({ onRumour: () => {} }), 'strategy: unknown strategy callback "onRumour"; did you mean "onRumor"?'],
-  ])('refuses a function that creates no strategy: %s', async (create, message) => {
+  ])("open rejects a factory that returns an invalid strategy: %s", async (create, message) => {
     const strategy = create as unknown as () => object;
     expect(await rejectionOf(EmbeddedNode.open({ name: 'A', strategy }))).toMatchObject({
       reason: 'INVALID_REQUEST',
@@ -59,7 +59,7 @@ describe('the library', () => {
     });
   });
 
-  test('sends, lists and tells what it holds', async () => {
+  test("sent messages appear in the log and in the version vector", async () => {
     const node = await startNode('A');
     expect(await node.send('one')).toMatchObject({
       origin: 'A',
@@ -76,7 +76,7 @@ describe('the library', () => {
     expect(node.versionVector()).toEqual({ A: 2 });
   });
 
-  test('hands texts between nodes, and waits for them without a sleep', async () => {
+  test("awaitRumors resolves when a rumor arrives from another node", async () => {
     const a = await startNode('A');
     const b = await startNode('B', { peers: [a.gossipAddress] });
     await b.send('hello');
@@ -86,7 +86,7 @@ describe('the library', () => {
     expect(a.peers()).toEqual([{ address: b.gossipAddress, configured: false, lastHeard: expect.any(Date) as Date }]);
   });
 
-  test('sends to one node, and knows the way to it', async () => {
+  test("a node delivers a private message once it has learned a route to the destination", async () => {
     const a = await startNode('A');
     const b = await startNode('B', { peers: [a.gossipAddress] });
     await expect(a.send('too early', { to: 'B' })).rejects.toMatchObject({ reason: 'NO_ROUTE' });
@@ -103,7 +103,7 @@ describe('the library', () => {
     });
   });
 
-  test('searches, tells what is found, and ends when it is over', async () => {
+  test("search yields each match and ends after the search timeout", async () => {
     const node = await startNode('A', { settings: { searchTimeout: 50 } });
     const search = node.search(['f'], { budget: 3 });
     const first = search.next();
@@ -118,7 +118,7 @@ describe('the library', () => {
     stranger.close();
   });
 
-  test('ends a search that is given up, and refuses one for nothing', async () => {
+  test("search is canceled by its signal and rejects an empty keyword", async () => {
     const node = await startNode('A');
     const ends: string[] = [];
     node.onEvent(['search-ended'], (event) => ends.push(event.kind === 'search-ended' ? event.reason : ''));
@@ -130,7 +130,7 @@ describe('the library', () => {
     await expect(node.search(['']).next()).rejects.toMatchObject({ reason: 'INVALID_REQUEST' });
   });
 
-  test('spreads by the strategy that it is given', async () => {
+  test("a node disseminates rumors with a custom strategy", async () => {
     const toAll: StrategyFactory = (node) => ({
       onRumor: (rumor) => void Array.from(node.peers, (peer) => node.send(rumor, peer)),
     });
@@ -142,7 +142,7 @@ describe('the library', () => {
     expect(others.map((node) => node.messages()[0]?.receivedFrom)).toEqual(Array(3).fill(author.gossipAddress));
   });
 
-  test('stops waiting when its caller does, and when the node closes', async () => {
+  test("awaitRumors rejects when its signal is aborted or the node closes", async () => {
     const node = await startNode('A');
     const caller = new AbortController();
     const given = node.awaitRumors({ B: 1 }, { signal: caller.signal });
@@ -153,7 +153,7 @@ describe('the library', () => {
     expect((await rejectionOf(kept)).reason).toBe('CLOSED');
   });
 
-  test('watches from now on: neither what was before nor anything twice', async () => {
+  test("watch yields each new message once and skips earlier messages", async () => {
     const node = await startNode('A');
     await node.send('before');
     const watch = node.watch();
@@ -163,7 +163,7 @@ describe('the library', () => {
     expect(seen).toEqual(['one', 'two', 'three']);
   });
 
-  test('watches from a number without loss, while more comes', async () => {
+  test("watch from an offset misses no message while new messages arrive", async () => {
     const node = await startNode('A');
     for (let id = 1; id <= 50; id++) await node.send(`${id}`);
     const seen: number[] = [];
@@ -175,7 +175,7 @@ describe('the library', () => {
     expect(seen).toEqual(Array.from({ length: 61 }, (_, index) => index + 10));
   });
 
-  test('ends its watches when it closes, after what it had', async () => {
+  test("watch ends without an error when the node closes", async () => {
     const node = await startNode('A');
     await node.send('one');
     const watch = node.watch({ from: 'beginning' });
@@ -185,7 +185,7 @@ describe('the library', () => {
     expect(await next).toEqual({ done: true, value: undefined });
   });
 
-  test('ends a watch when its signal says so', async () => {
+  test("watch ends when its signal is aborted", async () => {
     const node = await startNode('A');
     const caller = new AbortController();
     const next = node.watch({ signal: caller.signal }).next();
@@ -193,7 +193,7 @@ describe('the library', () => {
     expect((await next).done).toBe(true);
   });
 
-  test('leaves nothing hanging on a signal that outlives many watches', async () => {
+  test("watches and waits remove their listeners from a long-lived signal", async () => {
     const node = await startNode('A');
     await node.send('one');
     const { signal } = new AbortController();
@@ -202,7 +202,7 @@ describe('the library', () => {
     expect(getEventListeners(signal, 'abort')).toEqual([]);
   });
 
-  test('adds and removes peers by address', async () => {
+  test("addPeer and removePeer update the peer list by address", async () => {
     const node = await startNode('A');
     await node.addPeer('127.0.0.1:9');
     await node.addPeer(node.gossipAddress);
@@ -212,7 +212,7 @@ describe('the library', () => {
     expect((await rejectionOf(node.addPeer('nowhere'))).reason).toBe('INVALID_ADDRESS');
   });
 
-  test('tells events and the printed lines to whoever listens', async () => {
+  test("onEvent and onOutput notify their listeners until they are removed", async () => {
     const node = await startNode('A');
     const kinds: string[] = [];
     const lines: string[] = [];
@@ -224,7 +224,7 @@ describe('the library', () => {
     expect(lines).toEqual(['CLIENT MESSAGE hello\nPEERS\n']);
   });
 
-  test('refuses a UIPort that others could reach unless told that this is meant, and leaves nothing open', async () => {
+  test("open rejects a public API address without the insecure option and releases the gossip port", async () => {
     const probe = await startNode('probe');
     const { gossipAddress } = probe;
     await probe.close();
@@ -238,7 +238,7 @@ describe('the library', () => {
     ]);
   });
 
-  test('refuses what a text cannot be, and everything once it is closed', async () => {
+  test("send rejects invalid or oversized text, and fails with CLOSED after the node closes", async () => {
     const node = await startNode('A');
     for (const text of ['', 'half a character: \ud83d'])
       expect((await rejectionOf(node.send(text))).reason).toBe('INVALID_TEXT');

@@ -16,8 +16,8 @@ const { path: directory } = makeTestDirectory();
 const start = (name: string, options?: Partial<EmbeddedNodeOptions>) =>
   startNode(name, { settings: { signatures: 1 }, ...options });
 
-describe('nodes that sign with Ed25519', () => {
-  test('take one another for real, and a name in other hands for forged', async () => {
+describe("Ed25519 signatures", () => {
+  test("a node accepts rumors signed with the origin's key and drops rumors signed with another key", async () => {
     const a = await start('A', { signing: { key: join(directory, 'a.pem') } });
     const b = await start('B', { peers: [a.gossipAddress] });
     await b.awaitRumors({ A: (await a.send('one')).id }, { timeout: 10_000 });
@@ -30,13 +30,14 @@ describe('nodes that sign with Ed25519', () => {
     expect(await refused).toBe('forged');
     await thief.close();
     const again = await start('A', { peers: [b.gossipAddress], signing: { key: join(directory, 'a.pem') } });
-    await again.send('three'); // where B has not answered in time, under the id of the first text, and then again above it
+    // If B responds late, A first reuses the ID of "one" and then reissues the message with a higher ID.
+    await again.send('three');
     const texts: string[] = [];
     for await (const { text } of b.watch({ from: 'beginning' })) if (texts.push(text) === 2) break;
     expect(texts).toEqual(['one', 'three']);
   });
 
-  test('have their key in the data directory, for its owner only', async () => {
+  test("a node stores its signing key in the data directory, readable only by the owner", async () => {
     const data = join(directory, 'data');
     mkdirSync(data);
     await (await start('A', { directories: { data } })).close();
@@ -48,7 +49,7 @@ describe('nodes that sign with Ed25519', () => {
     expect(readFileSync(path, 'utf8')).toBe(pem);
   });
 
-  test('sign several texts at once only if their log is lost with their key: else they could give an id twice, and others could not check what follows', () => {
+  test("a node signs messages in batches only if its key cannot outlive its log", () => {
     const firstRun = {
       directory: mkdtempSync(join(directory, 'first-')),
       signingKey: undefined,
@@ -63,11 +64,11 @@ describe('nodes that sign with Ed25519', () => {
     ]);
   });
 
-  test('do not start without the key that has signed for their name, and make no other', async () => {
+  test("a node that has signed messages refuses to start without its original key", async () => {
     const data = join(directory, 'lost');
     const path = join(data, 'sign-key.pem');
     await (await start('V', { directories: { data } })).close();
-    rmSync(path); // nobody has seen it yet
+    rmSync(path); // Losing the key is harmless here, because the node has not signed anything yet.
     const first = await start('V', { directories: { data } });
     await first.send('one');
     await first.close();
@@ -88,7 +89,7 @@ describe('nodes that sign with Ed25519', () => {
     expect((await (await start('V', { directories: { data } })).send('two')).id).toBe(2);
   });
 
-  test('know after a restart whose a name is, also where they hold no text of it', async () => {
+  test("a node remembers an origin's key across a restart, even if it stores no message from that origin", async () => {
     const data = join(directory, 'verifier');
     mkdirSync(data);
     const settings = { signatures: 1, routeRumorInterval: 100 };
@@ -118,7 +119,7 @@ describe('nodes that sign with Ed25519', () => {
     await vi.waitFor(() => expect(b.messages().map(({ text }) => text)).toEqual(['genuine']), 10_000);
   });
 
-  test('warn when they have signed, and no longer do', async () => {
+  test("a node warns if it previously signed messages and now starts without signatures", async () => {
     const data = join(directory, 'signed');
     const signer = await start('A', { directories: { data } });
     await signer.send('one');
@@ -133,7 +134,7 @@ describe('nodes that sign with Ed25519', () => {
     ]);
   });
 
-  test('refuse a key of another kind, and a list that does not know them', async () => {
+  test("open rejects an invalid or non-Ed25519 key, and a trusted key list that omits the node", async () => {
     const [key, keys] = [join(directory, 'bad.pem'), join(directory, 'keys')];
     writeFileSync(key, 'no key');
     expect(await rejectionOf(start('A', { signing: { key } }))).toMatchObject({ reason: 'UNREADABLE_FILE' });
@@ -151,7 +152,7 @@ describe('nodes that sign with Ed25519', () => {
     );
   });
 
-  test('take messages of a node that is added to the list while they run', async () => {
+  test("a running node accepts messages from an origin that was just added to the trusted key list", async () => {
     const team = join(directory, 'growing');
     const signing = (name: string) => ({ key: join(team, `${name}.pem`), trustedKeys: join(team, 'trusted-keys') });
     await keysCommand([team, 'A'], new FakeIo({}));
@@ -161,7 +162,7 @@ describe('nodes that sign with Ed25519', () => {
     await a.awaitRumors({ B: (await b.send('hello')).id }, { timeout: 10_000 });
   });
 
-  test('talk with a list that peerster keys has made, and with nobody else', async () => {
+  test("a node with a key list from \"peerster keys\" accepts only the listed origins", async () => {
     const io = new FakeIo({});
     expect(await keysCommand([join(directory, 'team'), 'A', 'B'], io)).toBe(0);
     expect(await keysCommand([join(directory, 'team'), 'C'], io)).toBe(0);
@@ -184,15 +185,15 @@ describe('nodes that sign with Ed25519', () => {
   });
 });
 
-describe('a list of keys', () => {
+describe("trusted key list", () => {
   const key = '0f'.repeat(32);
 
-  test('has a key and a name in each line', () => {
+  test("parseKeyList reads one key and one name per line", () => {
     const keys = parseKeyList(`\uFEFF# ours\n${key} Ann\n\n${key}  Bob the Builder \r\n`, 'keys');
     expect([...keys.keys()]).toEqual(['Ann', 'Bob the Builder']);
   });
 
-  test('is read again only where its file has changed, whoever is asked for', () => {
+  test("KeyListFile reloads the file only when its modification time changes", () => {
     const path = join(directory, 'changing');
     const write = (name: string, changedAt: number): void => {
       writeFileSync(path, `${key} ${name}\n`);
@@ -201,7 +202,8 @@ describe('a list of keys', () => {
     write('Ann', 1);
     const keys = new KeyListFile(path);
     let now = performance.now();
-    vi.spyOn(performance, 'now').mockImplementation(() => (now += 2_000)); // each search may look at the file
+    // Advance the clock so that every lookup may check the file for changes.
+    vi.spyOn(performance, 'now').mockImplementation(() => (now += 2_000));
     expect(keys.get('Bob')).toBeUndefined();
     write('Bob', 1);
     expect(keys.get('Bob')).toBeUndefined();
@@ -213,7 +215,7 @@ describe('a list of keys', () => {
   test.each([
     ['Ann', 'keys, line 1: expected a public key (64 hex digits), a space and a node name'],
     [`${key} Ann\n${key} Ann`, 'keys, line 2: duplicate key for "Ann"; each node must have exactly one key'],
-  ])('is refused where a line says something else: %s', (text, message) => {
+  ])("parseKeyList rejects the invalid list %s", (text, message) => {
     expect(() => parseKeyList(text, 'keys')).toThrow(message);
   });
 });

@@ -3,7 +3,7 @@ import { EmbeddedNode, type EmbeddedNodeOptions } from '../../../src/index.js';
 import { openUdpNode, type UdpNodeOptions } from '../../../src/node/udp/open-udp-node.js';
 import type { UdpNode } from '../../../src/node/udp/udp-node.js';
 
-/** A node of the library with short periods, which ends with its test. */
+/** Starts an EmbeddedNode with short timer intervals. The node closes when the test ends. */
 export async function startNode(name: string, options: Partial<EmbeddedNodeOptions> = {}): Promise<EmbeddedNode> {
   const node = await EmbeddedNode.open({
     name,
@@ -14,7 +14,7 @@ export async function startNode(name: string, options: Partial<EmbeddedNodeOptio
   return node;
 }
 
-/** A node on a free port, with short periods unless it is given settings. It ends with its test. */
+/** Starts a UdpNode on a free port, by default with short timer intervals. The node closes when the test ends. */
 export async function startUdpNode(name: string, options: Partial<UdpNodeOptions> = {}): Promise<UdpNode> {
   const node = await openUdpNode({
     name,
@@ -26,13 +26,13 @@ export async function startUdpNode(name: string, options: Partial<UdpNodeOptions
   return node;
 }
 
-/** Resolves once the node has let go of its directory, too. */
+/** Closes a node, and resolves once the node has released its data directory. */
 export function close(node: UdpNode): Promise<void> {
   node.close();
   return node.closed;
 }
 
-/** Resolves once a node has so many messages. */
+/** Resolves once the node's log has at least `count` messages. */
 export function untilMessages(node: UdpNode, count: number): Promise<void> {
   return new Promise((resolve) => {
     const look = (): void => {

@@ -16,7 +16,7 @@ const tokenFile = write('tokens', 'write of-a-student\nadmin of-the-teacher\n');
 
 const as = (token: string) => ({ metadata: Metadata({ authorization: `Bearer ${token}` }) });
 
-test('only the scope admin runs code of its own on the machine of a server', async () => {
+test("running external programs or custom strategies on the server requires the admin scope", async () => {
   const { networks } = await startTestServer({ tokenFile, programs: { allowsPrograms: true, allowsStrategies: true } });
   await networks.createNetwork(networkRequest('line', 2, { name: 'mine' }), as('of-a-student'));
   const program = { node: '/none/Peerster -UIPort={ui} -gossipAddr={gossip} -name={name} -peers={peers}' };
@@ -54,7 +54,7 @@ test('only the scope admin runs code of its own on the machine of a server', asy
   expect(await callError(networks.listNetworks({}))).toMatchObject({ code: Status.UNAUTHENTICATED });
 });
 
-test('the scope of a caller holds at a node in a process of its own, too', async () => {
+test("the caller's scope is enforced when a call is forwarded to a node in another process", async () => {
   const network = await openNetwork({
     ...EMPTY_SCENARIO,
     engine: 'local',
@@ -62,7 +62,8 @@ test('the scope of a caller holds at a node in a process of its own, too', async
     nodes: [{ name: 'n1' }],
     topology: [],
   });
-  Object.assign(network.engine, { control: () => undefined }); // so it is reached by its UIPort alone
+  // Hide the in-process control, so that the server must reach the node through its UIPort.
+  Object.assign(network.engine, { control: () => undefined });
   const { nodes } = await startTestServer({ tokenFile, network: ['remote', network] });
   const share = (token: string) =>
     nodes({ 'peerster-node': 'n1', 'peerster-scope': 'admin', authorization: `Bearer ${token}` }).shareFile(
@@ -77,12 +78,12 @@ const { NETWORK_ENGINE_EMULATED: emulated, NETWORK_ENGINE_PROCESSES: processes }
 
 test.each([
   [
-    'another engine than that of its interface',
+    'an engine that does not match its interface',
     lineOf(STDIO_NODE, { engine: processes }),
     /use the emulated engine instead of processes/,
   ],
   [
-    'sockets in virtual time',
+    'sockets on the emulated engine',
     lineOf({ node: './node', directory: '/' }, { engine: emulated }),
     /use the processes engine instead of emulated/,
   ],
@@ -92,29 +93,29 @@ test.each([
     /invalid interface 9: must be 1 \(sockets\), 2 \(stdio\)/,
   ],
   [
-    'a sandbox for sockets',
+    'a sandbox and sockets',
     lineOf({ node: './node', directory: '/', sandboxed: true }),
     /use the STDIO interface, or .* run --sandbox/,
   ],
   [
-    'a sandbox without a directory',
+    'a sandbox but no directory',
     lineOf({ node: 'node -', programInterface: stdio, sandboxed: true }),
     /a sandboxed program requires "directory"/,
   ],
   [
-    'a sandbox around a shared directory',
+    'a sandbox and in_place',
     lineOf({ ...STDIO_NODE, sandboxed: true, inPlace: true }),
     /"in_place" cannot be combined with a sandbox/,
   ],
   [
-    "Maelstrom's protocol beside the course's",
+    'both the Maelstrom and the course protocol',
     networkRequest('line', 2, {
       engine: processes,
       nodes: [NewNode.fromPartial({ name: 'n2', program: { node: 'cat', programInterface: maelstrom } })],
     }),
     /cannot mix protocols in one network/,
   ],
-])('refused with what to do: %s', async (_, request, reason) => {
+])("CreateNetwork rejects a program configuration with %s", async (_, request, reason) => {
   const { networks } = await startTestServer({ programs: { allowsPrograms: true } });
   expect((await callError(networks.createNetwork(request))).message).toMatch(reason);
   expect((await networks.listNetworks({})).networks).toEqual([]);

@@ -15,12 +15,12 @@ const PROCESSES = { engine: NetworkEngine.NETWORK_ENGINE_PROCESSES };
 
 test.each<[string, Partial<CreateNetworkRequest>, string]>([
   [
-    'a topology that does not exist',
+    'an unknown topology',
     networkRequest('rnig', 5),
     'unknown topology "rnig"; valid topologies: line, ring, ',
   ],
   ['an impossible topology', networkRequest('regular:3', 5), 'the node count or the degree must be even'],
-  ['a ring of two', networkRequest('ring', 2), 'the ring topology requires at least 3 nodes, got 2'],
+  ['a ring of two nodes', networkRequest('ring', 2), 'the ring topology requires at least 3 nodes, got 2'],
   [
     'a million nodes on real sockets',
     networkRequest('regular:8', 1_000_000, LOCAL),
@@ -31,28 +31,28 @@ test.each<[string, Partial<CreateNetworkRequest>, string]>([
     networkRequest('ring', 1_000, PROCESSES),
     'use at most 100, or switch to the emulated engine',
   ],
-  ['more nodes than memory holds', networkRequest('complete', 9_000_000), 'or set NODE_OPTIONS=--max-old-space-size='],
-  ['a seed too large', networkRequest('ring', 5, { seed: 2n ** 60n }), 'must be at most 9007199254740991'],
+  ['more nodes than fit in memory', networkRequest('complete', 9_000_000), 'or set NODE_OPTIONS=--max-old-space-size='],
+  ['a seed that is too large', networkRequest('ring', 5, { seed: 2n ** 60n }), 'must be at most 9007199254740991'],
   [
-    'an engine that does not exist',
+    'an unknown engine',
     networkRequest('ring', 5, { engine: NetworkEngine.UNRECOGNIZED }),
     'invalid engine -1: must be 1 (emulated)',
   ],
   ['an unknown setting', networkRequest('ring', 5, { settings: { antEntropy: 1 } }), 'antiEntropy'],
-  ['an impossible setting', networkRequest('ring', 5, { settings: { coin: 2 } }), 'coin'],
+  ['an out-of-range setting', networkRequest('ring', 5, { settings: { coin: 2 } }), 'coin'],
   [
     'a setting of another strategy',
     networkRequest('ring', 5, { settings: { coin: 0.3 } }),
     'setting coin applies only to the mongering strategy',
   ],
   [
-    'a strategy that does not exist',
+    'an unknown strategy',
     networkRequest('ring', 5, { strategy: 'treee' }),
     'unknown dissemination strategy "treee"; did you mean "tree"?',
   ],
-  ['two nodes of one name', networkRequest('ring', 3, { names: ['a', 'a'] }), '"a"'],
+  ['duplicate node names', networkRequest('ring', 3, { names: ['a', 'a'] }), '"a"'],
   [
-    'a node with the name of all',
+    'a node named *',
     networkRequest('ring', 3, { names: ['*', 'a', 'b'] }),
     'invalid node name "*": reserved as the wildcard for all',
   ],
@@ -61,9 +61,9 @@ test.each<[string, Partial<CreateNetworkRequest>, string]>([
     networkRequest('ring', 3, { names: ['a', 'b', 'c', 'd'] }),
     'too many names: got 4 for a topology of 3 nodes',
   ],
-  ['an impossible loss', networkRequest('ring', 3, { links: { loss: 1.5, delay: undefined } }), '1.5'],
+  ['a loss probability above 1', networkRequest('ring', 3, { links: { loss: 1.5, delay: undefined } }), '1.5'],
   [
-    'a file for attached nodes of which one is missing',
+    'a network file with a node that is not attached',
     {
       shape: { $case: 'networkFile', value: 'nodes: 2\ntopology: line\n' },
       attached: [{ name: 'n1', apiAddress: 'n1:1', gossipAddress: 'n1:2', tls: '', tokenFile: '' }],
@@ -71,7 +71,7 @@ test.each<[string, Partial<CreateNetworkRequest>, string]>([
     'the list of attached nodes (1 in total) does not include n2',
   ],
   ['a link from a node to itself', { shape: { $case: 'edges', value: { links: [{ a: 'x', b: 'x' }] } } }, 'x'],
-])('CreateNetwork refuses %s with what to do instead, and leaves nothing behind', async (_name, request, message) => {
+])("CreateNetwork rejects %s with a helpful message and creates no network", async (_name, request, message) => {
   const { networks, faults } = await startTestServer();
   const refused = await callError(networks.createNetwork(request));
   expect([Status.INVALID_ARGUMENT, Status.ALREADY_EXISTS]).toContain(refused.code);
@@ -81,8 +81,8 @@ test.each<[string, Partial<CreateNetworkRequest>, string]>([
 });
 
 test.each<[string, Partial<Fault>, string, string]>([
-  ['no kind', {}, 'INVALID_REQUEST', 'fault kind is required; set one of linkFailure, loss, burstLoss, '],
-  ['a share above 1', { kind: { $case: 'loss', value: 2 } }, 'INVALID_SETTING', 'must be a fraction between 0 and 1'],
+  ['a fault without a kind', {}, 'INVALID_REQUEST', 'fault kind is required; set one of linkFailure, loss, burstLoss, '],
+  ['a loss probability above 1', { kind: { $case: 'loss', value: 2 } }, 'INVALID_SETTING', 'must be a fraction between 0 and 1'],
   [
     'a negative delay',
     { kind: { $case: 'delay', value: { distribution: { $case: 'constant', value: { seconds: -1n, nanos: 0 } } } } },
@@ -90,7 +90,7 @@ test.each<[string, Partial<Fault>, string, string]>([
     'delay.constant must not be negative',
   ],
   [
-    'bounds the wrong way round',
+    'a delay range with min above max',
     {
       kind: {
         $case: 'delay',
@@ -101,48 +101,48 @@ test.each<[string, Partial<Fault>, string, string]>([
     'the minimum must come first',
   ],
   [
-    'an empty delay',
+    'a delay without a distribution',
     { kind: { $case: 'delay', value: { distribution: undefined } } },
     'INVALID_REQUEST',
     'set one of constant, uniform, normal or exponential',
   ],
   [
-    'a duration of nothing',
+    'a duration of zero',
     { kind: { $case: 'loss', value: 1 }, duration: toDuration(0) },
     'INVALID_REQUEST',
     'omit the duration to keep the fault active',
   ],
   [
-    'a node of nobody',
+    'an unknown node',
     lossAt({ senders: { names: ['n7'], all: false, count: 0 } }),
     'UNKNOWN_NODE',
     'unknown node "n7"; available nodes: n1, ',
   ],
   [
-    'a range that goes backward',
+    'a reversed node range',
     lossAt({ senders: { names: ['n3..n1'], all: false, count: 0 } }),
     'INVALID_REQUEST',
     'use n1..n3',
   ],
   [
-    'more nodes than there are',
+    'a count above the number of nodes',
     lossAt({ senders: { names: [], all: true, count: 9 } }),
     'INVALID_REQUEST',
     'the selection has only 5 nodes',
   ],
   [
-    'a partition of one group',
+    'a partition with only one group',
     lossAt({ groups: [{ names: ['n1'], all: false, count: 0 }] }),
     'INVALID_REQUEST',
     'requires at least two groups',
   ],
   [
-    'one way from anywhere to anywhere',
+    'one_way without senders, receivers or groups',
     lossAt({ oneWay: true }),
     'INVALID_REQUEST',
     'one_way requires senders, receivers or groups',
   ],
-])('AddFaults refuses %s', async (_name, fault, reason, message) => {
+])("AddFaults rejects %s", async (_name, fault, reason, message) => {
   const { networks } = await startTestNetwork('ring', 5);
   expect(await callError(networks.addFaults({ faults: [fault] }))).toMatchObject({
     reason,
@@ -151,7 +151,7 @@ test.each<[string, Partial<Fault>, string, string]>([
   expect((await networks.listFaults({})).faults).toEqual([]);
 });
 
-test('a timeline that contradicts itself is refused as a whole, by the entry that does', async () => {
+test("RunTimeline rejects the entire timeline if any entry is invalid", async () => {
   const { networks } = await startTestNetwork('ring', 5);
   const crash = { at: toDuration(1_000), action: { $case: 'crash' as const, value: { names: ['n1'] } } };
   const restart = { at: toDuration(500), action: { $case: 'restart' as const, value: { nodes: { names: ['n1'] } } } };
@@ -187,7 +187,7 @@ test('a timeline that contradicts itself is refused as a whole, by the entry tha
   expect((await networks.getNetwork({})).network?.scheduledActionCount).toBe(0);
 });
 
-test('commands on nobody, unknown names and times that cannot be are refused', async () => {
+test("network commands reject empty selections, unknown names and invalid values", async () => {
   const { networks } = await startTestNetwork('ring', 5);
   const refused = async (call: Promise<unknown>): Promise<string> => (await callError(call)).message;
   expect(await refused(networks.crashNodes({}))).toBe('no nodes selected; specify node names or select all nodes');
@@ -224,7 +224,7 @@ function lossAt(selection: Partial<Fault['selection']>): Partial<Fault> {
 }
 
 test.each(['two\nlines', '\u001b[31mred', 'n'.repeat(256)])(
-  'a network cannot be called %j, for its name is printed within lines',
+  "CreateNetwork rejects the name %j, which is unsafe to print in output lines",
   async (name) => {
     const { networks } = await startTestServer();
     expect(await callError(networks.createNetwork(networkRequest('ring', 3, { name })))).toMatchObject({

@@ -14,7 +14,7 @@ import { callError, collect, messagesOf, stepReader } from '../../api/test-serve
 import { isEqual, seededBytes } from '../../support/bytes.js';
 import { startTestServer, type TestServer } from './test-server.js';
 
-/** Nodes with UIPorts of their own that are reached by these alone, as those of other processes are. */
+/** Starts a server that reaches its nodes only through their UIPorts, as if they ran in other processes. */
 async function remote(more: (engine: Engine) => Partial<Engine> = () => ({})): Promise<TestServer> {
   const nodes = ['n1', 'n2'].map((name) => ({ name }));
   const network = await openNetwork({ ...EMPTY_SCENARIO, engine: 'local', seed: 3, nodes, topology: [['n1', 'n2']] });
@@ -22,7 +22,7 @@ async function remote(more: (engine: Engine) => Partial<Engine> = () => ({})): P
   return startTestServer({ network: ['remote', network], page: 'none' });
 }
 
-test('calls, streams and errors of a node elsewhere come through as they are', async () => {
+test("the proxy forwards calls, streams and errors of a remote node unchanged", async () => {
   const { node, faults } = await remote();
   const watch = stepReader(node('n2').watchRumors({}));
   expect((await watch.next()).event?.$case).toBe('subscribed');
@@ -38,7 +38,7 @@ test('calls, streams and errors of a node elsewhere come through as they are', a
   expect(faults).toEqual([]);
 });
 
-test('a node whose certificates could not be read is reached once they can', async () => {
+test("the proxy retries loading a node's credentials after a failure", async () => {
   const credentials = { tls: '/nowhere' };
   const { node } = await remote(() => ({ credentialsOf: () => credentials }));
   await expect(node('n1').getNode({})).rejects.toThrow('INTERNAL');
@@ -46,7 +46,7 @@ test('a node whose certificates could not be read is reached once they can', asy
   expect(await node('n1').getNode({})).toMatchObject({ node: { name: 'n1' } });
 });
 
-test('what comes over HTTP reaches a node elsewhere, and its errors come back whole', async () => {
+test("HTTP calls and file transfers reach a remote node and preserve its error details", async () => {
   const { address, node, faults } = await remote();
   const call = (text: string) =>
     fetch(`http://${address}/peerster.v1.NodeService/SendMessage`, {
@@ -68,7 +68,7 @@ test('what comes over HTTP reaches a node elsewhere, and its errors come back wh
   expect(faults).toEqual([]);
 });
 
-test('deadlines reach the node: it answers just before them, with what is missing', async () => {
+test("the proxy forwards deadlines, so a remote node reports missing rumors before the deadline", async () => {
   const { address } = await remote();
   const raw = new Client(address, credentials.createInsecure());
   const metadata = new RawMetadata();
@@ -89,14 +89,14 @@ test('deadlines reach the node: it answers just before them, with what is missin
   expect(error?.metadata.get('grpc-status-details-bin')).toHaveLength(1);
 });
 
-test('a caller who is gone in the middle of a file has shared nothing', async () => {
+test("a remote node shares nothing if the client disconnects during an upload", async () => {
   const { address, node } = await remote();
   for (let attempt = 0; attempt < 4; attempt++)
     await shareAndDisconnect(address, 'half', seededBytes(4), { 'peerster-node': 'n1' });
   expect((await node('n1').listFiles({})).files).toEqual([]);
 });
 
-test('an upload that its caller cancels shares nothing', async () => {
+test("a remote node shares nothing if the client cancels an upload", async () => {
   const { node } = await remote();
   for (let attempt = 0; attempt < 5; attempt++) {
     const leaving = new AbortController();
@@ -104,7 +104,7 @@ test('an upload that its caller cancels shares nothing', async () => {
       yield { content: { $case: 'name' as const, value: 'half' } };
       for (let piece = 0; piece < 3; piece++)
         yield { content: { $case: 'data' as const, value: new Uint8Array(50_000).fill(piece) } };
-      await new Promise((resolve) => setTimeout(resolve, 10)); // the node has read it all
+      await new Promise((resolve) => setTimeout(resolve, 10)); // Give the node time to read all data.
       leaving.abort();
     }
     await expect(node('n1').shareFile(requests(), { signal: leaving.signal })).rejects.toThrow('aborted');
@@ -112,7 +112,7 @@ test('an upload that its caller cancels shares nothing', async () => {
   expect((await node('n1').listFiles({})).files).toEqual([]);
 });
 
-test('health comes from the node, and a node that stops ends its streams with CLOSED', async () => {
+test("the proxy forwards health checks, and fails streams with CLOSED when the node crashes", async () => {
   const { networks, node, channel } = await remote();
   const health = createClient(HealthDefinition, channel);
   expect(
@@ -128,7 +128,7 @@ test('health comes from the node, and a node that stops ends its streams with CL
   expect(await node('n2').getNode({})).toMatchObject({ node: { name: 'n2' } });
 });
 
-test('what has just been handed to a node elsewhere is awaited, though its process has not told of it yet', async () => {
+test("AwaitConverged includes a message that a remote node published but the engine has not observed yet", async () => {
   let isTold = false;
   const { node, networks } = await remote((engine) => {
     const [vector, nextId] = [engine.vector.bind(engine), engine.nextId.bind(engine)];
@@ -142,7 +142,7 @@ test('what has just been handed to a node elsewhere is awaited, though its proce
   expect((await waiting).versionVector).toContainEqual({ origin: 'n1', lastId: 1 });
 });
 
-test('a node elsewhere does not know its epochs: ids that come again after all have lost their memory show another one', async () => {
+test("messages from a remote node get a new epoch when IDs are reused after all nodes lose their state", async () => {
   const { node, networks } = await remote();
   const epochs = async (): Promise<unknown[]> => {
     await node('n1').sendMessage({ text: 'a' });

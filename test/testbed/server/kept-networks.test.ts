@@ -1,5 +1,5 @@
 // @module-tag real-time
-// Networks that come back with their server, and the stream of all their nodes, by which a reader goes on across restarts of either.
+// Tests for persistent networks and for the watch of all nodes, which clients resume across node and server restarts.
 import { mkdirSync, readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
@@ -25,7 +25,7 @@ import {
 
 const LOCAL = { engine: NetworkEngine.NETWORK_ENGINE_LOCAL, storage: true };
 
-/** The next messages of all nodes. */
+/** Reads at least `count` messages from a watch of all nodes. */
 async function read(all: NodeClient, count: number, request: Partial<WatchRumorsRequest>): Promise<NodeMessage[]> {
   const messages: NodeMessage[] = [];
   for await (const { event } of all.watchRumors({ advanceTime: true, ...request })) {
@@ -39,7 +39,7 @@ function deliveries(messages: readonly NodeMessage[]): string[] {
   return messages.map(({ node, text }) => `${text} at ${node}`).sort((a, b) => (a < b ? -1 : 1));
 }
 
-test('all nodes together are watched in one stream, whose reader goes on after any message', async () => {
+test("a watch of all nodes merges their deliveries and can resume after any message", async () => {
   const { node } = await startTestNetwork('ring', 4);
   await node('n1').sendMessage({ text: 'a' });
   const first = await read(node('*'), 4, { fromBeginning: true });
@@ -55,9 +55,10 @@ test('all nodes together are watched in one stream, whose reader goes on after a
   ]);
 });
 
-test('an emulated network runs until any node has something for the reader of all, also the last delivery, and no further', async () => {
+test("ListMessages for all nodes advances virtual time only until the next unread delivery", async () => {
   const { node, networks } = await startTestNetwork('line', 3);
-  let { resumeToken } = await node('*').listMessages({ waitTimeout: toDuration(1_000) }); // nothing comes
+  // No message arrives, so this call times out.
+  let { resumeToken } = await node('*').listMessages({ waitTimeout: toDuration(1_000) });
   await node('n1').sendMessage({ text: 'a' });
   const times: unknown[] = [];
   for (const count of [1, 2, 3]) {
@@ -70,26 +71,27 @@ test('an emulated network runs until any node has something for the reader of al
   expect(times[0]).toEqual(toDuration(1_000));
 });
 
-test('a reader of all nodes for whom an emulated network runs is not held up by what it has seen', async () => {
+test("a watch of all nodes reports progress past duplicates, so that virtual time can advance", async () => {
   const { node, networks } = await startTestNetwork('ring', 3);
   const watch = node('*').watchRumors({ fromBeginning: true });
   const responses = watch[Symbol.asyncIterator]();
   await node('n1').sendMessage({ text: 'a' });
   await networks.awaitConverged({});
-  for (let response = 0; response < 4; response++) await responses.next(); // the first says that the watch stands
+  // Skip the subscription response and the three deliveries.
+  for (let response = 0; response < 4; response++) await responses.next();
   await networks.crashNodes({ nodes: { names: ['n3'] } });
   await networks.restartNodes({ nodes: { names: ['n3'] }, memory: NodeMemory.NODE_MEMORY_LOST });
-  await networks.awaitConverged({}); // n3 has the text again
+  await networks.awaitConverged({}); // n3 receives the message a second time.
   for (let pageToken = 'unread'; pageToken !== ''; ) {
     const { value } = await responses.next();
-    expect(value?.event?.$case).toBe('progress'); // at once, and not after the usual ten seconds
+    expect(value?.event?.$case).toBe('progress'); // Progress must arrive immediately, not after the usual ten seconds.
     pageToken = (await node('*').listMessages({ pageToken: value?.resumeToken ?? '', waitTimeout: toDuration(1_000) }))
       .nextPageToken;
   }
   await responses.return?.();
 });
 
-test('the stream of all nodes follows them across crashes, takes in new ones, and repeats nothing', async () => {
+test("a watch of all nodes follows crashes, restarts and new nodes without repeating messages", async () => {
   const { node, networks } = await startTestServer();
   await networks.createNetwork(networkRequest('ring', 3, { engine: NetworkEngine.NETWORK_ENGINE_LOCAL }));
   const stream = stepReader(node('*').watchRumors({}));
@@ -126,7 +128,7 @@ test.each([
   [NodeMemory.NODE_MEMORY_LOST, 30_000],
   [NodeMemory.NODE_MEMORY_KEPT, 0],
 ])(
-  'a node that was down when a watch from now on began brings only what is new (memory %s, %s ms later)',
+  "a node that was down when the watch started delivers only new messages (memory %s, after %s ms)",
   async (memory, later) => {
     const { node, networks } = await startTestNetwork('line', 3);
     const n3 = { names: ['n3'], all: false };
@@ -135,7 +137,7 @@ test.each([
     await networks.crashNodes({ nodes: n3 });
     const first = node('*').watchRumors({})[Symbol.asyncIterator]();
     const { resumeToken = '' } = (await first.next()).value ?? {};
-    await first.return?.(); // the connection breaks
+    await first.return?.(); // Simulate a broken connection.
     const stream = stepReader(node('*').watchRumors({ advanceTime: true, resumeToken }));
     expect((await stream.next()).event?.$case).toBe('subscribed');
     await networks.restartNodes({ nodes: n3, memory });
@@ -146,14 +148,14 @@ test.each([
 );
 
 test.each(['up', 'down'])(
-  'what a node has accepted since the watch began is new to who goes on, while it is %s',
+  "a resumed watch delivers messages that a node accepted since the watch started, if the node is %s",
   async (state) => {
     const { node, networks } = await startTestNetwork('line', 3, { engine: NetworkEngine.NETWORK_ENGINE_LOCAL });
     const n3 = { nodes: { names: ['n3'] } };
     await networks.crashNodes(n3);
     const first = node('*').watchRumors({})[Symbol.asyncIterator]();
     const { resumeToken = '' } = (await first.next()).value ?? {};
-    await first.return?.(); // the connection breaks
+    await first.return?.(); // Simulate a broken connection.
     await networks.restartNodes({ ...n3, memory: NodeMemory.NODE_MEMORY_KEPT });
     await node('n1').sendMessage({ text: 'new' });
     await networks.awaitConverged({});
@@ -165,7 +167,7 @@ test.each(['up', 'down'])(
   },
 );
 
-test('networks of one name that follow each other at once have epochs of their own', async () => {
+test("networks that are created in quick succession under one name have distinct epochs", async () => {
   const { node, networks } = await startTestServer();
   const keys = new Set<string>();
   for (const text of ['first', 'second', 'third']) {
@@ -179,7 +181,7 @@ test('networks of one name that follow each other at once have epochs of their o
 });
 
 test.each([NetworkEngine.NETWORK_ENGINE_EMULATED, NetworkEngine.NETWORK_ENGINE_LOCAL])(
-  'what is said after all have lost their memory is new, whichever ids and words it has (engine %s)',
+  "watches deliver messages that reuse IDs after nodes lose their state (engine %s)",
   async (engine) => {
     const { address } = await startTestServer();
     const network = await Network.create(address, networkRequest('complete', 3, { engine }));
@@ -200,7 +202,7 @@ test.each([NetworkEngine.NETWORK_ENGINE_EMULATED, NetworkEngine.NETWORK_ENGINE_L
     await say('a');
     expect([await take(n2, 1), await take(all, 3)]).toEqual([['a'], ['a', 'a', 'a']]);
     const cut = await network.partition(['n3']);
-    await network.node('n1').send('c'); // with the id that d has then
+    await network.node('n1').send('c'); // Message "d" will later reuse this ID.
     expect([await take(n2, 1), await take(all, 2)]).toEqual([['c'], ['c', 'c']]);
     await loseMemory(['n1', 'n2']);
     await network.heal([cut]);
@@ -208,12 +210,12 @@ test.each([NetworkEngine.NETWORK_ENGINE_EMULATED, NetworkEngine.NETWORK_ENGINE_L
     await say('d');
     expect([await take(n2, 1), await take(all, 3)]).toEqual([['d'], ['d', 'd', 'd']]);
     await say('e');
-    await loseMemory(['n1', 'n2', 'n3']); // before it is read
+    await loseMemory(['n1', 'n2', 'n3']); // The nodes lose their state before the client reads the message.
     expect(await take(all, 3)).toEqual(['e', 'e', 'e']);
   },
 );
 
-/** The texts of the next messages. */
+/** Returns the texts of the next `count` messages. */
 async function take(watch: AsyncIterator<NodeMessage, void>, count: number): Promise<string[]> {
   const texts: string[] = [];
   while (texts.length < count) {
@@ -223,7 +225,7 @@ async function take(watch: AsyncIterator<NodeMessage, void>, count: number): Pro
   return texts;
 }
 
-test('messages without an id begin no epoch', () => {
+test("messages without an ID do not start a new epoch", () => {
   const observers: NetworkObserver[] = [];
   const engine = {
     names: ['n1'],
@@ -235,7 +237,7 @@ test('messages without an id begin no epoch', () => {
   expect(epochs.of('n1', 1)).toBe(epochs.first);
 });
 
-test('a node that hangs holds up no watch of all, and nothing that it accepts afterward is left out', async () => {
+test("an unresponsive node does not block a watch of all nodes, and its later messages are delivered", async () => {
   const { node, networks } = await startTestNetwork('line', 3, { engine: NetworkEngine.NETWORK_ENGINE_LOCAL });
   await node('n3').sendMessage({ text: 'old' });
   await networks.awaitConverged({});
@@ -247,7 +249,7 @@ test('a node that hangs holds up no watch of all, and nothing that it accepts af
     this: LocalNodeRoute,
     ...given
   ) {
-    if (++calls === 4) await goesOn; // that of all nodes, of n1, of n2, of n3
+    if (++calls === 4) await goesOn; // The calls are for all nodes, n1, n2 and n3, in that order, so this blocks n3.
     yield* call.apply(this, given);
   });
   onTestFinished(() => hanging.mockRestore());
@@ -258,7 +260,7 @@ test('a node that hangs holds up no watch of all, and nothing that it accepts af
   expect(deliveries(await collect(watch, 3))).toEqual(['new at n1', 'new at n2', 'new at n3']);
 });
 
-test('what only one node can do is refused for all of them', async () => {
+test("the pseudo-node * rejects SendMessage and the resume tokens of other watches", async () => {
   const { node } = await startTestNetwork('ring', 3);
   for (const destination of ['', 'n2'])
     await expect(node('*').sendMessage({ text: 'a', destination })).rejects.toThrow(
@@ -269,7 +271,7 @@ test('what only one node can do is refused for all of them', async () => {
   );
 });
 
-/** Ends like a server that is killed, as far as its directory shows. `meanwhile`: before the next one begins. */
+/** Replaces a server with a new one on the same data directory. `meanwhile` runs between the two. */
 async function replace(
   server: TestServer,
   dataDirectory: string,
@@ -281,7 +283,7 @@ async function replace(
   return startTestServer({ dataDirectory });
 }
 
-test('a network with real sockets comes back with its server, as it stood', async () => {
+test("a restarted server restores the nodes, links, faults and messages of a local network", async () => {
   const dataDirectory = newDirectory();
   const first = await openTestServer({ dataDirectory });
   await first.networks.createNetwork({ name: 'virtual', ...networkRequest('ring', 3) });
@@ -307,7 +309,8 @@ test('a network with real sockets comes back with its server, as it stood', asyn
   ]);
   expect(network.links.map(({ a, b }) => `${a} ${b}`)).toEqual(['n1 n4', 'n1 new', 'n3 n4']);
   const again = second.networks.addNodes({ network: 'board', nodes: [{ name: 'n2' }] });
-  await expect(again).rejects.toThrow('node name "n2" has already been used in this network'); // whose texts the others have
+  // The name stays reserved because other nodes may still have rumors from n2.
+  await expect(again).rejects.toThrow('node name "n2" has already been used in this network');
   await board(second, 'new').sendMessage({ text: 'b' });
   const more = await read(board(second, '*'), 3, { resumeToken: seen.at(-1)?.resumeToken ?? '' });
   expect(deliveries(more)).toEqual(['b at n1', 'b at n4', 'b at new']);
@@ -315,7 +318,7 @@ test('a network with real sockets comes back with its server, as it stood', asyn
     network: 'board',
     nodes: { names: ['n3'] },
     memory: NodeMemory.NODE_MEMORY_LOST,
-  }); // but its log is on disk
+  }); // The node still has its log on disk.
   expect(deliveries(await read(board(second, '*'), 1, { resumeToken: more.at(-1)?.resumeToken ?? '' }))).toEqual([
     'b at n3',
   ]);
@@ -324,7 +327,7 @@ test('a network with real sockets comes back with its server, as it stood', asyn
   expect(readdirSync(dataDirectory)).toEqual(['.lock']);
 });
 
-test('while a network comes back, nothing crosses its cuts, or reaches a node that is down', async () => {
+test("no message crosses a partition or reaches a crashed node while a network is being restored", async () => {
   const dataDirectory = newDirectory();
   const first = await openTestServer({ dataDirectory });
   await first.networks.createNetwork({ name: 'board', ...networkRequest('complete', 4, LOCAL) });
@@ -335,13 +338,14 @@ test('while a network comes back, nothing crosses its cuts, or reaches a node th
   const second = await replace(first, dataDirectory);
   await expect(second.networks.awaitConverged({ timeout: toDuration(50) })).rejects.toThrow('n3 is missing');
   await second.node('n1').sendMessage({ text: 'another' });
-  await second.node('n2').awaitRumors({ versionVector: [{ origin: 'n1', lastId: 2 }] }); // so they gossip again
+  // This proves that the nodes are gossiping again.
+  await second.node('n2').awaitRumors({ versionVector: [{ origin: 'n1', lastId: 2 }] });
   expect((await second.node('n3').listMessages({})).messages).toEqual([]);
   await second.networks.restartNodes({ nodes: { names: ['n4'] }, memory: NodeMemory.NODE_MEMORY_LOST });
   expect((await second.node('n4').listMessages({})).messages).toEqual([]);
 });
 
-test('what has changed by itself is kept, too: faults that ended, nodes that a timeline added, and those that went', async () => {
+test("a snapshot includes expired faults, nodes that a timeline added, and nodes that shut down", async () => {
   const dataDirectory = newDirectory();
   const first = await openTestServer({ dataDirectory });
   await first.networks.createNetwork({ name: 'board', ...networkRequest('ring', 4, LOCAL) });
@@ -372,7 +376,8 @@ test('what has changed by itself is kept, too: faults that ended, nodes that a t
   });
   const { faults, nodes } = await networks.getNetwork({ network: 'board' });
   expect(faults.map(({ id }) => id)).toEqual(['cut', 'of the removed']);
-  expect((await networks.healFaults({ ids: ['short', 'long'] })).ids).toEqual([]); // by a caller whose first answer was lost
+  // Healing expired faults must succeed, because a client may be retrying after a lost response.
+  expect((await networks.healFaults({ ids: ['short', 'long'] })).ids).toEqual([]);
   expect(nodes.map(({ name, state }) => [name, state])).toEqual([
     ['n1', NodeState.NODE_STATE_UP],
     ['n3', NodeState.NODE_STATE_UP],
@@ -381,9 +386,10 @@ test('what has changed by itself is kept, too: faults that ended, nodes that a t
   ]);
 });
 
-test('a network that is deleted while it is set up leaves nothing, and its name is free once it is gone', async () => {
+test("deleting a network cancels its creation, and its name can be reused once the deletion completes", async () => {
   const { networks } = await startTestServer({ dataDirectory: newDirectory() });
-  const nodes = Array.from({ length: 30 }, (_, at) => ({ name: `m${at}` })); // in no graph: they are added one by one
+  // Nodes outside a topology are added one at a time, which makes creation slow enough to interrupt.
+  const nodes = Array.from({ length: 30 }, (_, at) => ({ name: `m${at}` }));
   const request = { name: 'board', engine: NetworkEngine.NETWORK_ENGINE_LOCAL, nodes };
   const refusal = networks.createNetwork(request).catch((error: Error) => error.message);
   await expect
@@ -404,7 +410,7 @@ test('a network that is deleted while it is set up leaves nothing, and its name 
   expect(network?.nodeCount).toBe(30);
 });
 
-test('a network is opened again by its name, and only as it was made', async () => {
+test("open_existing returns an existing network only if the options match", async () => {
   const { networks } = await startTestServer();
   const request = {
     name: 'board',
@@ -414,7 +420,7 @@ test('a network is opened again by its name, and only as it was made', async () 
   expect((await networks.createNetwork(request)).existed).toBe(false);
   expect((await networks.createNetwork({ ...request, settings: { routeRumorInterval: 0, hopLimit: 9 } })).existed).toBe(
     true,
-  ); // in any order
+  ); // The order of the settings does not matter.
   expect((await networks.createNetwork({ name: 'board', openExisting: true })).network?.nodeCount).toBe(4);
   expect((await networks.createNetwork({ ...request, links: {} })).existed).toBe(true);
   await expect(
@@ -426,7 +432,7 @@ test('a network is opened again by its name, and only as it was made', async () 
   expect(both.map(({ existed }) => existed).sort((a, b) => Number(a) - Number(b))).toEqual([false, true, true]);
 });
 
-test('whoever opens a network to find it again learns what of it ends with its server', async () => {
+test("open_existing warns if the network is newly empty or will not fully survive a server restart", async () => {
   const { networks } = await startTestServer({ dataDirectory: newDirectory() });
   const open = async (name: string, facts: object) =>
     (await networks.createNetwork({ name, openExisting: true, ...networkRequest('ring', 4, facts) })).notes;
@@ -441,7 +447,7 @@ test('whoever opens a network to find it again learns what of it ends with its s
   expect([await slip(), await slip()]).toEqual([[expect.stringMatching('network "bord" did not exist')], []]);
 });
 
-test('a network that cannot come back is named, and its directory stays as it is', async () => {
+test("the server reports a network that it cannot restore, reserves its name and preserves its directory", async () => {
   const dataDirectory = newDirectory();
   for (const name of ['board', 'net1']) {
     mkdirSync(join(dataDirectory, name));
@@ -462,7 +468,7 @@ test('a network that cannot come back is named, and its directory stays as it is
   expect(readFileSync(join(dataDirectory, 'board', 'network.json'), 'utf8')).toBe('{');
 });
 
-test('a change that cannot be written is in force, and is written as soon as that works', async () => {
+test("a change takes effect even if saving fails, and is saved when the directory is writable again", async () => {
   const dataDirectory = newDirectory();
   const board = join(dataDirectory, 'board');
   const { networks } = await startTestServer({ dataDirectory });
@@ -474,7 +480,7 @@ test('a change that cannot be written is in force, and is written as soon as tha
   await expect.poll(() => readFileSync(join(board, 'network.json'), 'utf8')).toContain('lossy');
 });
 
-test('directories of others are left alone, and what a killed server has left of a new network is removed', async () => {
+test("the server removes unfinished network directories and preserves unrelated directories", async () => {
   const dataDirectory = newDirectory();
   for (const name of ['thesis', 'board']) {
     mkdirSync(join(dataDirectory, name, 'nodes'), { recursive: true });

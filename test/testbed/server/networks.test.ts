@@ -10,7 +10,7 @@ import { ROOT } from '../../architecture/sources.js';
 import { makeTestDirectory } from '../../support/test-directory.js';
 import { networkRequest, startTestNetwork, startTestServer } from './test-server.js';
 
-test('a graph may be given link by link, with settings for some nodes and nodes in addition', async () => {
+test("CreateNetwork accepts an edge list with per-node settings and additional nodes", async () => {
   const { networks, node } = await startTestServer();
   const links = [
     { a: 'alice', b: 'bob' },
@@ -31,7 +31,7 @@ test('a graph may be given link by link, with settings for some nodes and nodes 
   expect((await node('bob').getNode({})).node?.settings).toContainEqual({ name: 'antiEntropy', value: 0, unit: 'ms' });
 });
 
-test('a graph may be given as GraphML', async () => {
+test("CreateNetwork accepts GraphML and rejects malformed XML", async () => {
   const { networks } = await startTestServer();
   const graphml = `<graphml xmlns="http://graphml.graphdrawing.org/xmlns"><graph edgedefault="undirected">
     <node id="x"/><node id="y"/><edge source="x" target="y"/></graph></graphml>`;
@@ -42,7 +42,7 @@ test('a graph may be given as GraphML', async () => {
   });
 });
 
-test('a temporary network is found by its name alone, and ends once nobody calls it', async () => {
+test("a temporary network is unlisted and is deleted after a period without calls", async () => {
   const { networks } = await startTestServer();
   vi.useFakeTimers({ toFake: ['setInterval', 'performance'] });
   onTestFinished(() => void vi.useRealTimers());
@@ -61,7 +61,7 @@ test('a temporary network is found by its name alone, and ends once nobody calls
   expect((await networks.getNetwork({})).nodes).toHaveLength(2);
 });
 
-test('a network file plays while time passes', async () => {
+test("the timeline of a network file runs as virtual time advances", async () => {
   const { networks, node } = await startTestServer();
   const file = [
     'nodes: 5',
@@ -87,7 +87,7 @@ test('a network file plays while time passes', async () => {
   expect((await callError(networks.createNetwork(bad))).message).toMatch(/^file:\d+:\d+: unknown topology "rnig"/);
 });
 
-test('nodes and links of a large network come in pages', async () => {
+test("ListNodes and ListLinks paginate a large network", async () => {
   const { networks } = await startTestNetwork('star', 2_500);
   const first = await networks.listNodes({ pageSize: 2_000 });
   const rest = await networks.listNodes({ pageSize: 2_000, pageToken: first.nextPageToken });
@@ -98,12 +98,12 @@ test('nodes and links of a large network come in pages', async () => {
   expect((await networks.getNetwork({})).nodes).toHaveLength(1_000);
 });
 
-test('nodes crash, come back with or without what they held, pause, go on, come and go', async () => {
+test("nodes can be crashed, restarted with or without state, paused, resumed, added and removed", async () => {
   const { networks, node } = await startTestNetwork('ring', 5);
   await node('n1').sendMessage({ text: 'hello' });
   await networks.awaitConverged({});
   expect(await networks.crashNodes({ nodes: { names: ['n2..n3'] } })).toEqual({ names: ['n2', 'n3'] });
-  expect(await networks.crashNodes({ nodes: { names: ['n3', 'n4'] } }), 'one is down already').toEqual({
+  expect(await networks.crashNodes({ nodes: { names: ['n3', 'n4'] } }), 'n3 is already down').toEqual({
     names: ['n3', 'n4'],
   });
   expect(await callError(networks.pauseNodes({ nodes: { names: ['n3'] } }))).toMatchObject({
@@ -112,7 +112,7 @@ test('nodes crash, come back with or without what they held, pause, go on, come 
   });
   const others = { names: ['n1', 'n5'] };
   for (const method of ['pauseNodes', 'resumeNodes'] as const)
-    expect(await networks[method]({ nodes: { all: true } }), 'all that can').toEqual(others);
+    expect(await networks[method]({ nodes: { all: true } }), 'only nodes in a compatible state').toEqual(others);
   for (let time = 0; time < 2; time++)
     await networks.restartNodes({ nodes: { names: ['n4'] }, memory: NodeMemory.NODE_MEMORY_KEPT });
   await networks.restartNodes({ nodes: { names: ['n2'] }, memory: NodeMemory.NODE_MEMORY_KEPT });
@@ -136,7 +136,7 @@ test('nodes crash, come back with or without what they held, pause, go on, come 
   expect(await held('late')).toBe(1);
 });
 
-test('a number of nodes is drawn among those that a command can change', async () => {
+test("a selection with a count samples only nodes to which the command applies", async () => {
   const { networks } = await startTestNetwork('ring', 3);
   const crashed = [];
   for (let time = 0; time < 3; time++)
@@ -145,14 +145,14 @@ test('a number of nodes is drawn among those that a command can change', async (
   expect((await callError(networks.crashNodes({ nodes: { all: true, count: 1 } }))).reason).toBe('INVALID_REQUEST');
 });
 
-test('all nodes are removed, also where one that is named is gone', async () => {
+test("RemoveNodes ignores names of nodes that have already been removed", async () => {
   const { networks } = await startTestNetwork('ring', 3);
   await networks.removeNodes({ nodes: { names: ['n1..n2'] } });
-  expect(await networks.removeNodes({ nodes: { names: ['n1..n2'] } }), 'again').toEqual({ names: [] });
+  expect(await networks.removeNodes({ nodes: { names: ['n1..n2'] } }), 'second RemoveNodes call').toEqual({ names: [] });
   expect(await networks.removeNodes({ nodes: { names: ['n1'], all: true } })).toEqual({ names: ['n3'] });
 });
 
-test('links come and go', async () => {
+test("AddLinks and RemoveLinks update the topology, and RemoveLinks is idempotent", async () => {
   const { networks } = await startTestNetwork('line', 3);
   await networks.addLinks({ links: [{ a: 'n1', b: 'n3' }] });
   for (let time = 0; time < 2; time++) await networks.removeLinks({ links: [{ a: 'n2', b: 'n1' }] });
@@ -162,14 +162,14 @@ test('links come and go', async () => {
   ]);
 });
 
-test('a link that is there already stays as it is', async () => {
+test("adding an existing link has no effect", async () => {
   const { networks } = await startTestNetwork('ring', 3);
   await networks.addLinks({ links: [{ a: 'n2', b: 'n1' }] });
   await networks.addNodes({ nodes: [{ neighbors: ['n1', 'n1'] }] });
   expect((await networks.listLinks({})).links).toHaveLength(4);
 });
 
-test('RunUntil runs to a vector, to an event, to convergence, or to its limit', async () => {
+test("RunUntil stops at a delivery, an event, convergence or the timeout", async () => {
   const { networks, node } = await startTestNetwork('line', 6, { links: { delay: delayed(10, 10), loss: 0 } });
   await networks.advance({ duration: toDuration(1_000) });
   await node('n1').sendMessage({ text: 'hello' });
@@ -198,7 +198,7 @@ test('RunUntil runs to a vector, to an event, to convergence, or to its limit', 
   });
 });
 
-test('RunUntil looks again at a node that held a vector and has lost its memory since', async () => {
+test("RunUntil checks a node again if it had the rumors but has since lost its state", async () => {
   const { networks } = await startTestServer();
   const steps = [
     '{ at: 0 s, publish: { from: n1, text: x } }',
@@ -219,14 +219,14 @@ test('RunUntil looks again at a node that held a vector and has lost its memory 
   expect(await networks.runUntil({ condition })).toMatchObject({ conditionMet: true });
 });
 
-test('a network with a speed goes on by itself', async () => {
+test("virtual time advances automatically after SetSpeed", async () => {
   const { networks } = await startTestNetwork('line', 2);
   await networks.setSpeed({ speed: 1_000 });
   await expect.poll(async () => Number((await networks.getNetwork({})).network?.time?.seconds)).toBeGreaterThan(2);
   expect((await networks.getNetwork({})).network?.speed).toBe(1_000);
 });
 
-test('a wait ends with CLOSED when its network is deleted, and with the call when the caller leaves', async () => {
+test("a wait fails with CLOSED when its network is deleted, and ends when its call is canceled", async () => {
   const { networks, node, faults } = await startTestNetwork('line', 2);
   const leaving = new AbortController();
   await networks.setSpeed({ speed: 1 });
@@ -241,7 +241,7 @@ test('a wait ends with CLOSED when its network is deleted, and with the call whe
   expect(faults).toEqual([]);
 });
 
-test('a network file may name files that come along, and no others', async () => {
+test("a network file can refer only to files that are included in the request", async () => {
   const { networks } = await startTestServer();
   const shape = { $case: 'networkFile' as const, value: 'topology: { file: graphs/edges.txt }\n' };
   const edges = new TextEncoder().encode('x1 x2\nx2 x3\n');
@@ -266,10 +266,10 @@ function delayed(min: number, max: number) {
   return { distribution: { $case: 'uniform' as const, value: { min: toDuration(min), max: toDuration(max) } } };
 }
 
-/** So many that other calls find them being set up. */
+/** A node count large enough that other calls arrive while the network is still being created. */
 const MANY = 60_000;
 
-test('while a large network is set up the server answers others, and DeleteNetwork calls it off', async () => {
+test("the server handles other calls while creating a large network, and DeleteNetwork cancels the creation", async () => {
   const { networks } = await startTestServer();
   const creating = callError(networks.createNetwork(networkRequest('regular:4', MANY, { name: 'large' })));
   expect(await callError(networks.getNetwork({ network: 'large' }))).toMatchObject({
@@ -290,7 +290,7 @@ test('while a large network is set up the server answers others, and DeleteNetwo
   await networks.createNetwork(networkRequest('ring', 3, { name: 'large' }));
 });
 
-test('a caller who leaves while a network is set up calls it off', async () => {
+test("canceling CreateNetwork aborts the creation of the network", async () => {
   const { networks } = await startTestServer();
   const caller = new AbortController();
   const creating = networks
@@ -303,7 +303,7 @@ test('a caller who leaves while a network is set up calls it off', async () => {
   while (!(await isGone()));
 });
 
-test('a server that ends calls off what is being set up', async () => {
+test("closing the server aborts the creation of a network", async () => {
   const { networks, close } = await startTestServer();
   const creating = networks.createNetwork(networkRequest('regular:4', MANY, { name: 'large' })).catch(() => 'ended');
   expect(await callError(networks.getNetwork({ network: 'large' }))).toMatchObject({ reason: 'INVALID_STATE' });
@@ -316,16 +316,16 @@ const fileRequest = (more: string) => ({
 });
 
 test.each([
-  ['unless told otherwise', networkRequest('ring', 4), 'tree'],
-  ['as asked for', networkRequest('ring', 4, { strategy: 'mongering' }), 'mongering'],
-  ['as the file says', fileRequest('strategy: mongering'), 'mongering'],
-  ['as asked for, whatever the file says', { ...fileRequest('strategy: mongering'), strategy: 'simple' }, 'simple'],
-])('nodes spread rumors %s', async (_how, request, strategy) => {
+  ['that is the default', networkRequest('ring', 4), 'tree'],
+  ['from the request', networkRequest('ring', 4, { strategy: 'mongering' }), 'mongering'],
+  ['from the network file', fileRequest('strategy: mongering'), 'mongering'],
+  ['from the request over the network file', { ...fileRequest('strategy: mongering'), strategy: 'simple' }, 'simple'],
+])("CreateNetwork selects the dissemination strategy %s", async (_how, request, strategy) => {
   const { networks } = await startTestServer();
   expect((await networks.createNetwork(request)).network?.strategy).toBe(strategy);
 });
 
-test('a node may have a strategy of its own, also one that is added', async () => {
+test("initial and added nodes can override the network's strategy", async () => {
   const { networks, node } = await startTestServer();
   await networks.createNetwork({ ...networkRequest('ring', 3), nodes: [{ name: 'n2', strategy: 'simple' }] });
   await networks.addNodes({ nodes: [{ name: 'late', strategy: 'simple' }, { name: 'usual' }] });
@@ -335,7 +335,7 @@ test('a node may have a strategy of its own, also one that is added', async () =
   expect(strategies).toEqual(['tree', 'simple', 'simple', 'tree']);
 });
 
-test('an added node has no setting that would do nothing', async () => {
+test("AddNodes rejects a setting that does not apply to the node's strategy", async () => {
   const { networks } = await startTestNetwork('ring', 3);
   const refused = await callError(networks.addNodes({ nodes: [{ name: 'late', settings: { fanOut: 2 } }] }));
   expect(refused).toMatchObject({
@@ -346,11 +346,11 @@ test('an added node has no setting that would do nothing', async () => {
 });
 
 test.each([
-  ['of a request', networkRequest('ring', 3, { strategy: './my-strategy.ts' })],
-  ['of one node of it', { ...networkRequest('ring', 3), nodes: [{ name: 'n1', strategy: './my-strategy.ts' }] }],
-  ['of a file', fileRequest('strategy: ./my-strategy.ts')],
-  ['of some nodes of a file', fileRequest('overrides: {nodes: n1, strategy: ./my-strategy.ts}')],
-])("a server does not load a user's own strategy %s", async (_whose, request) => {
+  ['in a request', networkRequest('ring', 3, { strategy: './my-strategy.ts' })],
+  ['for one node in a request', { ...networkRequest('ring', 3), nodes: [{ name: 'n1', strategy: './my-strategy.ts' }] }],
+  ['in a network file', fileRequest('strategy: ./my-strategy.ts')],
+  ['for some nodes in a network file', fileRequest('overrides: {nodes: n1, strategy: ./my-strategy.ts}')],
+])("by default, the server rejects a custom strategy %s", async (_whose, request) => {
   const { networks } = await startTestServer();
   expect(await callError(networks.createNetwork(request))).toMatchObject({
     reason: 'UNSUPPORTED',
@@ -366,7 +366,7 @@ const FILE = 'nodes: 6\ntopology: ring\nsettings: { antiEntropy: 0 }\nstrategy: 
 const FLOOD = readFileSync(join(ROOT, 'examples/strategies/flood.ts'));
 const request = { shape: { $case: 'networkFile' as const, value: FILE }, files: { '../strategies/flood.ts': FLOOD } };
 
-test('a strategy comes with the network file, spreads what is sent to a served node, and leaves nothing on the disk', async () => {
+test("an uploaded strategy disseminates messages, and its files are deleted with the network", async () => {
   vi.stubEnv('TMPDIR', directory);
   onTestFinished(() => void vi.unstubAllEnvs());
   const { networks, node } = await startTestServer({ programs: { allowsPrograms: false, allowsStrategies: true } });
@@ -385,7 +385,7 @@ test('a strategy comes with the network file, spreads what is sent to a served n
   expect(sent()).toEqual([]);
 });
 
-test('Explain names what did not come, and not what follows it, where the strategy takes any order', async () => {
+test("Explain lists only the lost rumor, not later ones, if the strategy accepts rumors in any order", async () => {
   const { networks, node } = await startTestServer({ programs: { allowsPrograms: false, allowsStrategies: true } });
   const files = { '../strategies/flood.ts': Buffer.from(`export const order = 'any';\n${FLOOD.toString()}`) };
   await networks.createNetwork({
@@ -408,7 +408,7 @@ test('Explain names what did not come, and not what follows it, where the strate
   ]);
 });
 
-test('sent files stay in a directory of their own, however many directories up their names lead, and go with the network', () => {
+test("uploaded files cannot escape their temporary directory, and are deleted on cleanup", () => {
   const text = new TextEncoder().encode('1');
   const files = { 'a/../../../strategy.ts': text, '../../../../other.ts': text, '/etc/peerster': text };
   const { scenario, remove } = writeSentStrategies(

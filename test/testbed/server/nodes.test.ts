@@ -9,10 +9,10 @@ import { KeptLines } from '../../../src/testbed/server/kept-lines.js';
 import { callError, messagesOf, stepReader } from '../../api/test-server.js';
 import { networkRequest, startTestNetwork, startTestServer } from './test-server.js';
 
-/** HealthCheckResponse.ServingStatus. */
+/** The SERVING value of the HealthCheckResponse.ServingStatus enum. */
 const SERVING = 1;
 
-test('a call that does not say for which node it is, or names nobody, is told what to do', async () => {
+test("a call with a missing or unknown node name fails with a helpful message", async () => {
   const { networks, nodes, node } = await startTestServer();
   expect(await callError(node('n1').getNode({}))).toMatchObject({
     reason: 'UNKNOWN_NETWORK',
@@ -30,7 +30,7 @@ test('a call that does not say for which node it is, or names nobody, is told wh
   });
 });
 
-test('health is that of the server, or of the node that is named', async () => {
+test("a health check refers to the named node, or to the server if no node is named", async () => {
   const { networks, channel } = await startTestNetwork('line', 2);
   const health = createClient(HealthDefinition, channel);
   const named = { metadata: Metadata({ 'peerster-node': 'n1' }) };
@@ -40,7 +40,7 @@ test('health is that of the server, or of the node that is named', async () => {
   await expect(health.check({ service: '' }, named)).rejects.toMatchObject({ code: Status.UNAVAILABLE });
 });
 
-test('a node that is down or paused answers UNAVAILABLE, ends its watches, and serves again after a restart', async () => {
+test("calls to a crashed or paused node fail with CLOSED, and a watch can resume after a restart", async () => {
   const { networks, node } = await startTestNetwork('line', 2);
   await node('n1').sendMessage({ text: 'before' });
   const watch = stepReader(node('n1').watchRumors({}));
@@ -56,14 +56,15 @@ test('a node that is down or paused answers UNAVAILABLE, ends its watches, and s
   expect((await resumed.next()).event).toMatchObject({ $case: 'subscribed', value: { logReset: false } });
   await node('n1').sendMessage({ text: 'after' });
   expect(messagesOf(await resumed.next())).toMatchObject([{ text: 'after', id: 2 }]);
-  await networks.pauseNodes({ nodes: { names: ['n1'] } }); // whoever follows it and loses the connection tries again
+  // A paused node also fails with CLOSED, so that watching clients retry.
+  await networks.pauseNodes({ nodes: { names: ['n1'] } });
   expect(await callError(node('n1').getNode({}))).toMatchObject({
     reason: 'CLOSED',
     message: 'n1 is paused; use ResumeNodes to resume it',
   });
 });
 
-test('a node or network whose name is not ASCII is named percent-encoded, and over HTTP as it is', async () => {
+test("non-ASCII node and network names are percent-encoded in gRPC metadata and may be raw in HTTP headers", async () => {
   const { address, networks, nodes } = await startTestServer({ page: 'none' });
   await networks.createNetwork({
     name: 'Städte',
@@ -86,7 +87,7 @@ test('a node or network whose name is not ASCII is named percent-encoded, and ov
   expect(await answer.json()).toMatchObject({ node: { name: 'Zürich' } });
 });
 
-test('a node that is down still tells what it printed', async () => {
+test("ListOutputLines returns the output of a crashed node", async () => {
   const { networks, node } = await startTestNetwork('line', 2, {
     engine: NetworkEngine.NETWORK_ENGINE_LOCAL,
     maxOutputLines: 50,
@@ -99,7 +100,7 @@ test('a node that is down still tells what it printed', async () => {
 test.each([
   ['emulated', NetworkEngine.NETWORK_ENGINE_EMULATED],
   ['local', NetworkEngine.NETWORK_ENGINE_LOCAL],
-])('what happened is told with names, though a node has only exchanged Statuses since, %s', async (_, engine) => {
+])("notable output lines outlast routine lines and show neighbor names (%s engine)", async (_, engine) => {
   const { networks, node } = await startTestNetwork('line', 3, {
     engine,
     maxOutputLines: 4,
@@ -116,13 +117,13 @@ test.each([
   expect(new Set(lines)).toEqual(new Set(['RUMOR origin n1 from n2 ID 1 contents from 127.0.0.1:1 to all']));
 });
 
-test('only so many lines of a node are kept', async () => {
+test("the server retains at most max_output_lines lines per node", async () => {
   const { networks, node } = await startTestNetwork('line', 2, { maxOutputLines: 3 });
   for (let number = 1; number <= 10; number++) await node('n1').sendMessage({ text: `text ${number}` });
   expect((await networks.listOutputLines({ node: 'n1' })).lines).toHaveLength(3);
 });
 
-test('lines that nobody wanted are not there, and the error says how to want them', async () => {
+test("ListOutputLines explains how to enable output lines if they are not stored", async () => {
   const { networks } = await startTestNetwork('line', 2);
   expect(await callError(networks.listOutputLines({ node: 'n1' }))).toMatchObject({
     reason: 'INVALID_STATE',
@@ -131,7 +132,7 @@ test('lines that nobody wanted are not there, and the error says how to want the
   expect(await callError(networks.listOutputLines({ node: 'm1' }))).toMatchObject({ reason: 'UNKNOWN_NODE' });
 });
 
-test('where the nodes are many, less is kept of each', async () => {
+test("OutputLineStore retains fewer lines per node to stay within its total limit", async () => {
   const nodes = ['n1', 'n2', 'n3'].map((name) => ({ name }));
   const { engine } = await openNetwork({ ...EMPTY_SCENARIO, engine: 'emulated', seed: 3, nodes, topology: 'line' });
   const lines = new KeptLines(engine, 200, 9);

@@ -19,7 +19,7 @@ import {
   type TestServer,
 } from './test-server.js';
 
-/** A network file whose own plans fall on the same times as the commands below, several on each. */
+/** A network file whose workload and timeline often coincide with the times of the random commands below. */
 const FILE = `nodes: 8
 topology: regular:4
 links: { delay: 10-40 ms, loss: 0.1 }
@@ -32,7 +32,7 @@ timeline:
 
 const DELAYS = ['10-40 ms', '0', '0.3-1.7 ms'];
 
-/** Gives a random command, at once or for later. Many contradict the network and are refused. */
+/** Issues or schedules a random command. Many commands are invalid in the network's state and are rejected. */
 function command({ networks, node }: TestServer, random: Random): Promise<unknown> {
   const pick = <T>(...all: T[]): T => all[random.below(all.length)] as T;
   const [a, b] = [pick('n1', 'n2', 'n3', 'late'), pick('n4', 'n5', 'n6')];
@@ -78,7 +78,7 @@ function command({ networks, node }: TestServer, random: Random): Promise<unknow
   });
 }
 
-/** Replaces the only network by its replay, and expects the same run. */
+/** Replaces the server's only network with its replay, and asserts that the run is identical. */
 async function playAgain(networks: TestServer['networks'], failure = ''): Promise<void> {
   const { replay, omitted } = await networks.getReplay({});
   expect(omitted).toEqual([]);
@@ -92,7 +92,7 @@ async function playAgain(networks: TestServer['networks'], failure = ''): Promis
   expect((await networks.getReplay({})).replay).toEqual(replay);
 }
 
-test.each(seeds(12))('the replay of random commands is the same run: seed %i', async (seed) => {
+test.each(seeds(12))("replaying random commands reproduces the same run (seed %i)", async (seed) => {
   onTestFailed(() => console.error(howToRepeat(seed)));
   const [server, random] = [await startTestServer(), new Random(seed)];
   const file = FILE.replace('10-40 ms', DELAYS[seed % 3] as string) + (seed % 4 === 0 ? 'storage: {}' : '');
@@ -106,7 +106,7 @@ test.each(seeds(12))('the replay of random commands is the same run: seed %i', a
   await playAgain(server.networks, (await server.networks.getNetwork({})).network?.failure);
 });
 
-test('faults of a caller and those that are planned leave one another alone', async () => {
+test("faults from AddFaults, timelines and the network file get distinct IDs and replay identically", async () => {
   const { networks } = await startTestServer();
   const fault = { kind: { $case: 'loss', value: 0.5 } } as const;
   await networks.createNetwork({ shape: { $case: 'networkFile', value: FILE }, digest: true });
@@ -118,7 +118,8 @@ test('faults of a caller and those that are planned leave one another alone', as
     entries: [{ at: toDuration(700), action: { $case: 'fault', value: fault } }],
     deferValidation: true,
   });
-  expect((await networks.addFaults({ faults: [fault] })).ids).toEqual(['loss-5']); // the links, the file and each timeline have one
+  // The link settings, the file's timeline and the two RunTimeline calls have each used one ID.
+  expect((await networks.addFaults({ faults: [fault] })).ids).toEqual(['loss-5']);
   await networks.advance({ duration: toDuration(600) });
   expect((await networks.healFaults({})).ids).toEqual(['loss-5', 'loss-3', 'loss-2']);
   await networks.advance({ duration: toDuration(600) });
@@ -126,7 +127,7 @@ test('faults of a caller and those that are planned leave one another alone', as
 });
 
 test.each([false, true])(
-  'a planned fault ends before the next one begins, also between two ms; when due: %s',
+  "a scheduled fault ends before its successor starts, even at a fractional time (defer_validation: %s)",
   async (deferValidation) => {
     const { networks } = await startTestNetwork('ring', 4, { digest: true, seed: undefined });
     const value = { id: 'same', kind: { $case: 'loss', value: 0.5 }, duration: toDuration(100) } as const;
@@ -138,7 +139,7 @@ test.each([false, true])(
   },
 );
 
-test('a timeline heals the faults that it has found, also where one has ended since, and no later ones', async () => {
+test("a scheduled heal applies only to the faults that existed when the timeline was submitted", async () => {
   const { networks } = await startTestNetwork('ring', 4, { digest: true });
   const loss = (id: string, ms?: number) => ({
     id,
@@ -146,7 +147,8 @@ test('a timeline heals the faults that it has found, also where one has ended si
     duration: ms === undefined ? ms : toDuration(ms),
   });
   const heal = { at: toDuration(200), action: { $case: 'heal', value: {} } } as const;
-  expect((await networks.runTimeline({ entries: [heal] })).endTime).toEqual(heal.at); // it has found none
+  // There are no faults yet, so this heal does nothing.
+  expect((await networks.runTimeline({ entries: [heal] })).endTime).toEqual(heal.at);
   await networks.addFaults({ faults: [loss('short', 100), loss('again', 400)] });
   await networks.runTimeline({
     entries: [heal, { at: toDuration(300), action: { $case: 'fault', value: loss('again') } }],
@@ -162,17 +164,17 @@ test('a timeline heals the faults that it has found, also where one has ended si
   expect((await networks.listFaults({})).faults).toHaveLength(2);
 });
 
-test('in a replay a command comes after what a wait has let happen in the first ms', async () => {
+test("a replay orders a command after the workload that a zero-length Advance triggered at time 0", async () => {
   const { networks } = await startTestServer();
   const file = 'nodes: 2\ntopology: line\nwarmUp: 0\nlinks: { delay: 10 ms }\nworkload: { once: 0 }\n';
   await networks.createNetwork({ shape: { $case: 'networkFile', value: file }, seed: 1n, digest: true });
-  await networks.advance({ duration: toDuration(0) }); // a text is due, and no event
+  await networks.advance({ duration: toDuration(0) }); // A workload message is due, but no other event is.
   await networks.crashNodes({ nodes: { names: ['n1'] } });
   await networks.advance({ duration: toDuration(2_000) });
   await playAgain(networks, (await networks.getNetwork({})).network?.failure);
 });
 
-test('the end of a planned fault leaves alone another one that has its id by then', async () => {
+test("the end of a scheduled fault does not heal a later fault that reuses its ID", async () => {
   const { networks } = await startTestNetwork('ring', 4, { digest: true });
   const fault = { id: 'same', kind: { $case: 'loss', value: 0.5 } } as const;
   await networks.runTimeline({
@@ -185,7 +187,7 @@ test('the end of a planned fault leaves alone another one that has its id by the
   await playAgain(networks);
 });
 
-test('no time passes for a planned text that waits for its node', async () => {
+test("Advance does not overshoot when a scheduled message has to wait for its node", async () => {
   const { networks } = await startTestServer();
   await networks.createNetwork({
     shape: { $case: 'networkFile', value: FILE.replace('warmUp: 100 ms', 'warmUp: 0 s') },
@@ -194,7 +196,7 @@ test('no time passes for a planned text that waits for its node', async () => {
   expect((await networks.getNetwork({})).network?.time).toEqual(toDuration(1));
 });
 
-test('a replay has a fault that was planned for now before a message that was sent after it', async () => {
+test("a replay applies a fault scheduled for the current time before a message sent afterward", async () => {
   const { networks, node } = await startTestNetwork('regular:4', 8, { digest: true });
   await networks.runTimeline({
     entries: [{ action: { $case: 'fault', value: { kind: { $case: 'linkFailure', value: {} } } } }],
@@ -211,10 +213,10 @@ const FINE = {
 };
 
 test.each<[string, number, Partial<CreateNetworkRequest>]>([
-  ['at the beginning', 0, networkRequest('regular:4', 20, { links: INSTANT })],
-  ['later', 100, networkRequest('regular:4', 20, { links: INSTANT })],
-  ['within a ms', 0, networkRequest('regular:4', 20, { links: FINE })],
-])('a replay has a command after the message that had spread before it: %s', async (_name, start, request) => {
+  ['at time 0', 0, networkRequest('regular:4', 20, { links: INSTANT })],
+  ['at a later time', 100, networkRequest('regular:4', 20, { links: INSTANT })],
+  ['with sub-millisecond delays', 0, networkRequest('regular:4', 20, { links: FINE })],
+])("a replay orders a command after the dissemination that preceded it: %s", async (_name, start, request) => {
   const { networks, node } = await startTestServer();
   await networks.createNetwork({ ...request, digest: true });
   await networks.advance({ duration: toDuration(start) });
@@ -231,7 +233,7 @@ test.each<[string, number, Partial<CreateNetworkRequest>]>([
   await playAgain(networks);
 });
 
-test('a replay has a command after what a planned message of the same ms has caused', async () => {
+test("a replay orders a command after the effects of a message scheduled in the same millisecond", async () => {
   const { networks } = await startTestServer();
   const file = 'topology: regular:4\nnodes: 20\ntimeline: [{ at: 1 s, publish: { from: n2, text: hi } }]';
   await networks.createNetwork({ shape: { $case: 'networkFile', value: file }, digest: true });
@@ -243,9 +245,9 @@ test('a replay has a command after what a planned message of the same ms has cau
 });
 
 test.each<[string, Partial<CreateNetworkRequest>]>([
-  ['nodes that save it first', networkRequest('regular:4', 8, { storage: true })],
+  ['nodes with storage', networkRequest('regular:4', 8, { storage: true })],
   ['external programs', lineOf(STDIO_NODE)],
-])('a replay has a message at the time at which it was published at %s', async (_name, request) => {
+])("a replay records a message once, at its publication time, for %s", async (_name, request) => {
   const { networks, node } = await startTestServer({ programs: { allowsPrograms: true } });
   await networks.createNetwork({ ...request, digest: true });
   await networks.advance({ duration: toDuration(100) });
@@ -259,7 +261,7 @@ test.each<[string, Partial<CreateNetworkRequest>]>([
   await playAgain(networks);
 });
 
-test('a replay says what it does not do again', async () => {
+test("GetReplay lists the operations that it cannot reproduce", async () => {
   const { networks, node } = await startTestNetwork('ring', 4);
   await node('n2').sendMessage({ text: 'here I am' });
   await networks.awaitConverged({});
@@ -268,14 +270,14 @@ test('a replay says what it does not do again', async () => {
   expect((await networks.getReplay({})).omitted).toEqual(['a call to addPeer on n1', 'a private message from n1']);
 });
 
-test('a replay says that it leaves out the program of an added node', async () => {
+test("GetReplay reports that it omits the program of an added node", async () => {
   const { networks } = await startTestServer({ programs: { allowsPrograms: true } });
   await networks.createNetwork(lineOf(STDIO_NODE));
   await networks.addNodes({ nodes: [{ name: 'own', program: STDIO_NODE }] });
   expect((await networks.getReplay({})).omitted).toEqual(['the program of own']);
 });
 
-test('a network in real time has no replay and no digest, and one in virtual time has a digest if it was asked for', async () => {
+test("a real-time network has no replay or digest, and an emulated network has no digest by default", async () => {
   const { networks } = await startTestNetwork('ring', 3, { engine: NetworkEngine.NETWORK_ENGINE_LOCAL, digest: true });
   expect(await callError(networks.getReplay({}))).toMatchObject({ reason: 'UNSUPPORTED' });
   expect((await networks.getReport({})).digest).toBe('');
@@ -283,7 +285,7 @@ test('a network in real time has no replay and no digest, and one in virtual tim
   expect((await networks.getReport({ network: 'unasked' })).digest).toBe('');
 });
 
-test('commands that were given while time passes by itself come at the same times again', async () => {
+test("a replay reproduces commands that were issued while virtual time advanced automatically", async () => {
   const { networks, node } = await startTestNetwork('ring', 5, {
     digest: true,
     links: { loss: 0.2, delay: undefined },

@@ -4,7 +4,7 @@ import { NodeMemory } from '../../../src/gen/peerster/v1alpha/network.js';
 import { callError } from '../../api/test-server.js';
 import { startTestNetwork, type TestServer } from './test-server.js';
 
-/** Names of the nodes that hold a rumor of n1. */
+/** Returns the names of the nodes that have rumor `id` from n1. */
 async function holdersOf({ node }: TestServer, names: readonly string[], id: number): Promise<string[]> {
   const statuses = await Promise.all(names.map((name) => node(name).getVersionVector({})));
   return names.filter((_, at) =>
@@ -12,13 +12,13 @@ async function holdersOf({ node }: TestServer, names: readonly string[], id: num
   );
 }
 
-/** Ms of the network's time. */
+/** Returns the current network time, in milliseconds. */
 async function timeOf({ networks }: TestServer): Promise<number> {
   return fromDuration((await networks.getNetwork({})).network?.time);
 }
 
 test.each(['tree', 'mongering'])(
-  'with %s, a text with copies is answered once so many nodes hold it, which takes no Status of anti-entropy',
+  "with the %s strategy, SendMessage reaches min_replicas without waiting for anti-entropy",
   async (strategy) => {
     const server = await startTestNetwork('complete', 5, {
       strategy,
@@ -33,7 +33,7 @@ test.each(['tree', 'mongering'])(
   },
 );
 
-test('at the end of its time the error says how many hold the text, and a repeat goes on waiting', async () => {
+test("a min_replicas timeout reports the replica count, and a retry resumes waiting", async () => {
   const server = await startTestNetwork('complete', 3);
   const { networks, node } = server;
   await node('n1').sendMessage({ text: 'first', minReplicas: 3 });
@@ -53,7 +53,7 @@ test('at the end of its time the error says how many hold the text, and a repeat
   expect((await node('n3').listMessages({})).messages.map(({ text }) => text)).toEqual(['first', 'second']);
 });
 
-test('more copies than there are nodes for them are refused at once, and so are copies of a private message', async () => {
+test("SendMessage rejects min_replicas if the node has too few peers or the message is private", async () => {
   const { node } = await startTestNetwork('line', 3);
   expect(await callError(node('n1').sendMessage({ text: 'x', minReplicas: 3 }))).toMatchObject({
     reason: 'TOO_FEW_PEERS',
@@ -67,7 +67,7 @@ test('more copies than there are nodes for them are refused at once, and so are 
   expect((await node('n1').listMessages({})).messages).toEqual([]);
 });
 
-test('a node that has lost its memory gives no id of before to a text with copies', async () => {
+test("a node that lost its state never reuses an ID for a message with min_replicas", async () => {
   const server = await startTestNetwork('complete', 4, { links: { delay: undefined, loss: 0.4 } });
   const { networks, node } = server;
   const texts: string[] = [];

@@ -12,7 +12,7 @@ import { ROOT } from '../../architecture/sources.js';
 import { countSeries, type ParsedMetric, readExposition, valueOf } from '../../support/exposition.js';
 import { networkRequest, startTestNetwork, startTestServer } from './test-server.js';
 
-/** Checks that each arrival is one hop after that of a neighbor, and none before its lower bound. */
+/** Asserts that each arrival is one hop after its sender's arrival, and is no earlier than its lower bound. */
 function expectTree(arrivals: readonly RumorArrival[], source: string): void {
   const byName = new Map(arrivals.map((arrival) => [arrival.node, arrival]));
   const first = byName.get(source) as RumorArrival;
@@ -33,7 +33,7 @@ function expectTree(arrivals: readonly RumorArrival[], source: string): void {
   }
 }
 
-test('a rumor shows its way through a network: from whom each node has it, since when, and when it could have had it', async () => {
+test("GetRumor reports each node's sender, arrival time and earliest possible arrival time", async () => {
   const { networks, node } = await startTestServer();
   const delay = {
     distribution: { $case: 'uniform', value: { min: toDuration(20.5), max: toDuration(50.25) } },
@@ -52,7 +52,7 @@ test('a rumor shows its way through a network: from whom each node has it, since
   expect(Math.max(...arrivals.map(({ earliestTime }) => fromDuration(earliestTime)))).toBeGreaterThan(1_234 + 40);
 });
 
-test('a node that no link leads to has no earliest time, and a node that is gone is not listed', async () => {
+test("GetRumor gives no earliest time for an unreachable node and omits removed nodes", async () => {
   const { networks, node } = await startTestNetwork('line', 4);
   await networks.removeLinks({ links: [{ a: 'n2', b: 'n3' }] });
   await networks.removeNodes({ nodes: { names: ['n4'] } });
@@ -68,7 +68,7 @@ test('a node that no link leads to has no earliest time, and a node that is gone
   ]);
 });
 
-test('rumors are listed newest first, each on one page, also while others are published', async () => {
+test("ListRumors pages are newest first and stay stable while new rumors are published", async () => {
   const { networks, node } = await startTestNetwork('ring', 5);
   for (let i = 1; i <= 5; i++) await node(`n${i}`).sendMessage({ text: `text ${i}` });
   const texts: string[] = [];
@@ -89,7 +89,7 @@ test('rumors are listed newest first, each on one page, also while others are pu
   ]);
 });
 
-test('a message from the warm-up of a file is recorded like any other', async () => {
+test("GetRumor records a message that was published during the warm-up", async () => {
   const { networks, node } = await startTestServer();
   await networks.createNetwork({
     shape: { $case: 'networkFile', value: 'nodes: 3\ntopology: line\nlinks: { delay: 900 ms }\nwarmUp: 1 s' },
@@ -101,7 +101,7 @@ test('a message from the warm-up of a file is recorded like any other', async ()
   expect(arrivals.map(({ time }) => time !== undefined)).toEqual([true, true, true]);
 });
 
-test('a rumor that nobody published, and a page that cannot be, are refused', async () => {
+test("GetRumor rejects an unknown rumor, and ListRumors rejects invalid page parameters", async () => {
   const { networks } = await startTestNetwork('ring', 3);
   expect(await networks.listRumors({})).toEqual({ rumors: [], nextPageToken: '' });
   expect(await callError(networks.getRumor({ origin: 'n1', id: 1 }))).toMatchObject({
@@ -113,7 +113,7 @@ test('a rumor that nobody published, and a page that cannot be, are refused', as
     expect(await callError(networks.listRumors(page))).toMatchObject({ reason: 'INVALID_REQUEST' });
 });
 
-test('a served run has the digest that network run prints', async () => {
+test("a run on the server has the same digest as \"peerster network run\"", async () => {
   const file = 'cars.yaml';
   const digests = JSON.parse(readFileSync(`${ROOT}/test/simulation/network-digests.json`, 'utf8')) as Record<
     string,
@@ -131,9 +131,9 @@ test('a served run has the digest that network run prints', async () => {
 });
 
 test.each([
-  ['in virtual time, where no traffic is judged', NetworkEngine.NETWORK_ENGINE_EMULATED, false],
+  ['in virtual time, where traffic is not checked', NetworkEngine.NETWORK_ENGINE_EMULATED, false],
   ['on real sockets', NetworkEngine.NETWORK_ENGINE_LOCAL, true],
-])('GetReport accuses no correct node, %s', async (_name, engine, isJudged) => {
+])("GetReport finds no violations for correct nodes %s", async (_name, engine, isJudged) => {
   const { networks, node } = await startTestNetwork('line', 3, { engine });
   await node('n1').sendMessage({ text: 'hello' });
   await networks.awaitConverged({});
@@ -142,7 +142,7 @@ test.each([
   expect(Object.keys(result?.checkCounts ?? {}).includes('R6')).toBe(isJudged);
 });
 
-test('the result is PASS, or FAIL for what the caller has found', async () => {
+test("GetReport returns PASS, or FAIL if the caller supplies failures", async () => {
   const { networks } = await startTestNetwork('line', 3);
   const { result, json } = await networks.getReport({});
   expect(result).toMatchObject({ outcome: Outcome.OUTCOME_PASS, reasons: [] });
@@ -154,7 +154,7 @@ test('the result is PASS, or FAIL for what the caller has found', async () => {
   });
 });
 
-test('a broken requirement comes with its node, its time, the datagrams that show it and what the node printed', () => {
+test("a Violation message includes the node, the time, the evidence packets and the output lines", () => {
   const evidence = [{ at: 1_400, from: 'n1', to: 'n2', summary: 'Rumor', payloadHex: '1200' }];
   const printed = [{ at: 1_490, text: 'MONGERING with 127.0.0.1:5000' }];
   const broken = {
@@ -206,7 +206,7 @@ async function startObserved() {
 
 const EMULATED = { engine: 'emulated' };
 
-test('the metrics of a server of networks add up all its networks, also those that have ended', async () => {
+test("server metrics aggregate all networks, including deleted ones", async () => {
   const { networks, node, scrape } = await startObserved();
   await networks.createNetwork(networkRequest('ring', 5, { name: 'first' }));
   await node('n1').sendMessage({ text: 'hello' });
@@ -231,7 +231,7 @@ test('the metrics of a server of networks add up all its networks, also those th
   expect(valueOf(later, 'grpc_server_handled_total', { grpc_method: 'SendMessage', grpc_code: 'OK' })).toBe(1);
 });
 
-test('a metric that counts does not fall when the warm-up of a network ends', async () => {
+test("counter metrics do not decrease when a network's warm-up ends", async () => {
   const { networks, scrape } = await startObserved();
   await networks.createNetwork({ shape: { $case: 'networkFile', value: 'nodes: 3\ntopology: line\nwarmUp: 1 s\n' } });
   const counts: number[] = [];
@@ -243,7 +243,7 @@ test('a metric that counts does not fall when the warm-up of a network ends', as
   expect(counts[1]).toBeGreaterThanOrEqual(counts[0] as number);
 });
 
-test('a network and a node have no series of their own', async () => {
+test("the number of metric series does not grow with the number of networks or nodes", async () => {
   const { networks, scrape } = await startObserved();
   await networks.createNetwork(networkRequest('ring', 3));
   await networks.deleteNetwork({ network: 'net1' });
@@ -252,7 +252,7 @@ test('a network and a node have no series of their own', async () => {
   expect(countSeries(await scrape())).toBe(before);
 });
 
-test('a server of networks is ready at once', async () => {
+test("a network server is live and ready immediately after it starts", async () => {
   const server = await serveNetworks({ host: '127.0.0.1', port: 0, insecure: false, metrics: FREE_PORT });
   const ask = async (path: string): Promise<number> => (await fetch(new URL(path, server.metricsUrl))).status;
   expect([await ask('/livez'), await ask('/readyz')]).toEqual([200, 200]);

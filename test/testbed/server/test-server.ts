@@ -13,7 +13,7 @@ import {
 import { serveNetworks } from '../../../src/testbed/server/serve-networks.js';
 import { ROOT } from '../../architecture/sources.js';
 
-/** Where the networks of these tests live. */
+/** The default engine for these tests. */
 const ENGINE = NetworkEngine.NETWORK_ENGINE_EMULATED;
 
 type NetworkClient = Client<typeof NetworkServiceDefinition>;
@@ -21,22 +21,22 @@ export type NodeClient = Client<typeof NodeServiceDefinition>;
 
 export interface TestServer {
   readonly address: string;
-  /** Undefined without the option `metrics`. */
+  /** URL of the metrics endpoint, or undefined unless the `metrics` option is set. */
   readonly metricsUrl: string | undefined;
   readonly channel: Channel;
   readonly networks: NetworkClient;
-  /** Every call carries this metadata. */
+  /** Returns a NodeService client that sends the given metadata with every call. */
   readonly nodes: (metadata?: Readonly<Record<string, string>>) => NodeClient;
-  /** The client of a node of the one network. */
+  /** Returns a client for the named node of the server's only network. */
   readonly node: (name: string) => NodeClient;
-  /** What the server reported as faults. */
+  /** Exceptions that the server reported as internal errors. */
   readonly faults: unknown[];
   readonly close: () => Promise<void>;
 }
 
 type ServerOptions = Partial<Parameters<typeof serveNetworks>[0]>;
 
-/** A server of networks on a free port, and clients of it. All is closed at the end of the test. */
+/** Starts a network server on a free port and connects clients. Everything closes when the test ends. */
 export async function startTestServer(options?: ServerOptions): Promise<TestServer> {
   const server = await openTestServer(options);
   onTestFinished(async () => {
@@ -46,7 +46,7 @@ export async function startTestServer(options?: ServerOptions): Promise<TestServ
   return server;
 }
 
-/** The same with a network of a named topology. */
+/** Starts a test server and creates one network with the named topology. */
 export async function startTestNetwork(
   name: string,
   nodes: number,
@@ -57,7 +57,7 @@ export async function startTestNetwork(
   return server;
 }
 
-/** The same for several tests, which close it and its channel. */
+/** Starts a test server without automatic cleanup. The caller must close the server and its channel. */
 export async function openTestServer(options: ServerOptions = {}): Promise<TestServer> {
   const faults: unknown[] = [];
   const onInternalError = (_message: string, error: unknown) => void faults.push(error);
@@ -80,7 +80,7 @@ export async function openTestServer(options: ServerOptions = {}): Promise<TestS
   };
 }
 
-/** What a test asks for of a network of a named topology. */
+/** Returns a CreateNetwork request for an emulated network with the named topology and a fixed seed. */
 export function networkRequest(
   name: string,
   nodes: number,
@@ -89,14 +89,14 @@ export function networkRequest(
   return { engine: ENGINE, seed: 7n, shape: { $case: 'topology', value: { name, nodes } }, ...more };
 }
 
-/** A program that answers over stdio. */
+/** An external program that implements a stdio node. */
 export const STDIO_NODE = {
   node: 'node node.mjs',
   directory: `${ROOT}test/fixtures/stdio-node`,
   programInterface: ProgramInterface.PROGRAM_INTERFACE_STDIO,
 };
 
-/** A line of two nodes that are programs, on the engine for these. */
+/** Returns a request for a line of two external nodes. The server chooses the engine that suits the program. */
 export function lineOf(
   program: DeepPartial<ExternalProgram>,
   more: Partial<CreateNetworkRequest> = {},

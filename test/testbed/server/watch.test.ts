@@ -14,14 +14,14 @@ function eventsOf({ event }: WatchNetworkResponse): readonly NetworkEvent[] {
   return event?.$case === 'batch' ? event.value.events : [];
 }
 
-/** Reads events until there are so many. */
+/** Reads from a WatchNetwork stream until at least `count` events have arrived. */
 async function collect(stream: { next(): Promise<WatchNetworkResponse> }, count: number): Promise<NetworkEvent[]> {
   const all: NetworkEvent[] = [];
   while (all.length < count) all.push(...eventsOf(await stream.next()));
   return all;
 }
 
-test('everything that happens at every node and on every link is watched in order', async () => {
+test("WatchNetwork streams delivery, node, link and fault events in order", async () => {
   const { networks, node } = await startTestNetwork('line', 2);
   const watch = stepReader(
     networks.watchNetwork({
@@ -53,7 +53,7 @@ test('everything that happens at every node and on every link is watched in orde
   ]);
 });
 
-test('a watch from the beginning shows where the past ends', async () => {
+test("a watch from the beginning sends an empty batch once it has caught up", async () => {
   const { networks } = await startTestNetwork('line', 2);
   const fromNow = new AbortController();
   await stepReader(networks.watchNetwork({}, { signal: fromNow.signal })).next();
@@ -66,7 +66,7 @@ test('a watch from the beginning shows where the past ends', async () => {
   expect(eventsOf(await watch.next())).toMatchObject([{ node: 'n2' }]);
 });
 
-test('a watch that was cut goes on where it was, without a gap and without a repeat', async () => {
+test("WatchNetwork resumes after an interruption without gaps or duplicates", async () => {
   const { networks } = await startTestNetwork('ring', 5);
   const cut = new AbortController();
   const first = stepReader(networks.watchNetwork({}, { signal: cut.signal }));
@@ -83,7 +83,7 @@ test('a watch that was cut goes on where it was, without a gap and without a rep
   expect(after[0]?.offset).toBe((seen.at(-1)?.offset ?? 0n) + 1n);
 });
 
-test('packets and traces are filtered by node and by kind', async () => {
+test("WatchNetwork filters packets and traces by node and by kind", async () => {
   const { networks, node } = await startTestNetwork('line', 3, {
     links: { delay: { distribution: { $case: 'constant', value: toDuration(25) } }, loss: 0 },
   });
@@ -114,7 +114,7 @@ test('packets and traces are filtered by node and by kind', async () => {
   });
 });
 
-test('who reads too slowly is told how many events it missed, and a position that is gone is out of range', async () => {
+test("a slow watcher receives a missed event count, and an expired resume token is rejected", async () => {
   const { networks } = await startTestNetwork('complete', 60);
   const all = stepReader(networks.watchNetwork({}));
   const { resumeToken } = await all.next();
@@ -128,7 +128,7 @@ test('who reads too slowly is told how many events it missed, and a position tha
   expect(items.at(-1)).toBe('missedEventCount');
 });
 
-test('sums per interval stand for events in a network too large to read', async () => {
+test("WatchNetwork with aggregate_interval reports totals per interval", async () => {
   const { networks, node } = await startTestNetwork('regular:4', 200);
   const watch = stepReader(networks.watchNetwork({ aggregateInterval: toDuration(1_000) }));
   await watch.next();
@@ -154,7 +154,7 @@ test('sums per interval stand for events in a network too large to read', async 
   expect(sums[1]).toMatchObject({ startTime: toDuration(1_000), endTime: toDuration(2_000), publishedCount: 0n });
 });
 
-test('a watch ends with CLOSED when its network is deleted', async () => {
+test("WatchNetwork fails with CLOSED when its network is deleted", async () => {
   const { networks } = await startTestNetwork('line', 2);
   const watches = [
     stepReader(networks.watchNetwork({})),

@@ -30,12 +30,12 @@ const REGISTRY: Registry = createFileRegistry(
   fromBinary(FileDescriptorSetSchema, Buffer.from(DESCRIPTOR_SET, 'base64')),
 );
 
-/** Services of the API, by their descriptors. */
+/** Descriptors of Peerster's own services. */
 const SERVICES = [...REGISTRY].filter(
   (type): type is DescService => type.kind === 'service' && type.typeName.startsWith('peerster.'),
 );
 
-/** A call of any method: its request as JSON, and the node that it is for. */
+/** A call to an arbitrary method, with its JSON request and its target node. */
 interface AnyCall {
   readonly address: string;
   readonly method: DescMethod;
@@ -43,12 +43,12 @@ interface AnyCall {
   readonly node: string;
 }
 
-/** What a call came to: the first response, or its error. */
+/** The result of a call: its first response, or its error. */
 type CallOutcome =
   | { readonly response: JsonValue }
   | { readonly code: string; readonly reason: string | undefined; readonly message: string };
 
-/** The ways to call a method. */
+/** Functions that make a call, by protocol. */
 const CALLERS: Readonly<Record<'gRPC' | 'curl' | 'Connect' | 'gRPC-Web', (call: AnyCall) => Promise<CallOutcome>>> = {
   gRPC: callByGrpc,
   curl: callByCurl,
@@ -58,7 +58,7 @@ const CALLERS: Readonly<Record<'gRPC' | 'curl' | 'Connect' | 'gRPC-Web', (call: 
     callByClient(call, createGrpcWebTransport({ baseUrl: `http://${call.address}`, httpVersion: '1.1' })),
 };
 
-/** As `curl --json REQUEST http://…` does. A stream has a line for each response. */
+/** Makes a call as `curl --json REQUEST URL` would. A streaming response has one line per message. */
 async function callByCurl({ address, method, request, node }: AnyCall): Promise<CallOutcome> {
   const headers = { 'content-type': 'application/json', 'peerster-node': node };
   const url = `http://${address}/${method.parent.typeName}/${method.name}`;
@@ -122,12 +122,17 @@ async function first<Item>(items: AsyncIterable<Item>): Promise<Item> {
   throw new Error('the stream was empty');
 }
 
-/** All methods of a server but those with a stream of requests, which browsers cannot send. Only nodes that others attach to have an AttachmentService. */
+/**
+ * The methods that browsers can call on a network server. This excludes client-streaming methods, and
+ * AttachmentService, which only standalone nodes provide.
+ */
 const METHODS = SERVICES.filter(({ name }) => name !== 'AttachmentService')
   .flatMap(({ methods }) => methods)
   .filter(({ methodKind }) => methodKind === 'unary' || methodKind === 'server_streaming');
 
-/** Values for the fields of requests, by name. A request that needs more fails, and its errors are compared. */
+/**
+ * Sample values for request fields, by field name. If a request needs other fields, its errors are compared instead.
+ */
 const VALUES: Readonly<Record<string, JsonValue>> = {
   network: 'net1',
   node: 'n1',
@@ -148,7 +153,7 @@ function requestOf({ input }: DescMethod): JsonObject {
   );
 }
 
-/** In place of all that the server has. */
+/** Replaces all networks on the server with one new, converged network. */
 async function renewNetwork({ networks, node }: TestServer): Promise<void> {
   for (const { name } of (await networks.listNetworks({})).networks) await networks.deleteNetwork({ network: name });
   await networks.createNetwork(networkRequest('ring', 3, { name: 'net1' }));
@@ -156,7 +161,7 @@ async function renewNetwork({ networks, node }: TestServer): Promise<void> {
   await networks.awaitConverged({});
 }
 
-/** What each method answers, by its name. After one that may change the network, the next one finds a new one. */
+/** Calls every method and returns the outcomes by name. The network is reset after each call that may change it. */
 async function callAll(server: TestServer, caller: keyof typeof CALLERS): Promise<Record<string, CallOutcome>> {
   const { address } = server;
   const outcomes: Record<string, CallOutcome> = {};
@@ -172,7 +177,7 @@ async function callAll(server: TestServer, caller: keyof typeof CALLERS): Promis
   return outcomes;
 }
 
-/** Without what differs between two runs: random ids, seeds and the time of day. */
+/** Masks the values that differ between runs: random IDs, seeds, epochs and wall-clock times. */
 function withoutChance(outcome: CallOutcome): CallOutcome {
   const text = JSON.stringify(outcome, (key, value: unknown) =>
     ['createTime', 'seed', 'epoch'].includes(key) ? 'any' : value,
@@ -184,14 +189,14 @@ function withoutChance(outcome: CallOutcome): CallOutcome {
 
 const OTHERS = sampleUnlessThorough(['curl', 'Connect'] as const, (caller) => caller === 'curl');
 
-test(`every method answers ${OTHERS.join(' and ')} as it answers gRPC`, { timeout: 60_000 }, async () => {
+test(`every method returns the same result over ${OTHERS.join(' and ')} as over gRPC`, { timeout: 60_000 }, async () => {
   const server = await startTestServer({ page: 'none' });
   const expected = await callAll(server, 'gRPC');
   expect(Object.values(expected).filter((outcome) => 'response' in outcome).length).toBeGreaterThan(METHODS.length / 2);
   for (const caller of OTHERS) expect(await callAll(server, caller)).toEqual(expected);
 });
 
-test('gRPC-Web works, too', async () => {
+test("gRPC-Web calls return the same responses and errors as gRPC calls", async () => {
   const { address, faults } = await startTestServer({ page: 'none' });
   const [listNetworks, watchNetwork] = ['ListNetworks', 'WatchNetwork'].map((name) =>
     METHODS.find((method) => method.name === name),

@@ -1,3 +1,6 @@
+// NetworkService handlers that change nodes and links. Commands run one at a time, and validate the entire request
+// before they change anything.
+
 import { type ApiSentence, apiError } from '../../../api/api-error.js';
 import { invalidRequest, PeersterError } from '../../../core/protocol/errors.js';
 import { settings as checkSettings, validateStrategySettings } from '../../../core/protocol/settings.js';
@@ -12,7 +15,10 @@ import { checkSandboxAvailable, type ProgramPolicy, readProgram } from '../progr
 import { drawNodes, nodeNumber, selectNodes } from '../select-nodes.js';
 import type { ServedNetwork } from '../served-network.js';
 
-/** Adds nodes and links them. Throws NAME_IN_USE, UNKNOWN_NODE, INVALID_NAME, INVALID_SETTING and MISSING_SCOPE, before anything is added. */
+/**
+ * Adds nodes and their links. Throws NAME_IN_USE, UNKNOWN_NODE, INVALID_NAME, INVALID_SETTING or MISSING_SCOPE before
+ * adding any node.
+ */
 export function addNodes(
   served: ServedNetwork,
   requests: readonly api.NewNode[],
@@ -53,7 +59,7 @@ export function addNodes(
   });
 }
 
-/** Links nodes that are not linked yet. */
+/** Links two nodes, unless they are already linked. */
 async function link({ engine, commands }: ServedNetwork, a: number, b: number): Promise<void> {
   if (engine.areLinked(a, b)) return;
   await engine.link(a, b);
@@ -74,7 +80,7 @@ export function readScenarioNode(
   };
 }
 
-/** The requested names; nodes without one get `n` and a number. */
+/** Returns the names of new nodes. A node without a requested name gets the next free name of the form `n7`. */
 function assignNames({ engine, formerNames }: ServedNetwork, requests: readonly api.NewNode[]): string[] {
   const isUsed = (name: string): boolean => engine.find(name) !== undefined || formerNames.has(name);
   const taken = new Set(requests.map(({ name }) => name).filter((name) => name !== ''));
@@ -96,7 +102,7 @@ function assignNames({ engine, formerNames }: ServedNetwork, requests: readonly 
   });
 }
 
-/** What a node is to be, from which other states it gets there, and advice for the rest. */
+/** A node state transition: the target state, the allowed source states, and a hint for nodes in any other state. */
 interface Change {
   readonly to: NodeState;
   readonly from: readonly NodeState[];
@@ -113,8 +119,8 @@ const COMMANDS = {
 const RESTART: Change = { to: 'up', from: ['down'], advice: (say) => `use ${say('ResumeNodes')} to resume it` };
 
 /**
- * Applies a command to all selected nodes but those that are so already: who got no answer may repeat it. Throws UNKNOWN_NODE, INVALID_REQUEST and
- * INVALID_STATE, before anything is done.
+ * Applies a command to the selected nodes. Nodes that are already in the target state are skipped, so the call is safe
+ * to retry. Throws UNKNOWN_NODE, INVALID_REQUEST or INVALID_STATE before changing any node.
  */
 export function commandNodes(
   served: ServedNetwork,
@@ -134,7 +140,7 @@ function namesOf({ names }: Engine, nodes: readonly number[]): string[] {
   return nodes.map((node) => names[node] as string);
 }
 
-/** Restarts crashed nodes. Throws the same. */
+/** Restarts crashed nodes. Throws the same errors as `applyNodeCommand`. */
 export function restartNodes(
   served: ServedNetwork,
   selection: api.NodeSelection | undefined,
@@ -151,7 +157,7 @@ export function restartNodes(
   });
 }
 
-/** Throws UNKNOWN_NODE and INVALID_REQUEST, before any link is made. */
+/** Adds links. Throws UNKNOWN_NODE or INVALID_REQUEST before adding any link. */
 export function addLinks(served: ServedNetwork, links: readonly api.NetworkLink[]): Promise<Record<string, never>> {
   return served.runExclusively(async () => {
     for (const [a, b] of readLinkEnds(served.engine, links)) await link(served, a, b);
@@ -159,7 +165,7 @@ export function addLinks(served: ServedNetwork, links: readonly api.NetworkLink[
   });
 }
 
-/** Cuts the links that are there. Throws UNKNOWN_NODE and INVALID_REQUEST, before any is cut. */
+/** Removes links, ignoring those that do not exist. Throws UNKNOWN_NODE or INVALID_REQUEST before removing any link. */
 export function removeLinks(served: ServedNetwork, links: readonly api.NetworkLink[]): Promise<Record<string, never>> {
   return served.runExclusively(async () => {
     const { engine, commands } = served;
@@ -183,7 +189,10 @@ function checkLinkEnds(a: string, b: string): void {
   if (a === b) throw invalidRequest(`cannot link ${a} to itself; specify two different nodes`);
 }
 
-/** The selected nodes, and those of them that are not yet so. A `count` draws among those that can change; `all` and patterns leave out the others. */
+/**
+ * Returns the selected nodes, and the subset that is not in the target state yet. A `count` samples from the nodes that
+ * can make the transition. `all` and patterns skip nodes in an incompatible state, unless no node remains.
+ */
 function selectToChange(
   { engine, random }: ServedNetwork,
   selection: api.NodeSelection | undefined,

@@ -1,3 +1,6 @@
+// The CreateNetwork handler. Converts a request to a `Scenario`, checks it against the server's policy, starts the
+// engine, and registers the resulting network.
+
 import type { CallContext } from 'nice-grpc';
 import { hasAccessControl } from '../../../api/access/scope.js';
 import { toWord } from '../../../api/messages/enums.js';
@@ -46,8 +49,11 @@ import { ServedNetwork } from '../served-network.js';
 import { addNodes, readScenarioNode } from './commands.js';
 
 /**
- * Creates a network and adds it to the others. If it throws or the caller leaves, nothing is left. Throws NAME_IN_USE, INVALID_SETTING,
- * INVALID_REQUEST, UNKNOWN_NODE, UNSUPPORTED, MISSING_SCOPE. `restored`: where a network is kept that comes back; what it had planned does not begin again.
+ * Creates and registers a network. If creation fails or the call is canceled, all resources are released.
+ *
+ * @param restored The directory of a network that is being restored. Its timeline and workload are not started again.
+ * @throws PeersterError with the code NAME_IN_USE, INVALID_SETTING, INVALID_REQUEST, UNKNOWN_NODE, UNSUPPORTED or
+ *   MISSING_SCOPE.
  */
 export function createNetwork(
   networks: Networks,
@@ -81,7 +87,7 @@ export function createNetwork(
 }
 
 interface RequestedNetwork {
-  /** That of the request, with the links that the nodes had where the network comes back. */
+  /** The requested scenario. For a restored network, the topology is replaced by the saved links. */
   readonly scenario: Scenario;
   readonly directory: NetworkDirectory | undefined;
   readonly initialFaults: readonly LinkFault[];
@@ -119,7 +125,9 @@ async function openServed(
   return served;
 }
 
-/** Adds the nodes without links, and begins with what is planned, after the warm-up, if that is wanted. */
+/**
+ * Adds the requested nodes that are not in the topology. For a new network, also schedules the timeline and workload.
+ */
 async function begin(
   served: ServedNetwork,
   policy: ProgramPolicy,
@@ -134,13 +142,13 @@ async function begin(
   if (hasPlan) network.startSchedule(network.scenario.warmUp);
 }
 
-/** Where a new network is kept beyond its server; undefined: nowhere. */
+/** Creates the directory in which a new network is persisted. Returns undefined if the network is not persistent. */
 function directoryFor({ dataDirectory }: Networks, { name, engine }: Scenario): NetworkDirectory | undefined {
   if (dataDirectory === undefined) return undefined;
   return engine === 'local' || engine === 'processes' ? NetworkDirectory.create(dataDirectory, name) : undefined;
 }
 
-/** The network of a request that may open one, and whether it was there already. Throws what `createNetwork` throws. */
+/** Creates a network, or returns the existing one if `open_existing` is set. Throws the errors of `createNetwork`. */
 export async function openOrCreate(
   networks: Networks,
   request: CreateNetworkRequest,
@@ -156,13 +164,13 @@ export async function openOrCreate(
         ? await findExisting(networks, request)
         : undefined;
     if (taken === undefined) throw error;
-    return { served: taken, existed: true }; // another caller was quicker
+    return { served: taken, existed: true }; // A concurrent call created the network first.
   }
 }
 
 /**
- * The network that is there already, for a request that may open one. Throws NAME_IN_USE where it was made with other values than the request has, but for
- * those that it leaves out.
+ * Returns the existing network if the request sets `open_existing`. Throws NAME_IN_USE if a field that the request sets
+ * differs from the request that created the network.
  */
 async function findExisting(networks: Networks, request: CreateNetworkRequest): Promise<ServedNetwork | undefined> {
   if (!request.openExisting) return undefined;
@@ -181,7 +189,10 @@ async function findExisting(networks: Networks, request: CreateNetworkRequest): 
   );
 }
 
-/** For who opened a network and got a new one: that it is empty, as after a slip in the name; and what of it is not kept. */
+/**
+ * Returns warnings for CreateNetwork: that `open_existing` created an empty network, which suggests a misspelled name,
+ * and that the network or its messages will not survive a server restart.
+ */
 export function notesOnOpening(
   { openExisting }: CreateNetworkRequest,
   { name, directory, hasStorage, engine }: ServedNetwork,
@@ -189,7 +200,8 @@ export function notesOnOpening(
 ): string[] {
   const isEmpty = openExisting && !existed && engine.names.length === 0;
   const empty = isEmpty ? [`network "${name}" did not exist, so an empty network was created`] : [];
-  const expectsMore = openExisting || (hasStorage && !engine.time.isVirtual); // an emulated one has data to test disks that fail
+  // An emulated network uses storage only to simulate disk faults, so storage does not imply persistence there.
+  const expectsMore = openExisting || (hasStorage && !engine.time.isVirtual);
   if (!expectsMore || hasStorage === (directory !== undefined)) return empty;
   if (directory !== undefined)
     return [
@@ -202,7 +214,7 @@ export function notesOnOpening(
   ];
 }
 
-/** Makes the caller's own strategies files of this machine, where there are any. What writes them is loaded only then. */
+/** Writes the custom strategies in a request to local files, if there are any. The code for this is loaded lazily. */
 async function receiveStrategies(scenario: Scenario, { files }: CreateNetworkRequest): Promise<ScenarioWithFiles> {
   if (strategiesOf(scenario).every(isStrategyName)) return { scenario, remove: () => {} };
   const { writeSentStrategies } = await import('../sent-strategies.js');
@@ -232,7 +244,7 @@ function* readScenario(request: CreateNetworkRequest, name: string, policy: Prog
   };
 }
 
-/** Where the nodes are that run already. Throws MISSING_SCOPE for a caller who may not say where this server is to connect to. */
+/** Returns the nodes to attach to. Throws MISSING_SCOPE if a caller without the admin scope supplies addresses. */
 function readAttached({ attached }: CreateNetworkRequest, policy: ProgramPolicy): readonly AttachedNode[] {
   if (attached.length === 0) return policy.attached ?? [];
   policy.checkCaller?.('attaching nodes');
@@ -244,7 +256,10 @@ function defaultEngine(program: ExternalProgram | undefined, attached: readonly 
   return attached.length > 0 ? 'attached' : 'emulated';
 }
 
-/** The programs of single nodes, assigned to none: a network in virtual time takes no program in later that it has not begun with. */
+/**
+ * Lists the programs of individual nodes without assigning them, because an emulated network can later run only the
+ * programs that it prepared at startup.
+ */
 function programsToPrepare(
   { nodes }: CreateNetworkRequest,
   engine: EngineKind,
@@ -254,7 +269,7 @@ function programsToPrepare(
   return nodes.flatMap(({ program }) => readProgram(program, policy) ?? []).map((program) => ({ nodes: [], program }));
 }
 
-/** Assigns the program, if there is one, to all nodes. Throws UNSUPPORTED. */
+/** Assigns the program, if there is one, to all nodes. Throws UNSUPPORTED if the engine cannot run the program. */
 function programChoices(engine: EngineKind, program: ExternalProgram | undefined): ProgramAssignment[] {
   if (program === undefined) return [];
   checkEngine(program, engine);
@@ -310,7 +325,7 @@ function* scenarioFromFile(
   };
 }
 
-/** A file that the network file names. Throws where the request does not have it. */
+/** Returns the contents of a file that the network file refers to. Throws if the request does not include the file. */
 function readSentFile({ files }: CreateNetworkRequest, path: string): string {
   const bytes = Object.hasOwn(files, path) ? files[path] : undefined;
   if (bytes === undefined)
@@ -373,7 +388,7 @@ function scenarioNodesFor(
   });
 }
 
-/** Adds the nodes of the request that are not in the graph. `isNew`: a network that comes back gets their links last. */
+/** Adds the requested nodes that are not in the topology. If `isNew` is false, the restore adds their links later. */
 async function addUnlinkedNodes(
   served: ServedNetwork,
   { nodes }: CreateNetworkRequest,
@@ -385,7 +400,7 @@ async function addUnlinkedNodes(
   if (added.length > 0) await addNodes(served, added, policy);
 }
 
-/** Throws INVALID_SETTING for more nodes than the engine can have. */
+/** Throws INVALID_SETTING if the number of nodes exceeds the engine's limit. */
 function checkSize(engine: EngineKind, nodes: number): void {
   const problem = nodeCountProblem(engine, nodes);
   if (problem !== undefined) throw invalidSetting(problem);

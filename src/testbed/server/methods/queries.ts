@@ -1,4 +1,4 @@
-// The methods that only read: nodes, links, lines, rumors, the report and the replay of a network.
+// Read-only NetworkService handlers for nodes, links, output lines, rumors, reports and replays.
 
 import { toDuration } from '../../../../clients/typescript/src/durations.js';
 import { toEnum } from '../../../api/messages/enums.js';
@@ -19,13 +19,16 @@ import { toLinkMessages, toNodeMessage, toResultMessage } from '../network-messa
 import { nodeNumber } from '../select-nodes.js';
 import type { NetworkMethod, ServedNetwork } from '../served-network.js';
 
-/** A page of the nodes that are not gone. Throws INVALID_REQUEST. */
+/** Returns a page of the nodes that have not been removed. Throws INVALID_REQUEST for a bad page size or token. */
 export function listNodes({ engine, name }: ServedNetwork, request: PageRequest): api.ListNodesResponse {
   const { nodes, nextPageToken } = pageOfNodes(engine, request, pageSizeOf(request), `nodes of ${name}`);
   return { nodes: nodes.map((node) => toNodeMessage(engine, node)), nextPageToken };
 }
 
-/** A page of `size` of the nodes that are not gone, by their numbers, which they keep. The token has the number of the next one. */
+/**
+ * Returns the indexes of up to `size` nodes that have not been removed. The page token contains the next index, which
+ * is stable because indexes are never reused.
+ */
 function pageOfNodes(
   engine: Engine,
   request: PageRequest,
@@ -39,7 +42,10 @@ function pageOfNodes(
   return { nodes, nextPageToken: node < engine.names.length ? writePageToken(what, node) : '' };
 }
 
-/** A page of the links, each listed at its lower node. The token has that node and the number of its links already listed. */
+/**
+ * Returns a page of links, each listed under its lower node index. The page token contains that index and the number of
+ * the node's links that were already returned.
+ */
 export function listLinks({ engine, name }: ServedNetwork, request: PageRequest): api.ListLinksResponse {
   const size = pageSizeOf(request);
   const links: api.NetworkLink[] = [];
@@ -57,7 +63,7 @@ export function listLinks({ engine, name }: ServedNetwork, request: PageRequest)
   return { links, nextPageToken: '' };
 }
 
-/** Throws UNKNOWN_NODE, INVALID_STATE. */
+/** Returns a node's recent output lines. Throws UNKNOWN_NODE, or INVALID_STATE if the network does not store lines. */
 export const listOutputLines: NetworkMethod<'listOutputLines'> = async (
   { engine, lines },
   { node: name, limit, notable },
@@ -70,10 +76,13 @@ export const listOutputLines: NetworkMethod<'listOutputLines'> = async (
 
 const PAGE: PageBounds = { fallback: 100, most: 1_000 };
 const NODE_PAGE: PageBounds = { fallback: 10_000, most: 10_000 };
-/** Messages of a node that are searched for the text of a rumor. */
+/** Maximum number of log entries to scan for the text of a rumor. */
 const MOST_SEARCHED = 10_000;
 
-/** A page of the rumors, newest first. The token has the number of rumors that are left, counted from the first. Throws INVALID_REQUEST. */
+/**
+ * Returns a page of rumors, newest first. The page token contains the number of older rumors that remain, so new rumors
+ * do not shift the pages. Throws INVALID_REQUEST for a bad page size or token.
+ */
 export const listRumors: NetworkMethod<'listRumors'> = ({ engine, name, network }, request) => {
   const { published } = network.recorder.deliveryTable;
   const what = `rumors of ${name}`;
@@ -86,7 +95,9 @@ export const listRumors: NetworkMethod<'listRumors'> = ({ engine, name, network 
   };
 };
 
-/** How a rumor spread, to a page of the nodes. Throws INVALID_REQUEST, also for an unknown rumor. */
+/**
+ * Returns how a rumor reached each node in a page of nodes. Throws INVALID_REQUEST for an unknown rumor or bad page.
+ */
 export const getRumor: NetworkMethod<'getRumor'> = ({ engine, name, network }, request) => {
   const rumor = network.recorder.deliveryTable.get(request.origin, request.id);
   const what = `nodes of ${name} with rumor ${request.id} of ${request.origin}`;
@@ -99,7 +110,7 @@ export const getRumor: NetworkMethod<'getRumor'> = ({ engine, name, network }, r
       node: engine.names[node] as string,
       sender: isHeld ? (engine.names[rumor.deliveredBy(node)] ?? '') : '',
       time: isHeld ? toDuration(rumor.acceptedAt(node)) : undefined,
-      hopCount: hops[node] || 0, // also where it is not known
+      hopCount: hops[node] || 0, // An unknown hop count is reported as 0.
       earliestTime: Number.isFinite(earliestAt) ? toDuration(earliestAt) : undefined,
     };
   });
@@ -122,7 +133,10 @@ function toMessage(engine: Engine, rumor: RumorRecord): api.NetworkRumor {
   };
 }
 
-/** Empty where the source is down, is a process, or has forgotten the text. */
+/**
+ * Returns the text of a rumor from its publisher's log. The result is empty if the publisher is not up, runs in another
+ * process, or no longer has the rumor among its recent entries.
+ */
 function textOf(engine: Engine, { origin, id, source }: RumorRecord): string {
   if (source === NO_NODE || engine.state(source) !== 'up') return '';
   return (
@@ -136,7 +150,7 @@ function textOf(engine: Engine, { origin, id, source }: RumorRecord): string {
   );
 }
 
-/** The report of a network, as a message and as JSON. */
+/** Evaluates a network, and returns the report both as a protobuf message and as JSON. */
 export const getReport: NetworkMethod<'getReport'> = async ({ network, digest }, { failures }) => {
   const { report, result } = await network.evaluate(failures);
   return {
@@ -181,7 +195,10 @@ function toReportMessage(report: NetworkReport): api.NetworkReport {
   };
 }
 
-/** What makes the run of a network so far. Throws UNSUPPORTED and INVALID_STATE where there is no replay. */
+/**
+ * Returns the request and commands that reproduce the run so far. Throws UNSUPPORTED or INVALID_STATE if the network
+ * cannot be replayed.
+ */
 export const getReplay: NetworkMethod<'getReplay'> = ({ engine, commands: history, digest }) => {
   const { request, commands } = history.read();
   return {

@@ -1,4 +1,5 @@
-// The methods by which callers wait: for a time, a condition, or convergence. And Explain, which shows what is missing where that does not come.
+// NetworkService handlers that wait for a duration, a condition or convergence, and the Explain handler, which
+// diagnoses missing rumors. In an emulated network, waiting advances virtual time.
 
 import { toDuration } from '../../../../clients/typescript/src/durations.js';
 import { beforeDeadline } from '../../../api/call-context.js';
@@ -26,7 +27,7 @@ import { nodeNumber, selectNodes } from '../select-nodes.js';
 import type { NetworkMethod, ServedNetwork } from '../served-network.js';
 import { readEventFilter } from '../watch-network.js';
 
-/** ms after which a wait without a limit ends. */
+/** Default timeout of a wait, in milliseconds of network time. */
 const DEFAULT_LIMIT = 3_600_000;
 
 interface WaitCondition {
@@ -36,14 +37,14 @@ interface WaitCondition {
 
 const NEVER: WaitCondition = { holds: () => false };
 
-/** Waits until so much time of the network has passed. Throws INVALID_REQUEST, CLOSED. */
+/** Waits until the requested amount of network time has passed. Throws INVALID_REQUEST or CLOSED. */
 export const advance: NetworkMethod<'advance'> = async (served, { duration }, { signal }) => {
   if (duration === undefined) throw invalidRequest('duration is required');
   await wait(served, NEVER, toMilliseconds(duration, 'duration'), signal);
   return { time: toDuration(served.engine.time.now) };
 };
 
-/** Waits for a condition. Throws INVALID_REQUEST, UNKNOWN_NODE, CLOSED. */
+/** Waits until a condition is met or the timeout expires. Throws INVALID_REQUEST, UNKNOWN_NODE or CLOSED. */
 export const runUntil: NetworkMethod<'runUntil'> = async (served, request, { signal }) => {
   const limit = request.timeout === undefined ? DEFAULT_LIMIT : toMilliseconds(request.timeout, 'timeout');
   if (request.condition?.$case === 'converged') await waitForReportedVectors(served.engine, limit, signal);
@@ -52,8 +53,8 @@ export const runUntil: NetworkMethod<'runUntil'> = async (served, request, { sig
 };
 
 /**
- * Waits until the network has converged. Throws TIMED_OUT, with the text of Explain, at the timeout or just before the call's deadline;
- * INVALID_REQUEST, CLOSED.
+ * Waits until the network has converged. After the timeout, or shortly before the call's deadline, throws TIMED_OUT
+ * with an explanation of the missing rumors. Can also throw INVALID_REQUEST or CLOSED.
  */
 export const awaitConverged: NetworkMethod<'awaitConverged'> = async (served, { timeout }, call) => {
   const { engine, network } = served;
@@ -87,7 +88,10 @@ export const awaitConverged: NetworkMethod<'awaitConverged'> = async (served, { 
   return { time: toDuration(engine.time.now), versionVector };
 };
 
-/** Throws CLOSED when the network closes meanwhile, and the signal's reason when the caller leaves. */
+/**
+ * Waits for a condition and reports whether it was met. Throws CLOSED if the network closes, and the signal's reason if
+ * the call is canceled.
+ */
 async function wait(
   served: ServedNetwork,
   condition: WaitCondition,
@@ -119,7 +123,7 @@ function conditionOf(served: ServedNetwork, { condition }: api.RunUntilRequest):
   }
 }
 
-/** Holds when nodes hold a vector. */
+/** Creates a condition that is met when the selected nodes, or by default all nodes that are up, have the rumors. */
 function vectorCondition(
   { engine, random }: ServedNetwork,
   { nodes, versionVector }: api.DeliveredCondition,
@@ -138,7 +142,7 @@ function vectorCondition(
   return { holds: makeAllIndexesCheck(() => selected?.length ?? engine.names.length, holdsAt) };
 }
 
-/** Holds after so many matching events from now on. */
+/** Creates a condition that is met after `count` more events have matched the filter. */
 function eventCondition({ engine, history }: ServedNetwork, { filter, count }: api.EventCondition): WaitCondition {
   const eventFilter = readEventFilter(engine, filter);
   history.start([...eventFilter.tracedKinds]);
@@ -149,15 +153,17 @@ function eventCondition({ engine, history }: ServedNetwork, { filter, count }: a
   return { holds: () => remaining <= 0, close: stop };
 }
 
-/** ms for nodes to report what they hold: as long as the call waits, within these. */
+/** Bounds on the time to wait for remote nodes to report their version vectors, in milliseconds. */
 const [LEAST_TIMEOUT, REPORT_TIMEOUT] = [1_000, 5_000];
 
 /**
- * Waits until the engine knows everything that nodes in other processes hold now, so that a text just published at one is not missed. Nodes
- * that do not answer within the limit are left out: their processes may hang.
+ * Waits until the engine has caught up with the current version vectors of nodes in other processes, so that a
+ * convergence check does not miss a message that was just published. Nodes that do not respond in time are skipped,
+ * because their processes may hang.
  */
 async function waitForReportedVectors(engine: Engine, limit: number, signal: AbortSignal): Promise<void> {
-  if (engine.time.isVirtual) return; // all of them are here, and a control of each would take memory
+  // Emulated nodes are all in this process, and creating a control for each would waste memory.
+  if (engine.time.isVirtual) return;
   const remoteNodes = [...engine.names.keys()].filter(
     (node) => engine.state(node) === 'up' && engine.control(node) === undefined,
   );
@@ -177,7 +183,8 @@ async function waitForReportedVectors(engine: Engine, limit: number, signal: Abo
 async function readVector(engine: Engine, node: number, signal: AbortSignal): Promise<readonly VersionVectorEntry[]> {
   const address = engine.uiAddress(node);
   if (address === undefined) return [];
-  const { connect } = await import('../../../../clients/typescript/src/connect.js'); // emulated networks do without gRPC
+  // Load gRPC lazily, because emulated networks do not need it.
+  const { connect } = await import('../../../../clients/typescript/src/connect.js');
   const connection = connect(address, engine.credentialsOf?.(node));
   try {
     return (await connection.node.getVersionVector({}, { signal })).versionVector;
@@ -188,12 +195,15 @@ async function readVector(engine: Engine, node: number, signal: AbortSignal): Pr
   }
 }
 
-/** Most entries listed. */
+/** Maximum number of missing-rumor entries in an explanation. */
 const MAX_LISTED = 100;
-/** Most holders named for each of them. */
+/** Maximum number of replicas to name in each entry. */
 const MAX_REPLICAS = 10;
 
-/** Explains why a node does not hold a rumor, or why the network has not converged. Throws UNKNOWN_NODE and INVALID_REQUEST. */
+/**
+ * Explains why a node is missing a rumor or, without `rumor`, why the network has not converged. Throws UNKNOWN_NODE or
+ * INVALID_REQUEST.
+ */
 export function explainMissing(served: ServedNetwork, rumor: api.RumorAtNode | undefined): api.ExplainResponse {
   return rumor === undefined ? explainNetwork(served) : explainRumor(served, rumor);
 }
@@ -259,20 +269,22 @@ function toObstacleMessage(obstacle: Obstacle, nameOf: NameOf): api.Obstacle {
   };
 }
 
-/** Most lines of text. */
+/** Maximum number of groups in a description, each on its own line. */
 const MAX_LINES = 20;
-/** Obstacles of one kind and fault that are all described; of more only the first one. */
+/**
+ * Maximum number of obstacles of the same kind and fault to describe in full. Above it, only the first is described.
+ */
 const MAX_ALIKE = 2;
 
-/** Nodes that lack the same rumors for reasons of the same kinds. */
+/** Nodes that are missing the same rumors for the same kinds of reasons. */
 interface Group {
   readonly nodes: readonly string[];
   readonly rumors: readonly string[];
-  /** Descriptions of the obstacles by their kind and fault. */
+  /** Descriptions of the obstacles, keyed by obstacle kind and fault ID. */
   readonly reasons: ReadonlyMap<string, readonly string[]>;
 }
 
-/** A line for each group of nodes. `total`: the number of all entries, of which `missing` may be the first ones. */
+/** Formats one line per group of nodes. `total` is the number of entries before `missing` was truncated. */
 function formatMissing(missing: readonly api.MissingRumors[], total: number): string {
   const byRumors = merge(missing.map(toGroup), ({ rumors, reasons }) => JSON.stringify([rumors, ...reasons.keys()]));
   const groups = merge(byRumors, ({ nodes, reasons }) => JSON.stringify([nodes, ...reasons.keys()]));
@@ -288,7 +300,7 @@ function toGroup({ node, origin, firstId, lastId, obstacles }: api.MissingRumors
   return { nodes: [node], rumors: [formatRumors(origin, firstId, lastId)], reasons };
 }
 
-/** The groups, with those of one key made one, in the order of their first ones. */
+/** Merges groups that have the same key, preserving the order of first occurrence. */
 function merge(groups: readonly Group[], keyOf: (group: Group) => string): readonly Group[] {
   const merged = new Map<string, Group>();
   for (const group of groups) {
