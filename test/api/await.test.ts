@@ -6,7 +6,7 @@ import { callError, type NodeClient, startTestServer } from './test-server.js';
 
 const NOW = { seconds: 0n, nanos: 0 };
 
-test("AwaitRumors returns immediately if the node already has the rumors", async () => {
+test('AwaitRumors returns immediately if the node already has the rumors', async () => {
   const { client, control } = await startTestServer();
   for (let i = 0; i < 3; i++) control.accept('bob', 'x');
   expect(await client.awaitRumors({ versionVector: [{ origin: 'bob', lastId: 1 }] })).toEqual({
@@ -15,7 +15,7 @@ test("AwaitRumors returns immediately if the node already has the rumors", async
   expect(await client.awaitRumors({})).toEqual({ versionVector: [] });
 });
 
-test("AwaitRumors returns only after the node has every rumor in the version vector", async () => {
+test('AwaitRumors returns only after the node has every rumor in the version vector', async () => {
   const { client, control } = await startTestServer();
   let returned = false;
   const call = client.awaitRumors({
@@ -39,7 +39,7 @@ test("AwaitRumors returns only after the node has every rumor in the version vec
 test.each<[string, (client: NodeClient) => Promise<unknown>]>([
   ['AwaitRumors', (client) => client.awaitRumors({ versionVector: [{ origin: 'bob', lastId: 1 }] })],
   ['SendMessage', (client) => client.sendMessage({ text: 'x' })],
-])("%s responds only after the node has persisted its messages", async (_, call) => {
+])('%s responds only after the node has persisted its messages', async (_, call) => {
   let save = (): void => {};
   const saved = new Promise<void>((resolve) => (save = resolve));
   const storage = {
@@ -60,7 +60,7 @@ test.each<[string, (client: NodeClient) => Promise<unknown>]>([
   expect(await answer).toBe(true);
 });
 
-test("AwaitRumors reports the missing origins and IDs when it times out", async () => {
+test('AwaitRumors reports the missing origins and IDs when it times out', async () => {
   const { client, control } = await startTestServer();
   control.accept('bob', 'x');
   control.accept('dan', 'x');
@@ -79,7 +79,7 @@ test("AwaitRumors reports the missing origins and IDs when it times out", async 
   expect(metadata['missingOriginCount']).toBe('2');
 });
 
-test("AwaitRumors truncates its timeout error when thousands of origins are missing", async () => {
+test('AwaitRumors truncates its timeout error when thousands of origins are missing', async () => {
   const { client } = await startTestServer();
   const versionVector = Array.from({ length: 5_000 }, (_, i) => ({ origin: `${'語'.repeat(80)}${i}`, lastId: 1 }));
   const { message, metadata } = await callError(client.awaitRumors({ versionVector, timeout: NOW }));
@@ -93,7 +93,7 @@ test.each([
   ['an origin name that is too long', { versionVector: [{ origin: 'b'.repeat(256), lastId: 0 }] }],
   ['a negative timeout', { timeout: { seconds: -1n, nanos: 0 } }],
   ['a timeout with out-of-range nanos', { timeout: { seconds: 0n, nanos: 2_000_000_000 } }],
-])("AwaitRumors rejects %s", async (_what, request) => {
+])('AwaitRumors rejects %s', async (_what, request) => {
   const { client } = await startTestServer();
   expect(await callError(client.awaitRumors(request))).toMatchObject({
     code: Status.INVALID_ARGUMENT,
@@ -101,7 +101,7 @@ test.each([
   });
 });
 
-test("AwaitRumors does not time out early when given the maximum Duration", async () => {
+test('AwaitRumors does not time out early when given the maximum Duration', async () => {
   const { client, control } = await startTestServer();
   const call = client.awaitRumors({
     versionVector: [{ origin: 'bob', lastId: 1 }],
@@ -113,7 +113,7 @@ test("AwaitRumors does not time out early when given the maximum Duration", asyn
   expect((await call).versionVector).toEqual([{ origin: 'bob', lastId: 1 }]);
 });
 
-test("AwaitRumors removes its listener when the call is canceled", async () => {
+test('AwaitRumors removes its listener when the call is canceled', async () => {
   const { client, control } = await startTestServer();
   const caller = new AbortController();
   const call = client.awaitRumors({ versionVector: [{ origin: 'bob', lastId: 1 }] }, { signal: caller.signal });

@@ -28,11 +28,11 @@ const TABLE: readonly [ErrorCode, Status][] = [
   ['CLOSED', Status.UNAVAILABLE],
 ];
 
-test("toStatus maps each error code to the expected gRPC status", () => {
+test('toStatus maps each error code to the expected gRPC status', () => {
   expect(TABLE.map(([code]) => [code, toStatus(new PeersterError(code, 'in words')).error.code])).toEqual(TABLE);
 });
 
-test("an unexpected exception fails only its call, with INTERNAL, and is reported without leaking to the client", async () => {
+test('an unexpected exception fails only its call, with INTERNAL, and is reported without leaking to the client', async () => {
   const control = new FakeControl();
   control.command = () => {
     throw new TypeError('a secret of the node');
@@ -45,7 +45,7 @@ test("an unexpected exception fails only its call, with INTERNAL, and is reporte
   expect((await client.getNode({})).node?.name).toBe('ann');
 });
 
-test("an unexpected exception in a watch fails the stream with INTERNAL", async () => {
+test('an unexpected exception in a watch fails the stream with INTERNAL', async () => {
   const control = new FakeControl();
   const { client, faults } = await startTestServer(control);
   const watch = stepReader(client.watchRumors({}));
@@ -60,7 +60,7 @@ test("an unexpected exception in a watch fails the stream with INTERNAL", async 
   expect(control.listeners).toBe(0);
 });
 
-test("toStatus truncates long messages and replaces unpaired surrogates", async () => {
+test('toStatus truncates long messages and replaces unpaired surrogates', async () => {
   const cases = ['\uD83D', '🦎'.repeat(10_000), `${'x'.repeat(599)}🦎`];
   for (const text of cases) {
     const { error, details } = toStatus(new PeersterError('INVALID_ADDRESS', text, { address: text }));
@@ -94,7 +94,7 @@ function callRaw(
 
 const METHODS = Object.keys(NodeServiceDefinition.methods) as (keyof typeof NodeServiceDefinition.methods)[];
 
-test("every method rejects an undecodable request with INVALID_ARGUMENT", async () => {
+test('every method rejects an undecodable request with INVALID_ARGUMENT', async () => {
   const { server, control } = await startTestServer();
   const raw = new Client(server.address, credentials.createInsecure());
   for (const method of METHODS) {
@@ -106,7 +106,7 @@ test("every method rejects an undecodable request with INVALID_ARGUMENT", async 
   expect(control.closing.aborted).toBe(false);
 });
 
-test("randomly generated requests cause no internal errors", async () => {
+test('randomly generated requests cause no internal errors', async () => {
   const { server, client, faults, control } = await startTestServer();
   for (let i = 0; i < 20; i++) control.accept('bob', 'x');
   const raw = new Client(server.address, credentials.createInsecure());

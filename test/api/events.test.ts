@@ -16,7 +16,7 @@ function kindOf({ payload }: WatchEventsResponse): EventKind | undefined {
   return payload?.$case === 'event' ? payload.value.kind : undefined;
 }
 
-test("event kinds map one-to-one to the values of the EventKind enum", () => {
+test('event kinds map one-to-one to the values of the EventKind enum', () => {
   const numbers = Object.values(EventKind).filter((value) => Number(value) > 0);
   expect(new Set(Object.values(API_KINDS))).toEqual(new Set(numbers));
 });
@@ -84,7 +84,7 @@ const CASES: readonly [NodeEvent, Partial<TraceEvent>][] = [
   ],
 ];
 
-test("WatchEvents streams events of every kind in order", async () => {
+test('WatchEvents streams events of every kind in order', async () => {
   const { client, control } = await startTestServer();
   const watch = stepReader(client.watchEvents({}));
   expect((await watch.next()).payload?.$case).toBe('subscribed');
@@ -95,7 +95,7 @@ test("WatchEvents streams events of every kind in order", async () => {
   }
 });
 
-test("WatchEvents streams only the requested event kinds", async () => {
+test('WatchEvents streams only the requested event kinds', async () => {
   const { client, control } = await startTestServer();
   const watch = stepReader(client.watchEvents({ kinds: [EventKind.EVENT_KIND_IN_SYNC, EventKind.EVENT_KIND_COIN] }));
   await watch.next();
@@ -105,15 +105,18 @@ test("WatchEvents streams only the requested event kinds", async () => {
   expect(kinds).toEqual([EventKind.EVENT_KIND_COIN, EventKind.EVENT_KIND_COIN, EventKind.EVENT_KIND_IN_SYNC]);
 });
 
-test.each([EventKind.EVENT_KIND_UNSPECIFIED, EventKind.UNRECOGNIZED])("WatchEvents rejects the invalid event kind %i", async (kind) => {
-  const { client } = await startTestServer();
-  expect(await callError(stepReader(client.watchEvents({ kinds: [kind] })).next())).toMatchObject({
-    code: Status.INVALID_ARGUMENT,
-    reason: 'INVALID_REQUEST',
-  });
-});
+test.each([EventKind.EVENT_KIND_UNSPECIFIED, EventKind.UNRECOGNIZED])(
+  'WatchEvents rejects the invalid event kind %i',
+  async (kind) => {
+    const { client } = await startTestServer();
+    expect(await callError(stepReader(client.watchEvents({ kinds: [kind] })).next())).toMatchObject({
+      code: Status.INVALID_ARGUMENT,
+      reason: 'INVALID_REQUEST',
+    });
+  },
+);
 
-test("WatchEvents reports the number of events that a slow client missed", async () => {
+test('WatchEvents reports the number of events that a slow client missed', async () => {
   const { client, control } = await startTestServer();
   const watch = stepReader(client.watchEvents({}));
   await watch.next();
@@ -125,21 +128,21 @@ test("WatchEvents reports the number of events that a slow client missed", async
   expect(items.at(-1)?.value).toBe(1_500n - 1_024n);
 });
 
-test("a full WatchQueue keeps the oldest events and counts the dropped ones", () => {
+test('a full WatchQueue keeps the oldest events and counts the dropped ones', () => {
   const queue = new WatchQueue(2);
   for (let i = 0; i < 5; i++) queue.push({ kind: 'in-sync', with: peer }, i);
   expect(queue.take()).toMatchObject({ events: [{ at: 0 }, { at: 1 }], missed: 3 });
   expect(queue.take()).toEqual({ events: [], missed: 0 });
 });
 
-test("WatchQueue drops events after reaching its byte limit", () => {
+test('WatchQueue drops events after reaching its byte limit', () => {
   const queue = new WatchQueue(100, 1_000);
   for (let id = 1; id <= 5; id++)
     queue.push({ kind: 'rumor', rumor: rumor('bob', id, 'x'.repeat(600)), from: peer, isNew: true }, id);
   expect(queue.take()).toMatchObject({ events: [{ at: 1 }, { at: 2 }], missed: 3 });
 });
 
-test("WatchEvents unsubscribes from the node when the client cancels", async () => {
+test('WatchEvents unsubscribes from the node when the client cancels', async () => {
   const { client, control } = await startTestServer();
   const caller = new AbortController();
   const watch = stepReader(client.watchEvents({}, { signal: caller.signal }));

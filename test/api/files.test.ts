@@ -59,8 +59,8 @@ async function all<T>(stream: AsyncIterable<T>): Promise<T[]> {
 
 const resultOf = (responses: readonly DownloadFileResponse[]) => responses.at(-1)?.event;
 
-describe("file RPCs", () => {
-  test("a node serves a downloaded file even after the saved copy and the original source are gone", async () => {
+describe('file RPCs', () => {
+  test('a node serves a downloaded file even after the saved copy and the original source are gone', async () => {
     const [ann, bob] = await pair();
     const bytes = seededBytes(2 * MiB + 1);
     put('film', bytes);
@@ -77,7 +77,7 @@ describe("file RPCs", () => {
     expect(isEqual(readFileSync(join(directory, '_Downloads', 'again')), bytes)).toBe(true);
   });
 
-  test("ShareFile rejects missing files, empty files, invalid paths and malformed streams", async () => {
+  test('ShareFile rejects missing files, empty files, invalid paths and malformed streams', async () => {
     const { client } = await start('ann');
     put('empty', new Uint8Array(0));
     mkdirSync(join(directory, '_SharedFiles', 'sub'));
@@ -100,7 +100,7 @@ describe("file RPCs", () => {
     expect(await callError(client.shareFile(headless()))).toMatchObject({ reason: 'INVALID_REQUEST' });
   });
 
-  test("ShareFile follows symbolic links only within the shared directory and rejects a FIFO", async () => {
+  test('ShareFile follows symbolic links only within the shared directory and rejects a FIFO', async () => {
     const { client } = await start('ann');
     const shared = join(directory, '_SharedFiles');
     put('film', seededBytes(5));
@@ -121,13 +121,13 @@ describe("file RPCs", () => {
     });
   });
 
-  test("ShareFile shares nothing if the client disconnects during the upload", async () => {
+  test('ShareFile shares nothing if the client disconnects during the upload', async () => {
     const { client, server } = await start('ann');
     for (let attempt = 0; attempt < 4; attempt++) await shareAndDisconnect(server.address, 'half', seededBytes(4));
     expect((await client.listFiles({})).files.map(({ name }) => name)).toEqual([]);
   });
 
-  test("file RPCs report an invalid metahash, a missing source, an unresponsive source and an unknown file", async () => {
+  test('file RPCs report an invalid metahash, a missing source, an unresponsive source and an unknown file', async () => {
     const { client } = await start('ann', [], { downloadIdleTimeout: 300 });
     const metahash = 'ab'.repeat(32);
     expect(await callError(all(client.downloadFile({ metahash: 'xyz', name: 'x', sources: ['bob'] })))).toMatchObject({
@@ -147,7 +147,7 @@ describe("file RPCs", () => {
     expect(await callError(all(client.readFile({ metahash })))).toMatchObject({ code: Status.NOT_FOUND });
   });
 
-  test("a download outlives its call, can be joined by another call, and stops on CancelDownload", async () => {
+  test('a download outlives its call, can be joined by another call, and stops on CancelDownload', async () => {
     const { client } = await start('ann', [], { downloadIdleTimeout: 3_600_000 });
     const order = { metahash: 'ab'.repeat(32), name: 'x', sources: ['bob'] };
     for await (const { event } of client.downloadFile(order)) if (event?.$case === 'started') break;
@@ -159,7 +159,7 @@ describe("file RPCs", () => {
     expect(await callError(rest)).toMatchObject({ code: Status.ABORTED, reason: 'DOWNLOAD_CANCELED' });
   });
 
-  test("DownloadFile strips directories from the requested file name", async () => {
+  test('DownloadFile strips directories from the requested file name', async () => {
     const [ann, bob] = await pair();
     put('film', seededBytes(10_000));
     const metahash = await share(ann.client, 'film');

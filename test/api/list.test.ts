@@ -26,7 +26,7 @@ async function allPages(
   return pages;
 }
 
-test("ListMessages returns every field of a message", async () => {
+test('ListMessages returns every field of a message', async () => {
   const { client, control } = await startTestServer();
   control.accept('bob', 'from afar', { host: '::1', port: 5001 });
   control.accept('ann', 'own');
@@ -52,14 +52,14 @@ test("ListMessages returns every field of a message", async () => {
   expect([nextPageToken, Number.parseInt(resumeToken)]).toEqual(['', 3]);
 });
 
-test("ListMessages pages cover the log without gaps or duplicates", async () => {
+test('ListMessages pages cover the log without gaps or duplicates', async () => {
   const { client } = await startTestServer(filled(25));
   const pages = await allPages(client, { pageSize: 10 });
   expect(pages.map((page) => page.length)).toEqual([10, 10, 5]);
   expect(pages.flat()).toEqual(Array.from({ length: 25 }, (_, i) => `text ${i}`));
 });
 
-test("ListMessages with wait_timeout waits for a matching message, or returns an empty page on timeout", async () => {
+test('ListMessages with wait_timeout waits for a matching message, or returns an empty page on timeout', async () => {
   const control = filled(2);
   const { client } = await startTestServer(control);
   const { resumeToken } = await client.listMessages({});
@@ -81,14 +81,14 @@ test("ListMessages with wait_timeout waits for a matching message, or returns an
   });
 });
 
-test("newest_first lists the log in reverse without gaps or duplicates", async () => {
+test('newest_first lists the log in reverse without gaps or duplicates', async () => {
   const { client } = await startTestServer(filled(25));
   const pages = await allPages(client, { pageSize: 10, newestFirst: true });
   expect(pages.map((page) => page.length)).toEqual([10, 10, 5]);
   expect(pages.flat()).toEqual(Array.from({ length: 25 }, (_, i) => `text ${24 - i}`));
 });
 
-test("a message that arrives during a newest_first listing is reachable only through the resume token", async () => {
+test('a message that arrives during a newest_first listing is reachable only through the resume token', async () => {
   const control = filled(5);
   const { client } = await startTestServer(control);
   const { nextPageToken: pageToken, resumeToken } = await client.listMessages({ pageSize: 3, newestFirst: true });
@@ -99,7 +99,7 @@ test("a message that arrives during a newest_first listing is reachable only thr
   expect(nextPageToken).toBe('');
 });
 
-test("newest_first with a kind filter finds private messages among many rumors", async () => {
+test('newest_first with a kind filter finds private messages among many rumors', async () => {
   const control = new FakeControl();
   const texts = ['one', 'two', 'three'];
   for (const text of texts) {
@@ -111,7 +111,7 @@ test("newest_first with a kind filter finds private messages among many rumors",
   expect(await allPages(client, { pageSize: 2, newestFirst: true, filter })).toEqual([['three', 'two'], ['one']]);
 });
 
-test("a newest_first listing ends without an error when older messages have been discarded", async () => {
+test('a newest_first listing ends without an error when older messages have been discarded', async () => {
   const control = filled(10, { log: new MessageLog(10) });
   const { client } = await startTestServer(control);
   const { nextPageToken: pageToken } = await client.listMessages({ pageSize: 8, newestFirst: true });
@@ -122,13 +122,13 @@ test("a newest_first listing ends without an error when older messages have been
   });
 });
 
-test("page_size defaults to 100 and is capped at 1,000", async () => {
+test('page_size defaults to 100 and is capped at 1,000', async () => {
   const { client } = await startTestServer(filled(1_200));
   expect((await client.listMessages({})).messages).toHaveLength(100);
   expect((await client.listMessages({ pageSize: 2 ** 31 - 1 })).messages).toHaveLength(1_000);
 });
 
-test("ListMessages limits a page to about 1 MiB", async () => {
+test('ListMessages limits a page to about 1 MiB', async () => {
   const { client, control } = await startTestServer();
   for (let i = 0; i < 300; i++) control.accept('bob', 'x'.repeat(8_192));
   const pages = await allPages(client, { pageSize: 1_000 });
@@ -136,13 +136,13 @@ test("ListMessages limits a page to about 1 MiB", async () => {
   for (const page of pages) expect(page.length).toBeLessThanOrEqual(130);
 });
 
-test("a page of three-byte characters stays within the gRPC message size limit", async () => {
+test('a page of three-byte characters stays within the gRPC message size limit', async () => {
   const { client, control } = await startTestServer();
   for (let i = 0; i < 500; i++) control.accept('bob', '語'.repeat(2_730));
   expect((await allPages(client, { pageSize: 1_000 })).flat()).toHaveLength(500);
 });
 
-test("ListMessages returns only the messages that match the origin and kind filters", async () => {
+test('ListMessages returns only the messages that match the origin and kind filters', async () => {
   const control = filled(9);
   control.accept('bob', 'plain', undefined, 'simple');
   const { client } = await startTestServer(control);
@@ -158,7 +158,7 @@ test("ListMessages returns only the messages that match the origin and kind filt
   );
 });
 
-test("ListMessages returns an empty page for an empty log", async () => {
+test('ListMessages returns an empty page for an empty log', async () => {
   const { client } = await startTestServer();
   expect(await client.listMessages({})).toMatchObject({ messages: [], nextPageToken: '' });
 });
@@ -168,8 +168,11 @@ test.each([
   ['a malformed page_token', { pageToken: 'garbage' }],
   ['a page_token with a huge number', { pageToken: `${'9'.repeat(30)}.first-run` }],
   ['a filter with an unknown kind', { filter: { kind: MessageKind.UNRECOGNIZED } }],
-  ['a conversation filter combined with the rumor kind', { filter: { conversation: 'bob', kind: MessageKind.MESSAGE_KIND_RUMOR } }],
-])("ListMessages rejects %s", async (_what, request) => {
+  [
+    'a conversation filter combined with the rumor kind',
+    { filter: { conversation: 'bob', kind: MessageKind.MESSAGE_KIND_RUMOR } },
+  ],
+])('ListMessages rejects %s', async (_what, request) => {
   const { client } = await startTestServer(filled(3));
   expect(await callError(client.listMessages(request))).toMatchObject({
     code: Status.INVALID_ARGUMENT,
@@ -177,7 +180,7 @@ test.each([
   });
 });
 
-test("ListMessages fails with OUT_OF_RANGE and reports the oldest offset if the page has been discarded", async () => {
+test('ListMessages fails with OUT_OF_RANGE and reports the oldest offset if the page has been discarded', async () => {
   const control = filled(10, { log: new MessageLog(10) });
   const { client } = await startTestServer(control);
   const { nextPageToken: pageToken } = await client.listMessages({ pageSize: 2 });
@@ -189,7 +192,7 @@ test("ListMessages fails with OUT_OF_RANGE and reports the oldest offset if the 
   });
 });
 
-test("ListMessages fails with OUT_OF_RANGE for a page token from an earlier incarnation", async () => {
+test('ListMessages fails with OUT_OF_RANGE for a page token from an earlier incarnation', async () => {
   const { client: before } = await startTestServer(filled(5));
   const { nextPageToken: pageToken } = await before.listMessages({ pageSize: 2 });
   const { client: after } = await startTestServer(filled(5, { incarnation: 'second-run' }));
@@ -199,7 +202,7 @@ test("ListMessages fails with OUT_OF_RANGE for a page token from an earlier inca
   });
 });
 
-test("ListMessages accepts the resume token of a message in either direction and with any filter", async () => {
+test('ListMessages accepts the resume token of a message in either direction and with any filter', async () => {
   const { client, control } = await startTestServer(filled(3));
   const { resumeToken: pageToken } = await client.sendMessage({ text: 'mine' });
   control.accept('bob', 'last');

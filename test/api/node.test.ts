@@ -34,7 +34,7 @@ test("GetNode returns the node's identity and counters", async () => {
   });
 });
 
-test("GetNode returns every setting with its unit", async () => {
+test('GetNode returns every setting with its unit', async () => {
   const { client } = await startTestServer();
   const { settings = [] } = (await client.getNode({})).node ?? {};
   expect(settings.map(({ name }) => name)).toEqual(SETTING_NAMES);
@@ -42,7 +42,7 @@ test("GetNode returns every setting with its unit", async () => {
   expect(settings.every(({ unit }) => unit !== '')).toBe(true);
 });
 
-test("a peer can be added, listed and removed, and RemovePeer is idempotent", async () => {
+test('a peer can be added, listed and removed, and RemovePeer is idempotent', async () => {
   const { client } = await startTestServer();
   const peer = { address: '127.0.0.1:5001', configured: true, lastHeardTime: undefined, dialect: 0 };
   expect(await client.addPeer({ address: '127.0.0.1:5001' })).toEqual({ peer });
@@ -51,7 +51,7 @@ test("a peer can be added, listed and removed, and RemovePeer is idempotent", as
   expect(await client.listPeers({})).toEqual({ peers: [], nextPageToken: '' });
 });
 
-test.each(['addPeer', 'removePeer'] as const)("%s rejects empty, malformed and very long addresses", async (method) => {
+test.each(['addPeer', 'removePeer'] as const)('%s rejects empty, malformed and very long addresses', async (method) => {
   const { client } = await startTestServer();
   for (const address of ['', 'nonsense', '語'.repeat(500_000)])
     expect(await callError(client[method]({ address }))).toMatchObject({
@@ -60,7 +60,7 @@ test.each(['addPeer', 'removePeer'] as const)("%s rejects empty, malformed and v
     });
 });
 
-test("SendMessage returns the origin and the ID of the message", async () => {
+test('SendMessage returns the origin and the ID of the message', async () => {
   const { client, control } = await startTestServer();
   control.accept('bob', 'first');
   expect(await client.sendMessage({ text: 'hello' })).toMatchObject({ origin: 'ann', id: 1 });
@@ -78,13 +78,13 @@ test.each([
     Status.INVALID_ARGUMENT,
     'INVALID_REQUEST',
   ],
-])("SendMessage rejects %s and publishes nothing", async (_what, request, code, reason) => {
+])('SendMessage rejects %s and publishes nothing', async (_what, request, code, reason) => {
   const { client, control } = await startTestServer();
   expect(await callError(client.sendMessage(request))).toMatchObject({ code, reason });
   expect(control.log.end).toBe(0);
 });
 
-test("SendMessage waits until the node can assign rumor IDs", async () => {
+test('SendMessage waits until the node can assign rumor IDs', async () => {
   const { client, control } = await startTestServer(new FakeControl({ settled: false }));
   const answers = [client.sendMessage({ text: 'early' }), client.sendMessage({ text: 'with id', requestId: 'r' })];
   await client.getNode({});
@@ -93,7 +93,7 @@ test("SendMessage waits until the node can assign rumor IDs", async () => {
   expect(new Set((await Promise.all(answers)).map(({ id }) => id))).toEqual(new Set([1, 2]));
 });
 
-test("a retry with the same request ID returns the first response without publishing again", async () => {
+test('a retry with the same request ID returns the first response without publishing again', async () => {
   const { client, control } = await startTestServer();
   const first = await client.sendMessage({ text: 'once', requestId: 'r1' });
   expect(await client.sendMessage({ text: 'once', requestId: 'r1' })).toEqual(first);
@@ -101,7 +101,7 @@ test("a retry with the same request ID returns the first response without publis
   expect(await client.sendMessage({ text: 'once', requestId: 'r2' })).toMatchObject({ id: 2 });
 });
 
-test("a retry of a pending request succeeds even if the first call is canceled", async () => {
+test('a retry of a pending request succeeds even if the first call is canceled', async () => {
   const { client, control } = await startTestServer(new FakeControl({ settled: false }));
   const caller = new AbortController();
   const first = client.sendMessage({ text: 'once', requestId: 'r' }, { signal: caller.signal });
@@ -114,7 +114,7 @@ test("a retry of a pending request succeeds even if the first call is canceled",
   expect(control.log.end).toBe(1);
 });
 
-test("SendMessage rejects a request ID that was used for a different message", async () => {
+test('SendMessage rejects a request ID that was used for a different message', async () => {
   const { client, control } = await startTestServer();
   await client.sendMessage({ text: 'one', requestId: 'r' });
   expect(await callError(client.sendMessage({ text: 'two', requestId: 'r' }))).toMatchObject({
@@ -124,13 +124,13 @@ test("SendMessage rejects a request ID that was used for a different message", a
   expect(control.log.end).toBe(1);
 });
 
-test("the request ID of a rejected request can be reused", async () => {
+test('the request ID of a rejected request can be reused', async () => {
   const { client } = await startTestServer();
   await callError(client.sendMessage({ text: '', requestId: 'r' }));
   expect(await client.sendMessage({ text: 'right', requestId: 'r' })).toMatchObject({ id: 1 });
 });
 
-test("IdempotencyCache evicts the oldest request ID when it is full", async () => {
+test('IdempotencyCache evicts the oldest request ID when it is full', async () => {
   const answers = new IdempotencyCache<number>(2);
   const ask = (id: string, answer: number) => answers.answer(id, '', () => Promise.resolve(answer));
   expect([await ask('a', 1), await ask('b', 2), await ask('c', 3)]).toEqual([1, 2, 3]);

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { callError, startTestServer } from './test-server.js';
 
-test("ListPeers paginates, and ListRoutes rejects a page token from ListPeers", async () => {
+test('ListPeers paginates, and ListRoutes rejects a page token from ListPeers', async () => {
   const { client } = await startTestServer();
   const addresses = [1, 2, 3, 4, 5].map((host) => `127.0.0.1:500${host}`);
   for (const address of addresses) await client.addPeer({ address });

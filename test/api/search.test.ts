@@ -37,7 +37,7 @@ const ended = (reason: SearchEndReason, fullMatchCount: number) => ({
   event: { $case: 'ended', value: { reason, fullMatchCount } },
 });
 
-test("SearchFiles streams the search ID, each match and the reason why the search ended", async () => {
+test('SearchFiles streams the search ID, each match and the reason why the search ended', async () => {
   const ann = await start();
   const stream = stepReader(ann.client.searchFiles({ keywords: ['file'] }));
   expect(await stream.next()).toEqual(started(1));
@@ -49,7 +49,7 @@ test("SearchFiles streams the search ID, each match and the reason why the searc
   expect(await stream.rest()).toEqual([match('cid', 1, 2), ended(SearchEndReason.SEARCH_END_REASON_FOUND, 2)]);
 });
 
-test("a search outlives its call, and a later call receives all of its matches", async () => {
+test('a search outlives its call, and a later call receives all of its matches', async () => {
   const ann = await start();
   const caller = new AbortController();
   const stream = stepReader(ann.client.searchFiles({ keywords: ['file'] }, { signal: caller.signal }));
@@ -66,14 +66,14 @@ test("a search outlives its call, and a later call receives all of its matches",
   ]);
 });
 
-test("a search that exhausts its budget ends with the reason EXHAUSTED", async () => {
+test('a search that exhausts its budget ends with the reason EXHAUSTED', async () => {
   const ann = await start();
   const stream = stepReader(ann.client.searchFiles({ keywords: ['file'], budget: 3n }));
   await stream.next();
   expect(await stream.rest()).toEqual([ended(SearchEndReason.SEARCH_END_REASON_EXHAUSTED, 0)]);
 });
 
-test("CancelSearch ends the search stream, is idempotent, and rejects an unknown search ID", async () => {
+test('CancelSearch ends the search stream, is idempotent, and rejects an unknown search ID', async () => {
   const ann = await start();
   const stream = stepReader(ann.client.searchFiles({ keywords: ['file'] }));
   await stream.next();
@@ -86,7 +86,7 @@ test("CancelSearch ends the search stream, is idempotent, and rejects an unknown
   });
 });
 
-test("WatchEvents reports search matches and the end of a search", async () => {
+test('WatchEvents reports search matches and the end of a search', async () => {
   const ann = await start();
   const { EVENT_KIND_FOUND, EVENT_KIND_SEARCH_FINISHED, EVENT_KIND_SEARCH_ENDED } = EventKind;
   const trace = stepReader(
@@ -114,12 +114,12 @@ test.each([
   ['an empty keyword', { keywords: [''] }, 'INVALID_REQUEST'],
   ['an excessive budget', { keywords: ['f'], budget: 2n ** 64n - 1n }, 'INVALID_REQUEST'],
   ['an unknown search ID', { searchId: 3 }, 'UNKNOWN_SEARCH'],
-])("SearchFiles rejects %s", async (_what, request, reason) => {
+])('SearchFiles rejects %s', async (_what, request, reason) => {
   const ann = await start();
   expect(await callError(stepReader(ann.client.searchFiles(request)).next())).toMatchObject({ reason });
 });
 
-test("SearchFiles fails with INVALID_STATE in simple mode", async () => {
+test('SearchFiles fails with INVALID_STATE in simple mode', async () => {
   const ann = await start({ strategy: 'simple' });
   expect(await callError(stepReader(ann.client.searchFiles({ keywords: ['f'] })).next())).toMatchObject({
     code: Status.FAILED_PRECONDITION,
@@ -127,14 +127,14 @@ test("SearchFiles fails with INVALID_STATE in simple mode", async () => {
   });
 });
 
-test("followSearch removes its listener when the search has ended", async () => {
+test('followSearch removes its listener when the search has ended', async () => {
   const control = new FakeControl();
   const search = { matches: [], endReason: 'found' } as unknown as Search;
   await followSearch(control, new ChangeNotifier(control, control.closing), search, undefined).next();
   expect(control.listeners).toBe(0);
 });
 
-test("SearchFiles fails with CLOSED when the node closes", async () => {
+test('SearchFiles fails with CLOSED when the node closes', async () => {
   const ann = await start();
   const stream = stepReader(ann.client.searchFiles({ keywords: ['f'] }));
   await stream.next();

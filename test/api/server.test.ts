@@ -27,13 +27,13 @@ function failure(host: string, port = 0): Promise<unknown> {
   );
 }
 
-test("a server that is started on port 0 reports the bound port", async () => {
+test('a server that is started on port 0 reports the bound port', async () => {
   const { server, client } = await startTestServer();
   expect(server.address).toMatch(/^127\.0\.0\.1:[1-9]\d*$/);
   expect((await client.getNode({})).node?.name).toBe('ann');
 });
 
-test("the server rejects a call that is addressed to another node", async () => {
+test('the server rejects a call that is addressed to another node', async () => {
   const { client, control } = await startTestServer();
   const callFor = (name: string) => ({ metadata: Metadata({ 'peerster-node': name }) });
   expect((await client.getNode({}, callFor('ann'))).node?.name).toBe('ann');
@@ -47,12 +47,15 @@ test("the server rejects a call that is addressed to another node", async () => 
   expect(control.query((node) => node.nextId('ann'))).toBe(1);
 });
 
-test.each(['127.0.0.1', '127.1.2.3', 'localhost', '::1', '[::1]'])("the server binds to the loopback address %s without -insecure", async (host) => {
-  expect(await failure(host)).toBeUndefined();
-});
+test.each(['127.0.0.1', '127.1.2.3', 'localhost', '::1', '[::1]'])(
+  'the server binds to the loopback address %s without -insecure',
+  async (host) => {
+    expect(await failure(host)).toBeUndefined();
+  },
+);
 
 test.each(['0.0.0.0', '::', '192.0.2.1', 'example.org', '127.0.0.1.example.org', '::ffff:192.0.2.1'])(
-  "the server refuses to bind to %s without -insecure",
+  'the server refuses to bind to %s without -insecure',
   async (host) => {
     const error = (await failure(host)) as PeersterError;
     expect(error).toBeInstanceOf(PeersterError);
@@ -61,12 +64,12 @@ test.each(['0.0.0.0', '::', '192.0.2.1', 'example.org', '127.0.0.1.example.org',
   },
 );
 
-test("the server binds to the wildcard address with -insecure", async () => {
+test('the server binds to the wildcard address with -insecure', async () => {
   const { client } = await startTestServer(new FakeControl(), { host: '0.0.0.0', insecure: true });
   expect((await client.getNode({})).node?.name).toBe('ann');
 });
 
-test("serveNode explains that the port is in use", async () => {
+test('serveNode explains that the port is in use', async () => {
   const other = createTcpServer();
   const port = await new Promise<number>((resolve) =>
     other.listen(0, '127.0.0.1', () => resolve((other.address() as { port: number }).port)),
@@ -79,7 +82,7 @@ test("serveNode explains that the port is in use", async () => {
   );
 });
 
-test("listen explains that the port is in use if another server takes it during startup", async () => {
+test('listen explains that the port is in use if another server takes it during startup', async () => {
   const other = createTcpServer();
   const { server } = await startTestServer();
   await server.close(); // Free the port.
@@ -94,7 +97,7 @@ test("listen explains that the port is in use if another server takes it during 
   other.close();
 });
 
-test("serveNode explains that the address is not assigned to this machine", async () => {
+test('serveNode explains that the address is not assigned to this machine', async () => {
   const options = { host: '192.0.2.1', port: 0, version: '1', insecure: true };
   await expect(serveNode(new FakeControl(), options)).rejects.toMatchObject({
     code: 'INVALID_ADDRESS',
@@ -102,7 +105,7 @@ test("serveNode explains that the address is not assigned to this machine", asyn
   });
 });
 
-test("a client that leaks connections does not lock out other clients", async () => {
+test('a client that leaks connections does not lock out other clients', async () => {
   const { server, client } = await startTestServer();
   const port = Number(server.address.split(':')[1]);
   const idle = Array.from({ length: LIMITS.apiConnections }, () => connect(port, '127.0.0.1').on('error', () => {}));
@@ -113,7 +116,7 @@ test("a client that leaks connections does not lock out other clients", async ()
   for (const socket of idle) socket.destroy();
 });
 
-test("the server closes a connection that has been idle for ten minutes", async () => {
+test('the server closes a connection that has been idle for ten minutes', async () => {
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'Date'] });
   try {
     const { server } = await startTestServer();
@@ -126,7 +129,7 @@ test("the server closes a connection that has been idle for ten minutes", async 
   }
 });
 
-test("the server refuses calls on a connection with too many unread responses", async () => {
+test('the server refuses calls on a connection with too many unread responses', async () => {
   const { server, control } = await startTestServer();
   for (let id = 1; id <= 200; id++) control.accept('bob', 'x'.repeat(8_000));
   const session = connectHttp2(`http://${server.address}`, { settings: { initialWindowSize: 0 } });
@@ -145,7 +148,7 @@ test("the server refuses calls on a connection with too many unread responses", 
   session.destroy();
 });
 
-test("every open call fails with UNAVAILABLE when the node closes", async () => {
+test('every open call fails with UNAVAILABLE when the node closes', async () => {
   const { client, control, server } = await startTestServer();
   const watches = [stepReader(client.watchRumors({})), stepReader(client.watchEvents({}))];
   for (const watch of watches) await watch.next();
@@ -159,7 +162,7 @@ test("every open call fails with UNAVAILABLE when the node closes", async () => 
   await server.close();
 });
 
-test("new calls to a closing node fail with UNAVAILABLE", async () => {
+test('new calls to a closing node fail with UNAVAILABLE', async () => {
   const { client, control } = await startTestServer();
   control.close();
   expect(await callError(client.sendMessage({ text: 'x' }))).toMatchObject({
@@ -168,7 +171,7 @@ test("new calls to a closing node fail with UNAVAILABLE", async () => {
   });
 });
 
-test("a SendMessage call that is waiting for ID recovery fails when the node closes", async () => {
+test('a SendMessage call that is waiting for ID recovery fails when the node closes', async () => {
   const control = new FakeControl({ settled: false });
   const { client } = await startTestServer(control);
   const call = callError(client.sendMessage({ text: 'x', requestId: 'r' }));
@@ -177,7 +180,7 @@ test("a SendMessage call that is waiting for ID recovery fails when the node clo
   expect(await call).toMatchObject({ code: Status.UNAVAILABLE, reason: 'CLOSED' });
 });
 
-test("the server closes even if a watcher has stopped reading", async () => {
+test('the server closes even if a watcher has stopped reading', async () => {
   const { client, server, control } = await startTestServer();
   for (let i = 0; i < 30_000; i++) control.accept('bob', 'x'.repeat(100));
   await stepReader(client.watchRumors({ fromBeginning: true })).next();
@@ -186,13 +189,13 @@ test("the server closes even if a watcher has stopped reading", async () => {
   await expect(client.getNode({})).rejects.toMatchObject({ code: Status.UNAVAILABLE });
 });
 
-test("closing the server is idempotent and releases the port immediately", async () => {
+test('closing the server is idempotent and releases the port immediately', async () => {
   const server = await serveNode(new FakeControl(), { host: '127.0.0.1', port: 0, version: '1', insecure: false });
   await Promise.all([server.close(), server.close()]);
   expect(await failure('127.0.0.1', Number(server.address.split(':')[1]))).toBeUndefined();
 });
 
-test("the health service reports SERVING until the node closes", async () => {
+test('the health service reports SERVING until the node closes', async () => {
   const { channel, control } = await startTestServer();
   const health = createClient(HealthDefinition, channel);
   for (const service of ['', 'peerster.v1.NodeService'])
@@ -208,7 +211,7 @@ test("the health service reports SERVING until the node closes", async () => {
   expect(await watch.next()).toEqual({ status: NOT_SERVING });
 });
 
-test("the health service reports NOT_SERVING until the node can assign rumor IDs", async () => {
+test('the health service reports NOT_SERVING until the node can assign rumor IDs', async () => {
   const { channel, control } = await startTestServer(new FakeControl({ settled: false }));
   const health = createClient(HealthDefinition, channel);
   expect(await health.check({})).toEqual({ status: NOT_SERVING });

@@ -9,7 +9,7 @@ import { callError, collect, messagesOf, startTestServer, stepReader } from './t
 
 const BEGINNING = { fromBeginning: true } as const;
 
-test("the first WatchRumors response confirms the subscription and carries a resume token", async () => {
+test('the first WatchRumors response confirms the subscription and carries a resume token', async () => {
   const { client, control } = await startTestServer();
   control.accept('bob', 'before');
   const watch = stepReader(client.watchRumors({}));
@@ -18,7 +18,7 @@ test("the first WatchRumors response confirms the subscription and carries a res
   expect(positionOf(resumeToken)).toBe(1);
 });
 
-test("a watcher that is up to date receives each message in a separate response with a resume token", async () => {
+test('a watcher that is up to date receives each message in a separate response with a resume token', async () => {
   const { client, control } = await startTestServer();
   const watch = stepReader(client.watchRumors({}));
   await watch.next();
@@ -29,7 +29,7 @@ test("a watcher that is up to date receives each message in a separate response 
   expect(responses.map(({ resumeToken }) => positionOf(resumeToken))).toEqual([1, 2, 3]);
 });
 
-test("a watcher that is catching up receives all messages in order, in batches", async () => {
+test('a watcher that is catching up receives all messages in order, in batches', async () => {
   const { client, control } = await startTestServer();
   for (let i = 0; i < 1_000; i++) control.accept('bob', String(i));
   const watch = stepReader(client.watchRumors(BEGINNING));
@@ -42,7 +42,7 @@ test("a watcher that is catching up receives all messages in order, in batches",
   expect(all.map(({ text }) => text)).toEqual(Array.from({ length: 1_000 }, (_, i) => String(i)));
 });
 
-test("a watch that is interrupted and resumed neither loses nor repeats messages", async () => {
+test('a watch that is interrupted and resumed neither loses nor repeats messages', async () => {
   const bursts = fc.array(
     fc.record({ accepted: fc.integer({ min: 1, max: 60 }), read: fc.integer({ min: 0, max: 3 }) }),
     {
@@ -75,7 +75,7 @@ test("a watch that is interrupted and resumed neither loses nor repeats messages
   );
 });
 
-test("a filtered watch returns only matching messages, and its resume token skips the other messages", async () => {
+test('a filtered watch returns only matching messages, and its resume token skips the other messages', async () => {
   const { client, control } = await startTestServer();
   for (let i = 0; i < 500; i++) control.accept(i % 100 === 0 ? 'bob' : 'cid', String(i));
   const watch = stepReader(client.watchRumors({ ...BEGINNING, filter: { origin: 'bob' } }));
@@ -88,7 +88,7 @@ test("a filtered watch returns only matching messages, and its resume token skip
   expect(positionOf(response.resumeToken)).toBe(502);
 });
 
-test("a watch whose filter matches nothing in a long log reports progress up to the end of the log", async () => {
+test('a watch whose filter matches nothing in a long log reports progress up to the end of the log', async () => {
   const { client, control } = await startTestServer();
   for (let i = 0; i < 30_000; i++) control.accept('cid', 'x');
   const progressInterval = { seconds: 0n, nanos: 100_000_000 };
@@ -99,7 +99,7 @@ test("a watch whose filter matches nothing in a long log reports progress up to 
   expect(response.event).toEqual({ $case: 'progress', value: {} });
 });
 
-test("an idle watch sends periodic progress responses", async () => {
+test('an idle watch sends periodic progress responses', async () => {
   const { client } = await startTestServer();
   const watch = stepReader(client.watchRumors({ progressInterval: { seconds: 0n, nanos: 100_000_000 } }));
   await watch.next();
@@ -117,7 +117,7 @@ test.each([
   ['an earlier incarnation', () => resumeTokenAt(['old'], 'zeroth-run')],
   ['beyond the end of a restored log', () => resumeTokenAt(['new', 'and lost'])],
   ['a log that has since diverged', () => resumeTokenAt(['lost'])],
-])("a resume token from %s restarts the watch at the beginning and sets log_reset", async (_what, next) => {
+])('a resume token from %s restarts the watch at the beginning and sets log_reset', async (_what, next) => {
   const { client, control } = await startTestServer();
   control.accept('bob', 'new');
   const watch = stepReader(client.watchRumors({ resumeToken: await next() }));
@@ -125,7 +125,7 @@ test.each([
   expect((await collect(watch, 1)).map(({ text }) => text)).toEqual(['new']);
 });
 
-test("WatchRumors fails with OUT_OF_RANGE and reports the oldest offset if the resume token has expired", async () => {
+test('WatchRumors fails with OUT_OF_RANGE and reports the oldest offset if the resume token has expired', async () => {
   const control = new FakeControl({ log: new MessageLog(10) });
   const { client } = await startTestServer(control);
   const { resumeToken } = (await client.getNode({})).node as Node;
@@ -137,7 +137,7 @@ test("WatchRumors fails with OUT_OF_RANGE and reports the oldest offset if the r
   });
 });
 
-test("a watch fails with RESUME_TOKEN_EXPIRED when it falls behind the retained log", async () => {
+test('a watch fails with RESUME_TOKEN_EXPIRED when it falls behind the retained log', async () => {
   const control = new FakeControl({ log: new MessageLog(2_000) });
   const { client } = await startTestServer(control);
   const watch = stepReader(client.watchRumors({}));
@@ -168,12 +168,12 @@ test.each([
     Status.INVALID_ARGUMENT,
     'INVALID_REQUEST',
   ],
-])("WatchRumors rejects %s", async (_what, request, code, reason) => {
+])('WatchRumors rejects %s', async (_what, request, code, reason) => {
   const { client } = await startTestServer();
   expect(await callError(stepReader(client.watchRumors(request)).next())).toMatchObject({ code, reason });
 });
 
-test("the maximum progress_interval does not overflow the progress timer", async () => {
+test('the maximum progress_interval does not overflow the progress timer', async () => {
   const { client, control } = await startTestServer();
   const watch = stepReader(client.watchRumors({ progressInterval: { seconds: 315_576_000_000n, nanos: 0 } }));
   await watch.next();
@@ -182,7 +182,7 @@ test("the maximum progress_interval does not overflow the progress timer", async
   expect((await watch.next()).event?.$case).toBe('batch');
 });
 
-test("the server applies backpressure to a stalled watcher and later delivers every message", async () => {
+test('the server applies backpressure to a stalled watcher and later delivers every message', async () => {
   const control = new FakeControl();
   let furthest = 0;
   const read = control.log.at.bind(control.log);
@@ -202,7 +202,7 @@ test("the server applies backpressure to a stalled watcher and later delivers ev
   expect(all.every(({ offset }, index) => Number(offset) === index + 1)).toBe(true);
 });
 
-test("the server removes its listener after the last watcher disconnects", async () => {
+test('the server removes its listener after the last watcher disconnects', async () => {
   const { client, control } = await startTestServer();
   const callers = Array.from({ length: 3 }, () => new AbortController());
   const watches = callers.map(({ signal }) => stepReader(client.watchRumors({}, { signal })));

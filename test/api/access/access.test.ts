@@ -22,7 +22,7 @@ test.each<[string, string, (client: NodeClient) => Promise<unknown>, readonly st
   ['SendMessage', 'SendMessage', (client) => client.sendMessage({ text: 'x' }), ['write', 'admin']],
   ['sharing a file by path', 'ShareFile', (client) => client.shareFile(byPath('x')), ['admin']],
   ['Shutdown', 'Shutdown', (client) => client.shutdown({}), ['admin']],
-])("%s is allowed only for callers with a sufficient scope", async (action, method, call, allowed) => {
+])('%s is allowed only for callers with a sufficient scope', async (action, method, call, allowed) => {
   const { server, directory } = await startSecureServer();
   for (const scope of ['read', 'write', 'admin'] as const) {
     const answer = call(connectWith(server.address, await makeClientDirectory(directory, scope)));
@@ -39,7 +39,7 @@ test.each<[string, string, (client: NodeClient) => Promise<unknown>, readonly st
   }
 });
 
-test("a caller cannot raise its scope with the peerster-scope header", async () => {
+test('a caller cannot raise its scope with the peerster-scope header', async () => {
   const { server, directory } = await startSecureServer();
   const client = connectWith(server.address, await makeClientDirectory(directory, 'write'), '', {
     'peerster-scope': 'admin',
@@ -47,7 +47,7 @@ test("a caller cannot raise its scope with the peerster-scope header", async () 
   await expect(client.shareFile(byPath('x'))).rejects.toMatchObject({ code: Status.PERMISSION_DENIED });
 });
 
-test("a caller can lower its scope with the peerster-scope header, as the network server does when forwarding", async () => {
+test('a caller can lower its scope with the peerster-scope header, as the network server does when forwarding', async () => {
   const { server, directory } = await startSecureServer();
   const admin = await makeClientDirectory(directory, 'admin');
   const callAs = (scope: string) =>
@@ -57,7 +57,7 @@ test("a caller can lower its scope with the peerster-scope header, as the networ
     await expect(callAs(scope)).rejects.not.toMatchObject({ code: Status.PERMISSION_DENIED });
 });
 
-test("the server explains why it rejects a missing, foreign or expired certificate, or a plaintext call", async () => {
+test('the server explains why it rejects a missing, foreign or expired certificate, or a plaintext call', async () => {
   const { server, directory } = await startSecureServer();
   const other = await startSecureServer();
   const foreign = await makeClientDirectory(other.directory, 'admin');
@@ -89,7 +89,7 @@ test("the server explains why it rejects a missing, foreign or expired certifica
   }
 });
 
-test("the server rejects calls on an open connection after the client certificate expires", async () => {
+test('the server rejects calls on an open connection after the client certificate expires', async () => {
   const { server, directory } = await startSecureServer();
   const client = connectWith(server.address, await makeClientDirectory(directory, 'read', 1));
   await client.getNode({});
@@ -101,7 +101,7 @@ test("the server rejects calls on an open connection after the client certificat
   }
 });
 
-test("a bearer token grants its configured scope, with or without TLS", async () => {
+test('a bearer token grants its configured scope, with or without TLS', async () => {
   const tokenFile = makeTokenFile('# for the harness\nread  looks-only # of the dashboard\n\nall-of-it\n');
   const secure = await startSecureServer({ tokenFile });
   const plain = await startTestServer(new FakeControl(), { tokenFile });
@@ -128,7 +128,7 @@ test("a bearer token grants its configured scope, with or without TLS", async ()
   );
 });
 
-test("a watch fails with UNAUTHENTICATED when its token is revoked", async () => {
+test('a watch fails with UNAUTHENTICATED when its token is revoked', async () => {
   const tokenFile = makeTokenFile('read of-bob\nof-alice');
   const { server } = await startTestServer(new FakeControl(), { tokenFile });
   const [bob, alice] = ['of-bob', 'of-alice'].map((token) =>
@@ -144,7 +144,7 @@ test("a watch fails with UNAUTHENTICATED when its token is revoked", async () =>
   expect(await alice.next()).toMatchObject({ event: { $case: 'batch' } });
 });
 
-test("AccessControl uses one timer for all calls and stops it after the last call ends", () => {
+test('AccessControl uses one timer for all calls and stops it after the last call ends', () => {
   const tokenFile = makeTokenFile('secret');
   const access = new AccessControl(false, new TokenFile(tokenFile));
   vi.useFakeTimers();
@@ -168,34 +168,39 @@ test("AccessControl uses one timer for all calls and stops it after the last cal
   }
 });
 
-test.each(['TLSv1.2', 'TLSv1.3'] as const)("a resumed %s session does not bypass client certificate verification", async (version) => {
-  const { server, directory } = await startSecureServer();
-  const [ca, cert, key] = ['ca.pem', 'client.pem', 'client-key.pem'].map((file) => readFileSync(join(directory, file)));
-  const call = async (options: SecureClientSessionOptions) => {
-    const versions = { minVersion: version, maxVersion: version };
-    const client = connectHttp2(`https://127.0.0.1:${server.port}`, {
-      ca,
-      servername: 'peerster',
-      ...versions,
-      ...options,
-    });
-    const request = client.request({
-      ':method': 'POST',
-      ':path': '/peerster.v1.NodeService/GetNode',
-      'content-type': 'application/grpc',
-    });
-    request.end(Buffer.alloc(5));
-    const [headers] = (await once(request, 'response')) as [Record<string, string>];
-    const session = (client.socket as TLSSocket).getSession();
-    client.destroy();
-    return { refusal: headers['grpc-message'], session };
-  };
-  const { refusal, session } = await call({ cert, key });
-  expect([refusal, session]).toEqual([undefined, expect.any(Buffer)]);
-  expect((await call({ session })).refusal).toContain('missing%20client%20certificate');
-});
+test.each(['TLSv1.2', 'TLSv1.3'] as const)(
+  'a resumed %s session does not bypass client certificate verification',
+  async (version) => {
+    const { server, directory } = await startSecureServer();
+    const [ca, cert, key] = ['ca.pem', 'client.pem', 'client-key.pem'].map((file) =>
+      readFileSync(join(directory, file)),
+    );
+    const call = async (options: SecureClientSessionOptions) => {
+      const versions = { minVersion: version, maxVersion: version };
+      const client = connectHttp2(`https://127.0.0.1:${server.port}`, {
+        ca,
+        servername: 'peerster',
+        ...versions,
+        ...options,
+      });
+      const request = client.request({
+        ':method': 'POST',
+        ':path': '/peerster.v1.NodeService/GetNode',
+        'content-type': 'application/grpc',
+      });
+      request.end(Buffer.alloc(5));
+      const [headers] = (await once(request, 'response')) as [Record<string, string>];
+      const session = (client.socket as TLSSocket).getSession();
+      client.destroy();
+      return { refusal: headers['grpc-message'], session };
+    };
+    const { refusal, session } = await call({ cert, key });
+    expect([refusal, session]).toEqual([undefined, expect.any(Buffer)]);
+    expect((await call({ session })).refusal).toContain('missing%20client%20certificate');
+  },
+);
 
-test("a TLS port rejects a token that is sent in plaintext", async () => {
+test('a TLS port rejects a token that is sent in plaintext', async () => {
   const tokenFile = makeTokenFile('secret');
   const { server } = await startSecureServer({ tokenFile });
   expect(await callError(connectWith(server.address, '', 'secret').getNode({}))).toMatchObject({
@@ -203,7 +208,7 @@ test("a TLS port rejects a token that is sent in plaintext", async () => {
   });
 });
 
-test("the server keeps running when a client resets a stream that is being rejected", async () => {
+test('the server keeps running when a client resets a stream that is being rejected', async () => {
   const { server, client } = await startTestServer(new FakeControl(), { tokenFile: join(newDirectory(), 'tokens') });
   const settings = '000000040000000000';
   const headers = '000009010400000001838604022f78010178'; // HEADERS frame for `POST /x`.
@@ -218,14 +223,14 @@ test("the server keeps running when a client resets a stream that is being rejec
   socket.destroy();
 });
 
-test("the health service allows Check without credentials but rejects Watch", async () => {
+test('the health service allows Check without credentials but rejects Watch', async () => {
   const { channel } = await startSecureServer();
   const health = createClient(HealthDefinition, channel);
   expect(await health.check({})).toEqual({ status: 1 });
   await expect(stepReader(health.watch({})).next()).rejects.toMatchObject({ code: Status.UNAUTHENTICATED });
 });
 
-test("call metrics count rejected calls of known methods and ignore unknown methods", async () => {
+test('call metrics count rejected calls of known methods and ignore unknown methods', async () => {
   const ended: [path: string, status: Status][] = [];
   const calls = {
     add: () => {},
@@ -253,19 +258,19 @@ const methods = [...REGISTRY].flatMap((type) =>
   type.kind === 'service' ? type.methods.map(({ name }) => `/${type.typeName}/${name}`) : [],
 );
 
-test("every API method has a required scope", () => {
+test('every API method has a required scope', () => {
   expect(methods).toContain('/peerster.v1.NodeService/SendMessage');
   expect(methods.filter((path) => neededScope(path) === undefined)).toEqual([]);
 });
 
-test("only the health probes are public", () => {
+test('only the health probes are public', () => {
   expect(methods.filter((path) => neededScope(path) === 'public')).toEqual([
     '/grpc.health.v1.Health/Check',
     '/grpc.health.v1.Health/List',
   ]);
 });
 
-test("only Shutdown and AttachmentService methods require the admin scope", () => {
+test('only Shutdown and AttachmentService methods require the admin scope', () => {
   const highest = methods.filter((path) => neededScope(path) === 'admin');
   expect(highest.filter((path) => !path.startsWith('/peerster.v1alpha.AttachmentService/'))).toEqual([
     '/peerster.v1.NodeService/Shutdown',

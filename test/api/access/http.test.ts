@@ -60,7 +60,7 @@ async function startSecureWeb(port?: number) {
 test.each([
   ['on the gRPC port', undefined],
   ['on a separate port', 0],
-])("HTTPS calls %s require a certificate with a sufficient scope", async (_, port) => {
+])('HTTPS calls %s require a certificate with a sufficient scope', async (_, port) => {
   const { web, directory, server } = await startSecureWeb(port);
   expect(web.url).toMatch(/^https:/);
   const method = `${web.url}/peerster.v1.NodeService/SendMessage`;
@@ -82,7 +82,7 @@ test.each([
   expect((await connectWith(server.address, directory).getNode({})).node?.name).toBe('ann');
 });
 
-test("a login link stores its token in a cookie that authenticates later same-origin requests", async () => {
+test('a login link stores its token in a cookie that authenticates later same-origin requests', async () => {
   const { web, directory } = await startSecureWeb();
   const opened = await askSecurely(`${web.url}/?token=secret`, directory, { anonymous: true });
   expect([opened.status, opened.headers.location]).toEqual([303, './']);
@@ -105,7 +105,7 @@ test("a login link stores its token in a cookie that authenticates later same-or
   ).toBe(403);
 });
 
-test("a stale token does not override a valid certificate, and the higher of two valid scopes applies", async () => {
+test('a stale token does not override a valid certificate, and the higher of two valid scopes applies', async () => {
   const { web, directory } = await startSecureWeb();
   const method = `${web.url}/peerster.v1.NodeService/SendMessage`;
   const reader = await makeClientDirectory(directory, 'read');
@@ -117,7 +117,7 @@ test("a stale token does not override a valid certificate, and the higher of two
   ]);
 });
 
-test("open HTTP calls fail with UNAUTHENTICATED when their token is revoked", async () => {
+test('open HTTP calls fail with UNAUTHENTICATED when their token is revoked', async () => {
   const tokenFile = makeTokenFile('of-alice\nof-bob');
   const control = new FakeControl();
   control.files.shareBytes = async (_, pieces) => {
@@ -156,7 +156,7 @@ test("open HTTP calls fail with UNAUTHENTICATED when their token is revoked", as
     expect([answer.status, await answer.text()]).toEqual([401, expect.stringMatching(reason)]);
 });
 
-test("a TLS port redirects plaintext page requests to HTTPS and rejects plaintext API calls", async () => {
+test('a TLS port redirects plaintext page requests to HTTPS and rejects plaintext API calls', async () => {
   const { server } = await startSecureWeb();
   const url = `http://${server.address}`;
   expect(await ask(url)).toMatchObject({ status: 308, headers: { location: `https://${server.address}/` } });

@@ -8,7 +8,7 @@ afterEach(() => void vi.restoreAllMocks());
 
 const open = (text: string) => new TokenFile(makeTokenFile(text));
 
-test("TokenFile ignores whitespace, comments, a byte order mark and CRLF line endings", () => {
+test('TokenFile ignores whitespace, comments, a byte order mark and CRLF line endings', () => {
   const tokens = open('\uFEFF# issue#5\r\n\r\n  read \t one  # of ann\r\ntwo\r\n');
   expect(['one', 'two', 'read', '', 'two\r'].map((token) => tokens.find(token))).toEqual([
     'read',
@@ -24,13 +24,13 @@ test.each([
   ['a token with a # character', 'admin half#half\n'],
   ['an unknown scope', 'reader one\n'],
   ['two tokens on a line', 'read one two\n'],
-])("TokenFile rejects a file that contains %s", (_, text) => {
+])('TokenFile rejects a file that contains %s', (_, text) => {
   expect(() => open(text)).toThrow(
     /cannot load token file .*: line 1: (expected "TOKEN" or "SCOPE TOKEN"|a token must not contain "#")/,
   );
 });
 
-test("TokenFile warns once and keeps the old tokens after a bad edit, and rejects all tokens if the file is deleted", () => {
+test('TokenFile warns once and keeps the old tokens after a bad edit, and rejects all tokens if the file is deleted', () => {
   const tokens = open('read one\n');
   const faults: string[] = [];
   tokens.onFault = (fault) => void faults.push(fault);

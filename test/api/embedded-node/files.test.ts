@@ -35,8 +35,8 @@ async function followed(
   }
 }
 
-describe("EmbeddedNode.files", () => {
-  test("a shared file can be listed, downloaded with progress reports, and read", async () => {
+describe('EmbeddedNode.files', () => {
+  test('a shared file can be listed, downloaded with progress reports, and read', async () => {
     const [a, b] = await pair();
     const bytes = seededBytes(100 * 8_192 + 1);
     mkdirSync(join(directory, 'shared'));
@@ -65,7 +65,7 @@ describe("EmbeddedNode.files", () => {
     expect(Buffer.compare(Buffer.concat(pieces), bytes)).toBe(0);
   });
 
-  test("a download without sources uses the nodes that a search found", async () => {
+  test('a download without sources uses the nodes that a search found', async () => {
     const [a, b] = await pair();
     await a.files.shareBytes('a film', seededBytes(5));
     for await (const { metahash, node } of b.search(['film'], { budget: 4 })) {
@@ -79,7 +79,7 @@ describe("EmbeddedNode.files", () => {
     expect(readFileSync(join(directory, 'B', 'copy'))).toHaveLength(5);
   });
 
-  test("a download outlives its reader and fails with DOWNLOAD_CANCELED when it is canceled", async () => {
+  test('a download outlives its reader and fails with DOWNLOAD_CANCELED when it is canceled', async () => {
     const [a, b] = await pair({ uploadRate: 10 });
     const { metahash } = await a.files.shareBytes('film', seededBytes(200 * 8_192));
     const caller = new AbortController();
@@ -94,7 +94,7 @@ describe("EmbeddedNode.files", () => {
     expect(() => b.files.read(metahash)).toThrow(expect.objectContaining({ reason: 'INVALID_STATE' }));
   });
 
-  test("downloaded chunks persist in the data directory across a restart", async () => {
+  test('downloaded chunks persist in the data directory across a restart', async () => {
     const data = join(directory, 'data');
     const [a] = await pair();
     const { metahash } = await a.files.shareBytes('film', seededBytes(40 * 8_192));
@@ -111,7 +111,7 @@ describe("EmbeddedNode.files", () => {
     });
   });
 
-  test("a restarted node serves its stored chunks before any local call accesses its files", async () => {
+  test('a restarted node serves its stored chunks before any local call accesses its files', async () => {
     const directories = { data: join(directory, 'data') };
     const first = await start('A', { directories });
     const { metahash } = await first.files.shareBytes('film', seededBytes(40 * 8_192));
@@ -125,7 +125,7 @@ describe("EmbeddedNode.files", () => {
     });
   });
 
-  test("share accepts a path in another Unicode normalization form, but prefers an exact match", async () => {
+  test('share accepts a path in another Unicode normalization form, but prefers an exact match', async () => {
     const node = await start('A');
     mkdirSync(join(directory, 'shared', 'e\u0301te\u0301'), { recursive: true });
     writeFileSync(join(directory, 'shared', 'e\u0301te\u0301', 'Rene\u0301'), 'NFD');
@@ -134,7 +134,7 @@ describe("EmbeddedNode.files", () => {
     expect(await node.files.share('e\u0301te\u0301/Ren\u00e9')).toMatchObject({ size: 4 });
   });
 
-  test("the file methods reject a missing file, an empty file, a missing source and an invalid metahash", async () => {
+  test('the file methods reject a missing file, an empty file, a missing source and an invalid metahash', async () => {
     const node = await start('A');
     await expect(node.files.share('nothing')).rejects.toMatchObject({ reason: 'UNKNOWN_FILE' });
     await expect(node.files.shareBytes('empty', new Uint8Array(0))).rejects.toMatchObject({ reason: 'INVALID_FILE' });

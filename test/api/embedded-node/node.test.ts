@@ -9,8 +9,8 @@ import { encode } from '../../../src/wire/codec.js';
 import { rejectionOf } from '../../support/rejection.js';
 import { startNode } from './test-nodes.js';
 
-describe("EmbeddedNode", () => {
-  test("a node opens with only a name and uses a free loopback port", async () => {
+describe('EmbeddedNode', () => {
+  test('a node opens with only a name and uses a free loopback port', async () => {
     const node = await startNode('A');
     expect(node.name).toBe('A');
     expect(node.gossipAddress).toMatch(/^127\.0\.0\.1:[1-9]\d*$/);
@@ -18,7 +18,7 @@ describe("EmbeddedNode", () => {
     expect(node.peers()).toEqual([]);
   });
 
-  test("a node uses the tree strategy by default and rejects mongering-only settings", async () => {
+  test('a node uses the tree strategy by default and rejects mongering-only settings', async () => {
     const a = await startNode('A');
     const b = await startNode('B', { peers: [a.gossipAddress] });
     let coins = 0;
@@ -36,7 +36,7 @@ describe("EmbeddedNode", () => {
     await startNode('D', { settings: { coin: 0.3 }, strategy: 'mongering' });
   });
 
-  test("open rejects an unknown strategy name and a path to a strategy file", async () => {
+  test('open rejects an unknown strategy name and a path to a strategy file', async () => {
     const refused = (strategy: string) => rejectionOf(EmbeddedNode.open({ name: 'A', strategy: strategy as 'tree' }));
     expect((await refused('treee')).message).toBe('unknown dissemination strategy "treee"; did you mean "tree"?');
     expect((await refused('./my-strategy.ts')).message).toMatch(
@@ -51,7 +51,7 @@ describe("EmbeddedNode", () => {
       'strategy: the strategy must be an object such as { onRumor(rumor, from) { … } }, got a promise',
     ],
     [() => ({ onRumour: () => {} }), 'strategy: unknown strategy callback "onRumour"; did you mean "onRumor"?'],
-  ])("open rejects a factory that returns an invalid strategy: %s", async (create, message) => {
+  ])('open rejects a factory that returns an invalid strategy: %s', async (create, message) => {
     const strategy = create as unknown as () => object;
     expect(await rejectionOf(EmbeddedNode.open({ name: 'A', strategy }))).toMatchObject({
       reason: 'INVALID_REQUEST',
@@ -59,7 +59,7 @@ describe("EmbeddedNode", () => {
     });
   });
 
-  test("sent messages appear in the log and in the version vector", async () => {
+  test('sent messages appear in the log and in the version vector', async () => {
     const node = await startNode('A');
     expect(await node.send('one')).toMatchObject({
       origin: 'A',
@@ -76,7 +76,7 @@ describe("EmbeddedNode", () => {
     expect(node.versionVector()).toEqual({ A: 2 });
   });
 
-  test("awaitRumors resolves when a rumor arrives from another node", async () => {
+  test('awaitRumors resolves when a rumor arrives from another node', async () => {
     const a = await startNode('A');
     const b = await startNode('B', { peers: [a.gossipAddress] });
     await b.send('hello');
@@ -86,7 +86,7 @@ describe("EmbeddedNode", () => {
     expect(a.peers()).toEqual([{ address: b.gossipAddress, configured: false, lastHeard: expect.any(Date) as Date }]);
   });
 
-  test("a node delivers a private message once it has learned a route to the destination", async () => {
+  test('a node delivers a private message once it has learned a route to the destination', async () => {
     const a = await startNode('A');
     const b = await startNode('B', { peers: [a.gossipAddress] });
     await expect(a.send('too early', { to: 'B' })).rejects.toMatchObject({ reason: 'NO_ROUTE' });
@@ -103,7 +103,7 @@ describe("EmbeddedNode", () => {
     });
   });
 
-  test("search yields each match and ends after the search timeout", async () => {
+  test('search yields each match and ends after the search timeout', async () => {
     const node = await startNode('A', { settings: { searchTimeout: 50 } });
     const search = node.search(['f'], { budget: 3 });
     const first = search.next();
@@ -118,7 +118,7 @@ describe("EmbeddedNode", () => {
     stranger.close();
   });
 
-  test("search is canceled by its signal and rejects an empty keyword", async () => {
+  test('search is canceled by its signal and rejects an empty keyword', async () => {
     const node = await startNode('A');
     const ends: string[] = [];
     node.onEvent(['search-ended'], (event) => ends.push(event.kind === 'search-ended' ? event.reason : ''));
@@ -130,7 +130,7 @@ describe("EmbeddedNode", () => {
     await expect(node.search(['']).next()).rejects.toMatchObject({ reason: 'INVALID_REQUEST' });
   });
 
-  test("a node disseminates rumors with a custom strategy", async () => {
+  test('a node disseminates rumors with a custom strategy', async () => {
     const toAll: StrategyFactory = (node) => ({
       onRumor: (rumor) => void Array.from(node.peers, (peer) => node.send(rumor, peer)),
     });
@@ -142,7 +142,7 @@ describe("EmbeddedNode", () => {
     expect(others.map((node) => node.messages()[0]?.receivedFrom)).toEqual(Array(3).fill(author.gossipAddress));
   });
 
-  test("awaitRumors rejects when its signal is aborted or the node closes", async () => {
+  test('awaitRumors rejects when its signal is aborted or the node closes', async () => {
     const node = await startNode('A');
     const caller = new AbortController();
     const given = node.awaitRumors({ B: 1 }, { signal: caller.signal });
@@ -153,7 +153,7 @@ describe("EmbeddedNode", () => {
     expect((await rejectionOf(kept)).reason).toBe('CLOSED');
   });
 
-  test("watch yields each new message once and skips earlier messages", async () => {
+  test('watch yields each new message once and skips earlier messages', async () => {
     const node = await startNode('A');
     await node.send('before');
     const watch = node.watch();
@@ -163,7 +163,7 @@ describe("EmbeddedNode", () => {
     expect(seen).toEqual(['one', 'two', 'three']);
   });
 
-  test("watch from an offset misses no message while new messages arrive", async () => {
+  test('watch from an offset misses no message while new messages arrive', async () => {
     const node = await startNode('A');
     for (let id = 1; id <= 50; id++) await node.send(`${id}`);
     const seen: number[] = [];
@@ -175,7 +175,7 @@ describe("EmbeddedNode", () => {
     expect(seen).toEqual(Array.from({ length: 61 }, (_, index) => index + 10));
   });
 
-  test("watch ends without an error when the node closes", async () => {
+  test('watch ends without an error when the node closes', async () => {
     const node = await startNode('A');
     await node.send('one');
     const watch = node.watch({ from: 'beginning' });
@@ -185,7 +185,7 @@ describe("EmbeddedNode", () => {
     expect(await next).toEqual({ done: true, value: undefined });
   });
 
-  test("watch ends when its signal is aborted", async () => {
+  test('watch ends when its signal is aborted', async () => {
     const node = await startNode('A');
     const caller = new AbortController();
     const next = node.watch({ signal: caller.signal }).next();
@@ -193,7 +193,7 @@ describe("EmbeddedNode", () => {
     expect((await next).done).toBe(true);
   });
 
-  test("watches and waits remove their listeners from a long-lived signal", async () => {
+  test('watches and waits remove their listeners from a long-lived signal', async () => {
     const node = await startNode('A');
     await node.send('one');
     const { signal } = new AbortController();
@@ -202,7 +202,7 @@ describe("EmbeddedNode", () => {
     expect(getEventListeners(signal, 'abort')).toEqual([]);
   });
 
-  test("addPeer and removePeer update the peer list by address", async () => {
+  test('addPeer and removePeer update the peer list by address', async () => {
     const node = await startNode('A');
     await node.addPeer('127.0.0.1:9');
     await node.addPeer(node.gossipAddress);
@@ -212,7 +212,7 @@ describe("EmbeddedNode", () => {
     expect((await rejectionOf(node.addPeer('nowhere'))).reason).toBe('INVALID_ADDRESS');
   });
 
-  test("onEvent and onOutput notify their listeners until they are removed", async () => {
+  test('onEvent and onOutput notify their listeners until they are removed', async () => {
     const node = await startNode('A');
     const kinds: string[] = [];
     const lines: string[] = [];
@@ -224,7 +224,7 @@ describe("EmbeddedNode", () => {
     expect(lines).toEqual(['CLIENT MESSAGE hello\nPEERS\n']);
   });
 
-  test("open rejects a public API address without the insecure option and releases the gossip port", async () => {
+  test('open rejects a public API address without the insecure option and releases the gossip port', async () => {
     const probe = await startNode('probe');
     const { gossipAddress } = probe;
     await probe.close();
@@ -238,7 +238,7 @@ describe("EmbeddedNode", () => {
     ]);
   });
 
-  test("send rejects invalid or oversized text, and fails with CLOSED after the node closes", async () => {
+  test('send rejects invalid or oversized text, and fails with CLOSED after the node closes', async () => {
     const node = await startNode('A');
     for (const text of ['', 'half a character: \ud83d'])
       expect((await rejectionOf(node.send(text))).reason).toBe('INVALID_TEXT');

@@ -16,7 +16,7 @@ const { path: directory } = makeTestDirectory();
 const start = (name: string, options?: Partial<EmbeddedNodeOptions>) =>
   startNode(name, { settings: { signatures: 1 }, ...options });
 
-describe("Ed25519 signatures", () => {
+describe('Ed25519 signatures', () => {
   test("a node accepts rumors signed with the origin's key and drops rumors signed with another key", async () => {
     const a = await start('A', { signing: { key: join(directory, 'a.pem') } });
     const b = await start('B', { peers: [a.gossipAddress] });
@@ -37,7 +37,7 @@ describe("Ed25519 signatures", () => {
     expect(texts).toEqual(['one', 'three']);
   });
 
-  test("a node stores its signing key in the data directory, readable only by the owner", async () => {
+  test('a node stores its signing key in the data directory, readable only by the owner', async () => {
     const data = join(directory, 'data');
     mkdirSync(data);
     await (await start('A', { directories: { data } })).close();
@@ -49,7 +49,7 @@ describe("Ed25519 signatures", () => {
     expect(readFileSync(path, 'utf8')).toBe(pem);
   });
 
-  test("a node signs messages in batches only if its key cannot outlive its log", () => {
+  test('a node signs messages in batches only if its key cannot outlive its log', () => {
     const firstRun = {
       directory: mkdtempSync(join(directory, 'first-')),
       signingKey: undefined,
@@ -64,7 +64,7 @@ describe("Ed25519 signatures", () => {
     ]);
   });
 
-  test("a node that has signed messages refuses to start without its original key", async () => {
+  test('a node that has signed messages refuses to start without its original key', async () => {
     const data = join(directory, 'lost');
     const path = join(data, 'sign-key.pem');
     await (await start('V', { directories: { data } })).close();
@@ -119,7 +119,7 @@ describe("Ed25519 signatures", () => {
     await vi.waitFor(() => expect(b.messages().map(({ text }) => text)).toEqual(['genuine']), 10_000);
   });
 
-  test("a node warns if it previously signed messages and now starts without signatures", async () => {
+  test('a node warns if it previously signed messages and now starts without signatures', async () => {
     const data = join(directory, 'signed');
     const signer = await start('A', { directories: { data } });
     await signer.send('one');
@@ -134,7 +134,7 @@ describe("Ed25519 signatures", () => {
     ]);
   });
 
-  test("open rejects an invalid or non-Ed25519 key, and a trusted key list that omits the node", async () => {
+  test('open rejects an invalid or non-Ed25519 key, and a trusted key list that omits the node', async () => {
     const [key, keys] = [join(directory, 'bad.pem'), join(directory, 'keys')];
     writeFileSync(key, 'no key');
     expect(await rejectionOf(start('A', { signing: { key } }))).toMatchObject({ reason: 'UNREADABLE_FILE' });
@@ -152,7 +152,7 @@ describe("Ed25519 signatures", () => {
     );
   });
 
-  test("a running node accepts messages from an origin that was just added to the trusted key list", async () => {
+  test('a running node accepts messages from an origin that was just added to the trusted key list', async () => {
     const team = join(directory, 'growing');
     const signing = (name: string) => ({ key: join(team, `${name}.pem`), trustedKeys: join(team, 'trusted-keys') });
     await keysCommand([team, 'A'], new FakeIo({}));
@@ -162,7 +162,7 @@ describe("Ed25519 signatures", () => {
     await a.awaitRumors({ B: (await b.send('hello')).id }, { timeout: 10_000 });
   });
 
-  test("a node with a key list from \"peerster keys\" accepts only the listed origins", async () => {
+  test('a node with a key list from "peerster keys" accepts only the listed origins', async () => {
     const io = new FakeIo({});
     expect(await keysCommand([join(directory, 'team'), 'A', 'B'], io)).toBe(0);
     expect(await keysCommand([join(directory, 'team'), 'C'], io)).toBe(0);
@@ -185,15 +185,15 @@ describe("Ed25519 signatures", () => {
   });
 });
 
-describe("trusted key list", () => {
+describe('trusted key list', () => {
   const key = '0f'.repeat(32);
 
-  test("parseKeyList reads one key and one name per line", () => {
+  test('parseKeyList reads one key and one name per line', () => {
     const keys = parseKeyList(`\uFEFF# ours\n${key} Ann\n\n${key}  Bob the Builder \r\n`, 'keys');
     expect([...keys.keys()]).toEqual(['Ann', 'Bob the Builder']);
   });
 
-  test("KeyListFile reloads the file only when its modification time changes", () => {
+  test('KeyListFile reloads the file only when its modification time changes', () => {
     const path = join(directory, 'changing');
     const write = (name: string, changedAt: number): void => {
       writeFileSync(path, `${key} ${name}\n`);
@@ -215,7 +215,7 @@ describe("trusted key list", () => {
   test.each([
     ['Ann', 'keys, line 1: expected a public key (64 hex digits), a space and a node name'],
     [`${key} Ann\n${key} Ann`, 'keys, line 2: duplicate key for "Ann"; each node must have exactly one key'],
-  ])("parseKeyList rejects the invalid list %s", (text, message) => {
+  ])('parseKeyList rejects the invalid list %s', (text, message) => {
     expect(() => parseKeyList(text, 'keys')).toThrow(message);
   });
 });

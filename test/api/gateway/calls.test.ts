@@ -8,7 +8,7 @@ import { newDirectory } from '../../support/test-directory.js';
 import { callError } from '../test-server.js';
 import { ask, call, startWebServer, talk } from './test-web-server.js';
 
-test("a JSON error has the same code, message and reason as the gRPC error", async () => {
+test('a JSON error has the same code, message and reason as the gRPC error', async () => {
   const { client, web } = await startWebServer();
   const { message, reason } = await callError(client.sendMessage({ text: '' }));
   const { status, text } = await call(web.url, 'SendMessage', { text: '' });
@@ -20,7 +20,7 @@ test("a JSON error has the same code, message and reason as the gRPC error", asy
   });
 });
 
-test("the gateway rejects a wrong content type, HTTP method or path with the matching status", async () => {
+test('the gateway rejects a wrong content type, HTTP method or path with the matching status', async () => {
   const { web } = await startWebServer();
   const method = `${web.url}/peerster.v1.NodeService/GetNode`;
   const form = { method: 'POST', headers: { 'content-type': 'application/x-www-form-urlencoded' }, body: '{}' };
@@ -33,7 +33,7 @@ test("the gateway rejects a wrong content type, HTTP method or path with the mat
     expect([path, (await ask(`${web.url}${path}`, { method: 'POST' })).status]).toEqual([path, 404]);
 });
 
-test("the gateway rejects malformed JSON and unknown fields with status 400", async () => {
+test('the gateway rejects malformed JSON and unknown fields with status 400', async () => {
   const { web } = await startWebServer();
   for (const method of ['SendMessage', 'WatchRumors']) {
     const { status, text } = await call(web.url, method, { nothing: 1 });
@@ -58,13 +58,13 @@ test.each([
     { filter: { kind: 'rumor' } },
     'filter.kind: unknown MessageKind value "rumor"; valid values: MESSAGE_KIND_UNSPECIFIED, ',
   ],
-])("the error for an invalid %s request describes the valid input", async (method, request, message) => {
+])('the error for an invalid %s request describes the valid input', async (method, request, message) => {
   const { web } = await startWebServer();
   const { status, text } = await call(web.url, method, request);
   expect([status, JSON.parse(text).message]).toEqual([400, expect.stringContaining(message)]);
 });
 
-test("the gateway rejects invalid Unicode instead of replacing it", async () => {
+test('the gateway rejects invalid Unicode instead of replacing it', async () => {
   const { control, web } = await startWebServer();
   for (const body of [Buffer.from('{"text":"caf\xe9"}', 'latin1'), '{"text":"\\ud800"}']) {
     const options = { method: 'POST', headers: { 'content-type': 'application/json' }, body };
@@ -74,7 +74,7 @@ test("the gateway rejects invalid Unicode instead of replacing it", async () => 
   expect(control.log.end).toBe(0);
 });
 
-test("the gateway enforces the same request size limit as gRPC", async () => {
+test('the gateway enforces the same request size limit as gRPC', async () => {
   const { client, web } = await startWebServer();
   const text = 'x'.repeat(4 * 1_024 * 1_024);
   await expect(client.sendMessage({ text })).rejects.toMatchObject({ code: Status.RESOURCE_EXHAUSTED });
@@ -88,7 +88,7 @@ test("the gateway enforces the same request size limit as gRPC", async () => {
   });
 });
 
-test("a JSON stream has one line per response and reports an error in its last line", async () => {
+test('a JSON stream has one line per response and reports an error in its last line', async () => {
   const { control, web } = await startWebServer();
   control.accept('bob', 'first\nline');
   const all = call(web.url, 'WatchRumors', { fromBeginning: true });
@@ -111,7 +111,7 @@ test.each([
   ['WatchRumors', 'application/json', '{}'],
   ['WatchEvents', 'application/connect+proto', new Uint8Array(5)],
   ['AwaitRumors', 'application/json', '{"versionVector":[{"origin":"bob","lastId":1}]}'],
-])("%s ends without an internal error when the HTTP client disconnects", async (method, type, body) => {
+])('%s ends without an internal error when the HTTP client disconnects', async (method, type, body) => {
   const { control, web, faults } = await startWebServer();
   const leaving = new AbortController();
   const options = { method: 'POST', headers: { 'content-type': type }, body, signal: leaving.signal };
@@ -123,7 +123,7 @@ test.each([
   expect(faults).toEqual([]);
 });
 
-test("AwaitRumors reports the missing rumors before the Connect timeout expires", async () => {
+test('AwaitRumors reports the missing rumors before the Connect timeout expires', async () => {
   const { web } = await startWebServer();
   const answer = await call(
     web.url,
@@ -157,24 +157,27 @@ const FOREIGN_HOSTS = [
   'localhost:99999',
 ];
 
-test.each([...OWN_HOSTS, 'localhost:1'])("the web server accepts the Host header %s", async (host) => {
+test.each([...OWN_HOSTS, 'localhost:1'])('the web server accepts the Host header %s', async (host) => {
   const { web } = await startWebServer();
   expect((await call(web.url, 'GetNode', {}, { host })).status).toBe(200);
 });
 
-test.each(FOREIGN_HOSTS)("the web server rejects the Host header \"%s\" for both the API and the web UI", async (host) => {
-  const { web, faults } = await startWebServer();
-  for (const answer of [await call(web.url, 'GetNode', {}, { host }), await ask(web.url, { headers: { host } })]) {
-    expect(answer.status).toBe(403);
-    expect(answer.text.replaceAll('\\"', '"')).toContain(
-      `host "${host}" is not allowed; use this machine's IP address, localhost or`,
-    );
-  }
-  expect((await call(web.url, 'GetNode')).status).toBe(200);
-  expect(faults).toEqual([]);
-});
+test.each(FOREIGN_HOSTS)(
+  'the web server rejects the Host header "%s" for both the API and the web UI',
+  async (host) => {
+    const { web, faults } = await startWebServer();
+    for (const answer of [await call(web.url, 'GetNode', {}, { host }), await ask(web.url, { headers: { host } })]) {
+      expect(answer.status).toBe(403);
+      expect(answer.text.replaceAll('\\"', '"')).toContain(
+        `host "${host}" is not allowed; use this machine's IP address, localhost or`,
+      );
+    }
+    expect((await call(web.url, 'GetNode')).status).toBe(200);
+    expect(faults).toEqual([]);
+  },
+);
 
-test("the web server rejects a cross-origin call with an error in the protocol of the request", async () => {
+test('the web server rejects a cross-origin call with an error in the protocol of the request', async () => {
   const { web } = await startWebServer();
   const message = expect.stringContaining('cross-origin requests from http://other.example are not allowed');
   const headers = { origin: 'http://other.example' };
@@ -192,7 +195,7 @@ test("the web server rejects a cross-origin call with an error in the protocol o
   expect(JSON.parse(body.subarray(5).toString())).toEqual({ error: { code: 'permission_denied', message } });
 });
 
-test("the web server accepts a configured public origin and disables proxy buffering", async () => {
+test('the web server accepts a configured public origin and disables proxy buffering', async () => {
   const { web } = await startWebServer(undefined, { origins: ['https://lab.example'] });
   const { status, headers } = await call(
     web.url,
@@ -209,14 +212,14 @@ test("the web server accepts a configured public origin and disables proxy buffe
   expect((await call(web.url, 'GetNode', {}, { host: 'other.example' })).status).toBe(403);
 });
 
-test("the web server rejects a request without a Host header", async () => {
+test('the web server rejects a request without a Host header', async () => {
   const { web } = await startWebServer();
   expect(await talk(web.url, 'GET / HTTP/1.0\r\n\r\n')).toMatch(/^HTTP\/1.1 403 .*host "" is not allowed/s);
   expect(await talk(web.url, 'GET / HTTP/1.1\r\nHost:\r\nConnection: close\r\n\r\n')).toMatch(/^HTTP\/1.1 403 /);
   expect(await talk(web.url, 'GET / HTTP/1.1\r\nConnection: close\r\n\r\n')).toMatch(/^HTTP\/1.1 400 /);
 });
 
-test("the web server accepts same-origin requests regardless of how the address is written", async () => {
+test('the web server accepts same-origin requests regardless of how the address is written', async () => {
   const { web } = await startWebServer();
   const port = new URL(web.url).port;
   for (const [host, origin] of [
@@ -229,7 +232,7 @@ test("the web server accepts same-origin requests regardless of how the address 
 });
 
 test.each(['http://evil.example', 'https://127.0.0.1', 'http://127.0.0.1:1', 'null', ''])(
-  "a page from the origin \"%s\" cannot call methods, upload files or read files",
+  'a page from the origin "%s" cannot call methods, upload files or read files',
   async (origin) => {
     const { web, control } = await startWebServer();
     const answers = [
@@ -242,7 +245,7 @@ test.each(['http://evil.example', 'https://127.0.0.1', 'http://127.0.0.1:1', 'nu
   },
 );
 
-test("another site can link to the web UI but cannot load files", async () => {
+test('another site can link to the web UI but cannot load files', async () => {
   const { web } = await startWebServer();
   for (const site of ['cross-site', 'same-site']) {
     const headers = { 'sec-fetch-site': site };
@@ -259,7 +262,7 @@ function makePagePath(): string {
   return join(directory, 'page.html');
 }
 
-test("the web server serves the web UI at the root path with any query, and supports gzip", async () => {
+test('the web server serves the web UI at the root path with any query, and supports gzip', async () => {
   const page = makePagePath();
   writeFileSync(page, HTML);
   const { web } = await startWebServer(undefined, { page });
@@ -274,7 +277,7 @@ test("the web server serves the web UI at the root path with any query, and supp
   expect(await ask(web.url, { method: 'POST' })).toMatchObject({ status: 405, headers: { allow: 'GET, HEAD' } });
 });
 
-test("the web server returns 404 until the web UI has been built", async () => {
+test('the web server returns 404 until the web UI has been built', async () => {
   const page = makePagePath();
   const { web } = await startWebServer(undefined, { page });
   expect(await ask(web.url)).toMatchObject({ status: 404, text: 'the web UI has not been built; run "make build"\n' });
@@ -282,7 +285,7 @@ test("the web server returns 404 until the web UI has been built", async () => {
   expect((await ask(web.url)).text).toBe(HTML);
 });
 
-test("the web server inserts its service names into the HTML of the web UI", async () => {
+test('the web server inserts its service names into the HTML of the web UI', async () => {
   const page = makePagePath();
   writeFileSync(page, '<meta name="services" content="">');
   const { web } = await startWebServer(undefined, { page });

@@ -14,7 +14,7 @@ import { call, startWebServer, talk } from './test-web-server.js';
 /** The HTTP/2 connection preface, followed by an empty SETTINGS frame. */
 const HTTP2_START = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\x04\0\0\0\0\0', 'latin1');
 
-test("one port serves gRPC and HTTP calls concurrently", async () => {
+test('one port serves gRPC and HTTP calls concurrently', async () => {
   const { client, server, web } = await startWebServer();
   expect(web.url).toBe(`http://${server.address}`);
   const texts = Array.from({ length: 40 }, (_, number) => `text ${number}`);
@@ -27,7 +27,7 @@ test("one port serves gRPC and HTTP calls concurrently", async () => {
   expect(messages.map(({ text }) => text).sort()).toEqual(texts.sort());
 });
 
-test("protocol detection waits for more bytes when the first byte is ambiguous", async () => {
+test('protocol detection waits for more bytes when the first byte is ambiguous', async () => {
   const { web } = await startWebServer();
   expect(await talk(web.url, 'P', 'OST /none HTTP/1.0\r\nHost: localhost\r\n\r\n')).toMatch(/^HTTP\/1.1 404 /);
   const { port } = new URL(web.url);
@@ -39,7 +39,7 @@ test("protocol detection waits for more bytes when the first byte is ambiguous",
   socket.destroy();
 });
 
-test("the web server uses a separate port on request, or if the gRPC port cannot be shared", async () => {
+test('the web server uses a separate port on request, or if the gRPC port cannot be shared', async () => {
   const apart = await startWebServer(undefined, { port: 0 });
   expect(apart.web.url).not.toContain(apart.server.address);
   expect((await call(apart.web.url, 'GetNode')).status).toBe(200);
@@ -52,7 +52,7 @@ test("the web server uses a separate port on request, or if the gRPC port cannot
 });
 
 test.each(['WatchRumors', 'AwaitRumors'])(
-  "closing the node fails %s with CLOSED and closes all connections",
+  'closing the node fails %s with CLOSED and closes all connections',
   async (method) => {
     const { client, control, server, web } = await startWebServer();
     const [silent, idle] = [connect(server.port, '127.0.0.1'), await openHttp(web.url)];
@@ -68,7 +68,7 @@ test.each(['WatchRumors', 'AwaitRumors'])(
   },
 );
 
-test("a client that stops reading a stream does not prevent the server from closing", async () => {
+test('a client that stops reading a stream does not prevent the server from closing', async () => {
   const { control, server, web } = await startWebServer();
   for (let i = 0; i < 1_500; i++) control.accept('bob', 'x'.repeat(8_000));
   const socket = connect(server.port, '127.0.0.1');
@@ -84,7 +84,7 @@ test("a client that stops reading a stream does not prevent the server from clos
   await ended;
 });
 
-test("the connection limit evicts idle connections, whether or not their protocol is known", async () => {
+test('the connection limit evicts idle connections, whether or not their protocol is known', async () => {
   const http = createHttpServer((_, response) => response.end('from HTTP'));
   const grpc = createServer((socket) => socket.resume().end('from gRPC')).listen(0, '127.0.0.1');
   await once(grpc, 'listening');
@@ -115,7 +115,7 @@ async function openHttp(url: string): Promise<Socket> {
   return socket;
 }
 
-test("the connection limit rejects a new connection if all connections have an active call", async () => {
+test('the connection limit rejects a new connection if all connections have an active call', async () => {
   const http = createHttpServer(
     (request, response) => void (request.url === '/end' ? response.end('done') : response.write('first, ')),
   );
@@ -136,7 +136,7 @@ test("the connection limit rejects a new connection if all connections have an a
   http.close();
 });
 
-test("the connection limit can evict a gRPC connection after its last call ends", async () => {
+test('the connection limit can evict a gRPC connection after its last call ends', async () => {
   const server = createHttp2Server().listen(0, '127.0.0.1');
   await once(server, 'listening');
   new ConnectionLimit(2).watchGrpc(server);
@@ -172,7 +172,7 @@ async function connectTo(answer: RequestListener): Promise<Socket> {
   return connect((http.address() as AddressInfo).port, '127.0.0.1');
 }
 
-test("the web server responds with 408 and closes the connection when a request body stalls", async () => {
+test('the web server responds with 408 and closes the connection when a request body stalls', async () => {
   const socket = await connectTo(
     (request, response) =>
       void text(request).then(
@@ -184,7 +184,7 @@ test("the web server responds with 408 and closes the connection when a request 
   expect(await text(socket)).toMatch(/^HTTP\/1.1 408 [^]*timed out after 0.5 s waiting for the rest of the request/);
 });
 
-test("the idle timeout does not affect a slow but steady upload or a slow response", async () => {
+test('the idle timeout does not affect a slow but steady upload or a slow response', async () => {
   const socket = await connectTo((request, response) => {
     void text(request).then((body) => setTimeout(() => response.end(`got ${body}`), 2 * LIMIT));
   });

@@ -19,7 +19,7 @@ beforeEach(async () => {
 const put = (url: string, name: string, body: string | Uint8Array) =>
   ask(`${url}/files/${name}`, { method: 'PUT', body });
 
-test("GET returns the exact bytes of a file that was shared with PUT", async () => {
+test('GET returns the exact bytes of a file that was shared with PUT', async () => {
   const { client, web } = await startWebServer(node);
   const bytes = seededBytes(5_000_001);
   const { status, text } = await put(web.url, 'film', bytes);
@@ -44,7 +44,7 @@ test.each([
   ['%F0%9F%A6%8E%20%C3%BC', '🦎 ü'],
   ['50%25', '50%'],
   ['a/b', 'b'],
-])("uploading to the path %s shares the file as %s, and downloads escape the name", async (path, name) => {
+])('uploading to the path %s shares the file as %s, and downloads escape the name', async (path, name) => {
   const { client, web } = await startWebServer(node);
   expect((await put(web.url, path, 'x')).status).toBe(200);
   const [file] = (await client.listFiles({})).files;
@@ -60,7 +60,7 @@ test.each([
   expect(decodeURIComponent(sent)).toBe(name);
 });
 
-test("the gateway explains rejected uploads and downloads, even while a large body is being sent", async () => {
+test('the gateway explains rejected uploads and downloads, even while a large body is being sent', async () => {
   const { client, web, faults } = await startWebServer(node);
   for (const [path, body] of [
     ['..', seededBytes(3_000_000)],
@@ -84,7 +84,7 @@ test("the gateway explains rejected uploads and downloads, even while a large bo
   expect(faults).toEqual([]);
 });
 
-test("an aborted upload shares nothing and causes no internal error", async () => {
+test('an aborted upload shares nothing and causes no internal error', async () => {
   const { client, server, web, faults } = await startWebServer(node);
   for (const framing of ['Content-Length: 100\r\n\r\nhalf', 'Transfer-Encoding: chunked\r\n\r\n4\r\nhalf\r\n'])
     for (const end of ['destroy', 'end'] as const) {

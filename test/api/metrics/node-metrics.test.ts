@@ -47,8 +47,8 @@ function controlWithDisk(logDisk: ObservedDisk): NodeControl {
   return Object.assign(new FakeControl(), { logDisk, storage: { bytes: 4_096 } as StorageControl });
 }
 
-describe("node metrics", () => {
-  test("the metrics report accepted messages, traffic, peers and routes", async () => {
+describe('node metrics', () => {
+  test('the metrics report accepted messages, traffic, peers and routes', async () => {
     const ann = await start('ann');
     const bob = await start('bob', { peers: [ann.node.info.gossipAddress] });
     await bob.node.ready();
@@ -80,7 +80,7 @@ describe("node metrics", () => {
     expect(valueOf(there, 'process_resident_memory_bytes')).toBeGreaterThan(1e6);
   });
 
-  test("the metrics expose no message text and gain no series from forged origins or peers", async () => {
+  test('the metrics expose no message text and gain no series from forged origins or peers', async () => {
     const { node, probe, scrape } = await start('ann');
     const before = countSeries(await scrape());
     const attackers = await Promise.all(Array.from({ length: 20 }, () => openSocket()));
@@ -95,7 +95,7 @@ describe("node metrics", () => {
     expect((await probe('/metrics'))[1]).not.toMatch(/secret|origin-/);
   });
 
-  test("the metrics count retransmissions to an unresponsive peer", async () => {
+  test('the metrics count retransmissions to an unresponsive peer', async () => {
     const silent = await openSocket();
     const { node, scrape } = await start('ann', {
       peers: [`127.0.0.1:${silent.address().port}`],
@@ -105,7 +105,7 @@ describe("node metrics", () => {
     await expect.poll(async () => valueOf(await scrape(), 'peerster_retransmissions_total')).toBeGreaterThan(0);
   });
 
-  test("the metrics report the size of the log on disk and the duration of syncs", async () => {
+  test('the metrics report the size of the log on disk and the duration of syncs', async () => {
     const logDisk: ObservedDisk = { onSync() {} };
     const { scrape } = await observe(controlWithDisk(logDisk));
     for (const ms of [0.2, 3, 700]) logDisk.onSync(ms);
@@ -116,7 +116,7 @@ describe("node metrics", () => {
     expect(valueOf(metrics, 'peerster_log_sync_duration_seconds_bucket', { le: '0.005' })).toBe(2);
   });
 
-  test("the metrics count API calls by method and status", async () => {
+  test('the metrics count API calls by method and status', async () => {
     const { node, server, scrape } = await start('ann');
     const { client, server: api } = await startTestServer(node, { calls: server.calls });
     await client.sendMessage({ text: 'hello' });
@@ -138,7 +138,7 @@ describe("node metrics", () => {
     expect(valueOf(await scrape(), 'grpc_server_handled_total', { ...watched, grpc_code: 'UNAVAILABLE' })).toBe(1);
   });
 
-  test("the node exports every metric that the example dashboard and alerts use", async () => {
+  test('the node exports every metric that the example dashboard and alerts use', async () => {
     const { scrape } = await observe(controlWithDisk({ onSync() {} }));
     const known = new Set(['up', ...(await scrape()).keys()]);
     for (const file of ['dashboard.json', 'alerts.yml']) {
@@ -152,8 +152,8 @@ describe("node metrics", () => {
   });
 });
 
-describe("health probes", () => {
-  test("a node is live immediately and becomes ready once it can assign rumor IDs", async () => {
+describe('health probes', () => {
+  test('a node is live immediately and becomes ready once it can assign rumor IDs', async () => {
     const silent = await openSocket();
     const settings = { idRecoveryTimeout: 60_000 };
     const { node, probe, scrape } = await start('ann', { peers: [`127.0.0.1:${silent.address().port}`], settings });
@@ -167,7 +167,7 @@ describe("health probes", () => {
     expect(valueOf(await scrape(), 'peerster_ready')).toBe(1);
   });
 
-  test("the liveness probe fails if timers are long overdue, unless the node was paused deliberately", async () => {
+  test('the liveness probe fails if timers are long overdue, unless the node was paused deliberately', async () => {
     const { node } = await start('ann');
     node.pause();
     const inAMinute = Object.assign(Object.create(node) as NodeControl, {
@@ -178,7 +178,7 @@ describe("health probes", () => {
     expect(await healthOfNode(inAMinute, () => true).livenessProblem()).toBeUndefined();
   });
 
-  test("probes succeed while another client keeps many connections open", async () => {
+  test('probes succeed while another client keeps many connections open', async () => {
     const { server, probe } = await start('ann');
     const open = Array.from({ length: 100 }, () =>
       connect(Number(new URL(server.url).port), '127.0.0.1').on('error', () => {}),
@@ -188,14 +188,14 @@ describe("health probes", () => {
     for (const socket of open) socket.destroy();
   });
 
-  test("a closing node is live but not ready", async () => {
+  test('a closing node is live but not ready', async () => {
     const { node, probe } = await start('ann');
     node.close();
     expect(await probe('/readyz')).toEqual([503, 'the node is closing\n']);
     expect(await probe('/livez')).toEqual([200, 'ok\n']);
   });
 
-  test("the metrics server rejects unknown paths and POST requests", async () => {
+  test('the metrics server rejects unknown paths and POST requests', async () => {
     const { server, probe } = await start('ann');
     expect(await probe('/')).toEqual([404, 'not found; valid paths: /metrics, /livez, /readyz\n']);
     expect((await fetch(server.url, { method: 'POST' })).status).toBe(405);
@@ -203,8 +203,8 @@ describe("health probes", () => {
   });
 });
 
-describe("metrics address", () => {
-  test("a bare metrics port binds to the loopback address", () => {
+describe('metrics address', () => {
+  test('a bare metrics port binds to the loopback address', () => {
     expect(parseMetricsAddress('9100', '-metrics')).toEqual({ host: '127.0.0.1', port: 9_100, flag: '-metrics' });
     expect(parseMetricsAddress('0.0.0.0:9100', '-metrics')).toMatchObject({ host: '0.0.0.0', port: 9_100 });
     expect(() => parseMetricsAddress(':9100', '-metrics')).toThrow(
@@ -212,7 +212,7 @@ describe("metrics address", () => {
     );
   });
 
-  test("serveNodeMetrics explains that the port is in use", async () => {
+  test('serveNodeMetrics explains that the port is in use', async () => {
     const { node, server } = await start('ann');
     const { port } = new URL(server.url);
     expect(await captureAsyncError(serveNodeMetrics(node, parseMetricsAddress(port, '-metrics')))).toMatchObject({

@@ -22,7 +22,7 @@ beforeEach(() => void (directory = new CertificateDirectory(newDirectory())));
 const certificateOf = (file: 'ca.pem' | 'server.pem' | 'client.pem'): X509Certificate =>
   new X509Certificate(directory.read(file));
 
-test("concurrent initialization of one directory produces a consistent set of certificates", async () => {
+test('concurrent initialization of one directory produces a consistent set of certificates', async () => {
   await Promise.all(Array.from({ length: 8 }, () => completeDirectory(new CertificateDirectory(directory.path))));
   expect(readdirSync(directory.path).sort()).toEqual([
     'ca-key.pem',
@@ -42,7 +42,7 @@ test("concurrent initialization of one directory produces a consistent set of ce
   for (const file of readdirSync(directory.path)) expect(statSync(join(directory.path, file)).mode & 0o077).toBe(0);
 });
 
-test("the server certificate is renewed, with the same key, only when it expires within 30 days", async () => {
+test('the server certificate is renewed, with the same key, only when it expires within 30 days', async () => {
   expect(await completeDirectory(directory)).toBe(true);
   const first = directory.read('server.pem');
   expect(await completeDirectory(directory)).toBe(false);
@@ -64,13 +64,13 @@ test("initialization rejects a client's directory and a directory that has lost 
   await expect(completeDirectory(directory)).rejects.toThrow('found client.pem but no ca.pem');
 });
 
-test("the error for an invalid ca.pem names the directory", async () => {
+test('the error for an invalid ca.pem names the directory', async () => {
   await completeDirectory(directory);
   writeFileSync(join(directory.path, 'ca.pem'), 'x');
   await expect(completeDirectory(directory)).rejects.toThrow(directory.path);
 });
 
-test("the server rejects empty certificate files, and renewal rejects a mismatched CA key", async () => {
+test('the server rejects empty certificate files, and renewal rejects a mismatched CA key', async () => {
   await completeDirectory(directory);
   const authority = directory.read('ca-key.pem');
   // Without the CA key, the directory resembles one with user-supplied certificates.
@@ -88,7 +88,7 @@ test("the server rejects empty certificate files, and renewal rejects a mismatch
   await renewServer(directory);
 });
 
-test("the TLS server closes a connection that never completes the handshake", async () => {
+test('the TLS server closes a connection that never completes the handshake', async () => {
   await completeDirectory(directory);
   const server = createSecureServer(directory, () => true, 10).listen(0, '127.0.0.1');
   await once(server, 'listening');

@@ -16,7 +16,7 @@ const tokenFile = write('tokens', 'write of-a-student\nadmin of-the-teacher\n');
 
 const as = (token: string) => ({ metadata: Metadata({ authorization: `Bearer ${token}` }) });
 
-test("running external programs or custom strategies on the server requires the admin scope", async () => {
+test('running external programs or custom strategies on the server requires the admin scope', async () => {
   const { networks } = await startTestServer({ tokenFile, programs: { allowsPrograms: true, allowsStrategies: true } });
   await networks.createNetwork(networkRequest('line', 2, { name: 'mine' }), as('of-a-student'));
   const program = { node: '/none/Peerster -UIPort={ui} -gossipAddr={gossip} -name={name} -peers={peers}' };
@@ -115,7 +115,7 @@ test.each([
     }),
     /cannot mix protocols in one network/,
   ],
-])("CreateNetwork rejects a program configuration with %s", async (_, request, reason) => {
+])('CreateNetwork rejects a program configuration with %s', async (_, request, reason) => {
   const { networks } = await startTestServer({ programs: { allowsPrograms: true } });
   expect((await callError(networks.createNetwork(request))).message).toMatch(reason);
   expect((await networks.listNetworks({})).networks).toEqual([]);

@@ -14,11 +14,7 @@ const LOCAL = { engine: NetworkEngine.NETWORK_ENGINE_LOCAL };
 const PROCESSES = { engine: NetworkEngine.NETWORK_ENGINE_PROCESSES };
 
 test.each<[string, Partial<CreateNetworkRequest>, string]>([
-  [
-    'an unknown topology',
-    networkRequest('rnig', 5),
-    'unknown topology "rnig"; valid topologies: line, ring, ',
-  ],
+  ['an unknown topology', networkRequest('rnig', 5), 'unknown topology "rnig"; valid topologies: line, ring, '],
   ['an impossible topology', networkRequest('regular:3', 5), 'the node count or the degree must be even'],
   ['a ring of two nodes', networkRequest('ring', 2), 'the ring topology requires at least 3 nodes, got 2'],
   [
@@ -71,7 +67,7 @@ test.each<[string, Partial<CreateNetworkRequest>, string]>([
     'the list of attached nodes (1 in total) does not include n2',
   ],
   ['a link from a node to itself', { shape: { $case: 'edges', value: { links: [{ a: 'x', b: 'x' }] } } }, 'x'],
-])("CreateNetwork rejects %s with a helpful message and creates no network", async (_name, request, message) => {
+])('CreateNetwork rejects %s with a helpful message and creates no network', async (_name, request, message) => {
   const { networks, faults } = await startTestServer();
   const refused = await callError(networks.createNetwork(request));
   expect([Status.INVALID_ARGUMENT, Status.ALREADY_EXISTS]).toContain(refused.code);
@@ -81,8 +77,18 @@ test.each<[string, Partial<CreateNetworkRequest>, string]>([
 });
 
 test.each<[string, Partial<Fault>, string, string]>([
-  ['a fault without a kind', {}, 'INVALID_REQUEST', 'fault kind is required; set one of linkFailure, loss, burstLoss, '],
-  ['a loss probability above 1', { kind: { $case: 'loss', value: 2 } }, 'INVALID_SETTING', 'must be a fraction between 0 and 1'],
+  [
+    'a fault without a kind',
+    {},
+    'INVALID_REQUEST',
+    'fault kind is required; set one of linkFailure, loss, burstLoss, ',
+  ],
+  [
+    'a loss probability above 1',
+    { kind: { $case: 'loss', value: 2 } },
+    'INVALID_SETTING',
+    'must be a fraction between 0 and 1',
+  ],
   [
     'a negative delay',
     { kind: { $case: 'delay', value: { distribution: { $case: 'constant', value: { seconds: -1n, nanos: 0 } } } } },
@@ -142,7 +148,7 @@ test.each<[string, Partial<Fault>, string, string]>([
     'INVALID_REQUEST',
     'one_way requires senders, receivers or groups',
   ],
-])("AddFaults rejects %s", async (_name, fault, reason, message) => {
+])('AddFaults rejects %s', async (_name, fault, reason, message) => {
   const { networks } = await startTestNetwork('ring', 5);
   expect(await callError(networks.addFaults({ faults: [fault] }))).toMatchObject({
     reason,
@@ -151,7 +157,7 @@ test.each<[string, Partial<Fault>, string, string]>([
   expect((await networks.listFaults({})).faults).toEqual([]);
 });
 
-test("RunTimeline rejects the entire timeline if any entry is invalid", async () => {
+test('RunTimeline rejects the entire timeline if any entry is invalid', async () => {
   const { networks } = await startTestNetwork('ring', 5);
   const crash = { at: toDuration(1_000), action: { $case: 'crash' as const, value: { names: ['n1'] } } };
   const restart = { at: toDuration(500), action: { $case: 'restart' as const, value: { nodes: { names: ['n1'] } } } };
@@ -187,7 +193,7 @@ test("RunTimeline rejects the entire timeline if any entry is invalid", async ()
   expect((await networks.getNetwork({})).network?.scheduledActionCount).toBe(0);
 });
 
-test("network commands reject empty selections, unknown names and invalid values", async () => {
+test('network commands reject empty selections, unknown names and invalid values', async () => {
   const { networks } = await startTestNetwork('ring', 5);
   const refused = async (call: Promise<unknown>): Promise<string> => (await callError(call)).message;
   expect(await refused(networks.crashNodes({}))).toBe('no nodes selected; specify node names or select all nodes');
@@ -224,7 +230,7 @@ function lossAt(selection: Partial<Fault['selection']>): Partial<Fault> {
 }
 
 test.each(['two\nlines', '\u001b[31mred', 'n'.repeat(256)])(
-  "CreateNetwork rejects the name %j, which is unsafe to print in output lines",
+  'CreateNetwork rejects the name %j, which is unsafe to print in output lines',
   async (name) => {
     const { networks } = await startTestServer();
     expect(await callError(networks.createNetwork(networkRequest('ring', 3, { name })))).toMatchObject({

@@ -5,13 +5,13 @@ import { openNetwork } from '../../support/open-network.js';
 const line = (nodes: number) => ({ shape: { $case: 'topology', value: { name: 'line', nodes } } }) as const;
 const file = (text: string) => ({ shape: { $case: 'networkFile', value: text } }) as const;
 
-test("the seed in a request overrides the seed in the network file", async () => {
+test('the seed in a request overrides the seed in the network file', async () => {
   const text = 'nodes: 3\ntopology: line\nseed: 5\n';
   expect((await (await openNetwork(file(text))).describe()).network?.seed).toBe(5n);
   expect((await (await openNetwork({ ...file(text), seed: 6n })).describe()).network?.seed).toBe(6n);
 });
 
-test("an embedded network rejects engines that require a server, even if a network file selects them", async () => {
+test('an embedded network rejects engines that require a server, even if a network file selects them', async () => {
   const message = expect.stringContaining('use the "emulated" engine or run "peerster network serve"');
   await expect(openNetwork(file('nodes: 3\ntopology: line\nengine: local\n'))).rejects.toMatchObject({
     reason: 'UNSUPPORTED',
@@ -22,13 +22,13 @@ test("an embedded network rejects engines that require a server, even if a netwo
   });
 });
 
-test("embedded networks in the same process are independent", async () => {
+test('embedded networks in the same process are independent', async () => {
   const [one, other] = [await openNetwork(line(2)), await openNetwork(line(2))];
   await one.node('n1').send('hello');
   expect([await one.awaitConverged(), await other.awaitConverged()]).toEqual([{ n1: 1 }, {}]);
 });
 
-test("an abort signal cancels an embedded call, and leaving the loop ends a watch", async () => {
+test('an abort signal cancels an embedded call, and leaving the loop ends a watch', async () => {
   const network = await openNetwork(line(2));
   const ending = new AbortController();
   const waiting = network.node('n2').awaitRumors({ n1: 1 }, { signal: ending.signal, timeout: 1e9 });

@@ -3,7 +3,7 @@ import { toDuration } from '../../../clients/typescript/src/durations.js';
 import { callError } from '../../api/test-server.js';
 import { networkRequest, startTestNetwork, startTestServer } from './test-server.js';
 
-test("a fault with a duration is healed automatically when the duration expires", async () => {
+test('a fault with a duration is healed automatically when the duration expires', async () => {
   const { networks } = await startTestNetwork('ring', 6);
   const kind = { $case: 'loss', value: 0.5 } as const;
   const quarter = 90 * 86_400_000;
@@ -15,7 +15,7 @@ test("a fault with a duration is healed automatically when the duration expires"
   expect(await inForce()).toEqual([toDuration(quarter - 1_000)]);
 });
 
-test("AddFaults adds no fault if any fault in the request is invalid", async () => {
+test('AddFaults adds no fault if any fault in the request is invalid', async () => {
   const { networks } = await startTestNetwork('ring', 6);
   const good = { kind: { $case: 'loss' as const, value: 0.5 } };
   const bad = { kind: { $case: 'loss' as const, value: 1.5 } };
@@ -38,7 +38,7 @@ test("a random node selection is determined by the network's seed", async () => 
   expect(other).not.toEqual(one);
 });
 
-test("Explain reports crashed nodes, packet loss, rumors in flight and the next anti-entropy round", async () => {
+test('Explain reports crashed nodes, packet loss, rumors in flight and the next anti-entropy round', async () => {
   const { networks, node } = await startTestNetwork('line', 4, { settings: { startupStatusPeers: 0 } });
   await networks.addFaults({
     faults: [{ id: 'bad', kind: { $case: 'loss', value: 0.999 }, selection: { senders: { names: ['n1'] } } }],

@@ -22,7 +22,7 @@ async function remote(more: (engine: Engine) => Partial<Engine> = () => ({})): P
   return startTestServer({ network: ['remote', network], page: 'none' });
 }
 
-test("the proxy forwards calls, streams and errors of a remote node unchanged", async () => {
+test('the proxy forwards calls, streams and errors of a remote node unchanged', async () => {
   const { node, faults } = await remote();
   const watch = stepReader(node('n2').watchRumors({}));
   expect((await watch.next()).event?.$case).toBe('subscribed');
@@ -46,7 +46,7 @@ test("the proxy retries loading a node's credentials after a failure", async () 
   expect(await node('n1').getNode({})).toMatchObject({ node: { name: 'n1' } });
 });
 
-test("HTTP calls and file transfers reach a remote node and preserve its error details", async () => {
+test('HTTP calls and file transfers reach a remote node and preserve its error details', async () => {
   const { address, node, faults } = await remote();
   const call = (text: string) =>
     fetch(`http://${address}/peerster.v1.NodeService/SendMessage`, {
@@ -68,7 +68,7 @@ test("HTTP calls and file transfers reach a remote node and preserve its error d
   expect(faults).toEqual([]);
 });
 
-test("the proxy forwards deadlines, so a remote node reports missing rumors before the deadline", async () => {
+test('the proxy forwards deadlines, so a remote node reports missing rumors before the deadline', async () => {
   const { address } = await remote();
   const raw = new Client(address, credentials.createInsecure());
   const metadata = new RawMetadata();
@@ -89,14 +89,14 @@ test("the proxy forwards deadlines, so a remote node reports missing rumors befo
   expect(error?.metadata.get('grpc-status-details-bin')).toHaveLength(1);
 });
 
-test("a remote node shares nothing if the client disconnects during an upload", async () => {
+test('a remote node shares nothing if the client disconnects during an upload', async () => {
   const { address, node } = await remote();
   for (let attempt = 0; attempt < 4; attempt++)
     await shareAndDisconnect(address, 'half', seededBytes(4), { 'peerster-node': 'n1' });
   expect((await node('n1').listFiles({})).files).toEqual([]);
 });
 
-test("a remote node shares nothing if the client cancels an upload", async () => {
+test('a remote node shares nothing if the client cancels an upload', async () => {
   const { node } = await remote();
   for (let attempt = 0; attempt < 5; attempt++) {
     const leaving = new AbortController();
@@ -112,7 +112,7 @@ test("a remote node shares nothing if the client cancels an upload", async () =>
   expect((await node('n1').listFiles({})).files).toEqual([]);
 });
 
-test("the proxy forwards health checks, and fails streams with CLOSED when the node crashes", async () => {
+test('the proxy forwards health checks, and fails streams with CLOSED when the node crashes', async () => {
   const { networks, node, channel } = await remote();
   const health = createClient(HealthDefinition, channel);
   expect(
@@ -128,7 +128,7 @@ test("the proxy forwards health checks, and fails streams with CLOSED when the n
   expect(await node('n2').getNode({})).toMatchObject({ node: { name: 'n2' } });
 });
 
-test("AwaitConverged includes a message that a remote node published but the engine has not observed yet", async () => {
+test('AwaitConverged includes a message that a remote node published but the engine has not observed yet', async () => {
   let isTold = false;
   const { node, networks } = await remote((engine) => {
     const [vector, nextId] = [engine.vector.bind(engine), engine.nextId.bind(engine)];
@@ -142,7 +142,7 @@ test("AwaitConverged includes a message that a remote node published but the eng
   expect((await waiting).versionVector).toContainEqual({ origin: 'n1', lastId: 1 });
 });
 
-test("messages from a remote node get a new epoch when IDs are reused after all nodes lose their state", async () => {
+test('messages from a remote node get a new epoch when IDs are reused after all nodes lose their state', async () => {
   const { node, networks } = await remote();
   const epochs = async (): Promise<unknown[]> => {
     await node('n1').sendMessage({ text: 'a' });

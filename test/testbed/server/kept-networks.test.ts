@@ -39,7 +39,7 @@ function deliveries(messages: readonly NodeMessage[]): string[] {
   return messages.map(({ node, text }) => `${text} at ${node}`).sort((a, b) => (a < b ? -1 : 1));
 }
 
-test("a watch of all nodes merges their deliveries and can resume after any message", async () => {
+test('a watch of all nodes merges their deliveries and can resume after any message', async () => {
   const { node } = await startTestNetwork('ring', 4);
   await node('n1').sendMessage({ text: 'a' });
   const first = await read(node('*'), 4, { fromBeginning: true });
@@ -55,7 +55,7 @@ test("a watch of all nodes merges their deliveries and can resume after any mess
   ]);
 });
 
-test("ListMessages for all nodes advances virtual time only until the next unread delivery", async () => {
+test('ListMessages for all nodes advances virtual time only until the next unread delivery', async () => {
   const { node, networks } = await startTestNetwork('line', 3);
   // No message arrives, so this call times out.
   let { resumeToken } = await node('*').listMessages({ waitTimeout: toDuration(1_000) });
@@ -71,7 +71,7 @@ test("ListMessages for all nodes advances virtual time only until the next unrea
   expect(times[0]).toEqual(toDuration(1_000));
 });
 
-test("a watch of all nodes reports progress past duplicates, so that virtual time can advance", async () => {
+test('a watch of all nodes reports progress past duplicates, so that virtual time can advance', async () => {
   const { node, networks } = await startTestNetwork('ring', 3);
   const watch = node('*').watchRumors({ fromBeginning: true });
   const responses = watch[Symbol.asyncIterator]();
@@ -91,7 +91,7 @@ test("a watch of all nodes reports progress past duplicates, so that virtual tim
   await responses.return?.();
 });
 
-test("a watch of all nodes follows crashes, restarts and new nodes without repeating messages", async () => {
+test('a watch of all nodes follows crashes, restarts and new nodes without repeating messages', async () => {
   const { node, networks } = await startTestServer();
   await networks.createNetwork(networkRequest('ring', 3, { engine: NetworkEngine.NETWORK_ENGINE_LOCAL }));
   const stream = stepReader(node('*').watchRumors({}));
@@ -128,7 +128,7 @@ test.each([
   [NodeMemory.NODE_MEMORY_LOST, 30_000],
   [NodeMemory.NODE_MEMORY_KEPT, 0],
 ])(
-  "a node that was down when the watch started delivers only new messages (memory %s, after %s ms)",
+  'a node that was down when the watch started delivers only new messages (memory %s, after %s ms)',
   async (memory, later) => {
     const { node, networks } = await startTestNetwork('line', 3);
     const n3 = { names: ['n3'], all: false };
@@ -148,7 +148,7 @@ test.each([
 );
 
 test.each(['up', 'down'])(
-  "a resumed watch delivers messages that a node accepted since the watch started, if the node is %s",
+  'a resumed watch delivers messages that a node accepted since the watch started, if the node is %s',
   async (state) => {
     const { node, networks } = await startTestNetwork('line', 3, { engine: NetworkEngine.NETWORK_ENGINE_LOCAL });
     const n3 = { nodes: { names: ['n3'] } };
@@ -167,7 +167,7 @@ test.each(['up', 'down'])(
   },
 );
 
-test("networks that are created in quick succession under one name have distinct epochs", async () => {
+test('networks that are created in quick succession under one name have distinct epochs', async () => {
   const { node, networks } = await startTestServer();
   const keys = new Set<string>();
   for (const text of ['first', 'second', 'third']) {
@@ -181,7 +181,7 @@ test("networks that are created in quick succession under one name have distinct
 });
 
 test.each([NetworkEngine.NETWORK_ENGINE_EMULATED, NetworkEngine.NETWORK_ENGINE_LOCAL])(
-  "watches deliver messages that reuse IDs after nodes lose their state (engine %s)",
+  'watches deliver messages that reuse IDs after nodes lose their state (engine %s)',
   async (engine) => {
     const { address } = await startTestServer();
     const network = await Network.create(address, networkRequest('complete', 3, { engine }));
@@ -225,7 +225,7 @@ async function take(watch: AsyncIterator<NodeMessage, void>, count: number): Pro
   return texts;
 }
 
-test("messages without an ID do not start a new epoch", () => {
+test('messages without an ID do not start a new epoch', () => {
   const observers: NetworkObserver[] = [];
   const engine = {
     names: ['n1'],
@@ -237,7 +237,7 @@ test("messages without an ID do not start a new epoch", () => {
   expect(epochs.of('n1', 1)).toBe(epochs.first);
 });
 
-test("an unresponsive node does not block a watch of all nodes, and its later messages are delivered", async () => {
+test('an unresponsive node does not block a watch of all nodes, and its later messages are delivered', async () => {
   const { node, networks } = await startTestNetwork('line', 3, { engine: NetworkEngine.NETWORK_ENGINE_LOCAL });
   await node('n3').sendMessage({ text: 'old' });
   await networks.awaitConverged({});
@@ -260,7 +260,7 @@ test("an unresponsive node does not block a watch of all nodes, and its later me
   expect(deliveries(await collect(watch, 3))).toEqual(['new at n1', 'new at n2', 'new at n3']);
 });
 
-test("the pseudo-node * rejects SendMessage and the resume tokens of other watches", async () => {
+test('the pseudo-node * rejects SendMessage and the resume tokens of other watches', async () => {
   const { node } = await startTestNetwork('ring', 3);
   for (const destination of ['', 'n2'])
     await expect(node('*').sendMessage({ text: 'a', destination })).rejects.toThrow(
@@ -283,7 +283,7 @@ async function replace(
   return startTestServer({ dataDirectory });
 }
 
-test("a restarted server restores the nodes, links, faults and messages of a local network", async () => {
+test('a restarted server restores the nodes, links, faults and messages of a local network', async () => {
   const dataDirectory = newDirectory();
   const first = await openTestServer({ dataDirectory });
   await first.networks.createNetwork({ name: 'virtual', ...networkRequest('ring', 3) });
@@ -327,7 +327,7 @@ test("a restarted server restores the nodes, links, faults and messages of a loc
   expect(readdirSync(dataDirectory)).toEqual(['.lock']);
 });
 
-test("no message crosses a partition or reaches a crashed node while a network is being restored", async () => {
+test('no message crosses a partition or reaches a crashed node while a network is being restored', async () => {
   const dataDirectory = newDirectory();
   const first = await openTestServer({ dataDirectory });
   await first.networks.createNetwork({ name: 'board', ...networkRequest('complete', 4, LOCAL) });
@@ -345,7 +345,7 @@ test("no message crosses a partition or reaches a crashed node while a network i
   expect((await second.node('n4').listMessages({})).messages).toEqual([]);
 });
 
-test("a snapshot includes expired faults, nodes that a timeline added, and nodes that shut down", async () => {
+test('a snapshot includes expired faults, nodes that a timeline added, and nodes that shut down', async () => {
   const dataDirectory = newDirectory();
   const first = await openTestServer({ dataDirectory });
   await first.networks.createNetwork({ name: 'board', ...networkRequest('ring', 4, LOCAL) });
@@ -386,7 +386,7 @@ test("a snapshot includes expired faults, nodes that a timeline added, and nodes
   ]);
 });
 
-test("deleting a network cancels its creation, and its name can be reused once the deletion completes", async () => {
+test('deleting a network cancels its creation, and its name can be reused once the deletion completes', async () => {
   const { networks } = await startTestServer({ dataDirectory: newDirectory() });
   // Nodes outside a topology are added one at a time, which makes creation slow enough to interrupt.
   const nodes = Array.from({ length: 30 }, (_, at) => ({ name: `m${at}` }));
@@ -410,7 +410,7 @@ test("deleting a network cancels its creation, and its name can be reused once t
   expect(network?.nodeCount).toBe(30);
 });
 
-test("open_existing returns an existing network only if the options match", async () => {
+test('open_existing returns an existing network only if the options match', async () => {
   const { networks } = await startTestServer();
   const request = {
     name: 'board',
@@ -432,7 +432,7 @@ test("open_existing returns an existing network only if the options match", asyn
   expect(both.map(({ existed }) => existed).sort((a, b) => Number(a) - Number(b))).toEqual([false, true, true]);
 });
 
-test("open_existing warns if the network is newly empty or will not fully survive a server restart", async () => {
+test('open_existing warns if the network is newly empty or will not fully survive a server restart', async () => {
   const { networks } = await startTestServer({ dataDirectory: newDirectory() });
   const open = async (name: string, facts: object) =>
     (await networks.createNetwork({ name, openExisting: true, ...networkRequest('ring', 4, facts) })).notes;
@@ -447,7 +447,7 @@ test("open_existing warns if the network is newly empty or will not fully surviv
   expect([await slip(), await slip()]).toEqual([[expect.stringMatching('network "bord" did not exist')], []]);
 });
 
-test("the server reports a network that it cannot restore, reserves its name and preserves its directory", async () => {
+test('the server reports a network that it cannot restore, reserves its name and preserves its directory', async () => {
   const dataDirectory = newDirectory();
   for (const name of ['board', 'net1']) {
     mkdirSync(join(dataDirectory, name));
@@ -468,7 +468,7 @@ test("the server reports a network that it cannot restore, reserves its name and
   expect(readFileSync(join(dataDirectory, 'board', 'network.json'), 'utf8')).toBe('{');
 });
 
-test("a change takes effect even if saving fails, and is saved when the directory is writable again", async () => {
+test('a change takes effect even if saving fails, and is saved when the directory is writable again', async () => {
   const dataDirectory = newDirectory();
   const board = join(dataDirectory, 'board');
   const { networks } = await startTestServer({ dataDirectory });
@@ -480,7 +480,7 @@ test("a change takes effect even if saving fails, and is saved when the director
   await expect.poll(() => readFileSync(join(board, 'network.json'), 'utf8')).toContain('lossy');
 });
 
-test("the server removes unfinished network directories and preserves unrelated directories", async () => {
+test('the server removes unfinished network directories and preserves unrelated directories', async () => {
   const dataDirectory = newDirectory();
   for (const name of ['thesis', 'board']) {
     mkdirSync(join(dataDirectory, name, 'nodes'), { recursive: true });

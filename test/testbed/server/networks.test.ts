@@ -10,7 +10,7 @@ import { ROOT } from '../../architecture/sources.js';
 import { makeTestDirectory } from '../../support/test-directory.js';
 import { networkRequest, startTestNetwork, startTestServer } from './test-server.js';
 
-test("CreateNetwork accepts an edge list with per-node settings and additional nodes", async () => {
+test('CreateNetwork accepts an edge list with per-node settings and additional nodes', async () => {
   const { networks, node } = await startTestServer();
   const links = [
     { a: 'alice', b: 'bob' },
@@ -31,7 +31,7 @@ test("CreateNetwork accepts an edge list with per-node settings and additional n
   expect((await node('bob').getNode({})).node?.settings).toContainEqual({ name: 'antiEntropy', value: 0, unit: 'ms' });
 });
 
-test("CreateNetwork accepts GraphML and rejects malformed XML", async () => {
+test('CreateNetwork accepts GraphML and rejects malformed XML', async () => {
   const { networks } = await startTestServer();
   const graphml = `<graphml xmlns="http://graphml.graphdrawing.org/xmlns"><graph edgedefault="undirected">
     <node id="x"/><node id="y"/><edge source="x" target="y"/></graph></graphml>`;
@@ -42,7 +42,7 @@ test("CreateNetwork accepts GraphML and rejects malformed XML", async () => {
   });
 });
 
-test("a temporary network is unlisted and is deleted after a period without calls", async () => {
+test('a temporary network is unlisted and is deleted after a period without calls', async () => {
   const { networks } = await startTestServer();
   vi.useFakeTimers({ toFake: ['setInterval', 'performance'] });
   onTestFinished(() => void vi.useRealTimers());
@@ -61,7 +61,7 @@ test("a temporary network is unlisted and is deleted after a period without call
   expect((await networks.getNetwork({})).nodes).toHaveLength(2);
 });
 
-test("the timeline of a network file runs as virtual time advances", async () => {
+test('the timeline of a network file runs as virtual time advances', async () => {
   const { networks, node } = await startTestServer();
   const file = [
     'nodes: 5',
@@ -87,7 +87,7 @@ test("the timeline of a network file runs as virtual time advances", async () =>
   expect((await callError(networks.createNetwork(bad))).message).toMatch(/^file:\d+:\d+: unknown topology "rnig"/);
 });
 
-test("ListNodes and ListLinks paginate a large network", async () => {
+test('ListNodes and ListLinks paginate a large network', async () => {
   const { networks } = await startTestNetwork('star', 2_500);
   const first = await networks.listNodes({ pageSize: 2_000 });
   const rest = await networks.listNodes({ pageSize: 2_000, pageToken: first.nextPageToken });
@@ -98,7 +98,7 @@ test("ListNodes and ListLinks paginate a large network", async () => {
   expect((await networks.getNetwork({})).nodes).toHaveLength(1_000);
 });
 
-test("nodes can be crashed, restarted with or without state, paused, resumed, added and removed", async () => {
+test('nodes can be crashed, restarted with or without state, paused, resumed, added and removed', async () => {
   const { networks, node } = await startTestNetwork('ring', 5);
   await node('n1').sendMessage({ text: 'hello' });
   await networks.awaitConverged({});
@@ -136,7 +136,7 @@ test("nodes can be crashed, restarted with or without state, paused, resumed, ad
   expect(await held('late')).toBe(1);
 });
 
-test("a selection with a count samples only nodes to which the command applies", async () => {
+test('a selection with a count samples only nodes to which the command applies', async () => {
   const { networks } = await startTestNetwork('ring', 3);
   const crashed = [];
   for (let time = 0; time < 3; time++)
@@ -145,14 +145,16 @@ test("a selection with a count samples only nodes to which the command applies",
   expect((await callError(networks.crashNodes({ nodes: { all: true, count: 1 } }))).reason).toBe('INVALID_REQUEST');
 });
 
-test("RemoveNodes ignores names of nodes that have already been removed", async () => {
+test('RemoveNodes ignores names of nodes that have already been removed', async () => {
   const { networks } = await startTestNetwork('ring', 3);
   await networks.removeNodes({ nodes: { names: ['n1..n2'] } });
-  expect(await networks.removeNodes({ nodes: { names: ['n1..n2'] } }), 'second RemoveNodes call').toEqual({ names: [] });
+  expect(await networks.removeNodes({ nodes: { names: ['n1..n2'] } }), 'second RemoveNodes call').toEqual({
+    names: [],
+  });
   expect(await networks.removeNodes({ nodes: { names: ['n1'], all: true } })).toEqual({ names: ['n3'] });
 });
 
-test("AddLinks and RemoveLinks update the topology, and RemoveLinks is idempotent", async () => {
+test('AddLinks and RemoveLinks update the topology, and RemoveLinks is idempotent', async () => {
   const { networks } = await startTestNetwork('line', 3);
   await networks.addLinks({ links: [{ a: 'n1', b: 'n3' }] });
   for (let time = 0; time < 2; time++) await networks.removeLinks({ links: [{ a: 'n2', b: 'n1' }] });
@@ -162,14 +164,14 @@ test("AddLinks and RemoveLinks update the topology, and RemoveLinks is idempoten
   ]);
 });
 
-test("adding an existing link has no effect", async () => {
+test('adding an existing link has no effect', async () => {
   const { networks } = await startTestNetwork('ring', 3);
   await networks.addLinks({ links: [{ a: 'n2', b: 'n1' }] });
   await networks.addNodes({ nodes: [{ neighbors: ['n1', 'n1'] }] });
   expect((await networks.listLinks({})).links).toHaveLength(4);
 });
 
-test("RunUntil stops at a delivery, an event, convergence or the timeout", async () => {
+test('RunUntil stops at a delivery, an event, convergence or the timeout', async () => {
   const { networks, node } = await startTestNetwork('line', 6, { links: { delay: delayed(10, 10), loss: 0 } });
   await networks.advance({ duration: toDuration(1_000) });
   await node('n1').sendMessage({ text: 'hello' });
@@ -198,7 +200,7 @@ test("RunUntil stops at a delivery, an event, convergence or the timeout", async
   });
 });
 
-test("RunUntil checks a node again if it had the rumors but has since lost its state", async () => {
+test('RunUntil checks a node again if it had the rumors but has since lost its state', async () => {
   const { networks } = await startTestServer();
   const steps = [
     '{ at: 0 s, publish: { from: n1, text: x } }',
@@ -219,14 +221,14 @@ test("RunUntil checks a node again if it had the rumors but has since lost its s
   expect(await networks.runUntil({ condition })).toMatchObject({ conditionMet: true });
 });
 
-test("virtual time advances automatically after SetSpeed", async () => {
+test('virtual time advances automatically after SetSpeed', async () => {
   const { networks } = await startTestNetwork('line', 2);
   await networks.setSpeed({ speed: 1_000 });
   await expect.poll(async () => Number((await networks.getNetwork({})).network?.time?.seconds)).toBeGreaterThan(2);
   expect((await networks.getNetwork({})).network?.speed).toBe(1_000);
 });
 
-test("a wait fails with CLOSED when its network is deleted, and ends when its call is canceled", async () => {
+test('a wait fails with CLOSED when its network is deleted, and ends when its call is canceled', async () => {
   const { networks, node, faults } = await startTestNetwork('line', 2);
   const leaving = new AbortController();
   await networks.setSpeed({ speed: 1 });
@@ -241,7 +243,7 @@ test("a wait fails with CLOSED when its network is deleted, and ends when its ca
   expect(faults).toEqual([]);
 });
 
-test("a network file can refer only to files that are included in the request", async () => {
+test('a network file can refer only to files that are included in the request', async () => {
   const { networks } = await startTestServer();
   const shape = { $case: 'networkFile' as const, value: 'topology: { file: graphs/edges.txt }\n' };
   const edges = new TextEncoder().encode('x1 x2\nx2 x3\n');
@@ -269,7 +271,7 @@ function delayed(min: number, max: number) {
 /** A node count large enough that other calls arrive while the network is still being created. */
 const MANY = 60_000;
 
-test("the server handles other calls while creating a large network, and DeleteNetwork cancels the creation", async () => {
+test('the server handles other calls while creating a large network, and DeleteNetwork cancels the creation', async () => {
   const { networks } = await startTestServer();
   const creating = callError(networks.createNetwork(networkRequest('regular:4', MANY, { name: 'large' })));
   expect(await callError(networks.getNetwork({ network: 'large' }))).toMatchObject({
@@ -290,7 +292,7 @@ test("the server handles other calls while creating a large network, and DeleteN
   await networks.createNetwork(networkRequest('ring', 3, { name: 'large' }));
 });
 
-test("canceling CreateNetwork aborts the creation of the network", async () => {
+test('canceling CreateNetwork aborts the creation of the network', async () => {
   const { networks } = await startTestServer();
   const caller = new AbortController();
   const creating = networks
@@ -303,7 +305,7 @@ test("canceling CreateNetwork aborts the creation of the network", async () => {
   while (!(await isGone()));
 });
 
-test("closing the server aborts the creation of a network", async () => {
+test('closing the server aborts the creation of a network', async () => {
   const { networks, close } = await startTestServer();
   const creating = networks.createNetwork(networkRequest('regular:4', MANY, { name: 'large' })).catch(() => 'ended');
   expect(await callError(networks.getNetwork({ network: 'large' }))).toMatchObject({ reason: 'INVALID_STATE' });
@@ -320,7 +322,7 @@ test.each([
   ['from the request', networkRequest('ring', 4, { strategy: 'mongering' }), 'mongering'],
   ['from the network file', fileRequest('strategy: mongering'), 'mongering'],
   ['from the request over the network file', { ...fileRequest('strategy: mongering'), strategy: 'simple' }, 'simple'],
-])("CreateNetwork selects the dissemination strategy %s", async (_how, request, strategy) => {
+])('CreateNetwork selects the dissemination strategy %s', async (_how, request, strategy) => {
   const { networks } = await startTestServer();
   expect((await networks.createNetwork(request)).network?.strategy).toBe(strategy);
 });
@@ -347,10 +349,13 @@ test("AddNodes rejects a setting that does not apply to the node's strategy", as
 
 test.each([
   ['in a request', networkRequest('ring', 3, { strategy: './my-strategy.ts' })],
-  ['for one node in a request', { ...networkRequest('ring', 3), nodes: [{ name: 'n1', strategy: './my-strategy.ts' }] }],
+  [
+    'for one node in a request',
+    { ...networkRequest('ring', 3), nodes: [{ name: 'n1', strategy: './my-strategy.ts' }] },
+  ],
   ['in a network file', fileRequest('strategy: ./my-strategy.ts')],
   ['for some nodes in a network file', fileRequest('overrides: {nodes: n1, strategy: ./my-strategy.ts}')],
-])("by default, the server rejects a custom strategy %s", async (_whose, request) => {
+])('by default, the server rejects a custom strategy %s', async (_whose, request) => {
   const { networks } = await startTestServer();
   expect(await callError(networks.createNetwork(request))).toMatchObject({
     reason: 'UNSUPPORTED',
@@ -366,7 +371,7 @@ const FILE = 'nodes: 6\ntopology: ring\nsettings: { antiEntropy: 0 }\nstrategy: 
 const FLOOD = readFileSync(join(ROOT, 'examples/strategies/flood.ts'));
 const request = { shape: { $case: 'networkFile' as const, value: FILE }, files: { '../strategies/flood.ts': FLOOD } };
 
-test("an uploaded strategy disseminates messages, and its files are deleted with the network", async () => {
+test('an uploaded strategy disseminates messages, and its files are deleted with the network', async () => {
   vi.stubEnv('TMPDIR', directory);
   onTestFinished(() => void vi.unstubAllEnvs());
   const { networks, node } = await startTestServer({ programs: { allowsPrograms: false, allowsStrategies: true } });
@@ -385,7 +390,7 @@ test("an uploaded strategy disseminates messages, and its files are deleted with
   expect(sent()).toEqual([]);
 });
 
-test("Explain lists only the lost rumor, not later ones, if the strategy accepts rumors in any order", async () => {
+test('Explain lists only the lost rumor, not later ones, if the strategy accepts rumors in any order', async () => {
   const { networks, node } = await startTestServer({ programs: { allowsPrograms: false, allowsStrategies: true } });
   const files = { '../strategies/flood.ts': Buffer.from(`export const order = 'any';\n${FLOOD.toString()}`) };
   await networks.createNetwork({
@@ -408,7 +413,7 @@ test("Explain lists only the lost rumor, not later ones, if the strategy accepts
   ]);
 });
 
-test("uploaded files cannot escape their temporary directory, and are deleted on cleanup", () => {
+test('uploaded files cannot escape their temporary directory, and are deleted on cleanup', () => {
   const text = new TextEncoder().encode('1');
   const files = { 'a/../../../strategy.ts': text, '../../../../other.ts': text, '/etc/peerster': text };
   const { scenario, remove } = writeSentStrategies(

@@ -12,7 +12,7 @@ import { networkRequest, startTestNetwork, startTestServer } from './test-server
 /** The SERVING value of the HealthCheckResponse.ServingStatus enum. */
 const SERVING = 1;
 
-test("a call with a missing or unknown node name fails with a helpful message", async () => {
+test('a call with a missing or unknown node name fails with a helpful message', async () => {
   const { networks, nodes, node } = await startTestServer();
   expect(await callError(node('n1').getNode({}))).toMatchObject({
     reason: 'UNKNOWN_NETWORK',
@@ -30,7 +30,7 @@ test("a call with a missing or unknown node name fails with a helpful message", 
   });
 });
 
-test("a health check refers to the named node, or to the server if no node is named", async () => {
+test('a health check refers to the named node, or to the server if no node is named', async () => {
   const { networks, channel } = await startTestNetwork('line', 2);
   const health = createClient(HealthDefinition, channel);
   const named = { metadata: Metadata({ 'peerster-node': 'n1' }) };
@@ -40,7 +40,7 @@ test("a health check refers to the named node, or to the server if no node is na
   await expect(health.check({ service: '' }, named)).rejects.toMatchObject({ code: Status.UNAVAILABLE });
 });
 
-test("calls to a crashed or paused node fail with CLOSED, and a watch can resume after a restart", async () => {
+test('calls to a crashed or paused node fail with CLOSED, and a watch can resume after a restart', async () => {
   const { networks, node } = await startTestNetwork('line', 2);
   await node('n1').sendMessage({ text: 'before' });
   const watch = stepReader(node('n1').watchRumors({}));
@@ -64,7 +64,7 @@ test("calls to a crashed or paused node fail with CLOSED, and a watch can resume
   });
 });
 
-test("non-ASCII node and network names are percent-encoded in gRPC metadata and may be raw in HTTP headers", async () => {
+test('non-ASCII node and network names are percent-encoded in gRPC metadata and may be raw in HTTP headers', async () => {
   const { address, networks, nodes } = await startTestServer({ page: 'none' });
   await networks.createNetwork({
     name: 'Städte',
@@ -87,7 +87,7 @@ test("non-ASCII node and network names are percent-encoded in gRPC metadata and 
   expect(await answer.json()).toMatchObject({ node: { name: 'Zürich' } });
 });
 
-test("ListOutputLines returns the output of a crashed node", async () => {
+test('ListOutputLines returns the output of a crashed node', async () => {
   const { networks, node } = await startTestNetwork('line', 2, {
     engine: NetworkEngine.NETWORK_ENGINE_LOCAL,
     maxOutputLines: 50,
@@ -100,7 +100,7 @@ test("ListOutputLines returns the output of a crashed node", async () => {
 test.each([
   ['emulated', NetworkEngine.NETWORK_ENGINE_EMULATED],
   ['local', NetworkEngine.NETWORK_ENGINE_LOCAL],
-])("notable output lines outlast routine lines and show neighbor names (%s engine)", async (_, engine) => {
+])('notable output lines outlast routine lines and show neighbor names (%s engine)', async (_, engine) => {
   const { networks, node } = await startTestNetwork('line', 3, {
     engine,
     maxOutputLines: 4,
@@ -117,13 +117,13 @@ test.each([
   expect(new Set(lines)).toEqual(new Set(['RUMOR origin n1 from n2 ID 1 contents from 127.0.0.1:1 to all']));
 });
 
-test("the server retains at most max_output_lines lines per node", async () => {
+test('the server retains at most max_output_lines lines per node', async () => {
   const { networks, node } = await startTestNetwork('line', 2, { maxOutputLines: 3 });
   for (let number = 1; number <= 10; number++) await node('n1').sendMessage({ text: `text ${number}` });
   expect((await networks.listOutputLines({ node: 'n1' })).lines).toHaveLength(3);
 });
 
-test("ListOutputLines explains how to enable output lines if they are not stored", async () => {
+test('ListOutputLines explains how to enable output lines if they are not stored', async () => {
   const { networks } = await startTestNetwork('line', 2);
   expect(await callError(networks.listOutputLines({ node: 'n1' }))).toMatchObject({
     reason: 'INVALID_STATE',
@@ -132,7 +132,7 @@ test("ListOutputLines explains how to enable output lines if they are not stored
   expect(await callError(networks.listOutputLines({ node: 'm1' }))).toMatchObject({ reason: 'UNKNOWN_NODE' });
 });
 
-test("OutputLineStore retains fewer lines per node to stay within its total limit", async () => {
+test('OutputLineStore retains fewer lines per node to stay within its total limit', async () => {
   const nodes = ['n1', 'n2', 'n3'].map((name) => ({ name }));
   const { engine } = await openNetwork({ ...EMPTY_SCENARIO, engine: 'emulated', seed: 3, nodes, topology: 'line' });
   const lines = new KeptLines(engine, 200, 9);

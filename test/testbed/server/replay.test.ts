@@ -92,7 +92,7 @@ async function playAgain(networks: TestServer['networks'], failure = ''): Promis
   expect((await networks.getReplay({})).replay).toEqual(replay);
 }
 
-test.each(seeds(12))("replaying random commands reproduces the same run (seed %i)", async (seed) => {
+test.each(seeds(12))('replaying random commands reproduces the same run (seed %i)', async (seed) => {
   onTestFailed(() => console.error(howToRepeat(seed)));
   const [server, random] = [await startTestServer(), new Random(seed)];
   const file = FILE.replace('10-40 ms', DELAYS[seed % 3] as string) + (seed % 4 === 0 ? 'storage: {}' : '');
@@ -106,7 +106,7 @@ test.each(seeds(12))("replaying random commands reproduces the same run (seed %i
   await playAgain(server.networks, (await server.networks.getNetwork({})).network?.failure);
 });
 
-test("faults from AddFaults, timelines and the network file get distinct IDs and replay identically", async () => {
+test('faults from AddFaults, timelines and the network file get distinct IDs and replay identically', async () => {
   const { networks } = await startTestServer();
   const fault = { kind: { $case: 'loss', value: 0.5 } } as const;
   await networks.createNetwork({ shape: { $case: 'networkFile', value: FILE }, digest: true });
@@ -127,7 +127,7 @@ test("faults from AddFaults, timelines and the network file get distinct IDs and
 });
 
 test.each([false, true])(
-  "a scheduled fault ends before its successor starts, even at a fractional time (defer_validation: %s)",
+  'a scheduled fault ends before its successor starts, even at a fractional time (defer_validation: %s)',
   async (deferValidation) => {
     const { networks } = await startTestNetwork('ring', 4, { digest: true, seed: undefined });
     const value = { id: 'same', kind: { $case: 'loss', value: 0.5 }, duration: toDuration(100) } as const;
@@ -139,7 +139,7 @@ test.each([false, true])(
   },
 );
 
-test("a scheduled heal applies only to the faults that existed when the timeline was submitted", async () => {
+test('a scheduled heal applies only to the faults that existed when the timeline was submitted', async () => {
   const { networks } = await startTestNetwork('ring', 4, { digest: true });
   const loss = (id: string, ms?: number) => ({
     id,
@@ -164,7 +164,7 @@ test("a scheduled heal applies only to the faults that existed when the timeline
   expect((await networks.listFaults({})).faults).toHaveLength(2);
 });
 
-test("a replay orders a command after the workload that a zero-length Advance triggered at time 0", async () => {
+test('a replay orders a command after the workload that a zero-length Advance triggered at time 0', async () => {
   const { networks } = await startTestServer();
   const file = 'nodes: 2\ntopology: line\nwarmUp: 0\nlinks: { delay: 10 ms }\nworkload: { once: 0 }\n';
   await networks.createNetwork({ shape: { $case: 'networkFile', value: file }, seed: 1n, digest: true });
@@ -174,7 +174,7 @@ test("a replay orders a command after the workload that a zero-length Advance tr
   await playAgain(networks, (await networks.getNetwork({})).network?.failure);
 });
 
-test("the end of a scheduled fault does not heal a later fault that reuses its ID", async () => {
+test('the end of a scheduled fault does not heal a later fault that reuses its ID', async () => {
   const { networks } = await startTestNetwork('ring', 4, { digest: true });
   const fault = { id: 'same', kind: { $case: 'loss', value: 0.5 } } as const;
   await networks.runTimeline({
@@ -187,7 +187,7 @@ test("the end of a scheduled fault does not heal a later fault that reuses its I
   await playAgain(networks);
 });
 
-test("Advance does not overshoot when a scheduled message has to wait for its node", async () => {
+test('Advance does not overshoot when a scheduled message has to wait for its node', async () => {
   const { networks } = await startTestServer();
   await networks.createNetwork({
     shape: { $case: 'networkFile', value: FILE.replace('warmUp: 100 ms', 'warmUp: 0 s') },
@@ -196,7 +196,7 @@ test("Advance does not overshoot when a scheduled message has to wait for its no
   expect((await networks.getNetwork({})).network?.time).toEqual(toDuration(1));
 });
 
-test("a replay applies a fault scheduled for the current time before a message sent afterward", async () => {
+test('a replay applies a fault scheduled for the current time before a message sent afterward', async () => {
   const { networks, node } = await startTestNetwork('regular:4', 8, { digest: true });
   await networks.runTimeline({
     entries: [{ action: { $case: 'fault', value: { kind: { $case: 'linkFailure', value: {} } } } }],
@@ -216,7 +216,7 @@ test.each<[string, number, Partial<CreateNetworkRequest>]>([
   ['at time 0', 0, networkRequest('regular:4', 20, { links: INSTANT })],
   ['at a later time', 100, networkRequest('regular:4', 20, { links: INSTANT })],
   ['with sub-millisecond delays', 0, networkRequest('regular:4', 20, { links: FINE })],
-])("a replay orders a command after the dissemination that preceded it: %s", async (_name, start, request) => {
+])('a replay orders a command after the dissemination that preceded it: %s', async (_name, start, request) => {
   const { networks, node } = await startTestServer();
   await networks.createNetwork({ ...request, digest: true });
   await networks.advance({ duration: toDuration(start) });
@@ -233,7 +233,7 @@ test.each<[string, number, Partial<CreateNetworkRequest>]>([
   await playAgain(networks);
 });
 
-test("a replay orders a command after the effects of a message scheduled in the same millisecond", async () => {
+test('a replay orders a command after the effects of a message scheduled in the same millisecond', async () => {
   const { networks } = await startTestServer();
   const file = 'topology: regular:4\nnodes: 20\ntimeline: [{ at: 1 s, publish: { from: n2, text: hi } }]';
   await networks.createNetwork({ shape: { $case: 'networkFile', value: file }, digest: true });
@@ -247,7 +247,7 @@ test("a replay orders a command after the effects of a message scheduled in the 
 test.each<[string, Partial<CreateNetworkRequest>]>([
   ['nodes with storage', networkRequest('regular:4', 8, { storage: true })],
   ['external programs', lineOf(STDIO_NODE)],
-])("a replay records a message once, at its publication time, for %s", async (_name, request) => {
+])('a replay records a message once, at its publication time, for %s', async (_name, request) => {
   const { networks, node } = await startTestServer({ programs: { allowsPrograms: true } });
   await networks.createNetwork({ ...request, digest: true });
   await networks.advance({ duration: toDuration(100) });
@@ -261,7 +261,7 @@ test.each<[string, Partial<CreateNetworkRequest>]>([
   await playAgain(networks);
 });
 
-test("GetReplay lists the operations that it cannot reproduce", async () => {
+test('GetReplay lists the operations that it cannot reproduce', async () => {
   const { networks, node } = await startTestNetwork('ring', 4);
   await node('n2').sendMessage({ text: 'here I am' });
   await networks.awaitConverged({});
@@ -270,14 +270,14 @@ test("GetReplay lists the operations that it cannot reproduce", async () => {
   expect((await networks.getReplay({})).omitted).toEqual(['a call to addPeer on n1', 'a private message from n1']);
 });
 
-test("GetReplay reports that it omits the program of an added node", async () => {
+test('GetReplay reports that it omits the program of an added node', async () => {
   const { networks } = await startTestServer({ programs: { allowsPrograms: true } });
   await networks.createNetwork(lineOf(STDIO_NODE));
   await networks.addNodes({ nodes: [{ name: 'own', program: STDIO_NODE }] });
   expect((await networks.getReplay({})).omitted).toEqual(['the program of own']);
 });
 
-test("a real-time network has no replay or digest, and an emulated network has no digest by default", async () => {
+test('a real-time network has no replay or digest, and an emulated network has no digest by default', async () => {
   const { networks } = await startTestNetwork('ring', 3, { engine: NetworkEngine.NETWORK_ENGINE_LOCAL, digest: true });
   expect(await callError(networks.getReplay({}))).toMatchObject({ reason: 'UNSUPPORTED' });
   expect((await networks.getReport({})).digest).toBe('');
@@ -285,7 +285,7 @@ test("a real-time network has no replay or digest, and an emulated network has n
   expect((await networks.getReport({ network: 'unasked' })).digest).toBe('');
 });
 
-test("a replay reproduces commands that were issued while virtual time advanced automatically", async () => {
+test('a replay reproduces commands that were issued while virtual time advanced automatically', async () => {
   const { networks, node } = await startTestNetwork('ring', 5, {
     digest: true,
     links: { loss: 0.2, delay: undefined },

@@ -18,7 +18,7 @@ async function timeOf({ networks }: TestServer): Promise<number> {
 }
 
 test.each(['tree', 'mongering'])(
-  "with the %s strategy, SendMessage reaches min_replicas without waiting for anti-entropy",
+  'with the %s strategy, SendMessage reaches min_replicas without waiting for anti-entropy',
   async (strategy) => {
     const server = await startTestNetwork('complete', 5, {
       strategy,
@@ -33,7 +33,7 @@ test.each(['tree', 'mongering'])(
   },
 );
 
-test("a min_replicas timeout reports the replica count, and a retry resumes waiting", async () => {
+test('a min_replicas timeout reports the replica count, and a retry resumes waiting', async () => {
   const server = await startTestNetwork('complete', 3);
   const { networks, node } = server;
   await node('n1').sendMessage({ text: 'first', minReplicas: 3 });
@@ -53,7 +53,7 @@ test("a min_replicas timeout reports the replica count, and a retry resumes wait
   expect((await node('n3').listMessages({})).messages.map(({ text }) => text)).toEqual(['first', 'second']);
 });
 
-test("SendMessage rejects min_replicas if the node has too few peers or the message is private", async () => {
+test('SendMessage rejects min_replicas if the node has too few peers or the message is private', async () => {
   const { node } = await startTestNetwork('line', 3);
   expect(await callError(node('n1').sendMessage({ text: 'x', minReplicas: 3 }))).toMatchObject({
     reason: 'TOO_FEW_PEERS',
@@ -67,7 +67,7 @@ test("SendMessage rejects min_replicas if the node has too few peers or the mess
   expect((await node('n1').listMessages({})).messages).toEqual([]);
 });
 
-test("a node that lost its state never reuses an ID for a message with min_replicas", async () => {
+test('a node that lost its state never reuses an ID for a message with min_replicas', async () => {
   const server = await startTestNetwork('complete', 4, { links: { delay: undefined, loss: 0.4 } });
   const { networks, node } = server;
   const texts: string[] = [];

@@ -52,7 +52,7 @@ test("GetRumor reports each node's sender, arrival time and earliest possible ar
   expect(Math.max(...arrivals.map(({ earliestTime }) => fromDuration(earliestTime)))).toBeGreaterThan(1_234 + 40);
 });
 
-test("GetRumor gives no earliest time for an unreachable node and omits removed nodes", async () => {
+test('GetRumor gives no earliest time for an unreachable node and omits removed nodes', async () => {
   const { networks, node } = await startTestNetwork('line', 4);
   await networks.removeLinks({ links: [{ a: 'n2', b: 'n3' }] });
   await networks.removeNodes({ nodes: { names: ['n4'] } });
@@ -68,7 +68,7 @@ test("GetRumor gives no earliest time for an unreachable node and omits removed 
   ]);
 });
 
-test("ListRumors pages are newest first and stay stable while new rumors are published", async () => {
+test('ListRumors pages are newest first and stay stable while new rumors are published', async () => {
   const { networks, node } = await startTestNetwork('ring', 5);
   for (let i = 1; i <= 5; i++) await node(`n${i}`).sendMessage({ text: `text ${i}` });
   const texts: string[] = [];
@@ -89,7 +89,7 @@ test("ListRumors pages are newest first and stay stable while new rumors are pub
   ]);
 });
 
-test("GetRumor records a message that was published during the warm-up", async () => {
+test('GetRumor records a message that was published during the warm-up', async () => {
   const { networks, node } = await startTestServer();
   await networks.createNetwork({
     shape: { $case: 'networkFile', value: 'nodes: 3\ntopology: line\nlinks: { delay: 900 ms }\nwarmUp: 1 s' },
@@ -101,7 +101,7 @@ test("GetRumor records a message that was published during the warm-up", async (
   expect(arrivals.map(({ time }) => time !== undefined)).toEqual([true, true, true]);
 });
 
-test("GetRumor rejects an unknown rumor, and ListRumors rejects invalid page parameters", async () => {
+test('GetRumor rejects an unknown rumor, and ListRumors rejects invalid page parameters', async () => {
   const { networks } = await startTestNetwork('ring', 3);
   expect(await networks.listRumors({})).toEqual({ rumors: [], nextPageToken: '' });
   expect(await callError(networks.getRumor({ origin: 'n1', id: 1 }))).toMatchObject({
@@ -113,7 +113,7 @@ test("GetRumor rejects an unknown rumor, and ListRumors rejects invalid page par
     expect(await callError(networks.listRumors(page))).toMatchObject({ reason: 'INVALID_REQUEST' });
 });
 
-test("a run on the server has the same digest as \"peerster network run\"", async () => {
+test('a run on the server has the same digest as "peerster network run"', async () => {
   const file = 'cars.yaml';
   const digests = JSON.parse(readFileSync(`${ROOT}/test/simulation/network-digests.json`, 'utf8')) as Record<
     string,
@@ -133,7 +133,7 @@ test("a run on the server has the same digest as \"peerster network run\"", asyn
 test.each([
   ['in virtual time, where traffic is not checked', NetworkEngine.NETWORK_ENGINE_EMULATED, false],
   ['on real sockets', NetworkEngine.NETWORK_ENGINE_LOCAL, true],
-])("GetReport finds no violations for correct nodes %s", async (_name, engine, isJudged) => {
+])('GetReport finds no violations for correct nodes %s', async (_name, engine, isJudged) => {
   const { networks, node } = await startTestNetwork('line', 3, { engine });
   await node('n1').sendMessage({ text: 'hello' });
   await networks.awaitConverged({});
@@ -142,7 +142,7 @@ test.each([
   expect(Object.keys(result?.checkCounts ?? {}).includes('R6')).toBe(isJudged);
 });
 
-test("GetReport returns PASS, or FAIL if the caller supplies failures", async () => {
+test('GetReport returns PASS, or FAIL if the caller supplies failures', async () => {
   const { networks } = await startTestNetwork('line', 3);
   const { result, json } = await networks.getReport({});
   expect(result).toMatchObject({ outcome: Outcome.OUTCOME_PASS, reasons: [] });
@@ -154,7 +154,7 @@ test("GetReport returns PASS, or FAIL if the caller supplies failures", async ()
   });
 });
 
-test("a Violation message includes the node, the time, the evidence packets and the output lines", () => {
+test('a Violation message includes the node, the time, the evidence packets and the output lines', () => {
   const evidence = [{ at: 1_400, from: 'n1', to: 'n2', summary: 'Rumor', payloadHex: '1200' }];
   const printed = [{ at: 1_490, text: 'MONGERING with 127.0.0.1:5000' }];
   const broken = {
@@ -206,7 +206,7 @@ async function startObserved() {
 
 const EMULATED = { engine: 'emulated' };
 
-test("server metrics aggregate all networks, including deleted ones", async () => {
+test('server metrics aggregate all networks, including deleted ones', async () => {
   const { networks, node, scrape } = await startObserved();
   await networks.createNetwork(networkRequest('ring', 5, { name: 'first' }));
   await node('n1').sendMessage({ text: 'hello' });
@@ -243,7 +243,7 @@ test("counter metrics do not decrease when a network's warm-up ends", async () =
   expect(counts[1]).toBeGreaterThanOrEqual(counts[0] as number);
 });
 
-test("the number of metric series does not grow with the number of networks or nodes", async () => {
+test('the number of metric series does not grow with the number of networks or nodes', async () => {
   const { networks, scrape } = await startObserved();
   await networks.createNetwork(networkRequest('ring', 3));
   await networks.deleteNetwork({ network: 'net1' });
@@ -252,7 +252,7 @@ test("the number of metric series does not grow with the number of networks or n
   expect(countSeries(await scrape())).toBe(before);
 });
 
-test("a network server is live and ready immediately after it starts", async () => {
+test('a network server is live and ready immediately after it starts', async () => {
   const server = await serveNetworks({ host: '127.0.0.1', port: 0, insecure: false, metrics: FREE_PORT });
   const ask = async (path: string): Promise<number> => (await fetch(new URL(path, server.metricsUrl))).status;
   expect([await ask('/livez'), await ask('/readyz')]).toEqual([200, 200]);

@@ -21,7 +21,7 @@ async function collect(stream: { next(): Promise<WatchNetworkResponse> }, count:
   return all;
 }
 
-test("WatchNetwork streams delivery, node, link and fault events in order", async () => {
+test('WatchNetwork streams delivery, node, link and fault events in order', async () => {
   const { networks, node } = await startTestNetwork('line', 2);
   const watch = stepReader(
     networks.watchNetwork({
@@ -53,7 +53,7 @@ test("WatchNetwork streams delivery, node, link and fault events in order", asyn
   ]);
 });
 
-test("a watch from the beginning sends an empty batch once it has caught up", async () => {
+test('a watch from the beginning sends an empty batch once it has caught up', async () => {
   const { networks } = await startTestNetwork('line', 2);
   const fromNow = new AbortController();
   await stepReader(networks.watchNetwork({}, { signal: fromNow.signal })).next();
@@ -66,7 +66,7 @@ test("a watch from the beginning sends an empty batch once it has caught up", as
   expect(eventsOf(await watch.next())).toMatchObject([{ node: 'n2' }]);
 });
 
-test("WatchNetwork resumes after an interruption without gaps or duplicates", async () => {
+test('WatchNetwork resumes after an interruption without gaps or duplicates', async () => {
   const { networks } = await startTestNetwork('ring', 5);
   const cut = new AbortController();
   const first = stepReader(networks.watchNetwork({}, { signal: cut.signal }));
@@ -83,7 +83,7 @@ test("WatchNetwork resumes after an interruption without gaps or duplicates", as
   expect(after[0]?.offset).toBe((seen.at(-1)?.offset ?? 0n) + 1n);
 });
 
-test("WatchNetwork filters packets and traces by node and by kind", async () => {
+test('WatchNetwork filters packets and traces by node and by kind', async () => {
   const { networks, node } = await startTestNetwork('line', 3, {
     links: { delay: { distribution: { $case: 'constant', value: toDuration(25) } }, loss: 0 },
   });
@@ -114,7 +114,7 @@ test("WatchNetwork filters packets and traces by node and by kind", async () => 
   });
 });
 
-test("a slow watcher receives a missed event count, and an expired resume token is rejected", async () => {
+test('a slow watcher receives a missed event count, and an expired resume token is rejected', async () => {
   const { networks } = await startTestNetwork('complete', 60);
   const all = stepReader(networks.watchNetwork({}));
   const { resumeToken } = await all.next();
@@ -128,7 +128,7 @@ test("a slow watcher receives a missed event count, and an expired resume token 
   expect(items.at(-1)).toBe('missedEventCount');
 });
 
-test("WatchNetwork with aggregate_interval reports totals per interval", async () => {
+test('WatchNetwork with aggregate_interval reports totals per interval', async () => {
   const { networks, node } = await startTestNetwork('regular:4', 200);
   const watch = stepReader(networks.watchNetwork({ aggregateInterval: toDuration(1_000) }));
   await watch.next();
@@ -154,7 +154,7 @@ test("WatchNetwork with aggregate_interval reports totals per interval", async (
   expect(sums[1]).toMatchObject({ startTime: toDuration(1_000), endTime: toDuration(2_000), publishedCount: 0n });
 });
 
-test("WatchNetwork fails with CLOSED when its network is deleted", async () => {
+test('WatchNetwork fails with CLOSED when its network is deleted', async () => {
   const { networks } = await startTestNetwork('line', 2);
   const watches = [
     stepReader(networks.watchNetwork({})),

@@ -142,7 +142,7 @@ const VALUES: Readonly<Record<string, JsonValue>> = {
   nodes: { names: ['n2'] },
   links: [{ a: 'n1', b: 'n2' }],
   topology: { name: 'ring', nodes: 3 },
-  vector: { nodes: { names: ['n3'] }, versionVector: [{ origin: 'n1', lastId: 1 }] },
+  delivered: { nodes: { names: ['n3'] }, versionVector: [{ origin: 'n1', lastId: 1 }] },
 };
 
 function requestOf({ input }: DescMethod): JsonObject {
@@ -189,14 +189,16 @@ function withoutChance(outcome: CallOutcome): CallOutcome {
 
 const OTHERS = sampleUnlessThorough(['curl', 'Connect'] as const, (caller) => caller === 'curl');
 
-test(`every method returns the same result over ${OTHERS.join(' and ')} as over gRPC`, { timeout: 60_000 }, async () => {
+test(`every method returns the same result over ${OTHERS.join(' and ')} as over gRPC`, {
+  timeout: 60_000,
+}, async () => {
   const server = await startTestServer({ page: 'none' });
   const expected = await callAll(server, 'gRPC');
   expect(Object.values(expected).filter((outcome) => 'response' in outcome).length).toBeGreaterThan(METHODS.length / 2);
   for (const caller of OTHERS) expect(await callAll(server, caller)).toEqual(expected);
 });
 
-test("gRPC-Web calls return the same responses and errors as gRPC calls", async () => {
+test('gRPC-Web calls return the same responses and errors as gRPC calls', async () => {
   const { address, faults } = await startTestServer({ page: 'none' });
   const [listNetworks, watchNetwork] = ['ListNetworks', 'WatchNetwork'].map((name) =>
     METHODS.find((method) => method.name === name),
