@@ -1,10 +1,16 @@
-// `unit` is quick and alone in its process, `networks` opens sockets and whole networks in its process, `simulation` runs the core over many seeds and
-// against hostile peers; `in-process`, which `make test` runs, is these three together. `e2e` starts the built program as real processes, `web` opens
-// its page in a browser, and `clients` starts it beside the tests of the clients in other languages.
+// The Vitest projects:
+//
+// - `unit`: fast tests that need no sockets or other processes.
+// - `networks`: tests that open sockets or run whole networks in the test process.
+// - `simulation`: tests that run the protocol with many seeds or against hostile peers.
+// - `in-process`: the three projects above in shared workers. `make test` uses this project.
+// - `e2e`: tests that start the built program.
+// - `web`: tests that open the web UI in a browser.
+// - `clients`: tests that call the built program with the TypeScript client.
 import { defineConfig } from 'vitest/config';
 import { createMutantPlugin } from './test/mutants/apply.mjs';
 
-/** The fault that scripts/verify/mutants/main.mjs wants planted. */
+/** Name of the mutant to apply, set by scripts/verify/mutants/main.mjs. */
 const mutant = process.env['PEERSTER_MUTANT'];
 
 /**
@@ -17,14 +23,14 @@ const REAL_TIME_RETRIES = process.env['PEERSTER_OUTCOMES'] ? 1 : 0;
 // run. `make test` draws a new value for each run and prints it.
 process.env['PEERSTER_DEFAULT_SEED'] ||= '1';
 
-/** All that runs in workers of vitest alone. */
+/** Matches all test files. Projects exclude the files that they do not run. */
 const IN_PROCESS = ['test/**/*.test.ts'];
-/** Whole networks under many conditions: they repeat what smaller tests show, and take minutes. `make verify CHECK=extended` has them. */
+/** Simulations that take minutes and overlap with smaller tests. `make verify CHECK=extended` runs them. */
 const STATISTICAL = ['example-strategies', 'go-nodes', 'idle', 'no-false-violations', 'tree-faults', 'unicast'].map(
   (name) => `test/simulation/**/${name}.test.ts`,
 );
 const WITH_PROGRAMS = ['test/e2e/**', 'test/clients/live/**'];
-/** Tests of sockets, certificates and disks, and of whole networks, emulated and on sockets: most of the time of all that need no other process. */
+/** Slower in-process tests, which use sockets, certificates, disks or whole networks. */
 const NETWORKS = [
   'test/node/**/*.test.ts',
   'test/api/**/*.test.ts',
@@ -34,10 +40,13 @@ const NETWORKS = [
   'test/web/lessons/**/*.test.ts',
   'test/clients/transcript.test.ts',
 ];
-/** Tests of the web page share a browser. */
+/** Tests of the web UI, which share one browser. */
 const WEB = 'test/e2e/web/**/*.test.ts';
 
-/** The same workers for all of these load and compile the sources once. Only there where it is asked for: else each test would run twice. */
+/**
+ * Runs `unit`, `networks` and `simulation` in shared workers, so that the sources are loaded only once. The project is
+ * defined only if it is named on the command line, because each test would otherwise run twice.
+ */
 const TOGETHER = {
   extends: true as const,
   test: {
@@ -46,7 +55,7 @@ const TOGETHER = {
     include: IN_PROCESS,
     exclude: [...WITH_PROGRAMS, ...STATISTICAL],
     testTimeout: 600_000,
-    // Many wait for sockets and disks.
+    // One more worker than a small machine has cores, because many tests wait for sockets and disks.
     maxWorkers: 3,
   },
 };
@@ -54,14 +63,14 @@ const TOGETHER = {
 export default defineConfig({
   plugins: mutant === undefined ? [] : [createMutantPlugin(mutant)],
   test: {
-    // A test that hangs must say so before a person gives up; nothing here asserts how long something takes.
+    // These timeouts only detect hangs. They are not performance assertions.
     testTimeout: 60_000,
     hookTimeout: 60_000,
-    // A condition is awaited nearly as long as its test may take. Vitest's own second is over before a busy machine has started a program.
+    // Poll for almost the whole test timeout. The default of one second is too short to start a program under load.
     expect: { poll: { timeout: 50_000 } },
-    // Sources are compiled once for all projects and runs.
+    // Cache the transformed sources across projects and runs.
     experimental: { fsModuleCache: true },
-    // Left to itself it keeps one core free: half of a machine with two.
+    // By default, Vitest leaves one core idle, which is half of a two-core machine.
     maxWorkers: '100%',
     tags: [
       { name: 'real-time', description: 'Depends on the wall clock or on other processes.', retry: REAL_TIME_RETRIES },
@@ -78,7 +87,7 @@ export default defineConfig({
         extends: true,
         test: {
           name: 'unit',
-          // A worker keeps what it has loaded from one file of tests to the next: half the time of them all. No test mocks a module.
+          // Sharing loaded modules between test files halves the run time. This is safe because no test mocks a module.
           isolate: false,
           include: IN_PROCESS,
           exclude: [...NETWORKS, 'test/simulation/**', ...WITH_PROGRAMS],
@@ -95,7 +104,7 @@ export default defineConfig({
           name: 'simulation',
           isolate: false,
           include: ['test/simulation/**/*.test.ts'],
-          // They run behind everything else, and a busy machine makes seconds minutes.
+          // Simulations run at low CPU priority, so they can take minutes on a busy machine.
           testTimeout: 600_000,
           sequence: { groupOrder: 1 },
         },
@@ -112,7 +121,7 @@ export default defineConfig({
           testTimeout: 120_000,
           retry: REAL_TIME_RETRIES,
           maxWorkers: 3,
-          // Those that are played at once wait for others' timeouts most of the time.
+          // Concurrent tests spend most of their time waiting for protocol timeouts.
           maxConcurrency: 10,
           sequence: { groupOrder: 2 },
         },
@@ -121,13 +130,13 @@ export default defineConfig({
         extends: true,
         test: {
           name: 'web',
-          // A worker has one browser and one server for all its files. An open page takes processor time while it waits: one at a time.
+          // The files share one browser and one server. They run one at a time because an open page uses CPU time.
           isolate: false,
           include: [WEB],
           globalSetup: ['test/support/build.ts'],
           testTimeout: 120_000,
           retry: REAL_TIME_RETRIES,
-          // To find something in a page costs it milliseconds: asked twenty times a second it would do little else.
+          // Each query of a page takes milliseconds, so the default interval of 50 ms would slow the page down.
           expect: { poll: { timeout: 50_000, interval: 400 } },
           maxWorkers: 1,
           sequence: { groupOrder: 3 },

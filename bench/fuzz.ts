@@ -1,7 +1,12 @@
-// `make verify CHECK=fuzz`: three nodes on sockets, one of which signs, get ten million datagrams of somebody who knows the protocol and means harm (`PacketFuzzer`).
+// Implements `make verify CHECK=fuzz`: sends ten million hostile datagrams from `PacketFuzzer` to three nodes on UDP
+// sockets. One of the nodes signs its rumors.
 //
-// Each round sends as many of every kind: from strangers, which never answer, and from insiders, which have shown that they are at their addresses. Before them
-// come honest datagrams, by which their cost is measured, and meanwhile a new node joins. The end is a verdict, with figures.
+// Each round first sends honest datagrams, which are the baseline for CPU cost. The round then sends a batch of each
+// hostile kind while a new node joins the network. Hostile datagrams come from unvalidated senders, which never
+// respond, and from validated senders, which answer address challenges.
+//
+// The run fails if traffic amplification, memory use, memory growth, CPU time per datagram or join time exceeds its
+// limit.
 
 import type { Socket } from 'node:dgram';
 import { readFileSync } from 'node:fs';
@@ -21,18 +26,21 @@ import {
 import { Worker } from './harness/process.js';
 import { openUdpSocket } from './harness/udp-socket.js';
 
-/** Datagrams that fill the log, and whatever else has a bound. */
+/** Number of datagrams that fills the log and every other bounded data structure. */
 const FULL_RUN = 10_000_000;
 const DATAGRAMS = Number(process.argv[2] ?? FULL_RUN);
 const SEED = Number(process.argv[3] ?? Date.now() % 2 ** 32);
 const NAMES = ['a', 'b', 'c'];
-/** Of each node, before it begins: more than the ids that the fuzzer forges. */
+/** Number of messages that each node publishes at startup. It exceeds the rumor IDs that the fuzzer forges. */
 const TEXTS = 1_100;
-/** More strangers than a node keeps learned peers. */
+/** Number of senders of each type. The unvalidated senders outnumber a node's limit on discovered peers. */
 const [STRANGERS, INSIDERS] = [1_100, 16];
-/** Datagrams of one kind and sender in a round, and those that go to a node before it is asked how it is. */
+/**
+ * `BATCH_SIZE` is the number of datagrams per packet kind and sender type in a round. `WINDOW_SIZE` is the number of
+ * datagrams sent to each node between two flow control checks.
+ */
 const [BATCH, WINDOW] = [Math.min(20_000, Math.ceil(DATAGRAMS / PACKET_KINDS.length / 8)), 32];
-/** What the cost of others is compared with. */
+/** Labels of the honest batches, which are the baseline for the CPU cost of hostile datagrams. */
 const [ONE_TEXT, MANY_TEXTS] = ['honest: one text', 'honest: ten texts'];
 
 class Sender {
@@ -65,7 +73,7 @@ interface Report {
   readonly lost: number;
 }
 
-/** What datagrams have cost all nodes together: µs. */
+/** Totals for one kind of datagram across all nodes. `cpu` is in microseconds. */
 interface Cost {
   datagrams: number;
   bytes: number;
@@ -105,7 +113,7 @@ const cpu = async (): Promise<number> => (await report()).reduce((sum, node) => 
 
 let isJoining = false;
 
-/** Ms until a new node has everything. */
+/** Starts a new node and returns the time until it has every initial message, in milliseconds. */
 async function join(): Promise<number> {
   isJoining = true;
   const { node } = await open('new', 0, 0);
@@ -117,12 +125,16 @@ async function join(): Promise<number> {
 
 const costs = new Map<string, Cost>();
 
-/** Resolves once the nodes have read what was sent before it was asked for. */
+/** Resolves when the nodes have responded to the latest report request, and so have read the preceding datagrams. */
 let lastRead: Promise<unknown> = Promise.resolve();
 
 /**
- * Waits until the nodes have read all but the latest: they work while the next is made. While a node joins, they get a quarter of the time: they may hold
- * it up, and not the lack of processors.
+ * Waits until the nodes have read all but the latest window, which they process while the next window is generated.
+ *
+ * While a node joins, the fuzzer runs only a quarter of the time, so that the join time reflects the attack rather than
+ * a shortage of CPUs.
+ *
+ * @returns The start time of the next window.
  */
 async function pause(startedAt: number): Promise<number> {
   await lastRead;
@@ -133,7 +145,7 @@ async function pause(startedAt: number): Promise<number> {
   return performance.now();
 }
 
-/** Sends datagrams to all nodes in turn. */
+/** Sends `count` datagrams to the nodes in round-robin order, and adds their cost to the totals for `label`. */
 async function play(
   what: string,
   count: number,
@@ -155,7 +167,7 @@ async function play(
   cost.cpu += (await cpu()) - before;
 }
 
-/** Waits until the nodes have dealt with what came before: they use less than a fifth of a processor, or ten seconds have passed. */
+/** Waits until the nodes together use less than 20% of a CPU, or for at most ten seconds. */
 async function settle(): Promise<void> {
   let before = await cpu();
   for (let tries = 0; tries < 20; tries++) {
@@ -167,10 +179,16 @@ async function settle(): Promise<void> {
 }
 
 const memory: number[] = [];
-/** Of each round: the time to join for the usual one, that of the quiet network right before. Machines do not keep their speed for an hour. */
+/**
+ * For each round, the join time under attack divided by the join time in the idle network just before. The baseline is
+ * measured in every round because a machine's speed varies during the run.
+ */
 const slowdowns: number[] = [];
 
-/** The next texts of an honest node, another one for each target and round: if one is lost, the others of its round wait for it. */
+/**
+ * Last rumor ID of the honest origin for each target node. Every round uses new origins, so a lost datagram blocks only
+ * the later rumors of the same round.
+ */
 const lastIds = NAMES.map(() => 0);
 function honestTexts(to: number, count: number): Uint8Array {
   const first = (lastIds[to] as number) + 1;
@@ -184,11 +202,12 @@ function honestTexts(to: number, count: number): Uint8Array {
 }
 
 console.log(`seed ${SEED}: replay with ARGS="${DATAGRAMS} ${SEED}"`);
-await join(); // the first finds code that was never run
+await join(); // Warm-up. The first join runs code that V8 has not optimized yet.
 for (let sent = 0; sent < DATAGRAMS; ) {
   lastIds.fill(0);
   await play(ONE_TEXT, BATCH / 10, insiders, (to) => honestTexts(to, 1));
-  await play(MANY_TEXTS, Math.ceil(BATCH / 3), insiders, (to) => honestTexts(to, 10)); // they fill the log in the first half
+  // These batches fill the log during the first half of the run.
+  await play(MANY_TEXTS, Math.ceil(BATCH / 3), insiders, (to) => honestTexts(to, 10));
   await settle();
   const usual = await join();
   const joining = join();
@@ -204,7 +223,10 @@ for (let sent = 0; sent < DATAGRAMS; ) {
   );
 }
 
-/** The cost of datagrams for that of honest ones of the same size: of one text, or of as many as fit. */
+/**
+ * Returns the CPU cost of a kind of datagram relative to honest traffic. The baseline is the same number of
+ * single-message datagrams or the same number of bytes in bundles, whichever costs more.
+ */
 function ratio({ datagrams, bytes, cpu }: Cost): number {
   const [one, many] = [costs.get(ONE_TEXT) as Cost, costs.get(MANY_TEXTS) as Cost];
   return cpu / Math.max((datagrams * one.cpu) / one.datagrams, (bytes * many.cpu) / many.bytes);

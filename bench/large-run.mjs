@@ -1,10 +1,13 @@
-// Plays bench/million.yaml by `peerster network run`, in a process of its own, and measures what that costs.
+// Runs bench/million.yaml with `peerster network run` in a child process and measures its time and memory use.
 import { spawnSync } from 'node:child_process';
 
-/** Prints what the process has used when it ends. */
+/** A module, preloaded into the child process, that prints the process's resource usage on exit. */
 const MEASURE = 'data:text/javascript,process.on("exit",()=>console.error(JSON.stringify(process.resourceUsage())))';
 
-/** By default V8 takes 4 GB on a machine of 24, which a million nodes nearly fill: then it only collects. */
+/**
+ * Raises V8's heap limit. A million nodes nearly fill the default of 4 GB, and the process would then spend most of its
+ * time on garbage collection.
+ */
 const ROOM = '--max-old-space-size=8192';
 
 /**

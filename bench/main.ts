@@ -1,3 +1,6 @@
+// Entry point of `make bench` and `make bench-check`. Runs the selected measurements, prints their tables and stores
+// the results. run.mjs bundles and starts this file.
+
 import { parseArgs } from 'node:util';
 import { describe, type Section, writeDocs, writeJson } from './harness/report.js';
 import { type RowResult, resultsOf } from './harness/results.js';
@@ -40,7 +43,7 @@ for (const measurement of MEASUREMENTS) {
   console.log(`\n${name}: ${describe(section)}\n\n${formatTable(results)}\n`);
 }
 console.log(`JSON: ${writeJson(sections)}`);
-// A whole run is worth a page; a check is a question, not a publication.
+// Only a complete run with the default options updates the documentation, unless --write is given.
 if (values.write || (names === undefined && values.reps === undefined && !values.check)) writeDocs(sections);
 
 const failed = sections

@@ -1,4 +1,4 @@
-// Bundles bench and runs it under plain Node: what is measured is the program, not a test runner's version of it.
+// Bundles the benchmarks and runs them in plain Node.js, so that no test runner's instrumentation is measured.
 //
 //   node bench/run.mjs [--check] [--only=NAME,…] [--reps=N] [--write]
 //   node bench/run.mjs fuzz [DATAGRAMS] [SEED]

@@ -1,4 +1,6 @@
-// Runs a program of the tests that measures emulated networks: node studies/measure.mjs studies/theory/main.ts. Takes minutes.
+// Bundles a TypeScript study and runs it with a large heap.
+//
+//   node studies/measure.mjs studies/theory/main.ts
 import { spawnSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { build } from 'esbuild';

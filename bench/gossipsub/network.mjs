@@ -1,5 +1,8 @@
-// Nodes of js-libp2p with gossipsub, in this process: TCP, noise and yamux, as its users run it, and the default options of gossipsub but for one.
-// Messages are not signed: Peerster's are not either, and signatures cost gossipsub more than half of its time.
+// Runs a network of js-libp2p gossipsub nodes in this process, for comparison in the latency benchmark.
+//
+// The nodes use the usual stack (TCP, Noise and Yamux) and the default gossipsub options, except that messages are not
+// signed. The Peerster nodes in the benchmark do not sign either, and signatures take more than half of gossipsub's
+// time.
 import { noise } from '@chainsafe/libp2p-noise';
 import { yamux } from '@chainsafe/libp2p-yamux';
 import { gossipsub } from '@libp2p/gossipsub';
@@ -9,14 +12,19 @@ import { createLibp2p } from 'libp2p';
 
 const TOPIC = 'texts';
 
-// libp2p is written for Node 22; this is all that Node 20 lacks.
+// libp2p requires Node.js 22, but `Promise.withResolvers` is the only feature that it misses in Node.js 20.
 Promise.withResolvers ??= () => {
   const resolvers = {};
   resolvers.promise = new Promise((resolve, reject) => Object.assign(resolvers, { resolve, reject }));
   return resolvers;
 };
 
-/** `links`: the neighbors of each node. Resolves once every neighbor is in every mesh, so that texts take the shortest ways. */
+/**
+ * Starts and connects the nodes. Resolves when each node's mesh contains all of its neighbors, so that messages take
+ * the shortest paths.
+ *
+ * @param links The indexes of each node's neighbors.
+ */
 export async function openGossipsub(links) {
   const nodes = await Promise.all(links.map(openNode));
   for (const [index, peers] of links.entries())
@@ -44,7 +52,7 @@ async function openNode() {
   return node;
 }
 
-/** Neighbors join the mesh at a heartbeat, once a second. */
+/** Waits until the node's mesh has `size` peers. Peers join the mesh during the heartbeat, once per second. */
 async function hasMesh(pubsub, size) {
   while (pubsub.getMeshPeers(TOPIC).length < size) {
     await new Promise((resolve) => pubsub.addEventListener('gossipsub:heartbeat', resolve, { once: true }));

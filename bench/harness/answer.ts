@@ -1,6 +1,8 @@
 type Answers<T> = { readonly [K in keyof T]: (facts: never) => unknown };
 
-/** Makes this process answer the questions of a `Worker`; it ends with the process that asks. */
+/**
+ * Serves the requests that the parent process sends with `Worker.call`. This process exits when the parent disconnects.
+ */
 export function answer<T extends Answers<T>>(answers: T): void {
   process.on('message', ({ question, facts }: { question: keyof T & string; facts: never }) => {
     const reply = async (): Promise<unknown> => answers[question](facts);

@@ -1,13 +1,15 @@
+// Helpers for jobs that run one server process and one client process.
+
 import type { Figures, Job } from './measurement.js';
 import { type Worker, withWorkers } from './process.js';
 
-/** How the one server of a job is called where the client asks for a name. */
+/** Name under which the client process stores its connection to a job's only server. */
 export const SERVER = 'server';
 
-/** What a serving process is asked for to have a node without neighbors. */
+/** Network options for a single node without peers. */
 export const LONE_NODE = { nodes: 1, topology: 'line', extensions: 1, seed: 5 };
 
-/** Starts what `question` asks the serving process for, and connects the calling process to it. */
+/** Starts a bare gRPC server or a node in the server process, and connects the client process to it. */
 export async function connect(
   server: Worker,
   client: Worker,
@@ -18,7 +20,11 @@ export async function connect(
   await client.ask('connect', { name: SERVER, address });
 }
 
-/** A job with a server and a client, each in a process of its own. `flags`: of the server, for Node. */
+/**
+ * Returns a job that runs a server and a client in separate processes.
+ *
+ * @param flags Node.js flags for the server process.
+ */
 export function jobOfTwo(
   name: string,
   run: (server: Worker, client: Worker) => Promise<Figures>,

@@ -1,25 +1,27 @@
+// Measures the SendMessage throughput and CPU cost of several servers that one client calls alternately.
+
 import type { Figures } from './measurement.js';
 import { type Worker, withWorkers } from './process.js';
 
 const WARM_UP = { inFlight: 16, ms: 800 };
 
-/** What a serving process is asked for. */
+/** The method and parameters that start a server in a worker process. */
 export interface ServerKind {
   readonly question: 'bare' | 'node';
   readonly facts: object;
 }
 
-/** Calls of SendMessage, so many at a time, for so many ms. */
+/** A SendMessage load that keeps `inFlight` calls in progress for `ms` milliseconds. */
 export interface Calls {
   readonly inFlight: number;
   readonly ms: number;
-  /** Over HTTP with JSON in place of gRPC. */
+  /** Whether to use JSON over HTTP instead of gRPC. */
   readonly http?: boolean;
-  /** How many nodes are to hold each text before it is answered. */
+  /** Number of nodes that must store each message before the call returns. */
   readonly minReplicas?: number;
 }
 
-/** What a server has done for its client so far, for one kind of calls. */
+/** Running totals for one server under one load. `drainMilliseconds` is a maximum rather than a sum. */
 export class CallTally {
   calls = 0;
   seconds = 0;
@@ -28,7 +30,7 @@ export class CallTally {
   missing = 0;
 }
 
-/** A server in a process of its own, and the client's channel to it. */
+/** A server in its own process, together with the client process that calls it. */
 class MeasuredServer {
   constructor(
     readonly name: string,
@@ -41,6 +43,7 @@ class MeasuredServer {
     await this.slice(WARM_UP, new CallTally());
   }
 
+  /** Applies the load once, waits until all nodes have the messages, and adds the results to `tally`. */
   async slice(calls: Calls, tally: CallTally): Promise<void> {
     const before = await this.cpu();
     const done = await this.client.ask<Figures>('send', { name: this.name, ...calls });
@@ -57,7 +60,11 @@ class MeasuredServer {
   }
 }
 
-/** Servers that are there at once, each in its process; one client calls them by turns, in slices too short for the machine's moods. */
+/**
+ * Starts each server in its own process and passes the servers to `measure`. One client calls all servers. `measure`
+ * should alternate between them in short time slices, so that changes in the machine's speed affect all servers
+ * equally.
+ */
 export function withServers(
   kinds: Readonly<Record<string, ServerKind>>,
   measure: (...servers: readonly MeasuredServer[]) => Promise<Figures>,

@@ -1,46 +1,49 @@
-/** What one run of a job found: numbers by name. */
+// The types that define a benchmark. A measurement consists of jobs and rows. Each round runs every job once, and each
+// row derives one value from the metrics of a round.
+
+/** The numeric results of one run of a job, by name. */
 export type Figures = Readonly<Record<string, number>>;
 
-/** One thing to run; in a round the jobs of a measurement run one after another. */
+/** One workload of a measurement. The jobs of a round run sequentially. */
 export interface Job {
   readonly name: string;
-  /** It sends no datagrams: those that the kernel loses meanwhile are others'. */
+  /** Set if the job sends no UDP datagrams, so that receive buffer overflows on the machine do not invalidate it. */
   readonly hasNoDatagrams?: true;
   run(): Promise<Figures>;
 }
 
-/** The figures of one round, by job. */
+/** The metrics of one round, by job name. */
 export type Round = Readonly<Record<string, Figures>>;
 
-/** One line of the report: a number out of every round. */
+/** A row of the report, which derives one value from each round. */
 export interface Row {
-  /** Also the key of its threshold. */
+  /** Identifies the row in the stored results and selects its threshold in thresholds.ts. */
   readonly id: string;
   readonly about: string;
-  /** `×` for a ratio. */
+  /** The unit to print after the value, or `×` for a ratio. */
   readonly unit: string;
   value(round: Round): number;
 }
 
-/** Things that are compared with one another, and therefore run side by side in every round. */
+/** A group of jobs that are compared with each other and therefore run in the same rounds. */
 export interface Measurement {
   readonly name: string;
   readonly about: string;
   readonly repetitions: number;
-  /** What this machine lacks for it; undefined: nothing. */
+  /** Returns the reason why the measurement cannot run on this machine, or undefined if it can run. */
   readonly lacks?: () => string | undefined;
   readonly jobs: readonly Job[];
   readonly rows: readonly Row[];
 }
 
-/** A figure of a job in a round. Throws where the job has not told it: a misspelt name must not become NaN. */
+/** Returns a job's metric from a round. Throws if the metric is missing, so that a typo does not become NaN. */
 export function figure(round: Round, job: string, name: string): number {
   const value = round[job]?.[name];
   if (value === undefined) throw new Error(`job ${job} told no figure ${name}`);
   return value;
 }
 
-/** A line with a figure as a job tells it. */
+/** Returns a row that shows one metric of a job unchanged. */
 export function figureRow(
   id: string,
   about: string,
@@ -50,15 +53,18 @@ export function figureRow(
   return { id, about, unit, value: (round) => figure(round, job, name) };
 }
 
-/** What takes a second or two runs three times in a round: a shared machine may be half as fast again in one second as in the next. */
+/**
+ * Job name suffixes for the three passes of a short job. Short jobs run three times per round because the speed of a
+ * shared machine can change by 50% from one second to the next.
+ */
 const TURNS = ['', '.2', '.3'];
 
-/** These jobs one after another, and again twice. Rows of single figures have those of the first turn. */
+/** Repeats a sequence of jobs three times. Rows that show a single metric use the first pass. */
 export function byTurns(...jobs: readonly Job[]): Job[] {
   return TURNS.flatMap((turn) => jobs.map((job) => ({ ...job, name: job.name + turn })));
 }
 
-/** As `ratioRow`, of the sums over all turns. */
+/** Like `ratioRow`, but divides the sums over all passes of jobs created with `interleave`. */
 export function ratioOfTurns(
   id: string,
   about: string,
@@ -75,7 +81,7 @@ export function ratioOfTurns(
   };
 }
 
-/** One that says how many times as large a figure of a job is as that of its yardstick. */
+/** Returns a row that divides a job's metric by the same metric of a baseline job. */
 export function ratioRow(
   id: string,
   about: string,

@@ -1,3 +1,5 @@
+// Runs benchmark workloads in child processes, so that each job starts with a new heap and no compiled code.
+
 import { type ChildProcess, fork } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -11,18 +13,23 @@ interface WorkerReply {
   readonly error?: string;
 }
 
-/** A process of its own that answers questions; see `answer`. */
+/** A child process that serves requests over IPC. The child registers its methods with `handleRequests`. */
 export class Worker {
   private constructor(private readonly child: ChildProcess) {}
 
-  /** `name`: of a file in workers/. `flags`: for Node, e.g. `--expose-gc`. */
+  /**
+   * Starts a worker process.
+   *
+   * @param name Name of a file in bench/workers, without the extension.
+   * @param flags Node.js flags, for example `--expose-gc`.
+   */
   static start(name: string, flags: readonly string[] = []): Worker {
     return new Worker(
       fork(join(WORKERS, `${name}.js`), { execArgv: [...flags], env: { ...process.env, NODE_ENV: 'production' } }),
     );
   }
 
-  /** Rejects if the process fails to answer. One question at a time. */
+  /** Calls a method of the worker. Rejects if the method throws or the process exits. Calls must not overlap. */
   ask<T>(question: string, facts: object = {}): Promise<T> {
     return new Promise<T>((resolve, reject) => {
       const done = (settle: () => void): void => {
@@ -40,7 +47,7 @@ export class Worker {
     });
   }
 
-  /** Resolves once the process is gone. */
+  /** Kills the process and waits until it has exited. */
   async stop(): Promise<void> {
     if (this.child.exitCode !== null || this.child.signalCode !== null) return;
     const gone = new Promise<void>((resolve) => this.child.once('exit', () => resolve()));
@@ -49,7 +56,7 @@ export class Worker {
   }
 }
 
-/** Lets `act` start processes, and ends them all after it. */
+/** Calls `action` with a function that starts workers, and stops all of those workers afterward. */
 export async function withWorkers<T>(act: (start: typeof Worker.start) => Promise<T>): Promise<T> {
   const workers: Worker[] = [];
   try {
@@ -63,13 +70,13 @@ export async function withWorkers<T>(act: (start: typeof Worker.start) => Promis
   }
 }
 
-/** Gives `act` an empty directory, and removes it afterward. */
+/** Calls `action` with an empty temporary directory, and removes the directory afterward. */
 export function withDirectory<T>(act: (directory: string) => Promise<T>): Promise<T> {
   const directory = mkdtempSync(join(tmpdir(), 'peerster-bench-'));
   return act(directory).finally(() => rmSync(directory, { recursive: true }));
 }
 
-/** Asks one question of a fresh process. */
+/** Starts a worker, calls one of its methods, and stops the worker. */
 export function askOnce<T>(
   name: string,
   question: string,

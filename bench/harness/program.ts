@@ -1,11 +1,12 @@
+// Starts and times the built `peerster` program.
+
 import { type ChildProcess, spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import type { Readable } from 'node:stream';
 
-/** The built program. */
 const PROGRAM = 'dist/peerster.cjs';
 
-/** Milliseconds from the start of a Node process to its end. Throws if it does not exit with 0. */
+/** Runs Node.js and returns the elapsed time in milliseconds. Throws if the exit status is not 0. */
 export async function timeToExit(args: readonly string[]): Promise<number> {
   const start = performance.now();
   const child = spawn(process.execPath, args, { stdio: 'ignore' });
@@ -20,12 +21,12 @@ export const program = (...args: string[]): string[] => [PROGRAM, ...args];
 interface RunningNode {
   readonly uiPort: string;
   readonly pid: number;
-  /** From its start to its ready line. */
+  /** Time from the start of the process to its ready line. */
   readonly milliseconds: number;
   stop(): Promise<void>;
 }
 
-/** A node of the built program on free ports, up to its ready line. */
+/** Starts `peerster node` on free ports and waits for its ready line. */
 export async function startNode(...flags: readonly string[]): Promise<RunningNode> {
   const start = performance.now();
   const child = spawn(
@@ -46,7 +47,7 @@ export async function startNode(...flags: readonly string[]): Promise<RunningNod
   };
 }
 
-/** The program that serves networks, on a free port. */
+/** Starts `peerster network serve` on a free port and waits for its ready line. */
 export async function startNetworkServer(): Promise<{ readonly url: string; stop(): Promise<void> }> {
   const child = spawn(process.execPath, program('network', 'serve', '--port=0', '--ready'), {
     stdio: ['ignore', 'pipe', 'inherit'],
@@ -55,7 +56,7 @@ export async function startNetworkServer(): Promise<{ readonly url: string; stop
   return { url: `${page}/`, stop: () => stop(child) };
 }
 
-/** Rejects if the process ends before. */
+/** Resolves to the first line of `input`. Rejects if the process exits before printing a line. */
 function firstLine(child: ChildProcess, input: Readable): Promise<string> {
   return new Promise<string>((resolve, reject) => {
     createInterface({ input }).once('line', resolve);

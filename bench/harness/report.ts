@@ -1,8 +1,11 @@
+// Writes benchmark results to bench-results/latest.json and docs/benchmarks.md.
+
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { cpus, totalmem } from 'node:os';
 import type { RowResult } from './results.js';
 import { formatTable } from './table.js';
 
+/** The results of one measurement, as stored in bench-results/latest.json. */
 export interface Section {
   readonly name: string;
   readonly about: string;
@@ -13,7 +16,7 @@ export interface Section {
 const DOCS = 'docs/benchmarks.md';
 const [BEGIN, END] = ['<!-- written by make bench -->', '<!-- end -->'];
 
-/** What the figures were measured on. */
+/** Returns the hardware, the Node.js version and the current time, which are recorded with the results. */
 function machine(): { processor: string; cores: number; gigabytes: number; node: string; at: string } {
   const [first] = cpus();
   return {
@@ -25,7 +28,7 @@ function machine(): { processor: string; cores: number; gigabytes: number; node:
   };
 }
 
-/** bench-results/latest.json. */
+/** Writes all results to bench-results/latest.json and returns that path. */
 export function writeJson(sections: readonly Section[]): string {
   const path = 'bench-results/latest.json';
   mkdirSync('bench-results', { recursive: true });
@@ -33,7 +36,7 @@ export function writeJson(sections: readonly Section[]): string {
   return path;
 }
 
-/** Puts the tables into docs/benchmarks.md, in the place of those that are there of the same measurements. */
+/** Replaces the tables of these measurements in docs/benchmarks.md. The tables of other measurements are kept. */
 export function writeDocs(sections: readonly Section[]): void {
   const text = readFileSync(DOCS, 'utf8');
   const [begin, end] = [text.indexOf(BEGIN) + BEGIN.length, text.indexOf(END)];

@@ -1,3 +1,5 @@
+// Summarizes the rounds of a measurement and compares each median with its threshold.
+
 import { type Threshold, thresholdOf } from '../thresholds.js';
 import type { Measurement, Round, Row } from './measurement.js';
 import type { Rounds } from './rounds.js';
@@ -7,10 +9,13 @@ export interface RowResult extends Distribution {
   readonly id: string;
   readonly about: string;
   readonly unit: string;
-  /** One for each round. */
+  /** The row's value in each round. */
   readonly values: readonly number[];
   readonly threshold: Threshold | undefined;
-  /** `void`: the kernel lost datagrams meanwhile. Of the median. */
+  /**
+   * Whether the median meets the threshold. The verdict is `invalid` if the kernel dropped datagrams in every attempt
+   * of a job that the row uses, and `informational` if the row has no threshold.
+   */
   readonly verdict: 'ok' | 'short' | 'void' | 'for orientation';
 }
 
@@ -38,7 +43,7 @@ export function meets(
   return value >= atLeast && value <= atMost;
 }
 
-/** A row says nowhere else which jobs it is made of. */
+/** Returns the names of the jobs that a row uses. Rows do not declare their jobs, so a proxy records the reads. */
 function jobsReadBy(row: Row, round: Round): string[] {
   const read: string[] = [];
   row.value(new Proxy(round, { get: (target, job: string) => (read.push(job), target[job]) }));

@@ -1,16 +1,18 @@
+// Runs the jobs of a measurement in rounds, and repeats jobs during which the kernel dropped datagrams.
+
 import { receiveBufferErrorCount } from '../../src/node/udp/udp-socket.js';
 import type { Figures, Job, Measurement, Round } from './measurement.js';
 
-/** Runs of one job before its figures are reported as void. */
+/** Maximum number of times that a job runs in one round before its metrics are reported as invalid. */
 const MAX_TRIES = 5;
 
 export interface Rounds {
   readonly rounds: readonly Round[];
-  /** Jobs during which the kernel lost datagrams, every time. */
+  /** Names of the jobs for which the kernel dropped datagrams in every attempt of some round. */
   readonly voidJobs: ReadonlySet<string>;
 }
 
-/** Runs all jobs of a measurement once a round, so that a slow moment of the machine hits all of them alike. */
+/** Runs every job once per round, so that a temporary slowdown of the machine affects all jobs similarly. */
 export async function runRounds(
   measurement: Measurement,
   repetitions: number,
@@ -31,7 +33,10 @@ export async function runRounds(
   return { rounds, voidJobs };
 }
 
-/** A run during which RcvbufErrors moved measured the kernel's buffers: it is void and repeated. */
+/**
+ * Runs a job, and repeats it if the kernel's RcvbufErrors counter increased. Such a run measures the size of the socket
+ * buffers rather than the program.
+ */
 async function runJob(job: Job, log: (line: string) => void): Promise<{ figures: Figures; lost: boolean }> {
   for (let tries = 1; ; tries++) {
     const before = receiveBufferErrorCount() ?? 0;

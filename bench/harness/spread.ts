@@ -4,7 +4,7 @@ export interface Distribution {
   readonly max: number;
 }
 
-/** Of at least one value. */
+/** Returns the median, minimum and maximum of `values`, which must not be empty. */
 export function distribution(values: readonly number[]): Distribution {
   const sorted = values.toSorted((a, b) => a - b);
   const at = (index: number): number => sorted[index] as number;

@@ -1,7 +1,9 @@
+// Formats benchmark results for the terminal and for docs/benchmarks.md.
+
 import { formatNumber } from '../../src/core/format.js';
 import type { RowResult } from './results.js';
 
-/** A Markdown table that is aligned as plain text too. */
+/** Formats the results as a Markdown table whose columns also line up in plain text. */
 export function formatTable(results: readonly RowResult[]): string {
   const rows = results.map((result) => [
     result.about,

@@ -1,6 +1,6 @@
 import { createSocket, type Socket } from 'node:dgram';
 
-/** A UDP socket on a free port of 127.0.0.1, with a large buffer and without lookups of names. */
+/** Binds a UDP socket with a 4 MiB receive buffer to a free port of 127.0.0.1. The socket skips DNS lookups. */
 export function openUdpSocket(): Promise<Socket> {
   return new Promise((resolve) => {
     const socket = createSocket({

@@ -1,3 +1,5 @@
+// Measures the event rate and memory use of the emulated engine against a minimal discrete-event loop.
+
 import {
   byTurns,
   type Figures,
@@ -13,7 +15,7 @@ import { askOnce } from '../harness/process.js';
 const SIZES = [10_000, 100_000];
 const WAYS = { objects: false, encoded: true } as const;
 type Way = keyof typeof WAYS;
-/** Nodes and rumors of runs of which the whole time counts. */
+/** Networks with many rumors, for which the total time is measured, including setup. */
 const CROWDS = [
   { nodes: 1_000, rumors: 60 },
   { nodes: 10_000, rumors: 60 },
@@ -22,7 +24,7 @@ const CROWDS = [
 const emulate = (question: 'warm' | 'cold' | 'small', facts: object): Promise<Figures> =>
   askOnce('emulated', question, facts);
 
-/** The bare loop runs beside each size anew: the machine of a minute ago is no measure. */
+/** The baseline runs again for each network size, because the machine's speed changes over time. */
 const jobs: readonly Job[] = [
   ...SIZES.flatMap((nodes): Job[] => [
     { name: `loop.${nodes}`, run: () => askOnce('agenda-loop', 'run', { nodes }) },

@@ -1,3 +1,5 @@
+// Measures download throughput and memory growth, directly and through a relay, against a minimal UDP file transfer.
+
 import { createCipheriv } from 'node:crypto';
 import { appendFileSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -15,10 +17,16 @@ interface Fetched {
   readonly grown: number;
 }
 
-/** Files that are got before the clock runs: V8 compiles a part of the code anew for each of them, on the processors that are measured. */
+/**
+ * Files that are downloaded before the timed download. V8 still recompiles code during each of these downloads, which
+ * would take CPU time from the measurement.
+ */
 const WARM_UPS = ['first', 'second', 'third', 'fourth'];
 
-/** Gives `act` a directory with a file of 64 MiB without a pattern, and others to be got before it. Ends what it has started. */
+/**
+ * Calls `action` with a directory that contains a 64 MiB pseudorandom file and the warm-up files. Stops all workers and
+ * removes the directory afterward.
+ */
 function withFile(act: (directory: string, start: (name: string) => Worker) => Promise<Figures>): Promise<Figures> {
   return withDirectory(async (directory) => {
     const zeros = Buffer.alloc(BYTES);
@@ -29,14 +37,15 @@ function withFile(act: (directory: string, start: (name: string) => Worker) => P
   });
 }
 
-/** The same bytes from another one on: no chunk is one of the first file's. */
+/** Rotates the bytes by `offset`, so that the result shares no chunk with the original. */
 function turned(bytes: Buffer, by: number): Buffer {
   return Buffer.concat([bytes.subarray(by), bytes.subarray(0, by)]);
 }
 
 /**
- * Takes as much of the system's cache as a download fills, and gives it back. A virtual machine's memory that nobody has used of late is
- * slow at first (measured: 90 ms for 64 MiB instead of 15): without this, who writes second would pay for it.
+ * Writes and deletes a scratch file to warm up the memory that the page cache uses for a download. In a virtual
+ * machine, the first access to idle memory is slow (90 ms instead of 15 ms for 64 MiB), which would penalize the job
+ * that writes second.
  */
 function touchMemory(directory: string): void {
   const scratch = join(directory, 'scratch');

@@ -1,3 +1,5 @@
+// Measures gossip throughput among ten UDP nodes in one process against a minimal dgram loop.
+
 import {
   type Figures,
   figure,
@@ -9,7 +11,7 @@ import {
 } from '../harness/measurement.js';
 import { askOnce } from '../harness/process.js';
 
-/** Mongering on either wire, and signed; trees, which need the extension. */
+/** The node configurations to compare. Signatures and the tree strategy require the protocol extensions. */
 const NETWORKS = {
   plain: { about: 'plain wire', extensions: 0, strategy: 'mongering' },
   extension: { about: 'extension wire', extensions: 1, strategy: 'mongering' },
@@ -37,12 +39,12 @@ const SITUATIONS: readonly Situation[] = ['ring', 'regular:4'].flatMap((topology
   ),
 );
 
-/** Trees and signatures change nothing about printing. */
+/** Returns the configurations for a scenario. Trees and signatures do not affect printing, so they run without it. */
 function networksIn({ lines }: Situation): Network[] {
   return lines ? ['plain', 'extension'] : ['plain', 'extension', 'signed', 'keys', 'tree'];
 }
 
-/** The loop runs in every situation anew: the machine of a minute ago is no measure. */
+/** The baseline runs again for each scenario, because the machine's speed changes over time. */
 function jobsOf(situation: Situation): Job[] {
   const { name, topology, origins, lines } = situation;
   const run = (network: Network) => (): Promise<Figures> =>

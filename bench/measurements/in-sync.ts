@@ -1,3 +1,5 @@
+// Measures the background traffic of converged networks.
+
 import { type Figures, figureRow, type Job, type Measurement, type Row } from '../harness/measurement.js';
 import { askOnce } from '../harness/process.js';
 
@@ -8,7 +10,7 @@ const NETWORKS = ['ring', 'regular:4'].flatMap((topology) =>
   }),
 );
 
-/** All networks at once: it is their idleness that is measured, and it takes its time. */
+/** Runs all networks concurrently to save time. They are nearly idle, so they do not affect each other. */
 const job: Job = {
   name: 'networks',
   async run() {

@@ -1,3 +1,5 @@
+// Measures broadcast latency against plain UDP sockets and against the gossipsub implementation of js-libp2p.
+
 import { spawnSync } from 'node:child_process';
 import {
   byTurns,
@@ -11,7 +13,7 @@ import {
 } from '../harness/measurement.js';
 import { askOnce } from '../harness/process.js';
 
-/** js-libp2p, which is no package of Peerster. */
+/** Directory with a separate package.json for js-libp2p, which is not a dependency of Peerster. */
 const GOSSIPSUB = 'bench/gossipsub';
 
 const PROGRAMS = {
@@ -22,7 +24,7 @@ const PROGRAMS = {
 } as const;
 type Program = keyof typeof PROGRAMS;
 
-/** What is measured with how many nodes. */
+/** The network sizes, and the implementations to measure at each size. */
 const NETWORKS: readonly { readonly nodes: number; readonly programs: readonly ['bare', 'tree', ...Program[]] }[] = [
   { nodes: 10, programs: ['bare', 'tree', 'mongering', 'gossipsub'] },
   { nodes: 50, programs: ['bare', 'tree', 'gossipsub'] },
@@ -67,7 +69,7 @@ function datagramsOf(program: Program, nodes: number): Row {
   ]);
 }
 
-/** Installs js-libp2p where it is missing. */
+/** Installs js-libp2p if it is missing. Returns an error message if the installation fails. */
 function lacks(): string | undefined {
   const { status } = spawnSync(process.execPath, ['scripts/build/install.mjs', 'run', GOSSIPSUB], { stdio: 'inherit' });
   return status === 0 ? undefined : `the packages of ${GOSSIPSUB} could not be installed`;

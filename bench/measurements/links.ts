@@ -1,3 +1,5 @@
+// Measures how accurately the UDP proxy applies link delay and packet loss, against the machine's timer accuracy.
+
 import { figure, figureRow, type Job, type Measurement, type Row } from '../harness/measurement.js';
 import { askOnce } from '../harness/process.js';
 

@@ -1,3 +1,5 @@
+// Measures the append throughput and startup time of the on-disk log.
+
 import { join } from 'node:path';
 import {
   type Figures,
@@ -37,7 +39,7 @@ const appendRows = (writers: number): Row[] => [
   figureRow(`log.append.${writers}.rate`, `messages a second, ${writers} writers`, '/s', [`append-${writers}`, 'rate']),
 ];
 
-/** The log on disk beside a loop that writes and syncs the same bytes. */
+/** Compares the on-disk log with a loop that only writes and syncs the same number of bytes. */
 export const log: Measurement = {
   name: 'log',
   about: 'The log on disk (src/node/storage/log), against a loop of write and fdatasync with nothing around it.',

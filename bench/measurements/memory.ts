@@ -1,3 +1,5 @@
+// Measures the memory use of an idle node: in the core alone, in a shared process, and in its own process.
+
 import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Figures, figure, figureRow, type Measurement } from '../harness/measurement.js';

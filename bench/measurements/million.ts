@@ -1,7 +1,9 @@
+// Measures the time and memory needed to spread one rumor among a million emulated nodes.
+
 import { type Figures, figureRow, type Measurement, type Row } from '../harness/measurement.js';
 import { playMillion } from '../large-run.mjs';
 
-/** What the links lose. */
+/** Packet loss probabilities of the links. Each probability is a separate job. */
 const LOSSES = [0, 0.05];
 
 function rowsOf(loss: number): Row[] {
@@ -23,7 +25,7 @@ async function play(loss: number): Promise<Figures> {
   return { ...cost, datagrams: report.traffic.reduce((sum, { packets }) => sum + packets, 0), missing: report.residue };
 }
 
-/** Once: it is long. */
+/** Runs only one round because each job takes minutes. */
 export const million: Measurement = {
   name: 'million',
   about: 'One rumor in a random 8-regular graph of 1,000,000 emulated nodes: `peerster network run bench/million.yaml`',

@@ -1,3 +1,5 @@
+// Measures the wall-clock time of a typical harness test that simulates one minute of virtual time.
+
 import { figureRow, type Measurement } from '../harness/measurement.js';
 import { askOnce } from '../harness/process.js';
 

@@ -1,8 +1,13 @@
+// Measures the frame time, responsiveness and memory growth of the web UI in Chromium.
+
 import { findBrowser, MISSING_BROWSER } from '../../scripts/lib/browser.mjs';
 import { figureRow, type Job, type Measurement } from '../harness/measurement.js';
 import { askOnce } from '../harness/process.js';
 
-/** Datagrams a second, ms under way, ms that the network is old: at any time 10,000 datagrams are under way. */
+/**
+ * A load that keeps 10,000 datagrams in flight. `rate` is in datagrams per second. The link `delay` and the `age` of
+ * the network are in milliseconds.
+ */
 const LARGE = { nodes: 1_000, rate: 2_600, delay: 5_000, age: 30_000 };
 const SMALL = { nodes: 100, rate: 1_000, delay: 100, age: 60_000 };
 

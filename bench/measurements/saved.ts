@@ -1,3 +1,5 @@
+// Measures how persistence and replication affect throughput.
+
 import { LONE_NODE } from '../harness/connect.js';
 import { CallTally, withServers } from '../harness/measured-server.js';
 import { type Figures, figure, figureRow, type Measurement, type Round } from '../harness/measurement.js';
@@ -18,7 +20,7 @@ function callBoth(): Promise<Figures> {
   });
 }
 
-/** A node with two neighbors in its process, which is to wait for a copy at one of these every other time. */
+/** Measures the SendMessage rate of a node with two neighbors, alternately with and without `minReplicas: 2`. */
 function callForCopies(): Promise<Figures> {
   const facts = { nodes: 3, topology: 'ring', extensions: 1, seed: 5, strategy: 'tree' };
   return withServers({ copies: { question: 'node', facts } }, async (server) => {
@@ -49,7 +51,7 @@ const gossip = (place: Place) => (): Promise<Figures> =>
 
 const deliveries = (round: Round, place: Place): number => figure(round, `gossip.${place}`, 'deliveriesPerSecond');
 
-/** What a log on disk costs, and a copy at a neighbor. */
+/** Compares an on-disk log with an in-memory log, and replicated sends with unreplicated sends. */
 export const saved: Measurement = {
   name: 'saved',
   about: 'a node whose log is on disk (-data, -sync=always) beside one whose log is in memory',

@@ -1,3 +1,5 @@
+// Measures SendMessage throughput and server CPU time against a nice-grpc echo server.
+
 import { CallTally, type ServerKind, withServers } from '../harness/measured-server.js';
 import { type Figures, figure, figureRow, type Measurement, type Round, type Row } from '../harness/measurement.js';
 

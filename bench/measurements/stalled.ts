@@ -1,10 +1,12 @@
+// Checks backpressure: a watcher that stops reading must neither increase the node's memory use nor miss messages.
+
 import { connect, jobOfTwo, LONE_NODE, SERVER } from '../harness/connect.js';
 import { type Figures, figure, figureRow, type Job, type Measurement, type Round } from '../harness/measurement.js';
 import type { Worker } from '../harness/process.js';
 
 const [STEPS, STEP] = [10, 10_000];
 
-/** `watchers`: 1 that subscribes, reads nothing until all messages have passed, and then reads them all; or none. */
+/** Returns a job with zero or one watchers. A watcher reads nothing until all messages have been published. */
 function job(name: string, watchers: number): Job {
   const run = async (server: Worker, client: Worker): Promise<Figures> => {
     await connect(server, client, 'node', LONE_NODE);
@@ -16,7 +18,7 @@ function job(name: string, watchers: number): Job {
   return jobOfTwo(name, run, ['--expose-gc']);
 }
 
-/** Live bytes of the server after each step. */
+/** Publishes the messages in steps, and returns the server's live memory after each step, in bytes. */
 async function pass(server: Worker): Promise<Figures> {
   const memory: Record<string, number> = {};
   for (let step = 1; step <= STEPS; step++) {

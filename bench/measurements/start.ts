@@ -1,3 +1,5 @@
+// Measures the startup time of common commands against an empty Node.js process.
+
 import { type Figures, figureRow, type Measurement, type Row, ratioRow } from '../harness/measurement.js';
 import { program, startNode, timeToExit } from '../harness/program.js';
 

@@ -1,3 +1,5 @@
+// Measures the speedup of a parallel sweep over the same runs executed sequentially.
+
 import { type Figures, figure, type Measurement, ratioRow } from '../harness/measurement.js';
 import { withDirectory } from '../harness/process.js';
 import { program, timeToExit } from '../harness/program.js';

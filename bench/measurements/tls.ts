@@ -1,3 +1,5 @@
+// Measures the cost of mutual TLS for SendMessage.
+
 import { LONE_NODE } from '../harness/connect.js';
 import { CallTally, withServers } from '../harness/measured-server.js';
 import { type Figures, figureRow, type Measurement } from '../harness/measurement.js';
@@ -6,7 +8,7 @@ import { withDirectory } from '../harness/process.js';
 const IN_FLIGHT = 64;
 const [TURNS, SLICE_MS] = [10, 300];
 
-/** Two nodes, one of which lets in only clients with a certificate. `directory`: for the certificates. */
+/** Compares a plaintext node with a node that requires client certificates, which are stored in `directory`. */
 function run(directory: string): Promise<Figures> {
   const kinds = {
     plain: { question: 'node', facts: LONE_NODE },

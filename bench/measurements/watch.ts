@@ -1,11 +1,13 @@
+// Measures WatchRumors throughput, for new messages and for a backlog, against a plain nice-grpc stream.
+
 import { connect, jobOfTwo, LONE_NODE, SERVER } from '../harness/connect.js';
 import { type Figures, figureRow, type Measurement, type Row, ratioRow } from '../harness/measurement.js';
 
-/** Messages for one watcher, and for each of ten. */
+/** Number of messages for a single watcher, for each of ten watchers, and in the backlog. */
 const [ONE, EACH_OF_TEN, BACKLOG] = [40_000, 8_000, 100_000];
 /**
- * How far the publisher may be ahead of the watchers, so that none of them is catching up: 8 messages of one watcher are as many as
- * one of ten; with more the slowest of ten would get several in one response.
+ * Maximum number of messages by which the publisher may lead one watcher or ten watchers. With a larger lead, the
+ * slowest watcher would fall behind and receive several messages per response.
  */
 const [AHEAD_OF_ONE, AHEAD_OF_TEN] = [8, 1];
 

@@ -1,12 +1,14 @@
+// Measures the cost of serving the web UI on the API port, and the cost of JSON over HTTP compared with gRPC.
+
 import { LONE_NODE } from '../harness/connect.js';
 import { CallTally, withServers } from '../harness/measured-server.js';
 import { type Figures, figure, type Measurement, type Round } from '../harness/measurement.js';
 
-/** Calls at a time: a browser has six connections. */
+/** Number of concurrent calls. Browsers open at most six connections per host. */
 const IN_FLIGHT = 6;
 const [TURNS, SLICE_MS] = [8, 300];
 
-/** Two nodes, one with the web page on its port. */
+/** Compares a gRPC-only node with a node that also serves the web UI on its API port. */
 function run(): Promise<Figures> {
   const kinds = {
     plain: { question: 'node', facts: LONE_NODE },

@@ -1,6 +1,8 @@
+// The baseline for the emulated engine: a minimal discrete-event simulation of flooding, without a real protocol.
+
 import { answer } from '../harness/answer.js';
 
-/** Nodes to which each node forwards the rumor once. */
+/** Number of random nodes to which each node forwards a new rumor. */
 const FANOUT = 6;
 
 interface Event {
@@ -12,6 +14,7 @@ interface Event {
 
 let state = 12_345;
 
+/** Returns a pseudorandom integer in [0, n), using the xorshift32 generator. */
 function below(n: number): number {
   state ^= state << 13;
   state >>>= 0;
@@ -21,7 +24,7 @@ function below(n: number): number {
   return state % n;
 }
 
-/** A binary heap of event objects: what an emulator is written with at first. */
+/** A binary min-heap of events ordered by time, which is the textbook event queue of a simulator. */
 class Heap {
   readonly events: Event[] = [];
 
@@ -58,7 +61,7 @@ class Heap {
   }
 }
 
-/** Returns the number of events and the ms that they took. */
+/** Simulates the spread of the rumors. Returns the number of events and the elapsed time in milliseconds. */
 function spread(nodes: number, rumors: number): { readonly events: number; readonly ms: number } {
   const heap = new Heap();
   const seen = Array.from({ length: nodes }, () => new Map<string, number>());
@@ -81,7 +84,7 @@ function spread(nodes: number, rumors: number): { readonly events: number; reado
 }
 
 answer({
-  /** No protocol: rumors, which each node forwards once to a few random nodes; a Map per node. Warm, as the emulator beside it. */
+  /** Returns the event rate. Warm-up runs come first, as they do for the emulated engine. */
   run({ nodes, rumors = 1 }: { readonly nodes: number; readonly rumors?: number }) {
     for (let round = 0; round < 5; round++) spread(1_000, 1);
     const rounds = Array.from({ length: Math.ceil(100_000 / nodes) }, () => spread(nodes, rumors));

@@ -1,3 +1,8 @@
+// The baseline for the download benchmark, with the same number of processes as the real download.
+//
+// The downloader requests each chunk with a datagram as large as a real request, keeps up to `window` requests in
+// flight, and hashes and writes each reply. Like a node, it reads and writes files in blocks of 256 KiB.
+
 import { createHash } from 'node:crypto';
 import type { RemoteInfo } from 'node:dgram';
 import { closeSync, openSync, readSync, writeSync } from 'node:fs';
@@ -7,10 +12,6 @@ import { openUdpSocket } from '../harness/udp-socket.js';
 const CHUNK = 8_192;
 const PIECE = 32 * CHUNK;
 
-/**
- * The yardstick of the file figures, in as many processes: whoever wants a file asks for each chunk with a datagram of a request's size, up
- * to `window` of them at a time, hashes what comes, and writes it. Reading and writing are done in pieces of 256 KiB, as a node does them.
- */
 answer({
   async source({ file }: { file: string }) {
     const socket = await openUdpSocket();
@@ -28,7 +29,7 @@ answer({
     return { port: socket.address().port };
   },
 
-  /** Passes on what comes, from either side to the other. */
+  /** Forwards datagrams in both directions between the downloader and the source at `port`. */
   async relay({ port }: { port: number }) {
     const socket = await openUdpSocket();
     let asker = 0;

@@ -1,20 +1,22 @@
+// The baseline for the SendMessage and WatchRumors benchmarks: a nice-grpc server without a node behind it.
+
 import { createServer } from 'nice-grpc';
 import { MessageKind, NodeServiceDefinition, type WatchRumorsResponse } from '../../src/gen/peerster/v1/node.js';
 import { textOf } from './messages.js';
 
 const { sendMessage, watchRumors } = NodeServiceDefinition.methods;
 
-/** Two methods of the API as nice-grpc serves them with nothing behind: the yardsticks of SendMessage and WatchRumors. */
+/** The node service, reduced to the two methods that the benchmarks call. */
 const definition = { ...NodeServiceDefinition, methods: { sendMessage, watchRumors } } as const;
 const next = (position: number): string => `${position}.1f2e3d4c5b6.00000000-0000-4000-8000-000000000000`;
 
 export interface BareServer {
   readonly address: string;
-  /** Makes the streams that are open begin. */
+  /** Starts sending `messages` messages on each open stream. */
   begin(messages: number): void;
 }
 
-/** Answers SendMessage with a response of the usual size, and WatchRumors with one message per response. */
+/** Starts a server that returns a typical SendMessage response and streams one message per WatchRumors response. */
 export async function serveBare(): Promise<BareServer> {
   let begin: BareServer['begin'] = () => {};
   const begun = new Promise<number>((resolve) => (begin = resolve));

@@ -1,3 +1,5 @@
+// The client process of the API benchmarks. It generates SendMessage load and reads WatchRumors streams.
+
 import { Agent, request } from 'node:http';
 import { type Client, createChannel, createClient } from 'nice-grpc';
 import { toGrpcCredentials } from '../../clients/typescript/src/credentials.js';
@@ -8,21 +10,21 @@ import { textOf } from './messages.js';
 
 type NodeClient = Client<typeof NodeServiceDefinition>;
 
-/** By the names that the servers were given. */
+/** gRPC clients by server name. */
 const clients = new Map<string, NodeClient>();
 const addresses = new Map<string, string>();
 const agent = new Agent({ keepAlive: true });
 let streams: AsyncIterator<WatchRumorsResponse>[] = [];
 
 answer({
-  /** `tls`: the directory of certificates, for a server that speaks TLS. */
+  /** Connects to a server. If the server uses TLS, `tls` is the directory that contains the certificates. */
   connect({ name, address, tls = '' }: { name: string; address: string; tls?: string }) {
     const { channel, options } = toGrpcCredentials({ tls });
     clients.set(name, createClient(NodeServiceDefinition, createChannel(address, channel, options)));
     addresses.set(name, address);
   },
 
-  /** SendMessage with so many calls in flight for `ms`. */
+  /** Keeps `inFlight` SendMessage calls in progress for `ms` milliseconds. */
   async send({ name, inFlight, ms, http = false, minReplicas = 0 }: Calls & { readonly name: string }) {
     const client = clientOf(name);
     const send = http
@@ -39,14 +41,14 @@ answer({
     return { calls, seconds: (performance.now() - start) / 1000 };
   },
 
-  /** Opens watches; resolves once every subscription stands. */
+  /** Opens `watchers` streams and waits until the server has confirmed each subscription. */
   async watch({ name, watchers, fromBeginning }: { name: string; watchers: number; fromBeginning: boolean }) {
     const client = clientOf(name);
     streams = Array.from({ length: watchers }, () => client.watchRumors({ fromBeginning })[Symbol.asyncIterator]());
     await Promise.all(streams.map((stream) => stream.next()));
   },
 
-  /** Reads `messages` from every watch. */
+  /** Reads `messages` messages from each stream, and returns the throughput and the number of missing messages. */
   async read({ messages }: { messages: number }) {
     const start = performance.now();
     const counts = await Promise.all(streams.map((stream) => count(stream, messages)));
@@ -61,7 +63,7 @@ answer({
   },
 });
 
-/** As a browser does. */
+/** Calls SendMessage with JSON over HTTP/1.1. */
 function sendByHttp(address: string, text: string): Promise<void> {
   return new Promise((resolve, reject) => {
     const options = { method: 'POST', agent, headers: { 'content-type': 'application/json' } };
@@ -80,7 +82,7 @@ function clientOf(name: string): NodeClient {
   return client;
 }
 
-/** `inOrder`: messages that came with the number with which they had to come. */
+/** Reads messages from a stream. Returns the number of responses and of messages that had the expected offset. */
 async function count(
   stream: AsyncIterator<WatchRumorsResponse>,
   messages: number,

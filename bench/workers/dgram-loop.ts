@@ -1,11 +1,11 @@
+// The baseline for the gossip benchmark: two UDP sockets in one process that echo datagrams to each other.
+//
+// The loop keeps `window` datagrams of `size` bytes in flight. Its rate is an upper bound for any Node.js program.
+
 import type { Socket } from 'node:dgram';
 import { answer } from '../harness/answer.js';
 import { openUdpSocket } from '../harness/udp-socket.js';
 
-/**
- * The yardstick of the gossip figures: a bare dgram loop that does both ends in one process. Two sockets on 127.0.0.1, `window`
- * datagrams of `size` bytes in flight, each arrival sends the next. Nothing in Node can move more datagrams than that.
- */
 answer({
   async run({ size = 130, window = 64, ms }: { size?: number; window?: number; ms: number }) {
     const [a, b] = await Promise.all([openUdpSocket(), openUdpSocket()]);

@@ -1,3 +1,5 @@
+// Runs the emulated networks of the `emulated` benchmark.
+
 import { Random } from '../../src/core/protocol/random.js';
 import { settings } from '../../src/core/protocol/settings.js';
 import { EmulatedEngine } from '../../src/testbed/engines/emulated/emulated-engine.js';
@@ -20,7 +22,10 @@ interface Found {
   readonly missing: number;
 }
 
-/** Random 8-regular graph, delays of 10 to 100 ms, default settings but for early Statuses; from publication until every node has everything. */
+/**
+ * Spreads rumors in a random 8-regular graph with delays of 10 to 100 ms and without early Statuses. The event rate
+ * covers the time from publication until every node has every rumor. `seconds` also includes the setup.
+ */
 function spreadAll({ nodes, rumors, encoded }: EmulatedFacts): Found {
   const began = performance.now();
   const random = new Random(1);
@@ -53,14 +58,14 @@ function spreadAll({ nodes, rumors, encoded }: EmulatedFacts): Found {
   };
 }
 
-/** What a sweep plays thousands of times. */
+/** A small network file, typical of the scenarios that a sweep runs thousands of times. */
 const SMALL =
   'nodes: 100\ntopology: regular:4\nlinks: { delay: 20-50 ms }\nstrategy: mongering\nworkload: { every: 500 ms, messages: 10 }\n';
 
 answer({
   cold: spreadAll,
 
-  /** Many runs of a small network, with set-up and report. `runs`: as many again come first, for the compiler. */
+  /** Times `runs` runs of the small network, including setup and reports, after the same number of warm-up runs. */
   async small({ runs }: { readonly runs: number }) {
     const play = () => runAll(parseNetworkFile(SMALL, 'small.yaml'), { engine: 'emulated', seed: 1, runs });
     await play();
@@ -77,7 +82,7 @@ answer({
     };
   },
 
-  /** Once the compiler has seen it all: a run of a few milliseconds would measure that. */
+  /** Measures one run after warming up the JIT compiler, which would otherwise dominate a short run. */
   warm(facts: EmulatedFacts) {
     for (let round = 0; round < 5; round++) spreadAll({ ...facts, nodes: 1_000 });
     const before = process.memoryUsage.rss();

@@ -1,18 +1,22 @@
+// A node in its own process that shares and downloads files for the `files` benchmark.
+
 import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { openUdpNode } from '../../src/node/udp/open-udp-node.js';
 import type { UdpNode } from '../../src/node/udp/udp-node.js';
 import { answer } from '../harness/answer.js';
 
-/** The most bytes that this process ever had: nothing needs to look while the clock runs. (maxRSS would be that of its parent too.) */
+/**
+ * Returns the peak resident set size of this process in bytes. The kernel tracks the peak, so no sampling disturbs the
+ * measurement. `maxRSS` is not used because it includes the peak of the parent process.
+ */
 const mostResident = (): number =>
   1_024 * Number(/VmHWM:\s*(\d+)/.exec(readFileSync('/proc/self/status', 'utf8'))?.[1]);
 
 let node: UdpNode;
-/** Resident bytes before any download. */
+/** Resident set size before the first download, in bytes. */
 let before = 0;
 
-/** A node in a process of its own, that shares and downloads files. */
 answer({
   async open({ name, peers, directory }: { name: string; peers: readonly string[]; directory: string }) {
     const directories = { shared: directory, downloads: `${directory}/${name}` };
@@ -27,7 +31,7 @@ answer({
     return { address: node.info.gossipAddress };
   },
 
-  /** Resolves once there is a route to the other node. */
+  /** Waits until this node has a route to the node `name`. */
   async meet({ name }: { name: string }) {
     while (!node.query(({ routes }) => routes.list().some(({ destination }) => destination === name))) await sleep(10);
   },

@@ -1,3 +1,5 @@
+// A node in its own process that bench/fuzz.ts attacks.
+
 import { openUdpNode, type UdpNodeOptions } from '../../src/node/udp/open-udp-node.js';
 import type { UdpNode } from '../../src/node/udp/udp-node.js';
 import { answer } from '../harness/answer.js';
@@ -6,21 +8,24 @@ import { publish } from './messages.js';
 let node: UdpNode;
 
 answer({
-  /** Starts the node. Returns the metahash of a file that it shares. */
+  /** Starts the node, publishes `messages` messages and shares a file. Returns the file's metahash. */
   async open({ texts, ...options }: UdpNodeOptions & { readonly texts: number }): Promise<string> {
     node = await openUdpNode(options);
     await node.ready();
     publish([node], 0, texts);
     return (await node.files.shareBytes('shared', pieces())).metahash;
   },
-  /** Processor time of this process in µs, and the bytes that are in use after a collection, if `collects`. */
+  /**
+   * Returns this process's CPU time in microseconds, its memory use in bytes, and the number of datagrams that the
+   * kernel dropped. If `collectGarbage` is set, a garbage collection runs first.
+   */
   report({ collects }: { readonly collects: boolean }) {
     const { user, system } = process.cpuUsage();
     if (collects) (globalThis as unknown as { gc: () => void }).gc();
     const { heapUsed, external } = process.memoryUsage();
     return { cpu: user + system, memory: heapUsed + external, lost: node.receiveBufferErrorCount() ?? 0 };
   },
-  /** Returns the ms until the node holds so many texts of each of these. */
+  /** Waits until the node has `messages` messages from each origin in `names`. Returns the wait in milliseconds. */
   holds({ names, texts }: { readonly names: readonly string[]; readonly texts: number }): Promise<number> {
     const start = performance.now();
     return new Promise((resolve) => {

@@ -1,3 +1,5 @@
+// Publishes bursts of messages in a network of UDP nodes and measures how fast the messages are delivered.
+
 import type { UdpNode } from '../../src/node/udp/udp-node.js';
 import { answer } from '../harness/answer.js';
 import { LinePrinters } from './line-printers.js';
@@ -5,13 +7,13 @@ import { countWrong, publish } from './messages.js';
 import { type BenchNetworkOptions, datagramsOut, openNetwork, waitForEntries } from './network.js';
 
 interface GossipFacts extends BenchNetworkOptions {
-  /** Of each burst. */
+  /** Number of messages per burst. */
   readonly messages: number;
-  /** 2 unless told otherwise. */
+  /** Number of bursts, including the first. Defaults to 2. */
   readonly bursts?: number;
-  /** How many of the nodes publish. */
+  /** Number of nodes that publish. */
   readonly origins: number;
-  /** Whether every node prints its lines to a file. */
+  /** Whether each node writes its output lines to a file. */
   readonly lines: boolean;
 }
 
@@ -21,13 +23,13 @@ interface Burst {
   readonly cpuPerDelivery: number;
 }
 
-/** What has not come by then is missing. */
+/** Maximum wait for a burst. Messages that have not arrived by then count as missing. */
 const PATIENCE_MS = 60_000;
 
 answer({
   /**
-   * Bursts one after another in one process. Before the first nobody has run and nobody has met. The figures are those of a later one, the median
-   * by its speed: what a process that has been up for a while does, as the yardstick's loop has.
+   * Runs the bursts in sequence and returns the metrics of the median burst by delivery rate. The first burst is
+   * reported separately, because the code is not yet optimized and the peers have barely exchanged packets.
    */
   async run(facts: GossipFacts) {
     const { messages, bursts = 2 } = facts;
@@ -45,7 +47,7 @@ answer({
   },
 });
 
-/** Publishes messages `from` to `to`−1 at once and takes the time until the last node has the last of them. */
+/** Publishes the messages with indexes in [from, to) at once, and measures until every node has all of them. */
 async function burst(nodes: readonly UdpNode[], origins: readonly UdpNode[], from: number, to: number): Promise<Burst> {
   const whole = waitForEntries(nodes, to, PATIENCE_MS);
   const [datagrams, cpu, start] = [datagramsOut(nodes), process.cpuUsage(), performance.now()];
@@ -61,7 +63,7 @@ async function burst(nodes: readonly UdpNode[], origins: readonly UdpNode[], fro
   };
 }
 
-/** Of an odd number of bursts. */
+/** Returns the burst with the median delivery rate. The number of bursts should be odd. */
 function medianOf(bursts: readonly Burst[]): Burst {
   const sorted = bursts.toSorted((a, b) => a.deliveriesPerSecond - b.deliveriesPerSecond);
   return sorted[Math.floor(sorted.length / 2)] as Burst;

@@ -1,3 +1,5 @@
+// Counts the datagrams that the nodes of a converged network send.
+
 import { setTimeout as sleep } from 'node:timers/promises';
 import { answer } from '../harness/answer.js';
 import { publish } from './messages.js';
@@ -9,11 +11,11 @@ interface InSyncFacts {
   readonly seconds: number;
 }
 
-/** For the last coins to fall after the last message. */
+/** Time for rumor mongering to die down after the last delivery. */
 const TAIL_MS = 3_000;
 
 answer({
-  /** Datagrams per second and node once everybody has everything and nobody publishes. */
+  /** Returns the mean and the maximum number of datagrams that a node sends per second after convergence. */
   async run({ topology, extensions, seconds }: InSyncFacts) {
     const nodes = await openNetwork({ nodes: 10, topology, extensions, seed: 5 });
     const whole = waitForEntries(nodes, 100, 30_000);

@@ -1,3 +1,5 @@
+// Measures the broadcast latency of Peerster, gossipsub or plain sockets, with one message in flight at a time.
+
 import { percentile } from '../../src/testbed/recording/statistics.js';
 import { answer } from '../harness/answer.js';
 import { textOf } from './messages.js';
@@ -8,18 +10,21 @@ const PROGRAMS = { peerster: openPeersterNetwork, gossipsub: openGossipsubNetwor
 
 interface LatencyFacts extends BenchNetworkOptions {
   readonly program: keyof typeof PROGRAMS;
-  /** How many texts are timed, in turn from all nodes, after the first one of each. */
+  /** Number of timed messages, excluding each node's first message. The nodes publish in round-robin order. */
   readonly texts: number;
 }
 
-/** Texts of the first node before any is timed, and of all nodes after their first ones: the code is compiled, and every origin is known. */
+/**
+ * Number of messages in each of two warm-up phases. The first phase uses one origin and warms up the JIT compiler. The
+ * second phase uses all origins, after each has published its first message.
+ */
 const WARM_UP = 300;
 
-/** A text that is not everywhere by then is lost. */
+/** Maximum time for a message to reach every node before the benchmark fails. */
 const PATIENCE_MS = 30_000;
 
 answer({
-  /** One text at a time, from its publication until the last node has it. */
+  /** Returns percentiles of the time from publication to the last delivery, in milliseconds. */
   async run({ program, texts, ...options }: LatencyFacts) {
     const network = await PROGRAMS[program](options);
     const { nodes } = options;
@@ -39,14 +44,14 @@ answer({
   },
 });
 
-/** Takes the time of one text after another. */
+/** Publishes messages one at a time and measures how long each takes to reach all receivers. */
 class Stopwatch {
   private published = 0;
   private text = '';
   private lacking = 0;
   private onLast: (at: number) => void = () => {};
 
-  /** `receivers`: how many nodes are to get each text. */
+  /** @param receivers Number of nodes that must receive each message. */
   constructor(
     private readonly network: TextNetwork,
     private readonly receivers: number,
@@ -56,7 +61,7 @@ class Stopwatch {
     });
   }
 
-  /** A text of each of these nodes, in this order. Resolves with the ms that they took, in ascending order. */
+  /** Publishes one message from each of `origins` in order. Returns the sorted latencies in milliseconds. */
   async time(origins: readonly number[]): Promise<number[]> {
     const found: number[] = [];
     for (const origin of origins) found.push(await this.timeOne(origin));

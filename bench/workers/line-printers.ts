@@ -5,7 +5,7 @@ import { LineFormatter, PRINTED_KINDS } from '../../src/node/logging/line-format
 import { LineWriter } from '../../src/node/logging/line-writer.js';
 import type { UdpNode } from '../../src/node/udp/udp-node.js';
 
-/** The printed lines of nodes, each node's in a file of its own, as `peerster node` writes them. */
+/** Writes each node's output lines to a separate temporary file, in the format of `peerster node`. */
 export class LinePrinters {
   private readonly directory = mkdtempSync(join(tmpdir(), 'peerster-bench-'));
   private readonly files: { path: string; fd: number; writer: LineWriter }[];
@@ -14,7 +14,7 @@ export class LinePrinters {
     this.files = nodes.map((node) => this.print(node));
   }
 
-  /** Ends it. Returns how many of `count` messages are not printed at each node, summed over the nodes. */
+  /** Closes and removes the files. Returns how many of the `count` messages were not printed, summed over all nodes. */
   close(count: number): number {
     let missing = 0;
     for (const { path, fd, writer } of this.files) {

@@ -1,3 +1,5 @@
+// Measures the timing accuracy of the UDP proxy and of the machine's timers for the `links` benchmark.
+
 import type { Socket } from 'node:dgram';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Random } from '../../src/core/protocol/random.js';
@@ -11,10 +13,10 @@ import { openUdpSocket } from '../harness/udp-socket.js';
 
 interface LinksFacts {
   readonly packets: number;
-  /** A second. */
+  /** Datagrams per second. */
   readonly rate: number;
   readonly loss: number;
-  /** ms. */
+  /** Range of the link delay, in milliseconds. */
   readonly delay: { readonly min: number; readonly max: number };
 }
 
@@ -22,7 +24,7 @@ const BYTES = 100;
 const NOTHING = new Int32Array(new SharedArrayBuffer(4));
 
 answer({
-  /** Datagrams over one link: how much later than asked they arrive, in ms, and how many of them get lost. */
+  /** Sends datagrams over one link. Returns their lateness in milliseconds and the fraction that was dropped. */
   async relay({ packets, rate, loss: share, delay: range }: LinksFacts) {
     const random = new Random(1);
     const rules = new LinkRules(loss(share, random.fork('loss')), uniformDelay(range, random.fork('delay')));
@@ -48,7 +50,7 @@ answer({
     return { ...lateness(late), lost: (passed - due.size) / passed, arrived: late.length / due.size };
   },
 
-  /** How late a process that does nothing else wakes up from sleeps of 1 ms, in ms: what this machine can do at best. */
+  /** Measures how late an idle process wakes from a 1 ms sleep, which is the best accuracy this machine can achieve. */
   async sleeper({ naps }: { readonly naps: number }) {
     const late = Array.from({ length: naps }, () => {
       const due = performance.now() + 1;
@@ -65,14 +67,17 @@ async function attachSocket(proxy: UdpProxy, node: number): Promise<Socket> {
   return socket;
 }
 
-/** Numbered datagrams at a rate, no more of them under way to the relay than fit any socket's buffer. */
+/**
+ * Sends numbered datagrams at `rate` per second. At most 200 datagrams are in flight to the proxy, so that its socket
+ * buffer cannot overflow.
+ */
 async function send(socket: Socket, port: number, packets: number, rate: number, passed: () => number): Promise<void> {
   const began = performance.now();
   for (let sent = 0; sent < packets; await sleep(1)) {
     const due = Math.min(packets, Math.floor(((performance.now() - began) / 1_000) * rate), passed() + 200);
     for (; sent < due; sent++) {
       const datagram = Buffer.alloc(BYTES);
-      datagram[0] = 0x12; // as a rumor begins
+      datagram[0] = 0x12; // The first byte of a rumor packet.
       datagram.writeUInt32LE(sent, 1);
       socket.send(datagram, port, '127.0.0.1');
     }

@@ -1,3 +1,5 @@
+// Exercises the on-disk log, without a node, for the `log` benchmark.
+
 import { fdatasync, openSync, write } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
@@ -17,12 +19,12 @@ interface Load extends Place {
 }
 
 const TEXT = 'x'.repeat(150);
-/** Origins whose messages a log holds. */
+/** Number of origins in a generated log. */
 const ORIGINS = 1_000;
 
 answer({ append, bare, fill, open });
 
-/** Writers that wait each until its message is saved, as often as there is time. Returns messages a second. */
+/** Runs concurrent writers, each of which waits until its previous message is durable. Returns messages per second. */
 async function append({ writers, ms, directory }: Load): Promise<{ readonly rate: number }> {
   const { store } = openLog(directory);
   let isFlushing = false;
@@ -47,7 +49,7 @@ async function append({ writers, ms, directory }: Load): Promise<{ readonly rate
   return { rate: appended / seconds };
 }
 
-/** The same bytes, written and synced in a loop with nothing around it. */
+/** The baseline for `append`. Writes and syncs the same number of payload bytes in a plain loop. */
 async function bare({ writers, ms, directory }: Load): Promise<{ readonly rate: number }> {
   const [writeBytes, sync] = [promisify(write), promisify(fdatasync)];
   const fd = openSync(join(directory, 'bare'), 'w');
@@ -61,7 +63,7 @@ async function bare({ writers, ms, directory }: Load): Promise<{ readonly rate: 
   return { rate: (rounds * writers * 1_000) / (performance.now() - start) };
 }
 
-/** Makes a log of so many messages. */
+/** Creates a log that contains `messages` messages. */
 async function fill({ messages, directory }: Place & { readonly messages: number }): Promise<void> {
   const { store } = openLog(directory);
   for (let at = 0; at < messages; at++) {
@@ -73,7 +75,7 @@ async function fill({ messages, directory }: Place & { readonly messages: number
   await close(store);
 }
 
-/** Opens that log. Returns how long that takes. */
+/** Opens the log that `fill` created. Returns the elapsed time and the number of restored messages. */
 async function open({ directory }: Place): Promise<{ readonly seconds: number; readonly messages: number }> {
   const start = performance.now();
   const { store, messages } = openLog(directory);
@@ -82,7 +84,7 @@ async function open({ directory }: Place): Promise<{ readonly seconds: number; r
   return { seconds, messages };
 }
 
-/** `messages`: how many a node would have. */
+/** Opens the log in `directory`. `messages` is the number of messages that a node would restore from it. */
 function openLog(directory: string): { readonly store: LogStore; readonly messages: number } {
   const restorer = new LogRestorer(() => ({ host: '127.0.0.1', port: 5_000 }), { fromWall: (at) => at });
   const options = { sync: 'always', retention: {}, now: Date.now, random: () => 7 } as const;

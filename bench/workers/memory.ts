@@ -1,3 +1,5 @@
+// Measures the memory use of idle nodes. Requires the Node.js flag --expose-gc.
+
 import { setTimeout as sleep } from 'node:timers/promises';
 import { serveNode } from '../../src/api/serve-node.js';
 import { Node } from '../../src/core/node.js';
@@ -10,21 +12,24 @@ import { openNetwork } from './network.js';
 const OUTBOX: Outbox = { send: () => {}, sizeOf: () => 0, wants: () => false, emit: () => {} };
 
 answer({
-  /** Bytes of one of `count` nodes of the core that nothing has happened to. Peers and settings are shared, as in an emulated network. */
+  /**
+   * Returns the average size of an idle core node in bytes. As in an emulated network, the `count` nodes share their
+   * peer and settings objects.
+   */
   idle({ count }: { count: number }) {
     const peers: readonly Peer[] = Array.from({ length: 4 }, (_, index) => ({
       host: '127.0.0.1',
       port: 5_000 + index,
     }));
     const nodes: Node[] = Array.from<Node>({ length: count });
-    idleNode(0, peers); // what all nodes share is made with the first
+    idleNode(0, peers); // The first node allocates the objects that all nodes share.
     const before = alive();
     for (let index = 0; index < count; index++) nodes[index] = idleNode(index, peers);
     const bytes = (alive() - before) / count;
     return { bytes, settled: nodes.filter((node) => node.isSettled).length };
   },
 
-  /** Resident bytes of this process with so many nodes, each with its API, a second after they have met. */
+  /** Starts UDP nodes with API servers, and returns the resident set size of this process one second later. */
   async resident({ nodes: count }: { nodes: number }) {
     const nodes = await openNetwork({ nodes: count, topology: count === 1 ? 'line' : 'ring', extensions: 1, seed: 5 });
     for (const node of nodes) await serveNode(node, { host: '127.0.0.1', port: 0, insecure: false, version: 'bench' });

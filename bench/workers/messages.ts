@@ -1,14 +1,16 @@
+// Generates, publishes and verifies the numbered messages that the benchmarks use.
+
 import type { UdpNode } from '../../src/node/udp/udp-node.js';
 
-/** Bytes of each message, as the figures are defined. */
+/** Payload size of every benchmark message. */
 const BYTES = 100;
 
-/** The `number`th text of a run, 100 bytes long and like no other. */
+/** Returns the unique 100-byte payload of the message with the given index. */
 export function textOf(number: number): string {
   return `message ${number} `.padEnd(BYTES, 'x');
 }
 
-/** Publishes messages `from` to `to`−1, taking turns among the origins. */
+/** Publishes the messages with indexes in [from, to), assigning them to the origins in round-robin order. */
 export function publish(origins: readonly UdpNode[], from: number, to: number): void {
   for (let number = from; number < to; number++) {
     const origin = origins[number % origins.length] as UdpNode;
@@ -16,7 +18,10 @@ export function publish(origins: readonly UdpNode[], from: number, to: number): 
   }
 }
 
-/** How many of messages 0 to `count`−1, published as above, a node's log has not exactly once under its origin and id. */
+/**
+ * Checks a node's log against the first `count` messages from `publish`. Returns the number of messages that are
+ * missing, duplicated, or stored with the wrong origin, ID or payload.
+ */
 export function countWrong(node: UdpNode, origins: readonly UdpNode[], count: number): number {
   const log = node.query((core) => core.log);
   const lacking = new Set(Array.from({ length: count }, (_, number) => number));

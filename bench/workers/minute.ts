@@ -1,10 +1,12 @@
+// Times a typical harness test for the `minute` benchmark.
+
 import { createChannel, createClientFactory, Metadata } from 'nice-grpc';
 import { NodeServiceDefinition } from '../../src/gen/peerster/v1/node.js';
 import { NetworkServiceDefinition } from '../../src/gen/peerster/v1alpha/network.js';
 import { serveNetworks } from '../../src/testbed/server/serve-networks.js';
 import { answer } from '../harness/answer.js';
 
-/** What a test of a harness does, over the API from its first call on: so many emulated nodes, a text of each, so much virtual time. */
+/** Uses the API to create an emulated ring, publish one message per node, and advance virtual time by `minutes`. */
 async function play({
   nodes,
   minutes,

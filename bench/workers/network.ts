@@ -1,3 +1,5 @@
+// Creates networks of UDP nodes in the current process for the benchmarks.
+
 import { mkdtempSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -12,28 +14,28 @@ import { makeTopology } from '../../src/testbed/scenario/topology/registry.js';
 
 export interface BenchNetworkOptions {
   readonly nodes: number;
-  /** As for `peerster network up`: `ring`, `regular:4`. */
+  /** A topology in the syntax of `peerster network up`, for example `ring` or `regular:4`. */
   readonly topology: string;
-  /** 0: the plain wire; 1: with the extension. */
+  /** 1 enables the protocol extensions, and 0 disables them. */
   readonly extensions: number;
-  /** 1: the nodes sign. */
+  /** 1 makes the nodes sign their rumors. Defaults to 0. */
   readonly signatures?: number;
-  /** Whether they do so with keys that outlive their logs (-sign-key): then each text has a signature of its own. */
+  /** Whether the nodes sign with persistent keys (-sign-key), which requires one signature per message. */
   readonly keepsKeys?: boolean;
-  /** Mongering unless told otherwise. */
+  /** The dissemination strategy. Defaults to `mongering`. */
   readonly strategy?: keyof typeof BUILT_IN_STRATEGIES;
   readonly seed: number;
-  /** Whether each node has its log on disk. */
+  /** Whether each node stores its log on disk. */
   readonly data?: boolean;
 }
 
 const HOST = '127.0.0.1';
 
-/** Real nodes on UDP in this process, linked and ready to publish. */
+/** Starts and links the nodes, and waits until all of them are ready to publish. */
 export async function openNetwork(options: BenchNetworkOptions): Promise<UdpNode[]> {
   const { nodes, extensions, signatures = 0, strategy = 'mongering', seed, data = false, keepsKeys = false } = options;
   const links = linksOf(options);
-  // Nodes contact their initial peers on start-up, so all addresses must be known in advance.
+  // Nodes contact their initial peers at startup, so all addresses must be known in advance.
   const ports = await freePorts(nodes);
   const address = (index: number): string => `${HOST}:${ports[index]}`;
   const settings: Partial<Settings> = { extensions, signatures };
@@ -49,12 +51,12 @@ export async function openNetwork(options: BenchNetworkOptions): Promise<UdpNode
   return opened;
 }
 
-/** A directory beside this program, which the next `make bench` removes. */
+/** Creates a directory next to the bundled worker. The next `make bench` removes it. */
 function makeDirectory(): string {
   return mkdtempSync(fileURLToPath(new URL('data-', import.meta.url)));
 }
 
-/** The neighbors of each node. */
+/** Returns the indexes of each node's neighbors. */
 export function linksOf({
   nodes,
   topology,
@@ -63,13 +65,13 @@ export function linksOf({
   return neighbors(makeTopology(topology, nodes, new Random(seed)));
 }
 
-/** Datagrams that the nodes have handed to their sockets. */
+/** Returns the total number of datagrams that the nodes have sent. */
 export function datagramsOut(nodes: readonly UdpNode[]): number {
   const tallies = nodes.flatMap(({ counters }) => Object.values(counters.byKind));
   return tallies.reduce((sum, { packetsOut }) => sum + packetsOut, 0);
 }
 
-/** Resolves once every log has this many entries; false if that takes longer than `ms`. */
+/** Resolves to true when every node's log has `entries` entries, or to false after `ms` milliseconds. */
 export function waitForEntries(nodes: readonly UdpNode[], entries: number, ms: number): Promise<boolean> {
   const logs = nodes.map((node) => node.query((core) => core.log));
   return new Promise((resolve) => {

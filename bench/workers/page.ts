@@ -1,3 +1,5 @@
+// Drives the web UI in Chromium for the `page` and `page-memory` benchmarks.
+
 import { createConnectTransport } from '@connectrpc/connect-web';
 import type { Browser, Page } from 'playwright-core';
 import { toDuration } from '../../clients/typescript/src/durations.js';
@@ -16,7 +18,7 @@ import { answer } from '../harness/answer.js';
 import type { Figures } from '../harness/measurement.js';
 import { startNetworkServer } from '../harness/program.js';
 
-/** ms until the layout rests. */
+/** Time that the graph layout needs to settle. */
 const SETTLING = 10_000;
 
 type Measure = (page: Page, url: string, browser: Browser) => Promise<Figures>;
@@ -43,7 +45,7 @@ const measuring =
     }
   };
 
-/** With the program itself, and a network that others watch already. */
+/** Measures the time to open a network on a real network server while another page is already watching it. */
 async function opening({ nodes }: { readonly nodes: number }): Promise<Figures> {
   const server = await startNetworkServer();
   try {
@@ -81,7 +83,7 @@ const measureScrubbing: Measure = async (page, url) => {
   return { milliseconds: percentile(await measureScrubs(page, 20), 0.5) };
 };
 
-/** What the page holds more after ten minutes than after the first. */
+/** Measures the page's memory use after one minute, and its maximum growth during the next nine minutes. */
 const measureGrowth: Measure = async (page, url) => {
   await page.goto(url);
   const session = await page.context().newCDPSession(page);

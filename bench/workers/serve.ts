@@ -1,3 +1,6 @@
+// The server process of the API benchmarks. It runs either a bare nice-grpc server or a network of nodes, the first of
+// which serves the API.
+
 import { setImmediate } from 'node:timers/promises';
 import { serveWeb } from '../../src/api/gateway/web-server.js';
 import { serveNode } from '../../src/api/serve-node.js';
@@ -8,11 +11,13 @@ import { type BareServer, serveBare } from './bare-server.js';
 import { publish } from './messages.js';
 import { type BenchNetworkOptions, openNetwork, waitForEntries } from './network.js';
 
-/** The process that serves: bare nice-grpc, or a node with its API and the rest of its network. */
 let bare: BareServer | undefined;
 let nodes: UdpNode[] = [];
 let published = 0;
-/** Messages of the log that some watcher has been given so far. Each is told its wall time when it is encoded, again for a watcher that lags. */
+/**
+ * Number of log messages that have been sent to at least one watcher. The server calls `wallTime` whenever it encodes a
+ * message, so `countDeliveries` counts the calls with a new timestamp.
+ */
 let given = 0;
 
 answer({
@@ -21,7 +26,7 @@ answer({
     return { address: bare.address };
   },
 
-  /** The first of the nodes serves its API: with the web page on the same port if there is to be one, or over TLS. */
+  /** Starts a network and serves the API of its first node, optionally with the web UI or over TLS. */
   async node({
     page = false,
     tls,
@@ -34,7 +39,7 @@ answer({
     return { address: server.address, tls };
   },
 
-  /** Waits until every node has what the first has. */
+  /** Waits up to a minute until every node has as many messages as the first node. */
   async drain() {
     const start = performance.now();
     const entries = nodes[0]?.query((core) => core.log.end) ?? 0;
@@ -43,30 +48,30 @@ answer({
     return { milliseconds: performance.now() - start, missing };
   },
 
-  /** CPU of this process so far, µs. */
+  /** Returns the CPU time that this process has used so far. */
   cpu() {
     const { user, system } = process.cpuUsage();
     return { microseconds: user + system };
   },
 
-  /** Lets the bare streams begin. */
+  /** Starts sending messages on the open streams of the bare server. */
   begin({ messages }: { messages: number }) {
     bare?.begin(messages);
   },
 
-  /** Publishes on the first node, `each` messages a turn. */
+  /** Publishes messages on the first node, `each` per event-loop iteration. */
   async feed({ messages, each }: { messages: number; each: number }) {
     for (const end = published + messages; published < end; await setImmediate())
       publishTo(Math.min(end, published + each));
   },
 
-  /** Publishes on the first node as fast as a watcher takes it, and never so much ahead of it that it would be catching up. */
+  /** Publishes messages on the first node while staying at most `ahead` messages ahead of the fastest watcher. */
   async follow({ messages, ahead }: { messages: number; ahead: number }) {
     for (const end = published + messages; published < end; await setImmediate())
       publishTo(Math.min(end, given + ahead));
   },
 
-  /** Bytes that are alive. Needs --expose-gc. */
+  /** Returns the live memory after a garbage collection, in bytes. Requires --expose-gc. */
   memory() {
     globalThis.gc?.();
     const { heapUsed, external } = process.memoryUsage();

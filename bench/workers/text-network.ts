@@ -1,19 +1,21 @@
+// A common interface to the three broadcast implementations that the latency benchmark compares.
+
 import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { openUdpSocket } from '../harness/udp-socket.js';
 import { type BenchNetworkOptions, datagramsOut, linksOf, openNetwork } from './network.js';
 
-/** Nodes in this process that bring texts to one another. */
+/** A network of nodes in this process that broadcast messages to each other. */
 export interface TextNetwork {
-  /** `node`: by its number. */
+  /** Publishes a message on the node with the given index. */
   publish(node: number, text: string): void;
-  /** `listener`: called whenever a node gets a text of another one. */
+  /** Registers a listener that is called whenever a node receives a message from another origin. */
   onArrival(listener: (text: string) => void): void;
-  /** Datagrams sent so far; 0 where texts go over TCP. */
+  /** Returns the number of datagrams sent so far. Always 0 for a network that uses TCP. */
   datagrams(): number;
 }
 
-/** Nodes of Peerster. */
+/** Starts a network of Peerster nodes. */
 export async function openPeersterNetwork(options: BenchNetworkOptions): Promise<TextNetwork> {
   const nodes = await openNetwork(options);
   return {
@@ -32,20 +34,23 @@ export async function openPeersterNetwork(options: BenchNetworkOptions): Promise
   };
 }
 
-/** Outside the bundle, as its packages are: they are no packages of Peerster. */
+/** Imported at run time instead of being bundled, because js-libp2p is installed in its own directory. */
 const GOSSIPSUB = 'bench/gossipsub/network.mjs';
 
 interface GossipsubModule {
   openGossipsub(links: readonly (readonly number[])[]): Promise<Omit<TextNetwork, 'datagrams'>>;
 }
 
-/** Nodes of js-libp2p in the same graph. */
+/** Starts a network of js-libp2p gossipsub nodes with the same topology. */
 export async function openGossipsubNetwork(options: BenchNetworkOptions): Promise<TextNetwork> {
   const module = (await import(pathToFileURL(resolve(GOSSIPSUB)).href)) as GossipsubModule;
   return { ...(await module.openGossipsub(linksOf(options))), datagrams: () => 0 };
 }
 
-/** Bare sockets in the same graph: each text goes down a shortest tree from its node, and nothing else is sent. Its first byte is the number of that node. */
+/**
+ * Starts the baseline network: plain UDP sockets that forward each message along a shortest-path tree and send nothing
+ * else. The first byte of a datagram is the index of its origin.
+ */
 export async function openBareNetwork(options: BenchNetworkOptions): Promise<TextNetwork> {
   const links = linksOf(options);
   const sockets = await Promise.all(links.map(openUdpSocket));
@@ -72,7 +77,7 @@ export async function openBareNetwork(options: BenchNetworkOptions): Promise<Tex
   };
 }
 
-/** The shortest tree from `root`: to whom each node passes a text on. */
+/** Returns the children of each node in the breadth-first tree from `root`. */
 function childrenOf(links: readonly (readonly number[])[], root: number): number[][] {
   const children: number[][] = links.map(() => []);
   const reached = new Set([root]);

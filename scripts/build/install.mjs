@@ -1,23 +1,23 @@
-// Installs the packages of package-lock.json, if they are not there already.
+// Installs the packages in package-lock.json unless they are already installed.
 //
-//   node scripts/build/install.mjs run   what the program needs to be built and run
-//   node scripts/build/install.mjs dev   the tools of the checks and tests too
-//   node scripts/build/install.mjs run DIR   the packages of a directory that has a lock file of its own
+//   node scripts/build/install.mjs run       the packages needed to build and run the program
+//   node scripts/build/install.mjs dev       also the tools for checks and tests
+//   node scripts/build/install.mjs run DIR   the packages of a directory that has its own lock file
 //
-// npm keeps a list of what it installed in node_modules/.package-lock.json. Where that agrees with package-lock.json there is
-// nothing to do, so `run` never takes away the tools that `dev` has installed.
+// npm records the installed packages in node_modules/.package-lock.json. If that file lists every required package, the
+// script does nothing, so `run` does not remove the tools that `dev` installed.
 import { spawnSync } from 'node:child_process';
 import { copyFileSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
-/** Where package.json is. */
+/** Directory that contains package.json. */
 const directory = join(root, process.argv[3] ?? '');
 const QUIET = ['--no-audit', '--no-fund', '--no-update-notifier', '--loglevel=error'];
 
 const BEGINNING = 'Installing dependencies and building Peerster. This takes 10 to 30 seconds on the first run.';
-/** What a first user reads in the meantime: `make run` shows it a few seconds later. */
+/** Explains the demo of `make run` while a new user waits for the first installation. */
 const INTRODUCTION = `
   The demo starts ten nodes in a ring. Each node knows only its two neighbors.
 
@@ -43,7 +43,7 @@ function main(what) {
   if (process.env.PROGRAM_ONLY) console.error(INTRODUCTION);
   const scope = withTools ? '--include=dev' : '--omit=dev';
   installAside(scope);
-  // `npm ci` refuses a lock file that leaves out an optional package for some other machine; `npm install` does not mind.
+  // `npm ci` rejects a lock file that omits an optional package for another platform, but `npm install` accepts it.
   if (missing(withTools).length > 0) npm(directory, 'install', '--no-save', scope);
   const left = missing(withTools);
   if (left.length === 0) return;
@@ -53,7 +53,7 @@ function main(what) {
   process.exit(1);
 }
 
-/** Packages that are asked for and not installed in just that version. Optional ones depend on the machine. */
+/** Returns the required packages that are not installed at the locked version. Optional packages are ignored. */
 function missing(withTools) {
   const installed = packagesIn('node_modules/.package-lock.json');
   return Object.entries(packagesIn('package-lock.json'))
@@ -71,8 +71,10 @@ function packagesIn(file) {
 }
 
 /**
- * Installs into a directory whose lock file has the address of each package. package-lock.json has none, so that it suits every registry, and npm
- * would first ask for all versions ever published of each package: half of the bytes and of the time.
+ * Runs `npm ci` in a temporary directory whose lock file includes tarball URLs, then moves node_modules into place.
+ *
+ * package-lock.json omits the URLs so that it works with any registry. Without them, npm first downloads the metadata
+ * of every published version of each package, which doubles the traffic and the time.
  */
 function installAside(scope) {
   const aside = join(root, '.cache', `install-${process.pid}`);
@@ -100,7 +102,7 @@ function lockWithAddresses() {
   return lock;
 }
 
-/** Errors and npm's own progress are shown; what it did is not. */
+/** Runs npm. Its errors and progress are shown, but its summary is discarded. */
 function npm(cwd, ...args) {
   return spawnSync('npm', [...args, ...QUIET], { cwd, stdio: ['ignore', 'ignore', 'inherit'] });
 }

@@ -1,7 +1,7 @@
-// Builds dist: the program, the library, the web page and the playground. Needs only the runtime dependencies. Type
+// Builds the program, the library, the web UI and the playground into dist/. Needs only the runtime dependencies. Type
 // declarations are added if TypeScript is installed.
 //
-//   node scripts/build/main.mjs --types   adds them everywhere: for `npm pack`
+//   node scripts/build/main.mjs --types   always adds type declarations, as `npm pack` requires
 import { spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -46,7 +46,10 @@ async function main() {
   buildTypes(root, { isNeeded: process.argv.includes('--types') });
 }
 
-/** Undefined outside of git. The directory itself has to be a repository: a copy of it may lie in one of somebody else. */
+/**
+ * Returns the current Git commit, or undefined if the project root is not a repository. Parent directories do not
+ * count, because a copy of the sources may be inside an unrelated repository.
+ */
 function findCommit() {
   if (!existsSync(join(root, '.git'))) return undefined;
   const options = ['describe', '--always', '--dirty', '--abbrev=40', '--exclude=*'];
@@ -55,8 +58,9 @@ function findCommit() {
 }
 
 /**
- * dist/index.js: the node as a library; dist/client.js: the client of the APIs; dist/testing.js: what starts nodes in tests; dist/vitest.js: the
- * same as fixtures of Vitest. Their dependencies stay packages; what they import late (gRPC) stays in files of its own.
+ * Builds the package's entry points: the embedded node (index.js), the API client (client.js), the test helpers
+ * (testing.js) and the Vitest fixtures (vitest.js). Dependencies stay external, and dynamically imported modules such
+ * as the gRPC server go into separate chunks.
  */
 async function library() {
   rmSync(join(dist, 'library'), { recursive: true, force: true });

@@ -1,4 +1,4 @@
-// Builds the web page into one HTML file: style and script are in it, so it needs no other file.
+// Builds the web UI as a single self-contained HTML file with inline styles and scripts.
 import { createHash } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -8,7 +8,10 @@ import { build } from 'esbuild';
 const root = fileURLToPath(new URL('../..', import.meta.url));
 const source = join(root, 'src/web');
 
-/** `entry`: the module that starts the page, and `look`: its style, under src/web. Resolves to the esbuild metafiles. */
+/**
+ * Writes the page to `out` and resolves to the esbuild metafiles. The `entry` module and the `stylesheet` are relative
+ * to src/web.
+ */
 export async function buildPage({ entry, out, look = 'style.css', define = {} }) {
   /** @type {import('esbuild').Metafile[]} */
   const metafiles = [];
@@ -17,7 +20,7 @@ export async function buildPage({ entry, out, look = 'style.css', define = {} })
   const frame = await bundle('strategy-editor/frame.ts', metafiles);
   const texts = { ...define, LAYOUT_WORKER: JSON.stringify(worker), STRATEGY_FRAME: JSON.stringify(frame) };
   const script = (await bundle(entry, metafiles, texts)).replaceAll('</script', '<\\/script');
-  // Only these scripts may run, whatever a message or a file name contains.
+  // The Content Security Policy allows only these scripts, so a message or a file name cannot inject code.
   const hashes = [script, frame].map((text) => `'sha256-${createHash('sha256').update(text).digest('base64')}'`);
   const policy = `default-src 'none'; script-src ${hashes.join(' ')}; style-src 'unsafe-inline'; connect-src 'self'; img-src data: blob:; worker-src blob:`;
   const head = `<meta http-equiv="Content-Security-Policy" content="${policy}"><style>${style}</style>`;
@@ -50,7 +53,10 @@ async function bundle(entry, metafiles, define = {}) {
   return outputFiles[0].text;
 }
 
-/** Leaves out the JSON form of protocol buffers, a tenth of the page: it speaks the binary one. */
+/**
+ * Replaces the protobuf JSON codec with stubs. The web UI uses only the binary encoding, and the JSON codec would be a
+ * tenth of its size.
+ */
 const withoutJson = {
   name: 'without-json',
   setup(bundler) {

@@ -1,4 +1,5 @@
-// Builds the playground: the page and the emulated engine, which runs in a web worker, in one HTML file that needs no server.
+// Builds the playground: a single HTML file that needs no server. It contains the web UI and the emulated engine, which
+// runs in a web worker.
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -8,7 +9,7 @@ import { buildPage } from './page.mjs';
 const root = fileURLToPath(new URL('../..', import.meta.url));
 const { version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
 
-/** What of Node.js emulated networks use, and what stands in for it in a browser: files of src/web/playground/worker/node. */
+/** Browser replacements for the Node.js modules that the emulated engine uses, in src/web/playground/worker/node. */
 const STAND_INS = {
   events: 'events.ts',
   'node:events': 'events.ts',
@@ -17,7 +18,7 @@ const STAND_INS = {
   'node:v8': 'v8.ts',
 };
 
-/** About nodes in processes, whose other files are loaded late. */
+/** A statically imported module that only external node processes need. It is replaced with an empty module. */
 const ABOUT_PROCESSES = '/external-node-service.js';
 
 /** Writes the playground to `out` and resolves to the esbuild metafiles. */
@@ -56,7 +57,7 @@ function standIn(file) {
   return join(root, 'src/web/playground/worker/node', file);
 }
 
-/** Leaves out what only other engines need: sockets, processes, files. Nothing that an emulated network does calls it. */
+/** Excludes the code for sockets, processes and files, which the emulated engine never calls. */
 const withoutNode = {
   name: 'without-node',
   setup(bundler) {
@@ -74,7 +75,7 @@ const withoutNode = {
     }));
     bundler.onResolve({ filter: /^\..*\.js$/ }, ({ path, kind, resolveDir }) => {
       if (resolveDir.includes('node_modules')) return undefined;
-      // What is loaded late is another engine, the checks of its traffic, or a user's own strategy.
+      // The other dynamic imports load real-time engines, their traffic checks or custom strategies.
       if (kind === 'dynamic-import' && !path.endsWith('/emulated-engine.js')) return { path, external: true };
       if (path.endsWith(ABOUT_PROCESSES)) return { path, namespace: 'node', sideEffects: false };
       return { path: join(resolveDir, path.replace(/\.js$/, '.ts')), sideEffects: false };

@@ -1,11 +1,13 @@
-// Makes dist/types, the type declarations of the library and the clients.
+// Generates the type declarations of the library and the TypeScript client in dist/types.
 import { spawnSync } from 'node:child_process';
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 
 /**
- * Makes the types of the repository at `root`. Where TypeScript is not installed npm gets it for this once if they are needed. Else there are none
- * afterward, not even old ones, and that is said.
+ * Generates the declarations for the repository at `root`, after removing any old declarations.
+ *
+ * If TypeScript is not installed and `isRequired` is set, npm fetches the compiler for this run. If it is not set, the
+ * function prints a warning and generates nothing.
  */
 export function buildTypes(root, { isNeeded = false } = {}) {
   const tsc = join(root, 'node_modules/.bin/tsc');
@@ -29,7 +31,7 @@ export function buildTypes(root, { isNeeded = false } = {}) {
   process.exit(1);
 }
 
-/** The compiler and nothing else, in npm's cache: all the tools of the tests are twice the packages that the program has. */
+/** Returns a command that runs the compiler from npm's cache, which avoids installing all development dependencies. */
 function borrowedCompiler(root) {
   const { devDependencies } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
   return ['npm', 'exec', '--yes', '--no-dry-run', `--package=typescript@${devDependencies.typescript}`, '--', 'tsc'];

@@ -3,7 +3,7 @@
 //   node scripts/check/main.mjs all     everything
 //   node scripts/check/main.mjs quick   static checks and unit tests (under a minute)
 //
-// Each static check counts as one test. See `conclude` in outcomes.mjs for skipped and flaky tests.
+// Each static check counts as one test. See `printSummary` in outcomes.mjs for skipped and flaky tests.
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { testClients } from '../clients/main.mjs';

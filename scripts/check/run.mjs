@@ -3,12 +3,12 @@ import { spawn } from 'node:child_process';
 import { firstLine } from './outcomes.mjs';
 
 /**
- * Runs a program until it exits. Resolves to its exit status (undefined if it could not be started), its combined
- * output (`said`) and its standard output (`out`). If `isPatient` is set, the program runs at low CPU priority.
+ * Runs a program until it exits. Resolves to its exit status (undefined if it could not be started or was killed), its
+ * combined `output` and its `stdout`. If `isLowPriority` is set, the program runs at low CPU priority.
  *
  * @param {string} program
  * @param {readonly string[]} argv
- * @param {{ cwd?: string, env?: NodeJS.ProcessEnv, isPatient?: boolean }} [options]
+ * @param {{ cwd?: string, env?: NodeJS.ProcessEnv, isLowPriority?: boolean }} [options]
  */
 export function run(program, argv, { cwd, env = {}, isPatient = false } = {}) {
   return new Promise((resolve) => {

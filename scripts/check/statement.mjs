@@ -2,7 +2,7 @@
 import { firstLine } from './outcomes.mjs';
 
 /**
- * Calls `show` and prints the result. The check passes unless `show` throws.
+ * Calls `body` and prints the result. The check passes unless `body` throws.
  *
  * @returns {Promise<import('./outcomes.mjs').Outcome>}
  */

@@ -7,8 +7,8 @@ import { countsOf, withProgram } from './outcomes.mjs';
 const VITEST = 'node_modules/.bin/vitest';
 
 /**
- * Runs the tests of Vitest projects, printing failures and progress as they occur. If `isPatient` is set, the tests run
- * at low CPU priority. Resolves to the outcomes.
+ * Runs the tests of Vitest projects, printing failures and progress as they occur. If `isLowPriority` is set, the tests
+ * run at low CPU priority. Resolves to the outcomes.
  */
 export async function runTests(projects, { isPatient = false } = {}) {
   const report = `.cache/outcomes-${projects.join('-')}.json`;
@@ -35,6 +35,6 @@ function readOutcomes(report) {
   try {
     return JSON.parse(readFileSync(report, 'utf8'));
   } catch {
-    return []; // Vitest exited before its reporters ran. `withProgram` reports the exit status.
+    return []; // Vitest exited before its reporters ran. `addRunnerFailure` reports the exit status.
   }
 }

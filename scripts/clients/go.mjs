@@ -1,4 +1,4 @@
-// The Go client: its generated code and its tests.
+// Generates the protobuf code of the Go client and runs the tests of the Go modules.
 import { join } from 'node:path';
 import { countsOf, firstLine, withProgram } from '../check/outcomes.mjs';
 import { runWithRetry } from '../check/retry.mjs';
@@ -24,8 +24,9 @@ const NODE_LIBRARY = 'clients/go/gossipnode';
 const NODE = 'examples/node';
 
 /**
- * Runs the tests of the modules. Resolves to outcomes. `isThorough`: vetted, which examines all that they import, too; with the race detector, for
- * which everything is compiled once more; and with real nodes that show the same once more.
+ * Runs the tests of all Go modules and resolves to the outcomes. If `isThorough` is set, the run also includes
+ * `go vet`, the race detector and the tests with the `thorough` build tag. These are slow because they analyze or
+ * recompile all dependencies.
  */
 export async function testGo({ isThorough }) {
   const flags = isThorough ? ['-vet=all', '-race', '-tags=thorough'] : ['-vet=off'];
@@ -92,7 +93,7 @@ function readEvents(out) {
   return out.split('\n').flatMap((line) => (line.startsWith('{') ? [JSON.parse(line)] : []));
 }
 
-/** The tests of `go test -json`, without those that are parts of another one. */
+/** Parses the output of `go test -json` into the outcomes of top-level tests. Subtests are omitted. */
 export function readGoOutcomes(cwd, out) {
   return outcomesOf(cwd, readEvents(out)).filter(({ name, test }) => name === `${cwd} ${test}`);
 }

@@ -1,11 +1,14 @@
-// Reads the outcomes of pytest's tests from its report.
+// Reads test outcomes from a JUnit XML report written by pytest.
 import { existsSync, readFileSync } from 'node:fs';
 import { SaxesParser } from 'saxes';
 import { firstLine } from '../check/outcomes.mjs';
 
 const STATUS = { failure: 'failed', error: 'failed', skipped: 'skipped' };
 
-/** Outcomes called as pytest calls its tests: `tests/test_node.py::test_send`. Empty where there is no report. */
+/**
+ * Returns the outcomes, named by pytest node ID, for example `tests/test_node.py::test_send`. Returns an empty array if
+ * the report does not exist.
+ */
 export function readJunit(path) {
   const outcomes = [];
   const parser = new SaxesParser();

@@ -1,7 +1,7 @@
-// The clients.
+// Generates code for the client libraries and runs their tests.
 //
-//   node scripts/clients/main.mjs generate                     their code from proto
-//   node scripts/clients/main.mjs test [python|go|typescript]  their tests
+//   node scripts/clients/main.mjs generate                     generates code from proto/
+//   node scripts/clients/main.mjs test [python|go|typescript]  runs the tests
 //
 // A client whose language is not installed is skipped. If CI is set, a skipped client counts as a failure.
 import { fileURLToPath } from 'node:url';
@@ -16,13 +16,13 @@ import { testTypescript } from './typescript.mjs';
 const CLIENTS = {
   python: { isMissing: () => checkTool('python'), generate: generatePython, test: testPython },
   go: { isMissing: () => checkTool('go'), generate: generateGo, test: testGo },
-  // Its code is src/gen, which scripts/generate/generate.sh has made.
+  // The TypeScript client uses src/gen, which scripts/generate/generate.sh generates.
   typescript: { isMissing: () => undefined, generate: () => {}, test: testTypescript },
 };
 
 /**
- * Runs the tests of each client whose language is there, beside one another, because they mostly wait. Resolves to outcomes: one that is
- * not there is one skipped. `isThorough`: what takes minutes, too.
+ * Runs the clients' test suites concurrently, because they are mostly idle, and resolves to the outcomes. A client
+ * whose language is missing counts as one skipped test. `isThorough` adds the checks that take minutes.
  */
 export async function testClients(names = Object.keys(CLIENTS), options = { isThorough: false }) {
   return (await Promise.all(names.map((name) => testClient(name, CLIENTS[name], options)))).flat();

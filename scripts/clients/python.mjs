@@ -1,5 +1,5 @@
-// The Python client: its environment, its generated code, and its tests. The environment is .cache/python, made again when what it is
-// made of changes.
+// Generates the code of the Python client and runs its tests. Both use a virtual environment in .cache/python, which is
+// recreated when the requirements change.
 
 import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
@@ -14,14 +14,18 @@ import { readJunit } from './junit.mjs';
 
 const ROOT = process.cwd();
 const PACKAGE = 'clients/python';
-/** The oldest that the package allows at run time: code that a newer one generates would be refused there. The tests run with it too. */
+/**
+ * Pinned to the oldest versions that the package supports, because generated code rejects a runtime that is older than
+ * its generator. The tests use the same versions.
+ */
 const GENERATOR = ['grpcio==1.74.0', 'grpcio-tools==1.74.0', 'mypy-protobuf==3.6.0', 'setuptools<81'];
 const PROTOS = ['peerster/v1/node.proto', 'peerster/v1alpha/network.proto'];
-/** Options of pytest with which it leaves nothing behind but a report that readJunit understands. */
+/** Options that disable pytest's cache directory and select the report format that `readJunit` parses. */
 export const PYTEST = ['-q', '-p', 'no:cacheprovider', '-o', 'junit_family=xunit1'];
 const PROGRAM = { PEERSTER_PROGRAM: join(ROOT, 'dist/peerster.cjs') };
 
-// For all programs that this one starts: without bytecode Python compiles at each start what is imported, of pandas for three seconds.
+// Let child processes cache bytecode. Otherwise Python compiles every import on each start, which takes three seconds
+// for pandas.
 delete process.env.PYTHONDONTWRITEBYTECODE;
 process.env.PYTHONPYCACHEPREFIX = join(ROOT, '.cache/python-bytecode');
 
@@ -38,8 +42,8 @@ export async function generatePython() {
 }
 
 /**
- * Type checks the package, and runs its tests, which have all that is shown on pages. Resolves to outcomes. `isThorough`: it is installed in an empty
- * environment, too, as a new user does.
+ * Type-checks the package, runs its tests, including the documentation examples, and resolves to the outcomes. If
+ * `isThorough` is set, the wheel is also installed and tested in a new virtual environment.
  */
 export async function testPython({ isThorough }) {
   const bin = await makeEnvironment();
@@ -53,7 +57,7 @@ export async function testPython({ isThorough }) {
   return (await Promise.all([...checks, tests(bin)])).flat();
 }
 
-/** What somebody does who has the wheel. */
+/** Builds the wheel and checks that it works in a new virtual environment. */
 async function testNewUser(bin) {
   const directory = mkdtempSync(join(tmpdir(), 'peerster-wheel-'));
   try {
@@ -89,10 +93,11 @@ async function runPytest(bin, options) {
   return status === 1 ? withProgram(outcomes, program) : [...outcomes, ...withProgram([], program)];
 }
 
-/** The directory of programs of an environment with the package, its tests and its generator. */
+/** Creates or updates the virtual environment for testing and code generation. Returns its bin directory. */
 export async function makeEnvironment() {
   mkdirSync('.cache', { recursive: true });
-  // A check works in a copy of the sources, with a link to this .cache. What is installed must outlive the copy, and so must the paths in it.
+  // The sources may be a temporary copy whose .cache is a symbolic link. The environment outlives that copy, so it must
+  // contain only resolved paths.
   const cache = realpathSync('.cache');
   const directory = join(cache, 'python');
   const stamp = join(directory, 'made-of');
@@ -112,7 +117,10 @@ export async function makeEnvironment() {
   return join(directory, 'bin');
 }
 
-/** With uv, which takes a tenth of pip's time. Where it finds nothing, as behind a mirror that only pip knows, pip does it. */
+/**
+ * Installs packages with uv, which is ten times faster than pip. Falls back to pip if uv fails, for example because a
+ * mirror is configured only for pip.
+ */
 async function install(bin, packages) {
   const pip = ['install', '--quiet', '--disable-pip-version-check', '--no-compile'];
   const { status } = await run(join(bin, 'pip'), [...pip, 'uv']);

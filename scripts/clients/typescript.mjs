@@ -1,8 +1,8 @@
-// The TypeScript client, and grpcurl by hand: their tests on a running program. (What of the client can be told without one is among the
-// unit tests.)
+// Runs the tests that call a running program with the TypeScript client and with grpcurl. The client's other tests are
+// part of the unit tests.
 import { runTests } from '../check/vitest.mjs';
 
-/** Runs the tests. Resolves to outcomes. */
+/** Runs the Vitest project `clients` and resolves to the outcomes. */
 export function testTypescript() {
   return runTests(['clients']);
 }

@@ -1,11 +1,11 @@
-// docs/cli.md, from what `peerster help` shows.
+// Generates docs/cli.md from the output of `peerster help`.
 import { createRequire } from 'node:module';
 import { resolve } from 'node:path';
 import { buildSync } from 'esbuild';
 
 /** @typedef {import('../../src/cli/io.js').Io} Io */
 
-/** Returns what reads the help of a command: in this process, for there are forty commands. */
+/** Returns a function that returns a command's help text. It runs the CLI in this process to avoid forty startups. */
 function helpReader() {
   const outfile = resolve('.cache/cli.cjs');
   /** @type {import('esbuild').BuildOptions} */

@@ -1,4 +1,4 @@
-// docs/grading.schema.json, from src/coursework/grader/grading-file.ts: what reads a grading file describes it.
+// Generates docs/grading.schema.json from the parser definitions in src/coursework/grader/grading-file.ts.
 import { createRequire } from 'node:module';
 import { resolve } from 'node:path';
 import { buildSync } from 'esbuild';

@@ -1,8 +1,8 @@
-// The pictures of docs/guide, docs/media/guide-NAME.svg: who sends what to whom, from top to bottom. They bring their own background, so
-// that they can be read on a light and on a dark page.
+// Generates the sequence diagrams for docs/guide as docs/media/guide-NAME.svg. Each diagram has its own background, so
+// it is readable in both light and dark themes.
 import { load } from './load.mjs';
 
-/** [from, to, label], [from, to, label, 'lost'], or [at, note]. */
+/** The diagrams by name. A step is `[from, to, label]`, `[from, to, label, 'lost']` or `[node, note]`. */
 const PICTURES = {
   datagrams: {
     about: 'A message reaches every node because each node forwards it to all of its peers',
@@ -99,7 +99,7 @@ const PICTURES = {
 /** @type {typeof import('../../src/testbed/report/charts/sequence.js')} */
 const { renderSequenceDiagram } = await load('src/testbed/report/charts/sequence.ts');
 
-/** The files, each with the function that makes it. */
+/** Maps the path of each diagram to a function that returns its SVG source. */
 export const guidePictures = Object.fromEntries(
   Object.entries(PICTURES).map(([name, picture]) => [
     `docs/media/guide-${name}.svg`,

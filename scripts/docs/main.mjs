@@ -1,7 +1,7 @@
-// Makes the references of docs/ out of what they describe.
+// Generates the reference pages, schemas and diagrams in docs/ from the source code.
 //
-//   node scripts/docs/main.mjs           writes them
-//   node scripts/docs/main.mjs --check   fails if one of them is not what would be written
+//   node scripts/docs/main.mjs           writes the files
+//   node scripts/docs/main.mjs --check   fails if a file is out of date
 import { readFileSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { apiReference } from './api.mjs';

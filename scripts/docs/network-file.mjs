@@ -1,4 +1,4 @@
-// docs/network-file.md and docs/network.schema.json, from src/testbed/scenario/yaml/parts: what reads a file describes it.
+// Generates docs/network-file.md and docs/network.schema.json from the parser definitions in src/testbed/scenario.
 import { createRequire } from 'node:module';
 import { resolve } from 'node:path';
 import { buildSync } from 'esbuild';
@@ -25,16 +25,16 @@ export function networkSchema() {
   );
 }
 
-/** A schema as a file of its own. */
+/** Formats a schema as a standalone JSON Schema document. */
 export function formatSchema(schema, title, description) {
   const head = { $schema: 'https://json-schema.org/draft/2020-12/schema', title, description };
   return `${JSON.stringify({ ...head, ...shared(schema) }, undefined, 2)}\n`;
 }
 
-/** Shorter ones are as well said twice. */
+/** Repeated subschemas stay inline unless their JSON is longer than this number of characters. */
 const WORTH_A_NAME = 200;
 
-/** The same schema, in which what occurs several times has a name. */
+/** Returns an equivalent schema in which long, repeated subschemas are moved to `$defs`. */
 function shared(schema) {
   const counts = new Map();
   const count = (part) => {
@@ -68,7 +68,7 @@ function shared(schema) {
   return { ...whole, $defs: Object.fromEntries([...names.values()].map(({ name, schema: part }) => [name, part])) };
 }
 
-/** Every way to write a value. */
+/** Returns the alternatives of a schema, flattening nested `anyOf` lists. */
 const ways = (schema) => (schema.anyOf === undefined ? [schema] : schema.anyOf.flatMap(ways));
 
 function typeOf(schema) {
@@ -80,7 +80,7 @@ function typeOf(schema) {
 
 function wordFor({ type, pattern = '', enum: values, const: only, ...rest }) {
   if (values !== undefined) return values.map((value) => `\`${value}\``).join(', ');
-  if (only === 0) return ''; // of a duration
+  if (only === 0) return ''; // A duration may be a plain 0, which is not worth listing as a type.
   if (only !== undefined) return `\`${only}\``;
   if (pattern.includes('KiB')) return /-/.test(pattern) ? 'range' : 'size';
   if (pattern.includes('|ms|')) return /-/.test(pattern) ? 'range' : 'duration';
@@ -101,7 +101,7 @@ function bounds({ type, minimum, maximum }) {
 const row = ([name, schema]) => `| \`${name}\` | ${typeOf(schema)} | ${schema.description ?? ''} |`;
 const table = (rows) => `| Key | Type | Description |\n| --- | --- | --- |\n${rows.map(row).join('\n')}`;
 
-/** The maps of a list's entries, or the one map. */
+/** Returns the object schemas among a schema's alternatives, including those of array items. */
 function mapsOf(schema) {
   const options = schema.anyOf ?? [schema];
   return options.flatMap((option) =>
@@ -115,7 +115,7 @@ function mapsOf(schema) {
   );
 }
 
-/** Keys of all kinds of an entry, each once. */
+/** Returns the schema of every key that a value may have. If alternatives share a key, the first one is used. */
 function keysOf(schema) {
   const keys = new Map();
   for (const map of mapsOf(schema))

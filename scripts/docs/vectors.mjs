@@ -1,4 +1,5 @@
-// docs/vectors.md, from docs/wire-vectors.json and docs/extension-vectors.json, each byte explained as `peerster decode` does.
+// Generates docs/vectors.md from docs/wire-vectors.json and docs/extension-vectors.json. Each vector is annotated with
+// the decoder that `peerster decode` uses.
 import { readFileSync } from 'node:fs';
 import { load } from './load.mjs';
 
@@ -18,7 +19,7 @@ function valueOf(value) {
   return 'hex' in value ? `${value.hex.length / 2} bytes` : `(${value.message})`;
 }
 
-/** A line for a field's own bytes, and below it those of the fields inside. */
+/** Returns a line for a field's own bytes, followed by the lines of its nested fields. */
 function rows(field, bytes, depth) {
   const inside = 'message' in field.value ? field.value.fields : [];
   const own = field.bytes - inside.reduce((sum, one) => sum + one.bytes, 0);

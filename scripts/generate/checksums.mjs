@@ -1,8 +1,11 @@
-// Seals of the generated code. To make it all again takes generators in three languages and a minute of the processor. So `make generate` notes a
-// hash of what each part is made of together with what was made, and the tests compare that: neither can a definition change without its code,
-// nor the code by hand. `make verify CHECK=extended` does make everything again.
+// Checks that the generated code is up to date without running the generators, which need three languages and a minute
+// of CPU time.
 //
-//   node scripts/generate/checksums.mjs    fails if a part is not fresh
+// For each language, `make generate` records one hash of the inputs and the outputs. The hash no longer matches if an
+// input changes without regeneration or if generated code is edited by hand. `make verify CHECK=extended` does
+// regenerate everything.
+//
+//   node scripts/generate/checksums.mjs    fails if any generated code is out of date
 import { createHash } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -23,12 +26,12 @@ const PARTS = {
   go: ['proto/peerster', 'scripts/generate/go.yaml', 'clients/go/peersterv1', 'clients/go/peersterv1alpha'],
 };
 
-/** Notes that this part has just been made. */
+/** Records the current checksum for a language whose code has just been generated. */
 export function seal(part) {
   writeFileSync(SEALS, `${JSON.stringify({ ...readSeals(), [part]: hashOf(PARTS[part]) }, undefined, 2)}\n`);
 }
 
-/** The parts that are not what `make generate` made. */
+/** Returns the languages whose inputs or generated code have changed since the last `make generate`. */
 export function staleParts() {
   const seals = readSeals();
   return Object.keys(PARTS).filter((part) => seals[part] !== hashOf(PARTS[part]));

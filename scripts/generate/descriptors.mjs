@@ -1,5 +1,5 @@
-// Writes the TypeScript file that holds the descriptor set read from standard input. As text it needs no loader of its own in any
-// of the places that use it (vitest, the bundle, the type checker).
+// Reads a FileDescriptorSet from standard input and prints a TypeScript module that contains it in base64. Unlike a
+// binary file, the module needs no special loader in Vitest, esbuild or the type checker.
 import { buffer } from 'node:stream/consumers';
 
 const set = await buffer(process.stdin);

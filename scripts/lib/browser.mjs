@@ -1,21 +1,21 @@
-// The browser for tests, measurements and pictures: Chromium, as Debian and others install it.
+// Finds and launches the system's Chromium for tests, benchmarks and screenshots.
 import { spawnSync } from 'node:child_process';
 import { chromium } from 'playwright-core';
 import { describeMissingTool } from './tools.mjs';
 
-/** The first one has no windows, and takes a third of the processor time of the others. */
+/** Commands to try, in order. The headless shell comes first because it needs a third of the CPU time. */
 const NAMES = ['chromium-headless-shell', 'chromium', 'chromium-browser', 'google-chrome', 'google-chrome-stable'];
 
 /** The message for a machine without a browser. */
 export const MISSING_BROWSER = `${describeMissingTool('Chromium', 'chromium-headless-shell')} (or set PEERSTER_BROWSER)`;
 
-/** The program that is started: that of PEERSTER_BROWSER, or the first on the PATH; undefined where there is none. */
+/** Returns the command in PEERSTER_BROWSER or the first known browser on the PATH, or undefined if none runs. */
 export function findBrowser() {
   const named = process.env.PEERSTER_BROWSER;
   return (named ? [named] : NAMES).find((name) => spawnSync(name, ['--version']).status === 0);
 }
 
-/** Starts it without a window. Without a graphics card it draws by software. */
+/** Launches a headless browser. WebGL falls back to software rendering if there is no GPU. */
 export async function launchBrowser() {
   const program = findBrowser();
   if (program === undefined) throw new Error(MISSING_BROWSER);

@@ -1,5 +1,7 @@
-// Draws docs/media/dashboard.svg: panels of examples/monitoring/dashboard.json as Prometheus fills them while five nodes gossip and one of them is cut
-// off for a while. Takes three minutes. Needs Prometheus: Debian's package `prometheus`.
+// Draws docs/media/dashboard.svg. Runs five nodes, disconnects one of them temporarily, and plots the Prometheus
+// queries of selected panels from examples/monitoring/dashboard.json.
+//
+// Takes three minutes and requires Prometheus (Debian package `prometheus`).
 import { spawn, spawnSync } from 'node:child_process';
 import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
@@ -32,7 +34,7 @@ const PANELS = [
   'Memory',
   'CPU',
 ];
-/** Seconds: before the cut, of the cut, and after it. Rates need a few seconds of data first. */
+/** Duration of each phase, in seconds. The `start` phase is not plotted, because rates need some data first. */
 const PHASES = { start: 15, before: 40, cut: 40, after: 60 };
 const MESSAGES_PER_SECOND = 50;
 
@@ -70,7 +72,7 @@ try {
   process.exit();
 }
 
-/** The link of the last node: what comes at either side leaves at the other. */
+/** Opens a UDP relay that connects the last node to the others. Setting `isCut` drops all of its traffic. */
 async function openRelay() {
   /** @type {{ isCut: boolean, sides: { address: string, port: number | undefined }[] }} */
   const relay = { isCut: false, sides: [] };
@@ -91,7 +93,7 @@ async function openRelay() {
   return relay;
 }
 
-/** Four nodes that know one another, and a fifth behind the relay. */
+/** Starts four fully connected nodes, and a fifth node that is reachable only through the relay. */
 async function startNodes(relay) {
   const nodes = [];
   for (const name of ['n1', 'n2', 'n3', 'n4', 'n5']) {
@@ -132,7 +134,7 @@ async function startPrometheus(nodes) {
   return `http://127.0.0.1:${port}`;
 }
 
-/** Publishes texts at all nodes in turn. Returns the way to stop. */
+/** Publishes messages on the nodes in round-robin order. Returns a function that stops publishing. */
 function publish(nodes) {
   let count = 0;
   const send = () => {
@@ -148,13 +150,13 @@ function publish(nodes) {
   return () => clearInterval(timer);
 }
 
-/** The series of a panel, as Grafana would ask for them. */
+/** Runs a dashboard panel's queries against Prometheus, as Grafana would, and returns the nonzero series. */
 async function fillPanel(url, title, { start, end }) {
   const dashboard = JSON.parse(readFileSync('examples/monitoring/dashboard.json', 'utf8'));
   const { targets, fieldConfig } = dashboard.panels.find((panel) => panel.title === title);
   const series = [];
   for (const { expr, legendFormat } of targets) {
-    // The minute by which nodes may be behind is shorter here, as everything is.
+    // Shorten the dashboard's time windows to fit this short run.
     const query = expr.replaceAll('$__rate_interval', '5s').replaceAll('$job', '.*').replace('offset 1m', 'offset 3s');
     const parameters = new URLSearchParams({ query, start, end, step: '1' });
     const answer = await fetch(`${url}/api/v1/query_range?${parameters.toString()}`);

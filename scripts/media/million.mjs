@@ -1,4 +1,5 @@
-// A rumor among a million emulated nodes: draws docs/media/million.svg. Takes minutes and 5 GiB.
+// Spreads one rumor among a million emulated nodes and draws docs/media/million.svg. Takes several minutes and 5 GiB of
+// memory.
 //
 //   node scripts/media/million.mjs [NODES]
 import { mkdirSync, writeFileSync } from 'node:fs';

@@ -1,4 +1,4 @@
-// Pictures for docs/media from the charts of reports, which are written in TypeScript.
+// Makes the TypeScript chart functions of the HTML reports available to the scripts that draw docs/media.
 import { fileURLToPath } from 'node:url';
 import { build } from 'esbuild';
 

@@ -1,7 +1,7 @@
-// Fails if the package is not one that others can install and import: packs it as it would be published, and asks publint and attw
-// ("are the types wrong?"), and whether everything that belongs into it is there and nothing else.
+// Checks that the npm package can be installed and imported. Packs it as for publication, checks the list of files, and
+// runs publint and attw ("Are the types wrong?").
 //
-//   node scripts/release/check-package.mjs     needs a build
+//   node scripts/release/check-package.mjs     requires a build
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -10,7 +10,7 @@ import { publint } from 'publint';
 import { formatMessage } from 'publint/utils';
 import { packNpm } from './packages/npm.mjs';
 
-/** What others need. */
+/** Files that the package must contain. */
 const NEEDED = [
   'dist/peerster.cjs',
   'dist/peerster.cjs.map',
@@ -29,10 +29,10 @@ const NEEDED = [
   'LICENSE',
   'README.md',
 ];
-/** What is nobody's business but ours. */
+/** Matches the files that must not be published. */
 const PRIVATE_PATHS =
   /^(src|test|clients\/(?!python\/src\/gossipnode|go\/gossipnode)|scripts|node_modules|\.cache)\/|__pycache__|\.tar|\.tgz$/;
-/** The package has modules only (`"type": "module"`), for programs of Node 20: older ways to find one are not served. */
+/** The module resolution modes to check. The package is ESM-only, so CommonJS and legacy modes are unsupported. */
 const CHECKED_RESOLUTIONS = new Set(['node16-esm', 'bundler']);
 
 const directory = mkdtempSync(join(tmpdir(), 'peerster-package-'));

@@ -1,6 +1,7 @@
-// Makes the packages of a release, of what is here now, and uses each as somebody does who has nothing else. All have the version of package.json.
+// Builds the npm, Python and Go packages from the working tree into release/, with the version in package.json. Then
+// installs each package in an empty directory and runs its README example. CONTRIBUTING.md explains how to publish.
 //
-//   node scripts/release/main.mjs      needs a build; CONTRIBUTING.md says how to publish what is in release/ then
+//   node scripts/release/main.mjs      requires a build
 import { mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
@@ -35,7 +36,7 @@ async function release() {
   process.exitCode = conclude(await tryAll(npm.path, wheel)).status;
 }
 
-/** Clients find the program as the command that npm has installed. */
+/** Installs the tarball's `peerster` command in a temporary prefix, and tests each client with it on the PATH. */
 async function tryAll(tarball, wheel) {
   const prefix = mkdtempSync(join(tmpdir(), 'peerster-command-'));
   const env = { PATH: `${join(prefix, 'bin')}:${process.env.PATH}` };

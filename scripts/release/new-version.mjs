@@ -1,13 +1,13 @@
-// What `npm version` does besides (the scripts `version` and `postversion` of package.json): its own commit and tag are for npm alone.
+// Implements the `version` and `postversion` hooks of `npm version`, which by itself updates only the npm package.
 //
-//   node scripts/release/new-version.mjs files   gives the new version to the Python package, and, with the date of today, to what is unreleased in CHANGELOG.md
-//   node scripts/release/new-version.mjs tags    tags the Go modules where npm has made its own tag
+//   node scripts/release/new-version.mjs files   sets the Python package's version and dates the changelog entry
+//   node scripts/release/new-version.mjs tags    tags the Go modules at the commit that npm tagged
 import { execFileSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { GO_MODULES } from './packages/go.mjs';
 
 const UNRELEASED = '## [Unreleased]\n';
-/** It must build without package.json: from a copy of its directory. */
+/** This file repeats the version because the Python package must build without package.json. */
 const PYTHON_PROJECT = 'clients/python/pyproject.toml';
 const { version } = JSON.parse(readFileSync('package.json', 'utf8'));
 const git = (...argv) => execFileSync('git', argv, { stdio: 'inherit' });

@@ -1,9 +1,10 @@
-// Judges the Go node of test/fixtures again and again: each correct way to write it, which must never be accused, and each faulty version, which
-// must be convicted of the requirement that its fault breaks in nine of ten runs. Half of the runs have the machine busy.
+// Measures the accuracy of the conformance checker with the Go node in test/fixtures. No correct variant of the node
+// may ever fail. Each mutant must fail its expected requirement in at least 90% of the runs. Half of the runs take
+// place under CPU load.
 //
 //   node scripts/verify/checker-accuracy.mjs [--runs=50] [--mutant-runs=10] [--concurrency=4] [NAME …]
 //
-// A run of a correct node is one of `peerster conform` and one of a network with losses and a partition.
+// Each run of a correct variant consists of `peerster conform` and a network with packet loss and a partition.
 import { execFile, spawn, spawnSync } from 'node:child_process';
 import { mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
@@ -15,7 +16,7 @@ import { readGoNodeVariants } from './go-node-variants.mjs';
 const root = fileURLToPath(new URL('../..', import.meta.url));
 const NODE = `${root}.cache/go-node`;
 const RESULTS = `${root}.cache/verdicts`;
-/** The least share of runs in which a fault is found. */
+/** Minimum fraction of runs in which each mutant must be detected. */
 const CONVICTED = 0.9;
 
 const { values, positionals } = parseArgs({
@@ -44,7 +45,7 @@ function build() {
   process.exit(1);
 }
 
-/** Keeps each processor busy for half of the time. Returns a function that stops it. */
+/** Loads every CPU to 50%. Returns a function that stops the load. */
 function makeBusy() {
   const script = `for (;;) { const end = performance.now() + 50; while (performance.now() < end);
     Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 50); }`;
@@ -56,7 +57,7 @@ function makeBusy() {
   return stop;
 }
 
-/** Runs this program with `--json`; resolves with what that has. */
+/** Runs `peerster` with `--json` redirected to a file, and resolves to the parsed file. */
 async function judge(name, argv) {
   const json = `${RESULTS}/${name}.json`;
   const words = [`${root}dist/peerster.cjs`, ...argv.map((word) => (word === '--json' ? `--json=${json}` : word))];
@@ -71,6 +72,7 @@ async function judge(name, argv) {
   }
 }
 
+/** Runs `peerster conform` and resolves to the program failures and the IDs of the failed requirements. */
 async function conform(name, nodeFlag, ...flags) {
   const client = ['--client', `${NODE}/client`];
   const { requirements, failures } = await judge(name, [
@@ -86,7 +88,7 @@ async function conform(name, nodeFlag, ...flags) {
   return [...failures.map((failure) => failure.split('\n', 1)[0]), ...broken];
 }
 
-/** What a correct node is accused of; nothing, if all is well. */
+/** Tests a correct variant once and resolves to the reported failures, all of which are false positives. */
 async function accuse(variant, run) {
   const flag = `-variant=${variant === 'plain' ? '' : variant}`;
   const accusations = await conform(`${variant}-${run}-conform`, flag);
@@ -125,7 +127,7 @@ async function judgeMutant(mutant, runs) {
   return found;
 }
 
-/** Plays the tasks, a few at a time. Each resolves with a line. */
+/** Runs the tasks with limited concurrency and prints the line that each task returns. */
 async function playAll(tasks) {
   const work = async () => {
     for (let task = tasks.shift(); task !== undefined; task = tasks.shift()) console.log(await task());

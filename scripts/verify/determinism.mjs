@@ -1,5 +1,5 @@
-// Plays the same seeded networks on Node 20 while another core is busy, on Node 22 and in Chromium where there is one, and compares the
-// digests of every run. Minutes.
+// Checks that emulated runs are deterministic across JavaScript engines. Runs the same seeded networks on Node.js 20
+// under CPU load, on Node.js 22, and in Chromium if it is installed, and compares the digests. Takes minutes.
 //
 //   node scripts/verify/determinism.mjs [SEEDS]
 import { spawn, spawnSync } from 'node:child_process';
@@ -9,10 +9,10 @@ import { build } from 'esbuild';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
 const directory = `${root}.cache/determinism`;
-/** By major number: what npm installs where it is not the Node that runs this. */
+/** The release to install from npm for each major version, unless that major version is running this script. */
 const NODES = { 20: '20.20.2', 22: '22.23.3' };
 const BROWSERS = ['chromium-headless-shell', 'chromium', 'chromium-browser', 'google-chrome'];
-/** Virtual ms after which a browser shows what it has: timers that are all due at once cost it none. */
+/** Chromium's virtual time budget, after which it prints the DOM. Timers that are due immediately use no budget. */
 const BROWSER_TIMEOUT = 100_000_000;
 
 const seeds = Number(process.argv[2] ?? 1_000);
@@ -52,7 +52,7 @@ writeFileSync(
 const runs = { 'Node 20, the other core busy': withBusyCore(() => onNode(20)), 'Node 22': onNode(22), ...inBrowser() };
 process.exit(compare(runs) ? 0 : 1);
 
-/** The digests by seed. */
+/** Runs all seeds on a major version of Node.js and returns the seed, digest and first failure of each run. */
 function onNode(major) {
   const since = performance.now();
   const digests = read(output(installNode(major), [`${directory}/run.cjs`]));
@@ -102,7 +102,8 @@ function installNode(major) {
 function output(program, args) {
   const run = spawnSync(program, args, { encoding: 'utf8', maxBuffer: 64 << 20, stdio: ['ignore', 'pipe', 'pipe'] });
   if (run.status === 0) return run.stdout;
-  throw new Error(`${program} failed: ${run.error?.message ?? run.stderr}`); // not an exit, which would leave the busy one behind
+  // Throw instead of exiting, so that `withBusyCore` can stop its child process.
+  throw new Error(`${program} failed: ${run.error?.message ?? run.stderr}`);
 }
 
 function read(text) {
@@ -117,7 +118,7 @@ function seconds(since) {
   return `${((performance.now() - since) / 1_000).toFixed(0)} s`;
 }
 
-/** Whether all runs were played, without faults and everywhere the same way. */
+/** Prints any differences, and returns whether every run completed without failures and with identical digests. */
 function compare(all) {
   const [[first, expected], ...others] = Object.entries(all);
   const wrong = [];

@@ -1,8 +1,9 @@
-// Plays the six files of examples/networks on all engines and says how far the real ones are from the emulated one: docs/agreement.md.
+// Runs six files from examples/networks on each engine, compares the real-time engines with the emulated engine, and
+// writes docs/agreement.md. Takes minutes because the networks run in real time.
 //
 //   node scripts/verify/engine-agreement.mjs [--runs 10] [--only NAME] [--check]
 //
-// --check fails where a median is farther off than 10 %. Takes minutes: real time is waited for.
+// With --check, the script fails if a run fails or a checked median differs by more than 10%.
 import { execFile } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { cpus, loadavg, tmpdir } from 'node:os';
@@ -46,7 +47,7 @@ const found = new Map();
 const loads = [];
 try {
   for (const file of FILES) {
-    for (const engine of ENGINES) await measure(file, engine); // side by side they would take each other's processor time
+    for (const engine of ENGINES) await measure(file, engine); // Concurrent runs would compete for CPU time.
   }
 } finally {
   rmSync(directory, { recursive: true });

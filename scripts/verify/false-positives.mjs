@@ -1,7 +1,9 @@
-// Plays examples/networks/grade.yaml with our nodes as processes, many times under each foreign load, and fails where a node of ours is accused
-// or too many runs say nothing. node scripts/verify/false-positives.mjs [--runs 200] [--loads 0,50,100] [--beside 1]
+// Checks that CPU load does not cause false violations. Runs examples/networks/grade.yaml many times with Peerster's
+// own node at each level of background load. Fails if any run fails or more than 2% of the runs are invalid.
 //
-// --beside: how many runs go on at a time. They are load for one another, besides the foreign one, and it takes as much less time.
+//   node scripts/verify/false-positives.mjs [--runs 200] [--loads 0,50,100] [--concurrency 1]
+//
+// Concurrent runs finish sooner, but they add to the background load.
 import { execFile, spawn } from 'node:child_process';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
@@ -24,13 +26,13 @@ if (!/^(100|\d\d?)(,(100|\d\d?))*$/.test(values.loads)) {
 }
 const loads = values.loads.split(',').map(Number);
 
-/** The share of runs that may say nothing. */
+/** Maximum fraction of runs that may have the outcome INVALID. */
 const MOST_INVALID = 0.02;
 
 const directory = 'bench-results';
 mkdirSync(directory, { recursive: true });
 
-/** One process for each processor that is busy for so many of each 100 ms. */
+/** A program that keeps one CPU busy for the given number of milliseconds out of every 100. */
 const BUSY_SCRIPT = `const share = Number(process.argv[1]);
 for (;;) {
   const end = performance.now() + share;
@@ -48,7 +50,7 @@ function startLoad(share) {
   return stop;
 }
 
-/** The seeds are shared out: each process plays its runs one after another. */
+/** Runs all seeds under `load` percent of background CPU load. Each concurrent process runs a range of seeds. */
 async function playUnder(load) {
   const stop = startLoad(load);
   const began = performance.now();
@@ -78,7 +80,7 @@ async function play(load, seed, count) {
   try {
     await promisify(execFile)(process.execPath, argv.map(String), { maxBuffer: 2 ** 26 });
   } catch (error) {
-    // 1 and 3 are outcomes, which the JSON tells.
+    // Exit statuses 1 (FAIL) and 3 (INVALID) are outcomes, which are read from the JSON file.
     if (error.code !== 1 && error.code !== 3) throw error;
     if (readFileSync(json, 'utf8') === '') throw error;
   }

@@ -1,11 +1,16 @@
-// Plants faults into the protocol, finds each with a random network of at least 20 nodes and 30 steps, and shrinks that: at least 18 of 20 must come
-// down to five nodes and five steps within a minute, and go the same way twice. Takes minutes.
+// Checks that shrinking produces small, reproducible counterexamples. Takes minutes.
 //
-//   node scripts/verify/shrinking.mjs               all of them
-//   node scripts/verify/shrinking.mjs TEXT …        those whose names contain one of these texts, with their new network files
-//   node scripts/verify/shrinking.mjs nodes TEXT …  the same for faults in stdio nodes, in Go, Python and JavaScript: of the first thirty that a network
-//                                          shows, 27 must come down to three nodes, two steps and a story of five datagrams. With a text the picture of each
-//                                          fault in JavaScript is written to docs/media
+//   node scripts/verify/shrinking.mjs [NAME_SUBSTRING]...
+//   node scripts/verify/shrinking.mjs nodes [NAME_SUBSTRING]...
+//
+// The first form injects bugs into the protocol and finds each with a random network of at least 20 nodes and 30 steps.
+// At least 90% must shrink to five nodes and five steps within a minute and replay with the same digest.
+//
+// The second form injects bugs into stdio nodes in Go, Python and JavaScript. Of the first 30 bugs that a network
+// exposes, 27 must shrink to three nodes, two steps and a counterexample of five datagrams.
+//
+// Substrings select bugs by name or file, and also print the minimal network files. For the selected JavaScript nodes,
+// the sequence diagrams are written to docs/media.
 import { writeFileSync } from 'node:fs';
 import { loadNodeProof, loadWith, withNode } from '../../test/mutants/shrink/build.mjs';
 import { NODE_MUTANTS } from '../../test/mutants/shrink/node-faults.mjs';
@@ -14,7 +19,7 @@ import { requireKnownNames } from '../lib/arguments.mjs';
 
 const MOST_NODES = 5;
 const MOST_STEPS = 5;
-/** Of the processor, which others may use as well. */
+/** Maximum duration of one shrink. Protocol bugs are measured in CPU time, so other load does not count. */
 const MOST_SECONDS = 60;
 const LEAST_SHARE = 18 / 20;
 const LEAST_NAMED = 15 / 20;

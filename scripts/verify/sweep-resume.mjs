@@ -1,5 +1,6 @@
-// Plays 10,000 runs of bursts.yaml twice: undisturbed, and in 20 shards that are killed at random moments and completed later. Fails unless both tables are the
-// same, byte for byte. Takes minutes.
+// Checks that an interrupted sweep can be resumed. Runs a sweep of bursts.yaml twice: once without interruption, and
+// once in shards that are killed at random times and then completed. Fails unless the two runs.csv files are identical.
+// Takes minutes.
 //
 //   node scripts/verify/sweep-resume.mjs [--runs 10000] [--shards 20]
 import { spawn } from 'node:child_process';
@@ -42,7 +43,7 @@ async function playAll(to) {
   return (performance.now() - startedAt) / 1_000;
 }
 
-/** Kills a shard after up to so many seconds, unless it is complete before. */
+/** Starts a shard and kills it after a random time of up to `seconds`, unless it finishes first. */
 async function playAndKill(to, shard, seconds) {
   const child = spawn(
     process.execPath,
@@ -56,7 +57,7 @@ async function playAndKill(to, shard, seconds) {
   clearTimeout(timer);
 }
 
-/** The commands that `sweep merge` names. */
+/** Returns the commands that `sweep merge` prints for completing the unfinished shards. */
 async function missingShards(to) {
   const { said } = await run(process.execPath, ['dist/peerster.cjs', 'network', 'sweep', 'merge', to]);
   return said.split('\n').filter((line) => line.startsWith('peerster network sweep '));

@@ -1,8 +1,11 @@
-// What the study shows, in sentences. Each has the condition under which it is true, and is checked each time.
+// The conclusions of the dissemination study. Each finding has a condition that is checked against the data whenever
+// the page is generated.
 
 const [TIME, COST] = ['time_to_100_ms', 'packets_per_delivery'];
 
-/** Sentences for the page. `combinations`: rows of medians.csv. Throws an Error for one that the figures contradict. */
+/**
+ * Returns the findings as Markdown. `combinations` holds the rows of medians.csv. Throws if the data contradicts one.
+ */
 export function findingsOf(combinations) {
   const select = (wanted) =>
     combinations.filter((each) => Object.entries(wanted).every(([column, value]) => each[column] === value));
@@ -78,7 +81,7 @@ function hubs(select) {
   };
 }
 
-/** Those with the topology of another one. */
+/** Returns the combinations that have the same topology as the given row. */
 const alike = (combinations, { topology }) => combinations.filter((each) => each.topology === topology);
 const isSameWay = (one, other) => ['strategy', 'fanOut', 'coin'].every((column) => one[column] === other[column]);
 
@@ -86,13 +89,13 @@ const valuesOf = (combinations, column) => combinations.map((each) => Number(eac
 const least = (combinations, column) => Math.min(...valuesOf(combinations, column));
 const most = (combinations, column) => Math.max(...valuesOf(combinations, column));
 
-/** As `2.5 to 2.7`. */
+/** Formats the range of a column's values, for example `2.5 to 2.7`. */
 function range(combinations, column) {
   const format = (value) => (value >= 100 ? Math.round(value).toLocaleString('en-GB') : value.toFixed(1));
   return [...new Set([least(combinations, column), most(combinations, column)].map(format))].join(' to ');
 }
 
-/** Of each second one to the first one in the same place. */
+/** Divides the `column` value of each row in `rows` by that of the row at the same index in `baselines`. */
 function ratios(ones, others, column) {
   return others.map((other, at) => other[column] / ones[at][column]);
 }

@@ -1,4 +1,4 @@
-// Plays the studies of docs/studies with `peerster network`, and writes their pages and figures. Takes minutes.
+// Runs the studies in docs/studies with `peerster network`, and writes their pages and figures. Takes minutes.
 //
 //   node studies/sweeps/main.mjs [dissemination] [protocols] [--runs 30]
 import { spawnSync } from 'node:child_process';
@@ -41,10 +41,10 @@ function write(study, page, figure) {
   console.log(`docs/studies/${study}.md, docs/media/${study}-study.svg`);
 }
 
-/** The rows of medians.csv, a map from columns to cells each. */
+/** Runs a sweep and returns the rows of its medians.csv as objects keyed by column name. */
 function sweep(name, parameters) {
   const directory = `.cache/study/${name}`;
-  rmSync(directory, { recursive: true, force: true }); // may be of an older build
+  rmSync(directory, { recursive: true, force: true }); // Discard results that an older build may have produced.
   const varied = Object.entries(parameters).flatMap(([parameter, all]) => ['--vary', `${parameter}=${all}`]);
   const argv = [
     'network',

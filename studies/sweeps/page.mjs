@@ -1,4 +1,4 @@
-// The page of the study.
+// Generates docs/studies/dissemination.md.
 import { findingsOf } from './findings.mjs';
 
 const TOPOLOGIES = {
@@ -7,14 +7,14 @@ const TOPOLOGIES = {
   'preferential:2': 'a random graph in which a few nodes have many links',
 };
 
-/** What the table compares; the medians of all combinations are in the figure. */
+/** The configurations that the table compares. The figure shows all combinations. */
 const WAYS = [
   { name: 'tree', way: { strategy: 'tree' } },
   { name: 'mongering as in the course', way: { fanOut: '1', coin: '0.5' } },
   { name: 'mongering, fan-out 4', way: { fanOut: '4', coin: '0.5' } },
 ];
 
-/** The page in Markdown. `combinations`: rows of medians.csv. Throws what findingsOf throws. */
+/** Returns the page as Markdown. `combinations` holds the rows of medians.csv. Throws if a finding no longer holds. */
 export function formatPage(combinations) {
   const topologies = Object.entries(TOPOLOGIES).map(([name, about]) => `- \`${name}\`: ${about}`);
   return `<!-- Made by \`make figures FIGURE=studies\`. Edit studies/sweeps. -->
@@ -69,7 +69,7 @@ function formatRow({ topology, loss }, combinations) {
   return `| \`${topology}\` | ${Number(loss) * 100}% | ${cells.join(' | ')} |`;
 }
 
-/** With its interval. */
+/** Formats a median followed by its confidence interval. */
 function formatMedian(combination, column, digits) {
   const [median, low, high] = ['', '_low', '_high'].map((bound) => {
     const value = Number(combination[column + bound]);

@@ -75,7 +75,10 @@ function drawSampling(sampling) {
   });
 }
 
-/** The share of nodes that are chosen so often where each of 1,000 chooses 30: a binomial distribution. */
+/**
+ * Returns the expected fraction of nodes with the given in-degree if each of 1,000 nodes picks 30 others at random.
+ * This is a binomial distribution.
+ */
 function inRandomGraph(degree) {
   let share = (1 - 30 / 999) ** 999;
   for (let each = 1; each <= degree; each++) share *= (((999 - each + 1) / each) * 30) / (999 - 30);

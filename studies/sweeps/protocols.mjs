@@ -1,21 +1,28 @@
-// Four published protocols, played by the strategies of examples/strategies beside what their papers say.
+// Reproduces four published protocols with the strategies in examples/strategies, compares the results with the papers,
+// and generates docs/studies/protocols.md.
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, readFileSync } from 'node:fs';
 
-/** Demers et al. 1987, table 3: 1,000 sites. `mean` and `last`: cycles until a site has the update. */
+/**
+ * Results for 1,000 sites from Demers et al. 1987, table 3. `mean` and `last` are the mean and the maximum number of
+ * cycles until a site receives the update.
+ */
 const DEMERS = [
   { k: 1, residue: 3.1e-2, traffic: 2.7, mean: 9.97, last: 17.63 },
   { k: 2, residue: 5.8e-4, traffic: 4.49, mean: 10.07, last: 15.39 },
   { k: 3, residue: 4e-6, traffic: 6.09, mean: 10.08, last: 14 },
 ];
 
-/** Leitão et al. 2007, table 1: 10,000 nodes after 50 cycles. `distance`: the mean one of two nodes. `maxHops`: of a text, on average. */
+/**
+ * Results for 10,000 nodes after 50 cycles from Leitão et al. 2007, table 1. `distance` is the mean shortest path
+ * length, and `maxHops` is the average of each message's maximum hop count.
+ */
 const HYPARVIEW = { distance: 6.39, maxHops: 9 };
 
-/** Ends of names of so many tenths of the nodes; n1 stays. */
+/** For each crash percentage, the last digits of the names of the nodes that crash. Node n1 never crashes. */
 const CRASHED = { '50%': '02468', '80%': '02345689' };
 
-/** Plays everything. Returns the measurements; throws an Error where they are far from what was published. */
+/** Runs all four protocols and returns the measurements. Throws if they deviate too far from the published results. */
 export function playProtocols(runs) {
   const pullBy = (k, cycle) => {
     const played = play(
@@ -52,13 +59,16 @@ export function playProtocols(runs) {
   return measured;
 }
 
-/** The network of the paper, which takes a minute or more. */
+/** Runs HyParView with the paper's 10,000 nodes, which takes a minute or more. */
 function playLargeHyparview() {
   const [report] = play('hyparview.yaml', 1, 'nodes=10000', '.joining=100000', 'warmUp=110s', 'timeline=[]');
   return { distance: report.meanDelay, maxHops: report.maxHops, inDegrees: report.customMetrics.in_degree.values };
 }
 
-/** The reports of the runs of a file of examples/networks with changes; `.k=2` is one of its strategy. */
+/**
+ * Runs a file from examples/networks with `--set` overrides and returns the reports. An override that starts with a
+ * dot, for example `.k=2`, sets a strategy parameter.
+ */
 function play(file, runs, ...changes) {
   mkdirSync('.cache/study', { recursive: true });
   const options = changes.flatMap((change) => ['--set', change.replace(/^\./, 'strategy.parameters.')]);
@@ -81,11 +91,11 @@ function play(file, runs, ...changes) {
 }
 
 function pullFigures(reports, cycle) {
-  const cyclesOf = (ms) => Math.floor(ms / cycle) + 1; // who asks in the first cycle has it some ms later
+  const cyclesOf = (ms) => Math.floor(ms / cycle) + 1; // The paper counts cycles from 1.
   return {
     residue: mean(reports, 'residue'),
     traffic: average(reports.map(({ perDelivery, deliveries, nodes }) => (perDelivery.rumors * deliveries) / nodes)),
-    mean: mean(reports, 'meanDelay') / cycle + 1 - 40 / cycle, // 40 ms: a question and its answer
+    mean: mean(reports, 'meanDelay') / cycle + 1 - 40 / cycle, // A request and its reply take 40 ms.
     last: average(reports.map(({ lastDelivery }) => cyclesOf(lastDelivery))),
   };
 }
@@ -93,7 +103,7 @@ function pullFigures(reports, cycle) {
 export const average = (values) => values.reduce((sum, value) => sum + value, 0) / values.length;
 const mean = (reports, key) => average(reports.map((report) => report[key]));
 
-/** Of push-sum: by how much the variance falls in a round, on average from the second one to the last. */
+/** Returns the mean factor by which push-sum reduces the variance per round, from the second round to the last. */
 export function factorOf(curves) {
   return average(curves.map((curve) => (curve.at(-1).variance / curve[1].variance) ** (1 / (curve.length - 2))));
 }
@@ -127,7 +137,7 @@ function check({ pull, shortRounds, hyparview, crashes, pushSum, sampling }) {
     throw new Error(`the figures say otherwise:\n${wrong.join('\n')}\n${JSON.stringify({ pull, shortRounds })}`);
 }
 
-/** The page in Markdown. */
+/** Returns the page as Markdown. */
 export function formatProtocolsPage(measured) {
   return `<!-- Made by \`make figures FIGURE=studies\`. Edit studies/sweeps. -->
 # Published protocols, played again
@@ -220,7 +230,7 @@ ${rows.join('\n')}
 `;
 }
 
-/** A share of 1,000 nodes in so many runs; 0: less than one of all. */
+/** Formats a residue measured with 1,000 nodes. A residue of 0 is shown as an upper bound for the number of runs. */
 function formatShare(share, runs) {
   return share === 0 ? `< ${(1 / (1_000 * runs)).toPrecision(1)}` : share.toPrecision(2);
 }

@@ -1,3 +1,5 @@
+// Simulates rumor mongering in a complete graph, for comparison with published results.
+
 import { Random } from '../../src/core/protocol/random.js';
 import { settings } from '../../src/core/protocol/settings.js';
 import { uniformDelay } from '../../src/testbed/scenario/faults/fault.js';
@@ -5,13 +7,17 @@ import { CompleteGraph } from '../../src/testbed/scenario/topology/links.js';
 import { openSimulator } from '../../test/support/simulator.js';
 
 interface MongeringResult {
-  /** The share of nodes that never heard of the rumor. */
+  /** Fraction of nodes that never received the rumor. */
   readonly residue: number;
-  /** Copies of the rumor sent, over the nodes. */
+  /** Number of rumor transmissions per node. */
   readonly traffic: number;
 }
 
-/** Mongering alone, one rumor in a complete graph without loss: until nothing is under way. `coin`: the chance of going on. */
+/**
+ * Spreads one rumor in a lossless complete graph, without anti-entropy, until no packets are in flight.
+ *
+ * @param coin Probability that a node continues mongering after each transmission.
+ */
 export function simulateMongering(nodes: number, coin: number, seed: number): MongeringResult {
   const random = new Random(seed);
   const simulator = openSimulator({
@@ -28,7 +34,7 @@ export function simulateMongering(nodes: number, coin: number, seed: number): Mo
 
 export interface Mean {
   readonly mean: number;
-  /** Half the width of its 95 % interval. */
+  /** Half-width of the 95% confidence interval of the mean. */
   readonly error: number;
 }
 

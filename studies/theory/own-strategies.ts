@@ -1,3 +1,5 @@
+// Simulates the round-based strategies in examples/strategies, for comparison with published results.
+
 import { join } from 'node:path';
 import type { DisseminationFactory } from '../../src/core/dissemination/built-in-strategies.js';
 import { Random } from '../../src/core/protocol/random.js';
@@ -7,19 +9,19 @@ import { loadStrategy } from '../../src/testbed/strategies/load-strategy.js';
 import { ROOT } from '../../test/architecture/sources.js';
 import { openSimulator } from '../../test/support/simulator.js';
 
-/** Ms between two steps of the strategies that work in rounds. */
+/** Duration of one round of the example strategies. */
 const ROUND = 1_000;
 
 export interface SpreadInRounds {
-  /** The share of nodes that never got the rumor. */
+  /** Fraction of nodes that never received the rumor. */
   readonly residue: number;
-  /** Copies of the rumor sent, over the nodes. */
+  /** Number of rumor transmissions per node. */
   readonly traffic: number;
-  /** Rounds until the last node that got it had it. */
+  /** Round in which the last delivery occurred. */
   readonly last: number;
 }
 
-/** A strategy of `examples/strategies`, as `counter.ts?k=2`. What it throws is thrown. */
+/** Loads a strategy from examples/strategies, for example `counter.ts?k=2`. Errors in the strategy are rethrown. */
 export function exampleStrategy(reference: string): Promise<DisseminationFactory> {
   return loadStrategy(join(ROOT, 'examples/strategies', reference), (failure) => {
     throw failure;
@@ -27,8 +29,8 @@ export function exampleStrategy(reference: string): Promise<DisseminationFactory
 }
 
 /**
- * One rumor in a complete graph without loss, by the strategy alone. Links take 10 ms, so that an answer comes within a round. It ends after so many rounds
- * in which no further node got the rumor.
+ * Spreads one rumor in a lossless complete graph, without anti-entropy. Links have a delay of 10 ms, so replies arrive
+ * within the same round. The simulation ends after `quietRounds` rounds without a new delivery.
  */
 export function spreadInRounds(
   strategy: DisseminationFactory,

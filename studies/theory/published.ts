@@ -1,4 +1,7 @@
-/** Demers et al. 1987, "Epidemic algorithms for replicated database maintenance", table 2: blind coin, 1,000 sites. */
+/**
+ * Results for the "blind, coin" variant with 1,000 sites, from table 2 of Demers et al. 1987, "Epidemic algorithms for
+ * replicated database maintenance".
+ */
 export const DEMERS = [
   { k: 1, residue: 0.96, traffic: 0.04 },
   { k: 2, residue: 0.2, traffic: 1.6 },
@@ -7,15 +10,18 @@ export const DEMERS = [
   { k: 5, residue: 0.008, traffic: 4.9 },
 ] as const;
 
-/** What the mean over many runs at k = 2 must be, Statuses not counted: the exact process, and half the width of what is accepted. */
+/** Expected means for the default coin (k = 2), with their tolerances. Traffic excludes Status packets. */
 export const COURSE = { residue: 0.204, residueError: 0.006, traffic: 1.59, trafficError: 0.03 } as const;
 
-/** A site goes on with this chance after each copy that it has sent. */
+/** Returns the probability that a site continues mongering after each transmission, for the paper's parameter k. */
 export function coinOf(k: number): number {
   return 1 - 1 / k;
 }
 
-/** The same, table 1: feedback and a counter. `last`: cycles until the last site has the update. */
+/**
+ * Results for the "feedback, counter" variant, from table 1 of Demers et al. 1987. `last` is the number of cycles until
+ * the last site receives the update.
+ */
 export const DEMERS_COUNTER = [
   { k: 1, residue: 0.18, traffic: 1.7, last: 16.8 },
   { k: 2, residue: 0.037, traffic: 3.3, last: 16.9 },
@@ -25,8 +31,10 @@ export const DEMERS_COUNTER = [
 ] as const;
 
 /**
- * Rounds in which push-pull reaches all of n nodes of a complete graph: log3 n + O(ln ln n) by Karp et al. 2000, "Randomized rumor spreading"; more exactly
- * log3 n + log2 ln n + O(1) by Doerr and Kostrygin 2017, "Randomized rumor spreading revisited".
+ * Returns the approximate number of rounds that push-pull needs to reach all n nodes of a complete graph.
+ *
+ * Karp et al. 2000, "Randomized rumor spreading", prove log3 n + O(ln ln n). Doerr and Kostrygin 2017, "Randomized
+ * rumor spreading revisited", refine this to log3 n + log2 ln n + O(1).
  */
 export function pushPullRounds(nodes: number): number {
   return Math.log(nodes) / Math.log(3) + Math.log2(Math.log(nodes));

@@ -1,3 +1,5 @@
+// Generates docs/theory.md from the measurements of rumor mongering.
+
 import type { Mean } from './mongering.js';
 import { COURSE, DEMERS } from './published.js';
 
@@ -12,7 +14,7 @@ interface MeasurementConditions {
   readonly seeds: number;
 }
 
-/** Whether the coin of the course, k = 2, does what it should. */
+/** Returns whether the residue and the traffic for the default coin (k = 2) are within their tolerances. */
 export function agreesWithTheory(rows: readonly Row[]): boolean {
   const course = rows.find(({ k }) => k === 2);
   if (course === undefined) return false;
@@ -20,7 +22,7 @@ export function agreesWithTheory(rows: readonly Row[]): boolean {
   return isResidue && Math.abs(course.traffic.mean - COURSE.traffic) <= COURSE.trafficError;
 }
 
-/** docs/theory.md. */
+/** Returns the contents of docs/theory.md. */
 export function formatPage(rows: readonly Row[], { nodes, seeds }: MeasurementConditions): string {
   return `<!-- Made by \`make figures FIGURE=theory\`. Edit studies/theory. -->
 # Mongering against theory

@@ -1,3 +1,6 @@
+// Implements `make verify CHECK=broadcast-trees`: checks the latency and redundancy of the tree strategy in large
+// emulated networks.
+
 import {
   copiesPerDelivery,
   latencyStretch,
@@ -7,14 +10,14 @@ import {
   simulateBroadcasts,
 } from '../../test/support/spread.js';
 
-/** One large network in which rumors spread along trees; each node has five neighbors, links take 50 ms. */
+/** A random 5-regular network with 50 ms links that uses the tree strategy. */
 interface LargeNetwork {
   readonly nodes: number;
-  /** Nodes that publish once; a tenth of them then publishes five times more. */
+  /** Number of nodes that publish one message. A tenth of these nodes then publish five more. */
   readonly origins: number;
-  /** Ms between two texts. */
+  /** Interval between messages, in milliseconds. */
   readonly every: number;
-  /** Copies per delivery that the first text of an origin may take, and those from the fourth on. */
+  /** Maximum copies per delivery for an origin's first message, and for its fourth and later messages. */
   readonly copies: readonly [first: number, later: number];
 }
 
@@ -25,7 +28,7 @@ const NETWORKS: readonly LargeNetwork[] = [
 
 const COLUMNS = ['texts', 'last delivery ÷ lower bound: median', '99%', 'slowest', 'copies per delivery'];
 
-/** Prints the table of one network. Returns whether it is as quick and as thrifty as trees are to be. */
+/** Simulates a network and prints its table. Returns whether its latency and redundancy are within the limits. */
 function measure({ nodes, origins, every, copies }: LargeNetwork): boolean {
   const startedAt = performance.now();
   const senderOf = (text: number) => (text < origins ? text : (text * 10) % origins);

@@ -1,4 +1,4 @@
-// Draws docs/media/page-VIEW-light.png and -dark.png: each view of the web page, moving, as a user sees it.
+// Records an animated screenshot of each view of the web UI as docs/media/page-VIEW-light.png and -dark.png.
 //
 //   node scripts/media/screenshots/main.mjs [VIEW …]
 import { spawn } from 'node:child_process';
@@ -32,7 +32,7 @@ try {
   await browser.close();
 }
 
-/** Plays a view with a server of its own. */
+/** Runs a view's script against a new network server and returns the animated PNG. */
 async function film({ size, play }, colorScheme) {
   const server = spawn(process.execPath, ['dist/peerster.cjs', 'network', 'serve', '--port=0', '--ready'], {
     stdio: ['ignore', 'pipe', 'inherit'],

@@ -1,7 +1,8 @@
-// The views of the page that are pictured, each played as a user would.
+// Browser scripts for the screenshots of the web UI.
 
-/** ms for which a frame is shown: while something moves, and when there is something to read. */
+/** Time between frames of an animation. Each frame is displayed for twice this time. */
 const MOVING = 100;
+/** Display time of a final frame that has text to read. */
 const READING = 2_500;
 
 const LAYOUT_SETTLE_MS = 2_000;
@@ -9,14 +10,14 @@ const LAYOUT_SETTLE_MS = 2_000;
 const SIZE = { width: 1280, height: 700 };
 
 /**
- * The network and the user actions for each view. `shoot` captures a frame. The first frame must make sense on its own,
- * because viewers without APNG support show only that frame.
+ * The network and the user actions for each view. `capture` records a frame. The first frame must make sense on its
+ * own, because viewers without APNG support show only that frame.
  */
 export const VIEWS = [
   {
     name: 'network',
     size: SIZE,
-    /** A message spreads in half of a network, until a cut is healed. */
+    /** A rumor spreads in one half of a partitioned network, and reaches the other half when the partition heals. */
     async play({ page, api, url, shoot }) {
       const network = 'net1';
       const links = { delay: { uniform: { min: '0.1s', max: '0.2s' } } };
@@ -43,7 +44,7 @@ export const VIEWS = [
   {
     name: 'lesson',
     size: SIZE,
-    /** What one half of a cut network has heard comes to the other half once the cut is healed. */
+    /** Answers the questions of the lesson on partitions. */
     async play({ page, url, shoot }) {
       await page.goto(`${url}#/lesson-cut-1`);
       const answer = page.getByRole('button', { name: 'Only the west' });
@@ -61,7 +62,7 @@ export const VIEWS = [
   {
     name: 'node',
     size: SIZE,
-    /** A conversation of two nodes, and a file that one has and the other finds. */
+    /** Nodes exchange messages, and then one node searches for a file and downloads it. */
     async play({ page, api, url, shoot }) {
       const names = ['ann', 'bob', 'eve'];
       await api('NetworkService/CreateNetwork', {

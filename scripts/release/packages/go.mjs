@@ -1,17 +1,17 @@
-// The Go modules, as others get them: from a clone, or from the tags of a release.
+// Packages the Go modules for a release and tests that they can be fetched with `go get`.
 import { cpSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { must } from '../../check/run.mjs';
 import { exampleOf, tryInEmptyDirectory } from './new-user.mjs';
 
-/** Where the modules say that they come from. */
+/** Import path prefix of the Go modules. */
 const REPOSITORY = 'github.com/peerster/peerster';
-/** Their directories, with which their tags begin. */
+/** Directories of the Go modules, which are also the prefixes of their release tags. */
 export const GO_MODULES = ['clients/go', 'clients/go/gossipnode'];
 const README = 'clients/go/README.md';
 
-/** Puts what is here now into a directory for GOPROXY, as `go` fetches it from the tags of a release. */
+/** Writes the modules in the working tree to `directory` in GOPROXY layout, as if fetched from the release tags. */
 export async function packGo(directory, version) {
   const aside = mkdtempSync(join(tmpdir(), 'peerster-module-'));
   try {
@@ -33,7 +33,7 @@ export async function packGo(directory, version) {
   }
 }
 
-/** Makes a repository of the modules as they are now, with the tags of a release. Resolves to its path. */
+/** Commits the modules in the working tree to a new Git repository and adds the release tags. Resolves to `path`. */
 async function makeRepository(path, version) {
   const env = { GIT_DIR: path, GIT_WORK_TREE: process.cwd() };
   const git = (...argv) =>
@@ -45,14 +45,16 @@ async function makeRepository(path, version) {
   return path;
 }
 
-/** Gets the modules from such a directory into an empty module, and runs the example of the README. Resolves to outcomes. */
+/**
+ * Fetches the modules that `packGo` wrote into an empty module, and runs the README example. Resolves to the outcomes.
+ */
 export async function tryGoRelease(directory, version, env) {
   const cache = mkdtempSync(join(tmpdir(), 'peerster-modules-'));
   const [known, proxy] = (await must('go', ['env', 'GOMODCACHE', 'GOPROXY'])).trim().split('\n');
   const sources = {
     GOPROXY: `file://${directory},file://${known}/cache/download,${proxy}`,
     GONOSUMDB: `${REPOSITORY}/*`,
-    GOMODCACHE: cache, // the user's own would keep this release, whatever is published later
+    GOMODCACHE: cache, // The user's cache would keep this trial version even after the real one is published.
     GOFLAGS: '-modcacherw',
   };
   try {

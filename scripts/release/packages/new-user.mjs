@@ -1,10 +1,13 @@
-// What somebody does who has only a package: an empty directory, the ordinary commands, and the example of a page.
+// Tests a package as a new user would: in an empty directory, with standard commands and a README example.
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { check } from '../../check/run.mjs';
 
-/** Runs commands of the shell, up to the first that fails, in an empty directory with some files. Resolves to outcomes. */
+/**
+ * Runs a shell script in a temporary directory that contains only `files`. The script stops at the first failed
+ * command. Resolves to the outcomes.
+ */
 export async function tryInEmptyDirectory(name, commands, { files, env }) {
   const directory = mkdtempSync(join(tmpdir(), 'peerster-user-'));
   try {
@@ -15,7 +18,7 @@ export async function tryInEmptyDirectory(name, commands, { files, env }) {
   }
 }
 
-/** The first example of a page in a language. */
+/** Returns the first code block in the given language from a Markdown file. */
 export function exampleOf(page, language) {
   const example = new RegExp(`\`\`\`${language}\n(.*?)\`\`\``, 's').exec(readFileSync(page, 'utf8'));
   if (example === null) throw new Error(`${page} has no ${language} example`);

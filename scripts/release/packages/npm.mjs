@@ -1,10 +1,10 @@
-// The npm package: the program, the library and the TypeScript client.
+// Builds and tests the npm package, which contains the program, the library and the TypeScript client.
 import { join } from 'node:path';
 import { run } from '../../check/run.mjs';
 import { pruneDependencies } from '../prune-dependencies.mjs';
 import { exampleOf, tryInEmptyDirectory } from './new-user.mjs';
 
-/** Packs what is built. Resolves to the path of the tarball and the paths in it. */
+/** Packs the current build. Resolves to the path of the tarball and the paths of the files in it. */
 export async function packNpm(directory) {
   const { status, out, said } = await run('npm', [
     'pack',
@@ -19,7 +19,7 @@ export async function packNpm(directory) {
   return { path: join(directory, filename), paths: files.map(({ path }) => path) };
 }
 
-/** Installs the tarball in an empty directory, and runs the example of the client's README. Resolves to outcomes. */
+/** Installs the tarball in an empty directory and runs the client's README example. Resolves to the outcomes. */
 export function tryNpm(tarball, env) {
   const commands = `
     npm init -y

@@ -1,4 +1,4 @@
-// The Python package.
+// Builds and tests the Python package.
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { must } from '../../check/run.mjs';
@@ -6,7 +6,10 @@ import { exampleOf, tryInEmptyDirectory } from './new-user.mjs';
 
 const SOURCES = 'clients/python';
 
-/** Makes the source distribution and, from that, the wheel. `bin`: the programs of an environment with hatchling. Resolves to the path of the wheel. */
+/**
+ * Builds the source distribution, builds the wheel from it, and resolves to the wheel's path. `bin` is the bin
+ * directory of a virtual environment that has hatchling.
+ */
 export async function packPython(directory, bin) {
   const find = (ending) => {
     const file = readdirSync(directory).find((name) => name.endsWith(ending));
@@ -19,7 +22,7 @@ export async function packPython(directory, bin) {
   return join(directory, find('.whl'));
 }
 
-/** Installs the wheel in an empty environment, and runs the example of the README. Resolves to outcomes. */
+/** Installs the wheel in a new virtual environment and runs the README example. Resolves to the outcomes. */
 export function tryPython(wheel, env) {
   const commands = `
     python3 -m venv env

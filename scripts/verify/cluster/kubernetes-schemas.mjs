@@ -1,11 +1,11 @@
-// The schemas of Kubernetes, from the Python package kubernetes-validate, which has them all.
+// Validates manifests against the Kubernetes schemas in the Python package kubernetes-validate.
 import { existsSync } from 'node:fs';
 import { must } from '../../check/run.mjs';
 
 const PACKAGE = 'kubernetes-validate==1.37.0';
 const ENVIRONMENT = `.cache/${PACKAGE}`;
 
-/** Throws for manifests with a misspelt key, a wrong type, or without what must be there. */
+/** Throws if a manifest has an unknown key, a value of the wrong type, or a missing required field. */
 export async function validateManifests(paths) {
   if (!existsSync(`${ENVIRONMENT}/bin/kubernetes-validate`)) {
     await must('python3', ['-m', 'venv', '--clear', ENVIRONMENT]);

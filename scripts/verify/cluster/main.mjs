@@ -1,6 +1,7 @@
-// Shows the pages on clusters with the programs themselves: Slurm, the schemas of Kubernetes, podman and Compose.
+// Tests the cluster examples and `peerster network render` with real tools: Slurm, the Kubernetes schemas, podman and
+// Compose. Requires a build, and root access to install missing tools.
 //
-//   node scripts/verify/cluster/main.mjs [WORD …]   needs a build, and root to install what is missing; with words only the statements that contain one
+//   node scripts/verify/cluster/main.mjs [TEST_NAME_SUBSTRING]...
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -18,7 +19,7 @@ import { validateManifests } from './kubernetes-schemas.mjs';
 import { withSlurm } from './slurm.mjs';
 
 const TEN_NODES = 'scripts/verify/cluster/ten-nodes.yaml';
-/** Names that DNS does not allow, groups of one and of several nodes, and disks. */
+/** A network with invalid DNS names, persistent storage, and both single-node and multi-node groups. */
 const MIXED_NODES = `
 nodes: [n1, n2, n3, n4, Ann, "Bob $1", ann]
 topology: ring
@@ -58,14 +59,14 @@ const STATEMENTS = {
   'Compose starts them, too': () => playOnContainers('compose'),
 };
 
-/** In place of the thousand of the example. */
+/** Runs per parameter combination. Overrides the 1,000 runs of the example. */
 const SWEEP_RUNS = 10;
 
-/** What the pages call on the PATH: this build, which sweeps less, and podman in place of Docker. */
+/** Shell scripts that are put on the PATH: `peerster` runs this build with shorter sweeps, and `docker` runs podman. */
 const PROGRAMS = {
   peerster: `case "$2 $3" in "sweep merge") ;; sweep*) set -- "$@" --runs ${SWEEP_RUNS} ;; esac
 exec node '${resolve('dist/peerster.cjs')}' "$@"`,
-  // podman-compose can neither wait nor copy, and leaves volumes without a name and the network.
+  // podman-compose supports neither `up --wait` nor `cp`, and its `down` leaves anonymous volumes and the network.
   docker: `shift
 project=$(basename "$PWD")
 case "$1" in
@@ -76,7 +77,7 @@ esac
 podman-compose "$@" && { [ "$1" != down ] || podman network rm --force "\${project}_default"; }`,
 };
 
-/** Renders ten nodes, and types what that prints: they are started, the file is played, they are removed. */
+/** Renders a ten-node network and runs the printed commands, which start the nodes, run the scenario and clean up. */
 async function playOnContainers(platform) {
   await preparePodman();
   await buildNodeImage();
@@ -95,7 +96,10 @@ async function playOnContainers(platform) {
   }
 }
 
-/** A run waits twelve seconds for nodes that are starting. Ten at once may take longer on a busy machine. */
+/**
+ * Waits up to two minutes for a TCP port to open. `network run` waits only 12 seconds, which may be too short when ten
+ * containers start on a busy machine.
+ */
 async function awaitPort(port) {
   for (let tries = 240; tries > 0; tries--) {
     const socket = connect({ port, host: '127.0.0.1' });

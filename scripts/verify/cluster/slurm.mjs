@@ -1,4 +1,4 @@
-// A cluster of Slurm on this machine alone, from Debian's packages.
+// Runs a temporary single-machine Slurm cluster from Debian's packages.
 
 import { spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
@@ -13,7 +13,7 @@ import { installMissing } from '../containers/install.mjs';
 
 const PACKAGES = { slurmctld: 'slurmctld', slurmd: 'slurmd', sbatch: 'slurm-client', munged: 'munge' };
 
-/** Runs `use` with the environment variables by which Slurm's commands find the cluster, and ends it afterward. */
+/** Starts the cluster, calls `use` with the environment variables that Slurm's commands need, and stops the cluster. */
 export async function withSlurm(use) {
   await installMissing(PACKAGES);
   const directory = mkdtempSync(join(tmpdir(), 'slurm-'));
@@ -51,7 +51,10 @@ async function writeConfig(directory) {
   return path;
 }
 
-/** Munge shows Slurm's daemons who calls them. It has a key of its own here, beside that of the machine. */
+/**
+ * Creates a temporary key for MUNGE, Slurm's authentication service, and returns the options that keep the daemon's
+ * files in `directory`.
+ */
 function mungeFiles(directory) {
   writeFileSync(join(directory, 'munge.key'), randomBytes(128), { mode: 0o600 });
   const files = {

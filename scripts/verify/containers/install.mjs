@@ -1,8 +1,13 @@
-// Installs programs from Debian's packages.
+// Installs missing tools from Debian's packages.
 import { spawnSync } from 'node:child_process';
 import { must } from '../../check/run.mjs';
 
-/** Installs what brings the missing ones of these commands: `packages` by command. `more` comes with any of them. Throws where that is not possible. */
+/**
+ * Installs the packages of any missing commands. Throws if that requires root access or apt-get is unavailable.
+ *
+ * @param packages The package name for each command.
+ * @param extraPackages Packages to install as well if any command is missing.
+ */
 export async function installMissing(packages, more = []) {
   const missing = Object.keys(packages).filter((command) => spawnSync(command, ['--help']).error !== undefined);
   if (missing.length > 0) await install([...new Set(missing.map((command) => packages[command])), ...more]);

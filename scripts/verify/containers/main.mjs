@@ -1,7 +1,7 @@
-// Shows what examples/containers/ promises in containers of podman: the image, three nodes of the compose file, one that is killed, and one whose volume is
-// lost and restored from a backup.
+// Tests examples/containers with podman: the image, the three nodes of the Compose file, recovery from a crash, and
+// restoring a lost volume from a backup. Requires a build and root access.
 //
-//   node scripts/verify/containers/main.mjs [BASE]   needs a build, and root; without BASE the image is built on the Node of this machine
+//   node scripts/verify/containers/main.mjs [BASE_IMAGE]   the default base image contains this machine's Node.js
 import assert from 'node:assert/strict';
 import { spawn, spawnSync } from 'node:child_process';
 import { chownSync, mkdtempSync, rmSync } from 'node:fs';
@@ -15,13 +15,13 @@ import { showStatement } from '../../check/statement.mjs';
 import { installMissing } from './install.mjs';
 import { buildNodeImage, preparePodman } from './podman.mjs';
 
-/** The nodes of the compose file, with the ports of this machine that lead to their APIs and metrics. */
+/** The nodes of the Compose file, with the host addresses of their APIs and metrics. */
 const ALICE = { container: 'peerster_alice_1', address: '127.0.0.1:10000', metrics: 'http://127.0.0.1:9100' };
 const BOB = { container: 'peerster_bob_1', address: '127.0.0.1:10001', metrics: 'http://127.0.0.1:9101' };
 const CAROL = { container: 'peerster_carol_1', address: '127.0.0.1:10002', metrics: 'http://127.0.0.1:9102' };
 const NODES = [ALICE, BOB, CAROL];
 
-/** Where the files of a client are copied to. */
+/** Directory that receives a copy of the client's TLS files. */
 const tls = mkdtempSync(join(tmpdir(), 'peerster-tls-'));
 const backups = mkdtempSync(join(tmpdir(), 'peerster-backups-'));
 chownSync(backups, 65_534, 65_534);
@@ -29,10 +29,10 @@ const podman = (...argv) => must('podman', argv);
 const compose = (...argv) =>
   must('podman-compose', ['--project-name', 'peerster', '--file', 'examples/containers/compose.yaml', ...argv]);
 const inspect = async ({ container }, format) => (await podman('inspect', '--format', format, container)).trim();
-/** A command of this machine for a node in a container. */
+/** Returns the environment variables that connect a `peerster` command on the host to a container's node. */
 const accessTo = ({ address }) => ({ PEERSTER_ADDRESS: address, PEERSTER_TLS: tls });
 const peerster = (node, ...argv) => must('node', ['dist/peerster.cjs', ...argv], { env: accessTo(node) });
-/** A command of the image beside the node whose data is in a volume. */
+/** Runs a `peerster` command in a temporary container that mounts a node's data volume and the backups. */
 const besideNode = (volume, ...argv) =>
   podman('run', '--rm', `--volume=${volume}:/data`, `--volume=${backups}:/backups`, 'localhost/peerster', ...argv);
 
@@ -85,7 +85,7 @@ const STATEMENTS = {
     assert.deepEqual([...reader.texts], ['hello', 'before the backup', 'after the backup', 'after the loss']);
   },
   'nodes end by themselves within a second of SIGTERM': async () => {
-    await podman('stop', '--time=1', BOB.container, CAROL.container); // then podman would kill them
+    await podman('stop', '--time=1', BOB.container, CAROL.container); // podman sends SIGKILL after one second.
     for (const node of [BOB, CAROL]) assert.equal(await inspect(node, '{{.State.ExitCode}}'), '0');
   },
   'a node that is killed starts again with its log, and nobody is left to hear it from': async () => {
@@ -110,14 +110,19 @@ try {
   await compose('up', '--detach', '--no-build');
   process.exitCode = conclude(await showStatements()).status;
 } finally {
-  await podman('rm', '--force', '--time=0', ...NODES.map(({ container }) => container)); // podman-compose fails on one that is starting again
+  // podman-compose cannot remove a container that is restarting.
+  await podman('rm', '--force', '--time=0', ...NODES.map(({ container }) => container));
   await compose('down', '--volumes');
-  await podman('network', 'rm', '--force', 'peerster_default'); // it leaves this one
-  await run('podman', ['volume', 'rm', 'peerster_alice']); // and the volume that the restore has made: the next run would find its messages
+  await podman('network', 'rm', '--force', 'peerster_default'); // podman-compose does not remove the network.
+  // The restore created this volume. If it remained, the next run would find old messages.
+  await run('podman', ['volume', 'rm', 'peerster_alice']);
   for (const directory of [tls, backups]) rmSync(directory, { recursive: true });
 }
 
-/** Shows one after the other, up to the first that does not hold: each continues where the last one ended. Resolves to outcomes. */
+/**
+ * Runs the checks in order and resolves to the outcomes. Stops at the first failure, because each check depends on the
+ * state that the previous check left.
+ */
 async function showStatements() {
   const outcomes = [];
   for (const [name, show] of Object.entries(STATEMENTS)) {
@@ -130,13 +135,13 @@ async function showStatements() {
   return outcomes;
 }
 
-/** Reads the messages of a node from the first one on, across all that happens to it. */
+/** Watches a node's messages from the beginning, reconnecting across restarts. */
 function follow(node) {
   const reader = spawn('node', ['dist/peerster.cjs', 'watch', '--from-beginning', '--json'], {
     env: { ...process.env, ...accessTo(node) },
     stdio: ['ignore', 'pipe', 'ignore'],
   });
-  const texts = new Set(); // after a restore some come twice
+  const texts = new Set(); // A set, because some messages are delivered again after a restore.
   createInterface({ input: reader.stdout }).on('line', (line) => texts.add(JSON.parse(line).text));
   const until = async (text) => {
     for (let tries = 60; tries > 0 && !texts.has(text); tries--) await sleep(500);
@@ -145,7 +150,10 @@ function follow(node) {
   return { texts, until };
 }
 
-/** Podman runs health checks by systemd's timers, which not every machine has: here they run when they are asked for. */
+/**
+ * Runs the container's health check until it passes. Podman schedules health checks with systemd timers, which are not
+ * available on every machine.
+ */
 async function awaitHealth({ container }) {
   for (let tries = 60; tries > 0; tries--) {
     if ((await run('podman', ['healthcheck', 'run', container])).status === 0) return;

@@ -1,16 +1,19 @@
-// Podman, installed from Debian's packages where it is missing, and an image with Node to build on where none can be pulled.
+// Installs and configures podman, and builds the node image without pulling from a container registry.
 import { cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import { must } from '../../check/run.mjs';
 import { installMissing } from './install.mjs';
 
-/** Debian's packages by the command that each brings. */
+/** The Debian package that provides each command. */
 const PACKAGES = { podman: 'podman', runc: 'runc', 'podman-compose': 'podman-compose', catatonit: 'catatonit' };
-/** What gives containers a network and each other's names. */
+/** Packages that provide container networking and name resolution. */
 const NETWORK_PACKAGES = ['netavark', 'aardvark-dns', 'iptables'];
 
-/** For machines that are containers themselves: their limits are lower than podman's defaults, and crun does not start there. */
+/**
+ * Podman configuration for hosts that are themselves containers. Their resource limits are below podman's defaults, and
+ * the crun runtime does not start in them.
+ */
 const CONFIG = `
 [containers]
 default_ulimits = ["nofile=20000:20000", "nproc=4096:4096"]
@@ -18,7 +21,7 @@ default_ulimits = ["nofile=20000:20000", "nproc=4096:4096"]
 runtime = "runc"
 `;
 
-/** Makes podman ready for this process and those that it starts. Throws where that is not possible. */
+/** Installs podman if needed and configures it for this process and its children. Throws if the installation fails. */
 export async function preparePodman() {
   await installMissing(PACKAGES, NETWORK_PACKAGES);
   const path = resolve('.cache/containers.conf');
@@ -27,10 +30,10 @@ export async function preparePodman() {
   process.env.CONTAINERS_CONF ??= path;
 }
 
-/** What the program needs beside Node: its first line names `env`, and `flock` locks its data. Every Linux has both. */
+/** Tools that the program needs in addition to Node.js: `env` for the shebang line and `flock` for the data lock. */
 const TOOLS = ['/usr/bin/env', '/usr/bin/flock'];
 
-/** Makes an image that has nothing but the Node of this machine, these tools, and their libraries. Resolves to its name. */
+/** Builds an image with only this machine's Node.js, `TOOLS` and their shared libraries. Resolves to its name. */
 async function makeBaseImage() {
   const directory = mkdtempSync(join(tmpdir(), 'peerster-base-'));
   const image = 'localhost/node-from-scratch';
@@ -48,7 +51,7 @@ async function makeBaseImage() {
   }
 }
 
-/** Builds the image of examples/containers/ on another one, by default one with the Node of this machine. */
+/** Builds the image in examples/containers on `base`, or by default on an image with this machine's Node.js. */
 export async function buildNodeImage(base) {
   const argument = `BASE=${base ?? (await makeBaseImage())}`;
   const file = 'examples/containers/Dockerfile';

@@ -1,6 +1,8 @@
-// Grades a made-up class as a teacher does: from one archive as Moodle packs it to the worksheet that Moodle reads, with the grading that holds without a file.
-// The submissions are copies of a node of test/fixtures, written in correct ways and forms, or with a fault planted: half of those in Go, a fifth of those of the course
-// since 2021. The run is stopped once and continued. No correct one may lose a point, and each other one must. Shows how long it took.
+// Grades a synthetic class end to end, from a Moodle archive to a Moodle worksheet, with the default grading file.
+//
+// The submissions are copies of a node in test/fixtures, either correct or with an injected bug. Half of the
+// submissions are faulty for the 2018 profile, and a fifth for the 2021 profile. Grading is interrupted once and then
+// resumed. The check passes if exactly the correct submissions receive full points.
 //
 //   node scripts/verify/grading/main.mjs [--students=60] [--profile=2018] [--jobs=N]
 //   node scripts/verify/grading/main.mjs --students=10 --profile=2021
@@ -26,7 +28,7 @@ const { values } = parseArgs({
 });
 requirePositiveInteger('--students', values.students);
 
-/** What a network or `peerster conform` shows at every try, and the course has asked for. */
+/** Requirements of the EPFL course whose violations a network run or `peerster conform` detects reliably. */
 const JUDGED = ['G1', 'G2', 'G3', 'G5', 'G10', 'G13', 'G14', 'A1', 'W5'];
 
 const WAYS = ['', ...readGoNodeVariants()];
@@ -34,10 +36,10 @@ const FAULTS = [
   ...readFileSync(`${root}test/fixtures/mutants.ts`, 'utf8').matchAll(/^ {2}'([a-z0-9-]+)': '([A-Z]\d+)',$/gm),
 ].flatMap(([, name, requirement]) => (JUDGED.includes(requirement) ? [name] : []));
 
-/** Minutes after which the grading is stopped, to be continued. */
+/** Time after which the first grading run is interrupted. */
 const STOPPED_AFTER = 4;
 
-/** The sources in a form, with a way or a fault as the default of their flag. */
+/** Returns the Go node's source files in the given layout, with `variant` or `fault` enabled by default. */
 function submissionFiles({ way = '', fault = '', form = 'plain' }) {
   const read = (name) => readFileSync(join(SOURCES, name), 'utf8');
   const files = readdirSync(SOURCES, { recursive: true, withFileTypes: true })
@@ -81,7 +83,7 @@ function handInSince2021(student) {
   ];
 }
 
-/** Each in the directory that Moodle names after its participant. */
+/** Writes class.zip, with each submission in a directory that follows Moodle's naming scheme. */
 function writeClass() {
   rmSync(CLASS, { recursive: true, force: true });
   mkdirSync(CLASS, { recursive: true });
@@ -96,7 +98,7 @@ function writeClass() {
   writeFileSync(`${CLASS}/class.zip`, zipSync(Object.fromEntries(submissions)));
 }
 
-/** Resolves with the exit status. `minutes`: after these it is stopped as by Ctrl-C. */
+/** Runs `peerster grade` and resolves to its exit status. If `minutes` is given, SIGINT is sent after that time. */
 function grade(minutes) {
   const jobs = values.jobs === undefined ? [] : ['--jobs', values.jobs];
   const argv = [`${root}dist/peerster.cjs`, 'grade', 'class.zip', '--profile', values.profile, ...jobs];
@@ -105,7 +107,7 @@ function grade(minutes) {
   return new Promise((resolve) => grading.on('exit', (status) => (clearTimeout(timer), resolve(status))));
 }
 
-/** The rows of the worksheet for Moodle, with the most points that a student has. */
+/** Returns the rows of the Moodle worksheet as objects keyed by column name. */
 function readGrades() {
   const [head, ...lines] = readFileSync(`${CLASS}/grades/moodle/grades.csv`, 'utf8').trim().split(/\r?\n/);
   const columns = head.replace('\uFEFF', '').split(',');

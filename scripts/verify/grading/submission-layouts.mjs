@@ -1,14 +1,16 @@
-// Forms of the Go node in test/fixtures that differ as public submissions do, and behave the same: where files lie, how flags are defined, what is built, and in which
-// language the client is. By name, each makes other files of these, which are texts by their paths.
+// Project layouts for the Go node in test/fixtures, modeled on public student submissions. They differ in directory
+// structure, flag definitions, build setup and client language, but the node behaves the same in all of them.
+//
+// Each layout is a function that transforms a map from file paths to file contents.
 const MODULE = 'module example.org/Peerster\n\ngo 1.21\n';
 
-/** The files with other paths: `node` and `client` are their directories. */
+/** Moves the node's files to the directory `node` and the client's files to the directory `client`. */
 function moved(files, node, client) {
   const pathOf = (path) => (path.startsWith('client/') ? path.replace('client', client) : `${node}/${path}`);
   return Object.fromEntries(Object.entries(files).map(([path, text]) => [pathOf(path), text]));
 }
 
-/** Flags with names of their own, read by a set. */
+/** Defines the flags with a `flag.FlagSet`, and one flag name with a constant. */
 function withFlagSet(files) {
   const main = files['main.go']
     .replace('\t"flag"\n', '')
@@ -29,7 +31,7 @@ var flags = flag.NewFlagSet(os.Args[0], flag.ExitOnError)
   return { ...files, 'main.go': main, 'flags.go': flags };
 }
 
-/** A client that is always at the same port, and stays there for a moment. */
+/** Makes the client bind a fixed port and hold it for 300 ms. */
 function withClientPort(files) {
   const dial = `to, err := net.ResolveUDPAddr("udp4", "127.0.0.1:"+port)
 	if err != nil {

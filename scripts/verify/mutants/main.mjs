@@ -1,8 +1,9 @@
-// Plants each fault of test/mutants in turn and runs the tests on it, the nearest ones first: one of them must fail. Ends with a table of the
-// modules: their faults, and the files of tests that caught them, with their lines and the seconds that they take without any fault.
+// Mutation testing. Applies each mutant in test/mutants and runs the related tests, nearest first, until one fails.
+// Ends with a table that shows, for each module, the mutants caught and the size and normal duration of the test files
+// that caught them.
 //
-//   node scripts/verify/mutants/main.mjs          all of them
-//   node scripts/verify/mutants/main.mjs NAME …   these; the name of a module stands for all of its faults
+//   node scripts/verify/mutants/main.mjs          tests all mutants
+//   node scripts/verify/mutants/main.mjs NAME …   tests the named mutants, or all mutants of the named modules
 import { mkdirSync, readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { MUTANTS } from '../../../test/mutants/mutants.mjs';
@@ -12,12 +13,15 @@ import { testsOf } from './nearest-tests.mjs';
 import { runnerOf } from './runners.mjs';
 
 process.chdir(fileURLToPath(new URL('../../..', import.meta.url)));
-/** As many at a time as there are cores on a small machine. */
+/** Number of mutants tested at once, which matches the cores of a small machine. */
 const CONCURRENCY = 2;
-/** Files of tests that are run together: most mutants are caught by the nearest one. Many at once would take the time after which tests count as hanging. */
+/**
+ * Number of test files in the first batch and in each later batch. The nearest file catches most mutants. Larger
+ * batches could exceed the timeout, which would count as catching the mutant.
+ */
 const [FIRST, TOGETHER] = [1, 6];
 
-/** Runs the nearest tests on a mutant, then all that reach its file. Resolves to the first that failed; undefined: none did. */
+/** Runs the tests related to a mutant, nearest first. In the result, `caught` is the first failed test, if any. */
 async function testMutant(mutant) {
   const runTests = runnerOf(mutant.file);
   const tests = testsOf(mutant.file);
@@ -38,7 +42,10 @@ function reportMutant({ mutant: { module, name }, caught, problem = 'no test cau
   console.log(`${caught === undefined ? 'FAIL' : ' ok '}  ${module}: ${name}: ${verdict} (${seconds.toFixed(1)} s)`);
 }
 
-/** Each must pass on the code as it is, or a verdict means nothing. Resolves to the seconds that each takes. */
+/**
+ * Runs the test files on the original code, because a test that always fails proves nothing about a mutant. Resolves to
+ * the duration of each file in seconds, or NaN if the file has a failure.
+ */
 async function runWithoutMutant(files) {
   const seconds = new Map();
   for (const runTests of new Set(files.map(runnerOf))) {
@@ -77,7 +84,7 @@ function chooseMutants(asked) {
   return process.exit(2);
 }
 
-/** Without those in a language that is not on this machine. */
+/** Removes the mutants whose language is not installed, and prepares the Python environment if it is needed. */
 async function leaveOutMissing(mutants) {
   const [python, go] = [checkTool('python'), checkTool('go')];
   for (const why of [python, go]) if (why !== undefined) console.log(`SKIP  mutants: ${why}`);

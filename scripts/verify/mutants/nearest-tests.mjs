@@ -1,8 +1,11 @@
-// Which tests reach a file, those first that most likely fail when something is wrong in it.
+// Finds the tests that depend on a source file, ordered by how likely they are to detect a bug in that file.
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-/** These start programs or play whole networks; what only they catch lacks a test of its own. */
+/**
+ * Tests that start processes or simulate whole networks. They are excluded because a mutant that only they catch
+ * indicates a missing unit test.
+ */
 const FAR = /^test\/(e2e|simulation|clients\/live)\//;
 const IMPORT = /(?:from|import\(?) ?'(\.{1,2}\/[^']+)'/g;
 
@@ -13,7 +16,7 @@ const isTest = (path) =>
 const wordsOf = (path) => path.replace(/\.test\.|_test\.|^clients\/\w+\/|\.\w+$/g, '.').split(/[/._-]+/);
 
 let importers;
-/** For each source the sources that import it. */
+/** Returns a map from each source file to the files that import it. */
 function readImporters() {
   const sources = ['src', 'test', 'clients/typescript'].flatMap(walk).filter((path) => /\.tsx?$/.test(path));
   const found = new Map();
@@ -26,7 +29,7 @@ function readImporters() {
   return found;
 }
 
-/** How many imports lie between a file and each one that reaches it. */
+/** Returns the length of the shortest import chain to `file` from each file that depends on it. */
 function distancesTo(file) {
   importers ??= readImporters();
   const distances = new Map([[file, 0]]);
@@ -35,7 +38,10 @@ function distancesTo(file) {
   return distances;
 }
 
-/** Files of tests: whose paths have most words in common with that of the file come first, then those with the fewest imports between. */
+/**
+ * Returns the test files that depend on `file`, nearest first. A test is nearer if its import chain is shorter or its
+ * path shares more words with the path of `file`.
+ */
 export function testsOf(file) {
   const words = new Set(wordsOf(file));
   const distances =

@@ -1,7 +1,8 @@
-// Runs files of tests with a mutant, or without any: in TypeScript, Python or Go. Nothing on disk is changed.
+// Runs TypeScript, Python or Go test files, with or without a mutant. The source files are never modified.
 //
-// Each resolves to outcomes `{ file, test, status, seconds }`. With a mutant it stops at the first failure, and what runs for ever fails. Throws where
-// the tests could not be run: a mutant that does not compile was caught by nobody.
+// Each runner resolves to outcomes of the form `{ file, test, status, seconds }`. With a mutant, the run stops at the
+// first failure, and a timeout counts as a failure. A runner throws if the tests cannot run, so a mutant that does not
+// compile is not counted as caught.
 import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join, relative, resolve } from 'node:path';
 import { applyMutant } from '../../../test/mutants/apply.mjs';
@@ -10,9 +11,9 @@ import { readGoOutcomes } from '../../clients/go.mjs';
 import { readJunit } from '../../clients/junit.mjs';
 import { makeEnvironment, PYTEST } from '../../clients/python.mjs';
 
-/** For the tests of one mutant. */
+/** Maximum duration of one test run with a mutant. */
 const LIMIT_S = 240;
-/** With which `timeout` ends where it was over. */
+/** Exit status of the `timeout` command if the time limit expires. */
 const OUT_OF_TIME = 124;
 
 const programHere = () => ({ PEERSTER_PROGRAM: resolve('dist/peerster.cjs') });
@@ -20,7 +21,7 @@ const programHere = () => ({ PEERSTER_PROGRAM: resolve('dist/peerster.cjs') });
 const runLimited = (argv, mutant, options) =>
   mutant === undefined ? run(argv[0], argv.slice(1), options) : run('timeout', [`${LIMIT_S}`, ...argv], options);
 
-/** Adds a failure where the time was over before one test had failed. */
+/** Adds a failure if the run timed out before any test failed. Throws if the runner failed for another reason. */
 function withLimit(outcomes, { status, said }, [file]) {
   if (status === 0 || outcomes.some((one) => one.status === 'failed')) return outcomes;
   if (status !== OUT_OF_TIME)
@@ -61,7 +62,7 @@ async function runTypescript(files, mutant) {
   return withLimit(outcomes, ended, files);
 }
 
-/** With a mutant, in a copy of the package that Python finds before the installed one. */
+/** Runs pytest. A mutant is applied to a copy of the package, which PYTHONPATH puts ahead of the installed package. */
 async function runPython(files, mutant) {
   const bin = await makeEnvironment();
   const directory = resolve(`.cache/mutant-${mutant?.name ?? 'none'}`);
@@ -87,7 +88,7 @@ async function runPython(files, mutant) {
   return withLimit(outcomes, ended, files);
 }
 
-/** The library for nodes is a module of its own, and Go tests one module at a time. */
+/** The Go modules, most specific path first. `go test` runs in one module at a time. */
 const GO_MODULES = ['clients/go/gossipnode', 'clients/go'];
 const moduleOf = (file) => GO_MODULES.find((directory) => file.startsWith(`${directory}/`));
 
@@ -100,7 +101,7 @@ async function runGo(files, mutant) {
   return outcomes;
 }
 
-/** Go tests whole packages: these are the ones of the files. */
+/** Runs all tests in the packages that contain `files`. A mutant is applied with Go's -overlay flag. */
 async function runModule(module, files, mutant) {
   const overlay = resolve(`.cache/mutant-${mutant?.name ?? 'none'}`);
   const Replace = {};
@@ -130,7 +131,7 @@ async function runModule(module, files, mutant) {
   return withLimit(outcomes, ended, files);
 }
 
-/** What runs tests on a mutant of a file, or files of tests by themselves. */
+/** Returns the test runner for the language of a source file or test file. */
 export function runnerOf(file) {
   return { py: runPython, go: runGo }[file.split('.').at(-1)] ?? runTypescript;
 }
