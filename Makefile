@@ -71,9 +71,9 @@ dev-packages: need-node
 	@node scripts/build/install.mjs dev
 
 need-node:
-	@command -v node >/dev/null 2>&1 || { echo "Peerster needs Node.js 20.19 or later, and there is no 'node' on the PATH." >&2; exit 1; }
-	@node -e 'var v = process.versions.node; if (v.localeCompare("20.19", "en", { numeric: true }) < 0) { console.error("Peerster needs Node.js 20.19 or later; this is " + v + "."); process.exit(1) }'
-	@command -v npm >/dev/null 2>&1 || { echo "Peerster needs npm to install its packages, and there is no 'npm' on the PATH." >&2; exit 1; }
+	@command -v node >/dev/null 2>&1 || { echo "Peerster needs Node.js 20.19 or later, but 'node' is not on the PATH." >&2; exit 1; }
+	@node -e 'var v = process.versions.node; if (v.localeCompare("20.19", "en", { numeric: true }) < 0) { console.error("Peerster needs Node.js 20.19 or later, but found version " + v + "."); process.exit(1) }'
+	@command -v npm >/dev/null 2>&1 || { echo "Peerster needs npm to install its packages, but 'npm' is not on the PATH." >&2; exit 1; }
 
 dist/peerster.cjs: $(BUILD_INPUTS) | run-packages
 	@node scripts/build/main.mjs

@@ -41,7 +41,7 @@ const [STRANGERS, INSIDERS] = [1_100, 16];
  */
 const [BATCH, WINDOW] = [Math.min(20_000, Math.ceil(DATAGRAMS / PACKET_KINDS.length / 8)), 32];
 /** Labels of the honest batches, which are the baseline for the CPU cost of hostile datagrams. */
-const [ONE_TEXT, MANY_TEXTS] = ['honest: one text', 'honest: ten texts'];
+const [ONE_TEXT, MANY_TEXTS] = ['honest: 1 message', 'honest: 10 messages'];
 
 class Sender {
   sent = 0;
@@ -117,7 +117,7 @@ let isJoining = false;
 async function join(): Promise<number> {
   isJoining = true;
   const { node } = await open('new', 0, 0);
-  const ms = await node.ask<number>('holds', { names: NAMES, texts: TEXTS });
+  const ms = await node.ask<number>('waitForMessages', { names: NAMES, texts: TEXTS });
   await node.stop();
   isJoining = false;
   return ms;
@@ -212,14 +212,14 @@ for (let sent = 0; sent < DATAGRAMS; ) {
   const usual = await join();
   const joining = join();
   for (const kind of UNVALIDATED_PEER_KINDS)
-    await play(`stranger: ${kind}`, BATCH, strangers, () => fuzzer.next(kind, true));
-  for (const kind of PACKET_KINDS) await play(`insider: ${kind}`, BATCH, insiders, () => fuzzer.next(kind, false));
+    await play(`unvalidated: ${kind}`, BATCH, strangers, () => fuzzer.next(kind, true));
+  for (const kind of PACKET_KINDS) await play(`validated: ${kind}`, BATCH, insiders, () => fuzzer.next(kind, false));
   slowdowns.push((await joining) / usual);
   sent += BATCH * (UNVALIDATED_PEER_KINDS.length + PACKET_KINDS.length);
   memory.push(Math.max(...(await report(true)).map((node) => node.memory)) / 1e6);
   const [latest, slowdown] = [memory.at(-1)?.toFixed(0), slowdowns.at(-1)?.toFixed(1)];
   console.log(
-    `${sent.toLocaleString('en')} datagrams; ${latest} MB; a node joined in ${slowdown} times the usual ${usual.toFixed(0)} ms`,
+    `${sent.toLocaleString('en')} datagrams; ${latest} MB; join time ${slowdown}× the baseline of ${usual.toFixed(0)} ms`,
   );
 }
 
@@ -234,7 +234,7 @@ function ratio({ datagrams, bytes, cpu }: Cost): number {
 
 for (const [what, cost] of costs)
   console.log(
-    `${what.padEnd(25)} ${(cost.bytes / cost.datagrams).toFixed(0).padStart(6)} bytes ${(cost.cpu / cost.datagrams).toFixed(0).padStart(6)} µs, ${ratio(cost).toFixed(1)} times an honest one`,
+    `${what.padEnd(28)} ${(cost.bytes / cost.datagrams).toFixed(0).padStart(6)} bytes ${(cost.cpu / cost.datagrams).toFixed(0).padStart(6)} µs, ${ratio(cost).toFixed(1)}× an honest datagram`,
   );
 const bound = Number(
   /^\| Total \|.* ([\d,]+) \|$/m.exec(readFileSync('docs/settings.md', 'utf8'))?.[1]?.replaceAll(',', ''),
@@ -242,25 +242,25 @@ const bound = Number(
 const half = memory.slice(Math.floor(memory.length / 2));
 const figures: readonly (readonly [what: string, value: number, most: number])[] = [
   [
-    'bytes that a stranger drew for each of its own',
+    'bytes returned per byte from an unvalidated sender',
     Math.max(...strangers.map(({ sent, drawn }) => (sent === 0 ? 0 : drawn / sent))),
     3,
   ],
-  ['MB of a node, with the sum of the bounds', Math.max(...memory), bound],
+  ['peak memory of a node in MB', Math.max(...memory), bound],
   [
-    'growth of that in the second half',
+    'memory growth factor in the second half of the run',
     Math.max(...half) / (half[0] as number),
     DATAGRAMS < FULL_RUN ? Number.POSITIVE_INFINITY : 1.1,
   ],
   [
-    'processor time of a hostile datagram for that of an honest one',
+    'CPU time of a hostile datagram relative to an honest datagram',
     Math.max(...[...costs].map(([what, cost]) => (what.startsWith('honest') ? 0 : ratio(cost)))),
     5,
   ],
-  ['time to join for the usual one (median)', slowdowns.toSorted((a, b) => a - b)[slowdowns.length >> 1] as number, 2],
+  ['median join time relative to the baseline', slowdowns.toSorted((a, b) => a - b)[slowdowns.length >> 1] as number, 2],
 ];
 for (const [what, value, most] of figures)
-  console.log(`${value <= most ? 'ok  ' : 'FAIL'} ${what}: ${value.toFixed(2)}, at most ${most}`);
-console.log(`${(await report())[0]?.lost} datagrams were lost in full sockets of this machine`);
+  console.log(`${value <= most ? 'ok  ' : 'FAIL'} ${what}: ${value.toFixed(2)} (limit ${most})`);
+console.log(`${(await report())[0]?.lost} datagrams were dropped because a receive buffer was full`);
 await Promise.all(nodes.map((node) => node.stop()));
 process.exit(figures.every(([, value, most]) => value <= most) ? 0 : 1);

@@ -19,21 +19,21 @@ const { values } = parseArgs({
 const names = values.only?.split(',');
 const unknown = names?.find((name) => !MEASUREMENTS.some((each) => each.name === name));
 if (unknown !== undefined) {
-  console.error(`there is no measurement "${unknown}"; there are: ${MEASUREMENTS.map(({ name }) => name).join(', ')}`);
+  console.error(`invalid --only value "${unknown}": must be one of ${MEASUREMENTS.map(({ name }) => name).join(', ')}`);
   process.exit(2);
 }
 if (values.reps !== undefined && !/^[1-9]\d*$/.test(values.reps)) {
-  console.error(`--reps=${values.reps}: give a whole number from 1`);
+  console.error(`invalid --reps value "${values.reps}": must be a positive integer`);
   process.exit(2);
 }
 
 const sections: Section[] = [];
 for (const measurement of MEASUREMENTS) {
   if (names?.includes(measurement.name) === false) continue;
-  const { name, about } = measurement;
+  const { name, description: about } = measurement;
   const lack = measurement.lacks?.();
   if (lack !== undefined) {
-    console.error(`${name}: left out, ${lack}`);
+    console.error(`${name}: skipped because ${lack}`);
     continue;
   }
   const repetitions = values.reps === undefined ? measurement.repetitions : Number(values.reps);
@@ -48,11 +48,11 @@ if (values.write || (names === undefined && values.reps === undefined && !values
 
 const failed = sections
   .flatMap(({ results }) => results)
-  .filter(({ verdict }) => verdict === 'short' || verdict === 'void');
+  .filter(({ verdict }) => verdict === 'missed' || verdict === 'invalid');
 for (const each of failed) console.log(complaint(each));
 process.exit(values.check && failed.length > 0 ? 1 : 0);
 
 function complaint({ id, about, verdict, median, threshold }: RowResult): string {
-  if (verdict === 'void') return `void: ${id} (${about}): the kernel lost datagrams in every try`;
-  return `short: ${id} (${about}): ${median} instead of ${JSON.stringify(threshold)}`;
+  if (verdict === 'invalid') return `invalid: ${id} (${about}): the kernel dropped datagrams in every attempt`;
+  return `missed: ${id} (${about}): median ${median}, threshold ${JSON.stringify(threshold)}`;
 }

@@ -10,7 +10,7 @@ import { requirePositiveInteger } from '../scripts/lib/arguments.mjs';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
 const [program, args] = process.argv[2] === 'fuzz' ? ['fuzz', process.argv.slice(3)] : ['main', process.argv.slice(2)];
-// With an invalid count the fuzzer would send no datagrams and pass.
+// With an invalid count, the fuzzer would send no datagrams and pass.
 if (program === 'fuzz' && args[0] !== undefined) requirePositiveInteger('DATAGRAMS', args[0]);
 const outdir = `${root}.cache/${program === 'fuzz' ? 'fuzz' : 'bench'}`;
 rmSync(outdir, { recursive: true, force: true });

@@ -1,7 +1,7 @@
 version: v2
 lint:
   use: [STANDARD]
-  # Other people's files, served by reflection so that a client can read health, reflection and error details without files.
+  # Third-party definitions of health checks, reflection and error details, which server reflection also serves.
   ignore: [google, grpc]
 breaking:
   use: [FILE]

@@ -39,7 +39,7 @@ export interface Measurement {
 /** Returns a job's metric from a round. Throws if the metric is missing, so that a typo does not become NaN. */
 export function figure(round: Round, job: string, name: string): number {
   const value = round[job]?.[name];
-  if (value === undefined) throw new Error(`job ${job} told no figure ${name}`);
+  if (value === undefined) throw new Error(`job "${job}" did not report the metric "${name}"`);
   return value;
 }
 
@@ -75,7 +75,7 @@ export function ratioOfTurns(
     TURNS.reduce((all, turn) => all + figure(round, of + turn, name), 0);
   return {
     id,
-    about: `${about}, over three turns`,
+    about: `${about} (three passes)`,
     unit: '×',
     value: (round) => sum(round, job) / sum(round, yardstick),
   };

@@ -40,7 +40,7 @@ export class Worker {
       const onMessage = ({ value, error }: WorkerReply): void =>
         done(() => (error === undefined ? resolve(value as T) : reject(new Error(`${question}: ${error}`))));
       const onExit = (code: number | null): void =>
-        done(() => reject(new Error(`${question}: the process ended with ${code}`)));
+        done(() => reject(new Error(`${question}: the worker exited with status ${code}`)));
       this.child.on('message', onMessage);
       this.child.on('exit', onExit);
       this.child.send({ question, facts });

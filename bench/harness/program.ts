@@ -12,7 +12,7 @@ export async function timeToExit(args: readonly string[]): Promise<number> {
   const child = spawn(process.execPath, args, { stdio: 'ignore' });
   const code = await new Promise<number | null>((resolve) => child.once('exit', resolve));
   const milliseconds = performance.now() - start;
-  if (code !== 0) throw new Error(`node ${args.join(' ')} ended with ${code}`);
+  if (code !== 0) throw new Error(`node ${args.join(' ')} exited with status ${code}`);
   return milliseconds;
 }
 
@@ -52,15 +52,15 @@ export async function startNetworkServer(): Promise<{ readonly url: string; stop
   const child = spawn(process.execPath, program('network', 'serve', '--port=0', '--ready'), {
     stdio: ['ignore', 'pipe', 'inherit'],
   });
-  const { webUrl: page } = JSON.parse(await firstLine(child, child.stdout)) as { readonly webUrl: string };
-  return { url: `${page}/`, stop: () => stop(child) };
+  const { webUrl } = JSON.parse(await firstLine(child, child.stdout)) as { readonly webUrl: string };
+  return { url: `${webUrl}/`, stop: () => stop(child) };
 }
 
 /** Resolves to the first line of `input`. Rejects if the process exits before printing a line. */
 function firstLine(child: ChildProcess, input: Readable): Promise<string> {
   return new Promise<string>((resolve, reject) => {
     createInterface({ input }).once('line', resolve);
-    child.once('exit', (code) => reject(new Error(`the program ended with ${code}`)));
+    child.once('exit', (code) => reject(new Error(`peerster exited with status ${code} before it was ready`)));
   });
 }
 

@@ -40,7 +40,7 @@ export function writeJson(sections: readonly Section[]): string {
 export function writeDocs(sections: readonly Section[]): void {
   const text = readFileSync(DOCS, 'utf8');
   const [begin, end] = [text.indexOf(BEGIN) + BEGIN.length, text.indexOf(END)];
-  if (!text.includes(BEGIN) || end < begin) throw new Error(`${DOCS} has no place for the tables: ${BEGIN} … ${END}`);
+  if (!text.includes(BEGIN) || end < begin) throw new Error(`${DOCS} must contain the markers ${BEGIN} and ${END}`);
   const tables = new Map(
     text
       .slice(begin, end)
@@ -61,5 +61,5 @@ function formatSection(section: Section): string {
 }
 
 export function describe({ about, repetitions }: Section): string {
-  return `${about}. Medians and spread of ${repetitions} rounds.`;
+  return `${about}. ${repetitions === 1 ? 'One round' : `Median and range of ${repetitions} rounds`}.`;
 }

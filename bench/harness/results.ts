@@ -16,7 +16,7 @@ export interface RowResult extends Distribution {
    * Whether the median meets the threshold. The verdict is `invalid` if the kernel dropped datagrams in every attempt
    * of a job that the row uses, and `informational` if the row has no threshold.
    */
-  readonly verdict: 'ok' | 'short' | 'void' | 'for orientation';
+  readonly verdict: 'ok' | 'missed' | 'invalid' | 'informational';
 }
 
 export function resultsOf({ rows }: Measurement, { rounds, voidJobs }: Rounds): RowResult[] {
@@ -26,12 +26,12 @@ export function resultsOf({ rows }: Measurement, { rounds, voidJobs }: Rounds): 
     const found = distribution(values);
     const lost = jobsReadBy(row, rounds[0] as Round).some((job) => voidJobs.has(job));
     const verdict = lost
-      ? 'void'
+      ? 'invalid'
       : threshold === undefined
-        ? 'for orientation'
+        ? 'informational'
         : meets(threshold, found.median)
           ? 'ok'
-          : 'short';
+          : 'missed';
     return { id: row.id, about: row.about, unit: row.unit, values, threshold, ...found, verdict };
   });
 }

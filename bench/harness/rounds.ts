@@ -43,7 +43,7 @@ async function runJob(job: Job, log: (line: string) => void): Promise<{ figures:
     const figures = await job.run();
     const lost = (receiveBufferErrorCount() ?? 0) - before;
     if (lost === 0 || job.hasNoDatagrams) return { figures, lost: false };
-    log(`  ${job.name}: void, RcvbufErrors moved by ${lost}${tries < MAX_TRIES ? '; repeated' : ''}`);
+    log(`  ${job.name}: invalid run, RcvbufErrors increased by ${lost}${tries < MAX_TRIES ? '; retrying' : ''}`);
     if (tries === MAX_TRIES) return { figures, lost: true };
   }
 }

@@ -10,9 +10,9 @@ export function formatTable(results: readonly RowResult[]): string {
     withUnit(result.median, result.unit),
     `${formatNumber(result.min)}..${formatNumber(result.max)}`,
     formatThreshold(result),
-    result.verdict === 'for orientation' ? '' : result.verdict,
+    result.verdict === 'informational' ? '' : result.verdict,
   ]);
-  return alignTable([['what', 'median', 'min..max', 'wanted', ''], ...rows]);
+  return alignTable([['metric', 'median', 'min..max', 'threshold', ''], ...rows]);
 }
 
 function alignTable(rows: readonly string[][]): string {

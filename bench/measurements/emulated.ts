@@ -27,14 +27,14 @@ const emulate = (question: 'warm' | 'cold' | 'small', facts: object): Promise<Fi
 /** The baseline runs again for each network size, because the machine's speed changes over time. */
 const jobs: readonly Job[] = [
   ...SIZES.flatMap((nodes): Job[] => [
-    { name: `loop.${nodes}`, run: () => askOnce('agenda-loop', 'run', { nodes }) },
+    { name: `loop.${nodes}`, run: () => askOnce('event-loop', 'run', { nodes }) },
     ...(Object.keys(WAYS) as Way[]).map((way) => ({
       name: `${way}.${nodes}`,
       run: () => emulate('warm', { nodes, rumors: 1, encoded: WAYS[way] }),
     })),
   ]),
   ...byTurns(
-    { name: 'loop.100', run: () => askOnce('agenda-loop', 'run', { nodes: 100, rumors: 10 }) },
+    { name: 'loop.100', run: () => askOnce('event-loop', 'run', { nodes: 100, rumors: 10 }) },
     { name: 'small', run: () => emulate('small', { runs: 200 }) },
   ),
   ...CROWDS.map(({ nodes, rumors }) => ({
@@ -45,27 +45,27 @@ const jobs: readonly Job[] = [
 
 function rowsOf(way: Way, nodes: number): Row[] {
   const job = `${way}.${nodes}`;
-  const about = `${nodes.toLocaleString('en-GB')} nodes, packets ${way === 'objects' ? 'handed over' : 'encoded and decoded'}`;
+  const about = `${nodes.toLocaleString('en-GB')} nodes, packets ${way === 'objects' ? 'passed as objects' : 'encoded and decoded'}`;
   return [
-    ratioRow(`emulated.${job}.ratio`, `${about}: events/s of the bare loop's`, 'eventsPerSecond', [
+    ratioRow(`emulated.${job}.ratio`, `${about}: event rate ÷ baseline`, 'eventsPerSecond', [
       job,
       `loop.${nodes}`,
     ]),
-    figureRow(`emulated.${job}.events`, `${about}: events of a run`, 'events', [job, 'events']),
-    figureRow(`emulated.${job}.rate`, `${about}: events`, '/s', [job, 'eventsPerSecond']),
+    figureRow(`emulated.${job}.events`, `${about}: events per run`, 'events', [job, 'events']),
+    figureRow(`emulated.${job}.rate`, `${about}: event rate`, '/s', [job, 'eventsPerSecond']),
     figureRow(`emulated.${job}.bytes`, `${about}: memory`, 'bytes/node', [job, 'bytesPerNode']),
-    figureRow(`emulated.${job}.missing`, `${about}: not reached`, 'of all', [job, 'missing']),
+    figureRow(`emulated.${job}.missing`, `${about}: undelivered fraction`, '', [job, 'missing']),
   ];
 }
 
 export const emulated: Measurement = {
   name: 'emulated',
-  about: 'One rumor in a random 8-regular graph in virtual time, beside a binary heap of events without a protocol',
+  about: 'One rumor in an emulated random 8-regular graph. The baseline is a discrete-event loop without a protocol',
   repetitions: 3,
   jobs,
   rows: [
     ...SIZES.map((nodes) =>
-      figureRow(`emulated.loop.${nodes}`, `the bare loop, ${nodes.toLocaleString('en-GB')} nodes`, '/s', [
+      figureRow(`emulated.loop.${nodes}`, `baseline event rate, ${nodes.toLocaleString('en-GB')} nodes`, '/s', [
         `loop.${nodes}`,
         'eventsPerSecond',
       ]),
@@ -73,15 +73,15 @@ export const emulated: Measurement = {
     ...SIZES.flatMap((nodes) => (Object.keys(WAYS) as Way[]).flatMap((way) => rowsOf(way, nodes))),
     ratioOfTurns(
       'emulated.small.ratio',
-      "100 nodes, ten texts by mongering, set-up and report included: datagrams/s of the bare loop's",
+      "100 nodes, 10 messages, mongering, with setup and report: datagram rate ÷ baseline",
       'eventsPerSecond',
       ['small', 'loop.100'],
     ),
-    figureRow('emulated.small.runs', 'of these', 'runs/min', ['small', 'runsPerMinute']),
+    figureRow('emulated.small.runs', '100 nodes: run rate', 'runs/min', ['small', 'runsPerMinute']),
     ...CROWDS.map(({ nodes, rumors }) =>
       figureRow(
         `emulated.crowd.${nodes}.seconds`,
-        `${nodes.toLocaleString('en-GB')} nodes, ${rumors} rumors of ${rumors} nodes, set-up included`,
+        `${nodes.toLocaleString('en-GB')} nodes, ${rumors} rumors from ${rumors} origins: total time with setup`,
         's',
         [`crowd.${nodes}`, 'seconds'],
       ),

@@ -76,8 +76,8 @@ const nodes = (relays: number) => (): Promise<Figures> =>
       line.push(node);
     }
     const [source, getter] = [line[0], line.at(-1)] as [Worker, Worker];
-    await source.ask('meet', { name: `n${relays + 1}` });
-    await getter.ask('meet', { name: 'n0' });
+    await source.ask('waitForRoute', { name: `n${relays + 1}` });
+    await getter.ask('waitForRoute', { name: 'n0' });
     const fetch = async (path: string): Promise<Fetched> => {
       const { metahash } = await source.ask<{ metahash: string }>('share', { path });
       touchMemory(directory);
@@ -102,23 +102,23 @@ const nodes = (relays: number) => (): Promise<Figures> =>
 function rowsOf(way: string, about: string): Row[] {
   const [ours, yardstick] = [way, `bare-${way}`];
   return [
-    ratioRow(`files.${way}.ratio`, `${about}: ÷ the bare path's`, 'rate', [ours, yardstick]),
-    figureRow(`files.${way}.rate`, about, 'MB/s', [ours, 'rate']),
-    figureRow(`files.${way}.first`, `${about}: the first file of a new process`, 'MB/s', [ours, 'firstRate']),
-    figureRow(`files.bare-${way}.rate`, `the bare path, ${way}`, 'MB/s', [yardstick, 'rate']),
-    figureRow(`files.${way}.grown`, `${about}: growth of the downloader by the first file, resident`, 'MB', [
+    ratioRow(`files.${way}.ratio`, `${about}: throughput ÷ baseline`, 'rate', [ours, yardstick]),
+    figureRow(`files.${way}.rate`, `${about}: throughput`, 'MB/s', [ours, 'rate']),
+    figureRow(`files.${way}.first`, `${about}: throughput for a process's first file`, 'MB/s', [ours, 'firstRate']),
+    figureRow(`files.bare-${way}.rate`, `${about}: baseline throughput`, 'MB/s', [yardstick, 'rate']),
+    figureRow(`files.${way}.grown`, `${about}: downloader RSS growth after one file`, 'MB', [
       ours,
       'grown',
     ]),
-    figureRow(`files.${way}.grown.in-all`, `${about}: the same by all five files`, 'MB', [ours, 'grownInAll']),
-    figureRow(`files.${way}.wrong`, `${about}: files with other bytes`, 'files', [ours, 'wrong']),
+    figureRow(`files.${way}.grown.in-all`, `${about}: downloader RSS growth after five files`, 'MB', [ours, 'grownInAll']),
+    figureRow(`files.${way}.wrong`, `${about}: corrupted files`, 'files', [ours, 'wrong']),
   ];
 }
 
 export const files: Measurement = {
   name: 'files',
   about:
-    'A download of 64 MiB on loopback, each node a process, beside the bare path (read, SHA-256 of 8 KiB, datagrams both ways, write) in as many processes with the same window',
+    'A 64 MiB download over loopback, with one process per node. The baseline only reads, sends, hashes and writes 8 KiB chunks, with the same processes and window',
   repetitions: 5,
   jobs: [
     { name: 'bare-direct', run: bare(0) },
@@ -126,5 +126,5 @@ export const files: Measurement = {
     { name: 'bare-relay', run: bare(1) },
     { name: 'relay', run: nodes(1) },
   ],
-  rows: [...rowsOf('direct', 'from a neighbor'), ...rowsOf('relay', 'over one relay')],
+  rows: [...rowsOf('direct', 'from a neighbor'), ...rowsOf('relay', 'through one relay')],
 };

@@ -13,8 +13,8 @@ import { askOnce } from '../harness/process.js';
 
 /** The node configurations to compare. Signatures and the tree strategy require the protocol extensions. */
 const NETWORKS = {
-  plain: { about: 'plain wire', extensions: 0, strategy: 'mongering' },
-  extension: { about: 'extension wire', extensions: 1, strategy: 'mongering' },
+  plain: { about: 'no extensions', extensions: 0, strategy: 'mongering' },
+  extension: { about: 'extensions', extensions: 1, strategy: 'mongering' },
   signed: { about: 'signed', extensions: 1, signatures: 1, strategy: 'mongering' },
   keys: { about: 'signed with -sign-key', extensions: 1, signatures: 1, keepsKeys: true, strategy: 'mongering' },
   tree: { about: 'tree', extensions: 1, strategy: 'tree' },
@@ -55,26 +55,30 @@ function jobsOf(situation: Situation): Job[] {
   ];
 }
 
+function formatOrigins(count: number): string {
+  return count === 1 ? '1 origin' : `${count} origins`;
+}
+
 function rowsOf(network: Network, { name, topology, origins, lines }: Situation): Row[] {
   const job = `${network}.${name}`;
   const id = `gossip.${job}`;
-  const about = `${NETWORKS[network].about}, ${topology}, from ${origins}${lines ? ', lines to a file' : ''}`;
+  const about = `${NETWORKS[network].about}, ${topology}, ${formatOrigins(origins)}${lines ? ', output to a file' : ''}`;
   return [
     {
       id: `${id}.ratio`,
-      about: `${about}: deliveries/s ÷ the loop's packets/s`,
+      about: `${about}: delivery rate ÷ baseline`,
       unit: '×',
       value: (round) => figure(round, job, 'deliveriesPerSecond') / figure(round, `loop.${name}`, 'packetsPerSecond'),
     },
     {
       id: `${id}.first`,
-      about: `${about}: the same for the first burst`,
+      about: `${about}: first burst ÷ baseline`,
       unit: '×',
       value: (round) => figure(round, job, 'firstPerSecond') / figure(round, `loop.${name}`, 'packetsPerSecond'),
     },
     figureRow(`${id}.packets`, `${about}: datagrams`, '/delivery', [job, 'packetsPerDelivery']),
     figureRow(`${id}.cpu`, `${about}: CPU`, 'µs/delivery', [job, 'cpuPerDelivery']),
-    figureRow(`${id}.rate`, `${about}: deliveries`, '/s', [job, 'deliveriesPerSecond']),
+    figureRow(`${id}.rate`, `${about}: delivery rate`, '/s', [job, 'deliveriesPerSecond']),
     figureRow(`${id}.missing`, `${about}: missing`, 'messages', [job, 'missing']),
   ];
 }
@@ -82,7 +86,7 @@ function rowsOf(network: Network, { name, topology, origins, lines }: Situation)
 function comparisonOf(network: 'tree' | 'signed' | 'keys', { name, topology, origins }: Situation): Row {
   return ratioRow(
     `gossip.${network}.${name}.speed`,
-    `${NETWORKS[network].about}, ${topology}, from ${origins}: deliveries/s ÷ those of mongering on the extension wire`,
+    `${NETWORKS[network].about}, ${topology}, ${formatOrigins(origins)}: delivery rate ÷ unsigned mongering with extensions`,
     'deliveriesPerSecond',
     [`${network}.${name}`, `extension.${name}`],
   );
@@ -91,11 +95,11 @@ function comparisonOf(network: 'tree' | 'signed' | 'keys', { name, topology, ori
 export const gossip: Measurement = {
   name: 'gossip',
   about:
-    '10,000 messages of 100 bytes, published at once, until each of ten nodes in one process has them all; the second such burst',
+    'A burst of 10,000 messages of 100 bytes, delivered to ten nodes in one process after one warm-up burst',
   repetitions: 5,
   jobs: SITUATIONS.flatMap(jobsOf),
   rows: [
-    figureRow('gossip.loop', 'the bare dgram loop, both ends in one process', 'packets/s', [
+    figureRow('gossip.loop', 'baseline: a dgram loop with both ends in one process', 'packets/s', [
       `loop.${SITUATIONS[0]?.name}`,
       'packetsPerSecond',
     ]),

@@ -6,7 +6,8 @@ import { askOnce } from '../harness/process.js';
 const NETWORKS = ['ring', 'regular:4'].flatMap((topology) =>
   [0, 1].map((extensions) => {
     const wire = extensions === 0 ? 'plain' : 'extension';
-    return { name: `${wire}.${topology.replace(':', '')}`, about: `${wire} wire, ${topology}`, topology, extensions };
+    const about = `${extensions === 0 ? 'no extensions' : 'extensions'}, ${topology}`;
+    return { name: `${wire}.${topology.replace(':', '')}`, about, topology, extensions };
   }),
 );
 
@@ -27,11 +28,11 @@ const job: Job = {
 
 export const inSync: Measurement = {
   name: 'in-sync',
-  about: 'Datagrams sent while ten nodes have everything and nobody publishes, over 10 s',
+  about: 'Datagram rate in a converged, idle network of ten nodes over 10 s',
   repetitions: 3,
   jobs: [job],
   rows: NETWORKS.flatMap(({ name, about }): Row[] => [
-    figureRow(`in-sync.${name}.busiest`, `${about}: of the busiest node`, '/s', [job.name, `${name}.busiest`]),
-    figureRow(`in-sync.${name}.mean`, `${about}: a node on average`, '/s', [job.name, `${name}.mean`]),
+    figureRow(`in-sync.${name}.busiest`, `${about}: busiest node`, '/s', [job.name, `${name}.busiest`]),
+    figureRow(`in-sync.${name}.mean`, `${about}: mean per node`, '/s', [job.name, `${name}.mean`]),
   ]),
 };

@@ -46,12 +46,12 @@ function timesOf(program: Program, nodes: number): Row[] {
   const job = `${nodes}.${program}`;
   const row = (name: string, about: string): Row =>
     figureRow(`latency.${job}.${name}`, `${nodes} nodes, ${program}: ${about}`, 'ms', [job, name]);
-  return [row('median', 'median'), row('p99', '99th percentile'), row('first', 'the first text of a node, median')];
+  return [row('median', 'median'), row('p99', '99th percentile'), row('first', 'median for an origin's first message')];
 }
 
 function ratiosOf(nodes: number): Row[] {
   const row = (yardstick: Program, name: string, about: string, ratio = ratioRow): Row =>
-    ratio(`latency.${nodes}.tree.${yardstick}-${name}-ratio`, `${nodes} nodes, tree: ${about} ÷ ${yardstick}'s`, name, [
+    ratio(`latency.${nodes}.tree.${yardstick}-${name}-ratio`, `${nodes} nodes, tree: ${about} ÷ ${yardstick}`, name, [
       `${nodes}.tree`,
       `${nodes}.${yardstick}`,
     ]);
@@ -72,13 +72,13 @@ function datagramsOf(program: Program, nodes: number): Row {
 /** Installs js-libp2p if it is missing. Returns an error message if the installation fails. */
 function lacks(): string | undefined {
   const { status } = spawnSync(process.execPath, ['scripts/build/install.mjs', 'run', GOSSIPSUB], { stdio: 'inherit' });
-  return status === 0 ? undefined : `the packages of ${GOSSIPSUB} could not be installed`;
+  return status === 0 ? undefined : `the dependencies of ${GOSSIPSUB} could not be installed`;
 }
 
 export const latency: Measurement = {
   name: 'latency',
   about:
-    '1,000 texts of 100 bytes, one at a time and in turn from all nodes of one process in a random 4-regular graph: from publication until the last node has it',
+    'Time from publication to the last delivery in a random 4-regular graph in one process, for 1,000 messages of 100 bytes sent one at a time',
   repetitions: 3,
   lacks,
   jobs: NETWORKS.flatMap(({ nodes, programs }) => jobsOf(nodes, programs)),

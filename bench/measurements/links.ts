@@ -7,7 +7,7 @@ const FACTS = { packets: 100_000, rate: 5_000, loss: 0.2, delay: { min: 5, max: 
 
 const JOBS: readonly Job[] = [
   { name: 'relay', run: () => askOnce('links', 'relay', FACTS) },
-  { name: 'sleeper', run: () => askOnce('links', 'sleeper', { naps: 5_000 }) },
+  { name: 'sleeper', run: () => askOnce('links', 'sleeper', { sleeps: 5_000 }) },
 ];
 
 function rowsOf(job: string, about: string): Row[] {
@@ -16,7 +16,7 @@ function rowsOf(job: string, about: string): Row[] {
     figureRow(`links.${job}.p99`, `${about}: 99th percentile`, 'ms', [job, 'p99']),
     {
       id: `links.${job}.within`,
-      about: `${about}: at most 2 ms`,
+      about: `${about}: within 2 ms`,
       unit: '%',
       value: (round) => 100 * figure(round, job, 'within'),
     },
@@ -26,21 +26,21 @@ function rowsOf(job: string, about: string): Row[] {
 export const links: Measurement = {
   name: 'links',
   about:
-    '100,000 datagrams over one link of the relay, 5,000 a second, asked to take 5 to 60 ms and to get lost with probability 0.2',
+    '100,000 datagrams at 5,000 per second over a proxied link with a delay of 5 to 60 ms and 20% packet loss',
   repetitions: 3,
   jobs: JOBS,
   rows: [
-    ...rowsOf('relay', 'later than asked'),
-    ...rowsOf('sleeper', 'a process that sleeps for 1 ms wakes up too late'),
+    ...rowsOf('relay', 'delivery lateness'),
+    ...rowsOf('sleeper', 'baseline lateness of a 1 ms sleep'),
     {
       id: 'links.loss',
-      about: 'loss, measured minus asked',
+      about: 'deviation from the configured loss rate',
       unit: 'points',
       value: (round) => Math.abs(100 * (figure(round, 'relay', 'lost') - FACTS.loss)),
     },
     {
       id: 'links.arrived',
-      about: 'of those not to be lost, arrived',
+      about: 'delivery rate of datagrams not selected for loss',
       unit: '%',
       value: (round) => 100 * figure(round, 'relay', 'arrived'),
     },

@@ -32,17 +32,17 @@ async function timeToReady(directory: string): Promise<number> {
 const appendRows = (writers: number): Row[] => [
   ratioRow(
     `log.append.${writers}.ratio`,
-    `messages of 150 bytes, ${writers} writers that wait each until its own is synced: ÷ the bare loop's`,
+    `synced 150-byte appends, concurrency ${writers}: rate ÷ baseline`,
     'rate',
     [`append-${writers}`, `bare-${writers}`],
   ),
-  figureRow(`log.append.${writers}.rate`, `messages a second, ${writers} writers`, '/s', [`append-${writers}`, 'rate']),
+  figureRow(`log.append.${writers}.rate`, `synced 150-byte appends, concurrency ${writers}: rate`, '/s', [`append-${writers}`, 'rate']),
 ];
 
 /** Compares the on-disk log with a loop that only writes and syncs the same number of bytes. */
 export const log: Measurement = {
   name: 'log',
-  about: 'The log on disk (src/node/storage/log), against a loop of write and fdatasync with nothing around it.',
+  about: 'The on-disk log (src/node/storage/log). The baseline is a plain write and fdatasync loop',
   repetitions: 5,
   jobs: [
     ...WRITERS.flatMap((writers) => [
@@ -60,17 +60,17 @@ export const log: Measurement = {
   ],
   rows: [
     ...WRITERS.flatMap(appendRows),
-    figureRow('log.open.seconds', 'opening a log of a million messages', 's', ['open', 'seconds']),
-    figureRow('log.ready.seconds', '`peerster node` with that log, to its ready line', 's', ['ready', 'seconds']),
+    figureRow('log.open.seconds', 'time to open a log with a million messages', 's', ['open', 'seconds']),
+    figureRow('log.ready.seconds', 'time until `peerster node` is ready with that log', 's', ['ready', 'seconds']),
     {
       id: 'log.ready.ratio',
-      about: 'the same ÷ that of a node with an empty log',
+      about: 'time until ready ÷ time with an empty log',
       unit: '×',
       value: (round) => figure(round, 'ready', 'seconds') / figure(round, 'ready', 'secondsWithout'),
     },
     {
       id: 'log.open.missing',
-      about: 'messages that are not there then',
+      about: 'messages missing after reopening',
       unit: '',
       value: (round) => MILLION - figure(round, 'open', 'messages'),
     },

@@ -20,7 +20,7 @@ const resident = (nodes: number) => (): Promise<Figures> => askOnce('memory', 'r
 
 export const memory: Measurement = {
   name: 'memory',
-  about: 'Memory of nodes to which nothing happens',
+  about: 'Memory use of idle nodes',
   repetitions: 3,
   jobs: [
     { name: 'idle', run: () => askOnce('memory', 'idle', { count: 20_000 }, ['--expose-gc']) },
@@ -29,19 +29,19 @@ export const memory: Measurement = {
     { name: 'process', run: ownProcess },
   ],
   rows: [
-    figureRow('memory.idle-core', 'an idle node of the core with four peers, one of 20,000', 'bytes', [
+    figureRow('memory.idle-core', 'core node with four peers, mean of 20,000', 'bytes', [
       'idle',
       'bytes',
     ]),
     {
       id: 'memory.in-one-process',
-      about: `resident, each further node with its sockets and API, in one process of ${MANY}`,
+      about: `RSS per additional node with sockets and API, ${MANY} nodes in one process`,
       unit: 'MB',
       value: (round) => (figure(round, 'many', 'bytes') - figure(round, 'one', 'bytes')) / (MANY - 1) / 1e6,
     },
     {
       id: 'memory.process',
-      about: 'resident, a process of its own: `peerster node`',
+      about: 'RSS of a `peerster node` process',
       unit: 'MB',
       value: (round) => figure(round, 'process', 'bytes') / 1e6,
     },

@@ -8,15 +8,15 @@ const LOSSES = [0, 0.05];
 
 function rowsOf(loss: number): Row[] {
   const job = `million.${loss}`;
-  const about = loss === 0 ? 'nothing lost' : `${loss * 100}% of the datagrams lost`;
+  const about = loss === 0 ? 'no packet loss' : `${loss * 100}% packet loss`;
   const row = (name: string, what: string, unit: string): Row =>
     figureRow(`${job}.${name}`, `${about}: ${what}`, unit, [job, name]);
   return [
-    row('seconds', 'from the start of the process to its end', 's'),
+    row('seconds', 'total time', 's'),
     row('cpuSeconds', 'CPU', 's'),
-    row('mebibytes', 'memory of the process at most', 'MiB'),
+    row('mebibytes', 'peak RSS', 'MiB'),
     row('datagrams', 'datagrams', 'datagrams'),
-    row('missing', 'not reached', 'of all'),
+    row('missing', 'undelivered fraction', ''),
   ];
 }
 

@@ -6,11 +6,11 @@ import { askOnce } from '../harness/process.js';
 export const minute: Measurement = {
   name: 'minute',
   about:
-    'Ten emulated nodes in a ring, a text of each, a minute of virtual time and a look at what is lacking, over the API in a new process',
+    'A test that uses the API to create a ring of ten emulated nodes, publish one message per node, advance one minute and check delivery',
   repetitions: 5,
-  jobs: [{ name: 'play', run: () => askOnce('minute', 'run', { nodes: 10, minutes: 1 }) }],
+  jobs: [{ name: 'test', run: () => askOnce('minute', 'run', { nodes: 10, minutes: 1 }) }],
   rows: [
-    figureRow('minute.seconds', 'from the first call to the last', 's', ['play', 'seconds']),
-    figureRow('minute.missing', 'rumors lacking at the end', 'rumors', ['play', 'missing']),
+    figureRow('minute.seconds', 'time from the first call to the last', 's', ['test', 'seconds']),
+    figureRow('minute.missing', 'rumors missing at the end', 'rumors', ['test', 'missing']),
   ],
 };

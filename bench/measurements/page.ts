@@ -22,30 +22,30 @@ const job = (name: string, load: object): Job => ({
 export const page: Measurement = {
   name: 'page',
   about:
-    'The web page in Chromium, with a network of 1,000 nodes and 10,000 datagrams under way in which the same happens all the time; to open it, one of 100 nodes',
+    'The web UI in Chromium, showing 1,000 nodes with a steady 10,000 datagrams in flight. The opening time uses 100 nodes',
   repetitions: 5,
   lacks,
   jobs: [job('frames', LARGE), job('scrub', LARGE), job('opening', { nodes: 100 })],
   rows: [
-    figureRow('page.script.median', 'script for a frame, processor time: median', 'ms', ['frames', 'median']),
-    figureRow('page.script.most', 'script for a frame, processor time: 95th percentile', 'ms', ['frames', 'most']),
-    figureRow('page.scrub', 'from a press on the time line to the picture of that time', 'ms', [
+    figureRow('page.script.median', 'script CPU time per frame: median', 'ms', ['frames', 'median']),
+    figureRow('page.script.most', 'script CPU time per frame: 95th percentile', 'ms', ['frames', 'p95']),
+    figureRow('page.scrub', 'time from a click on the timeline to the updated graph', 'ms', [
       'scrub',
       'milliseconds',
     ]),
-    figureRow('page.opening', 'from opening the page to the first movement', 'ms', ['opening', 'milliseconds']),
+    figureRow('page.opening', 'time from opening the page to the first animation', 'ms', ['opening', 'milliseconds']),
   ],
 };
 
 export const pageMemory: Measurement = {
   name: 'page-memory',
   about:
-    'The web page with a network of 100 nodes that sends 1,000 datagrams a second, for ten minutes: memory after a collection each minute',
+    'Memory use of the web UI over ten minutes with 100 nodes and 1,000 datagrams per second, sampled every minute after garbage collection',
   repetitions: 1,
   lacks,
   jobs: [job('memory', SMALL)],
   rows: [
-    figureRow('page-memory.first', 'after the first minute', 'MB', ['memory', 'megabytes']),
-    figureRow('page-memory.growth', 'growth after that, at most', 'MB', ['memory', 'growth']),
+    figureRow('page-memory.first', 'memory after the first minute', 'MB', ['memory', 'megabytes']),
+    figureRow('page-memory.growth', 'maximum growth after the first minute', 'MB', ['memory', 'growth']),
   ],
 };

@@ -54,7 +54,7 @@ const deliveries = (round: Round, place: Place): number => figure(round, `gossip
 /** Compares an on-disk log with an in-memory log, and replicated sends with unreplicated sends. */
 export const saved: Measurement = {
   name: 'saved',
-  about: 'a node whose log is on disk (-data, -sync=always) beside one whose log is in memory',
+  about: 'Nodes with an on-disk log (-data, -sync=always). The baseline is an in-memory log',
   repetitions: 5,
   jobs: [
     { name: 'calls', run: callBoth },
@@ -64,29 +64,29 @@ export const saved: Measurement = {
   rows: [
     {
       id: 'saved.send.ratio',
-      about: `SendMessage of 100 bytes, ${IN_FLIGHT} in flight: calls/s on disk ÷ in memory`,
+      about: `SendMessage of 100 bytes, ${IN_FLIGHT} in flight: call rate on disk ÷ in memory`,
       unit: '×',
       value: (round) => figure(round, 'calls', 'disk') / figure(round, 'calls', 'memory'),
     },
-    figureRow('saved.send.rate', 'the same on disk: calls', '/s', ['calls', 'disk']),
+    figureRow('saved.send.rate', 'SendMessage on disk: call rate', '/s', ['calls', 'disk']),
     {
       id: 'saved.copies.ratio',
-      about: `SendMessage at the first of three nodes, ${IN_FLIGHT} in flight: calls/s with minReplicas: 2 ÷ without`,
+      about: `SendMessage with three nodes, ${IN_FLIGHT} in flight: call rate with two replicas ÷ one`,
       unit: '×',
       value: (round) => figure(round, 'copies', 'copied') / figure(round, 'copies', 'plain'),
     },
     {
       id: 'saved.gossip.ratio',
-      about: 'bursts of 10,000 messages of ten nodes in a ring, tree: deliveries/s on disk ÷ in memory',
+      about: 'bursts of 10,000 messages in a ten-node ring, tree: delivery rate on disk ÷ in memory',
       unit: '×',
       value: (round) => deliveries(round, 'disk') / deliveries(round, 'memory'),
     },
     {
       id: 'saved.gossip.rate',
-      about: 'the same on disk: deliveries',
+      about: 'bursts on disk: delivery rate',
       unit: '/s',
       value: (round) => deliveries(round, 'disk'),
     },
-    figureRow('saved.gossip.missing', 'the same on disk: missing', 'messages', ['gossip.disk', 'missing']),
+    figureRow('saved.gossip.missing', 'bursts on disk: missing', 'messages', ['gossip.disk', 'missing']),
   ],
 };

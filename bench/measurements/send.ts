@@ -17,11 +17,11 @@ const network = (nodes: number, extensions: number): object => ({
   seed: 5,
 });
 const SERVERS: Readonly<Record<string, Server>> = {
-  echo: { about: 'a bare nice-grpc echo', question: 'bare', facts: {} },
-  alone: { about: 'a node alone', question: 'node', facts: network(1, 1) },
-  plain: { about: 'a node and nine more in its process, plain wire', question: 'node', facts: network(10, 0) },
+  echo: { about: 'baseline (nice-grpc echo)', question: 'bare', facts: {} },
+  alone: { about: 'one node', question: 'node', facts: network(1, 1) },
+  plain: { about: 'ten nodes in one process, no extensions', question: 'node', facts: network(10, 0) },
   extension: {
-    about: 'a node and nine more in its process, with the extension',
+    about: 'ten nodes in one process, extensions',
     question: 'node',
     facts: network(10, 1),
   },
@@ -58,19 +58,19 @@ function rowsOf(name: string, { about }: Server, inFlight: number): Row[] {
   const read = (round: Round, what: string): number => figure(round, 'calls', what);
   const rate: Row = {
     id: `send.${id}.rate`,
-    about: `${of}: calls`,
+    about: `${of}: call rate`,
     unit: '/s',
     value: (round) => read(round, `${id}.rate`),
   };
   const cpu: Row = {
     id: `send.${id}.cpu`,
-    about: `${of}: CPU of the server`,
+    about: `${of}: server CPU`,
     unit: 'µs/call',
     value: (round) => read(round, `${id}.cpu`),
   };
   const ratio: Row = {
     id: `send.${id}.ratio`,
-    about: `${of}: calls/s ÷ the echo's`,
+    about: `${of}: call rate ÷ baseline`,
     unit: '×',
     value: (round) => read(round, `${id}.rate`) / read(round, `echo.${inFlight}.rate`),
   };
@@ -80,13 +80,13 @@ function rowsOf(name: string, { about }: Server, inFlight: number): Row[] {
 const spreading = (name: string): Row[] => [
   figureRow(
     `send.${name}.drain`,
-    `${SERVERS[name]?.about}, 128 in flight: until the others have all of it, at worst`,
+    `${SERVERS[name]?.about}, 128 in flight: maximum time to converge`,
     'ms',
     ['calls', `${name}.128.drain`],
   ),
   {
     id: `send.${name}.missing`,
-    about: `${SERVERS[name]?.about}: missing at the others`,
+    about: `${SERVERS[name]?.about}: missing on other nodes`,
     unit: 'messages',
     value: (round) =>
       IN_FLIGHT.reduce((sum, inFlight) => sum + figure(round, 'calls', `${name}.${inFlight}.missing`), 0),
@@ -95,7 +95,7 @@ const spreading = (name: string): Row[] => [
 
 export const send: Measurement = {
   name: 'send',
-  about: 'SendMessage of 100 bytes from a client in a process of its own',
+  about: 'SendMessage of 100 bytes from a client in a separate process',
   repetitions: 5,
   jobs: [{ name: 'calls', run }],
   rows: [

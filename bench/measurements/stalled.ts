@@ -31,29 +31,29 @@ async function pass(server: Worker): Promise<Figures> {
 function megabytes(round: Round): number {
   const beyond = Array.from({ length: STEPS }, (_, index) => {
     const bytes = (name: string): number => figure(round, name, `bytes.${index + 1}`);
-    return bytes('stalled') - bytes('nobody');
+    return bytes('stalled') - bytes('unwatched');
   });
   return Math.max(...beyond) / 1e6;
 }
 
 export const stalled: Measurement = {
   name: 'stalled',
-  about: 'A watcher that reads nothing while 100,000 messages pass, and then everything; looked at after every 10,000',
+  about: 'A watcher that stops reading while 100,000 messages are published, then catches up. Memory is sampled every 10,000 messages',
   repetitions: 3,
-  jobs: [job('nobody', 0), job('stalled', 1)],
+  jobs: [job('unwatched', 0), job('stalled', 1)],
   rows: [
     {
       id: 'stalled.megabytes',
-      about: 'memory that is alive beyond that of the same run without the watcher, at worst',
+      about: 'maximum extra live memory compared with no watcher',
       unit: 'MB',
       value: megabytes,
     },
-    figureRow('stalled.missing', 'missing when it has caught up', 'messages', ['stalled', 'missing']),
+    figureRow('stalled.missing', 'missing after the watcher catches up', 'messages', ['stalled', 'missing']),
     {
       id: 'stalled.log',
-      about: 'memory that is alive in that process after the last message, without the watcher',
+      about: 'live memory after the last message, with no watcher',
       unit: 'MB',
-      value: (round) => figure(round, 'nobody', `bytes.${STEPS}`) / 1e6,
+      value: (round) => figure(round, 'unwatched', `bytes.${STEPS}`) / 1e6,
     },
   ],
 };

@@ -23,13 +23,13 @@ const exit =
   async (): Promise<Figures> => ({ milliseconds: await timeToExit(args) });
 const COMMANDS = {
   help: '`peerster --help`',
-  client: '`peerster client -msg=…` with its answer',
-  ready: '`peerster node` to its ready line',
+  client: '`peerster client -msg=…` until it exits',
+  ready: '`peerster node` until it is ready',
 };
 
 export const start: Measurement = {
   name: 'start',
-  about: 'From the start of the process, against `node -e 0`',
+  about: 'Process startup time. The baseline is `node -e 0`',
   repetitions: 21,
   jobs: [
     { name: 'nothing', run: exit('-e', '0') },

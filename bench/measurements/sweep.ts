@@ -16,7 +16,7 @@ function play(command: 'run' | 'sweep'): Promise<Figures> {
 
 export const sweep: Measurement = {
   name: 'sweep',
-  about: `${RUNS} runs of bursts.yaml by \`peerster network sweep\`, from the start of the process to its end`,
+  about: `${RUNS} runs of bursts.yaml with \`peerster network sweep\`, including process startup`,
   repetitions: 3,
   jobs: [
     { name: 'run', hasNoDatagrams: true, run: () => play('run') },
@@ -25,10 +25,10 @@ export const sweep: Measurement = {
   rows: [
     ratioRow(
       'sweep.ratio',
-      'speed ÷ that of `peerster network run --runs`, which plays one run after another',
+      'speedup over sequential runs with `peerster network run --runs`',
       'milliseconds',
       ['run', 'sweep'],
     ),
-    { id: 'sweep.run', about: 'of a run', unit: 'ms', value: (round) => figure(round, 'sweep', 'milliseconds') / RUNS },
+    { id: 'sweep.run', about: 'time per run', unit: 'ms', value: (round) => figure(round, 'sweep', 'milliseconds') / RUNS },
   ],
 };

@@ -30,11 +30,11 @@ function run(directory: string): Promise<Figures> {
 
 export const tls: Measurement = {
   name: 'tls',
-  about: `SendMessage of 100 bytes to a node alone, ${IN_FLIGHT} in flight, over TLS with a certificate of the client`,
+  about: `SendMessage of 100 bytes to one node, ${IN_FLIGHT} in flight, over mutual TLS`,
   repetitions: 5,
   jobs: [{ name: 'calls', run: () => withDirectory(run) }],
   rows: [
-    figureRow('tls.ratio', 'over TLS: calls/s ÷ those in plain text', '×', ['calls', 'ratio']),
-    figureRow('tls.cost', 'over TLS: CPU of the node ÷ that in plain text', '×', ['calls', 'cost']),
+    figureRow('tls.ratio', 'call rate with TLS ÷ plaintext', '×', ['calls', 'ratio']),
+    figureRow('tls.cost', 'node CPU time with TLS ÷ plaintext', '×', ['calls', 'cost']),
   ],
 };

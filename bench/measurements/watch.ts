@@ -41,11 +41,11 @@ const catchUp: Ends = async (server, client) => {
 };
 
 const ratio = (id: string, about: string, yardstick: string): Row =>
-  ratioRow(`watch.${id}.ratio`, `${about}: messages/s ÷ the bare stream's`, 'messagesPerSecond', [id, yardstick]);
+  ratioRow(`watch.${id}.ratio`, `${about}: message rate ÷ baseline`, 'messagesPerSecond', [id, yardstick]);
 
 export const watch: Measurement = {
   name: 'watch',
-  about: 'WatchRumors, fed by publishing in the serving process, read by a client in a process of its own',
+  about: 'WatchRumors with a publisher in the server process and a client in a separate process',
   repetitions: 5,
   jobs: [
     jobOfTwo('bare', bare(1, ONE)),
@@ -59,8 +59,8 @@ export const watch: Measurement = {
     ratio('ten', 'live, ten watchers', 'bare-ten'),
     ratio('catch-up', 'catching up on 100,000 messages', 'bare'),
     ...['bare', 'live', 'bare-ten', 'ten', 'catch-up'].flatMap((name) => [
-      figureRow(`watch.${name}.rate`, `${name}: messages`, '/s', [name, 'messagesPerSecond']),
-      figureRow(`watch.${name}.per-response`, `${name}: messages`, '/response', [name, 'perResponse']),
+      figureRow(`watch.${name}.rate`, `${name}: message rate`, '/s', [name, 'messagesPerSecond']),
+      figureRow(`watch.${name}.per-response`, `${name}: batch size`, '/response', [name, 'perResponse']),
       figureRow(`watch.${name}.missing`, `${name}: missing`, 'messages', [name, 'missing']),
     ]),
   ],

@@ -40,37 +40,37 @@ const read = (round: Round, what: string): number => figure(round, 'calls', what
 
 export const web: Measurement = {
   name: 'web',
-  about: `SendMessage of 100 bytes to a node alone, ${IN_FLIGHT} in flight`,
+  about: `SendMessage of 100 bytes to one node, ${IN_FLIGHT} in flight`,
   repetitions: 5,
   jobs: [{ name: 'calls', run }],
   rows: [
     {
       id: 'web.grpc.ratio',
-      about: 'gRPC, with the web page on the same port: calls/s ÷ those without it',
+      about: 'gRPC call rate with the web UI on the same port ÷ without',
       unit: '×',
       value: (round) => read(round, 'beside.rate') / read(round, 'alone.rate'),
     },
     {
       id: 'web.grpc.cost',
-      about: 'gRPC, with the web page on the same port: CPU of the node ÷ that without it',
+      about: 'gRPC CPU time with the web UI on the same port ÷ without',
       unit: '×',
       value: (round) => read(round, 'beside.cpu') / read(round, 'alone.cpu'),
     },
     {
       id: 'web.grpc.cpu',
-      about: 'gRPC: CPU of the node',
+      about: 'gRPC: node CPU time',
       unit: 'µs/call',
       value: (round) => read(round, 'beside.cpu'),
     },
     {
       id: 'web.http.cpu',
-      about: 'HTTP with JSON: CPU of the node',
+      about: 'JSON over HTTP: node CPU time',
       unit: 'µs/call',
       value: (round) => read(round, 'http.cpu'),
     },
     {
       id: 'web.http.extra',
-      about: 'HTTP with JSON: CPU of the node beyond that for gRPC',
+      about: 'JSON over HTTP: extra CPU time compared with gRPC',
       unit: 'µs/call',
       value: (round) => read(round, 'http.cpu') - read(round, 'beside.cpu'),
     },

@@ -46,7 +46,7 @@ answer({
     const start = performance.now();
     const piece = Buffer.alloc(PIECE);
     let [asked, got] = [0, 0];
-    const ask = (): void => {
+    const requestNext = (): void => {
       if (asked === chunks) return;
       const request = Buffer.alloc(80);
       request.writeUInt32LE(asked++);
@@ -59,9 +59,9 @@ answer({
         piece.set(data, (got * CHUNK) % PIECE);
         if ((++got * CHUNK) % PIECE === 0) writeSync(fd, piece);
         if (got === chunks) resolve();
-        else ask();
+        else requestNext();
       });
-      for (let i = 0; i < window; i++) ask();
+      for (let i = 0; i < window; i++) requestNext();
     });
     const seconds = (performance.now() - start) / 1_000;
     closeSync(fd);

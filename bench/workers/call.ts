@@ -78,7 +78,7 @@ function sendByHttp(address: string, text: string): Promise<void> {
 
 function clientOf(name: string): NodeClient {
   const client = clients.get(name);
-  if (client === undefined) throw new Error(`there is no connection ${name}`);
+  if (client === undefined) throw new Error(`not connected to the server "${name}"`);
   return client;
 }
 

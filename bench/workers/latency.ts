@@ -73,7 +73,7 @@ class Stopwatch {
     this.lacking = this.receivers;
     return new Promise((resolve, reject) => {
       const late = setTimeout(
-        () => reject(new Error(`a text of node ${origin} is not everywhere after ${PATIENCE_MS} ms`)),
+        () => reject(new Error(`a message from node ${origin} did not reach every node within ${PATIENCE_MS} ms`)),
         PATIENCE_MS,
       );
       const start = performance.now();

@@ -25,9 +25,9 @@ const NOTHING = new Int32Array(new SharedArrayBuffer(4));
 
 answer({
   /** Sends datagrams over one link. Returns their lateness in milliseconds and the fraction that was dropped. */
-  async relay({ packets, rate, loss: share, delay: range }: LinksFacts) {
+  async relay({ packets, rate, loss: lossProbability, delay: range }: LinksFacts) {
     const random = new Random(1);
-    const rules = new LinkRules(loss(share, random.fork('loss')), uniformDelay(range, random.fork('delay')));
+    const rules = new LinkRules(loss(lossProbability, random.fork('loss')), uniformDelay(range, random.fork('delay')));
     const due = new Map<number, number>();
     const note: LinkRule = (from, to, bytes, now) => {
       const asked = rules.transitTime(from, to, bytes, now);
@@ -51,8 +51,8 @@ answer({
   },
 
   /** Measures how late an idle process wakes from a 1 ms sleep, which is the best accuracy this machine can achieve. */
-  async sleeper({ naps }: { readonly naps: number }) {
-    const late = Array.from({ length: naps }, () => {
+  async sleeper({ sleeps }: { readonly sleeps: number }) {
+    const late = Array.from({ length: sleeps }, () => {
       const due = performance.now() + 1;
       Atomics.wait(NOTHING, 0, 0, 1);
       return performance.now() - due;

@@ -28,7 +28,7 @@ export function countWrong(node: UdpNode, origins: readonly UdpNode[], count: nu
   let wrong = 0;
   for (let position = log.oldest; position < log.end; position++) {
     const { origin, id, text } = log.at(position);
-    const index = origins.findIndex(({ info: facts }) => facts.name === origin);
+    const index = origins.findIndex(({ info }) => info.name === origin);
     const number = (id - 1) * origins.length + index;
     if (index < 0 || text !== textOf(number) || !lacking.delete(number)) wrong++;
   }

@@ -74,7 +74,7 @@ const measureScript: Measure = async (page, url, browser) => {
   await page.goto(url);
   await page.waitForTimeout(SETTLING);
   const frames = await measureFrames(browser, page, 10);
-  return { median: percentile(frames, 0.5), most: percentile(frames, 0.95) };
+  return { median: percentile(frames, 0.5), p95: percentile(frames, 0.95) };
 };
 
 const measureScrubbing: Measure = async (page, url) => {

@@ -1,4 +1,4 @@
-# 48 nodes with four links each, of which two publish ten texts a second together.
+# 48 nodes with four links each. Two nodes publish a total of ten messages per second.
 name: time and cost of spreading
 nodes: 48
 topology: torus:8

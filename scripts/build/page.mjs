@@ -63,7 +63,7 @@ const withoutJson = {
     bundler.onLoad({ filter: /@bufbuild\/protobuf\/dist\/esm\/(from|to)-json\.js$/ }, ({ path }) => {
       const names = [...readFileSync(path, 'utf8').matchAll(/^export function (\w+)/gm)].map(([, name]) => name);
       return {
-        contents: `const refuse = () => { throw new Error('no JSON here') };\nexport { ${names.map((name) => `refuse as ${name}`).join()} };`,
+        contents: `const refuse = () => { throw new Error('the protobuf JSON codec is not included in this build') };\nexport { ${names.map((name) => `refuse as ${name}`).join()} };`,
       };
     });
   },

@@ -15,7 +15,7 @@ export function buildTypes(root, { isNeeded = false } = {}) {
   if (!existsSync(tsc) && !isNeeded) {
     if (!process.env.PROGRAM_ONLY)
       console.warn(
-        'build: the program is ready. Only the library for TypeScript has no types yet: `npm pack` installs the compiler and adds them.',
+        'build: the program is ready, but the TypeScript compiler is not installed, so the library has no type declarations. `npm pack` adds them.',
       );
     return;
   }
@@ -26,7 +26,7 @@ export function buildTypes(root, { isNeeded = false } = {}) {
   });
   if (result.status === 0) return;
   console.error(
-    'build: the program is ready, but its types could not be made. `npm pack --ignore-scripts` packs it without them.',
+    'build: the program is ready, but generating type declarations failed. To pack without them, run `npm pack --ignore-scripts`.',
   );
   process.exit(1);
 }

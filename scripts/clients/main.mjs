@@ -31,12 +31,12 @@ export async function testClients(names = Object.keys(CLIENTS), options = { isTh
 async function testClient(name, { isMissing, test }, options) {
   const why = isMissing();
   if (why === undefined) return test(options).catch((error) => reportCrash(name, error));
-  return [{ name: `the ${name} client`, status: 'skipped', skipReasons: [why] }];
+  return [{ name: `${name} client`, status: 'skipped', skipReasons: [why] }];
 }
 
 function reportCrash(name, error) {
   console.log(error.stack);
-  return [{ name: `the ${name} client`, status: 'failed', note: firstLine(error.message) }];
+  return [{ name: `${name} client`, status: 'failed', note: firstLine(error.message) }];
 }
 
 async function generateClients() {

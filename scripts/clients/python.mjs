@@ -100,7 +100,7 @@ export async function makeEnvironment() {
   // contain only resolved paths.
   const cache = realpathSync('.cache');
   const directory = join(cache, 'python');
-  const stamp = join(directory, 'made-of');
+  const stamp = join(directory, 'requirements-hash');
   const installed = join(cache, '..', PACKAGE);
   const packages = [...GENERATOR, '-e', `${installed}[test]`];
   const hash = createHash('sha256')
@@ -108,7 +108,7 @@ export async function makeEnvironment() {
     .update(readFileSync(join(PACKAGE, 'pyproject.toml')))
     .digest('hex');
   if (!existsSync(stamp) || readFileSync(stamp, 'utf8') !== hash) {
-    console.log('Making the Python environment …');
+    console.log('Creating the Python environment …');
     rmSync(directory, { recursive: true, force: true });
     await must('python3', ['-m', 'venv', directory]);
     await install(join(directory, 'bin'), packages);

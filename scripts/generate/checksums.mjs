@@ -55,7 +55,7 @@ if (process.argv[1] === fileURLToPath(import.meta.url)) {
   const stale = staleParts();
   if (stale.length > 0) {
     console.error(
-      `The generated code (${stale.join(', ')}) is not what its sources make: run make generate where Python and Go are installed, and commit.`,
+      `generated code is out of date (${stale.join(', ')}); run "make generate" with Python and Go installed, and commit the result`,
     );
     process.exitCode = 1;
   }

@@ -1,6 +1,7 @@
 #!/bin/sh
-# Makes src/gen/web (the types of the page) and src/gen from proto: the messages and services (ts-proto, settings in scripts/generate/program.yaml)
-# and the descriptor set that reflection and `peerster call` read. The order matters: program.yaml begins by emptying src/gen.
+# Generates src/gen from proto/: the messages and services for the program (ts-proto), the descriptor set for server
+# reflection and `peerster call`, and the messages for the web UI (protoc-gen-es). The first step must stay first,
+# because program.yaml empties src/gen.
 set -eu
 cd "$(dirname "$0")/../.."
 buf=node_modules/.bin/buf

@@ -18,7 +18,7 @@ import { loadCharts } from './pictures.mjs';
 process.chdir(fileURLToPath(new URL('../..', import.meta.url)));
 if (spawnSync('prometheus', ['--version']).status !== 0) {
   console.error(
-    'dashboard: there is no program "prometheus"; install it, on Debian: apt-get install --no-install-recommends prometheus',
+    'dashboard: Prometheus is not available. Install it with: sudo apt-get install --no-install-recommends prometheus',
   );
   process.exit(1);
 }
@@ -138,9 +138,9 @@ async function startPrometheus(nodes) {
 function publish(nodes) {
   let count = 0;
   const send = () => {
-    const { webUrl: page } = nodes[count % nodes.length];
+    const { webUrl } = nodes[count % nodes.length];
     const body = JSON.stringify({ text: `message ${count++}` });
-    void fetch(`${page}/peerster.v1.NodeService/SendMessage`, {
+    void fetch(`${webUrl}/peerster.v1.NodeService/SendMessage`, {
       method: 'POST',
       headers: { 'content-type': 'application/json' },
       body,
@@ -168,7 +168,7 @@ async function fillPanel(url, title, { start, end }) {
         values: values.map(([at, value]) => [at, Number(value)]),
       });
   }
-  if (series.length === 0) throw new Error(`${title}: Prometheus has nothing for it`);
+  if (series.length === 0) throw new Error(`${title}: Prometheus returned no data for this panel`);
   return {
     title,
     unit: fieldConfig.defaults.unit,

@@ -13,7 +13,7 @@ const { composeFigure, coverageChart } = await loadCharts();
 const { nodes, curve, completion, lowerBounds, traffic } = report;
 const times = [0, ...curve.fractions.map((_, at) => (at + 1) * curve.step)];
 const datagrams = traffic.reduce((sum, { packets }) => sum + packets, 0);
-const title = `One rumor, ${whole(nodes)} nodes: all reached after ${whole(completion)} ms; ${whole(datagrams)} datagrams in ${whole(cost.seconds)} s and ${whole(cost.mebibytes)} MiB`;
+const title = `One rumor, ${whole(nodes)} nodes: delivered to all in ${whole(completion)} ms; ${whole(datagrams)} datagrams in ${whole(cost.seconds)} s and ${whole(cost.mebibytes)} MiB`;
 const chart = coverageChart({ times, mean: [0, ...curve.fractions] }, lowerBounds.ms);
 mkdirSync('docs/media', { recursive: true });
 writeFileSync('docs/media/million.svg', composeFigure(title, [chart]));

@@ -47,8 +47,8 @@ try {
 }
 
 function contentProblems(paths) {
-  const missing = NEEDED.filter((path) => !paths.includes(path)).map((path) => `npm pack leaves out ${path}`);
-  return [...missing, ...paths.filter((path) => PRIVATE_PATHS.test(path)).map((path) => `npm pack takes in ${path}`)];
+  const missing = NEEDED.filter((path) => !paths.includes(path)).map((path) => `the package is missing ${path}`);
+  return [...missing, ...paths.filter((path) => PRIVATE_PATHS.test(path)).map((path) => `the package must not contain ${path}`)];
 }
 
 async function publintProblems(tarball) {
@@ -58,7 +58,7 @@ async function publintProblems(tarball) {
 
 async function attwProblems(tarball) {
   const result = await checkPackage(createPackageFromTarballData(tarball));
-  if (result.types === false) return ['attw: there are no types'];
+  if (result.types === false) return ['attw: the package has no type declarations'];
   const ours = result.problems.filter(
     (problem) => !('resolutionKind' in problem) || CHECKED_RESOLUTIONS.has(problem.resolutionKind),
   );

@@ -32,7 +32,7 @@ async function release() {
     makeEnvironment().then((bin) => packPython(directory, bin)),
     packGo(modules, version),
   ]);
-  console.log(`The packages of ${version} are in release/.`);
+  console.log(`Wrote the packages for version ${version} to release/.`);
   process.exitCode = conclude(await tryAll(npm.path, wheel)).status;
 }
 
@@ -43,7 +43,7 @@ async function tryAll(tarball, wheel) {
   try {
     await must('npm', ['install', '--global', '--prefix', prefix, '--no-audit', '--no-fund', tarball]);
     const hasVersion = check(
-      'the command says its version',
+      'the installed command prints the release version',
       'sh',
       ['-c', `peerster --version | grep -q '^${version} '`],
       { env },

@@ -99,7 +99,7 @@ const CHECKS = {
   'false-positives': {
     summary: "Checks that no violation is reported for Peerster's own node while other programs load the CPU.",
     duration: 'hours',
-    usage: '[--runs=200] [--loads=0,50,100] [--beside=1]',
+    usage: '[--runs=200] [--loads=0,50,100] [--concurrency=1]',
     script: 'scripts/verify/false-positives.mjs',
   },
   grading: {

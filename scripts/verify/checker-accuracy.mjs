@@ -15,7 +15,7 @@ import { readGoNodeVariants } from './go-node-variants.mjs';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
 const NODE = `${root}.cache/go-node`;
-const RESULTS = `${root}.cache/verdicts`;
+const RESULTS = `${root}.cache/checker-accuracy`;
 /** Minimum fraction of runs in which each mutant must be detected. */
 const CONVICTED = 0.9;
 
@@ -41,7 +41,7 @@ function build() {
   const argv = ['build', '-C', `${root}test/fixtures/go-node`, '-o', `${NODE}/`, '.', './client'];
   const built = spawnSync('go', argv, { encoding: 'utf8' });
   if (built.status === 0) return;
-  console.error(`the Go node cannot be built: ${built.error?.message ?? built.stderr}`);
+  console.error(`failed to build the Go node: ${built.error?.message ?? built.stderr}`);
   process.exit(1);
 }
 
@@ -122,7 +122,7 @@ async function judgeMutant(mutant, runs) {
   const found = [];
   for (const run of runs) {
     const broken = await conform(`${mutant}-${run}`, `-mutant=${mutant}`, '--strict');
-    found.push(broken.includes(MUTANTS[mutant]) ? '' : `run ${run}: ${broken.join(', ') || 'nothing'}`);
+    found.push(broken.includes(MUTANTS[mutant]) ? '' : `run ${run}: ${broken.join(', ') || 'no failures'}`);
   }
   return found;
 }
@@ -142,12 +142,12 @@ function numbers(from, to) {
 async function playHalf(isBusy) {
   const stop = isBusy ? makeBusy() : () => {};
   const half = (count) => (isBusy ? numbers(Math.ceil(count / 2), Number(count)) : numbers(0, Math.ceil(count / 2)));
-  const when = isBusy ? 'busy machine' : 'quiet machine';
+  const when = isBusy ? 'busy machine' : 'idle machine';
   const isWanted = (name) => positionals.length === 0 || positionals.includes(name);
   const variants = VARIANTS.filter(isWanted).map((variant) => async () => {
     const runs = half(values.runs);
     const accused = await judgeVariant(variant, runs);
-    return `${accused.length === 0 ? ' ok ' : 'FAIL'}  ${when}: ${variant}: ${runs.length} runs, ${accused.length} accusations ${accused.join('; ')}`.trimEnd();
+    return `${accused.length === 0 ? ' ok ' : 'FAIL'}  ${when}: ${variant}: ${runs.length} runs, ${accused.length} false positives ${accused.join('; ')}`.trimEnd();
   });
   const mutants = Object.keys(MUTANTS)
     .filter(isWanted)
@@ -170,5 +170,5 @@ await playHalf(true);
 const escaped = [...convicted]
   .filter(([, times]) => times < CONVICTED * Number(values['mutant-runs']))
   .map(([mutant]) => mutant);
-console.log(`${total.accused} accusations of correct nodes; convicted too rarely: ${escaped.join(', ') || 'none'}`);
+console.log(`${total.accused} false positives; mutants detected too rarely: ${escaped.join(', ') || 'none'}`);
 process.exitCode = total.accused + escaped.length === 0 ? 0 : 1;

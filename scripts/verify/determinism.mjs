@@ -49,7 +49,7 @@ writeFileSync(
   `<meta charset="utf-8"><body></body><script>${page.replaceAll('</script', '<\\/script')}</script>\n`,
 );
 
-const runs = { 'Node 20, the other core busy': withBusyCore(() => onNode(20)), 'Node 22': onNode(22), ...inBrowser() };
+const runs = { 'Node 20 under load': withBusyCore(() => onNode(20)), 'Node 22': onNode(22), ...inBrowser() };
 process.exit(compare(runs) ? 0 : 1);
 
 /** Runs all seeds on a major version of Node.js and returns the seed, digest and first failure of each run. */
@@ -63,7 +63,7 @@ function onNode(major) {
 function inBrowser() {
   const browser = BROWSERS.find((name) => spawnSync(name, ['--version']).status === 0);
   if (browser === undefined) {
-    console.log('no Chromium here: not played in a browser');
+    console.log('SKIP  browser runs: Chromium is not installed');
     return {};
   }
   const since = performance.now();
@@ -122,8 +122,8 @@ function seconds(since) {
 function compare(all) {
   const [[first, expected], ...others] = Object.entries(all);
   const wrong = [];
-  if (expected.length !== seeds) wrong.push(`${first} played ${expected.length} of ${seeds} runs`);
-  if (new Set(expected.map(({ digest }) => digest)).size !== seeds) wrong.push('two seeds made the same run');
+  if (expected.length !== seeds) wrong.push(`${first} completed ${expected.length} of ${seeds} runs`);
+  if (new Set(expected.map(({ digest }) => digest)).size !== seeds) wrong.push('two seeds produced the same digest');
   for (const { seed, fault } of expected)
     if (fault !== '')
       wrong.push(`seed ${seed}: ${fault}; replay with: make verify CHECK=simulation ARGS=--seed=${seed}`);
@@ -131,10 +131,10 @@ function compare(all) {
     const at = expected.findIndex(({ digest }, index) => digests[index]?.digest !== digest);
     if (at >= 0)
       wrong.push(
-        `${name} and ${first} go different ways from seed ${expected[at].seed}: make verify CHECK=simulation ARGS=--seed=${expected[at].seed}`,
+        `${name} and ${first} first differ at seed ${expected[at].seed}; replay with: make verify CHECK=simulation ARGS=--seed=${expected[at].seed}`,
       );
   }
   for (const line of wrong.slice(0, 10)) console.error(line);
-  if (wrong.length === 0) console.log(`${seeds} seeds, the same digests everywhere: ${Object.keys(all).join('; ')}`);
+  if (wrong.length === 0) console.log(`all ${seeds} digests are identical on: ${Object.keys(all).join('; ')}`);
   return wrong.length === 0;
 }

@@ -15,11 +15,11 @@ const { values } = parseArgs({
   options: {
     runs: { type: 'string', default: '200' },
     loads: { type: 'string', default: '0,50,100' },
-    beside: { type: 'string', default: '1' },
+    concurrency: { type: 'string', default: '1' },
   },
 });
 const runs = Number(requirePositiveInteger('--runs', values.runs));
-const concurrency = Number(requirePositiveInteger('--beside', values.beside));
+const concurrency = Number(requirePositiveInteger('--concurrency', values.concurrency));
 if (!/^(100|\d\d?)(,(100|\d\d?))*$/.test(values.loads)) {
   console.error(`invalid --loads value "${values.loads}": must be a comma-separated list of percentages from 0 to 100`);
   process.exit(2);
@@ -33,11 +33,11 @@ const directory = 'bench-results';
 mkdirSync(directory, { recursive: true });
 
 /** A program that keeps one CPU busy for the given number of milliseconds out of every 100. */
-const BUSY_SCRIPT = `const share = Number(process.argv[1]);
+const BUSY_SCRIPT = `const busyMs = Number(process.argv[1]);
 for (;;) {
-  const end = performance.now() + share;
+  const end = performance.now() + busyMs;
   while (performance.now() < end);
-  if (share < 100) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 100 - share);
+  if (busyMs < 100) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 100 - busyMs);
 }`;
 
 function startLoad(share) {
@@ -64,7 +64,7 @@ async function playUnder(load) {
 }
 
 async function play(load, seed, count) {
-  const json = join(directory, `fairness-${load}-${seed}.json`);
+  const json = join(directory, `false-positives-${load}-${seed}.json`);
   const argv = [
     'dist/peerster.cjs',
     'network',
@@ -93,7 +93,12 @@ function machineOf({ runs: all }) {
   const pressure = machines.map(({ cpuPressure }) => cpuPressure ?? Number.NaN).toSorted((a, b) => a - b)[
     Math.floor(machines.length / 2)
   ];
-  return `late by ${Math.round(most(({ timerLag }) => timerLag.max))} ms at most, work up to ${most(({ slowdown }) => slowdown.p90).toFixed(1)} times its best, others kept a processor from nodes for up to ${Math.round(100 * most(({ cpuStarvation }) => cpuStarvation))}% of the time, somebody waited ${Math.round(100 * pressure)}% of the time`;
+  return [
+    `max timer lag ${Math.round(most(({ timerLag }) => timerLag.max))} ms`,
+    `max slowdown ${most(({ slowdown }) => slowdown.p90).toFixed(1)}×`,
+    `max CPU starvation ${Math.round(100 * most(({ cpuStarvation }) => cpuStarvation))}%`,
+    `median CPU pressure ${Math.round(100 * pressure)}%`,
+  ].join(', ');
 }
 
 let isBad = false;
@@ -103,11 +108,11 @@ for (const load of loads) {
     (outcome) => played.runs.filter(({ result }) => result.outcome === outcome).length,
   );
   console.log(
-    `${String(load).padStart(3)}% foreign load: ${passed} PASS, ${failed} FAIL, ${invalid} INVALID of ${runs} runs in ${Math.round(played.seconds)} s; ${machineOf(played)}`,
+    `${String(load).padStart(3)}% background load: ${passed} PASS, ${failed} FAIL, ${invalid} INVALID of ${runs} runs in ${Math.round(played.seconds)} s; ${machineOf(played)}`,
   );
   for (const { seed, result } of played.runs)
     if (result.outcome !== 'PASS') console.log(`      ${result.outcome} seed ${seed}: ${result.reasons.join('; ')}`);
   if (failed > 0 || invalid > MOST_INVALID * runs) isBad = true;
 }
-writeFileSync(join(directory, 'fairness.txt'), `${isBad ? 'missed' : 'reached'}\n`);
+writeFileSync(join(directory, 'false-positives.txt'), `${isBad ? 'failed' : 'passed'}\n`);
 process.exitCode = isBad ? 1 : 0;

@@ -24,7 +24,7 @@ const MOST_SECONDS = 60;
 const LEAST_SHARE = 18 / 20;
 const LEAST_NAMED = 15 / 20;
 const COLUMNS = [
-  'planted fault',
+  'injected bug',
   'seed',
   'nodes',
   'links',
@@ -34,7 +34,7 @@ const COLUMNS = [
   'seconds',
   'same digest',
   'correct nodes pass',
-  'events from moment to fault',
+  'events from divergence to bug',
 ];
 
 function isGood({ after, digests, seconds }) {
@@ -42,7 +42,7 @@ function isGood({ after, digests, seconds }) {
 }
 
 function rowOf({ name }, proof) {
-  if (proof === undefined) return [name, 'no random network found it'];
+  if (proof === undefined) return [name, 'not found by any random network'];
   const { seed, before, after, played, seconds, digests, passesWithoutMutant, eventsApart } = proof;
   const sizes = ['nodes', 'links', 'steps', 'messages'].map((part) => `${before[part]} → ${after[part]}`);
   const answers = [digests[0] === digests[1], passesWithoutMutant].map((answer) => (answer ? 'yes' : 'no'));
@@ -58,7 +58,7 @@ function select(faults, asked) {
 }
 
 const NODE_COLUMNS = [
-  'fault',
+  'bug',
   'node',
   'seed',
   'nodes',
@@ -67,7 +67,7 @@ const NODE_COLUMNS = [
   'datagrams',
   'runs',
   'seconds',
-  'same replays',
+  'replays match',
   'correct nodes pass',
 ];
 const WANTED = 30;
@@ -82,7 +82,7 @@ async function proveNodes(asked) {
     const proof = await withNode(fault, proveNode);
     const language = fault.file.split('.').at(-1);
     if (proof === undefined) {
-      console.log(`| ${fault.name} | ${language} | no network shows it |`);
+      console.log(`| ${fault.name} | ${language} | not found by any network |`);
       continue;
     }
     const { seed, nodes, steps, messages, played, seconds, story, areReplaysEqual, passesWithoutMutant } = proof;
@@ -92,7 +92,7 @@ async function proveNodes(asked) {
     if (areReplaysEqual) same++;
     const answers = [areReplaysEqual, passesWithoutMutant].map((answer) => (answer ? 'yes' : 'no'));
     console.log(
-      `| ${[fault.name, language, seed, nodes, steps, messages, datagrams ?? 'no story', played, seconds.toFixed(1), ...answers].join(' | ')} |`,
+      `| ${[fault.name, language, seed, nodes, steps, messages, datagrams ?? 'no counterexample', played, seconds.toFixed(1), ...answers].join(' | ')} |`,
     );
     if (asked.length === 0) continue;
     const lines =
@@ -102,7 +102,7 @@ async function proveNodes(asked) {
     console.log(['', proof.failure, ...lines, story?.requirement, '', proof.file].join('\n'));
   }
   console.log(
-    `\n${small} of ${shown}: three nodes, two steps and five datagrams at the most, within a minute; ${same} do the same each time`,
+    `\n${small} of ${shown} bugs shrank to at most three nodes, two steps and five datagrams within a minute; ${same} replayed identically`,
   );
   process.exit(shown > 0 && same === shown && small >= (LEAST_SMALL / WANTED) * shown ? 0 : 1);
 }
@@ -119,10 +119,10 @@ for (const fault of faults) {
   if (proof !== undefined && proof.eventsApart <= 1) named++;
   console.log(`| ${rowOf(fault, proof).join(' | ')} |`);
   if (asked.length > 0 && proof !== undefined)
-    console.log(`\n${proof.failure}\ndecided ${proof.moment}\n\n${proof.file}`);
+    console.log(`\n${proof.failure}\ndivergence point: ${proof.moment}\n\n${proof.file}`);
 }
 console.log(
-  `\n${good} of ${faults.length}: ${MOST_NODES} nodes and ${MOST_STEPS} steps at the most, within a minute, and the same run twice`,
+  `\n${good} of ${faults.length} bugs shrank to at most ${MOST_NODES} nodes and ${MOST_STEPS} steps within a minute and replayed identically`,
 );
-console.log(`${named} of ${faults.length}: the moment is named that decided it, within one event of the fault`);
+console.log(`${named} of ${faults.length} bugs were located to within one event`);
 process.exit(good >= LEAST_SHARE * faults.length && named >= LEAST_NAMED * faults.length ? 0 : 1);

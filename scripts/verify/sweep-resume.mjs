@@ -25,13 +25,13 @@ const directory = mkdtempSync(join(tmpdir(), 'peerster-sweeps-'));
 try {
   const [whole, killed] = [join(directory, 'whole'), join(directory, 'killed')];
   const seconds = await playAll(whole);
-  console.log(`undisturbed: ${values.runs} runs in ${seconds.toFixed(0)} s`);
+  console.log(`uninterrupted: ${values.runs} runs in ${seconds.toFixed(0)} s`);
   for (let shard = 1; shard <= shards; shard++) await playAndKill(killed, shard, (1.5 * seconds) / shards);
   const commands = await missingShards(killed);
-  console.log(`${commands.length} of ${shards} shards were killed before their end`);
+  console.log(`${commands.length} of ${shards} shards were killed before they finished`);
   for (const command of commands) await peerster(command.split(' ').slice(1));
   const isSame = readFileSync(join(whole, 'runs.csv')).equals(readFileSync(join(killed, 'runs.csv')));
-  console.log(isSame ? 'the tables are the same' : `the tables differ: ${directory}`);
+  console.log(isSame ? 'the results are identical' : `the results differ; see ${directory}`);
   process.exitCode = isSame && commands.length > 0 ? 0 : 1;
 } finally {
   if (process.exitCode === 0) rmSync(directory, { recursive: true });

@@ -12,7 +12,7 @@ export function findingsOf(combinations) {
   const findings = [trees, fanOut, coin, losses, hubs].map((find) => find(select));
   const wrong = findings.filter(({ holds }) => !holds).map(({ text }) => text);
   if (wrong.length > 0)
-    throw new Error(`the figures say otherwise, write these anew in studies/sweeps/findings.mjs:\n${wrong.join('\n')}`);
+    throw new Error(`the results contradict these findings; update studies/sweeps/findings.mjs:\n${wrong.join('\n')}`);
   return findings.map(({ text }) => text);
 }
 
@@ -21,8 +21,8 @@ function trees(select) {
   const slow = mongering.filter((each) => each.fanOut === '1');
   return {
     text:
-      `**Without losses trees are cheapest.** They take ${range(tree, COST)} datagrams for each delivery, mongering ${range(mongering, COST)}. Trees are also sooner ` +
-      `than mongering with a fan-out of 1: ${range(tree, TIME)} ms against ${range(slow, TIME)} ms.`,
+      `**Without packet loss, trees are cheapest.** They send ${range(tree, COST)} datagrams per delivery, and mongering sends ${range(mongering, COST)}. Trees are also faster ` +
+      `than mongering with a fan-out of 1: ${range(tree, TIME)} ms compared with ${range(slow, TIME)} ms.`,
     holds:
       most(tree, COST) < least(mongering, COST) &&
       tree.every((each) => each[`${TIME}_high`] - least(alike(slow, each), `${TIME}_low`) < 0),
@@ -34,7 +34,7 @@ function fanOut(select) {
   const [times, costs] = [TIME, COST].map((column) => ratios(one, four, column));
   return {
     text:
-      `**The fan-out buys time.** A node that sends a new text to 4 neighbors at once, not to 1, has it everywhere in ${percents(times)} of the time, ` +
+      `**A larger fan-out reduces latency.** With a fan-out of 4 instead of 1, a message reaches every node in ${percents(times)} of the time, ` +
       `for ${percents(costs.map((ratio) => ratio - 1))} more datagrams.`,
     holds: Math.max(...times) < 0.8 && Math.min(...costs) > 1,
   };
@@ -45,8 +45,8 @@ function coin(select) {
   const [times, costs] = [TIME, COST].map((column) => ratios(low, high, column));
   return {
     text:
-      `**The coin matters less.** From 0.2 to 0.8 it costs ${percents(costs.map((ratio) => ratio - 1))} more datagrams, and the time falls by ` +
-      `${Math.max(0, Math.round(100 * (1 - Math.min(...times))))}% at the most.`,
+      `**The coin matters less.** Raising it from 0.2 to 0.8 costs ${percents(costs.map((ratio) => ratio - 1))} more datagrams, and reduces latency by at most ` +
+      `${Math.max(0, Math.round(100 * (1 - Math.min(...times))))}%.`,
     holds: Math.min(...costs) > 1 && Math.min(...times) > 0.75 && Math.max(...times) < 1.1,
   };
 }
@@ -59,8 +59,8 @@ function losses(select) {
   ];
   return {
     text:
-      `**Losses slow trees down more,** in each topology. Where one datagram of five is lost, the last delivery of trees comes after ${range(tree, TIME)} ms, that of mongering with a ` +
-      `fan-out of 4 after ${range(four, TIME)} ms: of several copies one arrives, while a text that is lost on a tree is missed first, and then asked for. Trees still take the fewest datagrams, ${range(tree, COST)} against ${range(four, COST)}.`,
+      `**Packet loss slows trees more than mongering** in every topology. With 20% loss, the last delivery takes ${range(tree, TIME)} ms with trees. With a mongering ` +
+      `fan-out of 4, it takes ${range(four, TIME)} ms. Mongering sends redundant copies, whereas a tree must detect a loss and request the message again. Trees still send the fewest datagrams, ${range(tree, COST)} compared with ${range(four, COST)}.`,
     holds:
       tree.every((each, at) => alike(four, each).every((other) => slowedTree[at] > slowedFour[four.indexOf(other)])) &&
       tree.every((each) => each[TIME] > most(alike(four, each), TIME)) &&
@@ -75,8 +75,8 @@ function hubs(select) {
   ).length;
   return {
     text:
-      `**Hubs do not help.** Where a few nodes have many links, most others have only two. With losses ${slower} of the ${hubs.length} ways to spread are ` +
-      'slower there than in a random graph in which all nodes have four.',
+      `**Hubs do not help.** If a few nodes have many links, most other nodes have only two. With packet loss, ${slower} of the ${hubs.length} configurations are ` +
+      'slower in that topology than in a random graph with four links per node.',
     holds: slower > 0.8 * hubs.length,
   };
 }

@@ -26,7 +26,7 @@ const NETWORKS: readonly LargeNetwork[] = [
   { nodes: 10_000, origins: 40, every: 20, copies: [2.5, 1.2] },
 ];
 
-const COLUMNS = ['texts', 'last delivery ÷ lower bound: median', '99%', 'slowest', 'copies per delivery'];
+const COLUMNS = ['messages', 'last delivery ÷ lower bound: median', '99%', 'slowest', 'copies per delivery'];
 
 /** Simulates a network and prints its table. Returns whether its latency and redundancy are within the limits. */
 function measure({ nodes, origins, every, copies }: LargeNetwork): boolean {
@@ -42,9 +42,9 @@ function measure({ nodes, origins, every, copies }: LargeNetwork): boolean {
   });
   const seconds = (performance.now() - startedAt) / 1_000;
   const [first, later] = [texts.filter(({ number }) => number === 1), texts.filter(({ number }) => number > 3)];
-  console.log(`\n${nodes.toLocaleString('en')} nodes, ${origins} of them publish, ${1_000 / every} texts a second\n`);
+  console.log(`\n${nodes.toLocaleString('en')} nodes, ${origins} origins, ${1_000 / every} messages per second\n`);
   console.log(`| ${COLUMNS.join(' | ')} |\n|${' --- |'.repeat(COLUMNS.length)}`);
-  console.log(`${row('first of an origin', first)}\n${row('from the fourth on', later)}\n`);
+  console.log(`${row('first per origin', first)}\n${row('fourth and later', later)}\n`);
   const memory = process.resourceUsage().maxRSS / 2 ** 20;
   console.log(
     `${datagrams.toFixed(2)} packets per delivery; ${seconds.toFixed(0)} s and ${memory.toFixed(1)} GiB on this machine`,

@@ -60,7 +60,7 @@ describe('task arguments', () => {
     ['cluster', 'misspelled'],
     ['engine-agreement', '--only=misspelled'],
     ['exactly-once', '0'],
-    ['false-positives', '--beside=0'],
+    ['false-positives', '--concurrency=0'],
     ['false-positives', '--loads=half'],
     ['fuzz', '10M'],
     ['grading', '--students=0'],

@@ -42,7 +42,7 @@ test('npm version updates the changelog and the Python version, tags each Go mod
   expect(git('status', '--short')).toBe('');
 
   expect(() => run('npm', 'version', '7.9.0'), 'a release without changelog entries').toThrow(
-    'CHANGELOG.md has nothing under [Unreleased]',
+    'CHANGELOG.md has no entries under [Unreleased]',
   );
   expect(git('tag')).not.toContain('7.9.0');
 });

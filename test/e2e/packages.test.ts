@@ -311,6 +311,6 @@ test('a build without TypeScript warns that the library has no type declarations
   });
   expect([status, existsSync(join(clone, 'dist/types'))]).toEqual([0, false]);
   expect(stderr).toContain(
-    'Only the library for TypeScript has no types yet: `npm pack` installs the compiler and adds them.',
+    'the TypeScript compiler is not installed, so the library has no type declarations. `npm pack` adds them.',
   );
 });

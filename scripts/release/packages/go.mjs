@@ -58,7 +58,7 @@ export async function tryGoRelease(directory, version, env) {
     GOFLAGS: '-modcacherw',
   };
   try {
-    return await tryGo('go: the released module in an empty one', `go get ${released(version).join(' ')}\ngo test`, {
+    return await tryGo('go: the released modules install', `go get ${released(version).join(' ')}\ngo test`, {
       ...env,
       ...sources,
     });
@@ -69,7 +69,7 @@ export async function tryGoRelease(directory, version, env) {
 
 function tryGo(name, commands, env) {
   const files = { 'ring_test.go': exampleOf(README, 'go') };
-  return tryInEmptyDirectory(`${name}, and the example of its README`, `go mod init ring\n${commands}`, { files, env });
+  return tryInEmptyDirectory(`${name} and the README example runs`, `go mod init ring\n${commands}`, { files, env });
 }
 
 function released(version) {

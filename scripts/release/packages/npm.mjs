@@ -27,7 +27,7 @@ export function tryNpm(tarball, env) {
     npm install --no-audit --no-fund '${tarball}'
     node example.js`;
   const files = { 'example.js': exampleOf('clients/typescript/README.md', 'ts') };
-  return tryInEmptyDirectory('npm: the package in an empty directory, and the example of its README', commands, {
+  return tryInEmptyDirectory('npm: the package installs and the README example runs', commands, {
     files,
     env,
   });

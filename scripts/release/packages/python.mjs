@@ -29,7 +29,7 @@ export function tryPython(wheel, env) {
     env/bin/pip install --quiet --disable-pip-version-check --no-compile '${wheel}'
     env/bin/python example.py`;
   const files = { 'example.py': exampleOf(join(SOURCES, 'README.md'), 'python') };
-  return tryInEmptyDirectory('python: the wheel in an empty environment, and the example of its README', commands, {
+  return tryInEmptyDirectory('python: the wheel installs and the README example runs', commands, {
     files,
     env,
   });

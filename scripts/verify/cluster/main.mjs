@@ -32,7 +32,7 @@ const programs = join(directory, 'bin');
 const env = { PATH: `${programs}:${process.env.PATH}` };
 
 const STATEMENTS = {
-  'Slurm plays the shards of a sweep, and they merge to one table': async () => {
+  'Slurm runs the shards of a sweep, which merge into one table': async () => {
     for (const name of ['networks', 'scale']) cpSync(`examples/${name}`, join(directory, name), { recursive: true });
     const cwd = join(directory, 'scale');
     await withSlurm((slurm) => must('sbatch', ['--wait', 'slurm.sh'], { cwd, env: { ...env, ...slurm } }));
@@ -40,8 +40,8 @@ const STATEMENTS = {
     const rows = readFileSync(join(cwd, 'results/runs.csv'), 'utf8').trimEnd().split('\n').length - 1;
     assert.equal(rows, 9 * SWEEP_RUNS);
   },
-  "Kubernetes' schemas allow the Indexed Job of a sweep": () => validateManifests(['examples/scale/kubernetes.yaml']),
-  "Kubernetes' schemas allow what network files are rendered to, strictly": async () => {
+  "the Indexed Job for sweeps conforms to the Kubernetes schemas": () => validateManifests(['examples/scale/kubernetes.yaml']),
+  "rendered manifests conform to the Kubernetes schemas": async () => {
     writeFileSync(join(directory, 'mixed.yaml'), MIXED_NODES);
     const examples = ['broadcast', 'cars', 'churn', 'fire', 'partition'].map((name) =>
       resolve(`examples/networks/${name}.yaml`),
@@ -55,8 +55,8 @@ const STATEMENTS = {
       }
     await validateManifests(manifests);
   },
-  'podman kube play starts ten nodes, and a network file with a cut passes on them': () => playOnContainers('podman'),
-  'Compose starts them, too': () => playOnContainers('compose'),
+  'ten nodes started by podman kube play pass a partition scenario': () => playOnContainers('podman'),
+  'ten nodes started by Compose pass a partition scenario': () => playOnContainers('compose'),
 };
 
 /** Runs per parameter combination. Overrides the 1,000 runs of the example. */
@@ -111,7 +111,7 @@ async function awaitPort(port) {
     if (isOpen) return;
     await sleep(500);
   }
-  throw new Error(`after two minutes no node answers at port ${port}`);
+  throw new Error(`no node accepted a connection on port ${port} within two minutes`);
 }
 
 const words = process.argv.slice(2);

@@ -1,4 +1,4 @@
-# For `make verify CHECK=cluster`: ten nodes in containers, cut in two for three seconds.
+# Used by `make verify CHECK=cluster`. Partitions ten containerized nodes for three seconds.
 name: ten-nodes
 
 nodes: 10
@@ -17,4 +17,4 @@ timeout: 30 s
 assert:
   - inOrder
   - noneLost
-  - coverage: { at: 3500 ms, atMost: 80% } # the cut is real
+  - coverage: { at: 3500 ms, atMost: 80% } # Confirms that the partition took effect.

@@ -15,7 +15,7 @@ export async function installMissing(packages, more = []) {
 
 async function install(packages) {
   if (process.getuid?.() !== 0 || spawnSync('apt-get', ['--version']).error !== undefined)
-    throw new Error(`install ${packages.join(', ')} first; on Debian this does it for root`);
+    throw new Error(`missing packages: ${packages.join(', ')}; install them, or run this check as root on Debian`);
   console.log(`Installing ${packages.join(' ')} …`);
   await must('apt-get', ['update', '--quiet']);
   const env = { DEBIAN_FRONTEND: 'noninteractive' };

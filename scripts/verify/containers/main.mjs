@@ -40,11 +40,11 @@ const STATEMENTS = {
   'the health check of each node succeeds': async () => {
     for (const node of NODES) await awaitHealth(node);
   },
-  'a node runs as nobody, and all that it prints is JSON': async () => {
+  'a node runs as the user "nobody" and prints only JSON': async () => {
     assert.equal(await podman('exec', ALICE.container, 'node', '-p', 'process.getuid()'), '65534\n');
     for (const line of (await podman('logs', ALICE.container)).trim().split('\n')) JSON.parse(line);
   },
-  'what one node sends arrives at the third, by commands outside that have the three files of a client': async () => {
+  'a message sent from the host with a client certificate reaches the third node': async () => {
     for (const file of ['ca.pem', 'client.pem', 'client-key.pem'])
       await podman('cp', `${ALICE.container}:/data/tls/${file}`, tls);
     await peerster(ALICE, 'send', 'hello');
@@ -55,15 +55,15 @@ const STATEMENTS = {
       JSON.stringify({ versionVector: [{ origin: 'alice', lastId: 1 }], timeout: '30s' }),
     );
   },
-  'without these files nobody gets in': async () => {
+  'a node rejects clients without a certificate': async () => {
     await assert.rejects(must('node', ['dist/peerster.cjs', 'send', '--address', ALICE.address, 'hello']));
   },
-  'promtool has nothing to say against the metrics': async () => {
+  'promtool reports no problems with the metrics': async () => {
     const input = await (await fetch(`${ALICE.metrics}/metrics`)).text();
     const { status, stdout, stderr } = spawnSync('promtool', ['check', 'metrics'], { input, encoding: 'utf8' });
     assert.deepEqual({ status, said: stdout + stderr }, { status: 0, said: '' });
   },
-  'a node whose volume is lost is restored from a backup, and a reader goes on without a gap': async () => {
+  'a watcher misses no messages when a lost volume is restored from a backup': async () => {
     const reader = follow(ALICE);
     await peerster(ALICE, 'send', 'before the backup');
     await besideNode('peerster_alice', 'log', 'backup', '/data', '/backups/monday');
@@ -84,11 +84,11 @@ const STATEMENTS = {
     await reader.until('after the loss');
     assert.deepEqual([...reader.texts], ['hello', 'before the backup', 'after the backup', 'after the loss']);
   },
-  'nodes end by themselves within a second of SIGTERM': async () => {
+  'nodes exit cleanly within a second of SIGTERM': async () => {
     await podman('stop', '--time=1', BOB.container, CAROL.container); // podman sends SIGKILL after one second.
     for (const node of [BOB, CAROL]) assert.equal(await inspect(node, '{{.State.ExitCode}}'), '0');
   },
-  'a node that is killed starts again with its log, and nobody is left to hear it from': async () => {
+  'a killed node recovers its log from disk while its peers are down': async () => {
     const pid = await inspect(ALICE, '{{.State.Pid}}');
     process.kill(Number(pid), 'SIGKILL');
     while ([pid, '0'].includes(await inspect(ALICE, '{{.State.Pid}}'))) await sleep(100);
@@ -159,5 +159,5 @@ async function awaitHealth({ container }) {
     if ((await run('podman', ['healthcheck', 'run', container])).status === 0) return;
     await sleep(500);
   }
-  throw new Error(`${container} is not healthy after half a minute`);
+  throw new Error(`${container} did not become healthy within 30 s`);
 }

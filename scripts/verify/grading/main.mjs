@@ -55,7 +55,7 @@ function submissionFiles({ way = '', fault = '', form = 'plain' }) {
 /** @typedef {[name: string, files: Record<string, Buffer>]} Submission */
 
 /**
- * Returns a Go submission. Correct (`right …`) and faulty (`wrong …`) submissions alternate.
+ * Returns a Go submission. Correct and faulty submissions alternate, and the name starts with which one it is.
  *
  * @returns {Submission}
  */
@@ -63,12 +63,12 @@ function handInOfGo(student) {
   const turn = student >> 1;
   const [way, fault, form] = [WAYS, FAULTS, Object.keys(FORMS)].map((all) => all[turn % all.length]);
   return student % 2 === 0
-    ? [`right ${[way, form].filter(Boolean).join(' ')}`, submissionFiles({ way, form })]
-    : [`wrong ${fault}`, submissionFiles({ fault })];
+    ? [`correct ${[way, form].filter(Boolean).join(' ')}`, submissionFiles({ way, form })]
+    : [`faulty ${fault}`, submissionFiles({ fault })];
 }
 
 /**
- * Returns a submission for the EPFL course since 2021. Every fifth submission is faulty (`wrong …`).
+ * Returns a submission for the EPFL course since 2021. Every fifth submission is faulty.
  *
  * @returns {Submission}
  */
@@ -78,7 +78,7 @@ function handInSince2021(student) {
   const fault = student % 5 === 3 ? faults[Math.floor(student / 5) % faults.length] : '';
   const path = ['main.mjs', 'peer/main.mjs', 'node/src/index.mjs'][student % 3];
   return [
-    fault ? `wrong ${fault}` : `right ${path}`,
+    fault ? `faulty ${fault}` : `correct ${path}`,
     { [path]: Buffer.from(source.replace("FAULT = ''", `FAULT = '${fault}'`)) },
   ];
 }
@@ -121,9 +121,9 @@ const status = await grade();
 const minutes = (performance.now() - startedAt) / 60_000;
 const grades = readGrades();
 const hasAll = (row) => Number(row.Grade) === 100;
-const unjust = grades.filter((row) => row.Grade === '' || row['Full name'].startsWith('right') !== hasAll(row));
+const unjust = grades.filter((row) => row.Grade === '' || row['Full name'].startsWith('correct') !== hasAll(row));
 console.log(
-  `${grades.length} submissions in ${minutes.toFixed(1)} minutes, status ${stopped} and ${status}; ${grades.filter(hasAll).length} have all points; ${unjust.length} unjust grades`,
+  `${grades.length} submissions in ${minutes.toFixed(1)} minutes, exit statuses ${stopped} and ${status}; ${grades.filter(hasAll).length} received full points; ${unjust.length} incorrect grades`,
 );
 for (const row of unjust) console.log(Object.values(row).join(' '));
 process.exitCode = unjust.length === 0 && grades.length === Number(values.students) ? 0 : 1;

@@ -106,11 +106,11 @@ const codec = 'github.com/dedis/protobuf';
 
 export const FORMS = {
   plain: (files) => files,
-  'in directories of directories': (files) =>
+  'in nested directories': (files) =>
     moved(files, 'homework 1/Peerster-master', 'homework 1/Peerster-master/client'),
-  'with commands': (files) => ({ ...moved(files, 'cmd/peerster', 'cmd/client'), 'go.mod': MODULE }),
-  'with a set of flags': withFlagSet,
-  'of two modules': (files) => ({ ...files, 'go.mod': MODULE, 'client/go.mod': MODULE.replace('Peerster', 'client') }),
+  'with a cmd directory': (files) => ({ ...moved(files, 'cmd/peerster', 'cmd/client'), 'go.mod': MODULE }),
+  'with a FlagSet': withFlagSet,
+  'with two modules': (files) => ({ ...files, 'go.mod': MODULE, 'client/go.mod': MODULE.replace('Peerster', 'client') }),
   vendored: (files) => ({
     ...files,
     'go.mod': `${MODULE}\nrequire ${codec} v1.0.11\n`,
@@ -119,19 +119,19 @@ export const FORMS = {
     [`vendor/${codec}/codec.go`]: 'package protobuf\n\nconst Name = "codec"\n',
   }),
   'with a Makefile': (files) => ({ ...files, 'go.mod': MODULE, Makefile: MAKEFILE }),
-  'from Windows': (files) =>
+  'with CRLF line endings': (files) =>
     Object.fromEntries(Object.entries(files).map(([path, text]) => [path, text.replaceAll('\n', '\r\n')])),
-  'with a client in Python': ({ 'client/main.go': _go, ...files }) => ({
+  'with a Python client': ({ 'client/main.go': _go, ...files }) => ({
     ...files,
     'go.mod': MODULE,
     'client/client.py': PYTHON_CLIENT,
   }),
-  'with packages of GOPATH': (files) => ({
+  'with GOPATH packages': (files) => ({
     ...files,
     'about/about.go': 'package about\n\nconst Name = "Ann"\n',
     'about.go': 'package main\n\nimport "github.com/ann/Peerster/about"\n\nvar _ = about.Name\n',
   }),
-  'with files beside itself': (files) => ({ ...files, 'beside.go': BESIDE_ITSELF }),
-  'with a port for its client': withClientPort,
-  'with a port for its page': (files) => ({ ...files, 'web.go': WEB_PAGE }),
+  'with files next to the executable': (files) => ({ ...files, 'directories.go': BESIDE_ITSELF }),
+  'with a fixed client port': withClientPort,
+  'with a fixed web port': (files) => ({ ...files, 'web.go': WEB_PAGE }),
 };

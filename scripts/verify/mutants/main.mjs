@@ -64,7 +64,7 @@ function sum(numbers) {
 
 function reportModules(verdicts, secondsOf) {
   console.log(
-    '\n| module | faults | caught | files of tests | their lines | seconds |\n| --- | --- | --- | --- | --- | --- |',
+    '\n| module | mutants | caught | test files | test lines | seconds |\n| --- | --- | --- | --- | --- | --- |',
   );
   for (const module of new Set(verdicts.map(({ mutant }) => mutant.module))) {
     const own = verdicts.filter(({ mutant }) => mutant.module === module);

@@ -26,7 +26,7 @@ function withLimit(outcomes, { status, said }, [file]) {
   if (status === 0 || outcomes.some((one) => one.status === 'failed')) return outcomes;
   if (status !== OUT_OF_TIME)
     throw new Error(`the tests could not be run (status ${status}): ${said.trim().slice(-1_000)}`);
-  return [...outcomes, { file, test: 'the time limit', status: 'failed', seconds: LIMIT_S }];
+  return [...outcomes, { file, test: 'timeout', status: 'failed', seconds: LIMIT_S }];
 }
 
 async function runTypescript(files, mutant) {
