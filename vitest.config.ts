@@ -24,14 +24,14 @@ const REAL_TIME_RETRIES = process.env['PEERSTER_OUTCOMES'] ? 1 : 0;
 process.env['PEERSTER_DEFAULT_SEED'] ||= '1';
 
 /** Matches all test files. Projects exclude the files that they do not run. */
-const IN_PROCESS = ['test/**/*.test.ts'];
+const ALL_TESTS = ['test/**/*.test.ts'];
 /** Simulations that take minutes and overlap with smaller tests. `make verify CHECK=extended` runs them. */
-const STATISTICAL = ['example-strategies', 'go-nodes', 'idle', 'no-false-violations', 'tree-faults', 'unicast'].map(
+const SLOW_SIMULATIONS = ['example-strategies', 'go-nodes', 'idle', 'no-false-violations', 'tree-faults', 'unicast'].map(
   (name) => `test/simulation/**/${name}.test.ts`,
 );
-const WITH_PROGRAMS = ['test/e2e/**', 'test/clients/live/**'];
+const SUBPROCESS_TESTS = ['test/e2e/**', 'test/clients/live/**'];
 /** Slower in-process tests, which use sockets, certificates, disks or whole networks. */
-const NETWORKS = [
+const NETWORK_TESTS = [
   'test/node/**/*.test.ts',
   'test/api/**/*.test.ts',
   'test/testbed/{deploy,engines,external,recording,runner,server,strategies}/**/*.test.ts',
@@ -41,19 +41,19 @@ const NETWORKS = [
   'test/clients/transcript.test.ts',
 ];
 /** Tests of the web UI, which share one browser. */
-const WEB = 'test/e2e/web/**/*.test.ts';
+const WEB_TESTS = 'test/e2e/web/**/*.test.ts';
 
 /**
  * Runs `unit`, `networks` and `simulation` in shared workers, so that the sources are loaded only once. The project is
  * defined only if it is named on the command line, because each test would otherwise run twice.
  */
-const TOGETHER = {
+const IN_PROCESS_PROJECT = {
   extends: true as const,
   test: {
     name: 'in-process',
     isolate: false,
-    include: IN_PROCESS,
-    exclude: [...WITH_PROGRAMS, ...STATISTICAL],
+    include: ALL_TESTS,
+    exclude: [...SUBPROCESS_TESTS, ...SLOW_SIMULATIONS],
     testTimeout: 600_000,
     // One more worker than a small machine has cores, because many tests wait for sockets and disks.
     maxWorkers: 3,
@@ -89,14 +89,14 @@ export default defineConfig({
           name: 'unit',
           // Sharing loaded modules between test files halves the run time. This is safe because no test mocks a module.
           isolate: false,
-          include: IN_PROCESS,
-          exclude: [...NETWORKS, 'test/simulation/**', ...WITH_PROGRAMS],
+          include: ALL_TESTS,
+          exclude: [...NETWORK_TESTS, 'test/simulation/**', ...SUBPROCESS_TESTS],
           sequence: { groupOrder: 0 },
         },
       },
       {
         extends: true,
-        test: { name: 'networks', isolate: false, include: NETWORKS, sequence: { groupOrder: 0 } },
+        test: { name: 'networks', isolate: false, include: NETWORK_TESTS, sequence: { groupOrder: 0 } },
       },
       {
         extends: true,
@@ -109,14 +109,14 @@ export default defineConfig({
           sequence: { groupOrder: 1 },
         },
       },
-      ...(process.argv.includes(TOGETHER.test.name) ? [TOGETHER] : []),
+      ...(process.argv.includes(IN_PROCESS_PROJECT.test.name) ? [IN_PROCESS_PROJECT] : []),
       {
         extends: true,
         test: {
           name: 'e2e',
           isolate: false,
           include: ['test/e2e/**/*.test.ts'],
-          exclude: [WEB],
+          exclude: [WEB_TESTS],
           globalSetup: ['test/support/build.ts'],
           testTimeout: 120_000,
           retry: REAL_TIME_RETRIES,
@@ -132,7 +132,7 @@ export default defineConfig({
           name: 'web',
           // The files share one browser and one server. They run one at a time because an open page uses CPU time.
           isolate: false,
-          include: [WEB],
+          include: [WEB_TESTS],
           globalSetup: ['test/support/build.ts'],
           testTimeout: 120_000,
           retry: REAL_TIME_RETRIES,

@@ -27,34 +27,34 @@ import { Worker } from './harness/process.js';
 import { openUdpSocket } from './harness/udp-socket.js';
 
 /** Number of datagrams that fills the log and every other bounded data structure. */
-const FULL_RUN = 10_000_000;
-const DATAGRAMS = Number(process.argv[2] ?? FULL_RUN);
+const FULL_RUN_DATAGRAMS = 10_000_000;
+const DATAGRAMS = Number(process.argv[2] ?? FULL_RUN_DATAGRAMS);
 const SEED = Number(process.argv[3] ?? Date.now() % 2 ** 32);
 const NAMES = ['a', 'b', 'c'];
 /** Number of messages that each node publishes at startup. It exceeds the rumor IDs that the fuzzer forges. */
-const TEXTS = 1_100;
+const INITIAL_MESSAGES = 1_100;
 /** Number of senders of each type. The unvalidated senders outnumber a node's limit on discovered peers. */
-const [STRANGERS, INSIDERS] = [1_100, 16];
+const [UNVALIDATED_SENDERS, VALIDATED_SENDERS] = [1_100, 16];
 /**
  * `BATCH_SIZE` is the number of datagrams per packet kind and sender type in a round. `WINDOW_SIZE` is the number of
  * datagrams sent to each node between two flow control checks.
  */
-const [BATCH, WINDOW] = [Math.min(20_000, Math.ceil(DATAGRAMS / PACKET_KINDS.length / 8)), 32];
+const [BATCH_SIZE, WINDOW_SIZE] = [Math.min(20_000, Math.ceil(DATAGRAMS / PACKET_KINDS.length / 8)), 32];
 /** Labels of the honest batches, which are the baseline for the CPU cost of hostile datagrams. */
-const [ONE_TEXT, MANY_TEXTS] = ['honest: 1 message', 'honest: 10 messages'];
+const [HONEST_SINGLE, HONEST_BUNDLE] = ['honest: 1 message', 'honest: 10 messages'];
 
 class Sender {
   sent = 0;
-  drawn = 0;
+  received = 0;
 
   constructor(
     private readonly socket: Socket,
-    readonly isStranger: boolean,
+    readonly isUnvalidated: boolean,
   ) {
     socket.on('message', (bytes, { port }) => {
-      this.drawn += bytes.length + IP_UDP_HEADER_BYTES;
-      const answer = isStranger ? undefined : respondToChallenge(bytes);
-      if (answer !== undefined) this.send(answer, port);
+      this.received += bytes.length + IP_UDP_HEADER_BYTES;
+      const response = isUnvalidated ? undefined : respondToChallenge(bytes);
+      if (response !== undefined) this.send(response, port);
     });
   }
 
@@ -64,8 +64,8 @@ class Sender {
   }
 }
 
-const openSenders = (count: number, isStranger: boolean): Promise<Sender[]> =>
-  Promise.all(Array.from({ length: count }, async () => new Sender(await openUdpSocket(), isStranger)));
+const openSenders = (count: number, isUnvalidated: boolean): Promise<Sender[]> =>
+  Promise.all(Array.from({ length: count }, async () => new Sender(await openUdpSocket(), isUnvalidated)));
 
 interface Report {
   readonly cpu: number;
@@ -87,37 +87,37 @@ sockets.forEach((socket) => socket.close());
 async function open(
   name: string,
   port: number,
-  texts: number,
+  messages: number,
 ): Promise<{ readonly node: Worker; readonly file: string }> {
   const node = Worker.start('fuzzed-node', ['--expose-gc', '--max-old-space-size=1024']);
   const peers = ports.filter((each) => each !== port).map((each) => `127.0.0.1:${each}`);
   const options = {
     name,
     peers,
-    texts,
+    messages,
     gossipAddress: `127.0.0.1:${port}`,
     settings: { signatures: name === 'a' ? 1 : 0 },
   };
-  return { node, file: await node.ask<string>('open', options) };
+  return { node, file: await node.call<string>('open', options) };
 }
 
-const opened = await Promise.all(NAMES.map((name, at) => open(name, ports[at] as number, TEXTS)));
+const opened = await Promise.all(NAMES.map((name, at) => open(name, ports[at] as number, INITIAL_MESSAGES)));
 const nodes = opened.map(({ node }) => node);
 const signatures = new ProtobufSignatureScheme(new Ed25519(generateKey()));
 const fuzzer = new PacketFuzzer(SEED, NAMES, fromHex((opened[0] as { file: string }).file) as Uint8Array, signatures);
-const [strangers, insiders] = [await openSenders(STRANGERS, true), await openSenders(INSIDERS, false)];
+const [unvalidatedSenders, validatedSenders] = [await openSenders(UNVALIDATED_SENDERS, true), await openSenders(VALIDATED_SENDERS, false)];
 
-const report = (collects = false): Promise<Report[]> =>
-  Promise.all(nodes.map((node) => node.ask<Report>('report', { collects })));
+const report = (collectGarbage = false): Promise<Report[]> =>
+  Promise.all(nodes.map((node) => node.call<Report>('report', { collectGarbage })));
 const cpu = async (): Promise<number> => (await report()).reduce((sum, node) => sum + node.cpu, 0);
 
 let isJoining = false;
 
 /** Starts a new node and returns the time until it has every initial message, in milliseconds. */
-async function join(): Promise<number> {
+async function timeJoin(): Promise<number> {
   isJoining = true;
   const { node } = await open('new', 0, 0);
-  const ms = await node.ask<number>('waitForMessages', { names: NAMES, texts: TEXTS });
+  const ms = await node.call<number>('waitForMessages', { names: NAMES, messages: INITIAL_MESSAGES });
   await node.stop();
   isJoining = false;
   return ms;
@@ -136,7 +136,7 @@ let lastRead: Promise<unknown> = Promise.resolve();
  *
  * @returns The start time of the next window.
  */
-async function pause(startedAt: number): Promise<number> {
+async function throttle(startedAt: number): Promise<number> {
   await lastRead;
   lastRead = report();
   if (!isJoining) return performance.now();
@@ -146,21 +146,21 @@ async function pause(startedAt: number): Promise<number> {
 }
 
 /** Sends `count` datagrams to the nodes in round-robin order, and adds their cost to the totals for `label`. */
-async function play(
-  what: string,
+async function sendBatch(
+  label: string,
   count: number,
   from: readonly Sender[],
   next: (to: number) => Uint8Array,
 ): Promise<void> {
-  const cost = costs.get(what) ?? { datagrams: 0, bytes: 0, cpu: 0 };
-  costs.set(what, cost);
+  const cost = costs.get(label) ?? { datagrams: 0, bytes: 0, cpu: 0 };
+  costs.set(label, cost);
   const before = await cpu();
   let startedAt = performance.now();
   for (let sent = 0; sent < count; sent++) {
     const bytes = next(sent % nodes.length);
     cost.bytes += bytes.length;
     fuzzer.pick(from).send(bytes, ports[sent % nodes.length] as number);
-    if (sent % (WINDOW * nodes.length) === 0) startedAt = await pause(startedAt);
+    if (sent % (WINDOW_SIZE * nodes.length) === 0) startedAt = await throttle(startedAt);
   }
   await lastRead;
   cost.datagrams += count;
@@ -190,7 +190,7 @@ const slowdowns: number[] = [];
  * the later rumors of the same round.
  */
 const lastIds = NAMES.map(() => 0);
-function honestTexts(to: number, count: number): Uint8Array {
+function createHonestDatagram(to: number, count: number): Uint8Array {
   const first = (lastIds[to] as number) + 1;
   lastIds[to] = first + count - 1;
   return encode(
@@ -202,24 +202,24 @@ function honestTexts(to: number, count: number): Uint8Array {
 }
 
 console.log(`seed ${SEED}: replay with ARGS="${DATAGRAMS} ${SEED}"`);
-await join(); // Warm-up. The first join runs code that V8 has not optimized yet.
+await timeJoin(); // Warm-up. The first join runs code that V8 has not optimized yet.
 for (let sent = 0; sent < DATAGRAMS; ) {
   lastIds.fill(0);
-  await play(ONE_TEXT, BATCH / 10, insiders, (to) => honestTexts(to, 1));
+  await sendBatch(HONEST_SINGLE, BATCH_SIZE / 10, validatedSenders, (to) => createHonestDatagram(to, 1));
   // These batches fill the log during the first half of the run.
-  await play(MANY_TEXTS, Math.ceil(BATCH / 3), insiders, (to) => honestTexts(to, 10));
+  await sendBatch(HONEST_BUNDLE, Math.ceil(BATCH_SIZE / 3), validatedSenders, (to) => createHonestDatagram(to, 10));
   await settle();
-  const usual = await join();
-  const joining = join();
+  const baselineMs = await timeJoin();
+  const joining = timeJoin();
   for (const kind of UNVALIDATED_PEER_KINDS)
-    await play(`unvalidated: ${kind}`, BATCH, strangers, () => fuzzer.next(kind, true));
-  for (const kind of PACKET_KINDS) await play(`validated: ${kind}`, BATCH, insiders, () => fuzzer.next(kind, false));
-  slowdowns.push((await joining) / usual);
-  sent += BATCH * (UNVALIDATED_PEER_KINDS.length + PACKET_KINDS.length);
+    await sendBatch(`unvalidated: ${kind}`, BATCH_SIZE, unvalidatedSenders, () => fuzzer.next(kind, true));
+  for (const kind of PACKET_KINDS) await sendBatch(`validated: ${kind}`, BATCH_SIZE, validatedSenders, () => fuzzer.next(kind, false));
+  slowdowns.push((await joining) / baselineMs);
+  sent += BATCH_SIZE * (UNVALIDATED_PEER_KINDS.length + PACKET_KINDS.length);
   memory.push(Math.max(...(await report(true)).map((node) => node.memory)) / 1e6);
   const [latest, slowdown] = [memory.at(-1)?.toFixed(0), slowdowns.at(-1)?.toFixed(1)];
   console.log(
-    `${sent.toLocaleString('en')} datagrams; ${latest} MB; join time ${slowdown}× the baseline of ${usual.toFixed(0)} ms`,
+    `${sent.toLocaleString('en')} datagrams; ${latest} MB; join time ${slowdown}× the baseline of ${baselineMs.toFixed(0)} ms`,
   );
 }
 
@@ -227,40 +227,40 @@ for (let sent = 0; sent < DATAGRAMS; ) {
  * Returns the CPU cost of a kind of datagram relative to honest traffic. The baseline is the same number of
  * single-message datagrams or the same number of bytes in bundles, whichever costs more.
  */
-function ratio({ datagrams, bytes, cpu }: Cost): number {
-  const [one, many] = [costs.get(ONE_TEXT) as Cost, costs.get(MANY_TEXTS) as Cost];
+function relativeCost({ datagrams, bytes, cpu }: Cost): number {
+  const [one, many] = [costs.get(HONEST_SINGLE) as Cost, costs.get(HONEST_BUNDLE) as Cost];
   return cpu / Math.max((datagrams * one.cpu) / one.datagrams, (bytes * many.cpu) / many.bytes);
 }
 
-for (const [what, cost] of costs)
+for (const [label, cost] of costs)
   console.log(
-    `${what.padEnd(28)} ${(cost.bytes / cost.datagrams).toFixed(0).padStart(6)} bytes ${(cost.cpu / cost.datagrams).toFixed(0).padStart(6)} µs, ${ratio(cost).toFixed(1)}× an honest datagram`,
+    `${label.padEnd(28)} ${(cost.bytes / cost.datagrams).toFixed(0).padStart(6)} bytes ${(cost.cpu / cost.datagrams).toFixed(0).padStart(6)} µs, ${relativeCost(cost).toFixed(1)}× an honest datagram`,
   );
-const bound = Number(
+const memoryLimit = Number(
   /^\| Total \|.* ([\d,]+) \|$/m.exec(readFileSync('docs/settings.md', 'utf8'))?.[1]?.replaceAll(',', ''),
 );
 const half = memory.slice(Math.floor(memory.length / 2));
-const figures: readonly (readonly [what: string, value: number, most: number])[] = [
+const checks: readonly (readonly [label: string, value: number, limit: number])[] = [
   [
     'bytes returned per byte from an unvalidated sender',
-    Math.max(...strangers.map(({ sent, drawn }) => (sent === 0 ? 0 : drawn / sent))),
+    Math.max(...unvalidatedSenders.map(({ sent, received }) => (sent === 0 ? 0 : received / sent))),
     3,
   ],
-  ['peak memory of a node in MB', Math.max(...memory), bound],
+  ['peak memory of a node in MB', Math.max(...memory), memoryLimit],
   [
     'memory growth factor in the second half of the run',
     Math.max(...half) / (half[0] as number),
-    DATAGRAMS < FULL_RUN ? Number.POSITIVE_INFINITY : 1.1,
+    DATAGRAMS < FULL_RUN_DATAGRAMS ? Number.POSITIVE_INFINITY : 1.1,
   ],
   [
     'CPU time of a hostile datagram relative to an honest datagram',
-    Math.max(...[...costs].map(([what, cost]) => (what.startsWith('honest') ? 0 : ratio(cost)))),
+    Math.max(...[...costs].map(([label, cost]) => (label.startsWith('honest') ? 0 : relativeCost(cost)))),
     5,
   ],
   ['median join time relative to the baseline', slowdowns.toSorted((a, b) => a - b)[slowdowns.length >> 1] as number, 2],
 ];
-for (const [what, value, most] of figures)
-  console.log(`${value <= most ? 'ok  ' : 'FAIL'} ${what}: ${value.toFixed(2)} (limit ${most})`);
+for (const [label, value, limit] of checks)
+  console.log(`${value <= limit ? 'ok  ' : 'FAIL'} ${label}: ${value.toFixed(2)} (limit ${limit})`);
 console.log(`${(await report())[0]?.lost} datagrams were dropped because a receive buffer was full`);
 await Promise.all(nodes.map((node) => node.stop()));
-process.exit(figures.every(([, value, most]) => value <= most) ? 0 : 1);
+process.exit(checks.every(([, value, limit]) => value <= limit) ? 0 : 1);

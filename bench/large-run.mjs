@@ -2,22 +2,22 @@
 import { spawnSync } from 'node:child_process';
 
 /** A module, preloaded into the child process, that prints the process's resource usage on exit. */
-const MEASURE = 'data:text/javascript,process.on("exit",()=>console.error(JSON.stringify(process.resourceUsage())))';
+const USAGE_REPORTER = 'data:text/javascript,process.on("exit",()=>console.error(JSON.stringify(process.resourceUsage())))';
 
 /**
  * Raises V8's heap limit. A million nodes nearly fill the default of 4 GB, and the process would then spend most of its
  * time on garbage collection.
  */
-const ROOM = '--max-old-space-size=8192';
+const HEAP_LIMIT_FLAG = '--max-old-space-size=8192';
 
 /**
  * Runs the network and returns its report and its resource usage.
  *
  * @param {...string} changes Values for `--set`.
  */
-export function playMillion(...changes) {
-  const began = performance.now();
-  const words = [
+export function runMillionNodes(...changes) {
+  const startedAt = performance.now();
+  const args = [
     'network',
     'run',
     'bench/million.yaml',
@@ -25,14 +25,14 @@ export function playMillion(...changes) {
     '-',
     ...changes.flatMap((change) => ['--set', change]),
   ];
-  const run = spawnSync(process.execPath, [ROOM, '--import', MEASURE, 'dist/peerster.cjs', ...words], {
+  const run = spawnSync(process.execPath, [HEAP_LIMIT_FLAG, '--import', USAGE_REPORTER, 'dist/peerster.cjs', ...args], {
     encoding: 'utf8',
     maxBuffer: 64 << 20,
   });
   if (run.status !== 0) throw new Error(run.stderr);
   const { maxRSS, userCPUTime, systemCPUTime } = JSON.parse(run.stderr.trim().split('\n').at(-1) ?? '');
   const cost = {
-    seconds: (performance.now() - began) / 1_000,
+    seconds: (performance.now() - startedAt) / 1_000,
     cpuSeconds: (userCPUTime + systemCPUTime) / 1e6,
     mebibytes: maxRSS / 1_024,
   };

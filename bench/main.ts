@@ -31,9 +31,9 @@ const sections: Section[] = [];
 for (const measurement of MEASUREMENTS) {
   if (names?.includes(measurement.name) === false) continue;
   const { name, description: about } = measurement;
-  const lack = measurement.lacks?.();
-  if (lack !== undefined) {
-    console.error(`${name}: skipped because ${lack}`);
+  const skipReason = measurement.checkPrerequisites?.();
+  if (skipReason !== undefined) {
+    console.error(`${name}: skipped because ${skipReason}`);
     continue;
   }
   const repetitions = values.reps === undefined ? measurement.repetitions : Number(values.reps);
@@ -49,10 +49,10 @@ if (values.write || (names === undefined && values.reps === undefined && !values
 const failed = sections
   .flatMap(({ results }) => results)
   .filter(({ verdict }) => verdict === 'missed' || verdict === 'invalid');
-for (const each of failed) console.log(complaint(each));
+for (const each of failed) console.log(describeFailure(each));
 process.exit(values.check && failed.length > 0 ? 1 : 0);
 
-function complaint({ id, about, verdict, median, threshold }: RowResult): string {
+function describeFailure({ id, about, verdict, median, threshold }: RowResult): string {
   if (verdict === 'invalid') return `invalid: ${id} (${about}): the kernel dropped datagrams in every attempt`;
   return `missed: ${id} (${about}): median ${median}, threshold ${JSON.stringify(threshold)}`;
 }

@@ -29,7 +29,7 @@ export async function openGossipsub(links) {
   const nodes = await Promise.all(links.map(openNode));
   for (const [index, peers] of links.entries())
     for (const peer of peers) if (peer > index) await nodes[index].dial(nodes[peer].getMultiaddrs());
-  const meshes = nodes.map((node, index) => hasMesh(node.services.pubsub, links[index].length));
+  const meshes = nodes.map((node, index) => waitForMesh(node.services.pubsub, links[index].length));
   await Promise.all(meshes);
   return {
     publish: (index, text) => nodes[index].services.pubsub.publish(TOPIC, new TextEncoder().encode(text)),
@@ -53,7 +53,7 @@ async function openNode() {
 }
 
 /** Waits until the node's mesh has `size` peers. Peers join the mesh during the heartbeat, once per second. */
-async function hasMesh(pubsub, size) {
+async function waitForMesh(pubsub, size) {
   while (pubsub.getMeshPeers(TOPIC).length < size) {
     await new Promise((resolve) => pubsub.addEventListener('gossipsub:heartbeat', resolve, { once: true }));
   }

@@ -1,11 +1,11 @@
-type Answers<T> = { readonly [K in keyof T]: (facts: never) => unknown };
+type Handlers<T> = { readonly [K in keyof T]: (params: never) => unknown };
 
 /**
  * Serves the requests that the parent process sends with `Worker.call`. This process exits when the parent disconnects.
  */
-export function answer<T extends Answers<T>>(answers: T): void {
-  process.on('message', ({ question, facts }: { question: keyof T & string; facts: never }) => {
-    const reply = async (): Promise<unknown> => answers[question](facts);
+export function handleRequests<T extends Handlers<T>>(handlers: T): void {
+  process.on('message', ({ method, params }: { method: keyof T & string; params: never }) => {
+    const reply = async (): Promise<unknown> => handlers[method](params);
     reply().then(
       (value) => process.send?.({ value: value ?? null }),
       (error: unknown) =>

@@ -1,14 +1,14 @@
 // Measures the SendMessage throughput and CPU cost of several servers that one client calls alternately.
 
-import type { Figures } from './measurement.js';
+import type { Metrics } from './measurement.js';
 import { type Worker, withWorkers } from './process.js';
 
 const WARM_UP = { inFlight: 16, ms: 800 };
 
 /** The method and parameters that start a server in a worker process. */
 export interface ServerKind {
-  readonly question: 'bare' | 'node';
-  readonly facts: object;
+  readonly method: 'bare' | 'node';
+  readonly params: object;
 }
 
 /** A SendMessage load that keeps `inFlight` calls in progress for `ms` milliseconds. */
@@ -38,16 +38,16 @@ class MeasuredServer {
     private readonly client: Worker,
   ) {}
 
-  async open({ question, facts }: ServerKind): Promise<void> {
-    await this.client.ask('connect', { name: this.name, ...(await this.worker.ask<object>(question, facts)) });
-    await this.slice(WARM_UP, new CallTally());
+  async open({ method, params }: ServerKind): Promise<void> {
+    await this.client.call('connect', { name: this.name, ...(await this.worker.call<object>(method, params)) });
+    await this.runSlice(WARM_UP, new CallTally());
   }
 
   /** Applies the load once, waits until all nodes have the messages, and adds the results to `tally`. */
-  async slice(calls: Calls, tally: CallTally): Promise<void> {
+  async runSlice(calls: Calls, tally: CallTally): Promise<void> {
     const before = await this.cpu();
-    const done = await this.client.ask<Figures>('send', { name: this.name, ...calls });
-    const { milliseconds, missing } = await this.worker.ask<Figures>('drain');
+    const done = await this.client.call<Metrics>('send', { name: this.name, ...calls });
+    const { milliseconds, missing } = await this.worker.call<Metrics>('drain');
     tally.calls += done['calls'] as number;
     tally.seconds += done['seconds'] as number;
     tally.microseconds += (await this.cpu()) - before;
@@ -56,7 +56,7 @@ class MeasuredServer {
   }
 
   private async cpu(): Promise<number> {
-    return (await this.worker.ask<{ microseconds: number }>('cpu')).microseconds;
+    return (await this.worker.call<{ microseconds: number }>('cpu')).microseconds;
   }
 }
 
@@ -67,8 +67,8 @@ class MeasuredServer {
  */
 export function withServers(
   kinds: Readonly<Record<string, ServerKind>>,
-  measure: (...servers: readonly MeasuredServer[]) => Promise<Figures>,
-): Promise<Figures> {
+  measure: (...servers: readonly MeasuredServer[]) => Promise<Metrics>,
+): Promise<Metrics> {
   return withWorkers(async (start) => {
     const client = start('call');
     const servers = Object.keys(kinds).map((name) => new MeasuredServer(name, start('serve'), client));

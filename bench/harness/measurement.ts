@@ -2,24 +2,24 @@
 // row derives one value from the metrics of a round.
 
 /** The numeric results of one run of a job, by name. */
-export type Figures = Readonly<Record<string, number>>;
+export type Metrics = Readonly<Record<string, number>>;
 
 /** One workload of a measurement. The jobs of a round run sequentially. */
 export interface Job {
   readonly name: string;
   /** Set if the job sends no UDP datagrams, so that receive buffer overflows on the machine do not invalidate it. */
   readonly hasNoDatagrams?: true;
-  run(): Promise<Figures>;
+  run(): Promise<Metrics>;
 }
 
 /** The metrics of one round, by job name. */
-export type Round = Readonly<Record<string, Figures>>;
+export type Round = Readonly<Record<string, Metrics>>;
 
 /** A row of the report, which derives one value from each round. */
 export interface Row {
   /** Identifies the row in the stored results and selects its threshold in thresholds.ts. */
   readonly id: string;
-  readonly about: string;
+  readonly description: string;
   /** The unit to print after the value, or `×` for a ratio. */
   readonly unit: string;
   value(round: Round): number;
@@ -28,65 +28,65 @@ export interface Row {
 /** A group of jobs that are compared with each other and therefore run in the same rounds. */
 export interface Measurement {
   readonly name: string;
-  readonly about: string;
+  readonly description: string;
   readonly repetitions: number;
   /** Returns the reason why the measurement cannot run on this machine, or undefined if it can run. */
-  readonly lacks?: () => string | undefined;
+  readonly checkPrerequisites?: () => string | undefined;
   readonly jobs: readonly Job[];
   readonly rows: readonly Row[];
 }
 
 /** Returns a job's metric from a round. Throws if the metric is missing, so that a typo does not become NaN. */
-export function figure(round: Round, job: string, name: string): number {
+export function readMetric(round: Round, job: string, name: string): number {
   const value = round[job]?.[name];
   if (value === undefined) throw new Error(`job "${job}" did not report the metric "${name}"`);
   return value;
 }
 
 /** Returns a row that shows one metric of a job unchanged. */
-export function figureRow(
+export function metricRow(
   id: string,
-  about: string,
+  description: string,
   unit: string,
   [job, name]: readonly [job: string, name: string],
 ): Row {
-  return { id, about, unit, value: (round) => figure(round, job, name) };
+  return { id, description, unit, value: (round) => readMetric(round, job, name) };
 }
 
 /**
  * Job name suffixes for the three passes of a short job. Short jobs run three times per round because the speed of a
  * shared machine can change by 50% from one second to the next.
  */
-const TURNS = ['', '.2', '.3'];
+const PASS_SUFFIXES = ['', '.2', '.3'];
 
 /** Repeats a sequence of jobs three times. Rows that show a single metric use the first pass. */
-export function byTurns(...jobs: readonly Job[]): Job[] {
-  return TURNS.flatMap((turn) => jobs.map((job) => ({ ...job, name: job.name + turn })));
+export function interleave(...jobs: readonly Job[]): Job[] {
+  return PASS_SUFFIXES.flatMap((suffix) => jobs.map((job) => ({ ...job, name: job.name + suffix })));
 }
 
 /** Like `ratioRow`, but divides the sums over all passes of jobs created with `interleave`. */
-export function ratioOfTurns(
+export function interleavedRatioRow(
   id: string,
-  about: string,
+  description: string,
   name: string,
-  [job, yardstick]: readonly [job: string, yardstick: string],
+  [job, baseline]: readonly [job: string, baseline: string],
 ): Row {
-  const sum = (round: Round, of: string): number =>
-    TURNS.reduce((all, turn) => all + figure(round, of + turn, name), 0);
+  const sum = (round: Round, jobName: string): number =>
+    PASS_SUFFIXES.reduce((all, suffix) => all + readMetric(round, jobName + suffix, name), 0);
   return {
     id,
-    about: `${about} (three passes)`,
+    description: `${description} (three passes)`,
     unit: '×',
-    value: (round) => sum(round, job) / sum(round, yardstick),
+    value: (round) => sum(round, job) / sum(round, baseline),
   };
 }
 
 /** Returns a row that divides a job's metric by the same metric of a baseline job. */
 export function ratioRow(
   id: string,
-  about: string,
+  description: string,
   name: string,
-  [job, yardstick]: readonly [job: string, yardstick: string],
+  [job, baseline]: readonly [job: string, baseline: string],
 ): Row {
-  return { id, about, unit: '×', value: (round) => figure(round, job, name) / figure(round, yardstick, name) };
+  return { id, description, unit: '×', value: (round) => readMetric(round, job, name) / readMetric(round, baseline, name) };
 }

@@ -30,7 +30,7 @@ export class Worker {
   }
 
   /** Calls a method of the worker. Rejects if the method throws or the process exits. Calls must not overlap. */
-  ask<T>(question: string, facts: object = {}): Promise<T> {
+  call<T>(method: string, params: object = {}): Promise<T> {
     return new Promise<T>((resolve, reject) => {
       const done = (settle: () => void): void => {
         this.child.off('message', onMessage);
@@ -38,29 +38,29 @@ export class Worker {
         settle();
       };
       const onMessage = ({ value, error }: WorkerReply): void =>
-        done(() => (error === undefined ? resolve(value as T) : reject(new Error(`${question}: ${error}`))));
+        done(() => (error === undefined ? resolve(value as T) : reject(new Error(`${method}: ${error}`))));
       const onExit = (code: number | null): void =>
-        done(() => reject(new Error(`${question}: the worker exited with status ${code}`)));
+        done(() => reject(new Error(`${method}: the worker exited with status ${code}`)));
       this.child.on('message', onMessage);
       this.child.on('exit', onExit);
-      this.child.send({ question, facts });
+      this.child.send({ method, params });
     });
   }
 
   /** Kills the process and waits until it has exited. */
   async stop(): Promise<void> {
     if (this.child.exitCode !== null || this.child.signalCode !== null) return;
-    const gone = new Promise<void>((resolve) => this.child.once('exit', () => resolve()));
+    const exited = new Promise<void>((resolve) => this.child.once('exit', () => resolve()));
     this.child.kill('SIGKILL');
-    await gone;
+    await exited;
   }
 }
 
 /** Calls `action` with a function that starts workers, and stops all of those workers afterward. */
-export async function withWorkers<T>(act: (start: typeof Worker.start) => Promise<T>): Promise<T> {
+export async function withWorkers<T>(action: (start: typeof Worker.start) => Promise<T>): Promise<T> {
   const workers: Worker[] = [];
   try {
-    return await act((name, flags) => {
+    return await action((name, flags) => {
       const worker = Worker.start(name, flags);
       workers.push(worker);
       return worker;
@@ -71,17 +71,17 @@ export async function withWorkers<T>(act: (start: typeof Worker.start) => Promis
 }
 
 /** Calls `action` with an empty temporary directory, and removes the directory afterward. */
-export function withDirectory<T>(act: (directory: string) => Promise<T>): Promise<T> {
+export function withDirectory<T>(action: (directory: string) => Promise<T>): Promise<T> {
   const directory = mkdtempSync(join(tmpdir(), 'peerster-bench-'));
-  return act(directory).finally(() => rmSync(directory, { recursive: true }));
+  return action(directory).finally(() => rmSync(directory, { recursive: true }));
 }
 
 /** Starts a worker, calls one of its methods, and stops the worker. */
-export function askOnce<T>(
+export function callOnce<T>(
   name: string,
-  question: string,
-  facts: object = {},
+  method: string,
+  params: object = {},
   flags: readonly string[] = [],
 ): Promise<T> {
-  return withWorkers((start) => start(name, flags).ask<T>(question, facts));
+  return withWorkers((start) => start(name, flags).call<T>(method, params));
 }

@@ -4,7 +4,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import type { Readable } from 'node:stream';
 
-const PROGRAM = 'dist/peerster.cjs';
+const PROGRAM_PATH = 'dist/peerster.cjs';
 
 /** Runs Node.js and returns the elapsed time in milliseconds. Throws if the exit status is not 0. */
 export async function timeToExit(args: readonly string[]): Promise<number> {
@@ -16,7 +16,7 @@ export async function timeToExit(args: readonly string[]): Promise<number> {
   return milliseconds;
 }
 
-export const program = (...args: string[]): string[] => [PROGRAM, ...args];
+export const programArgs = (...args: string[]): string[] => [PROGRAM_PATH, ...args];
 
 interface RunningNode {
   readonly uiPort: string;
@@ -31,7 +31,7 @@ export async function startNode(...flags: readonly string[]): Promise<RunningNod
   const start = performance.now();
   const child = spawn(
     process.execPath,
-    program('node', '-name=bench', '-UIPort=0', '-gossipAddr=127.0.0.1:0', '-ready', ...flags),
+    programArgs('node', '-name=bench', '-UIPort=0', '-gossipAddr=127.0.0.1:0', '-ready', ...flags),
     {
       stdio: ['ignore', 'pipe', 'inherit'],
     },
@@ -49,7 +49,7 @@ export async function startNode(...flags: readonly string[]): Promise<RunningNod
 
 /** Starts `peerster network serve` on a free port and waits for its ready line. */
 export async function startNetworkServer(): Promise<{ readonly url: string; stop(): Promise<void> }> {
-  const child = spawn(process.execPath, program('network', 'serve', '--port=0', '--ready'), {
+  const child = spawn(process.execPath, programArgs('network', 'serve', '--port=0', '--ready'), {
     stdio: ['ignore', 'pipe', 'inherit'],
   });
   const { webUrl } = JSON.parse(await firstLine(child, child.stdout)) as { readonly webUrl: string };
@@ -65,7 +65,7 @@ function firstLine(child: ChildProcess, input: Readable): Promise<string> {
 }
 
 async function stop(child: ChildProcess): Promise<void> {
-  const gone = new Promise<void>((resolve) => child.once('exit', () => resolve()));
+  const exited = new Promise<void>((resolve) => child.once('exit', () => resolve()));
   child.kill('SIGTERM');
-  await gone;
+  await exited;
 }

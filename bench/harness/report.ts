@@ -13,11 +13,11 @@ export interface Section {
   readonly results: readonly RowResult[];
 }
 
-const DOCS = 'docs/benchmarks.md';
+const DOCS_PATH = 'docs/benchmarks.md';
 const [BEGIN, END] = ['<!-- written by make bench -->', '<!-- end -->'];
 
 /** Returns the hardware, the Node.js version and the current time, which are recorded with the results. */
-function machine(): { processor: string; cores: number; gigabytes: number; node: string; at: string } {
+function describeMachine(): { processor: string; cores: number; gigabytes: number; node: string; at: string } {
   const [first] = cpus();
   return {
     processor: first?.model.trim() ?? 'unknown',
@@ -32,15 +32,15 @@ function machine(): { processor: string; cores: number; gigabytes: number; node:
 export function writeJson(sections: readonly Section[]): string {
   const path = 'bench-results/latest.json';
   mkdirSync('bench-results', { recursive: true });
-  writeFileSync(path, `${JSON.stringify({ machine: machine(), sections }, null, 2)}\n`);
+  writeFileSync(path, `${JSON.stringify({ describeMachine: describeMachine(), sections }, null, 2)}\n`);
   return path;
 }
 
 /** Replaces the tables of these measurements in docs/benchmarks.md. The tables of other measurements are kept. */
 export function writeDocs(sections: readonly Section[]): void {
-  const text = readFileSync(DOCS, 'utf8');
+  const text = readFileSync(DOCS_PATH, 'utf8');
   const [begin, end] = [text.indexOf(BEGIN) + BEGIN.length, text.indexOf(END)];
-  if (!text.includes(BEGIN) || end < begin) throw new Error(`${DOCS} must contain the markers ${BEGIN} and ${END}`);
+  if (!text.includes(BEGIN) || end < begin) throw new Error(`${DOCS_PATH} must contain the markers ${BEGIN} and ${END}`);
   const tables = new Map(
     text
       .slice(begin, end)
@@ -49,15 +49,15 @@ export function writeDocs(sections: readonly Section[]): void {
       .map((table) => [nameOf(table), table.trimEnd()]),
   );
   for (const section of sections) tables.set(section.name, formatSection(section));
-  writeFileSync(DOCS, `${text.slice(0, begin)}\n\n${[...tables.values()].join('\n\n')}\n\n${text.slice(end)}`);
+  writeFileSync(DOCS_PATH, `${text.slice(0, begin)}\n\n${[...tables.values()].join('\n\n')}\n\n${text.slice(end)}`);
 }
 
 const nameOf = (table: string): string => table.slice('### '.length, table.indexOf('\n'));
 
 function formatSection(section: Section): string {
-  const { processor, cores, gigabytes, node, at } = machine();
-  const place = `${processor}, ${cores} cores, ${gigabytes} GB, Node ${node}, ${at.slice(0, 10)}.`;
-  return `### ${section.name}\n\n${describe(section)} ${place}\n\n${formatTable(section.results)}`;
+  const { processor, cores, gigabytes, node, at } = describeMachine();
+  const environment = `${processor}, ${cores} cores, ${gigabytes} GB, Node ${node}, ${at.slice(0, 10)}.`;
+  return `### ${section.name}\n\n${describe(section)} ${environment}\n\n${formatTable(section.results)}`;
 }
 
 export function describe({ about, repetitions }: Section): string {

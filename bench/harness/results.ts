@@ -19,20 +19,20 @@ export interface RowResult extends Distribution {
   readonly verdict: 'ok' | 'missed' | 'invalid' | 'informational';
 }
 
-export function resultsOf({ rows }: Measurement, { rounds, voidJobs }: Rounds): RowResult[] {
+export function resultsOf({ rows }: Measurement, { rounds, invalidJobs }: Rounds): RowResult[] {
   return rows.map((row) => {
     const values = rounds.map((round) => row.value(round));
     const threshold = thresholdOf(row.id);
-    const found = distribution(values);
-    const lost = jobsReadBy(row, rounds[0] as Round).some((job) => voidJobs.has(job));
-    const verdict = lost
+    const summary = distribution(values);
+    const isInvalid = jobsReadBy(row, rounds[0] as Round).some((job) => invalidJobs.has(job));
+    const verdict = isInvalid
       ? 'invalid'
       : threshold === undefined
         ? 'informational'
-        : meets(threshold, found.median)
+        : meets(threshold, summary.median)
           ? 'ok'
           : 'missed';
-    return { id: row.id, about: row.about, unit: row.unit, values, threshold, ...found, verdict };
+    return { id: row.id, about: row.description, unit: row.unit, values, threshold, ...summary, verdict };
   });
 }
 

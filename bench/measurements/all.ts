@@ -10,7 +10,7 @@ import { memory } from './memory.js';
 import { million } from './million.js';
 import { minute } from './minute.js';
 import { page, pageMemory } from './page.js';
-import { saved } from './saved.js';
+import { persistence } from './saved.js';
 import { send } from './send.js';
 import { stalled } from './stalled.js';
 import { start } from './start.js';
@@ -24,7 +24,7 @@ export const MEASUREMENTS: readonly Measurement[] = [
   latency,
   inSync,
   send,
-  saved,
+  persistence,
   web,
   tls,
   watch,

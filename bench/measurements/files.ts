@@ -4,42 +4,42 @@ import { createCipheriv } from 'node:crypto';
 import { appendFileSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { DEFAULT_SETTINGS } from '../../src/core/protocol/settings.js';
-import { type Figures, figureRow, type Measurement, type Row, ratioRow } from '../harness/measurement.js';
+import { type Metrics, metricRow, type Measurement, type Row, ratioRow } from '../harness/measurement.js';
 import { type Worker, withDirectory, withWorkers } from '../harness/process.js';
 
 const MiB = 1_048_576;
-const BYTES = 64 * MiB;
+const FILE_BYTES = 64 * MiB;
 const ZEROS = Buffer.alloc(MiB);
-const CHUNKS = BYTES / 8_192;
+const CHUNKS = FILE_BYTES / 8_192;
 
-interface Fetched {
+interface DownloadResult {
   readonly seconds: number;
-  readonly grown: number;
+  readonly rssGrowth: number;
 }
 
 /**
  * Files that are downloaded before the timed download. V8 still recompiles code during each of these downloads, which
  * would take CPU time from the measurement.
  */
-const WARM_UPS = ['first', 'second', 'third', 'fourth'];
+const WARM_UP_FILES = ['first', 'second', 'third', 'fourth'];
 
 /**
  * Calls `action` with a directory that contains a 64 MiB pseudorandom file and the warm-up files. Stops all workers and
  * removes the directory afterward.
  */
-function withFile(act: (directory: string, start: (name: string) => Worker) => Promise<Figures>): Promise<Figures> {
+function withFile(action: (directory: string, start: (name: string) => Worker) => Promise<Metrics>): Promise<Metrics> {
   return withDirectory(async (directory) => {
-    const zeros = Buffer.alloc(BYTES);
+    const zeros = Buffer.alloc(FILE_BYTES);
     const bytes = createCipheriv('aes-128-ctr', Buffer.alloc(16), Buffer.alloc(16)).update(zeros);
     writeFileSync(join(directory, 'film'), bytes);
-    WARM_UPS.forEach((name, at) => writeFileSync(join(directory, name), turned(bytes, at + 1)));
-    return withWorkers((start) => act(directory, start));
+    WARM_UP_FILES.forEach((name, at) => writeFileSync(join(directory, name), rotate(bytes, at + 1)));
+    return withWorkers((start) => action(directory, start));
   });
 }
 
 /** Rotates the bytes by `offset`, so that the result shares no chunk with the original. */
-function turned(bytes: Buffer, by: number): Buffer {
-  return Buffer.concat([bytes.subarray(by), bytes.subarray(0, by)]);
+function rotate(bytes: Buffer, offset: number): Buffer {
+  return Buffer.concat([bytes.subarray(offset), bytes.subarray(0, offset)]);
 }
 
 /**
@@ -49,75 +49,75 @@ function turned(bytes: Buffer, by: number): Buffer {
  */
 function touchMemory(directory: string): void {
   const scratch = join(directory, 'scratch');
-  for (let mebibytes = 0; mebibytes < (4 * BYTES) / MiB; mebibytes++) appendFileSync(scratch, ZEROS);
+  for (let mebibytes = 0; mebibytes < (4 * FILE_BYTES) / MiB; mebibytes++) appendFileSync(scratch, ZEROS);
   rmSync(scratch);
 }
 
-const bare = (relays: number) => (): Promise<Figures> =>
+const bare = (relays: number) => (): Promise<Metrics> =>
   withFile(async (directory, start) => {
-    let { port } = await start('bare-files').ask<{ port: number }>('source', { file: join(directory, 'film') });
+    let { port } = await start('bare-files').call<{ port: number }>('source', { file: join(directory, 'film') });
     for (let relay = 0; relay < relays; relay++)
-      ({ port } = await start('bare-files').ask<{ port: number }>('relay', { port }));
-    const order = { port, chunks: CHUNKS, window: DEFAULT_SETTINGS.downloadWindow };
-    const getter = start('bare-files');
-    for (const name of WARM_UPS) await getter.ask('fetch', { ...order, file: join(directory, `${name} copy`) });
+      ({ port } = await start('bare-files').call<{ port: number }>('relay', { port }));
+    const request = { port, chunks: CHUNKS, window: DEFAULT_SETTINGS.downloadWindow };
+    const downloader = start('bare-files');
+    for (const name of WARM_UP_FILES) await downloader.call('fetch', { ...request, file: join(directory, `${name} copy`) });
     touchMemory(directory);
-    const { seconds } = await getter.ask<Fetched>('fetch', { ...order, file: join(directory, 'copy') });
-    return { rate: BYTES / 1e6 / seconds };
+    const { seconds } = await downloader.call<DownloadResult>('fetch', { ...request, file: join(directory, 'copy') });
+    return { rate: FILE_BYTES / 1e6 / seconds };
   });
 
-const nodes = (relays: number) => (): Promise<Figures> =>
+const nodes = (relays: number) => (): Promise<Metrics> =>
   withFile(async (directory, start) => {
     const line: Worker[] = [];
     let peers: string[] = [];
     for (let at = 0; at < relays + 2; at++) {
       const node = start('file-node');
-      peers = [(await node.ask<{ address: string }>('open', { name: `n${at}`, peers, directory })).address];
+      peers = [(await node.call<{ address: string }>('open', { name: `n${at}`, peers, directory })).address];
       line.push(node);
     }
-    const [source, getter] = [line[0], line.at(-1)] as [Worker, Worker];
-    await source.ask('waitForRoute', { name: `n${relays + 1}` });
-    await getter.ask('waitForRoute', { name: 'n0' });
-    const fetch = async (path: string): Promise<Fetched> => {
-      const { metahash } = await source.ask<{ metahash: string }>('share', { path });
+    const [source, downloader] = [line[0], line.at(-1)] as [Worker, Worker];
+    await source.call('waitForRoute', { name: `n${relays + 1}` });
+    await downloader.call('waitForRoute', { name: 'n0' });
+    const fetch = async (path: string): Promise<DownloadResult> => {
+      const { metahash } = await source.call<{ metahash: string }>('share', { path });
       touchMemory(directory);
-      return getter.ask<Fetched>('fetch', { metahash, name: path, from: 'n0' });
+      return downloader.call<DownloadResult>('fetch', { metahash, name: path, from: 'n0' });
     };
-    const warmUps: Fetched[] = [];
-    for (const name of WARM_UPS) warmUps.push(await fetch(name));
-    const [first] = warmUps as [Fetched];
-    const { seconds, grown } = await fetch('film');
-    const [sent, got] = [join(directory, 'film'), join(directory, `n${relays + 1}`, 'film')].map((file) =>
+    const warmUps: DownloadResult[] = [];
+    for (const name of WARM_UP_FILES) warmUps.push(await fetch(name));
+    const [first] = warmUps as [DownloadResult];
+    const { seconds, rssGrowth } = await fetch('film');
+    const [sent, received] = [join(directory, 'film'), join(directory, `n${relays + 1}`, 'film')].map((file) =>
       readFileSync(file),
     );
     return {
-      rate: BYTES / 1e6 / seconds,
-      firstRate: BYTES / 1e6 / first.seconds,
-      grown: first.grown / 1e6,
-      grownInAll: grown / 1e6,
-      wrong: sent?.equals(got as Buffer) === true ? 0 : 1,
+      rate: FILE_BYTES / 1e6 / seconds,
+      firstRate: FILE_BYTES / 1e6 / first.seconds,
+      rssGrowth: first.rssGrowth / 1e6,
+      totalRssGrowth: rssGrowth / 1e6,
+      corrupted: sent?.equals(received as Buffer) === true ? 0 : 1,
     };
   });
 
-function rowsOf(way: string, about: string): Row[] {
-  const [ours, yardstick] = [way, `bare-${way}`];
+function rowsOf(route: string, description: string): Row[] {
+  const [job, baseline] = [route, `bare-${route}`];
   return [
-    ratioRow(`files.${way}.ratio`, `${about}: throughput ÷ baseline`, 'rate', [ours, yardstick]),
-    figureRow(`files.${way}.rate`, `${about}: throughput`, 'MB/s', [ours, 'rate']),
-    figureRow(`files.${way}.first`, `${about}: throughput for a process's first file`, 'MB/s', [ours, 'firstRate']),
-    figureRow(`files.bare-${way}.rate`, `${about}: baseline throughput`, 'MB/s', [yardstick, 'rate']),
-    figureRow(`files.${way}.grown`, `${about}: downloader RSS growth after one file`, 'MB', [
-      ours,
-      'grown',
+    ratioRow(`files.${route}.ratio`, `${description}: throughput ÷ baseline`, 'rate', [job, baseline]),
+    metricRow(`files.${route}.rate`, `${description}: throughput`, 'MB/s', [job, 'rate']),
+    metricRow(`files.${route}.first`, `${description}: throughput for a process's first file`, 'MB/s', [job, 'firstRate']),
+    metricRow(`files.bare-${route}.rate`, `${description}: baseline throughput`, 'MB/s', [baseline, 'rate']),
+    metricRow(`files.${route}.grown`, `${description}: downloader RSS growth after one file`, 'MB', [
+      job,
+      'rssGrowth',
     ]),
-    figureRow(`files.${way}.grown.in-all`, `${about}: downloader RSS growth after five files`, 'MB', [ours, 'grownInAll']),
-    figureRow(`files.${way}.wrong`, `${about}: corrupted files`, 'files', [ours, 'wrong']),
+    metricRow(`files.${route}.grown.in-all`, `${description}: downloader RSS growth after five files`, 'MB', [job, 'totalRssGrowth']),
+    metricRow(`files.${route}.wrong`, `${description}: corrupted files`, 'files', [job, 'corrupted']),
   ];
 }
 
 export const files: Measurement = {
   name: 'files',
-  about:
+  description:
     'A 64 MiB download over loopback, with one process per node. The baseline only reads, sends, hashes and writes 8 KiB chunks, with the same processes and window',
   repetitions: 5,
   jobs: [

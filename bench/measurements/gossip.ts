@@ -1,34 +1,34 @@
 // Measures gossip throughput among ten UDP nodes in one process against a minimal dgram loop.
 
 import {
-  type Figures,
-  figure,
-  figureRow,
+  type Metrics,
+  readMetric,
+  metricRow,
   type Job,
   type Measurement,
   type Row,
   ratioRow,
 } from '../harness/measurement.js';
-import { askOnce } from '../harness/process.js';
+import { callOnce } from '../harness/process.js';
 
 /** The node configurations to compare. Signatures and the tree strategy require the protocol extensions. */
 const NETWORKS = {
-  plain: { about: 'no extensions', extensions: 0, strategy: 'mongering' },
-  extension: { about: 'extensions', extensions: 1, strategy: 'mongering' },
-  signed: { about: 'signed', extensions: 1, signatures: 1, strategy: 'mongering' },
-  keys: { about: 'signed with -sign-key', extensions: 1, signatures: 1, keepsKeys: true, strategy: 'mongering' },
-  tree: { about: 'tree', extensions: 1, strategy: 'tree' },
+  plain: { description: 'no extensions', extensions: 0, strategy: 'mongering' },
+  extension: { description: 'extensions', extensions: 1, strategy: 'mongering' },
+  signed: { description: 'signed', extensions: 1, signatures: 1, strategy: 'mongering' },
+  keys: { description: 'signed with -sign-key', extensions: 1, signatures: 1, hasPersistentKeys: true, strategy: 'mongering' },
+  tree: { description: 'tree', extensions: 1, strategy: 'tree' },
 } as const;
 type Network = keyof typeof NETWORKS;
 
-interface Situation {
+interface Scenario {
   readonly name: string;
   readonly topology: string;
   readonly origins: number;
   readonly lines: boolean;
 }
 
-const SITUATIONS: readonly Situation[] = ['ring', 'regular:4'].flatMap((topology) =>
+const SCENARIOS: readonly Scenario[] = ['ring', 'regular:4'].flatMap((topology) =>
   [1, 10].flatMap((origins) =>
     [false, true].map((lines) => ({
       name: `${topology.replace(':', '')}.${origins === 1 ? 'one' : 'ten'}.${lines ? 'lines' : 'silent'}`,
@@ -40,18 +40,18 @@ const SITUATIONS: readonly Situation[] = ['ring', 'regular:4'].flatMap((topology
 );
 
 /** Returns the configurations for a scenario. Trees and signatures do not affect printing, so they run without it. */
-function networksIn({ lines }: Situation): Network[] {
+function networksIn({ lines }: Scenario): Network[] {
   return lines ? ['plain', 'extension'] : ['plain', 'extension', 'signed', 'keys', 'tree'];
 }
 
 /** The baseline runs again for each scenario, because the machine's speed changes over time. */
-function jobsOf(situation: Situation): Job[] {
-  const { name, topology, origins, lines } = situation;
-  const run = (network: Network) => (): Promise<Figures> =>
-    askOnce('gossip', 'run', { nodes: 10, topology, origins, lines, ...NETWORKS[network], messages: 10_000, seed: 5 });
+function jobsOf(scenario: Scenario): Job[] {
+  const { name, topology, origins, lines } = scenario;
+  const run = (network: Network) => (): Promise<Metrics> =>
+    callOnce('gossip', 'run', { nodes: 10, topology, origins, lines, ...NETWORKS[network], messages: 10_000, seed: 5 });
   return [
-    { name: `loop.${name}`, run: () => askOnce('dgram-loop', 'run', { ms: 1_000 }) },
-    ...networksIn(situation).map((network) => ({ name: `${network}.${name}`, run: run(network) })),
+    { name: `loop.${name}`, run: () => callOnce('dgram-loop', 'run', { ms: 1_000 }) },
+    ...networksIn(scenario).map((network) => ({ name: `${network}.${name}`, run: run(network) })),
   ];
 }
 
@@ -59,34 +59,34 @@ function formatOrigins(count: number): string {
   return count === 1 ? '1 origin' : `${count} origins`;
 }
 
-function rowsOf(network: Network, { name, topology, origins, lines }: Situation): Row[] {
+function rowsOf(network: Network, { name, topology, origins, lines }: Scenario): Row[] {
   const job = `${network}.${name}`;
   const id = `gossip.${job}`;
-  const about = `${NETWORKS[network].about}, ${topology}, ${formatOrigins(origins)}${lines ? ', output to a file' : ''}`;
+  const description = `${NETWORKS[network].description}, ${topology}, ${formatOrigins(origins)}${lines ? ', output to a file' : ''}`;
   return [
     {
       id: `${id}.ratio`,
-      about: `${about}: delivery rate ÷ baseline`,
+      description: `${description}: delivery rate ÷ baseline`,
       unit: '×',
-      value: (round) => figure(round, job, 'deliveriesPerSecond') / figure(round, `loop.${name}`, 'packetsPerSecond'),
+      value: (round) => readMetric(round, job, 'deliveriesPerSecond') / readMetric(round, `loop.${name}`, 'packetsPerSecond'),
     },
     {
       id: `${id}.first`,
-      about: `${about}: first burst ÷ baseline`,
+      description: `${description}: first burst ÷ baseline`,
       unit: '×',
-      value: (round) => figure(round, job, 'firstPerSecond') / figure(round, `loop.${name}`, 'packetsPerSecond'),
+      value: (round) => readMetric(round, job, 'firstPerSecond') / readMetric(round, `loop.${name}`, 'packetsPerSecond'),
     },
-    figureRow(`${id}.packets`, `${about}: datagrams`, '/delivery', [job, 'packetsPerDelivery']),
-    figureRow(`${id}.cpu`, `${about}: CPU`, 'µs/delivery', [job, 'cpuPerDelivery']),
-    figureRow(`${id}.rate`, `${about}: delivery rate`, '/s', [job, 'deliveriesPerSecond']),
-    figureRow(`${id}.missing`, `${about}: missing`, 'messages', [job, 'missing']),
+    metricRow(`${id}.packets`, `${description}: datagrams`, '/delivery', [job, 'packetsPerDelivery']),
+    metricRow(`${id}.cpu`, `${description}: CPU`, 'µs/delivery', [job, 'cpuPerDelivery']),
+    metricRow(`${id}.rate`, `${description}: delivery rate`, '/s', [job, 'deliveriesPerSecond']),
+    metricRow(`${id}.missing`, `${description}: missing`, 'messages', [job, 'missing']),
   ];
 }
 
-function comparisonOf(network: 'tree' | 'signed' | 'keys', { name, topology, origins }: Situation): Row {
+function comparisonOf(network: 'tree' | 'signed' | 'keys', { name, topology, origins }: Scenario): Row {
   return ratioRow(
     `gossip.${network}.${name}.speed`,
-    `${NETWORKS[network].about}, ${topology}, ${formatOrigins(origins)}: delivery rate ÷ unsigned mongering with extensions`,
+    `${NETWORKS[network].description}, ${topology}, ${formatOrigins(origins)}: delivery rate ÷ unsigned mongering with extensions`,
     'deliveriesPerSecond',
     [`${network}.${name}`, `extension.${name}`],
   );
@@ -94,24 +94,24 @@ function comparisonOf(network: 'tree' | 'signed' | 'keys', { name, topology, ori
 
 export const gossip: Measurement = {
   name: 'gossip',
-  about:
+  description:
     'A burst of 10,000 messages of 100 bytes, delivered to ten nodes in one process after one warm-up burst',
   repetitions: 5,
-  jobs: SITUATIONS.flatMap(jobsOf),
+  jobs: SCENARIOS.flatMap(jobsOf),
   rows: [
-    figureRow('gossip.loop', 'baseline: a dgram loop with both ends in one process', 'packets/s', [
-      `loop.${SITUATIONS[0]?.name}`,
+    metricRow('gossip.loop', 'baseline: a dgram loop with both ends in one process', 'packets/s', [
+      `loop.${SCENARIOS[0]?.name}`,
       'packetsPerSecond',
     ]),
     ...(Object.keys(NETWORKS) as Network[]).flatMap((network) =>
-      SITUATIONS.filter((situation) => networksIn(situation).includes(network)).flatMap((situation) =>
-        rowsOf(network, situation),
+      SCENARIOS.filter((scenario) => networksIn(scenario).includes(network)).flatMap((scenario) =>
+        rowsOf(network, scenario),
       ),
     ),
-    ...SITUATIONS.filter(({ lines }) => !lines).flatMap((situation) => [
-      comparisonOf('signed', situation),
-      comparisonOf('keys', situation),
-      comparisonOf('tree', situation),
+    ...SCENARIOS.filter(({ lines }) => !lines).flatMap((scenario) => [
+      comparisonOf('signed', scenario),
+      comparisonOf('keys', scenario),
+      comparisonOf('tree', scenario),
     ]),
   ],
 };

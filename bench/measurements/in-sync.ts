@@ -1,13 +1,13 @@
 // Measures the background traffic of converged networks.
 
-import { type Figures, figureRow, type Job, type Measurement, type Row } from '../harness/measurement.js';
-import { askOnce } from '../harness/process.js';
+import { type Metrics, metricRow, type Job, type Measurement, type Row } from '../harness/measurement.js';
+import { callOnce } from '../harness/process.js';
 
 const NETWORKS = ['ring', 'regular:4'].flatMap((topology) =>
   [0, 1].map((extensions) => {
     const wire = extensions === 0 ? 'plain' : 'extension';
-    const about = `${extensions === 0 ? 'no extensions' : 'extensions'}, ${topology}`;
-    return { name: `${wire}.${topology.replace(':', '')}`, about, topology, extensions };
+    const description = `${extensions === 0 ? 'no extensions' : 'extensions'}, ${topology}`;
+    return { name: `${wire}.${topology.replace(':', '')}`, description, topology, extensions };
   }),
 );
 
@@ -15,12 +15,12 @@ const NETWORKS = ['ring', 'regular:4'].flatMap((topology) =>
 const job: Job = {
   name: 'networks',
   async run() {
-    const found = await Promise.all(
-      NETWORKS.map((network) => askOnce<Figures>('in-sync', 'run', { ...network, seconds: 10 })),
+    const results = await Promise.all(
+      NETWORKS.map((network) => callOnce<Metrics>('in-sync', 'run', { ...network, seconds: 10 })),
     );
     return Object.fromEntries(
       NETWORKS.flatMap(({ name }, index) =>
-        Object.entries(found[index] as Figures).map(([key, value]) => [`${name}.${key}`, value]),
+        Object.entries(results[index] as Metrics).map(([key, value]) => [`${name}.${key}`, value]),
       ),
     );
   },
@@ -28,11 +28,11 @@ const job: Job = {
 
 export const inSync: Measurement = {
   name: 'in-sync',
-  about: 'Datagram rate in a converged, idle network of ten nodes over 10 s',
+  description: 'Datagram rate in a converged, idle network of ten nodes over 10 s',
   repetitions: 3,
   jobs: [job],
-  rows: NETWORKS.flatMap(({ name, about }): Row[] => [
-    figureRow(`in-sync.${name}.busiest`, `${about}: busiest node`, '/s', [job.name, `${name}.busiest`]),
-    figureRow(`in-sync.${name}.mean`, `${about}: mean per node`, '/s', [job.name, `${name}.mean`]),
+  rows: NETWORKS.flatMap(({ name, description }): Row[] => [
+    metricRow(`in-sync.${name}.busiest`, `${description}: busiest node`, '/s', [job.name, `${name}.busiest`]),
+    metricRow(`in-sync.${name}.mean`, `${description}: mean per node`, '/s', [job.name, `${name}.mean`]),
   ]),
 };

@@ -2,16 +2,16 @@
 
 import { spawnSync } from 'node:child_process';
 import {
-  byTurns,
-  type Figures,
-  figureRow,
+  interleave,
+  type Metrics,
+  metricRow,
   type Job,
   type Measurement,
   type Row,
-  ratioOfTurns,
+  interleavedRatioRow,
   ratioRow,
 } from '../harness/measurement.js';
-import { askOnce } from '../harness/process.js';
+import { callOnce } from '../harness/process.js';
 
 /** Directory with a separate package.json for js-libp2p, which is not a dependency of Peerster. */
 const GOSSIPSUB = 'bench/gossipsub';
@@ -31,56 +31,56 @@ const NETWORKS: readonly { readonly nodes: number; readonly programs: readonly [
 ];
 
 function jobOf(program: Program, nodes: number): Job {
-  const facts = { ...PROGRAMS[program], nodes, topology: 'regular:4', extensions: 1, texts: 1_000, seed: 5 };
-  const run = (): Promise<Figures> => askOnce('latency', 'run', facts);
+  const params = { ...PROGRAMS[program], nodes, topology: 'regular:4', extensions: 1, messages: 1_000, seed: 5 };
+  const run = (): Promise<Metrics> => callOnce('latency', 'run', params);
   return program === 'gossipsub'
     ? { name: `${nodes}.${program}`, hasNoDatagrams: true, run }
     : { name: `${nodes}.${program}`, run };
 }
 
 function jobsOf(nodes: number, [bare, tree, ...others]: (typeof NETWORKS)[number]['programs']): Job[] {
-  return [...byTurns(jobOf(bare, nodes), jobOf(tree, nodes)), ...others.map((program) => jobOf(program, nodes))];
+  return [...interleave(jobOf(bare, nodes), jobOf(tree, nodes)), ...others.map((program) => jobOf(program, nodes))];
 }
 
 function timesOf(program: Program, nodes: number): Row[] {
   const job = `${nodes}.${program}`;
-  const row = (name: string, about: string): Row =>
-    figureRow(`latency.${job}.${name}`, `${nodes} nodes, ${program}: ${about}`, 'ms', [job, name]);
+  const row = (name: string, description: string): Row =>
+    metricRow(`latency.${job}.${name}`, `${nodes} nodes, ${program}: ${description}`, 'ms', [job, name]);
   return [row('median', 'median'), row('p99', '99th percentile'), row('first', 'median for an origin's first message')];
 }
 
 function ratiosOf(nodes: number): Row[] {
-  const row = (yardstick: Program, name: string, about: string, ratio = ratioRow): Row =>
-    ratio(`latency.${nodes}.tree.${yardstick}-${name}-ratio`, `${nodes} nodes, tree: ${about} ÷ ${yardstick}`, name, [
+  const row = (baseline: Program, name: string, description: string, ratio = ratioRow): Row =>
+    ratio(`latency.${nodes}.tree.${baseline}-${name}-ratio`, `${nodes} nodes, tree: ${description} ÷ ${baseline}`, name, [
       `${nodes}.tree`,
-      `${nodes}.${yardstick}`,
+      `${nodes}.${baseline}`,
     ]);
   return [
-    row('bare', 'median', 'median', ratioOfTurns),
+    row('bare', 'median', 'median', interleavedRatioRow),
     row('gossipsub', 'median', 'median'),
     row('gossipsub', 'p99', '99th percentile'),
   ];
 }
 
 function datagramsOf(program: Program, nodes: number): Row {
-  return figureRow(`latency.${nodes}.${program}.datagrams`, `${nodes} nodes, ${program}: datagrams`, '/delivery', [
+  return metricRow(`latency.${nodes}.${program}.datagrams`, `${nodes} nodes, ${program}: datagrams`, '/delivery', [
     `${nodes}.${program}`,
     'datagramsPerDelivery',
   ]);
 }
 
 /** Installs js-libp2p if it is missing. Returns an error message if the installation fails. */
-function lacks(): string | undefined {
+function installGossipsub(): string | undefined {
   const { status } = spawnSync(process.execPath, ['scripts/build/install.mjs', 'run', GOSSIPSUB], { stdio: 'inherit' });
   return status === 0 ? undefined : `the dependencies of ${GOSSIPSUB} could not be installed`;
 }
 
 export const latency: Measurement = {
   name: 'latency',
-  about:
+  description:
     'Time from publication to the last delivery in a random 4-regular graph in one process, for 1,000 messages of 100 bytes sent one at a time',
   repetitions: 3,
-  lacks,
+  checkPrerequisites: installGossipsub,
   jobs: NETWORKS.flatMap(({ nodes, programs }) => jobsOf(nodes, programs)),
   rows: NETWORKS.flatMap(({ nodes, programs }) => [
     ...ratiosOf(nodes),

@@ -2,13 +2,13 @@
 
 import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type Figures, figure, figureRow, type Measurement } from '../harness/measurement.js';
-import { askOnce } from '../harness/process.js';
+import { type Metrics, readMetric, metricRow, type Measurement } from '../harness/measurement.js';
+import { callOnce } from '../harness/process.js';
 import { startNode } from '../harness/program.js';
 
-const MANY = 50;
+const SHARED_PROCESS_NODES = 50;
 
-async function ownProcess(): Promise<Figures> {
+async function measureNodeProcess(): Promise<Metrics> {
   const node = await startNode();
   await sleep(1_000);
   const kilobytes = Number(/^VmRSS:\s+(\d+) kB/m.exec(readFileSync(`/proc/${node.pid}/status`, 'latin1'))?.[1]);
@@ -16,34 +16,34 @@ async function ownProcess(): Promise<Figures> {
   return { bytes: kilobytes * 1_024 };
 }
 
-const resident = (nodes: number) => (): Promise<Figures> => askOnce('memory', 'resident', { nodes }, ['--expose-gc']);
+const resident = (nodes: number) => (): Promise<Metrics> => callOnce('memory', 'resident', { nodes }, ['--expose-gc']);
 
 export const memory: Measurement = {
   name: 'memory',
-  about: 'Memory use of idle nodes',
+  description: 'Memory use of idle nodes',
   repetitions: 3,
   jobs: [
-    { name: 'idle', run: () => askOnce('memory', 'idle', { count: 20_000 }, ['--expose-gc']) },
+    { name: 'idle', run: () => callOnce('memory', 'idle', { count: 20_000 }, ['--expose-gc']) },
     { name: 'one', run: resident(1) },
-    { name: 'many', run: resident(MANY) },
-    { name: 'process', run: ownProcess },
+    { name: 'many', run: resident(SHARED_PROCESS_NODES) },
+    { name: 'process', run: measureNodeProcess },
   ],
   rows: [
-    figureRow('memory.idle-core', 'core node with four peers, mean of 20,000', 'bytes', [
+    metricRow('memory.idle-core', 'core node with four peers, mean of 20,000', 'bytes', [
       'idle',
       'bytes',
     ]),
     {
       id: 'memory.in-one-process',
-      about: `RSS per additional node with sockets and API, ${MANY} nodes in one process`,
+      description: `RSS per additional node with sockets and API, ${SHARED_PROCESS_NODES} nodes in one process`,
       unit: 'MB',
-      value: (round) => (figure(round, 'many', 'bytes') - figure(round, 'one', 'bytes')) / (MANY - 1) / 1e6,
+      value: (round) => (readMetric(round, 'many', 'bytes') - readMetric(round, 'one', 'bytes')) / (SHARED_PROCESS_NODES - 1) / 1e6,
     },
     {
       id: 'memory.process',
-      about: 'RSS of a `peerster node` process',
+      description: 'RSS of a `peerster node` process',
       unit: 'MB',
-      value: (round) => figure(round, 'process', 'bytes') / 1e6,
+      value: (round) => readMetric(round, 'process', 'bytes') / 1e6,
     },
   ],
 };

@@ -1,13 +1,13 @@
 // Measures SendMessage throughput and server CPU time against a nice-grpc echo server.
 
 import { CallTally, type ServerKind, withServers } from '../harness/measured-server.js';
-import { type Figures, figure, figureRow, type Measurement, type Round, type Row } from '../harness/measurement.js';
+import { type Metrics, readMetric, metricRow, type Measurement, type Round, type Row } from '../harness/measurement.js';
 
 const IN_FLIGHT = [1, 16, 128] as const;
-const [TURNS, SLICE_MS] = [4, 300];
+const [PASSES, SLICE_MS] = [4, 300];
 
 interface Server extends ServerKind {
-  readonly about: string;
+  readonly description: string;
 }
 
 const network = (nodes: number, extensions: number): object => ({
@@ -17,31 +17,31 @@ const network = (nodes: number, extensions: number): object => ({
   seed: 5,
 });
 const SERVERS: Readonly<Record<string, Server>> = {
-  echo: { about: 'baseline (nice-grpc echo)', question: 'bare', facts: {} },
-  alone: { about: 'one node', question: 'node', facts: network(1, 1) },
-  plain: { about: 'ten nodes in one process, no extensions', question: 'node', facts: network(10, 0) },
+  echo: { description: 'baseline (nice-grpc echo)', method: 'bare', params: {} },
+  alone: { description: 'one node', method: 'node', params: network(1, 1) },
+  plain: { description: 'ten nodes in one process, no extensions', method: 'node', params: network(10, 0) },
   extension: {
-    about: 'ten nodes in one process, extensions',
-    question: 'node',
-    facts: network(10, 1),
+    description: 'ten nodes in one process, extensions',
+    method: 'node',
+    params: network(10, 1),
   },
 };
 
-function run(): Promise<Figures> {
+function run(): Promise<Metrics> {
   return withServers(SERVERS, async (...servers) => {
     const tallies = new Map(
       servers.map((server) => [server, new Map(IN_FLIGHT.map((inFlight) => [inFlight, new CallTally()]))]),
     );
-    for (let turn = 0; turn < TURNS; turn++) {
+    for (let pass = 0; pass < PASSES; pass++) {
       for (const inFlight of IN_FLIGHT)
         for (const server of servers)
-          await server.slice({ inFlight, ms: SLICE_MS }, tallies.get(server)?.get(inFlight) as CallTally);
+          await server.runSlice({ inFlight, ms: SLICE_MS }, tallies.get(server)?.get(inFlight) as CallTally);
     }
-    return Object.fromEntries([...tallies].flatMap(([{ name }, tally]) => figuresOf(name, tally)));
+    return Object.fromEntries([...tallies].flatMap(([{ name }, tally]) => metricsOf(name, tally)));
   });
 }
 
-function figuresOf(name: string, tallies: ReadonlyMap<number, CallTally>): [string, number][] {
+function metricsOf(name: string, tallies: ReadonlyMap<number, CallTally>): [string, number][] {
   return [...tallies].flatMap(
     ([inFlight, { calls, seconds, microseconds, drainMilliseconds, missing }]): [string, number][] => [
       [`${name}.${inFlight}.rate`, calls / seconds],
@@ -52,56 +52,56 @@ function figuresOf(name: string, tallies: ReadonlyMap<number, CallTally>): [stri
   );
 }
 
-function rowsOf(name: string, { about }: Server, inFlight: number): Row[] {
+function rowsOf(name: string, { description }: Server, inFlight: number): Row[] {
   const id = `${name}.${inFlight}`;
-  const of = `${about}, ${inFlight} in flight`;
-  const read = (round: Round, what: string): number => figure(round, 'calls', what);
+  const label = `${description}, ${inFlight} in flight`;
+  const read = (round: Round, metric: string): number => readMetric(round, 'calls', metric);
   const rate: Row = {
     id: `send.${id}.rate`,
-    about: `${of}: call rate`,
+    description: `${label}: call rate`,
     unit: '/s',
     value: (round) => read(round, `${id}.rate`),
   };
   const cpu: Row = {
     id: `send.${id}.cpu`,
-    about: `${of}: server CPU`,
+    description: `${label}: server CPU`,
     unit: 'µs/call',
     value: (round) => read(round, `${id}.cpu`),
   };
   const ratio: Row = {
     id: `send.${id}.ratio`,
-    about: `${of}: call rate ÷ baseline`,
+    description: `${label}: call rate ÷ baseline`,
     unit: '×',
     value: (round) => read(round, `${id}.rate`) / read(round, `echo.${inFlight}.rate`),
   };
   return name === 'echo' ? [rate, cpu] : [ratio, rate, cpu];
 }
 
-const spreading = (name: string): Row[] => [
-  figureRow(
+const convergenceRows = (name: string): Row[] => [
+  metricRow(
     `send.${name}.drain`,
-    `${SERVERS[name]?.about}, 128 in flight: maximum time to converge`,
+    `${SERVERS[name]?.description}, 128 in flight: maximum time to converge`,
     'ms',
     ['calls', `${name}.128.drain`],
   ),
   {
     id: `send.${name}.missing`,
-    about: `${SERVERS[name]?.about}: missing on other nodes`,
+    description: `${SERVERS[name]?.description}: missing on other nodes`,
     unit: 'messages',
     value: (round) =>
-      IN_FLIGHT.reduce((sum, inFlight) => sum + figure(round, 'calls', `${name}.${inFlight}.missing`), 0),
+      IN_FLIGHT.reduce((sum, inFlight) => sum + readMetric(round, 'calls', `${name}.${inFlight}.missing`), 0),
   },
 ];
 
 export const send: Measurement = {
   name: 'send',
-  about: 'SendMessage of 100 bytes from a client in a separate process',
+  description: 'SendMessage of 100 bytes from a client in a separate process',
   repetitions: 5,
   jobs: [{ name: 'calls', run }],
   rows: [
     ...Object.entries(SERVERS).flatMap(([name, server]) =>
       IN_FLIGHT.flatMap((inFlight) => rowsOf(name, server, inFlight)),
     ),
-    ...['plain', 'extension'].flatMap(spreading),
+    ...['plain', 'extension'].flatMap(convergenceRows),
   ],
 };

@@ -1,18 +1,18 @@
 // Measures the startup time of common commands against an empty Node.js process.
 
-import { type Figures, figureRow, type Measurement, type Row, ratioRow } from '../harness/measurement.js';
-import { program, startNode, timeToExit } from '../harness/program.js';
+import { type Metrics, metricRow, type Measurement, type Row, ratioRow } from '../harness/measurement.js';
+import { programArgs, startNode, timeToExit } from '../harness/program.js';
 
-async function client(): Promise<Figures> {
+async function client(): Promise<Metrics> {
   const node = await startNode();
   try {
-    return { milliseconds: await timeToExit(program('client', `-UIPort=${node.uiPort}`, '-msg=hello', '-strict')) };
+    return { milliseconds: await timeToExit(programArgs('client', `-UIPort=${node.uiPort}`, '-msg=hello', '-strict')) };
   } finally {
     await node.stop();
   }
 }
 
-async function ready(): Promise<Figures> {
+async function ready(): Promise<Metrics> {
   const node = await startNode();
   await node.stop();
   return { milliseconds: node.milliseconds };
@@ -20,7 +20,7 @@ async function ready(): Promise<Figures> {
 
 const exit =
   (...args: string[]) =>
-  async (): Promise<Figures> => ({ milliseconds: await timeToExit(args) });
+  async (): Promise<Metrics> => ({ milliseconds: await timeToExit(args) });
 const COMMANDS = {
   help: '`peerster --help`',
   client: '`peerster client -msg=…` until it exits',
@@ -29,19 +29,19 @@ const COMMANDS = {
 
 export const start: Measurement = {
   name: 'start',
-  about: 'Process startup time. The baseline is `node -e 0`',
+  description: 'Process startup time. The baseline is `node -e 0`',
   repetitions: 21,
   jobs: [
     { name: 'nothing', run: exit('-e', '0') },
-    { name: 'help', run: exit(...program('--help')) },
+    { name: 'help', run: exit(...programArgs('--help')) },
     { name: 'client', run: client },
     { name: 'ready', run: ready },
   ],
   rows: [
-    figureRow('start.nothing', '`node -e 0`', 'ms', ['nothing', 'milliseconds']),
-    ...Object.entries(COMMANDS).flatMap(([name, about]): Row[] => [
-      ratioRow(`start.${name}.ratio`, `${about} ÷ \`node -e 0\``, 'milliseconds', [name, 'nothing']),
-      figureRow(`start.${name}`, about, 'ms', [name, 'milliseconds']),
+    metricRow('start.nothing', '`node -e 0`', 'ms', ['nothing', 'milliseconds']),
+    ...Object.entries(COMMANDS).flatMap(([name, description]): Row[] => [
+      ratioRow(`start.${name}.ratio`, `${description} ÷ \`node -e 0\``, 'milliseconds', [name, 'nothing']),
+      metricRow(`start.${name}`, description, 'ms', [name, 'milliseconds']),
     ]),
   ],
 };

@@ -1,26 +1,26 @@
 // Measures the speedup of a parallel sweep over the same runs executed sequentially.
 
-import { type Figures, figure, type Measurement, ratioRow } from '../harness/measurement.js';
+import { type Metrics, readMetric, type Measurement, ratioRow } from '../harness/measurement.js';
 import { withDirectory } from '../harness/process.js';
-import { program, timeToExit } from '../harness/program.js';
+import { programArgs, timeToExit } from '../harness/program.js';
 
 const FILE = 'examples/networks/bursts.yaml';
 const RUNS = 500;
 
-function play(command: 'run' | 'sweep'): Promise<Figures> {
+function timeCommand(command: 'run' | 'sweep'): Promise<Metrics> {
   return withDirectory(async (directory) => {
-    const to = command === 'sweep' ? ['--output-dir', directory] : [];
-    return { milliseconds: await timeToExit(program('network', command, FILE, '--runs', String(RUNS), ...to)) };
+    const outputFlags = command === 'sweep' ? ['--output-dir', directory] : [];
+    return { milliseconds: await timeToExit(programArgs('network', command, FILE, '--runs', String(RUNS), ...outputFlags)) };
   });
 }
 
 export const sweep: Measurement = {
   name: 'sweep',
-  about: `${RUNS} runs of bursts.yaml with \`peerster network sweep\`, including process startup`,
+  description: `${RUNS} runs of bursts.yaml with \`peerster network sweep\`, including process startup`,
   repetitions: 3,
   jobs: [
-    { name: 'run', hasNoDatagrams: true, run: () => play('run') },
-    { name: 'sweep', hasNoDatagrams: true, run: () => play('sweep') },
+    { name: 'run', hasNoDatagrams: true, run: () => timeCommand('run') },
+    { name: 'sweep', hasNoDatagrams: true, run: () => timeCommand('sweep') },
   ],
   rows: [
     ratioRow(
@@ -29,6 +29,6 @@ export const sweep: Measurement = {
       'milliseconds',
       ['run', 'sweep'],
     ),
-    { id: 'sweep.run', about: 'time per run', unit: 'ms', value: (round) => figure(round, 'sweep', 'milliseconds') / RUNS },
+    { id: 'sweep.run', description: 'time per run', unit: 'ms', value: (round) => readMetric(round, 'sweep', 'milliseconds') / RUNS },
   ],
 };

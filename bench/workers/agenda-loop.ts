@@ -1,6 +1,6 @@
 // The baseline for the emulated engine: a minimal discrete-event simulation of flooding, without a real protocol.
 
-import { answer } from '../harness/answer.js';
+import { handleRequests } from '../harness/answer.js';
 
 /** Number of random nodes to which each node forwards a new rumor. */
 const FANOUT = 6;
@@ -15,7 +15,7 @@ interface Event {
 let state = 12_345;
 
 /** Returns a pseudorandom integer in [0, n), using the xorshift32 generator. */
-function below(n: number): number {
+function randomBelow(n: number): number {
   state ^= state << 13;
   state >>>= 0;
   state ^= state >>> 17;
@@ -70,9 +70,9 @@ function spread(nodes: number, rumors: number): { readonly events: number; reado
     const known = seen[node] as Map<string, number>;
     if (id <= (known.get(origin) ?? 0)) return;
     known.set(origin, id);
-    for (let i = 0; i < FANOUT; i++) heap.push({ at: now + 10 + below(90_000) / 1_000, to: below(nodes), origin, id });
+    for (let i = 0; i < FANOUT; i++) heap.push({ at: now + 10 + randomBelow(90_000) / 1_000, to: randomBelow(nodes), origin, id });
   };
-  const began = performance.now();
+  const startedAt = performance.now();
   for (let rumor = 0; rumor < rumors; rumor++) receive(rumor, `n${rumor}`, 1);
   let events = 0;
   for (; heap.events.length > 0; events++) {
@@ -80,10 +80,10 @@ function spread(nodes: number, rumors: number): { readonly events: number; reado
     now = event.at;
     receive(event.to, event.origin, event.id);
   }
-  return { events, ms: performance.now() - began };
+  return { events, ms: performance.now() - startedAt };
 }
 
-answer({
+handleRequests({
   /** Returns the event rate. Warm-up runs come first, as they do for the emulated engine. */
   run({ nodes, rumors = 1 }: { readonly nodes: number; readonly rumors?: number }) {
     for (let round = 0; round < 5; round++) spread(1_000, 1);

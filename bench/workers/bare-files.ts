@@ -6,25 +6,25 @@
 import { createHash } from 'node:crypto';
 import type { RemoteInfo } from 'node:dgram';
 import { closeSync, openSync, readSync, writeSync } from 'node:fs';
-import { answer } from '../harness/answer.js';
+import { handleRequests } from '../harness/answer.js';
 import { openUdpSocket } from '../harness/udp-socket.js';
 
-const CHUNK = 8_192;
-const PIECE = 32 * CHUNK;
+const CHUNK_BYTES = 8_192;
+const BLOCK_BYTES = 32 * CHUNK_BYTES;
 
-answer({
+handleRequests({
   async source({ file }: { file: string }) {
     const socket = await openUdpSocket();
     const fd = openSync(file, 'r');
-    const piece = Buffer.alloc(PIECE);
-    let held = -1;
+    const block = Buffer.alloc(BLOCK_BYTES);
+    let loadedBlock = -1;
     socket.on('message', (request: Buffer, from: RemoteInfo) => {
       const chunk = request.readUInt32LE();
-      const number = Math.floor((chunk * CHUNK) / PIECE);
-      if (number !== held) readSync(fd, piece, 0, PIECE, number * PIECE);
-      held = number;
-      const at = (chunk * CHUNK) % PIECE;
-      socket.send(Buffer.concat([request, piece.subarray(at, at + CHUNK)]), from.port, '127.0.0.1');
+      const blockIndex = Math.floor((chunk * CHUNK_BYTES) / BLOCK_BYTES);
+      if (blockIndex !== loadedBlock) readSync(fd, block, 0, BLOCK_BYTES, blockIndex * BLOCK_BYTES);
+      loadedBlock = blockIndex;
+      const at = (chunk * CHUNK_BYTES) % BLOCK_BYTES;
+      socket.send(Buffer.concat([request, block.subarray(at, at + CHUNK_BYTES)]), from.port, '127.0.0.1');
     });
     return { port: socket.address().port };
   },
@@ -32,10 +32,10 @@ answer({
   /** Forwards datagrams in both directions between the downloader and the source at `port`. */
   async relay({ port }: { port: number }) {
     const socket = await openUdpSocket();
-    let asker = 0;
+    let downloaderPort = 0;
     socket.on('message', (datagram: Buffer, from: RemoteInfo) => {
-      if (from.port !== port) asker = from.port;
-      socket.send(Buffer.from(datagram), from.port === port ? asker : port, '127.0.0.1');
+      if (from.port !== port) downloaderPort = from.port;
+      socket.send(Buffer.from(datagram), from.port === port ? downloaderPort : port, '127.0.0.1');
     });
     return { port: socket.address().port };
   },
@@ -44,21 +44,21 @@ answer({
     const socket = await openUdpSocket();
     const fd = openSync(file, 'w');
     const start = performance.now();
-    const piece = Buffer.alloc(PIECE);
-    let [asked, got] = [0, 0];
+    const block = Buffer.alloc(BLOCK_BYTES);
+    let [requested, received] = [0, 0];
     const requestNext = (): void => {
-      if (asked === chunks) return;
+      if (requested === chunks) return;
       const request = Buffer.alloc(80);
-      request.writeUInt32LE(asked++);
+      request.writeUInt32LE(requested++);
       socket.send(request, port, '127.0.0.1');
     };
     await new Promise<void>((resolve) => {
       socket.on('message', (reply: Buffer) => {
         const data = reply.subarray(80);
         createHash('sha256').update(data).digest();
-        piece.set(data, (got * CHUNK) % PIECE);
-        if ((++got * CHUNK) % PIECE === 0) writeSync(fd, piece);
-        if (got === chunks) resolve();
+        block.set(data, (received * CHUNK_BYTES) % BLOCK_BYTES);
+        if ((++received * CHUNK_BYTES) % BLOCK_BYTES === 0) writeSync(fd, block);
+        if (received === chunks) resolve();
         else requestNext();
       });
       for (let i = 0; i < window; i++) requestNext();

@@ -2,13 +2,13 @@
 
 import { createServer } from 'nice-grpc';
 import { MessageKind, NodeServiceDefinition, type WatchRumorsResponse } from '../../src/gen/peerster/v1/node.js';
-import { textOf } from './messages.js';
+import { createPayload } from './messages.js';
 
 const { sendMessage, watchRumors } = NodeServiceDefinition.methods;
 
 /** The node service, reduced to the two methods that the benchmarks call. */
 const definition = { ...NodeServiceDefinition, methods: { sendMessage, watchRumors } } as const;
-const next = (position: number): string => `${position}.1f2e3d4c5b6.00000000-0000-4000-8000-000000000000`;
+const createResumeToken = (sequence: number): string => `${sequence}.1f2e3d4c5b6.00000000-0000-4000-8000-000000000000`;
 
 export interface BareServer {
   readonly address: string;
@@ -22,29 +22,29 @@ export async function serveBare(): Promise<BareServer> {
   const begun = new Promise<number>((resolve) => (begin = resolve));
   const server = createServer();
   server.add(definition, {
-    sendMessage: async () => ({ origin: 'node-0', id: 1, resumeToken: next(1) }),
+    sendMessage: async () => ({ origin: 'node-0', id: 1, resumeToken: createResumeToken(1) }),
     async *watchRumors() {
-      yield { event: { $case: 'subscribed' as const, value: {} }, resumeToken: next(0) };
+      yield { event: { $case: 'subscribed' as const, value: {} }, resumeToken: createResumeToken(0) };
       const messages = await begun;
-      for (let number = 0; number < messages; number++) yield response(number);
+      for (let index = 0; index < messages; index++) yield response(index);
     },
   });
   const port = await server.listen('127.0.0.1:0');
   return { address: `127.0.0.1:${port}`, begin };
 }
 
-function response(number: number): WatchRumorsResponse {
+function response(index: number): WatchRumorsResponse {
   const message = {
     kind: MessageKind.MESSAGE_KIND_RUMOR,
     origin: 'node-0',
-    id: number + 1,
-    text: textOf(number),
+    id: index + 1,
+    text: createPayload(index),
     receivedFrom: '',
-    acceptTime: { seconds: 1_800_000_000n, nanos: number },
-    offset: BigInt(number + 1),
+    acceptTime: { seconds: 1_800_000_000n, nanos: index },
+    offset: BigInt(index + 1),
     destination: '',
-    resumeToken: next(number + 1),
+    resumeToken: createResumeToken(index + 1),
     node: '',
   };
-  return { event: { $case: 'batch', value: { messages: [message] } }, resumeToken: next(number + 1) };
+  return { event: { $case: 'batch', value: { messages: [message] } }, resumeToken: createResumeToken(index + 1) };
 }

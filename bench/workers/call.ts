@@ -4,9 +4,9 @@ import { Agent, request } from 'node:http';
 import { type Client, createChannel, createClient } from 'nice-grpc';
 import { toGrpcCredentials } from '../../clients/typescript/src/credentials.js';
 import { NodeServiceDefinition, type WatchRumorsResponse } from '../../src/gen/peerster/v1/node.js';
-import { answer } from '../harness/answer.js';
+import { handleRequests } from '../harness/answer.js';
 import type { Calls } from '../harness/measured-server.js';
-import { textOf } from './messages.js';
+import { createPayload } from './messages.js';
 
 type NodeClient = Client<typeof NodeServiceDefinition>;
 
@@ -16,7 +16,7 @@ const addresses = new Map<string, string>();
 const agent = new Agent({ keepAlive: true });
 let streams: AsyncIterator<WatchRumorsResponse>[] = [];
 
-answer({
+handleRequests({
   /** Connects to a server. If the server uses TLS, `tls` is the directory that contains the certificates. */
   connect({ name, address, tls = '' }: { name: string; address: string; tls?: string }) {
     const { channel, options } = toGrpcCredentials({ tls });
@@ -32,12 +32,12 @@ answer({
       : (text: string) => client.sendMessage({ text, minReplicas });
     const start = performance.now();
     let calls = 0;
-    const one = async (): Promise<void> => {
+    const sendLoop = async (): Promise<void> => {
       while (performance.now() - start < ms) {
-        await send(textOf(calls++));
+        await send(createPayload(calls++));
       }
     };
-    await Promise.all(Array.from({ length: inFlight }, one));
+    await Promise.all(Array.from({ length: inFlight }, sendLoop));
     return { calls, seconds: (performance.now() - start) / 1000 };
   },
 

@@ -3,10 +3,10 @@
 // The loop keeps `window` datagrams of `size` bytes in flight. Its rate is an upper bound for any Node.js program.
 
 import type { Socket } from 'node:dgram';
-import { answer } from '../harness/answer.js';
+import { handleRequests } from '../harness/answer.js';
 import { openUdpSocket } from '../harness/udp-socket.js';
 
-answer({
+handleRequests({
   async run({ size = 130, window = 64, ms }: { size?: number; window?: number; ms: number }) {
     const [a, b] = await Promise.all([openUdpSocket(), openUdpSocket()]);
     const payload = Buffer.alloc(size, 1);

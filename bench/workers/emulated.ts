@@ -7,15 +7,15 @@ import { runAll } from '../../src/testbed/runner/run-all.js';
 import { uniformDelay } from '../../src/testbed/scenario/faults/fault.js';
 import { makeLinks } from '../../src/testbed/scenario/topology/registry.js';
 import { parseNetworkFile } from '../../src/testbed/scenario/yaml/network-file.js';
-import { answer } from '../harness/answer.js';
+import { handleRequests } from '../harness/answer.js';
 
-interface EmulatedFacts {
+interface EmulatedParams {
   readonly nodes: number;
   readonly rumors: number;
   readonly encoded: boolean;
 }
 
-interface Found {
+interface SpreadResult {
   readonly events: number;
   readonly eventsPerSecond: number;
   readonly seconds: number;
@@ -26,8 +26,8 @@ interface Found {
  * Spreads rumors in a random 8-regular graph with delays of 10 to 100 ms and without early Statuses. The event rate
  * covers the time from publication until every node has every rumor. `seconds` also includes the setup.
  */
-function spreadAll({ nodes, rumors, encoded }: EmulatedFacts): Found {
-  const began = performance.now();
+function spreadAll({ nodes, rumors, encoded }: EmulatedParams): SpreadResult {
+  const startedAt = performance.now();
   const random = new Random(1);
   const network = EmulatedEngine.open({
     seed: 1,
@@ -44,35 +44,35 @@ function spreadAll({ nodes, rumors, encoded }: EmulatedFacts): Found {
   });
   const sources = Array.from({ length: rumors }, (_, rumor) => Math.floor((rumor * nodes) / rumors));
   network.runUntil(() => sources.every((node) => network.node(node).isSettled), 60_000);
-  let lacking = nodes * rumors;
-  network.observe({ onAccepted: () => lacking-- });
+  let remaining = nodes * rumors;
+  network.observe({ onAccepted: () => remaining-- });
   const [published, before] = [performance.now(), network.events];
-  for (const node of sources) network.act(node, (at) => at.publish('have you heard that the king is dead?'));
-  network.runUntil(() => lacking === 0, 600_000);
-  const [over, events] = [performance.now(), network.events - before];
+  for (const node of sources) network.action(node, (at) => at.publish('have you heard that the king is dead?'));
+  network.runUntil(() => remaining === 0, 600_000);
+  const [finishedAt, events] = [performance.now(), network.events - before];
   return {
     events,
-    eventsPerSecond: (events / (over - published)) * 1_000,
-    seconds: (over - began) / 1_000,
-    missing: lacking / (nodes * rumors),
+    eventsPerSecond: (events / (finishedAt - published)) * 1_000,
+    seconds: (finishedAt - startedAt) / 1_000,
+    missing: remaining / (nodes * rumors),
   };
 }
 
 /** A small network file, typical of the scenarios that a sweep runs thousands of times. */
-const SMALL =
+const SMALL_NETWORK =
   'nodes: 100\ntopology: regular:4\nlinks: { delay: 20-50 ms }\nstrategy: mongering\nworkload: { every: 500 ms, messages: 10 }\n';
 
-answer({
+handleRequests({
   cold: spreadAll,
 
   /** Times `runs` runs of the small network, including setup and reports, after the same number of warm-up runs. */
   async small({ runs }: { readonly runs: number }) {
-    const play = () => runAll(parseNetworkFile(SMALL, 'small.yaml'), { engine: 'emulated', seed: 1, runs });
-    await play();
-    const began = performance.now();
-    const played = await play();
-    const ms = performance.now() - began;
-    const datagrams = played.runs
+    const runBatch = () => runAll(parseNetworkFile(SMALL_NETWORK, 'small.yaml'), { engine: 'emulated', seed: 1, runs });
+    await runBatch();
+    const startedAt = performance.now();
+    const results = await runBatch();
+    const ms = performance.now() - startedAt;
+    const datagrams = results.runs
       .flatMap(({ report }) => report.traffic)
       .reduce((sum, { packets }) => sum + packets, 0);
     return {
@@ -83,10 +83,10 @@ answer({
   },
 
   /** Measures one run after warming up the JIT compiler, which would otherwise dominate a short run. */
-  warm(facts: EmulatedFacts) {
-    for (let round = 0; round < 5; round++) spreadAll({ ...facts, nodes: 1_000 });
+  warm(params: EmulatedParams) {
+    for (let round = 0; round < 5; round++) spreadAll({ ...params, nodes: 1_000 });
     const before = process.memoryUsage.rss();
-    const found = spreadAll(facts);
-    return { ...found, bytesPerNode: (process.resourceUsage().maxRSS * 1_024 - before) / facts.nodes };
+    const result = spreadAll(params);
+    return { ...result, bytesPerNode: (process.resourceUsage().maxRSS * 1_024 - before) / params.nodes };
   },
 });

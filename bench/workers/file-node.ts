@@ -4,20 +4,20 @@ import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { openUdpNode } from '../../src/node/udp/open-udp-node.js';
 import type { UdpNode } from '../../src/node/udp/udp-node.js';
-import { answer } from '../harness/answer.js';
+import { handleRequests } from '../harness/answer.js';
 
 /**
  * Returns the peak resident set size of this process in bytes. The kernel tracks the peak, so no sampling disturbs the
  * measurement. `maxRSS` is not used because it includes the peak of the parent process.
  */
-const mostResident = (): number =>
+const readPeakRss = (): number =>
   1_024 * Number(/VmHWM:\s*(\d+)/.exec(readFileSync('/proc/self/status', 'utf8'))?.[1]);
 
 let node: UdpNode;
 /** Resident set size before the first download, in bytes. */
 let before = 0;
 
-answer({
+handleRequests({
   async open({ name, peers, directory }: { name: string; peers: readonly string[]; directory: string }) {
     const directories = { shared: directory, downloads: `${directory}/${name}` };
     node = await openUdpNode({
@@ -32,7 +32,7 @@ answer({
   },
 
   /** Waits until this node has a route to the node `name`. */
-  async meet({ name }: { name: string }) {
+  async waitForRoute({ name }: { name: string }) {
     while (!node.query(({ routes }) => routes.list().some(({ destination }) => destination === name))) await sleep(10);
   },
 
@@ -47,6 +47,6 @@ answer({
     await new Promise<void>((resolve) => node.onEvent(new Set(['reconstructed', 'download-failed']), () => resolve()));
     const seconds = (performance.now() - start) / 1_000;
     if (download.error !== undefined) throw download.error;
-    return { seconds, grown: mostResident() - before };
+    return { seconds, rssGrowth: readPeakRss() - before };
   },
 });

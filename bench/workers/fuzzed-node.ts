@@ -2,35 +2,35 @@
 
 import { openUdpNode, type UdpNodeOptions } from '../../src/node/udp/open-udp-node.js';
 import type { UdpNode } from '../../src/node/udp/udp-node.js';
-import { answer } from '../harness/answer.js';
+import { handleRequests } from '../harness/answer.js';
 import { publish } from './messages.js';
 
 let node: UdpNode;
 
-answer({
+handleRequests({
   /** Starts the node, publishes `messages` messages and shares a file. Returns the file's metahash. */
-  async open({ texts, ...options }: UdpNodeOptions & { readonly texts: number }): Promise<string> {
+  async open({ messages, ...options }: UdpNodeOptions & { readonly messages: number }): Promise<string> {
     node = await openUdpNode(options);
     await node.ready();
-    publish([node], 0, texts);
-    return (await node.files.shareBytes('shared', pieces())).metahash;
+    publish([node], 0, messages);
+    return (await node.files.shareBytes('shared', fileContents())).metahash;
   },
   /**
    * Returns this process's CPU time in microseconds, its memory use in bytes, and the number of datagrams that the
    * kernel dropped. If `collectGarbage` is set, a garbage collection runs first.
    */
-  report({ collects }: { readonly collects: boolean }) {
+  report({ collectGarbage }: { readonly collectGarbage: boolean }) {
     const { user, system } = process.cpuUsage();
-    if (collects) (globalThis as unknown as { gc: () => void }).gc();
+    if (collectGarbage) (globalThis as unknown as { gc: () => void }).gc();
     const { heapUsed, external } = process.memoryUsage();
     return { cpu: user + system, memory: heapUsed + external, lost: node.receiveBufferErrorCount() ?? 0 };
   },
   /** Waits until the node has `messages` messages from each origin in `names`. Returns the wait in milliseconds. */
-  holds({ names, texts }: { readonly names: readonly string[]; readonly texts: number }): Promise<number> {
+  waitForMessages({ names, messages }: { readonly names: readonly string[]; readonly messages: number }): Promise<number> {
     const start = performance.now();
     return new Promise((resolve) => {
       const check = (): void => {
-        if (names.every((name) => node.query((core) => core.nextId(name)) > texts)) resolve(performance.now() - start);
+        if (names.every((name) => node.query((core) => core.nextId(name)) > messages)) resolve(performance.now() - start);
       };
       node.onChange(check);
       check();
@@ -38,6 +38,6 @@ answer({
   },
 });
 
-async function* pieces(): AsyncGenerator<Uint8Array> {
+async function* fileContents(): AsyncGenerator<Uint8Array> {
   yield new Uint8Array(20_000).fill(1);
 }

@@ -1,12 +1,12 @@
 // Publishes bursts of messages in a network of UDP nodes and measures how fast the messages are delivered.
 
 import type { UdpNode } from '../../src/node/udp/udp-node.js';
-import { answer } from '../harness/answer.js';
+import { handleRequests } from '../harness/answer.js';
 import { LinePrinters } from './line-printers.js';
-import { countWrong, publish } from './messages.js';
-import { type BenchNetworkOptions, datagramsOut, openNetwork, waitForEntries } from './network.js';
+import { countLogErrors, publish } from './messages.js';
+import { type BenchNetworkOptions, countSentDatagrams, openNetwork, waitForEntries } from './network.js';
 
-interface GossipFacts extends BenchNetworkOptions {
+interface GossipParams extends BenchNetworkOptions {
   /** Number of messages per burst. */
   readonly messages: number;
   /** Number of bursts, including the first. Defaults to 2. */
@@ -24,41 +24,41 @@ interface Burst {
 }
 
 /** Maximum wait for a burst. Messages that have not arrived by then count as missing. */
-const PATIENCE_MS = 60_000;
+const BURST_TIMEOUT_MS = 60_000;
 
-answer({
+handleRequests({
   /**
    * Runs the bursts in sequence and returns the metrics of the median burst by delivery rate. The first burst is
    * reported separately, because the code is not yet optimized and the peers have barely exchanged packets.
    */
-  async run(facts: GossipFacts) {
-    const { messages, bursts = 2 } = facts;
-    const nodes = await openNetwork(facts);
-    const origins = nodes.slice(0, facts.origins);
-    const printing = facts.lines ? new LinePrinters(nodes) : undefined;
+  async run(params: GossipParams) {
+    const { messages, bursts = 2 } = params;
+    const nodes = await openNetwork(params);
+    const origins = nodes.slice(0, params.origins);
+    const printing = params.lines ? new LinePrinters(nodes) : undefined;
     const first = await burst(nodes, origins, 0, messages);
     const later: Burst[] = [];
     for (let number = 1; number < bursts; number++)
       later.push(await burst(nodes, origins, messages * number, messages * (number + 1)));
     const total = messages * bursts;
     const unprinted = printing?.close(total) ?? 0;
-    const missing = unprinted + nodes.reduce((sum, node) => sum + countWrong(node, origins, total), 0);
+    const missing = unprinted + nodes.reduce((sum, node) => sum + countLogErrors(node, origins, total), 0);
     return { ...medianOf(later), firstPerSecond: first.deliveriesPerSecond, missing };
   },
 });
 
 /** Publishes the messages with indexes in [from, to) at once, and measures until every node has all of them. */
 async function burst(nodes: readonly UdpNode[], origins: readonly UdpNode[], from: number, to: number): Promise<Burst> {
-  const whole = waitForEntries(nodes, to, PATIENCE_MS);
-  const [datagrams, cpu, start] = [datagramsOut(nodes), process.cpuUsage(), performance.now()];
+  const allDelivered = waitForEntries(nodes, to, BURST_TIMEOUT_MS);
+  const [datagrams, cpu, start] = [countSentDatagrams(nodes), process.cpuUsage(), performance.now()];
   publish(origins, from, to);
-  await whole;
+  await allDelivered;
   const seconds = (performance.now() - start) / 1000;
   const { user, system } = process.cpuUsage(cpu);
   const deliveries = (to - from) * (nodes.length - 1);
   return {
     deliveriesPerSecond: deliveries / seconds,
-    packetsPerDelivery: (datagramsOut(nodes) - datagrams) / deliveries,
+    packetsPerDelivery: (countSentDatagrams(nodes) - datagrams) / deliveries,
     cpuPerDelivery: (user + system) / deliveries,
   };
 }

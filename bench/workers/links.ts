@@ -8,10 +8,10 @@ import type { SocketAddress } from '../../src/testbed/scenario/courses/course.js
 import { loss, uniformDelay } from '../../src/testbed/scenario/faults/fault.js';
 import { DROP, type LinkRule } from '../../src/testbed/scenario/links/link-rule.js';
 import { LinkRules } from '../../test/support/link-rules.js';
-import { answer } from '../harness/answer.js';
+import { handleRequests } from '../harness/answer.js';
 import { openUdpSocket } from '../harness/udp-socket.js';
 
-interface LinksFacts {
+interface LinkParams {
   readonly packets: number;
   /** Datagrams per second. */
   readonly rate: number;
@@ -20,23 +20,23 @@ interface LinksFacts {
   readonly delay: { readonly min: number; readonly max: number };
 }
 
-const BYTES = 100;
-const NOTHING = new Int32Array(new SharedArrayBuffer(4));
+const DATAGRAM_BYTES = 100;
+const SLEEP_CELL = new Int32Array(new SharedArrayBuffer(4));
 
-answer({
+handleRequests({
   /** Sends datagrams over one link. Returns their lateness in milliseconds and the fraction that was dropped. */
-  async relay({ packets, rate, loss: lossProbability, delay: range }: LinksFacts) {
+  async relay({ packets, rate, loss: lossProbability, delay: range }: LinkParams) {
     const random = new Random(1);
     const rules = new LinkRules(loss(lossProbability, random.fork('loss')), uniformDelay(range, random.fork('delay')));
     const due = new Map<number, number>();
-    const note: LinkRule = (from, to, bytes, now) => {
-      const asked = rules.transitTime(from, to, bytes, now);
-      if (asked !== DROP) due.set(passed, now + asked);
+    const recordDueTime: LinkRule = (from, to, bytes, now) => {
+      const transitMs = rules.transitTime(from, to, bytes, now);
+      if (transitMs !== DROP) due.set(passed, now + transitMs);
       passed++;
-      return asked;
+      return transitMs;
     };
     let passed = 0;
-    const proxy = new UdpProxy({ behavior: new LinkRules(note), clock: () => performance.now() });
+    const proxy = new UdpProxy({ behavior: new LinkRules(recordDueTime), clock: () => performance.now() });
     proxy.link(0, 1);
     const [sender, receiver] = await Promise.all([attachSocket(proxy, 0), attachSocket(proxy, 1)]);
     const late: number[] = [];
@@ -54,7 +54,7 @@ answer({
   async sleeper({ sleeps }: { readonly sleeps: number }) {
     const late = Array.from({ length: sleeps }, () => {
       const due = performance.now() + 1;
-      Atomics.wait(NOTHING, 0, 0, 1);
+      Atomics.wait(SLEEP_CELL, 0, 0, 1);
       return performance.now() - due;
     });
     return lateness(late);
@@ -72,11 +72,11 @@ async function attachSocket(proxy: UdpProxy, node: number): Promise<Socket> {
  * buffer cannot overflow.
  */
 async function send(socket: Socket, port: number, packets: number, rate: number, passed: () => number): Promise<void> {
-  const began = performance.now();
+  const startedAt = performance.now();
   for (let sent = 0; sent < packets; await sleep(1)) {
-    const due = Math.min(packets, Math.floor(((performance.now() - began) / 1_000) * rate), passed() + 200);
+    const due = Math.min(packets, Math.floor(((performance.now() - startedAt) / 1_000) * rate), passed() + 200);
     for (; sent < due; sent++) {
-      const datagram = Buffer.alloc(BYTES);
+      const datagram = Buffer.alloc(DATAGRAM_BYTES);
       datagram[0] = 0x12; // The first byte of a rumor packet.
       datagram.writeUInt32LE(sent, 1);
       socket.send(datagram, port, '127.0.0.1');
@@ -86,6 +86,6 @@ async function send(socket: Socket, port: number, packets: number, rate: number,
 
 function lateness(late: readonly number[]): { median: number; p99: number; within: number } {
   const sorted = late.toSorted((a, b) => a - b);
-  const at = (share: number) => sorted[Math.floor(share * (sorted.length - 1))] as number;
+  const at = (fraction: number) => sorted[Math.floor(fraction * (sorted.length - 1))] as number;
   return { median: at(0.5), p99: at(0.99), within: sorted.filter((ms) => ms <= 2).length / sorted.length };
 }

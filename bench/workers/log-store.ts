@@ -7,13 +7,13 @@ import { openLogDirectory } from '../../src/node/storage/log/directory-disk.js';
 import { type LogStore, openLogStore } from '../../src/node/storage/log/log-store.js';
 import type { StoredMessage } from '../../src/node/storage/log/records.js';
 import { LogRestorer } from '../../src/node/storage/open-node-storage.js';
-import { answer } from '../harness/answer.js';
+import { handleRequests } from '../harness/answer.js';
 
-interface Place {
+interface LogLocation {
   readonly directory: string;
 }
 
-interface Load extends Place {
+interface Load extends LogLocation {
   readonly writers: number;
   readonly ms: number;
 }
@@ -22,7 +22,7 @@ const TEXT = 'x'.repeat(150);
 /** Number of origins in a generated log. */
 const ORIGINS = 1_000;
 
-answer({ append, bare, fill, open });
+handleRequests({ append, bare, fill, open });
 
 /** Runs concurrent writers, each of which waits until its previous message is durable. Returns messages per second. */
 async function append({ writers, ms, directory }: Load): Promise<{ readonly rate: number }> {
@@ -34,16 +34,16 @@ async function append({ writers, ms, directory }: Load): Promise<{ readonly rate
     isFlushing = false;
     store.flush();
   };
-  const writeOn = async (origin: string): Promise<void> => {
+  const runWriter = async (origin: string): Promise<void> => {
     for (let id = 1; performance.now() - start < ms; id++) {
       store.append(message(origin, id));
       if (!isFlushing) setImmediate(flush);
       isFlushing = true;
-      await saved(store);
+      await waitUntilDurable(store);
       appended++;
     }
   };
-  await Promise.all(Array.from({ length: writers }, (_, writer) => writeOn(`writer ${writer}`)));
+  await Promise.all(Array.from({ length: writers }, (_, writer) => runWriter(`writer ${writer}`)));
   const seconds = (performance.now() - start) / 1_000;
   await close(store);
   return { rate: appended / seconds };
@@ -64,19 +64,19 @@ async function bare({ writers, ms, directory }: Load): Promise<{ readonly rate: 
 }
 
 /** Creates a log that contains `messages` messages. */
-async function fill({ messages, directory }: Place & { readonly messages: number }): Promise<void> {
+async function fill({ messages, directory }: LogLocation & { readonly messages: number }): Promise<void> {
   const { store } = openLog(directory);
   for (let at = 0; at < messages; at++) {
     store.append(message(`node ${at % ORIGINS}`, Math.floor(at / ORIGINS) + 1));
     if (at % 10_000 !== 9_999) continue;
     store.flush();
-    await saved(store);
+    await waitUntilDurable(store);
   }
   await close(store);
 }
 
 /** Opens the log that `fill` created. Returns the elapsed time and the number of restored messages. */
-async function open({ directory }: Place): Promise<{ readonly seconds: number; readonly messages: number }> {
+async function open({ directory }: LogLocation): Promise<{ readonly seconds: number; readonly messages: number }> {
   const start = performance.now();
   const { store, messages } = openLog(directory);
   const seconds = (performance.now() - start) / 1_000;
@@ -105,7 +105,7 @@ function message(origin: string, id: number): StoredMessage {
   };
 }
 
-function saved(store: LogStore): Promise<void> {
+function waitUntilDurable(store: LogStore): Promise<void> {
   return new Promise((resolve, reject) =>
     store.whenSaved((error) => (error === undefined ? resolve() : reject(error))),
   );

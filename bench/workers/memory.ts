@@ -6,12 +6,12 @@ import { Node } from '../../src/core/node.js';
 import type { Outbox, Peer } from '../../src/core/protocol/context.js';
 import { Random } from '../../src/core/protocol/random.js';
 import { DEFAULT_SETTINGS } from '../../src/core/protocol/settings.js';
-import { answer } from '../harness/answer.js';
+import { handleRequests } from '../harness/answer.js';
 import { openNetwork } from './network.js';
 
 const OUTBOX: Outbox = { send: () => {}, sizeOf: () => 0, wants: () => false, emit: () => {} };
 
-answer({
+handleRequests({
   /**
    * Returns the average size of an idle core node in bytes. As in an emulated network, the `count` nodes share their
    * peer and settings objects.
@@ -23,9 +23,9 @@ answer({
     }));
     const nodes: Node[] = Array.from<Node>({ length: count });
     idleNode(0, peers); // The first node allocates the objects that all nodes share.
-    const before = alive();
+    const before = measureLiveBytes();
     for (let index = 0; index < count; index++) nodes[index] = idleNode(index, peers);
-    const bytes = (alive() - before) / count;
+    const bytes = (measureLiveBytes() - before) / count;
     return { bytes, settled: nodes.filter((node) => node.isSettled).length };
   },
 
@@ -57,7 +57,7 @@ function isNever(): boolean {
   return false;
 }
 
-function alive(): number {
+function measureLiveBytes(): number {
   globalThis.gc?.();
   const { heapUsed, external } = process.memoryUsage();
   return heapUsed + external;

@@ -4,10 +4,10 @@ import { createChannel, createClientFactory, Metadata } from 'nice-grpc';
 import { NodeServiceDefinition } from '../../src/gen/peerster/v1/node.js';
 import { NetworkServiceDefinition } from '../../src/gen/peerster/v1alpha/network.js';
 import { serveNetworks } from '../../src/testbed/server/serve-networks.js';
-import { answer } from '../harness/answer.js';
+import { handleRequests } from '../harness/answer.js';
 
 /** Uses the API to create an emulated ring, publish one message per node, and advance virtual time by `minutes`. */
-async function play({
+async function runTest({
   nodes,
   minutes,
 }: {
@@ -19,7 +19,7 @@ async function play({
   const factory = createClientFactory();
   const networks = factory.create(NetworkServiceDefinition, channel);
   const node = factory.create(NodeServiceDefinition, channel);
-  const began = performance.now();
+  const startedAt = performance.now();
   await networks.createNetwork({
     shape: { $case: 'topology', value: { name: 'ring', nodes } },
     seed: 1n,
@@ -30,10 +30,10 @@ async function play({
     await node.sendMessage({ text: `from ${name}` }, { metadata: Metadata({ 'peerster-node': name }) });
   await networks.advance({ duration: { seconds: BigInt(60 * minutes), nanos: 0 } });
   const { missingCount } = await networks.explain({});
-  const seconds = (performance.now() - began) / 1_000;
+  const seconds = (performance.now() - startedAt) / 1_000;
   channel.close();
   await server.close();
   return { seconds, missing: Number(missingCount) };
 }
 
-answer({ run: play });
+handleRequests({ run: runTest });

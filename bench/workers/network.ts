@@ -21,7 +21,7 @@ export interface BenchNetworkOptions {
   /** 1 makes the nodes sign their rumors. Defaults to 0. */
   readonly signatures?: number;
   /** Whether the nodes sign with persistent keys (-sign-key), which requires one signature per message. */
-  readonly keepsKeys?: boolean;
+  readonly hasPersistentKeys?: boolean;
   /** The dissemination strategy. Defaults to `mongering`. */
   readonly strategy?: keyof typeof BUILT_IN_STRATEGIES;
   readonly seed: number;
@@ -33,7 +33,7 @@ const HOST = '127.0.0.1';
 
 /** Starts and links the nodes, and waits until all of them are ready to publish. */
 export async function openNetwork(options: BenchNetworkOptions): Promise<UdpNode[]> {
-  const { nodes, extensions, signatures = 0, strategy = 'mongering', seed, data = false, keepsKeys = false } = options;
+  const { nodes, extensions, signatures = 0, strategy = 'mongering', seed, data = false, hasPersistentKeys = false } = options;
   const links = linksOf(options);
   // Nodes contact their initial peers at startup, so all addresses must be known in advance.
   const ports = await freePorts(nodes);
@@ -43,7 +43,7 @@ export async function openNetwork(options: BenchNetworkOptions): Promise<UdpNode
   const opened: UdpNode[] = [];
   for (const [index, peers] of links.entries()) {
     const directories = directory === undefined ? {} : { data: join(directory, String(index)) };
-    const signing = keepsKeys ? { key: join(makeDirectory(), 'sign-key.pem') } : undefined;
+    const signing = hasPersistentKeys ? { key: join(makeDirectory(), 'sign-key.pem') } : undefined;
     const at = { gossipAddress: address(index), peers: peers.map(address), directories, signing };
     opened.push(await openUdpNode({ name: `node-${index}`, settings, strategy, seed: seed + index, ...at }));
   }
@@ -66,7 +66,7 @@ export function linksOf({
 }
 
 /** Returns the total number of datagrams that the nodes have sent. */
-export function datagramsOut(nodes: readonly UdpNode[]): number {
+export function countSentDatagrams(nodes: readonly UdpNode[]): number {
   const tallies = nodes.flatMap(({ counters }) => Object.values(counters.byKind));
   return tallies.reduce((sum, { packetsOut }) => sum + packetsOut, 0);
 }
@@ -75,19 +75,19 @@ export function datagramsOut(nodes: readonly UdpNode[]): number {
 export function waitForEntries(nodes: readonly UdpNode[], entries: number, ms: number): Promise<boolean> {
   const logs = nodes.map((node) => node.query((core) => core.log));
   return new Promise((resolve) => {
-    const done = (whole: boolean): void => {
-      clearTimeout(late);
+    const done = (isComplete: boolean): void => {
+      clearTimeout(timer);
       for (const stop of stops) stop();
-      resolve(whole);
+      resolve(isComplete);
     };
-    const late = setTimeout(() => done(false), ms);
-    const lacking = new Set(logs.filter((log) => log.end < entries));
+    const timer = setTimeout(() => done(false), ms);
+    const remaining = new Set(logs.filter((log) => log.end < entries));
     const stops = nodes.map((node, index) =>
       node.onChange(() => {
         const log = logs[index];
-        if (log !== undefined && log.end >= entries && lacking.delete(log) && lacking.size === 0) done(true);
+        if (log !== undefined && log.end >= entries && remaining.delete(log) && remaining.size === 0) done(true);
       }),
     );
-    if (lacking.size === 0) done(true);
+    if (remaining.size === 0) done(true);
   });
 }

@@ -14,16 +14,16 @@ import {
   percentile,
 } from '../../test/e2e/web/page-probe.js';
 import { type Load, serveSteadyNetwork } from '../../test/e2e/web/steady-network.js';
-import { answer } from '../harness/answer.js';
-import type { Figures } from '../harness/measurement.js';
+import { handleRequests } from '../harness/answer.js';
+import type { Metrics } from '../harness/measurement.js';
 import { startNetworkServer } from '../harness/program.js';
 
 /** Time that the graph layout needs to settle. */
-const SETTLING = 10_000;
+const LAYOUT_SETTLE_MS = 10_000;
 
-type Measure = (page: Page, url: string, browser: Browser) => Promise<Figures>;
+type Measure = (page: Page, url: string, browser: Browser) => Promise<Metrics>;
 
-async function withPage(url: string, measure: Measure): Promise<Figures> {
+async function withPage(url: string, measure: Measure): Promise<Metrics> {
   const browser = await launchBrowser();
   try {
     const page = await browser.newPage();
@@ -36,7 +36,7 @@ async function withPage(url: string, measure: Measure): Promise<Figures> {
 
 const measuring =
   (measure: Measure) =>
-  async (load: Load): Promise<Figures> => {
+  async (load: Load): Promise<Metrics> => {
     const server = await serveSteadyNetwork('dist/page.html', load);
     try {
       return await withPage(`${server.url}#/steady`, measure);
@@ -46,7 +46,7 @@ const measuring =
   };
 
 /** Measures the time to open a network on a real network server while another page is already watching it. */
-async function opening({ nodes }: { readonly nodes: number }): Promise<Figures> {
+async function opening({ nodes }: { readonly nodes: number }): Promise<Metrics> {
   const server = await startNetworkServer();
   try {
     const { networks } = new Api(createConnectTransport({ baseUrl: server.url.replace(/\/$/, '') }), undefined);
@@ -60,7 +60,7 @@ async function opening({ nodes }: { readonly nodes: number }): Promise<Figures> 
     await networks.setSpeed({ network: 'net', speed: 1 });
     return await withPage(`${server.url}#/net`, async (page, url, browser) => {
       await page.goto(url);
-      await page.waitForTimeout(SETTLING);
+      await page.waitForTimeout(LAYOUT_SETTLE_MS);
       const second = await browser.newPage();
       await disableDrawing(second);
       return { milliseconds: await measureOpening(second, url) };
@@ -72,14 +72,14 @@ async function opening({ nodes }: { readonly nodes: number }): Promise<Figures> 
 
 const measureScript: Measure = async (page, url, browser) => {
   await page.goto(url);
-  await page.waitForTimeout(SETTLING);
+  await page.waitForTimeout(LAYOUT_SETTLE_MS);
   const frames = await measureFrames(browser, page, 10);
   return { median: percentile(frames, 0.5), p95: percentile(frames, 0.95) };
 };
 
 const measureScrubbing: Measure = async (page, url) => {
   await page.goto(url);
-  await page.waitForTimeout(SETTLING);
+  await page.waitForTimeout(LAYOUT_SETTLE_MS);
   return { milliseconds: percentile(await measureScrubs(page, 20), 0.5) };
 };
 
@@ -92,12 +92,12 @@ const measureGrowth: Measure = async (page, url) => {
     return (await measureMemory(session)) / 1e6;
   };
   const first = await measureMinute();
-  let most = first;
-  for (let minute = 2; minute <= 10; minute++) most = Math.max(most, await measureMinute());
-  return { megabytes: first, growth: most - first };
+  let peak = first;
+  for (let minute = 2; minute <= 10; minute++) peak = Math.max(peak, await measureMinute());
+  return { megabytes: first, growth: peak - first };
 };
 
-answer({
+handleRequests({
   frames: measuring(measureScript),
   scrub: measuring(measureScrubbing),
   opening,

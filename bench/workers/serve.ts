@@ -6,7 +6,7 @@ import { serveWeb } from '../../src/api/gateway/web-server.js';
 import { serveNode } from '../../src/api/serve-node.js';
 import type { NodeControl } from '../../src/node/control/node-control.js';
 import type { UdpNode } from '../../src/node/udp/udp-node.js';
-import { answer } from '../harness/answer.js';
+import { handleRequests } from '../harness/answer.js';
 import { type BareServer, serveBare } from './bare-server.js';
 import { publish } from './messages.js';
 import { type BenchNetworkOptions, openNetwork, waitForEntries } from './network.js';
@@ -18,9 +18,9 @@ let published = 0;
  * Number of log messages that have been sent to at least one watcher. The server calls `wallTime` whenever it encodes a
  * message, so `countDeliveries` counts the calls with a new timestamp.
  */
-let given = 0;
+let deliveredCount = 0;
 
-answer({
+handleRequests({
   async bare() {
     bare = await serveBare();
     return { address: bare.address };
@@ -30,11 +30,11 @@ answer({
   async node({
     page = false,
     tls,
-    ...facts
+    ...params
   }: BenchNetworkOptions & { readonly page?: boolean; readonly tls?: string }) {
-    nodes = await openNetwork(facts);
+    nodes = await openNetwork(params);
     const options = { host: '127.0.0.1', port: 0, insecure: false, version: 'bench', tls };
-    const server = await serveNode(watched(nodes[0] as UdpNode), options);
+    const server = await serveNode(countDeliveries(nodes[0] as UdpNode), options);
     if (page) await serveWeb(server, { page: 'none', port: server.port });
     return { address: server.address, tls };
   },
@@ -68,7 +68,7 @@ answer({
   /** Publishes messages on the first node while staying at most `ahead` messages ahead of the fastest watcher. */
   async follow({ messages, ahead }: { messages: number; ahead: number }) {
     for (const end = published + messages; published < end; await setImmediate())
-      publishTo(Math.min(end, given + ahead));
+      publishTo(Math.min(end, deliveredCount + ahead));
   },
 
   /** Returns the live memory after a garbage collection, in bytes. Requires --expose-gc. */
@@ -84,10 +84,10 @@ function publishTo(end: number): void {
   published = Math.max(published, end);
 }
 
-function watched(node: UdpNode): NodeControl {
+function countDeliveries(node: UdpNode): NodeControl {
   let latest = Number.NEGATIVE_INFINITY;
   const wallTime = (at: number): number => {
-    if (at > latest) given++;
+    if (at > latest) deliveredCount++;
     latest = Math.max(latest, at);
     return node.wallTime(at);
   };

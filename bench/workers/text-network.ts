@@ -3,10 +3,10 @@
 import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { openUdpSocket } from '../harness/udp-socket.js';
-import { type BenchNetworkOptions, datagramsOut, linksOf, openNetwork } from './network.js';
+import { type BenchNetworkOptions, countSentDatagrams, linksOf, openNetwork } from './network.js';
 
 /** A network of nodes in this process that broadcast messages to each other. */
-export interface TextNetwork {
+export interface BroadcastNetwork {
   /** Publishes a message on the node with the given index. */
   publish(node: number, text: string): void;
   /** Registers a listener that is called whenever a node receives a message from another origin. */
@@ -16,11 +16,11 @@ export interface TextNetwork {
 }
 
 /** Starts a network of Peerster nodes. */
-export async function openPeersterNetwork(options: BenchNetworkOptions): Promise<TextNetwork> {
+export async function openPeersterNetwork(options: BenchNetworkOptions): Promise<BroadcastNetwork> {
   const nodes = await openNetwork(options);
   return {
     publish: (node, text) => nodes[node]?.command((core) => core.publish(text)),
-    datagrams: () => datagramsOut(nodes),
+    datagrams: () => countSentDatagrams(nodes),
     onArrival(listener) {
       for (const node of nodes) {
         const log = node.query((core) => core.log);
@@ -38,11 +38,11 @@ export async function openPeersterNetwork(options: BenchNetworkOptions): Promise
 const GOSSIPSUB = 'bench/gossipsub/network.mjs';
 
 interface GossipsubModule {
-  openGossipsub(links: readonly (readonly number[])[]): Promise<Omit<TextNetwork, 'datagrams'>>;
+  openGossipsub(links: readonly (readonly number[])[]): Promise<Omit<BroadcastNetwork, 'datagrams'>>;
 }
 
 /** Starts a network of js-libp2p gossipsub nodes with the same topology. */
-export async function openGossipsubNetwork(options: BenchNetworkOptions): Promise<TextNetwork> {
+export async function openGossipsubNetwork(options: BenchNetworkOptions): Promise<BroadcastNetwork> {
   const module = (await import(pathToFileURL(resolve(GOSSIPSUB)).href)) as GossipsubModule;
   return { ...(await module.openGossipsub(linksOf(options))), datagrams: () => 0 };
 }
@@ -51,7 +51,7 @@ export async function openGossipsubNetwork(options: BenchNetworkOptions): Promis
  * Starts the baseline network: plain UDP sockets that forward each message along a shortest-path tree and send nothing
  * else. The first byte of a datagram is the index of its origin.
  */
-export async function openBareNetwork(options: BenchNetworkOptions): Promise<TextNetwork> {
+export async function openBareNetwork(options: BenchNetworkOptions): Promise<BroadcastNetwork> {
   const links = linksOf(options);
   const sockets = await Promise.all(links.map(openUdpSocket));
   const ports = sockets.map((socket) => socket.address().port);

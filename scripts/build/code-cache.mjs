@@ -34,14 +34,14 @@ function importLoader() {
 async function warmUp(main) {
   const sink = openSync('/dev/null', 'w');
   const stop = new AbortController();
-  const complaints = [];
+  const errors = [];
   const io = {
     env: {},
     outFd: sink,
     errFd: sink,
     stopSignal: () => stop.signal,
     out() {},
-    err: (text) => complaints.push(text),
+    err: (text) => errors.push(text),
   };
   const [port] = await freePorts(1);
   const node = main(['node', `-UIPort=${port}`, '-gossipAddr=127.0.0.1:0'], io);
@@ -49,5 +49,5 @@ async function warmUp(main) {
   stop.abort();
   await node;
   closeSync(sink);
-  if (complaints.length > 0) throw new Error(complaints.join(' '));
+  if (errors.length > 0) throw new Error(errors.join(' '));
 }

@@ -14,9 +14,9 @@ import { fileURLToPath } from 'node:url';
 const root = fileURLToPath(new URL('../..', import.meta.url));
 /** Directory that contains package.json. */
 const directory = join(root, process.argv[3] ?? '');
-const QUIET = ['--no-audit', '--no-fund', '--no-update-notifier', '--loglevel=error'];
+const QUIET_FLAGS = ['--no-audit', '--no-fund', '--no-update-notifier', '--loglevel=error'];
 
-const BEGINNING = 'Installing dependencies and building Peerster. This takes 10 to 30 seconds on the first run.';
+const FIRST_RUN_MESSAGE = 'Installing dependencies and building Peerster. This takes 10 to 30 seconds on the first run.';
 /** Explains the demo of `make run` while a new user waits for the first installation. */
 const INTRODUCTION = `
   The demo starts ten nodes in a ring. Each node knows only its two neighbors.
@@ -31,30 +31,30 @@ const INTRODUCTION = `
 
 main(process.argv[2]);
 
-function main(what) {
-  if (what !== 'run' && what !== 'dev') {
+function main(mode) {
+  if (mode !== 'run' && mode !== 'dev') {
     console.error('usage: node scripts/build/install.mjs run|dev [DIR]');
     process.exit(2);
   }
-  const withTools = what === 'dev';
-  if (missing(withTools).length === 0) return;
+  const withTools = mode === 'dev';
+  if (findMissingPackages(withTools).length === 0) return;
   if (directory !== root) console.error(`Installing dependencies for ${process.argv[3]} …`);
-  else console.error(withTools ? 'Installing dependencies and test tools …' : BEGINNING);
+  else console.error(withTools ? 'Installing dependencies and test tools …' : FIRST_RUN_MESSAGE);
   if (process.env.PROGRAM_ONLY) console.error(INTRODUCTION);
   const scope = withTools ? '--include=dev' : '--omit=dev';
-  installAside(scope);
+  installInTempDirectory(scope);
   // `npm ci` rejects a lock file that omits an optional package for another platform, but `npm install` accepts it.
-  if (missing(withTools).length > 0) npm(directory, 'install', '--no-save', scope);
-  const left = missing(withTools);
-  if (left.length === 0) return;
+  if (findMissingPackages(withTools).length > 0) npm(directory, 'install', '--no-save', scope);
+  const remaining = findMissingPackages(withTools);
+  if (remaining.length === 0) return;
   console.error(
-    `npm failed to install some packages, including ${left.slice(0, 3).join(', ')}. See the npm output above.`,
+    `npm failed to install some packages, including ${remaining.slice(0, 3).join(', ')}. See the npm output above.`,
   );
   process.exit(1);
 }
 
 /** Returns the required packages that are not installed at the locked version. Optional packages are ignored. */
-function missing(withTools) {
+function findMissingPackages(withTools) {
   const installed = packagesIn('node_modules/.package-lock.json');
   return Object.entries(packagesIn('package-lock.json'))
     .filter(([path, entry]) => path !== '' && !entry.optional && !entry.devOptional && (withTools || !entry.dev))
@@ -76,21 +76,21 @@ function packagesIn(file) {
  * package-lock.json omits the URLs so that it works with any registry. Without them, npm first downloads the metadata
  * of every published version of each package, which doubles the traffic and the time.
  */
-function installAside(scope) {
-  const aside = join(root, '.cache', `install-${process.pid}`);
-  mkdirSync(aside, { recursive: true });
+function installInTempDirectory(scope) {
+  const tempDirectory = join(root, '.cache', `install-${process.pid}`);
+  mkdirSync(tempDirectory, { recursive: true });
   try {
-    copyFileSync(join(directory, 'package.json'), join(aside, 'package.json'));
-    writeFileSync(join(aside, 'package-lock.json'), JSON.stringify(lockWithAddresses()));
-    if (npm(aside, 'ci', scope).status !== 0) return;
+    copyFileSync(join(directory, 'package.json'), join(tempDirectory, 'package.json'));
+    writeFileSync(join(tempDirectory, 'package-lock.json'), JSON.stringify(createLockWithUrls()));
+    if (npm(tempDirectory, 'ci', scope).status !== 0) return;
     rmSync(join(directory, 'node_modules'), { recursive: true, force: true });
-    renameSync(join(aside, 'node_modules'), join(directory, 'node_modules'));
+    renameSync(join(tempDirectory, 'node_modules'), join(directory, 'node_modules'));
   } finally {
-    rmSync(aside, { recursive: true, force: true });
+    rmSync(tempDirectory, { recursive: true, force: true });
   }
 }
 
-function lockWithAddresses() {
+function createLockWithUrls() {
   const registry = spawnSync('npm', ['config', 'get', 'registry'], { cwd: root, encoding: 'utf8' })
     .stdout.trim()
     .replace(/\/*$/, '/');
@@ -104,5 +104,5 @@ function lockWithAddresses() {
 
 /** Runs npm. Its errors and progress are shown, but its summary is discarded. */
 function npm(cwd, ...args) {
-  return spawnSync('npm', [...args, ...QUIET], { cwd, stdio: ['ignore', 'ignore', 'inherit'] });
+  return spawnSync('npm', [...args, ...QUIET_FLAGS], { cwd, stdio: ['ignore', 'ignore', 'inherit'] });
 }

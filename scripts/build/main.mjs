@@ -17,7 +17,7 @@ const root = fileURLToPath(new URL('../..', import.meta.url));
 const dist = join(root, 'dist');
 const { version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
 const commit = findCommit();
-const facts = {
+const buildConstants = {
   PEERSTER_VERSION: JSON.stringify(version),
   ...(commit !== undefined && { PEERSTER_COMMIT: JSON.stringify(commit) }),
 };
@@ -36,14 +36,14 @@ async function main() {
   mkdirSync(dist, { recursive: true });
   const [metafiles] = await Promise.all([
     Promise.all([
-      buildProgram(dist, { ...common, define: facts }),
+      buildProgram(dist, { ...common, define: buildConstants }),
       buildPage({ entry: 'main.tsx', out: join(dist, 'page.html') }),
       buildPlayground(join(dist, 'playground.html')),
     ]),
-    library(), // The library bundles no third-party code.
+    buildLibrary(), // The library bundles no third-party code.
   ]);
   writeFileSync(join(dist, 'THIRD-PARTY-NOTICES.txt'), generateNotices(root, metafiles.flat()));
-  buildTypes(root, { isNeeded: process.argv.includes('--types') });
+  buildTypes(root, { isRequired: process.argv.includes('--types') });
 }
 
 /**
@@ -62,7 +62,7 @@ function findCommit() {
  * (testing.js) and the Vitest fixtures (vitest.js). Dependencies stay external, and dynamically imported modules such
  * as the gRPC server go into separate chunks.
  */
-async function library() {
+async function buildLibrary() {
   rmSync(join(dist, 'library'), { recursive: true, force: true });
   /** @type {import('esbuild').BuildOptions} */
   const options = {
@@ -72,7 +72,7 @@ async function library() {
     chunkNames: 'library/[name]-[hash]',
     packages: 'external',
     sourcemap: true,
-    define: facts,
+    define: buildConstants,
   };
   await build({
     ...options,

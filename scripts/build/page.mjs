@@ -12,14 +12,14 @@ const source = join(root, 'src/web');
  * Writes the page to `out` and resolves to the esbuild metafiles. The `entry` module and the `stylesheet` are relative
  * to src/web.
  */
-export async function buildPage({ entry, out, look = 'style.css', define = {} }) {
+export async function buildPage({ entry, out, stylesheet = 'style.css', define = {} }) {
   /** @type {import('esbuild').Metafile[]} */
   const metafiles = [];
-  const style = await bundle(look, metafiles);
+  const style = await bundle(stylesheet, metafiles);
   const worker = await bundle('network/graph/layout-worker.ts', metafiles);
   const frame = await bundle('strategy-editor/frame.ts', metafiles);
-  const texts = { ...define, LAYOUT_WORKER: JSON.stringify(worker), STRATEGY_FRAME: JSON.stringify(frame) };
-  const script = (await bundle(entry, metafiles, texts)).replaceAll('</script', '<\\/script');
+  const constants = { ...define, LAYOUT_WORKER: JSON.stringify(worker), STRATEGY_FRAME: JSON.stringify(frame) };
+  const script = (await bundle(entry, metafiles, constants)).replaceAll('</script', '<\\/script');
   // The Content Security Policy allows only these scripts, so a message or a file name cannot inject code.
   const hashes = [script, frame].map((text) => `'sha256-${createHash('sha256').update(text).digest('base64')}'`);
   const policy = `default-src 'none'; script-src ${hashes.join(' ')}; style-src 'unsafe-inline'; connect-src 'self'; img-src data: blob:; worker-src blob:`;

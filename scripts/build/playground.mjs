@@ -10,7 +10,7 @@ const root = fileURLToPath(new URL('../..', import.meta.url));
 const { version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
 
 /** Browser replacements for the Node.js modules that the emulated engine uses, in src/web/playground/worker/node. */
-const STAND_INS = {
+const SHIMS = {
   events: 'events.ts',
   'node:events': 'events.ts',
   'node:crypto': 'crypto.ts',
@@ -19,7 +19,7 @@ const STAND_INS = {
 };
 
 /** A statically imported module that only external node processes need. It is replaced with an empty module. */
-const ABOUT_PROCESSES = '/external-node-service.js';
+const EXTERNAL_NODE_MODULE = '/external-node-service.js';
 
 /** Writes the playground to `out` and resolves to the esbuild metafiles. */
 export async function buildPlayground(out) {
@@ -27,7 +27,7 @@ export async function buildPlayground(out) {
   const define = { EMULATOR: JSON.stringify(outputFiles[0].text) };
   const page = await buildPage({
     entry: 'playground/main.tsx',
-    look: 'strategy-editor/strategy-editor.css',
+    stylesheet: 'strategy-editor/strategy-editor.css',
     out,
     define,
   });
@@ -47,13 +47,13 @@ function bundleEmulator() {
     legalComments: 'none',
     logLevel: 'warning',
     write: false,
-    inject: [standIn('timers.ts')],
+    inject: [shimPath('timers.ts')],
     define: { PEERSTER_VERSION: JSON.stringify(version) },
     plugins: [withoutNode],
   });
 }
 
-function standIn(file) {
+function shimPath(file) {
   return join(root, 'src/web/playground/worker/node', file);
 }
 
@@ -68,8 +68,8 @@ const withoutNode = {
     }));
     bundler.onLoad({ filter: /.*/, namespace: 'node' }, ({ path }) => ({
       contents:
-        path in STAND_INS
-          ? `module.exports = require(${JSON.stringify(standIn(STAND_INS[path]))})`
+        path in SHIMS
+          ? `module.exports = require(${JSON.stringify(shimPath(SHIMS[path]))})`
           : 'module.exports = {}',
       resolveDir: root,
     }));
@@ -77,7 +77,7 @@ const withoutNode = {
       if (resolveDir.includes('node_modules')) return undefined;
       // The other dynamic imports load real-time engines, their traffic checks or custom strategies.
       if (kind === 'dynamic-import' && !path.endsWith('/emulated-engine.js')) return { path, external: true };
-      if (path.endsWith(ABOUT_PROCESSES)) return { path, namespace: 'node', sideEffects: false };
+      if (path.endsWith(EXTERNAL_NODE_MODULE)) return { path, namespace: 'node', sideEffects: false };
       return { path: join(resolveDir, path.replace(/\.js$/, '.ts')), sideEffects: false };
     });
   },

@@ -9,17 +9,17 @@ import { join } from 'node:path';
  * If TypeScript is not installed and `isRequired` is set, npm fetches the compiler for this run. If it is not set, the
  * function prints a warning and generates nothing.
  */
-export function buildTypes(root, { isNeeded = false } = {}) {
+export function buildTypes(root, { isRequired = false } = {}) {
   const tsc = join(root, 'node_modules/.bin/tsc');
   rmSync(join(root, 'dist/types'), { recursive: true, force: true });
-  if (!existsSync(tsc) && !isNeeded) {
+  if (!existsSync(tsc) && !isRequired) {
     if (!process.env.PROGRAM_ONLY)
       console.warn(
         'build: the program is ready, but the TypeScript compiler is not installed, so the library has no type declarations. `npm pack` adds them.',
       );
     return;
   }
-  const [program, ...argv] = existsSync(tsc) ? [tsc] : borrowedCompiler(root);
+  const [program, ...argv] = existsSync(tsc) ? [tsc] : cachedCompilerCommand(root);
   const result = spawnSync(program, [...argv, '-p', join(root, 'scripts/build/tsconfig.types.json')], {
     cwd: root,
     stdio: 'inherit',
@@ -32,7 +32,7 @@ export function buildTypes(root, { isNeeded = false } = {}) {
 }
 
 /** Returns a command that runs the compiler from npm's cache, which avoids installing all development dependencies. */
-function borrowedCompiler(root) {
+function cachedCompilerCommand(root) {
   const { devDependencies } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
   return ['npm', 'exec', '--yes', '--no-dry-run', `--package=typescript@${devDependencies.typescript}`, '--', 'tsc'];
 }

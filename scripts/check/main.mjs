@@ -7,21 +7,21 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { testClients } from '../clients/main.mjs';
-import { conclude } from './outcomes.mjs';
+import { printSummary } from './outcomes.mjs';
 import { drawRunSeed } from './retry.mjs';
-import { check } from './run.mjs';
+import { runCheck } from './run.mjs';
 import { runStaticChecks } from './static-checks.mjs';
 import { runTests } from './vitest.mjs';
 
 /** Runs the CPU-bound work at low priority, so that it does not delay the real-time tests. */
-async function compute() {
+async function runCpuBoundChecks() {
   const checks = await runStaticChecks();
-  return [...checks, ...(await runTests(['in-process'], { isPatient: true }))];
+  return [...checks, ...(await runTests(['in-process'], { isLowPriority: true }))];
 }
 
 /** Runs the tests that start processes. The groups run in sequence because starting a process is CPU-intensive. */
 async function runPrograms() {
-  const built = await check('build', 'node', ['scripts/build/main.mjs']);
+  const built = await runCheck('build', 'node', ['scripts/build/main.mjs']);
   process.env.PEERSTER_BUILT = '1'; // Prevents test/support/build.ts from building again.
   const first = await runTests(['e2e']);
   // The web tests use only one worker, which leaves enough CPU time for the client tests.
@@ -29,7 +29,7 @@ async function runPrograms() {
 }
 
 async function runAll() {
-  return (await Promise.all([runPrograms(), compute()])).flat();
+  return (await Promise.all([runPrograms(), runCpuBoundChecks()])).flat();
 }
 
 async function runQuick() {
@@ -47,6 +47,6 @@ delete process.env.NODE_EXTRA_CA_CERTS;
 process.env.GOGC ??= '400'; // The linter and the Go compiler are short-lived and faster with less garbage collection.
 drawRunSeed();
 mkdirSync('.cache', { recursive: true });
-const { counts, status } = conclude(await plan());
+const { counts, status } = printSummary(await plan());
 writeFileSync('.cache/summary', `${counts}\n`);
 process.exit(status);

@@ -20,15 +20,15 @@ export function firstLine(text) {
 }
 
 /** Adds a failure for a test runner that exited with an error but reported no failed test. */
-export function withProgram(outcomes, { name, status, said = '' }) {
+export function addRunnerFailure(outcomes, { name, status, output = '' }) {
   const isExplained = status === 0 || outcomes.some((one) => one.status === 'failed');
   return isExplained
     ? outcomes
-    : [...outcomes, { name, status: 'failed', note: firstLine(said) || `exited with status ${status}` }];
+    : [...outcomes, { name, status: 'failed', note: firstLine(output) || `exited with status ${status}` }];
 }
 
 /** Formats the totals as `51 passed, 0 failed`, followed by the number of skipped tests if there are any. */
-export function countsOf(outcomes) {
+export function formatCounts(outcomes) {
   const count = (status) => outcomes.filter((one) => one.status === status).length;
   const skipped = count('skipped');
   return `${count('passed')} passed, ${count('failed')} failed${skipped > 0 ? `, ${skipped} skipped` : ''}`;
@@ -41,7 +41,7 @@ export function countsOf(outcomes) {
  * @param {readonly Outcome[]} outcomes
  * @returns {{ counts: string, status: number }} The last line and the exit status.
  */
-export function conclude(outcomes) {
+export function printSummary(outcomes) {
   const skipped = outcomes.filter(({ status }) => status === 'skipped');
   const flaky = outcomes.filter(({ isFlaky }) => isFlaky);
   const failed = outcomes.filter(({ status }) => status === 'failed');
@@ -58,7 +58,7 @@ export function conclude(outcomes) {
   if (seed && flaky.length + failed.length > 0)
     console.log(`To rerun a test with the same seed, set PEERSTER_DEFAULT_SEED=${seed}.`);
 
-  const counts = countsOf(
+  const counts = formatCounts(
     outcomes.map((one) => (hasForbiddenSkips && one.status === 'skipped' ? { ...one, status: 'failed' } : one)),
   );
   console.log(counts);

@@ -10,31 +10,31 @@ import { firstLine } from './outcomes.mjs';
  * @param {readonly string[]} argv
  * @param {{ cwd?: string, env?: NodeJS.ProcessEnv, isLowPriority?: boolean }} [options]
  */
-export function run(program, argv, { cwd, env = {}, isPatient = false } = {}) {
+export function run(program, argv, { cwd, env = {}, isLowPriority = false } = {}) {
   return new Promise((resolve) => {
-    let said = '';
-    let out = '';
-    const command = [...(isPatient ? ['nice', '-n', '10'] : []), program, ...argv];
+    let output = '';
+    let stdout = '';
+    const command = [...(isLowPriority ? ['nice', '-n', '10'] : []), program, ...argv];
     const child = spawn(command[0], command.slice(1), {
       cwd,
       env: { ...process.env, ...env },
       stdio: ['ignore', 'pipe', 'pipe'],
     });
     child.stdout.setEncoding('utf8').on('data', (text) => {
-      out += text;
-      said += text;
+      stdout += text;
+      output += text;
     });
-    child.stderr.setEncoding('utf8').on('data', (text) => (said += text));
-    child.on('error', (error) => resolve({ status: undefined, said: error.message, out }));
-    child.on('close', (status) => resolve({ status: status ?? undefined, said, out }));
+    child.stderr.setEncoding('utf8').on('data', (text) => (output += text));
+    child.on('error', (error) => resolve({ status: undefined, output: error.message, stdout }));
+    child.on('close', (status) => resolve({ status: status ?? undefined, output, stdout }));
   });
 }
 
 /** Runs a program and resolves to its combined output. Throws unless the program exits with status 0. */
-export async function must(program, argv, options) {
-  const { status, said } = await run(program, argv, options);
-  if (status !== 0) throw new Error(`${program} ${argv.join(' ')} exited with status ${status}: ${said}`);
-  return said;
+export async function runOrThrow(program, argv, options) {
+  const { status, output } = await run(program, argv, options);
+  if (status !== 0) throw new Error(`${program} ${argv.join(' ')} exited with status ${status}: ${output}`);
+  return output;
 }
 
 /**
@@ -42,13 +42,13 @@ export async function must(program, argv, options) {
  *
  * @returns {Promise<import('./outcomes.mjs').Outcome[]>}
  */
-export async function check(name, program, argv, options) {
+export async function runCheck(name, program, argv, options) {
   const since = performance.now();
-  const { status, said } = await run(program, argv, options);
+  const { status, output } = await run(program, argv, options);
   const seconds = (performance.now() - since) / 1_000;
   console.log(`${status === 0 ? ' ok ' : 'FAIL'}  ${name} (${seconds.toFixed(1)} s)`);
-  for (const note of said.match(/^NOTE .*$/gm) ?? []) console.log(`      ${note}`);
+  for (const note of output.match(/^NOTE .*$/gm) ?? []) console.log(`      ${note}`);
   if (status === 0) return [{ name, status: 'passed', seconds }];
-  console.log(`${[program, ...argv].join(' ')}\n${said}`);
-  return [{ name, status: 'failed', note: firstLine(said) }];
+  console.log(`${[program, ...argv].join(' ')}\n${output}`);
+  return [{ name, status: 'failed', note: firstLine(output) }];
 }

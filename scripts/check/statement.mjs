@@ -6,9 +6,9 @@ import { firstLine } from './outcomes.mjs';
  *
  * @returns {Promise<import('./outcomes.mjs').Outcome>}
  */
-export async function showStatement(name, show) {
+export async function runFunctionCheck(name, body) {
   try {
-    await show();
+    await body();
     console.log(` ok   ${name}`);
     return { name, status: 'passed' };
   } catch (error) {

@@ -1,5 +1,5 @@
 // Formatting, lint, type and freshness checks. Each check counts as one test.
-import { check } from './run.mjs';
+import { runCheck } from './run.mjs';
 
 const npmScript = (name, ...args) => ['npm', 'run', '--silent', name, '--', ...args];
 
@@ -21,6 +21,6 @@ const CHECKS = {
 export async function runStaticChecks() {
   const outcomes = [];
   for (const [name, [program, ...argv]] of Object.entries(CHECKS))
-    outcomes.push(...(await check(name, program, argv, { env: ENV, isPatient: true })));
+    outcomes.push(...(await runCheck(name, program, argv, { env: ENV, isLowPriority: true })));
   return outcomes;
 }

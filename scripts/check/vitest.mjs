@@ -2,7 +2,7 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, readFileSync, rmSync } from 'node:fs';
-import { countsOf, withProgram } from './outcomes.mjs';
+import { formatCounts, addRunnerFailure } from './outcomes.mjs';
 
 const VITEST = 'node_modules/.bin/vitest';
 
@@ -10,7 +10,7 @@ const VITEST = 'node_modules/.bin/vitest';
  * Runs the tests of Vitest projects, printing failures and progress as they occur. If `isLowPriority` is set, the tests
  * run at low CPU priority. Resolves to the outcomes.
  */
-export async function runTests(projects, { isPatient = false } = {}) {
+export async function runTests(projects, { isLowPriority = false } = {}) {
   const report = `.cache/outcomes-${projects.join('-')}.json`;
   mkdirSync('.cache', { recursive: true });
   rmSync(report, { force: true });
@@ -19,15 +19,15 @@ export async function runTests(projects, { isPatient = false } = {}) {
     '--reporter=minimal',
     '--reporter=./scripts/check/reporter.mjs',
   ];
-  const command = [...(isPatient ? ['nice', '-n', '10'] : []), VITEST, 'run', ...options];
+  const command = [...(isLowPriority ? ['nice', '-n', '10'] : []), VITEST, 'run', ...options];
   const env = { ...process.env, PEERSTER_OUTCOMES: report };
   const since = performance.now();
   const [status] = await once(
     spawn(command[0], command.slice(1), { env, stdio: ['ignore', 'inherit', 'inherit'] }),
     'close',
   );
-  const outcomes = withProgram(readOutcomes(report), { name: `vitest ${projects.join(' ')}`, status });
-  console.log(`${projects.join(', ')}: ${countsOf(outcomes)} (${((performance.now() - since) / 1_000).toFixed(0)} s)`);
+  const outcomes = addRunnerFailure(readOutcomes(report), { name: `vitest ${projects.join(' ')}`, status });
+  console.log(`${projects.join(', ')}: ${formatCounts(outcomes)} (${((performance.now() - since) / 1_000).toFixed(0)} s)`);
   return outcomes;
 }
 

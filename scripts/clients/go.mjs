@@ -1,8 +1,8 @@
 // Generates the protobuf code of the Go client and runs the tests of the Go modules.
 import { join } from 'node:path';
-import { countsOf, firstLine, withProgram } from '../check/outcomes.mjs';
+import { formatCounts, firstLine, addRunnerFailure } from '../check/outcomes.mjs';
 import { runWithRetry } from '../check/retry.mjs';
-import { check, must, run } from '../check/run.mjs';
+import { runCheck, runOrThrow, run } from '../check/run.mjs';
 
 const MODULE = 'clients/go';
 const GENERATORS = [
@@ -13,9 +13,9 @@ const GENERATORS = [
 /** Generates clients/go/peersterv1 and peersterv1alpha. */
 export async function generateGo() {
   const bin = join(process.cwd(), '.cache/go/bin');
-  for (const generator of GENERATORS) await must('go', ['install', generator], { env: { GOBIN: bin } });
+  for (const generator of GENERATORS) await runOrThrow('go', ['install', generator], { env: { GOBIN: bin } });
   const paths = ['v1/node', 'v1alpha/network'].flatMap((name) => ['--path', `proto/peerster/${name}.proto`]);
-  await must('node_modules/.bin/buf', ['generate', 'proto', '--template', 'scripts/generate/go.yaml', ...paths]);
+  await runOrThrow('node_modules/.bin/buf', ['generate', 'proto', '--template', 'scripts/generate/go.yaml', ...paths]);
 }
 
 const ENV = { PEERSTER_PROGRAM: join(process.cwd(), 'dist/peerster.cjs') };
@@ -30,11 +30,11 @@ const NODE = 'examples/node';
  */
 export async function testGo({ isThorough }) {
   const flags = isThorough ? ['-vet=all', '-race', '-tags=thorough'] : ['-vet=off'];
-  const more = () => [check(`go: vet ${NODE}`, 'go', ['vet', './...'], { cwd: NODE })];
+  const vetExampleNode = () => [runCheck(`go: vet ${NODE}`, 'go', ['vet', './...'], { cwd: NODE })];
   return (
     await Promise.all([
       ...[MODULE, GRADER, NODE_LIBRARY].map((cwd) => testGoModule(cwd, flags)),
-      ...(isThorough ? more() : []),
+      ...(isThorough ? vetExampleNode() : []),
     ])
   ).flat();
 }
@@ -54,16 +54,16 @@ export function testGoModule(cwd, flags) {
 }
 
 async function runGoTest(cwd, args) {
-  const { status, out, said } = await run('go', ['test', '-count=1', '-json', ...args], {
+  const { status, stdout, output } = await run('go', ['test', '-count=1', '-json', ...args], {
     cwd,
     env: ENV,
   });
-  const events = readEvents(out);
+  const events = readEvents(stdout);
   const text = events.map(({ Output }) => Output ?? '').join('');
-  if (status !== 0) console.log(text || said);
-  const outcomes = [...outcomesOf(cwd, events), ...findPackageFailures(out, events)];
-  console.log(`go: ${cwd}: ${countsOf(outcomes)}`);
-  return withProgram(outcomes, { name: `go test ${cwd}`, status, said: said.replace(/^\{.*$/gm, '') || text });
+  if (status !== 0) console.log(text || output);
+  const outcomes = [...outcomesOf(cwd, events), ...findPackageFailures(stdout, events)];
+  console.log(`go: ${cwd}: ${formatCounts(outcomes)}`);
+  return addRunnerFailure(outcomes, { name: `go test ${cwd}`, status, output: output.replace(/^\{.*$/gm, '') || text });
 }
 
 /**
@@ -72,9 +72,9 @@ async function runGoTest(cwd, args) {
  *
  * @returns {import('../check/outcomes.mjs').Outcome[]}
  */
-function findPackageFailures(out, events) {
+function findPackageFailures(stdout, events) {
   // Older Go versions report a build failure as plain text, and newer versions as an output event.
-  const text = out + events.map(({ Output }) => Output ?? '').join('');
+  const text = stdout + events.map(({ Output }) => Output ?? '').join('');
   const notes = new Map(
     [...text.matchAll(/^FAIL\t(\S+) \[(\w+ failed)\]/gm)].map(([, name, reason]) => [name, reason]),
   );
@@ -89,13 +89,13 @@ function findPackageFailures(out, events) {
   return [...notes].map(([name, note]) => ({ name: `go package ${name}`, status: 'failed', note }));
 }
 
-function readEvents(out) {
-  return out.split('\n').flatMap((line) => (line.startsWith('{') ? [JSON.parse(line)] : []));
+function readEvents(stdout) {
+  return stdout.split('\n').flatMap((line) => (line.startsWith('{') ? [JSON.parse(line)] : []));
 }
 
 /** Parses the output of `go test -json` into the outcomes of top-level tests. Subtests are omitted. */
-export function readGoOutcomes(cwd, out) {
-  return outcomesOf(cwd, readEvents(out)).filter(({ name, test }) => name === `${cwd} ${test}`);
+export function readGoOutcomes(cwd, stdout) {
+  return outcomesOf(cwd, readEvents(stdout)).filter(({ name, test }) => name === `${cwd} ${test}`);
 }
 
 const STATUS = { pass: 'passed', fail: 'failed', skip: 'skipped' };
@@ -104,17 +104,17 @@ function outcomesOf(cwd, events) {
   return events
     .filter(({ Action, Test }) => Test !== undefined && Action in STATUS)
     .map(({ Action, Package, Test, Elapsed }) => {
-      const output = events
+      const lines = events
         .filter((event) => event.Test === Test && event.Action === 'output')
         .map((event) => event.Output);
-      const note = firstLine(output.filter((line) => !/^\s*(===|---)/.test(line)).join(''));
+      const note = firstLine(lines.filter((line) => !/^\s*(===|---)/.test(line)).join(''));
       return {
         name: `${cwd} ${Test}`,
         test: Test.split('/')[0],
         status: STATUS[Action],
         seconds: Elapsed,
         package: Package,
-        ...(Action === 'fail' && { note, seedFlag: /-peerster\.seed=\d+/.exec(output.join(''))?.[0] }),
+        ...(Action === 'fail' && { note, seedFlag: /-peerster\.seed=\d+/.exec(lines.join(''))?.[0] }),
         ...(Action === 'skip' && { skipReasons: [note] }),
       };
     });

@@ -5,19 +5,19 @@
 //
 // A client whose language is not installed is skipped. If CI is set, a skipped client counts as a failure.
 import { fileURLToPath } from 'node:url';
-import { conclude, firstLine } from '../check/outcomes.mjs';
+import { printSummary, firstLine } from '../check/outcomes.mjs';
 import { drawRunSeed } from '../check/retry.mjs';
-import { seal } from '../generate/checksums.mjs';
+import { recordChecksum } from '../generate/checksums.mjs';
 import { checkTool } from '../lib/tools.mjs';
 import { generateGo, testGo } from './go.mjs';
 import { generatePython, testPython } from './python.mjs';
 import { testTypescript } from './typescript.mjs';
 
 const CLIENTS = {
-  python: { isMissing: () => checkTool('python'), generate: generatePython, test: testPython },
-  go: { isMissing: () => checkTool('go'), generate: generateGo, test: testGo },
+  python: { checkPrerequisites: () => checkTool('python'), generate: generatePython, test: testPython },
+  go: { checkPrerequisites: () => checkTool('go'), generate: generateGo, test: testGo },
   // The TypeScript client uses src/gen, which scripts/generate/generate.sh generates.
-  typescript: { isMissing: () => undefined, generate: () => {}, test: testTypescript },
+  typescript: { checkPrerequisites: () => undefined, generate: () => {}, test: testTypescript },
 };
 
 /**
@@ -28,10 +28,10 @@ export async function testClients(names = Object.keys(CLIENTS), options = { isTh
   return (await Promise.all(names.map((name) => testClient(name, CLIENTS[name], options)))).flat();
 }
 
-async function testClient(name, { isMissing, test }, options) {
-  const why = isMissing();
-  if (why === undefined) return test(options).catch((error) => reportCrash(name, error));
-  return [{ name: `${name} client`, status: 'skipped', skipReasons: [why] }];
+async function testClient(name, { checkPrerequisites, test }, options) {
+  const skipReason = checkPrerequisites();
+  if (skipReason === undefined) return test(options).catch((error) => reportCrash(name, error));
+  return [{ name: `${name} client`, status: 'skipped', skipReasons: [skipReason] }];
 }
 
 function reportCrash(name, error) {
@@ -40,23 +40,23 @@ function reportCrash(name, error) {
 }
 
 async function generateClients() {
-  for (const [name, { isMissing, generate }] of Object.entries(CLIENTS)) {
-    const why = isMissing();
-    if (why !== undefined) {
-      console.log(`SKIP  code generation for the ${name} client: ${why}`);
+  for (const [name, { checkPrerequisites, generate }] of Object.entries(CLIENTS)) {
+    const skipReason = checkPrerequisites();
+    if (skipReason !== undefined) {
+      console.log(`SKIP  code generation for the ${name} client: ${skipReason}`);
       continue;
     }
     await generate();
-    seal(name);
+    recordChecksum(name);
   }
 }
 
 if (process.argv[1] === fileURLToPath(import.meta.url)) {
-  const [what, ...names] = process.argv.slice(2);
-  if (what === 'generate') await generateClients();
-  else if (what === 'test' && names.every((name) => name in CLIENTS)) {
+  const [command, ...names] = process.argv.slice(2);
+  if (command === 'generate') await generateClients();
+  else if (command === 'test' && names.every((name) => name in CLIENTS)) {
     drawRunSeed();
-    process.exitCode = conclude(await testClients(names.length > 0 ? names : undefined, { isThorough: true })).status;
+    process.exitCode = printSummary(await testClients(names.length > 0 ? names : undefined, { isThorough: true })).status;
   } else {
     console.error('usage: node scripts/clients/main.mjs generate | test [python|go|typescript]');
     process.exitCode = 2;

@@ -5,11 +5,11 @@ import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { withProgram } from '../check/outcomes.mjs';
+import { addRunnerFailure } from '../check/outcomes.mjs';
 import { runWithRetry } from '../check/retry.mjs';
-import { check, must, run } from '../check/run.mjs';
+import { runCheck, runOrThrow, run } from '../check/run.mjs';
 import { checkTool } from '../lib/tools.mjs';
-import { packPython, tryPython } from '../release/packages/python.mjs';
+import { packPython, testWheel } from '../release/packages/python.mjs';
 import { readJunit } from './junit.mjs';
 
 const ROOT = process.cwd();
@@ -21,7 +21,7 @@ const PACKAGE = 'clients/python';
 const GENERATOR = ['grpcio==1.74.0', 'grpcio-tools==1.74.0', 'mypy-protobuf==3.6.0', 'setuptools<81'];
 const PROTOS = ['peerster/v1/node.proto', 'peerster/v1alpha/network.proto'];
 /** Options that disable pytest's cache directory and select the report format that `readJunit` parses. */
-export const PYTEST = ['-q', '-p', 'no:cacheprovider', '-o', 'junit_family=xunit1'];
+export const PYTEST_OPTIONS = ['-q', '-p', 'no:cacheprovider', '-o', 'junit_family=xunit1'];
 const PROGRAM = { PEERSTER_PROGRAM: join(ROOT, 'dist/peerster.cjs') };
 
 // Let child processes cache bytecode. Otherwise Python compiles every import on each start, which takes three seconds
@@ -31,14 +31,14 @@ process.env.PYTHONPYCACHEPREFIX = join(ROOT, '.cache/python-bytecode');
 
 /** Generates clients/python/src/peerster/v1, v1alpha and peerster.sync. */
 export async function generatePython() {
-  const bin = await makeEnvironment();
+  const bin = await ensureVirtualEnv();
   const out = ['python_out', 'grpc_python_out', 'mypy_out', 'mypy_grpc_out'].map(
     (plugin) => `--${plugin}=quiet:${PACKAGE}/src`,
   );
   const plain = out.map((option) => (option.startsWith('--mypy') ? option : option.replace('quiet:', '')));
   const env = { PATH: `${bin}:${process.env.PATH}` };
-  await must(join(bin, 'python'), ['-m', 'grpc_tools.protoc', '-Iproto', ...plain, ...PROTOS], { env });
-  await must(join(bin, 'python'), ['scripts/clients/unasync.py', `${PACKAGE}/src/peerster`]);
+  await runOrThrow(join(bin, 'python'), ['-m', 'grpc_tools.protoc', '-Iproto', ...plain, ...PROTOS], { env });
+  await runOrThrow(join(bin, 'python'), ['scripts/clients/unasync.py', `${PACKAGE}/src/peerster`]);
 }
 
 /**
@@ -46,29 +46,29 @@ export async function generatePython() {
  * `isThorough` is set, the wheel is also installed and tested in a new virtual environment.
  */
 export async function testPython({ isThorough }) {
-  const bin = await makeEnvironment();
+  const bin = await ensureVirtualEnv();
   const checks = [
-    check('python: type check', join(bin, 'mypy'), [`--cache-dir=${ROOT}/.cache/mypy`], {
+    runCheck('python: type check', join(bin, 'mypy'), [`--cache-dir=${ROOT}/.cache/mypy`], {
       cwd: PACKAGE,
-      isPatient: true,
+      isLowPriority: true,
     }),
     ...(isThorough ? [runWithRetry(() => testNewUser(bin))] : []),
   ];
-  return (await Promise.all([...checks, tests(bin)])).flat();
+  return (await Promise.all([...checks, runSuite(bin)])).flat();
 }
 
 /** Builds the wheel and checks that it works in a new virtual environment. */
 async function testNewUser(bin) {
   const directory = mkdtempSync(join(tmpdir(), 'peerster-wheel-'));
   try {
-    return await tryPython(await packPython(directory, bin), PROGRAM);
+    return await testWheel(await packPython(directory, bin), PROGRAM);
   } finally {
     rmSync(directory, { recursive: true, force: true });
   }
 }
 
 /** Runs the tests in two workers, each with its own node and server. Failed tests are retried in sequence. */
-function tests(bin) {
+function runSuite(bin) {
   const retry = (failed) =>
     runPytest(
       bin,
@@ -80,21 +80,21 @@ function tests(bin) {
 async function runPytest(bin, options) {
   const report = join(ROOT, '.cache/pytest.xml');
   rmSync(report, { force: true });
-  const argv = [...PYTEST, `--junit-xml=${report}`, `--peerster-seed=${process.env.PEERSTER_DEFAULT_SEED}`, ...options];
-  const { status, said } = await run(join(bin, 'pytest'), argv, { cwd: PACKAGE, env: PROGRAM });
-  console.log(status === 0 ? `python: ${said.trim().split('\n').at(-1)}` : said);
+  const argv = [...PYTEST_OPTIONS, `--junit-xml=${report}`, `--peerster-seed=${process.env.PEERSTER_DEFAULT_SEED}`, ...options];
+  const { status, output } = await run(join(bin, 'pytest'), argv, { cwd: PACKAGE, env: PROGRAM });
+  console.log(status === 0 ? `python: ${output.trim().split('\n').at(-1)}` : output);
   // Use the same message as the other suites, so that the summary has a single line for Go.
   const explainSkip = (note) => (note === 'requires go' && checkTool('go')) || note;
   const outcomes = readJunit(report).map((one) =>
     one.status === 'skipped' ? { ...one, skipReasons: [explainSkip(one.note)] } : one,
   );
-  const program = { name: 'pytest', status, said };
+  const program = { name: 'pytest', status, output };
   // Status 1 means that all tests ran and some failed. No failed test explains another status, such as an interruption.
-  return status === 1 ? withProgram(outcomes, program) : [...outcomes, ...withProgram([], program)];
+  return status === 1 ? addRunnerFailure(outcomes, program) : [...outcomes, ...addRunnerFailure([], program)];
 }
 
 /** Creates or updates the virtual environment for testing and code generation. Returns its bin directory. */
-export async function makeEnvironment() {
+export async function ensureVirtualEnv() {
   mkdirSync('.cache', { recursive: true });
   // The sources may be a temporary copy whose .cache is a symbolic link. The environment outlives that copy, so it must
   // contain only resolved paths.
@@ -110,7 +110,7 @@ export async function makeEnvironment() {
   if (!existsSync(stamp) || readFileSync(stamp, 'utf8') !== hash) {
     console.log('Creating the Python environment …');
     rmSync(directory, { recursive: true, force: true });
-    await must('python3', ['-m', 'venv', directory]);
+    await runOrThrow('python3', ['-m', 'venv', directory]);
     await install(join(directory, 'bin'), packages);
     writeFileSync(stamp, hash);
   }
@@ -126,5 +126,5 @@ async function install(bin, packages) {
   const { status } = await run(join(bin, 'pip'), [...pip, 'uv']);
   const uv = ['pip', 'install', '--quiet', '--python', join(bin, 'python'), ...packages];
   if (status !== 0 || (await run(join(bin, 'uv'), uv)).status !== 0)
-    await must(join(bin, 'pip'), [...pip, ...packages]);
+    await runOrThrow(join(bin, 'pip'), [...pip, ...packages]);
 }

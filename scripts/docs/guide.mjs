@@ -3,7 +3,7 @@
 import { load } from './load.mjs';
 
 /** The diagrams by name. A step is `[from, to, label]`, `[from, to, label, 'lost']` or `[node, note]`. */
-const PICTURES = {
+const DIAGRAMS = {
   datagrams: {
     about: 'A message reaches every node because each node forwards it to all of its peers',
     nodes: ['Ann', 'Bob', 'Cat', 'Dan'],
@@ -100,10 +100,10 @@ const PICTURES = {
 const { renderSequenceDiagram } = await load('src/testbed/report/charts/sequence.ts');
 
 /** Maps the path of each diagram to a function that returns its SVG source. */
-export const guidePictures = Object.fromEntries(
-  Object.entries(PICTURES).map(([name, picture]) => [
+export const guideDiagrams = Object.fromEntries(
+  Object.entries(DIAGRAMS).map(([name, diagram]) => [
     `docs/media/guide-${name}.svg`,
-    () => renderSequenceDiagram({ ...picture, steps: picture.steps.map(toStep) }),
+    () => renderSequenceDiagram({ ...diagram, steps: diagram.steps.map(toStep) }),
   ]),
 );
 

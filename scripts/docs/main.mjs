@@ -7,7 +7,7 @@ import { fileURLToPath } from 'node:url';
 import { apiReference } from './api.mjs';
 import { cliReference } from './cli.mjs';
 import { gradingSchema } from './grading-file.mjs';
-import { guidePictures } from './guide.mjs';
+import { guideDiagrams } from './guide.mjs';
 import { networkFileReference, networkSchema } from './network-file.mjs';
 import { settingsReference } from './settings.mjs';
 import { vectorsReference } from './vectors.mjs';
@@ -22,10 +22,10 @@ const REFERENCES = {
   'docs/network.schema.json': networkSchema,
   'docs/settings.md': settingsReference,
   'docs/vectors.md': vectorsReference,
-  ...guidePictures,
+  ...guideDiagrams,
 };
 
-function isFresh(file, text) {
+function isUpToDate(file, text) {
   try {
     return readFileSync(file, 'utf8') === text;
   } catch {
@@ -34,9 +34,9 @@ function isFresh(file, text) {
 }
 
 const stale = [];
-for (const [file, make] of Object.entries(REFERENCES)) {
-  const text = await make();
-  if (isFresh(file, text)) continue;
+for (const [file, generate] of Object.entries(REFERENCES)) {
+  const text = await generate();
+  if (isUpToDate(file, text)) continue;
   stale.push(file);
   if (!process.argv.includes('--check')) writeFileSync(file, text);
 }

@@ -28,14 +28,14 @@ export function networkSchema() {
 /** Formats a schema as a standalone JSON Schema document. */
 export function formatSchema(schema, title, description) {
   const head = { $schema: 'https://json-schema.org/draft/2020-12/schema', title, description };
-  return `${JSON.stringify({ ...head, ...shared(schema) }, undefined, 2)}\n`;
+  return `${JSON.stringify({ ...head, ...extractDefinitions(schema) }, undefined, 2)}\n`;
 }
 
 /** Repeated subschemas stay inline unless their JSON is longer than this number of characters. */
-const WORTH_A_NAME = 200;
+const MAX_INLINE_SCHEMA_LENGTH = 200;
 
 /** Returns an equivalent schema in which long, repeated subschemas are moved to `$defs`. */
-function shared(schema) {
+function extractDefinitions(schema) {
   const counts = new Map();
   const count = (part) => {
     if (typeof part !== 'object' || part === null) return;
@@ -46,53 +46,53 @@ function shared(schema) {
   count(schema);
   const names = new Map();
   const isSchema = (part) => !Array.isArray(part) && (part.type !== undefined || part.anyOf !== undefined);
-  const written = (part) => {
+  const replaceRepeated = (part) => {
     if (typeof part !== 'object' || part === null) return part;
     const text = JSON.stringify(part);
-    if (isSchema(part) && counts.get(text) > 1 && text.length > WORTH_A_NAME)
+    if (isSchema(part) && counts.get(text) > 1 && text.length > MAX_INLINE_SCHEMA_LENGTH)
       return { $ref: `#/$defs/${nameOf(text, part)}` };
-    return inside(part);
+    return replaceInChildren(part);
   };
-  const inside = (part) =>
+  const replaceInChildren = (part) =>
     Array.isArray(part)
-      ? part.map(written)
-      : Object.fromEntries(Object.entries(part).map(([key, value]) => [key, written(value)]));
+      ? part.map(replaceRepeated)
+      : Object.fromEntries(Object.entries(part).map(([key, value]) => [key, replaceRepeated(value)]));
   const nameOf = (text, part) => {
     if (!names.has(text)) {
       names.set(text, { name: `part${names.size + 1}` });
-      names.get(text).schema = inside(part);
+      names.get(text).schema = replaceInChildren(part);
     }
     return names.get(text).name;
   };
-  const whole = inside(schema);
+  const whole = replaceInChildren(schema);
   return { ...whole, $defs: Object.fromEntries([...names.values()].map(({ name, schema: part }) => [name, part])) };
 }
 
 /** Returns the alternatives of a schema, flattening nested `anyOf` lists. */
-const ways = (schema) => (schema.anyOf === undefined ? [schema] : schema.anyOf.flatMap(ways));
+const alternativesOf = (schema) => (schema.anyOf === undefined ? [schema] : schema.anyOf.flatMap(alternativesOf));
 
 function typeOf(schema) {
-  const all = ways(schema);
-  const isShare = all.some(({ pattern = '' }) => pattern.endsWith('%$'));
-  const words = all.filter(({ type }) => type !== 'null').map((way) => (isShare ? 'fraction' : wordFor(way)));
+  const all = alternativesOf(schema);
+  const isFraction = all.some(({ pattern = '' }) => pattern.endsWith('%$'));
+  const words = all.filter(({ type }) => type !== 'null').map((alternative) => (isFraction ? 'fraction' : describeType(alternative)));
   return [...new Set(words)].filter((word) => word !== '').join(' or ');
 }
 
-function wordFor({ type, pattern = '', enum: values, const: only, ...rest }) {
+function describeType({ type, pattern = '', enum: values, const: only, ...rest }) {
   if (values !== undefined) return values.map((value) => `\`${value}\``).join(', ');
   if (only === 0) return ''; // A duration may be a plain 0, which is not worth listing as a type.
   if (only !== undefined) return `\`${only}\``;
   if (pattern.includes('KiB')) return /-/.test(pattern) ? 'range' : 'size';
   if (pattern.includes('|ms|')) return /-/.test(pattern) ? 'range' : 'duration';
   if (pattern !== '') return 'range';
-  if (type === 'number' || type === 'integer') return bounds({ type, minimum: rest.minimum, maximum: rest.maximum });
+  if (type === 'number' || type === 'integer') return describeRange({ type, minimum: rest.minimum, maximum: rest.maximum });
   return (
     { object: 'map', array: 'list', string: 'string', boolean: 'boolean' }[type] ??
     (rest.minLength === undefined ? 'string' : 'name')
   );
 }
 
-function bounds({ type, minimum, maximum }) {
+function describeRange({ type, minimum, maximum }) {
   const what = type === 'integer' ? 'integer' : 'number';
   if (minimum === undefined) return what;
   return maximum === undefined || maximum > 1e12 ? `${what} ≥ ${minimum}` : `${what} (${minimum} to ${maximum})`;
@@ -123,7 +123,7 @@ function keysOf(schema) {
   return keys;
 }
 
-function inner(keys) {
+function nestedTables(keys) {
   return [...keys].flatMap(([name, schema]) => {
     const own = keysOf(schema);
     return own.size === 0 || name === 'on' ? [] : [`\nKeys of \`${name}\`:\n\n${table([...own])}\n`];
@@ -131,7 +131,7 @@ function inner(keys) {
 }
 
 const section = (title, words, keys, deep = true) =>
-  `\n## ${title}\n\n${words}\n\n${table([...keys])}\n${deep ? inner(keys).join('') : ''}`;
+  `\n## ${title}\n\n${words}\n\n${table([...keys])}\n${deep ? nestedTables(keys).join('') : ''}`;
 
 const INTRODUCTION = `<!-- Generated by \`make docs\`. Do not edit; change src/testbed/scenario or scripts/docs/network-file.mjs instead. -->
 # Network files
@@ -198,7 +198,7 @@ ${section('Mobility', '`mobility` moves nodes in a plane. Two nodes are linked w
 \`move\` is a list of movements. Each movement has one of these keys:
 
 ${table([...keysOf(of('mobility').get('move'))])}
-${inner(keysOf(of('mobility').get('move'))).join('')}${section('Assertions', '`assert` lists the conditions that must hold in every run. `inOrder`, `noneLost` and `delivered` can be written without a value.', of('assert'), false)}${inner(new Map(['delivered', 'coverage', 'converged', 'conforms'].map((name) => [name, of('assert').get(name)]))).join('')}
+${nestedTables(keysOf(of('mobility').get('move'))).join('')}${section('Assertions', '`assert` lists the conditions that must hold in every run. `inOrder`, `noneLost` and `delivered` can be written without a value.', of('assert'), false)}${nestedTables(new Map(['delivered', 'coverage', 'converged', 'conforms'].map((name) => [name, of('assert').get(name)]))).join('')}
 \`residue\`, \`packetsPerDelivery\`, \`bytesPerDelivery\`, \`redundancy\`, \`maxHops\` and \`packetsLost\` take \`atLeast\`, \`atMost\`, or both.
 
 ## When a run ends

@@ -37,7 +37,7 @@ function readConstant(file, name) {
  * and approximate bytes per item. The sizes of messages and origins are measured. The other sizes are estimates.
  */
 function memoryRows(limits) {
-  const behind =
+  const behindRecords =
     readConstant('core/dissemination/replicator.ts', 'MAX_UNRESTRICTED_SESSIONS') *
     readConstant('core/dissemination/replicator.ts', 'MAX_BEHIND_ORIGINS');
   const missing =
@@ -50,7 +50,7 @@ function memoryRows(limits) {
     ['Buffered out-of-order rumors', 'core/rumors/rumor-store.ts', limits.bufferedRumors, 1_000],
     ['Payloads of buffered rumors', 'core/rumors/rumor-store.ts', limits.bufferedRumorBytes, 2],
     ['Discovered peers, with their sessions', 'core/peers/peers.ts', limits.discoveredPeers, 16_000],
-    ['Progress records for origins on which a peer is behind', 'core/dissemination/replicator.ts', behind, 150],
+    ['Progress records for origins on which a peer is behind', 'core/dissemination/replicator.ts', behindRecords, 150],
     [
       'Forwarding preferences of tree neighbors',
       'core/dissemination/tree.ts',

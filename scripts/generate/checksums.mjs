@@ -11,8 +11,8 @@ import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from '
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
-const SEALS = 'scripts/generate/checksums.json';
-const PARTS = {
+const CHECKSUMS_PATH = 'scripts/generate/checksums.json';
+const PATHS_BY_LANGUAGE = {
   typescript: [
     ...['proto/peerster', 'proto/grpc', 'scripts/generate/descriptors.mjs'],
     ...['scripts/generate/generate.sh', 'scripts/generate/program.yaml', 'scripts/generate/web.yaml'],
@@ -27,17 +27,17 @@ const PARTS = {
 };
 
 /** Records the current checksum for a language whose code has just been generated. */
-export function seal(part) {
-  writeFileSync(SEALS, `${JSON.stringify({ ...readSeals(), [part]: hashOf(PARTS[part]) }, undefined, 2)}\n`);
+export function recordChecksum(language) {
+  writeFileSync(CHECKSUMS_PATH, `${JSON.stringify({ ...readChecksums(), [language]: hashOf(PATHS_BY_LANGUAGE[language]) }, undefined, 2)}\n`);
 }
 
 /** Returns the languages whose inputs or generated code have changed since the last `make generate`. */
-export function staleParts() {
-  const seals = readSeals();
-  return Object.keys(PARTS).filter((part) => seals[part] !== hashOf(PARTS[part]));
+export function findStaleLanguages() {
+  const checksums = readChecksums();
+  return Object.keys(PATHS_BY_LANGUAGE).filter((language) => checksums[language] !== hashOf(PATHS_BY_LANGUAGE[language]));
 }
 
-const readSeals = () => (existsSync(SEALS) ? JSON.parse(readFileSync(SEALS, 'utf8')) : {});
+const readChecksums = () => (existsSync(CHECKSUMS_PATH) ? JSON.parse(readFileSync(CHECKSUMS_PATH, 'utf8')) : {});
 
 function hashOf(paths) {
   const hash = createHash('sha256');
@@ -52,7 +52,7 @@ function filesIn(path) {
 }
 
 if (process.argv[1] === fileURLToPath(import.meta.url)) {
-  const stale = staleParts();
+  const stale = findStaleLanguages();
   if (stale.length > 0) {
     console.error(
       `generated code is out of date (${stale.join(', ')}); run "make generate" with Python and Go installed, and commit the result`,

@@ -59,7 +59,7 @@ try {
   await sleep(PHASES.after * 1_000);
   stopLoad();
   const range = { start: cutAt - PHASES.before, end: cutAt + PHASES.cut + PHASES.after };
-  const panels = await Promise.all(PANELS.map((title) => fillPanel(url, title, range)));
+  const panels = await Promise.all(PANELS.map((title) => queryPanel(url, title, range)));
   writeFileSync('docs/media/dashboard.svg', await draw(panels, range, [cutAt, cutAt + PHASES.cut]));
   console.log('docs/media/dashboard.svg');
 } catch (error) {
@@ -151,7 +151,7 @@ function publish(nodes) {
 }
 
 /** Runs a dashboard panel's queries against Prometheus, as Grafana would, and returns the nonzero series. */
-async function fillPanel(url, title, { start, end }) {
+async function queryPanel(url, title, { start, end }) {
   const dashboard = JSON.parse(readFileSync('examples/monitoring/dashboard.json', 'utf8'));
   const { targets, fieldConfig } = dashboard.panels.find((panel) => panel.title === title);
   const series = [];
@@ -159,8 +159,8 @@ async function fillPanel(url, title, { start, end }) {
     // Shorten the dashboard's time windows to fit this short run.
     const query = expr.replaceAll('$__rate_interval', '5s').replaceAll('$job', '.*').replace('offset 1m', 'offset 3s');
     const parameters = new URLSearchParams({ query, start, end, step: '1' });
-    const answer = await fetch(`${url}/api/v1/query_range?${parameters.toString()}`);
-    const { data, error } = JSON.parse(await answer.text());
+    const response = await fetch(`${url}/api/v1/query_range?${parameters.toString()}`);
+    const { data, error } = JSON.parse(await response.text());
     if (error !== undefined) throw new Error(`${title}: ${error}`);
     for (const { metric, values } of data.result)
       series.push({

@@ -4,21 +4,21 @@
 //   node scripts/media/million.mjs [NODES]
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
-import { playMillion } from '../../bench/large-run.mjs';
+import { runMillionNodes } from '../../bench/large-run.mjs';
 import { loadCharts } from './pictures.mjs';
 
 process.chdir(fileURLToPath(new URL('../..', import.meta.url)));
-const { report, cost } = playMillion(`nodes=${process.argv[2] ?? 1_000_000}`);
+const { report, cost } = runMillionNodes(`nodes=${process.argv[2] ?? 1_000_000}`);
 const { composeFigure, coverageChart } = await loadCharts();
 const { nodes, curve, completion, lowerBounds, traffic } = report;
 const times = [0, ...curve.fractions.map((_, at) => (at + 1) * curve.step)];
 const datagrams = traffic.reduce((sum, { packets }) => sum + packets, 0);
-const title = `One rumor, ${whole(nodes)} nodes: delivered to all in ${whole(completion)} ms; ${whole(datagrams)} datagrams in ${whole(cost.seconds)} s and ${whole(cost.mebibytes)} MiB`;
+const title = `One rumor, ${formatInteger(nodes)} nodes: delivered to all in ${formatInteger(completion)} ms; ${formatInteger(datagrams)} datagrams in ${formatInteger(cost.seconds)} s and ${formatInteger(cost.mebibytes)} MiB`;
 const chart = coverageChart({ times, mean: [0, ...curve.fractions] }, lowerBounds.ms);
 mkdirSync('docs/media', { recursive: true });
 writeFileSync('docs/media/million.svg', composeFigure(title, [chart]));
 console.log(title);
 
-function whole(value) {
+function formatInteger(value) {
   return Math.round(Number(value)).toLocaleString('en-GB');
 }

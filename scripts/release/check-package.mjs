@@ -11,7 +11,7 @@ import { formatMessage } from 'publint/utils';
 import { packNpm } from './packages/npm.mjs';
 
 /** Files that the package must contain. */
-const NEEDED = [
+const REQUIRED_FILES = [
   'dist/peerster.cjs',
   'dist/peerster.cjs.map',
   'dist/THIRD-PARTY-NOTICES.txt',
@@ -39,15 +39,15 @@ const directory = mkdtempSync(join(tmpdir(), 'peerster-package-'));
 try {
   const { path, paths } = await packNpm(directory);
   const tarball = readFileSync(path);
-  const complaints = [...contentProblems(paths), ...(await publintProblems(tarball)), ...(await attwProblems(tarball))];
-  for (const complaint of complaints) console.error(complaint);
-  process.exitCode = complaints.length > 0 ? 1 : 0;
+  const problems = [...contentProblems(paths), ...(await publintProblems(tarball)), ...(await attwProblems(tarball))];
+  for (const problem of problems) console.error(problem);
+  process.exitCode = problems.length > 0 ? 1 : 0;
 } finally {
   rmSync(directory, { recursive: true });
 }
 
 function contentProblems(paths) {
-  const missing = NEEDED.filter((path) => !paths.includes(path)).map((path) => `the package is missing ${path}`);
+  const missing = REQUIRED_FILES.filter((path) => !paths.includes(path)).map((path) => `the package is missing ${path}`);
   return [...missing, ...paths.filter((path) => PRIVATE_PATHS.test(path)).map((path) => `the package must not contain ${path}`)];
 }
 
@@ -59,10 +59,10 @@ async function publintProblems(tarball) {
 async function attwProblems(tarball) {
   const result = await checkPackage(createPackageFromTarballData(tarball));
   if (result.types === false) return ['attw: the package has no type declarations'];
-  const ours = result.problems.filter(
+  const relevant = result.problems.filter(
     (problem) => !('resolutionKind' in problem) || CHECKED_RESOLUTIONS.has(problem.resolutionKind),
   );
-  return ours.map(({ kind, ...where }) => `attw: ${kind} ${JSON.stringify(where)}`);
+  return relevant.map(({ kind, ...where }) => `attw: ${kind} ${JSON.stringify(where)}`);
 }
 
 function arrayBufferOf(bytes) {

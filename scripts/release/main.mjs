@@ -5,13 +5,13 @@
 import { mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
-import { conclude } from '../check/outcomes.mjs';
-import { check, must } from '../check/run.mjs';
-import { makeEnvironment } from '../clients/python.mjs';
+import { printSummary } from '../check/outcomes.mjs';
+import { runCheck, runOrThrow } from '../check/run.mjs';
+import { ensureVirtualEnv } from '../clients/python.mjs';
 import { checkTool } from '../lib/tools.mjs';
-import { packGo, tryGoRelease } from './packages/go.mjs';
-import { packNpm, tryNpm } from './packages/npm.mjs';
-import { packPython, tryPython } from './packages/python.mjs';
+import { packGo, testGoRelease } from './packages/go.mjs';
+import { packNpm, testNpmPackage } from './packages/npm.mjs';
+import { packPython, testWheel } from './packages/python.mjs';
 
 const { version } = JSON.parse(readFileSync('package.json', 'utf8'));
 const directory = resolve('release');
@@ -29,27 +29,27 @@ async function release() {
   mkdirSync(directory);
   const [npm, wheel] = await Promise.all([
     packNpm(directory),
-    makeEnvironment().then((bin) => packPython(directory, bin)),
+    ensureVirtualEnv().then((bin) => packPython(directory, bin)),
     packGo(modules, version),
   ]);
   console.log(`Wrote the packages for version ${version} to release/.`);
-  process.exitCode = conclude(await tryAll(npm.path, wheel)).status;
+  process.exitCode = printSummary(await testPackages(npm.path, wheel)).status;
 }
 
 /** Installs the tarball's `peerster` command in a temporary prefix, and tests each client with it on the PATH. */
-async function tryAll(tarball, wheel) {
+async function testPackages(tarball, wheel) {
   const prefix = mkdtempSync(join(tmpdir(), 'peerster-command-'));
   const env = { PATH: `${join(prefix, 'bin')}:${process.env.PATH}` };
   try {
-    await must('npm', ['install', '--global', '--prefix', prefix, '--no-audit', '--no-fund', tarball]);
-    const hasVersion = check(
+    await runOrThrow('npm', ['install', '--global', '--prefix', prefix, '--no-audit', '--no-fund', tarball]);
+    const hasVersion = runCheck(
       'the installed command prints the release version',
       'sh',
       ['-c', `peerster --version | grep -q '^${version} '`],
       { env },
     );
     return (
-      await Promise.all([hasVersion, tryNpm(tarball, env), tryPython(wheel, env), tryGoRelease(modules, version, env)])
+      await Promise.all([hasVersion, testNpmPackage(tarball, env), testWheel(wheel, env), testGoRelease(modules, version, env)])
     ).flat();
   } finally {
     rmSync(prefix, { recursive: true, force: true });

@@ -14,8 +14,8 @@ const git = (...argv) => execFileSync('git', argv, { stdio: 'inherit' });
 
 switch (process.argv[2]) {
   case 'files':
-    versionPython();
-    nameChanges();
+    updatePythonVersion();
+    updateChangelog();
     break;
   case 'tags':
     for (const module of GO_MODULES)
@@ -26,13 +26,13 @@ switch (process.argv[2]) {
     process.exitCode = 2;
 }
 
-function versionPython() {
+function updatePythonVersion() {
   const text = readFileSync(PYTHON_PROJECT, 'utf8');
   writeFileSync(PYTHON_PROJECT, text.replace(/^version = "[^"]+"/m, `version = "${version}"`));
   git('add', PYTHON_PROJECT);
 }
 
-function nameChanges() {
+function updateChangelog() {
   const text = readFileSync('CHANGELOG.md', 'utf8');
   const [before, after] = text.split(UNRELEASED);
   if (after === undefined || /^\s*(## |$)/.test(after)) {

@@ -17,7 +17,7 @@ const root = fileURLToPath(new URL('../..', import.meta.url));
 const NODE = `${root}.cache/go-node`;
 const RESULTS = `${root}.cache/checker-accuracy`;
 /** Minimum fraction of runs in which each mutant must be detected. */
-const CONVICTED = 0.9;
+const MIN_DETECTION_RATE = 0.9;
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,
@@ -46,7 +46,7 @@ function build() {
 }
 
 /** Loads every CPU to 50%. Returns a function that stops the load. */
-function makeBusy() {
+function startCpuLoad() {
   const script = `for (;;) { const end = performance.now() + 50; while (performance.now() < end);
     Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 50); }`;
   const busy = Array.from({ length: availableParallelism() }, () =>
@@ -58,12 +58,12 @@ function makeBusy() {
 }
 
 /** Runs `peerster` with `--json` redirected to a file, and resolves to the parsed file. */
-async function judge(name, argv) {
+async function runPeerster(name, argv) {
   const json = `${RESULTS}/${name}.json`;
-  const words = [`${root}dist/peerster.cjs`, ...argv.map((word) => (word === '--json' ? `--json=${json}` : word))];
+  const args = [`${root}dist/peerster.cjs`, ...argv.map((word) => (word === '--json' ? `--json=${json}` : word))];
   const options = { maxBuffer: 2 ** 28 };
   const errors = await new Promise((resolve) =>
-    execFile(process.execPath, words, options, (_, __, stderr) => resolve(stderr)),
+    execFile(process.execPath, args, options, (_, __, stderr) => resolve(stderr)),
   );
   try {
     return JSON.parse(readFileSync(json, 'utf8'));
@@ -75,7 +75,7 @@ async function judge(name, argv) {
 /** Runs `peerster conform` and resolves to the program failures and the IDs of the failed requirements. */
 async function conform(name, nodeFlag, ...flags) {
   const client = ['--client', `${NODE}/client`];
-  const { requirements, failures } = await judge(name, [
+  const { requirements, failures } = await runPeerster(name, [
     'conform',
     '--json',
     ...flags,
@@ -84,18 +84,18 @@ async function conform(name, nodeFlag, ...flags) {
     `${NODE}/Peerster`,
     nodeFlag,
   ]);
-  const broken = requirements.filter(({ state }) => state === 'failed').map(({ requirement }) => requirement);
-  return [...failures.map((failure) => failure.split('\n', 1)[0]), ...broken];
+  const failed = requirements.filter(({ state }) => state === 'failed').map(({ requirement }) => requirement);
+  return [...failures.map((failure) => failure.split('\n', 1)[0]), ...failed];
 }
 
 /** Tests a correct variant once and resolves to the reported failures, all of which are false positives. */
-async function accuse(variant, run) {
+async function findFalsePositives(variant, run) {
   const flag = `-variant=${variant === 'plain' ? '' : variant}`;
-  const accusations = await conform(`${variant}-${run}-conform`, flag);
+  const failures = await conform(`${variant}-${run}-conform`, flag);
   const programs = ['--directory', NODE, '--build', 'true', '--client', './client -UIPort={ui} -msg={text}'];
   const node = ['--node', `./Peerster ${flag} -UIPort={ui} -gossipAddr={gossip} -name={name} -peers={peers}`];
   const file = `${root}examples/networks/grade.yaml`;
-  const { runs } = await judge(`${variant}-${run}-network`, [
+  const { runs } = await runPeerster(`${variant}-${run}-network`, [
     'network',
     'run',
     file,
@@ -106,69 +106,69 @@ async function accuse(variant, run) {
     ...node,
   ]);
   const [{ result }] = runs;
-  return result.outcome === 'FAIL' ? [...accusations, ...result.reasons] : accusations;
+  return result.outcome === 'FAIL' ? [...failures, ...result.reasons] : failures;
 }
 
-const total = { accused: 0, missed: 0 };
+const total = { falsePositives: 0, missed: 0 };
 
-async function judgeVariant(variant, runs) {
-  const accused = [];
-  for (const run of runs) accused.push(...(await accuse(variant, run)).map((reason) => `run ${run}: ${reason}`));
-  total.accused += accused.length;
-  return accused;
+async function testVariant(variant, runs) {
+  const falsePositives = [];
+  for (const run of runs) falsePositives.push(...(await findFalsePositives(variant, run)).map((reason) => `run ${run}: ${reason}`));
+  total.falsePositives += falsePositives.length;
+  return falsePositives;
 }
 
-async function judgeMutant(mutant, runs) {
+async function testMutant(mutant, runs) {
   const found = [];
   for (const run of runs) {
-    const broken = await conform(`${mutant}-${run}`, `-mutant=${mutant}`, '--strict');
-    found.push(broken.includes(MUTANTS[mutant]) ? '' : `run ${run}: ${broken.join(', ') || 'no failures'}`);
+    const failed = await conform(`${mutant}-${run}`, `-mutant=${mutant}`, '--strict');
+    found.push(failed.includes(MUTANTS[mutant]) ? '' : `run ${run}: ${failed.join(', ') || 'no failures'}`);
   }
   return found;
 }
 
 /** Runs the tasks with limited concurrency and prints the line that each task returns. */
-async function playAll(tasks) {
+async function runAll(tasks) {
   const work = async () => {
     for (let task = tasks.shift(); task !== undefined; task = tasks.shift()) console.log(await task());
   };
   await Promise.all(Array.from({ length: Number(values.concurrency) }, work));
 }
 
-function numbers(from, to) {
+function range(from, to) {
   return Array.from({ length: to - from }, (_, at) => from + at);
 }
 
-async function playHalf(isBusy) {
-  const stop = isBusy ? makeBusy() : () => {};
-  const half = (count) => (isBusy ? numbers(Math.ceil(count / 2), Number(count)) : numbers(0, Math.ceil(count / 2)));
+async function runHalf(isBusy) {
+  const stop = isBusy ? startCpuLoad() : () => {};
+  const half = (count) => (isBusy ? range(Math.ceil(count / 2), Number(count)) : range(0, Math.ceil(count / 2)));
   const when = isBusy ? 'busy machine' : 'idle machine';
-  const isWanted = (name) => positionals.length === 0 || positionals.includes(name);
-  const variants = VARIANTS.filter(isWanted).map((variant) => async () => {
+  const isSelected = (name) => positionals.length === 0 || positionals.includes(name);
+  const variants = VARIANTS.filter(isSelected).map((variant) => async () => {
     const runs = half(values.runs);
-    const accused = await judgeVariant(variant, runs);
-    return `${accused.length === 0 ? ' ok ' : 'FAIL'}  ${when}: ${variant}: ${runs.length} runs, ${accused.length} false positives ${accused.join('; ')}`.trimEnd();
+    const falsePositives = await testVariant(variant, runs);
+    return `${falsePositives.length === 0 ? ' ok ' : 'FAIL'}  ${when}: ${variant}: ${runs.length} runs, ${falsePositives.length} false positives ${falsePositives.join('; ')}`.trimEnd();
   });
   const mutants = Object.keys(MUTANTS)
-    .filter(isWanted)
+    .filter(isSelected)
     .map((mutant) => async () => {
       const runs = half(values['mutant-runs']);
-      const missed = (await judgeMutant(mutant, runs)).filter((each) => each !== '');
-      convicted.set(mutant, (convicted.get(mutant) ?? 0) + runs.length - missed.length);
+      const missed = (await testMutant(mutant, runs)).filter((each) => each !== '');
+      detections.set(mutant, (detections.get(mutant) ?? 0) + runs.length - missed.length);
       return `${missed.length === 0 ? ' ok ' : 'miss'}  ${when}: ${mutant}: ${MUTANTS[mutant]} in ${runs.length - missed.length} of ${runs.length} runs ${missed.join('; ')}`.trimEnd();
     });
-  await playAll([...variants, ...mutants]);
+  await runAll([...variants, ...mutants]);
   stop();
 }
 
-const convicted = new Map();
+const detections = new Map();
 build();
 rmSync(RESULTS, { recursive: true, force: true });
 mkdirSync(RESULTS, { recursive: true });
-await playHalf(false);
-await playHalf(true);
-const escaped = [...convicted]
-  .filter(([, times]) => times < CONVICTED * Number(values['mutant-runs']))
+await runHalf(false);
+await runHalf(true);
+const undetected = [...detections]
+  .filter(([, times]) => times < MIN_DETECTION_RATE * Number(values['mutant-runs']))
   .map(([mutant]) => mutant);
-console.log(`${total.accused} false positives; mutants detected too rarely: ${escaped.join(', ') || 'none'}`);
-process.exitCode = total.accused + escaped.length === 0 ? 0 : 1;
+console.log(`${total.falsePositives} false positives; mutants detected too rarely: ${undetected.join(', ') || 'none'}`);
+process.exitCode = total.falsePositives + undetected.length === 0 ? 0 : 1;

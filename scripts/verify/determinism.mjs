@@ -10,10 +10,10 @@ import { build } from 'esbuild';
 const root = fileURLToPath(new URL('../..', import.meta.url));
 const directory = `${root}.cache/determinism`;
 /** The release to install from npm for each major version, unless that major version is running this script. */
-const NODES = { 20: '20.20.2', 22: '22.23.3' };
+const NODE_VERSIONS = { 20: '20.20.2', 22: '22.23.3' };
 const BROWSERS = ['chromium-headless-shell', 'chromium', 'chromium-browser', 'google-chrome'];
 /** Chromium's virtual time budget, after which it prints the DOM. Timers that are due immediately use no budget. */
-const BROWSER_TIMEOUT = 100_000_000;
+const VIRTUAL_TIME_BUDGET_MS = 100_000_000;
 
 const seeds = Number(process.argv[2] ?? 1_000);
 if (!Number.isInteger(seeds) || seeds < 1) {
@@ -34,7 +34,7 @@ const { outputFiles } = await build({
   write: false,
   logLevel: 'warning',
 });
-const play = `(async () => {
+const runSeedsScript = `(async () => {
   const lines = [];
   for (let seed = 1; seed <= ${seeds}; seed++) {
     const { digest, failures } = await peerster.storm(seed);
@@ -42,25 +42,25 @@ const play = `(async () => {
   }
   return lines.join('\\n');
 })()`;
-writeFileSync(`${directory}/run.cjs`, `${outputFiles[0].text}\n${play}.then(console.log);\n`);
-const page = `${outputFiles[0].text}\n${play}.then((text) => (document.body.textContent = text));`;
+writeFileSync(`${directory}/run.cjs`, `${outputFiles[0].text}\n${runSeedsScript}.then(console.log);\n`);
+const page = `${outputFiles[0].text}\n${runSeedsScript}.then((text) => (document.body.textContent = text));`;
 writeFileSync(
   `${directory}/run.html`,
   `<meta charset="utf-8"><body></body><script>${page.replaceAll('</script', '<\\/script')}</script>\n`,
 );
 
-const runs = { 'Node 20 under load': withBusyCore(() => onNode(20)), 'Node 22': onNode(22), ...inBrowser() };
+const runs = { 'Node 20 under load': withBusyCore(() => runOnNode(20)), 'Node 22': runOnNode(22), ...runInBrowser() };
 process.exit(compare(runs) ? 0 : 1);
 
 /** Runs all seeds on a major version of Node.js and returns the seed, digest and first failure of each run. */
-function onNode(major) {
+function runOnNode(major) {
   const since = performance.now();
-  const digests = read(output(installNode(major), [`${directory}/run.cjs`]));
+  const digests = parseRuns(captureOutput(installNode(major), [`${directory}/run.cjs`]));
   console.log(`Node ${major}: ${digests.length} runs in ${seconds(since)}`);
   return digests;
 }
 
-function inBrowser() {
+function runInBrowser() {
   const browser = BROWSERS.find((name) => spawnSync(name, ['--version']).status === 0);
   if (browser === undefined) {
     console.log('SKIP  browser runs: Chromium is not installed');
@@ -71,18 +71,18 @@ function inBrowser() {
     '--headless',
     '--no-sandbox',
     '--disable-gpu',
-    `--virtual-time-budget=${BROWSER_TIMEOUT}`,
+    `--virtual-time-budget=${VIRTUAL_TIME_BUDGET_MS}`,
     '--dump-dom',
   ];
-  const digests = read(output(browser, [...flags, `file://${directory}/run.html`]));
+  const digests = parseRuns(captureOutput(browser, [...flags, `file://${directory}/run.html`]));
   console.log(`${browser}: ${digests.length} runs in ${seconds(since)}`);
   return { [browser]: digests };
 }
 
-function withBusyCore(act) {
+function withBusyCore(action) {
   const other = spawn(process.execPath, ['-e', 'for (;;);'], { stdio: 'ignore' });
   try {
-    return act();
+    return action();
   } finally {
     other.kill('SIGKILL');
   }
@@ -95,22 +95,22 @@ function installNode(major) {
   if (existsSync(path)) return path;
   mkdirSync(prefix, { recursive: true });
   writeFileSync(`${prefix}/package.json`, '{"private":true}\n');
-  output('npm', ['install', '--prefix', prefix, '--no-audit', '--no-fund', '--loglevel=error', `node@${NODES[major]}`]);
+  captureOutput('npm', ['install', '--prefix', prefix, '--no-audit', '--no-fund', '--loglevel=error', `node@${NODE_VERSIONS[major]}`]);
   return path;
 }
 
-function output(program, args) {
+function captureOutput(program, args) {
   const run = spawnSync(program, args, { encoding: 'utf8', maxBuffer: 64 << 20, stdio: ['ignore', 'pipe', 'pipe'] });
   if (run.status === 0) return run.stdout;
   // Throw instead of exiting, so that `withBusyCore` can stop its child process.
   throw new Error(`${program} failed: ${run.error?.message ?? run.stderr}`);
 }
 
-function read(text) {
-  return [...text.matchAll(/^(?:.*>)?run (\d+) ([0-9a-f]{64}) ([^<\n]*)/gm)].map(([, seed, digest, fault]) => ({
+function parseRuns(text) {
+  return [...text.matchAll(/^(?:.*>)?run (\d+) ([0-9a-f]{64}) ([^<\n]*)/gm)].map(([, seed, digest, failure]) => ({
     seed,
     digest,
-    fault,
+    failure,
   }));
 }
 
@@ -121,20 +121,20 @@ function seconds(since) {
 /** Prints any differences, and returns whether every run completed without failures and with identical digests. */
 function compare(all) {
   const [[first, expected], ...others] = Object.entries(all);
-  const wrong = [];
-  if (expected.length !== seeds) wrong.push(`${first} completed ${expected.length} of ${seeds} runs`);
-  if (new Set(expected.map(({ digest }) => digest)).size !== seeds) wrong.push('two seeds produced the same digest');
-  for (const { seed, fault } of expected)
-    if (fault !== '')
-      wrong.push(`seed ${seed}: ${fault}; replay with: make verify CHECK=simulation ARGS=--seed=${seed}`);
+  const problems = [];
+  if (expected.length !== seeds) problems.push(`${first} completed ${expected.length} of ${seeds} runs`);
+  if (new Set(expected.map(({ digest }) => digest)).size !== seeds) problems.push('two seeds produced the same digest');
+  for (const { seed, failure } of expected)
+    if (failure !== '')
+      problems.push(`seed ${seed}: ${failure}; replay with: make verify CHECK=simulation ARGS=--seed=${seed}`);
   for (const [name, digests] of others) {
     const at = expected.findIndex(({ digest }, index) => digests[index]?.digest !== digest);
     if (at >= 0)
-      wrong.push(
+      problems.push(
         `${name} and ${first} first differ at seed ${expected[at].seed}; replay with: make verify CHECK=simulation ARGS=--seed=${expected[at].seed}`,
       );
   }
-  for (const line of wrong.slice(0, 10)) console.error(line);
-  if (wrong.length === 0) console.log(`all ${seeds} digests are identical on: ${Object.keys(all).join('; ')}`);
-  return wrong.length === 0;
+  for (const line of problems.slice(0, 10)) console.error(line);
+  if (problems.length === 0) console.log(`all ${seeds} digests are identical on: ${Object.keys(all).join('; ')}`);
+  return problems.length === 0;
 }

@@ -27,7 +27,7 @@ if (!/^(100|\d\d?)(,(100|\d\d?))*$/.test(values.loads)) {
 const loads = values.loads.split(',').map(Number);
 
 /** Maximum fraction of runs that may have the outcome INVALID. */
-const MOST_INVALID = 0.02;
+const MAX_INVALID_FRACTION = 0.02;
 
 const directory = 'bench-results';
 mkdirSync(directory, { recursive: true });
@@ -40,10 +40,10 @@ for (;;) {
   if (busyMs < 100) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 100 - busyMs);
 }`;
 
-function startLoad(share) {
-  if (share === 0) return () => {};
+function startLoad(percent) {
+  if (percent === 0) return () => {};
   const busy = Array.from({ length: availableParallelism() }, () =>
-    spawn(process.execPath, ['-e', BUSY_SCRIPT, String(share)], { stdio: 'ignore' }),
+    spawn(process.execPath, ['-e', BUSY_SCRIPT, String(percent)], { stdio: 'ignore' }),
   );
   const stop = () => busy.forEach((child) => child.kill('SIGKILL'));
   process.once('exit', stop);
@@ -51,19 +51,19 @@ function startLoad(share) {
 }
 
 /** Runs all seeds under `load` percent of background CPU load. Each concurrent process runs a range of seeds. */
-async function playUnder(load) {
+async function runUnderLoad(load) {
   const stop = startLoad(load);
-  const began = performance.now();
+  const startedAt = performance.now();
   try {
     const seeds = Array.from({ length: concurrency + 1 }, (_, at) => 1 + Math.floor((at * runs) / concurrency));
-    const told = await Promise.all(seeds.slice(1).map((end, at) => play(load, seeds[at], end - seeds[at])));
-    return { seconds: (performance.now() - began) / 1_000, runs: told.flat() };
+    const results = await Promise.all(seeds.slice(1).map((end, at) => runSeeds(load, seeds[at], end - seeds[at])));
+    return { seconds: (performance.now() - startedAt) / 1_000, runs: results.flat() };
   } finally {
     stop();
   }
 }
 
-async function play(load, seed, count) {
+async function runSeeds(load, seed, count) {
   const json = join(directory, `false-positives-${load}-${seed}.json`);
   const argv = [
     'dist/peerster.cjs',
@@ -87,32 +87,32 @@ async function play(load, seed, count) {
   return JSON.parse(readFileSync(json, 'utf8')).runs;
 }
 
-function machineOf({ runs: all }) {
+function describeMachineLoad({ runs: all }) {
   const machines = all.map(({ result }) => result.machine);
-  const most = (pick) => Math.max(...machines.map(pick));
+  const maxOf = (pick) => Math.max(...machines.map(pick));
   const pressure = machines.map(({ cpuPressure }) => cpuPressure ?? Number.NaN).toSorted((a, b) => a - b)[
     Math.floor(machines.length / 2)
   ];
   return [
-    `max timer lag ${Math.round(most(({ timerLag }) => timerLag.max))} ms`,
-    `max slowdown ${most(({ slowdown }) => slowdown.p90).toFixed(1)}×`,
-    `max CPU starvation ${Math.round(100 * most(({ cpuStarvation }) => cpuStarvation))}%`,
+    `max timer lag ${Math.round(maxOf(({ timerLag }) => timerLag.max))} ms`,
+    `max slowdown ${maxOf(({ slowdown }) => slowdown.p90).toFixed(1)}×`,
+    `max CPU starvation ${Math.round(100 * maxOf(({ cpuStarvation }) => cpuStarvation))}%`,
     `median CPU pressure ${Math.round(100 * pressure)}%`,
   ].join(', ');
 }
 
-let isBad = false;
+let hasFailed = false;
 for (const load of loads) {
-  const played = await playUnder(load);
+  const batch = await runUnderLoad(load);
   const [passed, failed, invalid] = ['PASS', 'FAIL', 'INVALID'].map(
-    (outcome) => played.runs.filter(({ result }) => result.outcome === outcome).length,
+    (outcome) => batch.runs.filter(({ result }) => result.outcome === outcome).length,
   );
   console.log(
-    `${String(load).padStart(3)}% background load: ${passed} PASS, ${failed} FAIL, ${invalid} INVALID of ${runs} runs in ${Math.round(played.seconds)} s; ${machineOf(played)}`,
+    `${String(load).padStart(3)}% background load: ${passed} PASS, ${failed} FAIL, ${invalid} INVALID of ${runs} runs in ${Math.round(batch.seconds)} s; ${describeMachineLoad(batch)}`,
   );
-  for (const { seed, result } of played.runs)
+  for (const { seed, result } of batch.runs)
     if (result.outcome !== 'PASS') console.log(`      ${result.outcome} seed ${seed}: ${result.reasons.join('; ')}`);
-  if (failed > 0 || invalid > MOST_INVALID * runs) isBad = true;
+  if (failed > 0 || invalid > MAX_INVALID_FRACTION * runs) hasFailed = true;
 }
-writeFileSync(join(directory, 'false-positives.txt'), `${isBad ? 'failed' : 'passed'}\n`);
-process.exitCode = isBad ? 1 : 0;
+writeFileSync(join(directory, 'false-positives.txt'), `${hasFailed ? 'failed' : 'passed'}\n`);
+process.exitCode = hasFailed ? 1 : 0;

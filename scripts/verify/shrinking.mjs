@@ -17,12 +17,12 @@ import { NODE_MUTANTS } from '../../test/mutants/shrink/node-faults.mjs';
 import { PLANTED_FAULTS } from '../../test/mutants/shrink/planted-faults.mjs';
 import { requireKnownNames } from '../lib/arguments.mjs';
 
-const MOST_NODES = 5;
-const MOST_STEPS = 5;
+const MAX_NODES = 5;
+const MAX_STEPS = 5;
 /** Maximum duration of one shrink. Protocol bugs are measured in CPU time, so other load does not count. */
-const MOST_SECONDS = 60;
-const LEAST_SHARE = 18 / 20;
-const LEAST_NAMED = 15 / 20;
+const MAX_SECONDS = 60;
+const MIN_SHRUNK_FRACTION = 18 / 20;
+const MIN_LOCATED_FRACTION = 15 / 20;
 const COLUMNS = [
   'injected bug',
   'seed',
@@ -34,11 +34,11 @@ const COLUMNS = [
   'seconds',
   'same digest',
   'correct nodes pass',
-  'events from divergence to bug',
+  'events from failure point to bug',
 ];
 
-function isGood({ after, digests, seconds }) {
-  return after.nodes <= MOST_NODES && after.steps <= MOST_STEPS && digests[0] === digests[1] && seconds <= MOST_SECONDS;
+function meetsLimits({ after, digests, seconds }) {
+  return after.nodes <= MAX_NODES && after.steps <= MAX_STEPS && digests[0] === digests[1] && seconds <= MAX_SECONDS;
 }
 
 function rowOf({ name }, proof) {
@@ -49,11 +49,11 @@ function rowOf({ name }, proof) {
   return [name, seed, ...sizes, played, seconds.toFixed(1), ...answers, eventsApart];
 }
 
-function select(faults, asked) {
+function select(faults, filters) {
   const names = faults.map(({ name, file }) => `${name} ${file}`);
-  requireKnownNames('NAME_SUBSTRING', asked, names, { matchSubstring: true });
+  requireKnownNames('NAME_SUBSTRING', filters, names, { matchSubstring: true });
   return faults.filter(
-    ({ name, file }) => asked.length === 0 || asked.some((text) => `${name} ${file}`.includes(text)),
+    ({ name, file }) => filters.length === 0 || filters.some((text) => `${name} ${file}`.includes(text)),
   );
 }
 
@@ -70,15 +70,15 @@ const NODE_COLUMNS = [
   'replays match',
   'correct nodes pass',
 ];
-const WANTED = 30;
-const LEAST_SMALL = 27;
+const NODE_BUG_COUNT = 30;
+const MIN_SMALL_NODE_BUGS = 27;
 
-async function proveNodes(asked) {
+async function checkNodeBugs(filters) {
   const { proveNode } = await loadNodeProof();
   console.log(`| ${NODE_COLUMNS.join(' | ')} |\n|${' --- |'.repeat(NODE_COLUMNS.length)}`);
-  let [shown, small, same] = [0, 0, 0];
-  for (const fault of select(NODE_MUTANTS, asked)) {
-    if (shown === WANTED) break;
+  let [exposed, small, same] = [0, 0, 0];
+  for (const fault of select(NODE_MUTANTS, filters)) {
+    if (exposed === NODE_BUG_COUNT) break;
     const proof = await withNode(fault, proveNode);
     const language = fault.file.split('.').at(-1);
     if (proof === undefined) {
@@ -87,14 +87,14 @@ async function proveNodes(asked) {
     }
     const { seed, nodes, steps, messages, played, seconds, story, areReplaysEqual, passesWithoutMutant } = proof;
     const datagrams = story?.steps.filter(({ to }) => to !== undefined).length;
-    shown++;
-    if (nodes <= 3 && steps <= 2 && seconds <= MOST_SECONDS && datagrams !== undefined && datagrams <= 5) small++;
+    exposed++;
+    if (nodes <= 3 && steps <= 2 && seconds <= MAX_SECONDS && datagrams !== undefined && datagrams <= 5) small++;
     if (areReplaysEqual) same++;
     const answers = [areReplaysEqual, passesWithoutMutant].map((answer) => (answer ? 'yes' : 'no'));
     console.log(
       `| ${[fault.name, language, seed, nodes, steps, messages, datagrams ?? 'no counterexample', played, seconds.toFixed(1), ...answers].join(' | ')} |`,
     );
-    if (asked.length === 0) continue;
+    if (filters.length === 0) continue;
     const lines =
       story?.steps.map(({ at, kind, from, to = '', text }) => `${kind} ${at} ms ${from} ${to} ${text}`) ?? [];
     if (language === 'mjs' && proof.picture !== undefined)
@@ -102,27 +102,27 @@ async function proveNodes(asked) {
     console.log(['', proof.failure, ...lines, story?.requirement, '', proof.file].join('\n'));
   }
   console.log(
-    `\n${small} of ${shown} bugs shrank to at most three nodes, two steps and five datagrams within a minute; ${same} replayed identically`,
+    `\n${small} of ${exposed} bugs shrank to at most three nodes, two steps and five datagrams within a minute; ${same} replayed identically`,
   );
-  process.exit(shown > 0 && same === shown && small >= (LEAST_SMALL / WANTED) * shown ? 0 : 1);
+  process.exit(exposed > 0 && same === exposed && small >= (MIN_SMALL_NODE_BUGS / NODE_BUG_COUNT) * exposed ? 0 : 1);
 }
 
-const asked = process.argv.slice(2);
-if (asked[0] === 'nodes') await proveNodes(asked.slice(1));
-const faults = select(PLANTED_FAULTS, asked);
+const filters = process.argv.slice(2);
+if (filters[0] === 'nodes') await checkNodeBugs(filters.slice(1));
+const faults = select(PLANTED_FAULTS, filters);
 console.log(`| ${COLUMNS.join(' | ')} |\n|${' --- |'.repeat(COLUMNS.length)}`);
-let [good, named] = [0, 0];
+let [shrunk, located] = [0, 0];
 for (const fault of faults) {
   const { prove } = await loadWith(fault);
   const proof = await prove();
-  if (proof !== undefined && isGood(proof)) good++;
-  if (proof !== undefined && proof.eventsApart <= 1) named++;
+  if (proof !== undefined && meetsLimits(proof)) shrunk++;
+  if (proof !== undefined && proof.eventsApart <= 1) located++;
   console.log(`| ${rowOf(fault, proof).join(' | ')} |`);
-  if (asked.length > 0 && proof !== undefined)
-    console.log(`\n${proof.failure}\ndivergence point: ${proof.moment}\n\n${proof.file}`);
+  if (filters.length > 0 && proof !== undefined)
+    console.log(`\n${proof.failure}\nfailure point: ${proof.moment}\n\n${proof.file}`);
 }
 console.log(
-  `\n${good} of ${faults.length} bugs shrank to at most ${MOST_NODES} nodes and ${MOST_STEPS} steps within a minute and replayed identically`,
+  `\n${shrunk} of ${faults.length} bugs shrank to at most ${MAX_NODES} nodes and ${MAX_STEPS} steps within a minute and replayed identically`,
 );
-console.log(`${named} of ${faults.length} bugs were located to within one event`);
-process.exit(good >= LEAST_SHARE * faults.length && named >= LEAST_NAMED * faults.length ? 0 : 1);
+console.log(`${located} of ${faults.length} bugs were located to within one event`);
+process.exit(shrunk >= MIN_SHRUNK_FRACTION * faults.length && located >= MIN_LOCATED_FRACTION * faults.length ? 0 : 1);

@@ -10,7 +10,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
-import { must, run } from '../check/run.mjs';
+import { runOrThrow, run } from '../check/run.mjs';
 import { requirePositiveInteger } from '../lib/arguments.mjs';
 
 process.chdir(fileURLToPath(new URL('../..', import.meta.url)));
@@ -24,9 +24,9 @@ const SWEEP = ['network', 'sweep', 'examples/networks/bursts.yaml', '--runs', va
 const directory = mkdtempSync(join(tmpdir(), 'peerster-sweeps-'));
 try {
   const [whole, killed] = [join(directory, 'whole'), join(directory, 'killed')];
-  const seconds = await playAll(whole);
+  const seconds = await runWholeSweep(whole);
   console.log(`uninterrupted: ${values.runs} runs in ${seconds.toFixed(0)} s`);
-  for (let shard = 1; shard <= shards; shard++) await playAndKill(killed, shard, (1.5 * seconds) / shards);
+  for (let shard = 1; shard <= shards; shard++) await runAndKillShard(killed, shard, (1.5 * seconds) / shards);
   const commands = await missingShards(killed);
   console.log(`${commands.length} of ${shards} shards were killed before they finished`);
   for (const command of commands) await peerster(command.split(' ').slice(1));
@@ -37,17 +37,17 @@ try {
   if (process.exitCode === 0) rmSync(directory, { recursive: true });
 }
 
-async function playAll(to) {
+async function runWholeSweep(outputDirectory) {
   const startedAt = performance.now();
-  await peerster([...SWEEP, '--output-dir', to]);
+  await peerster([...SWEEP, '--output-dir', outputDirectory]);
   return (performance.now() - startedAt) / 1_000;
 }
 
 /** Starts a shard and kills it after a random time of up to `seconds`, unless it finishes first. */
-async function playAndKill(to, shard, seconds) {
+async function runAndKillShard(outputDirectory, shard, seconds) {
   const child = spawn(
     process.execPath,
-    ['dist/peerster.cjs', ...SWEEP, '--output-dir', to, '--shard', `${shard}/${shards}`],
+    ['dist/peerster.cjs', ...SWEEP, '--output-dir', outputDirectory, '--shard', `${shard}/${shards}`],
     {
       stdio: 'ignore',
     },
@@ -58,11 +58,11 @@ async function playAndKill(to, shard, seconds) {
 }
 
 /** Returns the commands that `sweep merge` prints for completing the unfinished shards. */
-async function missingShards(to) {
-  const { said } = await run(process.execPath, ['dist/peerster.cjs', 'network', 'sweep', 'merge', to]);
-  return said.split('\n').filter((line) => line.startsWith('peerster network sweep '));
+async function missingShards(outputDirectory) {
+  const { output } = await run(process.execPath, ['dist/peerster.cjs', 'network', 'sweep', 'merge', outputDirectory]);
+  return output.split('\n').filter((line) => line.startsWith('peerster network sweep '));
 }
 
 function peerster(argv) {
-  return must(process.execPath, ['dist/peerster.cjs', ...argv]);
+  return runOrThrow(process.execPath, ['dist/peerster.cjs', ...argv]);
 }

@@ -10,9 +10,9 @@ export function findingsOf(combinations) {
   const select = (wanted) =>
     combinations.filter((each) => Object.entries(wanted).every(([column, value]) => each[column] === value));
   const findings = [trees, fanOut, coin, losses, hubs].map((find) => find(select));
-  const wrong = findings.filter(({ holds }) => !holds).map(({ text }) => text);
-  if (wrong.length > 0)
-    throw new Error(`the results contradict these findings; update studies/sweeps/findings.mjs:\n${wrong.join('\n')}`);
+  const contradicted = findings.filter(({ holds }) => !holds).map(({ text }) => text);
+  if (contradicted.length > 0)
+    throw new Error(`the results contradict these findings; update studies/sweeps/findings.mjs:\n${contradicted.join('\n')}`);
   return findings.map(({ text }) => text);
 }
 
@@ -24,8 +24,8 @@ function trees(select) {
       `**Without packet loss, trees are cheapest.** They send ${range(tree, COST)} datagrams per delivery, and mongering sends ${range(mongering, COST)}. Trees are also faster ` +
       `than mongering with a fan-out of 1: ${range(tree, TIME)} ms compared with ${range(slow, TIME)} ms.`,
     holds:
-      most(tree, COST) < least(mongering, COST) &&
-      tree.every((each) => each[`${TIME}_high`] - least(alike(slow, each), `${TIME}_low`) < 0),
+      maxOf(tree, COST) < minOf(mongering, COST) &&
+      tree.every((each) => each[`${TIME}_high`] - minOf(withSameTopology(slow, each), `${TIME}_low`) < 0),
   };
 }
 
@@ -62,16 +62,16 @@ function losses(select) {
       `**Packet loss slows trees more than mongering** in every topology. With 20% loss, the last delivery takes ${range(tree, TIME)} ms with trees. With a mongering ` +
       `fan-out of 4, it takes ${range(four, TIME)} ms. Mongering sends redundant copies, whereas a tree must detect a loss and request the message again. Trees still send the fewest datagrams, ${range(tree, COST)} compared with ${range(four, COST)}.`,
     holds:
-      tree.every((each, at) => alike(four, each).every((other) => slowedTree[at] > slowedFour[four.indexOf(other)])) &&
-      tree.every((each) => each[TIME] > most(alike(four, each), TIME)) &&
-      most(tree, COST) < least(four, COST),
+      tree.every((each, at) => withSameTopology(four, each).every((other) => slowedTree[at] > slowedFour[four.indexOf(other)])) &&
+      tree.every((each) => each[TIME] > maxOf(withSameTopology(four, each), TIME)) &&
+      maxOf(tree, COST) < minOf(four, COST),
   };
 }
 
 function hubs(select) {
   const [even, hubs] = ['regular:4', 'preferential:2'].map((topology) => select({ topology, loss: '0.2' }));
   const slower = hubs.filter(
-    (each) => Number(each[TIME]) > Number(even.find((other) => isSameWay(each, other))[TIME]),
+    (each) => Number(each[TIME]) > Number(even.find((other) => isSameConfiguration(each, other))[TIME]),
   ).length;
   return {
     text:
@@ -82,25 +82,25 @@ function hubs(select) {
 }
 
 /** Returns the combinations that have the same topology as the given row. */
-const alike = (combinations, { topology }) => combinations.filter((each) => each.topology === topology);
-const isSameWay = (one, other) => ['strategy', 'fanOut', 'coin'].every((column) => one[column] === other[column]);
+const withSameTopology = (combinations, { topology }) => combinations.filter((each) => each.topology === topology);
+const isSameConfiguration = (one, other) => ['strategy', 'fanOut', 'coin'].every((column) => one[column] === other[column]);
 
 const valuesOf = (combinations, column) => combinations.map((each) => Number(each[column]));
-const least = (combinations, column) => Math.min(...valuesOf(combinations, column));
-const most = (combinations, column) => Math.max(...valuesOf(combinations, column));
+const minOf = (combinations, column) => Math.min(...valuesOf(combinations, column));
+const maxOf = (combinations, column) => Math.max(...valuesOf(combinations, column));
 
 /** Formats the range of a column's values, for example `2.5 to 2.7`. */
 function range(combinations, column) {
   const format = (value) => (value >= 100 ? Math.round(value).toLocaleString('en-GB') : value.toFixed(1));
-  return [...new Set([least(combinations, column), most(combinations, column)].map(format))].join(' to ');
+  return [...new Set([minOf(combinations, column), maxOf(combinations, column)].map(format))].join(' to ');
 }
 
 /** Divides the `column` value of each row in `rows` by that of the row at the same index in `baselines`. */
-function ratios(ones, others, column) {
-  return others.map((other, at) => other[column] / ones[at][column]);
+function ratios(baselines, rows, column) {
+  return rows.map((other, at) => other[column] / baselines[at][column]);
 }
 
-function percents(shares) {
-  const [low, high] = [Math.min(...shares), Math.max(...shares)].map((share) => Math.round(100 * share));
+function percents(fractions) {
+  const [low, high] = [Math.min(...fractions), Math.max(...fractions)].map((fraction) => Math.round(100 * fraction));
   return low === high ? `${low}%` : `${low} to ${high}%`;
 }

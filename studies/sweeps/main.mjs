@@ -8,7 +8,7 @@ import { parseArgs } from 'node:util';
 import { requireKnownNames, requirePositiveInteger } from '../../scripts/lib/arguments.mjs';
 import { drawFigure } from './figure.mjs';
 import { formatPage } from './page.mjs';
-import { formatProtocolsPage, playProtocols } from './protocols.mjs';
+import { formatProtocolsPage, runProtocols } from './protocols.mjs';
 import { drawProtocols } from './protocols-figure.mjs';
 
 process.chdir(fileURLToPath(new URL('../..', import.meta.url)));
@@ -31,7 +31,7 @@ if (isChosen('dissemination')) {
   write('dissemination', formatPage(combinations), drawFigure(combinations));
 }
 if (isChosen('protocols')) {
-  const measured = playProtocols(Number(values.runs));
+  const measured = runProtocols(Number(values.runs));
   write('protocols', formatProtocolsPage(measured), drawProtocols(measured));
 }
 

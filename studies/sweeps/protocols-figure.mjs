@@ -80,9 +80,9 @@ function drawSampling(sampling) {
  * This is a binomial distribution.
  */
 function inRandomGraph(degree) {
-  let share = (1 - 30 / 999) ** 999;
-  for (let each = 1; each <= degree; each++) share *= (((999 - each + 1) / each) * 30) / (999 - 30);
-  return share;
+  let fraction = (1 - 30 / 999) ** 999;
+  for (let each = 1; each <= degree; each++) fraction *= (((999 - each + 1) / each) * 30) / (999 - 30);
+  return fraction;
 }
 
 /** Returns a line for each series, and a legend. */

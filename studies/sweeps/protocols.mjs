@@ -20,12 +20,12 @@ const DEMERS = [
 const HYPARVIEW = { distance: 6.39, maxHops: 9 };
 
 /** For each crash percentage, the last digits of the names of the nodes that crash. Node n1 never crashes. */
-const CRASHED = { '50%': '02468', '80%': '02345689' };
+const CRASHED_NAME_SUFFIXES = { '50%': '02468', '80%': '02345689' };
 
 /** Runs all four protocols and returns the measurements. Throws if they deviate too far from the published results. */
-export function playProtocols(runs) {
+export function runProtocols(runs) {
   const pullBy = (k, cycle) => {
-    const played = play(
+    const reports = runNetwork(
       'pull.yaml',
       runs,
       `.k=${k}`,
@@ -34,34 +34,34 @@ export function playProtocols(runs) {
       `end=${40 * cycle}ms`,
       'assert=[]',
     );
-    return pullFigures(played, cycle);
+    return pullFigures(reports, cycle);
   };
-  const crash = (ends) => `timeline=[{ at: 0, crash: [${[...ends].map((end) => `'*${end}'`).join()}] }]`;
+  const crash = (suffixes) => `timeline=[{ at: 0, crash: [${[...suffixes].map((suffix) => `'*${suffix}'`).join()}] }]`;
   const samplings = { 'H = 0, S = 15': [0, 15], 'H = 15, S = 0': [15, 0], 'H = 0, S = 0': [0, 0] };
   const measured = {
     runs,
     pull: DEMERS.map((published) => ({ published, ...pullBy(published.k, 1_000) })),
     shortRounds: pullBy(1, 70),
-    crashes: Object.entries(CRASHED).map(([share, ends]) => [
-      share,
-      mean(play('hyparview.yaml', 5, crash(ends), 'assert=[]'), 'residue'),
+    crashes: Object.entries(CRASHED_NAME_SUFFIXES).map(([fraction, suffixes]) => [
+      fraction,
+      mean(runNetwork('hyparview.yaml', 5, crash(suffixes), 'assert=[]'), 'residue'),
     ]),
-    pushSum: play('push-sum.yaml', 5).map(({ customMetrics }) =>
+    pushSum: runNetwork('push-sum.yaml', 5).map(({ customMetrics }) =>
       customMetrics.estimate.curve.filter(({ ms }) => ms > 0 && ms % 1_000 === 0),
     ),
     sampling: Object.entries(samplings).map(([name, [healer, swapper]]) => {
-      const reports = play('peer-sampling.yaml', 3, `.healer=${healer}`, `.swapper=${swapper}`, 'end=100s');
+      const reports = runNetwork('peer-sampling.yaml', 3, `.healer=${healer}`, `.swapper=${swapper}`, 'end=100s');
       return { name, inDegrees: reports.flatMap(({ customMetrics }) => customMetrics.in_degree.values) };
     }),
-    hyparview: playLargeHyparview(),
+    hyparview: runLargeHyparview(),
   };
   check(measured);
   return measured;
 }
 
 /** Runs HyParView with the paper's 10,000 nodes, which takes a minute or more. */
-function playLargeHyparview() {
-  const [report] = play('hyparview.yaml', 1, 'nodes=10000', '.joining=100000', 'warmUp=110s', 'timeline=[]');
+function runLargeHyparview() {
+  const [report] = runNetwork('hyparview.yaml', 1, 'nodes=10000', '.joining=100000', 'warmUp=110s', 'timeline=[]');
   return { distance: report.meanDelay, maxHops: report.maxHops, inDegrees: report.customMetrics.in_degree.values };
 }
 
@@ -69,7 +69,7 @@ function playLargeHyparview() {
  * Runs a file from examples/networks with `--set` overrides and returns the reports. An override that starts with a
  * dot, for example `.k=2`, sets a strategy parameter.
  */
-function play(file, runs, ...changes) {
+function runNetwork(file, runs, ...changes) {
   mkdirSync('.cache/study', { recursive: true });
   const options = changes.flatMap((change) => ['--set', change.replace(/^\./, 'strategy.parameters.')]);
   const argv = [
@@ -114,7 +114,7 @@ export function varianceOf(values) {
 }
 
 function check({ pull, shortRounds, hyparview, crashes, pushSum, sampling }) {
-  const near = (value, published, share) => Math.abs(value / published - 1) < share;
+  const near = (value, published, fraction) => Math.abs(value / published - 1) < fraction;
   const [swapper, healer, neither] = sampling.map(({ inDegrees }) => varianceOf(inDegrees));
   const claims = {
     'pull matches the published traffic and times': pull.every(
@@ -132,9 +132,9 @@ function check({ pull, shortRounds, hyparview, crashes, pushSum, sampling }) {
     'push-sum halves the variance': near(factorOf(pushSum), 0.495, 0.03),
     'swapping balances in-degrees best': swapper < 30 && swapper < healer && healer < neither,
   };
-  const wrong = Object.keys(claims).filter((claim) => !claims[claim]);
-  if (wrong.length > 0)
-    throw new Error(`the results contradict these claims:\n${wrong.join('\n')}\n${JSON.stringify({ pull, shortRounds })}`);
+  const contradicted = Object.keys(claims).filter((claim) => !claims[claim]);
+  if (contradicted.length > 0)
+    throw new Error(`the results contradict these claims:\n${contradicted.join('\n')}\n${JSON.stringify({ pull, shortRounds })}`);
 }
 
 /** Returns the page as Markdown. */
@@ -164,7 +164,7 @@ const digits = (value, count = 2) => value.toFixed(count);
 function pullSection({ runs, pull, shortRounds }) {
   const rows = pull.map(({ published, residue, ...own }) => {
     const figures = ['traffic', 'mean', 'last'].map((name) => `${digits(own[name])} | ${digits(published[name])}`);
-    return `| ${published.k} | ${formatShare(residue, runs)} | ${published.residue} | ${figures.join(' | ')} |`;
+    return `| ${published.k} | ${formatResidue(residue, runs)} | ${published.residue} | ${figures.join(' | ')} |`;
   });
   return `## Pull with feedback and a counter
 
@@ -190,10 +190,10 @@ ${digits(pull[0].traffic)} with 1,000 ms cycles.
 
 function hyparviewSection({ hyparview, crashes }) {
   const { distance, maxHops, inDegrees } = hyparview;
-  const shareOfFive = inDegrees.filter((degree) => degree === 5).length / inDegrees.length;
+  const fractionOfFive = inDegrees.filter((degree) => degree === 5).length / inDegrees.length;
   const missing = crashes.map(
-    ([share, residue]) =>
-      `| nodes that miss a message, 10 cycles after ${share} of 1,000 have crashed | ${digits(100 * residue)}% | almost none (stated in the text) |`,
+    ([fraction, residue]) =>
+      `| nodes that miss a message, 10 cycles after ${fraction} of 1,000 have crashed | ${digits(100 * residue)}% | almost none (stated in the text) |`,
   );
   return `## HyParView
 
@@ -204,7 +204,7 @@ cycles.
 
 | | measured | published |
 | --- | --: | --: |
-| nodes that are in five active views | ${digits(100 * shareOfFive, 1)}% | nearly all (stated in the text) |
+| nodes that are in five active views | ${digits(100 * fractionOfFive, 1)}% | nearly all (stated in the text) |
 | mean distance to another node, in hops | ${digits(distance)} | ${HYPARVIEW.distance} (table 1) |
 | hops to the last delivery | ${maxHops} | ${digits(HYPARVIEW.maxHops, 1)} (table 1) |
 ${missing.join('\n')}
@@ -241,6 +241,6 @@ ${rows.join('\n')}
 }
 
 /** Formats a residue measured with 1,000 nodes. A residue of 0 is shown as an upper bound for the number of runs. */
-function formatShare(share, runs) {
-  return share === 0 ? `< ${(1 / (1_000 * runs)).toPrecision(1)}` : share.toPrecision(2);
+function formatResidue(fraction, runs) {
+  return fraction === 0 ? `< ${(1 / (1_000 * runs)).toPrecision(1)}` : fraction.toPrecision(2);
 }

@@ -2,7 +2,7 @@
 // its figure, and fails if the results for the default coin are out of tolerance.
 
 import { mkdirSync, writeFileSync } from 'node:fs';
-import { figure } from './figure.js';
+import { drawFigure } from './figure.js';
 import { meanOf, simulateMongering } from './mongering.js';
 import { coinOf, DEMERS } from './published.js';
 import { agreesWithTheory, formatPage, type Row } from './table.js';
@@ -25,7 +25,7 @@ mkdirSync('docs/media', { recursive: true });
 writeFileSync('docs/theory.md', formatPage(rows, { nodes: NODES, seeds: SEEDS }));
 writeFileSync(
   'docs/media/theory.svg',
-  figure(rows, `One rumor, mongering alone, ${NODES.toLocaleString('en-GB')} nodes`),
+  drawFigure(rows, `One rumor, mongering alone, ${NODES.toLocaleString('en-GB')} nodes`),
 );
 console.log('docs/theory.md, docs/media/theory.svg');
 process.exit(agreesWithTheory(rows) ? 0 : 1);

@@ -10,9 +10,9 @@ import { ROOT } from '../../test/architecture/sources.js';
 import { openSimulator } from '../../test/support/simulator.js';
 
 /** Duration of one round of the example strategies. */
-const ROUND = 1_000;
+const ROUND_MS = 1_000;
 
-export interface SpreadInRounds {
+export interface RoundBasedResult {
   /** Fraction of nodes that never received the rumor. */
   readonly residue: number;
   /** Number of rumor transmissions per node. */
@@ -22,7 +22,7 @@ export interface SpreadInRounds {
 }
 
 /** Loads a strategy from examples/strategies, for example `counter.ts?k=2`. Errors in the strategy are rethrown. */
-export function exampleStrategy(reference: string): Promise<DisseminationFactory> {
+export function loadExampleStrategy(reference: string): Promise<DisseminationFactory> {
   return loadStrategy(join(ROOT, 'examples/strategies', reference), (failure) => {
     throw failure;
   });
@@ -32,12 +32,12 @@ export function exampleStrategy(reference: string): Promise<DisseminationFactory
  * Spreads one rumor in a lossless complete graph, without anti-entropy. Links have a delay of 10 ms, so replies arrive
  * within the same round. The simulation ends after `quietRounds` rounds without a new delivery.
  */
-export function spreadInRounds(
+export function simulateRounds(
   strategy: DisseminationFactory,
   nodes: number,
   seed: number,
   quietRounds: number,
-): SpreadInRounds {
+): RoundBasedResult {
   const simulator = openSimulator({
     links: new CompleteGraph(nodes),
     seed,
@@ -45,11 +45,11 @@ export function spreadInRounds(
     strategyFactory: strategy,
     linkRule: () => 10,
   });
-  simulator.run(ROUND / 2);
+  simulator.run(ROUND_MS / 2);
   simulator.publish(new Random(seed).below(nodes), 'rumor');
   let [accepted, last] = [1, 0];
   for (let round = 1; round <= last + quietRounds; round++) {
-    simulator.run(ROUND);
+    simulator.run(ROUND_MS);
     if (simulator.accepted > accepted) last = round;
     accepted = simulator.accepted;
   }

@@ -1,7 +1,7 @@
 // Generates docs/theory.md from the measurements of rumor mongering.
 
 import type { Mean } from './mongering.js';
-import { COURSE, DEMERS } from './published.js';
+import { DEFAULT_COIN_EXPECTED, DEMERS } from './published.js';
 
 export interface Row {
   readonly k: number;
@@ -16,10 +16,10 @@ interface MeasurementConditions {
 
 /** Returns whether the residue and the traffic for the default coin (k = 2) are within their tolerances. */
 export function agreesWithTheory(rows: readonly Row[]): boolean {
-  const course = rows.find(({ k }) => k === 2);
-  if (course === undefined) return false;
-  const isResidue = Math.abs(course.residue.mean - COURSE.residue) <= COURSE.residueError;
-  return isResidue && Math.abs(course.traffic.mean - COURSE.traffic) <= COURSE.trafficError;
+  const defaultCoin = rows.find(({ k }) => k === 2);
+  if (defaultCoin === undefined) return false;
+  const isResidueClose = Math.abs(defaultCoin.residue.mean - DEFAULT_COIN_EXPECTED.residue) <= DEFAULT_COIN_EXPECTED.residueError;
+  return isResidueClose && Math.abs(defaultCoin.traffic.mean - DEFAULT_COIN_EXPECTED.traffic) <= DEFAULT_COIN_EXPECTED.trafficError;
 }
 
 /** Returns the contents of docs/theory.md. */
@@ -44,7 +44,7 @@ the figure shows as a dashed line.
 
 ![Residue against rumors per node](media/theory.svg)
 
-For k = 2, the expected residue is ${COURSE.residue} ± ${COURSE.residueError}, with ${COURSE.traffic} ± ${COURSE.trafficError} rumors per node. The measurements ${agreesWithTheory(rows) ? 'agree' : '**do not agree**'}.
+For k = 2, the expected residue is ${DEFAULT_COIN_EXPECTED.residue} ± ${DEFAULT_COIN_EXPECTED.residueError}, with ${DEFAULT_COIN_EXPECTED.traffic} ± ${DEFAULT_COIN_EXPECTED.trafficError} rumors per node. The measurements ${agreesWithTheory(rows) ? 'agree' : '**do not agree**'}.
 `;
 }
 

@@ -41,11 +41,11 @@ function runVitest(files: Readonly<Record<string, string>>, env: NodeJS.ProcessE
   mkdirSync(join(directory, 'bin'));
   symlinkSync(process.execPath, join(directory, 'bin/node'));
   const script = `
-    import { conclude } from './scripts/check/outcomes.mjs';
+    import { printSummary } from './scripts/check/outcomes.mjs';
     import { drawRunSeed } from './scripts/check/retry.mjs';
     import { runTests } from './scripts/check/vitest.mjs';
     drawRunSeed();
-    process.exitCode = conclude(await runTests(['unit', 'e2e'])).status;`;
+    process.exitCode = printSummary(await runTests(['unit', 'e2e'])).status;`;
   return runScript(script, { PATH: join(directory, 'bin'), NO_COLOR: '1', PEERSTER_BUILT: '1', ...env });
 }
 
@@ -125,9 +125,9 @@ func TestSeedDependent(t *testing.T) { if isFirstAttempt(t) || *seed == 33 { t.F
 test('a Go test is retried with the seed of its first attempt', requires('go'), () => {
   writeFiles({ 'go.mod': 'module sample\n', 'sample_test.go': GO_TESTS });
   const script = `
-    import { conclude } from '${ROOT}scripts/check/outcomes.mjs';
+    import { printSummary } from '${ROOT}scripts/check/outcomes.mjs';
     import { testGoModule } from '${ROOT}scripts/clients/go.mjs';
-    conclude(await testGoModule('.', ['-vet=off']));`;
+    printSummary(await testGoModule('.', ['-vet=off']));`;
   const { lines, labeled } = runScript(script, process.env);
   expect(labeled('FLAKY')).toEqual([expect.stringContaining('TestFlaky')]);
   expect(labeled('FAIL')).toEqual([expect.stringContaining('TestSeedDependent')]);
@@ -149,9 +149,9 @@ test('a flaky Go test does not hide a package that fails to build, panics or exi
       func TestNeverReached(t *testing.T) { t.Fatal("broken") }`),
   });
   const script = `
-    import { conclude } from '${ROOT}scripts/check/outcomes.mjs';
+    import { printSummary } from '${ROOT}scripts/check/outcomes.mjs';
     import { testGoModule } from '${ROOT}scripts/clients/go.mjs';
-    process.exitCode = conclude(await testGoModule('.', ['-vet=off'])).status;`;
+    process.exitCode = printSummary(await testGoModule('.', ['-vet=off'])).status;`;
   const { status, labeled } = runScript(script, process.env);
   expect(labeled('FAIL ').toSorted()).toEqual([
     'FAIL  go package sample/broken: build failed',
@@ -163,10 +163,10 @@ test('a flaky Go test does not hide a package that fails to build, panics or exi
 
 test('a runner that fails during the retry fails the run although the retried test passes', () => {
   const script = `
-    import { conclude } from '${ROOT}scripts/check/outcomes.mjs';
+    import { printSummary } from '${ROOT}scripts/check/outcomes.mjs';
     import { runWithRetry } from '${ROOT}scripts/check/retry.mjs';
     const retried = [{ name: 'sample', status: 'passed' }, { name: 'runner', status: 'failed' }];
-    conclude(await runWithRetry(async () => [{ name: 'sample', status: 'failed' }], async () => retried));`;
+    printSummary(await runWithRetry(async () => [{ name: 'sample', status: 'failed' }], async () => retried));`;
   expect(runScript(script, {}).lines.at(-1)).toBe('1 passed, 1 failed');
 });
 

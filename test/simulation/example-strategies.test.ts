@@ -8,7 +8,7 @@ import { settings } from '../../src/core/protocol/settings.js';
 import { runToCompletion } from '../../src/testbed/scenario/topology/incremental.js';
 import { regular } from '../../src/testbed/scenario/topology/random-graphs.js';
 import { meanOf } from '../../studies/theory/mongering.js';
-import { exampleStrategy, type SpreadInRounds, spreadInRounds } from '../../studies/theory/own-strategies.js';
+import { loadExampleStrategy, type RoundBasedResult, simulateRounds } from '../../studies/theory/own-strategies.js';
 import { DEMERS_COUNTER, pushPullRounds } from '../../studies/theory/published.js';
 import { ROOT } from '../architecture/sources.js';
 import { runCommand } from '../support/run-command.js';
@@ -16,15 +16,15 @@ import { openSimulator, type Simulator } from '../support/simulator.js';
 import { inThoroughMode } from '../support/thorough.js';
 
 /** Runs a strategy with seeds 1 to `seeds` and returns the mean of each metric. */
-function meansOf(strategy: DisseminationFactory, nodes: number, seeds: number, quietRounds: number): SpreadInRounds {
-  const runs = Array.from({ length: seeds }, (_, index) => spreadInRounds(strategy, nodes, index + 1, quietRounds));
-  const of = (name: keyof SpreadInRounds): number => meanOf(runs.map((run) => run[name])).mean;
+function meansOf(strategy: DisseminationFactory, nodes: number, seeds: number, quietRounds: number): RoundBasedResult {
+  const runs = Array.from({ length: seeds }, (_, index) => simulateRounds(strategy, nodes, index + 1, quietRounds));
+  const of = (name: keyof RoundBasedResult): number => meanOf(runs.map((run) => run[name])).mean;
   return { residue: of('residue'), traffic: of('traffic'), last: of('last') };
 }
 
 describe('push-pull', () => {
   test('push-pull reaches all nodes within one round of the predicted log3 n + log2 ln n rounds', async () => {
-    const { residue, last } = meansOf(await exampleStrategy('push-pull.ts'), 100, 5, 3);
+    const { residue, last } = meansOf(await loadExampleStrategy('push-pull.ts'), 100, 5, 3);
     expect(residue).toBe(0);
     expect(Math.abs(last - pushPullRounds(100))).toBeLessThan(1);
   });
@@ -35,7 +35,7 @@ inThoroughMode(() =>
   test.each(DEMERS_COUNTER.slice(1, 2))(
     'the feedback and counter strategy with k = $k reproduces the residue, traffic and delay in table 1 of Demers et al.',
     async ({ k, ...published }) => {
-      const measured = meansOf(await exampleStrategy(`counter.ts?k=${k}`), 1_000, 5, 12);
+      const measured = meansOf(await loadExampleStrategy(`counter.ts?k=${k}`), 1_000, 5, 12);
       expect(Math.abs(measured.residue - published.residue)).toBeLessThan(0.01);
       expect(Math.abs(measured.traffic - published.traffic)).toBeLessThan(0.15);
       expect(Math.abs(measured.last - published.last)).toBeLessThan(1.5);
@@ -160,7 +160,7 @@ describe('the peer sampling service', () => {
 
 describe('Plumtree', () => {
   test('Plumtree sends no duplicates after the first rumor has built the tree', async () => {
-    const network = new PlumtreeNetwork(1_000, await exampleStrategy('plumtree.ts'));
+    const network = new PlumtreeNetwork(1_000, await loadExampleStrategy('plumtree.ts'));
     expect(
       network.publish().redundancy,
       'the first rumor is flooded over the other four links of each node',
@@ -169,7 +169,7 @@ describe('Plumtree', () => {
   });
 
   test('Plumtree repairs its tree without anti-entropy after 10% of the nodes crash', async () => {
-    const network = new PlumtreeNetwork(200, await exampleStrategy('plumtree.ts'));
+    const network = new PlumtreeNetwork(200, await loadExampleStrategy('plumtree.ts'));
     network.publish();
     for (let node = 1; node <= 20; node++) network.crash(node);
     expect(network.publish().reached).toBe(179);

@@ -12,19 +12,19 @@ import { encodeAnimatedPng } from './png.mjs';
 import { VIEWS } from './views.mjs';
 
 process.chdir(fileURLToPath(new URL('../../..', import.meta.url)));
-const wanted = process.argv.slice(2);
+const selected = process.argv.slice(2);
 requireKnownNames(
   'VIEW',
-  wanted,
+  selected,
   VIEWS.map(({ name }) => name),
 );
 mkdirSync('docs/media', { recursive: true });
 const browser = await launchBrowser();
 try {
-  for (const view of VIEWS.filter(({ name }) => wanted.length === 0 || wanted.includes(name)))
+  for (const view of VIEWS.filter(({ name }) => selected.length === 0 || selected.includes(name)))
     for (const colorScheme of ['light', 'dark']) {
       const path = `docs/media/page-${view.name}-${colorScheme}.png`;
-      const picture = await film(view, colorScheme);
+      const picture = await recordView(view, colorScheme);
       writeFileSync(path, picture);
       console.log(`${path}: ${Math.ceil(picture.length / 1_000)} kB`);
     }
@@ -33,7 +33,7 @@ try {
 }
 
 /** Runs a view's script against a new network server and returns the animated PNG. */
-async function film({ size, play }, colorScheme) {
+async function recordView({ size, script }, colorScheme) {
   const server = spawn(process.execPath, ['dist/peerster.cjs', 'network', 'serve', '--port=0', '--ready'], {
     stdio: ['ignore', 'pipe', 'inherit'],
   });
@@ -43,11 +43,11 @@ async function film({ size, play }, colorScheme) {
     const page = await browser.newPage({ viewport: size, colorScheme });
     const pictures = [];
     const delays = [];
-    const shoot = async (delay) => {
+    const capture = async (delay) => {
       pictures.push(await page.screenshot());
       delays.push(delay);
     };
-    await play({ page, url, shoot, api: (...call) => request(url, ...call) });
+    await script({ page, url, capture, api: (...call) => request(url, ...call) });
     await page.close();
     return encodeAnimatedPng(pictures, delays);
   } finally {

@@ -1,9 +1,9 @@
 // Browser scripts for the screenshots of the web UI.
 
 /** Time between frames of an animation. Each frame is displayed for twice this time. */
-const MOVING = 100;
+const FRAME_INTERVAL_MS = 100;
 /** Display time of a final frame that has text to read. */
-const READING = 2_500;
+const READING_TIME_MS = 2_500;
 
 const LAYOUT_SETTLE_MS = 2_000;
 
@@ -18,7 +18,7 @@ export const VIEWS = [
     name: 'network',
     size: SIZE,
     /** A rumor spreads in one half of a partitioned network, and reaches the other half when the partition heals. */
-    async play({ page, api, url, shoot }) {
+    async script({ page, api, url, capture }) {
       const network = 'net1';
       const links = { delay: { uniform: { min: '0.1s', max: '0.2s' } } };
       const topology = { name: 'clusters:2', nodes: 24 };
@@ -35,35 +35,35 @@ export const VIEWS = [
       await page.getByRole('button', { name: 'n3', exact: true }).press('Enter');
       await page.getByRole('button', { name: 'n3', exact: true }).blur();
       await page.getByText(/^Delivered \(([4-9]|1\d) of 24\)/).waitFor();
-      await film(page, shoot, 20);
+      await captureFrames(page, capture, 20);
       await api('NetworkService/HealFaults', { network });
-      await film(page, shoot, 35);
-      await shoot(READING);
+      await captureFrames(page, capture, 35);
+      await capture(READING_TIME_MS);
     },
   },
   {
     name: 'lesson',
     size: SIZE,
     /** Answers the questions of the lesson on partitions. */
-    async play({ page, url, shoot }) {
+    async script({ page, url, capture }) {
       await page.goto(`${url}#/lesson-cut-1`);
       const answer = page.getByRole('button', { name: 'Only the west' });
       await answer.waitFor();
       await waitForGraph(page);
-      await film(page, shoot, 3);
+      await captureFrames(page, capture, 3);
       await answer.click();
-      await film(page, shoot, 12);
+      await captureFrames(page, capture, 12);
       await page.getByRole('button', { name: 'Yes' }).click();
-      await film(page, shoot, 25);
+      await captureFrames(page, capture, 25);
       await page.getByText('Your answer: Yes').waitFor();
-      await shoot(READING);
+      await capture(READING_TIME_MS);
     },
   },
   {
     name: 'node',
     size: SIZE,
     /** Nodes exchange messages, and then one node searches for a file and downloads it. */
-    async play({ page, api, url, shoot }) {
+    async script({ page, api, url, capture }) {
       const names = ['ann', 'bob', 'eve'];
       await api('NetworkService/CreateNetwork', {
         name: 'friends',
@@ -72,29 +72,29 @@ export const VIEWS = [
         names,
       });
       await api('NetworkService/SetSpeed', { network: 'friends', speed: 5 });
-      const speak = (node, message) =>
+      const sendFrom = (node, message) =>
         api('NodeService/SendMessage', message, { 'peerster-network': 'friends', 'peerster-node': node });
       await fetch(`${url}files/minutes.txt?network=friends&node=bob`, {
         method: 'PUT',
         body: 'Meeting minutes.\n'.repeat(500),
       });
       await page.goto(`${url}#/friends/ann`);
-      await speak('eve', { text: 'The meeting is at noon.' });
+      await sendFrom('eve', { text: 'The meeting is at noon.' });
       await page.locator('.message', { hasText: 'The meeting is at noon.' }).waitFor();
-      await shoot(1_500);
+      await capture(1_500);
       await page.getByLabel('Message to everyone').fill('Who has the minutes from the last meeting?');
-      await shoot(1_000);
+      await capture(1_000);
       await page.keyboard.press('Enter');
       await page.locator('.message', { hasText: 'Who has the minutes' }).waitFor();
-      await speak('bob', { text: 'I do. Search for them.' });
+      await sendFrom('bob', { text: 'I do. Search for them.' });
       await page.locator('.message', { hasText: 'I do. Search for them.' }).waitFor();
-      await shoot(1_500);
+      await capture(1_500);
       await page.getByLabel('Search for files on other nodes').fill('minutes');
       await page.getByRole('button', { name: 'Search' }).click();
       await page.getByRole('button', { name: 'Download' }).first().click();
-      await shoot(1_500);
+      await capture(1_500);
       await page.getByRole('link', { name: 'Save' }).waitFor();
-      await shoot(READING);
+      await capture(READING_TIME_MS);
     },
   },
 ];
@@ -105,9 +105,9 @@ async function waitForGraph(page) {
   await page.waitForTimeout(LAYOUT_SETTLE_MS);
 }
 
-async function film(page, shoot, frames) {
+async function captureFrames(page, capture, frames) {
   for (let frame = 0; frame < frames; frame++) {
-    await shoot(2 * MOVING);
-    await page.waitForTimeout(MOVING);
+    await capture(2 * FRAME_INTERVAL_MS);
+    await page.waitForTimeout(FRAME_INTERVAL_MS);
   }
 }

@@ -2,8 +2,8 @@
 import { cpSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { must } from '../../check/run.mjs';
-import { exampleOf, tryInEmptyDirectory } from './new-user.mjs';
+import { runOrThrow } from '../../check/run.mjs';
+import { readExample, runInEmptyDirectory } from './new-user.mjs';
 
 /** Import path prefix of the Go modules. */
 const REPOSITORY = 'github.com/peerster/peerster';
@@ -13,23 +13,23 @@ const README = 'clients/go/README.md';
 
 /** Writes the modules in the working tree to `directory` in GOPROXY layout, as if fetched from the release tags. */
 export async function packGo(directory, version) {
-  const aside = mkdtempSync(join(tmpdir(), 'peerster-module-'));
+  const tempDirectory = mkdtempSync(join(tmpdir(), 'peerster-module-'));
   try {
     const env = {
-      GOMODCACHE: join(aside, 'modules'),
+      GOMODCACHE: join(tempDirectory, 'modules'),
       GOFLAGS: '-modcacherw',
       GOPRIVATE: `${REPOSITORY}/*`,
       GIT_CONFIG_COUNT: '1',
-      GIT_CONFIG_KEY_0: `url.${await makeRepository(join(aside, 'repository'), version)}.insteadOf`,
+      GIT_CONFIG_KEY_0: `url.${await makeRepository(join(tempDirectory, 'repository'), version)}.insteadOf`,
       GIT_CONFIG_VALUE_0: `https://${REPOSITORY}`,
     };
-    await must('go', ['mod', 'download', ...released(version)], { cwd: aside, env });
-    cpSync(join(aside, 'modules/cache/download', REPOSITORY), join(directory, REPOSITORY), {
+    await runOrThrow('go', ['mod', 'download', ...released(version)], { cwd: tempDirectory, env });
+    cpSync(join(tempDirectory, 'modules/cache/download', REPOSITORY), join(directory, REPOSITORY), {
       recursive: true,
       filter: (path) => !path.endsWith('.lock'),
     });
   } finally {
-    rmSync(aside, { recursive: true, force: true });
+    rmSync(tempDirectory, { recursive: true, force: true });
   }
 }
 
@@ -37,7 +37,7 @@ export async function packGo(directory, version) {
 async function makeRepository(path, version) {
   const env = { GIT_DIR: path, GIT_WORK_TREE: process.cwd() };
   const git = (...argv) =>
-    must('git', ['-c', 'user.name=release', '-c', 'user.email=release@localhost', ...argv], { env });
+    runOrThrow('git', ['-c', 'user.name=release', '-c', 'user.email=release@localhost', ...argv], { env });
   await git('init', '--quiet');
   await git('add', 'LICENSE', ...GO_MODULES);
   await git('commit', '--quiet', '--message', version);
@@ -48,9 +48,9 @@ async function makeRepository(path, version) {
 /**
  * Fetches the modules that `packGo` wrote into an empty module, and runs the README example. Resolves to the outcomes.
  */
-export async function tryGoRelease(directory, version, env) {
+export async function testGoRelease(directory, version, env) {
   const cache = mkdtempSync(join(tmpdir(), 'peerster-modules-'));
-  const [known, proxy] = (await must('go', ['env', 'GOMODCACHE', 'GOPROXY'])).trim().split('\n');
+  const [known, proxy] = (await runOrThrow('go', ['env', 'GOMODCACHE', 'GOPROXY'])).trim().split('\n');
   const sources = {
     GOPROXY: `file://${directory},file://${known}/cache/download,${proxy}`,
     GONOSUMDB: `${REPOSITORY}/*`,
@@ -58,7 +58,7 @@ export async function tryGoRelease(directory, version, env) {
     GOFLAGS: '-modcacherw',
   };
   try {
-    return await tryGo('go: the released modules install', `go get ${released(version).join(' ')}\ngo test`, {
+    return await testGoExample('go: the released modules install', `go get ${released(version).join(' ')}\ngo test`, {
       ...env,
       ...sources,
     });
@@ -67,9 +67,9 @@ export async function tryGoRelease(directory, version, env) {
   }
 }
 
-function tryGo(name, commands, env) {
-  const files = { 'ring_test.go': exampleOf(README, 'go') };
-  return tryInEmptyDirectory(`${name} and the README example runs`, `go mod init ring\n${commands}`, { files, env });
+function testGoExample(name, commands, env) {
+  const files = { 'ring_test.go': readExample(README, 'go') };
+  return runInEmptyDirectory(`${name} and the README example runs`, `go mod init ring\n${commands}`, { files, env });
 }
 
 function released(version) {

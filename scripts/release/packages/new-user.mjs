@@ -2,24 +2,24 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { check } from '../../check/run.mjs';
+import { runCheck } from '../../check/run.mjs';
 
 /**
  * Runs a shell script in a temporary directory that contains only `files`. The script stops at the first failed
  * command. Resolves to the outcomes.
  */
-export async function tryInEmptyDirectory(name, commands, { files, env }) {
+export async function runInEmptyDirectory(name, commands, { files, env }) {
   const directory = mkdtempSync(join(tmpdir(), 'peerster-user-'));
   try {
     for (const [path, text] of Object.entries(files)) writeFileSync(join(directory, path), text);
-    return await check(name, 'sh', ['-ec', commands], { cwd: directory, env });
+    return await runCheck(name, 'sh', ['-ec', commands], { cwd: directory, env });
   } finally {
     rmSync(directory, { recursive: true, force: true });
   }
 }
 
 /** Returns the first code block in the given language from a Markdown file. */
-export function exampleOf(page, language) {
+export function readExample(page, language) {
   const example = new RegExp(`\`\`\`${language}\n(.*?)\`\`\``, 's').exec(readFileSync(page, 'utf8'));
   if (example === null) throw new Error(`${page} has no ${language} example`);
   return example[1];

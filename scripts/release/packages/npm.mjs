@@ -2,32 +2,32 @@
 import { join } from 'node:path';
 import { run } from '../../check/run.mjs';
 import { pruneDependencies } from '../prune-dependencies.mjs';
-import { exampleOf, tryInEmptyDirectory } from './new-user.mjs';
+import { readExample, runInEmptyDirectory } from './new-user.mjs';
 
 /** Packs the current build. Resolves to the path of the tarball and the paths of the files in it. */
 export async function packNpm(directory) {
-  const { status, out, said } = await run('npm', [
+  const { status, stdout, output } = await run('npm', [
     'pack',
     '--ignore-scripts',
     '--json',
     '--pack-destination',
     directory,
   ]);
-  if (status !== 0) throw new Error(`npm pack failed: ${said}`);
-  const [{ filename, files }] = JSON.parse(out);
+  if (status !== 0) throw new Error(`npm pack failed: ${output}`);
+  const [{ filename, files }] = JSON.parse(stdout);
   await pruneDependencies(join(directory, filename)); // --ignore-scripts skips postpack along with the build in prepack.
   return { path: join(directory, filename), paths: files.map(({ path }) => path) };
 }
 
 /** Installs the tarball in an empty directory and runs the client's README example. Resolves to the outcomes. */
-export function tryNpm(tarball, env) {
+export function testNpmPackage(tarball, env) {
   const commands = `
     npm init -y
     npm pkg set type=module
     npm install --no-audit --no-fund '${tarball}'
     node example.js`;
-  const files = { 'example.js': exampleOf('clients/typescript/README.md', 'ts') };
-  return tryInEmptyDirectory('npm: the package installs and the README example runs', commands, {
+  const files = { 'example.js': readExample('clients/typescript/README.md', 'ts') };
+  return runInEmptyDirectory('npm: the package installs and the README example runs', commands, {
     files,
     env,
   });

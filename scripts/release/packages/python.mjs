@@ -1,8 +1,8 @@
 // Builds and tests the Python package.
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { must } from '../../check/run.mjs';
-import { exampleOf, tryInEmptyDirectory } from './new-user.mjs';
+import { runOrThrow } from '../../check/run.mjs';
+import { readExample, runInEmptyDirectory } from './new-user.mjs';
 
 const SOURCES = 'clients/python';
 
@@ -16,20 +16,20 @@ export async function packPython(directory, bin) {
     if (file === undefined) throw new Error(`the Python build wrote no ${ending} file to ${directory}`);
     return file;
   };
-  await must(join(bin, 'python'), ['-m', 'hatchling', 'build', '-t', 'sdist', '-d', directory], { cwd: SOURCES });
+  await runOrThrow(join(bin, 'python'), ['-m', 'hatchling', 'build', '-t', 'sdist', '-d', directory], { cwd: SOURCES });
   const offline = ['--quiet', '--disable-pip-version-check', '--no-deps', '--no-build-isolation'];
-  await must(join(bin, 'pip'), ['wheel', ...offline, '--wheel-dir', directory, join(directory, find('.tar.gz'))]);
+  await runOrThrow(join(bin, 'pip'), ['wheel', ...offline, '--wheel-dir', directory, join(directory, find('.tar.gz'))]);
   return join(directory, find('.whl'));
 }
 
 /** Installs the wheel in a new virtual environment and runs the README example. Resolves to the outcomes. */
-export function tryPython(wheel, env) {
+export function testWheel(wheel, env) {
   const commands = `
     python3 -m venv env
     env/bin/pip install --quiet --disable-pip-version-check --no-compile '${wheel}'
     env/bin/python example.py`;
-  const files = { 'example.py': exampleOf(join(SOURCES, 'README.md'), 'python') };
-  return tryInEmptyDirectory('python: the wheel installs and the README example runs', commands, {
+  const files = { 'example.py': readExample(join(SOURCES, 'README.md'), 'python') };
+  return runInEmptyDirectory('python: the wheel installs and the README example runs', commands, {
     files,
     env,
   });

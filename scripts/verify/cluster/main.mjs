@@ -9,10 +9,10 @@ import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { conclude } from '../../check/outcomes.mjs';
+import { printSummary } from '../../check/outcomes.mjs';
 import { runWithRetry } from '../../check/retry.mjs';
-import { must } from '../../check/run.mjs';
-import { showStatement } from '../../check/statement.mjs';
+import { runOrThrow } from '../../check/run.mjs';
+import { runFunctionCheck } from '../../check/statement.mjs';
 import { requireKnownNames } from '../../lib/arguments.mjs';
 import { buildNodeImage, preparePodman } from '../containers/podman.mjs';
 import { validateManifests } from './kubernetes-schemas.mjs';
@@ -31,12 +31,12 @@ const directory = mkdtempSync(join(tmpdir(), 'peerster-cluster-'));
 const programs = join(directory, 'bin');
 const env = { PATH: `${programs}:${process.env.PATH}` };
 
-const STATEMENTS = {
+const CHECKS = {
   'Slurm runs the shards of a sweep, which merge into one table': async () => {
     for (const name of ['networks', 'scale']) cpSync(`examples/${name}`, join(directory, name), { recursive: true });
     const cwd = join(directory, 'scale');
-    await withSlurm((slurm) => must('sbatch', ['--wait', 'slurm.sh'], { cwd, env: { ...env, ...slurm } }));
-    await must('peerster', ['network', 'sweep', 'merge', 'results'], { cwd, env });
+    await withSlurm((slurm) => runOrThrow('sbatch', ['--wait', 'slurm.sh'], { cwd, env: { ...env, ...slurm } }));
+    await runOrThrow('peerster', ['network', 'sweep', 'merge', 'results'], { cwd, env });
     const rows = readFileSync(join(cwd, 'results/runs.csv'), 'utf8').trimEnd().split('\n').length - 1;
     assert.equal(rows, 9 * SWEEP_RUNS);
   },
@@ -50,13 +50,13 @@ const STATEMENTS = {
     for (const file of [...examples, join(directory, 'mixed.yaml')])
       for (const options of [[], ['--insecure'], ['--tls', join(directory, 'certificates')]]) {
         const to = join(directory, `rendered-${manifests.length}`);
-        await must('peerster', ['network', 'render', 'kubernetes', file, '--output-dir', to, ...options], { env });
+        await runOrThrow('peerster', ['network', 'render', 'kubernetes', file, '--output-dir', to, ...options], { env });
         manifests.push(join(to, 'kubernetes.yaml'));
       }
     await validateManifests(manifests);
   },
-  'ten nodes started by podman kube play pass a partition scenario': () => playOnContainers('podman'),
-  'ten nodes started by Compose pass a partition scenario': () => playOnContainers('compose'),
+  'ten nodes started by podman kube play pass a partition scenario': () => runOnContainers('podman'),
+  'ten nodes started by Compose pass a partition scenario': () => runOnContainers('compose'),
 };
 
 /** Runs per parameter combination. Overrides the 1,000 runs of the example. */
@@ -78,21 +78,21 @@ podman-compose "$@" && { [ "$1" != down ] || podman network rm --force "\${proje
 };
 
 /** Renders a ten-node network and runs the printed commands, which start the nodes, run the scenario and clean up. */
-async function playOnContainers(platform) {
+async function runOnContainers(platform) {
   await preparePodman();
   await buildNodeImage();
   const to = join(directory, platform);
   const argv = ['network', 'render', platform, resolve(TEN_NODES), '--output-dir', to, '--image', 'localhost/peerster'];
-  const commands = (await must('peerster', argv, { env })).trimEnd().split('\n');
+  const commands = (await runOrThrow('peerster', argv, { env })).trimEnd().split('\n');
   const [run, remove] = commands.splice(-2);
   try {
-    await must('sh', ['-ec', commands.join('\n')], { env });
+    await runOrThrow('sh', ['-ec', commands.join('\n')], { env });
     for (const [, port] of readFileSync(join(to, 'nodes.yaml'), 'utf8').matchAll(/127\.0\.0\.1:(\d+)/g))
       await awaitPort(port);
-    const report = await must('sh', ['-c', run], { env, cwd: to });
+    const report = await runOrThrow('sh', ['-c', run], { env, cwd: to });
     assert.match(report, /10 nodes, regular:4, attached[^]*outcome {2}PASS/);
   } finally {
-    await must('sh', ['-c', remove], { env, cwd: to });
+    await runOrThrow('sh', ['-c', remove], { env, cwd: to });
   }
 }
 
@@ -114,14 +114,14 @@ async function awaitPort(port) {
   throw new Error(`no node accepted a connection on port ${port} within two minutes`);
 }
 
-const words = process.argv.slice(2);
+const filters = process.argv.slice(2);
 process.once('exit', () => rmSync(directory, { recursive: true, force: true }));
-requireKnownNames('TEST_NAME_SUBSTRING', words, Object.keys(STATEMENTS), { matchSubstring: true });
+requireKnownNames('TEST_NAME_SUBSTRING', filters, Object.keys(CHECKS), { matchSubstring: true });
 mkdirSync(programs);
 for (const [name, text] of Object.entries(PROGRAMS))
   writeFileSync(join(programs, name), `#!/bin/sh\n${text}\n`, { mode: 0o755 });
 const outcomes = [];
-for (const [name, show] of Object.entries(STATEMENTS))
-  if (words.length === 0 || words.some((word) => name.includes(word)))
-    outcomes.push(...(await runWithRetry(async () => [await showStatement(name, show)])));
-process.exitCode = conclude(outcomes).status;
+for (const [name, body] of Object.entries(CHECKS))
+  if (filters.length === 0 || filters.some((filter) => name.includes(filter)))
+    outcomes.push(...(await runWithRetry(async () => [await runFunctionCheck(name, body)])));
+process.exitCode = printSummary(outcomes).status;

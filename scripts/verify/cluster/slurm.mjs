@@ -74,5 +74,5 @@ async function awaitSuccess(program, argv, env) {
     if (last.status === 0) return;
     await sleep(500);
   }
-  throw new Error(`${program} ${argv.join(' ')} did not succeed within 30 s: ${last.said}`);
+  throw new Error(`${program} ${argv.join(' ')} did not succeed within 30 s: ${last.output}`);
 }

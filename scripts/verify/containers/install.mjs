@@ -1,6 +1,6 @@
 // Installs missing tools from Debian's packages.
 import { spawnSync } from 'node:child_process';
-import { must } from '../../check/run.mjs';
+import { runOrThrow } from '../../check/run.mjs';
 
 /**
  * Installs the packages of any missing commands. Throws if that requires root access or apt-get is unavailable.
@@ -8,18 +8,18 @@ import { must } from '../../check/run.mjs';
  * @param packages The package name for each command.
  * @param extraPackages Packages to install as well if any command is missing.
  */
-export async function installMissing(packages, more = []) {
+export async function installMissing(packages, extraPackages = []) {
   const missing = Object.keys(packages).filter((command) => spawnSync(command, ['--help']).error !== undefined);
-  if (missing.length > 0) await install([...new Set(missing.map((command) => packages[command])), ...more]);
+  if (missing.length > 0) await install([...new Set(missing.map((command) => packages[command])), ...extraPackages]);
 }
 
 async function install(packages) {
   if (process.getuid?.() !== 0 || spawnSync('apt-get', ['--version']).error !== undefined)
     throw new Error(`missing packages: ${packages.join(', ')}; install them, or run this check as root on Debian`);
   console.log(`Installing ${packages.join(' ')} …`);
-  await must('apt-get', ['update', '--quiet']);
+  await runOrThrow('apt-get', ['update', '--quiet']);
   const env = { DEBIAN_FRONTEND: 'noninteractive' };
-  await must(
+  await runOrThrow(
     'apt-get',
     ['install', '--option=DPkg::Lock::Timeout=300', '--yes', '--quiet', '--no-install-recommends', ...packages],
     {

@@ -9,9 +9,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { conclude } from '../../check/outcomes.mjs';
-import { must, run } from '../../check/run.mjs';
-import { showStatement } from '../../check/statement.mjs';
+import { printSummary } from '../../check/outcomes.mjs';
+import { runOrThrow, run } from '../../check/run.mjs';
+import { runFunctionCheck } from '../../check/statement.mjs';
 import { installMissing } from './install.mjs';
 import { buildNodeImage, preparePodman } from './podman.mjs';
 
@@ -25,18 +25,18 @@ const NODES = [ALICE, BOB, CAROL];
 const tls = mkdtempSync(join(tmpdir(), 'peerster-tls-'));
 const backups = mkdtempSync(join(tmpdir(), 'peerster-backups-'));
 chownSync(backups, 65_534, 65_534);
-const podman = (...argv) => must('podman', argv);
+const podman = (...argv) => runOrThrow('podman', argv);
 const compose = (...argv) =>
-  must('podman-compose', ['--project-name', 'peerster', '--file', 'examples/containers/compose.yaml', ...argv]);
+  runOrThrow('podman-compose', ['--project-name', 'peerster', '--file', 'examples/containers/compose.yaml', ...argv]);
 const inspect = async ({ container }, format) => (await podman('inspect', '--format', format, container)).trim();
 /** Returns the environment variables that connect a `peerster` command on the host to a container's node. */
-const accessTo = ({ address }) => ({ PEERSTER_ADDRESS: address, PEERSTER_TLS: tls });
-const peerster = (node, ...argv) => must('node', ['dist/peerster.cjs', ...argv], { env: accessTo(node) });
+const clientEnv = ({ address }) => ({ PEERSTER_ADDRESS: address, PEERSTER_TLS: tls });
+const peerster = (node, ...argv) => runOrThrow('node', ['dist/peerster.cjs', ...argv], { env: clientEnv(node) });
 /** Runs a `peerster` command in a temporary container that mounts a node's data volume and the backups. */
-const besideNode = (volume, ...argv) =>
+const runWithVolume = (volume, ...argv) =>
   podman('run', '--rm', `--volume=${volume}:/data`, `--volume=${backups}:/backups`, 'localhost/peerster', ...argv);
 
-const STATEMENTS = {
+const CHECKS = {
   'the health check of each node succeeds': async () => {
     for (const node of NODES) await awaitHealth(node);
   },
@@ -56,18 +56,18 @@ const STATEMENTS = {
     );
   },
   'a node rejects clients without a certificate': async () => {
-    await assert.rejects(must('node', ['dist/peerster.cjs', 'send', '--address', ALICE.address, 'hello']));
+    await assert.rejects(runOrThrow('node', ['dist/peerster.cjs', 'send', '--address', ALICE.address, 'hello']));
   },
   'promtool reports no problems with the metrics': async () => {
     const input = await (await fetch(`${ALICE.metrics}/metrics`)).text();
     const { status, stdout, stderr } = spawnSync('promtool', ['check', 'metrics'], { input, encoding: 'utf8' });
-    assert.deepEqual({ status, said: stdout + stderr }, { status: 0, said: '' });
+    assert.deepEqual({ status, output: stdout + stderr }, { status: 0, output: '' });
   },
   'a watcher misses no messages when a lost volume is restored from a backup': async () => {
-    const reader = follow(ALICE);
+    const reader = watchMessages(ALICE);
     await peerster(ALICE, 'send', 'before the backup');
-    await besideNode('peerster_alice', 'log', 'backup', '/data', '/backups/monday');
-    await must('sha256sum', ['--check', 'SHA256SUMS'], { cwd: join(backups, 'monday') });
+    await runWithVolume('peerster_alice', 'log', 'backup', '/data', '/backups/monday');
+    await runOrThrow('sha256sum', ['--check', 'SHA256SUMS'], { cwd: join(backups, 'monday') });
     await peerster(ALICE, 'send', 'after the backup');
     await peerster(
       CAROL,
@@ -77,7 +77,7 @@ const STATEMENTS = {
     );
     await podman('rm', '--force', '--time=0', ALICE.container);
     await podman('volume', 'rm', 'peerster_alice');
-    await besideNode('peerster_alice', 'log', 'restore', '/backups/monday', '/data');
+    await runWithVolume('peerster_alice', 'log', 'restore', '/backups/monday', '/data');
     await compose('up', '--detach', '--no-build', 'alice');
     await awaitHealth(ALICE);
     assert.match(await peerster(ALICE, 'send', 'after the loss'), /rumor 4 of alice/);
@@ -108,7 +108,7 @@ try {
 await buildNodeImage(process.argv[2]);
 try {
   await compose('up', '--detach', '--no-build');
-  process.exitCode = conclude(await showStatements()).status;
+  process.exitCode = printSummary(await runChecks()).status;
 } finally {
   // podman-compose cannot remove a container that is restarting.
   await podman('rm', '--force', '--time=0', ...NODES.map(({ container }) => container));
@@ -123,10 +123,10 @@ try {
  * Runs the checks in order and resolves to the outcomes. Stops at the first failure, because each check depends on the
  * state that the previous check left.
  */
-async function showStatements() {
+async function runChecks() {
   const outcomes = [];
-  for (const [name, show] of Object.entries(STATEMENTS)) {
-    const outcome = await showStatement(name, show);
+  for (const [name, body] of Object.entries(CHECKS)) {
+    const outcome = await runFunctionCheck(name, body);
     outcomes.push(outcome);
     if (outcome.status === 'passed') continue;
     for (const { container } of NODES) console.log(`${container}:\n${await podman('logs', '--tail=20', container)}`);
@@ -136,9 +136,9 @@ async function showStatements() {
 }
 
 /** Watches a node's messages from the beginning, reconnecting across restarts. */
-function follow(node) {
+function watchMessages(node) {
   const reader = spawn('node', ['dist/peerster.cjs', 'watch', '--from-beginning', '--json'], {
-    env: { ...process.env, ...accessTo(node) },
+    env: { ...process.env, ...clientEnv(node) },
     stdio: ['ignore', 'pipe', 'ignore'],
   });
   const texts = new Set(); // A set, because some messages are delivered again after a restore.

@@ -2,7 +2,7 @@
 import { cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
-import { must } from '../../check/run.mjs';
+import { runOrThrow } from '../../check/run.mjs';
 import { installMissing } from './install.mjs';
 
 /** The Debian package that provides each command. */
@@ -39,12 +39,12 @@ async function makeBaseImage() {
   const image = 'localhost/node-from-scratch';
   const copy = (from, to) => cpSync(from, join(directory, to), { dereference: true });
   try {
-    const libraries = await must('ldd', [process.execPath, ...TOOLS]);
+    const libraries = await runOrThrow('ldd', [process.execPath, ...TOOLS]);
     for (const path of new Set(libraries.match(/\/\S+\.so\S*/g))) copy(path, path);
     for (const path of TOOLS) copy(path, path);
     copy(process.execPath, '/usr/local/bin/node');
-    await must('tar', ['--create', '--file', `${directory}.tar`, '--directory', directory, '.']);
-    await must('podman', ['import', '--change', 'ENV PATH=/usr/local/bin:/usr/bin', `${directory}.tar`, image]);
+    await runOrThrow('tar', ['--create', '--file', `${directory}.tar`, '--directory', directory, '.']);
+    await runOrThrow('podman', ['import', '--change', 'ENV PATH=/usr/local/bin:/usr/bin', `${directory}.tar`, image]);
     return image;
   } finally {
     for (const path of [directory, `${directory}.tar`]) rmSync(path, { recursive: true, force: true });
@@ -55,7 +55,7 @@ async function makeBaseImage() {
 export async function buildNodeImage(base) {
   const argument = `BASE=${base ?? (await makeBaseImage())}`;
   const file = 'examples/containers/Dockerfile';
-  await must('podman', [
+  await runOrThrow('podman', [
     'build',
     '--format',
     'docker',

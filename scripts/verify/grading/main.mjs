@@ -14,7 +14,7 @@ import { parseArgs } from 'node:util';
 import { zipSync } from 'fflate';
 import { requirePositiveInteger } from '../../lib/arguments.mjs';
 import { readGoNodeVariants } from '../go-node-variants.mjs';
-import { FORMS } from './submission-layouts.mjs';
+import { LAYOUTS } from './submission-layouts.mjs';
 
 const root = fileURLToPath(new URL('../../..', import.meta.url));
 const SOURCES = `${root}test/fixtures/go-node`;
@@ -29,27 +29,27 @@ const { values } = parseArgs({
 requirePositiveInteger('--students', values.students);
 
 /** Requirements of the EPFL course whose violations a network run or `peerster conform` detects reliably. */
-const JUDGED = ['G1', 'G2', 'G3', 'G5', 'G10', 'G13', 'G14', 'A1', 'W5'];
+const DETECTABLE_REQUIREMENTS = ['G1', 'G2', 'G3', 'G5', 'G10', 'G13', 'G14', 'A1', 'W5'];
 
-const WAYS = ['', ...readGoNodeVariants()];
+const VARIANTS = ['', ...readGoNodeVariants()];
 const FAULTS = [
   ...readFileSync(`${root}test/fixtures/mutants.ts`, 'utf8').matchAll(/^ {2}'([a-z0-9-]+)': '([A-Z]\d+)',$/gm),
-].flatMap(([, name, requirement]) => (JUDGED.includes(requirement) ? [name] : []));
+].flatMap(([, name, requirement]) => (DETECTABLE_REQUIREMENTS.includes(requirement) ? [name] : []));
 
 /** Time after which the first grading run is interrupted. */
-const STOPPED_AFTER = 4;
+const INTERRUPT_AFTER_MINUTES = 4;
 
 /** Returns the Go node's source files in the given layout, with `variant` or `fault` enabled by default. */
-function submissionFiles({ way = '', fault = '', form = 'plain' }) {
+function submissionFiles({ variant = '', fault = '', layout = 'plain' }) {
   const read = (name) => readFileSync(join(SOURCES, name), 'utf8');
   const files = readdirSync(SOURCES, { recursive: true, withFileTypes: true })
     .filter((entry) => entry.isFile() && entry.name !== 'go.mod')
     .map(({ parentPath, name }) => join(parentPath, name).slice(SOURCES.length + 1));
   const main = read('main.go')
     .replace('os.Getenv("GO_NODE_MUTANT")', `os.Getenv("GO_NODE_MUTANT")+"${fault}"`)
-    .replace('&variant, "variant", ""', `&variant, "variant", "${way}"`);
-  const formed = FORMS[form](Object.fromEntries(files.map((name) => [name, name === 'main.go' ? main : read(name)])));
-  return Object.fromEntries(Object.entries(formed).map(([name, text]) => [name, Buffer.from(text)]));
+    .replace('&variant, "variant", ""', `&variant, "variant", "${variant}"`);
+  const arranged = LAYOUTS[layout](Object.fromEntries(files.map((name) => [name, name === 'main.go' ? main : read(name)])));
+  return Object.fromEntries(Object.entries(arranged).map(([name, text]) => [name, Buffer.from(text)]));
 }
 
 /** @typedef {[name: string, files: Record<string, Buffer>]} Submission */
@@ -59,11 +59,11 @@ function submissionFiles({ way = '', fault = '', form = 'plain' }) {
  *
  * @returns {Submission}
  */
-function handInOfGo(student) {
-  const turn = student >> 1;
-  const [way, fault, form] = [WAYS, FAULTS, Object.keys(FORMS)].map((all) => all[turn % all.length]);
+function createGoSubmission(student) {
+  const index = student >> 1;
+  const [variant, fault, layout] = [VARIANTS, FAULTS, Object.keys(LAYOUTS)].map((all) => all[index % all.length]);
   return student % 2 === 0
-    ? [`correct ${[way, form].filter(Boolean).join(' ')}`, submissionFiles({ way, form })]
+    ? [`correct ${[variant, layout].filter(Boolean).join(' ')}`, submissionFiles({ variant, layout })]
     : [`faulty ${fault}`, submissionFiles({ fault })];
 }
 
@@ -72,7 +72,7 @@ function handInOfGo(student) {
  *
  * @returns {Submission}
  */
-function handInSince2021(student) {
+function create2021Submission(student) {
   const source = readFileSync(`${root}test/fixtures/json-node/main.mjs`, 'utf8');
   const faults = [...source.matchAll(/([a-z-]+): a r/g)].map(([, name]) => name);
   const fault = student % 5 === 3 ? faults[Math.floor(student / 5) % faults.length] : '';
@@ -87,9 +87,9 @@ function handInSince2021(student) {
 function writeClass() {
   rmSync(CLASS, { recursive: true, force: true });
   mkdirSync(CLASS, { recursive: true });
-  const handIn = values.profile === '2021' ? handInSince2021 : handInOfGo;
+  const createSubmission = values.profile === '2021' ? create2021Submission : createGoSubmission;
   const submissions = Array.from({ length: Number(values.students) }, (_, student) => {
-    const [name, files] = handIn(student);
+    const [name, files] = createSubmission(student);
     return [
       `${name.replaceAll('/', ' ')} ${student}_${1_000 + student}_assignsubmission_file_`,
       { 'Peerster.zip': zipSync({ Peerster: files }) },
@@ -116,14 +116,14 @@ function readGrades() {
 
 writeClass();
 const startedAt = performance.now();
-const stopped = await grade(STOPPED_AFTER);
+const stopped = await grade(INTERRUPT_AFTER_MINUTES);
 const status = await grade();
 const minutes = (performance.now() - startedAt) / 60_000;
 const grades = readGrades();
-const hasAll = (row) => Number(row.Grade) === 100;
-const unjust = grades.filter((row) => row.Grade === '' || row['Full name'].startsWith('correct') !== hasAll(row));
+const hasFullPoints = (row) => Number(row.Grade) === 100;
+const incorrect = grades.filter((row) => row.Grade === '' || row['Full name'].startsWith('correct') !== hasFullPoints(row));
 console.log(
-  `${grades.length} submissions in ${minutes.toFixed(1)} minutes, exit statuses ${stopped} and ${status}; ${grades.filter(hasAll).length} received full points; ${unjust.length} incorrect grades`,
+  `${grades.length} submissions in ${minutes.toFixed(1)} minutes, exit statuses ${stopped} and ${status}; ${grades.filter(hasFullPoints).length} received full points; ${incorrect.length} incorrect grades`,
 );
-for (const row of unjust) console.log(Object.values(row).join(' '));
-process.exitCode = unjust.length === 0 && grades.length === Number(values.students) ? 0 : 1;
+for (const row of incorrect) console.log(Object.values(row).join(' '));
+process.exitCode = incorrect.length === 0 && grades.length === Number(values.students) ? 0 : 1;

@@ -5,7 +5,7 @@
 const MODULE = 'module example.org/Peerster\n\ngo 1.21\n';
 
 /** Moves the node's files to the directory `node` and the client's files to the directory `client`. */
-function moved(files, node, client) {
+function moveFiles(files, node, client) {
   const pathOf = (path) => (path.startsWith('client/') ? path.replace('client', client) : `${node}/${path}`);
   return Object.fromEntries(Object.entries(files).map(([path, text]) => [pathOf(path), text]));
 }
@@ -43,7 +43,7 @@ function withClientPort(files) {
   return { ...files, 'client/main.go': client.replace('\t"os"\n', '\t"os"\n\t"time"\n') };
 }
 
-const BESIDE_ITSELF = `package main
+const CREATE_DIRECTORY_SOURCE = `package main
 
 import (
 	"os"
@@ -62,7 +62,7 @@ func init() {
 }
 `;
 
-const WEB_PAGE = `package main
+const WEB_SERVER_SOURCE = `package main
 
 import (
 	"log"
@@ -104,11 +104,11 @@ clean:
 
 const codec = 'github.com/dedis/protobuf';
 
-export const FORMS = {
+export const LAYOUTS = {
   plain: (files) => files,
   'in nested directories': (files) =>
-    moved(files, 'homework 1/Peerster-master', 'homework 1/Peerster-master/client'),
-  'with a cmd directory': (files) => ({ ...moved(files, 'cmd/peerster', 'cmd/client'), 'go.mod': MODULE }),
+    moveFiles(files, 'homework 1/Peerster-master', 'homework 1/Peerster-master/client'),
+  'with a cmd directory': (files) => ({ ...moveFiles(files, 'cmd/peerster', 'cmd/client'), 'go.mod': MODULE }),
   'with a FlagSet': withFlagSet,
   'with two modules': (files) => ({ ...files, 'go.mod': MODULE, 'client/go.mod': MODULE.replace('Peerster', 'client') }),
   vendored: (files) => ({
@@ -131,7 +131,7 @@ export const FORMS = {
     'about/about.go': 'package about\n\nconst Name = "Ann"\n',
     'about.go': 'package main\n\nimport "github.com/ann/Peerster/about"\n\nvar _ = about.Name\n',
   }),
-  'with files next to the executable': (files) => ({ ...files, 'directories.go': BESIDE_ITSELF }),
+  'with files next to the executable': (files) => ({ ...files, 'directories.go': CREATE_DIRECTORY_SOURCE }),
   'with a fixed client port': withClientPort,
-  'with a fixed web port': (files) => ({ ...files, 'web.go': WEB_PAGE }),
+  'with a fixed web port': (files) => ({ ...files, 'web.go': WEB_SERVER_SOURCE }),
 };

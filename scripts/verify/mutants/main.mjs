@@ -7,7 +7,7 @@
 import { mkdirSync, readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { MUTANTS } from '../../../test/mutants/mutants.mjs';
-import { makeEnvironment } from '../../clients/python.mjs';
+import { ensureVirtualEnv } from '../../clients/python.mjs';
 import { checkTool } from '../../lib/tools.mjs';
 import { testsOf } from './nearest-tests.mjs';
 import { runnerOf } from './runners.mjs';
@@ -19,7 +19,7 @@ const CONCURRENCY = 2;
  * Number of test files in the first batch and in each later batch. The nearest file catches most mutants. Larger
  * batches could exceed the timeout, which would count as catching the mutant.
  */
-const [FIRST, TOGETHER] = [1, 6];
+const [FIRST_BATCH_SIZE, BATCH_SIZE] = [1, 6];
 
 /** Runs the tests related to a mutant, nearest first. In the result, `caught` is the first failed test, if any. */
 async function testMutant(mutant) {
@@ -29,7 +29,7 @@ async function testMutant(mutant) {
   let caught;
   let problem;
   try {
-    for (let from = 0, to = FIRST; from < tests.length && caught === undefined; [from, to] = [to, to + TOGETHER])
+    for (let from = 0, to = FIRST_BATCH_SIZE; from < tests.length && caught === undefined; [from, to] = [to, to + BATCH_SIZE])
       caught = (await runTests(tests.slice(from, to), mutant)).find(({ status }) => status === 'failed');
   } catch (error) {
     problem = error.message;
@@ -76,27 +76,27 @@ function reportModules(verdicts, secondsOf) {
   }
 }
 
-function chooseMutants(asked) {
-  const unknown = asked.find((text) => !MUTANTS.some(({ name, module }) => text === name || text === module));
+function chooseMutants(names) {
+  const unknown = names.find((text) => !MUTANTS.some(({ name, module }) => text === name || text === module));
   if (unknown === undefined)
-    return MUTANTS.filter(({ name, module }) => asked.length === 0 || asked.includes(name) || asked.includes(module));
+    return MUTANTS.filter(({ name, module }) => names.length === 0 || names.includes(name) || names.includes(module));
   console.error(`unknown mutant or module "${unknown}": see the files in test/mutants`);
   return process.exit(2);
 }
 
 /** Removes the mutants whose language is not installed, and prepares the Python environment if it is needed. */
-async function leaveOutMissing(mutants) {
+async function skipMissingLanguages(mutants) {
   const [python, go] = [checkTool('python'), checkTool('go')];
-  for (const why of [python, go]) if (why !== undefined) console.log(`SKIP  mutants: ${why}`);
-  if (python === undefined && mutants.some(({ file }) => file.endsWith('.py'))) await makeEnvironment();
+  for (const skipReason of [python, go]) if (skipReason !== undefined) console.log(`SKIP  mutants: ${skipReason}`);
+  if (python === undefined && mutants.some(({ file }) => file.endsWith('.py'))) await ensureVirtualEnv();
   return mutants.filter(({ file }) => !(python && file.endsWith('.py')) && !(go && file.endsWith('.go')));
 }
 
 mkdirSync('.cache', { recursive: true });
-const left = await leaveOutMissing(chooseMutants(process.argv.slice(2)));
+const pending = await skipMissingLanguages(chooseMutants(process.argv.slice(2)));
 const verdicts = [];
 const work = async () => {
-  for (let mutant = left.shift(); mutant !== undefined; mutant = left.shift()) {
+  for (let mutant = pending.shift(); mutant !== undefined; mutant = pending.shift()) {
     const verdict = await testMutant(mutant);
     reportMutant(verdict);
     verdicts.push(verdict);

@@ -6,13 +6,13 @@ import { join } from 'node:path';
  * Tests that start processes or simulate whole networks. They are excluded because a mutant that only they catch
  * indicates a missing unit test.
  */
-const FAR = /^test\/(e2e|simulation|clients\/live)\//;
+const EXCLUDED_TESTS = /^test\/(e2e|simulation|clients\/live)\//;
 const IMPORT = /(?:from|import\(?) ?'(\.{1,2}\/[^']+)'/g;
 
 const walk = (directory) =>
   readdirSync(directory, { recursive: true, encoding: 'utf8' }).map((path) => join(directory, path));
 const isTest = (path) =>
-  /(\.test\.ts|^clients\/python\/tests\/test_.*\.py|^clients\/go\/.*_test\.go)$/.test(path) && !FAR.test(path);
+  /(\.test\.ts|^clients\/python\/tests\/test_.*\.py|^clients\/go\/.*_test\.go)$/.test(path) && !EXCLUDED_TESTS.test(path);
 const wordsOf = (path) => path.replace(/\.test\.|_test\.|^clients\/\w+\/|\.\w+$/g, '.').split(/[/._-]+/);
 
 let importers;
@@ -48,8 +48,8 @@ export function testsOf(file) {
     file.endsWith('.ts') || file.endsWith('.tsx')
       ? distancesTo(file)
       : new Map(walk(client(file)).map((path) => [path, 0]));
-  const strangeness = (path) => (distances.get(path) ?? 0) - 2 * wordsOf(path).filter((word) => words.has(word)).length;
-  return [...distances.keys()].filter(isTest).toSorted((a, b) => strangeness(a) - strangeness(b));
+  const rank = (path) => (distances.get(path) ?? 0) - 2 * wordsOf(path).filter((word) => words.has(word)).length;
+  return [...distances.keys()].filter(isTest).toSorted((a, b) => rank(a) - rank(b));
 }
 
 const client = (file) => file.split('/').slice(0, 2).join('/');

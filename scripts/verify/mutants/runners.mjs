@@ -9,24 +9,24 @@ import { applyMutant } from '../../../test/mutants/apply.mjs';
 import { run } from '../../check/run.mjs';
 import { readGoOutcomes } from '../../clients/go.mjs';
 import { readJunit } from '../../clients/junit.mjs';
-import { makeEnvironment, PYTEST } from '../../clients/python.mjs';
+import { ensureVirtualEnv, PYTEST_OPTIONS } from '../../clients/python.mjs';
 
 /** Maximum duration of one test run with a mutant. */
-const LIMIT_S = 240;
+const TIMEOUT_SECONDS = 240;
 /** Exit status of the `timeout` command if the time limit expires. */
-const OUT_OF_TIME = 124;
+const TIMEOUT_EXIT_STATUS = 124;
 
-const programHere = () => ({ PEERSTER_PROGRAM: resolve('dist/peerster.cjs') });
+const programEnv = () => ({ PEERSTER_PROGRAM: resolve('dist/peerster.cjs') });
 
-const runLimited = (argv, mutant, options) =>
-  mutant === undefined ? run(argv[0], argv.slice(1), options) : run('timeout', [`${LIMIT_S}`, ...argv], options);
+const runWithTimeout = (argv, mutant, options) =>
+  mutant === undefined ? run(argv[0], argv.slice(1), options) : run('timeout', [`${TIMEOUT_SECONDS}`, ...argv], options);
 
 /** Adds a failure if the run timed out before any test failed. Throws if the runner failed for another reason. */
-function withLimit(outcomes, { status, said }, [file]) {
+function addTimeoutFailure(outcomes, { status, output }, [file]) {
   if (status === 0 || outcomes.some((one) => one.status === 'failed')) return outcomes;
-  if (status !== OUT_OF_TIME)
-    throw new Error(`the tests could not be run (status ${status}): ${said.trim().slice(-1_000)}`);
-  return [...outcomes, { file, test: 'timeout', status: 'failed', seconds: LIMIT_S }];
+  if (status !== TIMEOUT_EXIT_STATUS)
+    throw new Error(`the tests could not be run (status ${status}): ${output.trim().slice(-1_000)}`);
+  return [...outcomes, { file, test: 'timeout', status: 'failed', seconds: TIMEOUT_SECONDS }];
 }
 
 async function runTypescript(files, mutant) {
@@ -42,7 +42,7 @@ async function runTypescript(files, mutant) {
     '--no-file-parallelism',
   ];
   const env = mutant === undefined ? {} : { PEERSTER_MUTANT: mutant.name };
-  const ended = await runLimited(
+  const result = await runWithTimeout(
     ['node_modules/.bin/vitest', 'run', ...options, ...(mutant ? ['--bail=1'] : []), ...files],
     mutant,
     {
@@ -59,14 +59,14 @@ async function runTypescript(files, mutant) {
       seconds: (one.duration ?? 0) / 1000,
     })),
   );
-  return withLimit(outcomes, ended, files);
+  return addTimeoutFailure(outcomes, result, files);
 }
 
 /** Runs pytest. A mutant is applied to a copy of the package, which PYTHONPATH puts ahead of the installed package. */
 async function runPython(files, mutant) {
-  const bin = await makeEnvironment();
+  const bin = await ensureVirtualEnv();
   const directory = resolve(`.cache/mutant-${mutant?.name ?? 'none'}`);
-  const env = programHere();
+  const env = programEnv();
   mkdirSync(directory, { recursive: true });
   if (mutant !== undefined) {
     cpSync('clients/python/src', directory, { recursive: true });
@@ -77,15 +77,15 @@ async function runPython(files, mutant) {
     env.PYTHONPATH = directory;
   }
   const report = resolve(directory, 'report.xml');
-  const options = [...PYTEST, `--junit-xml=${report}`, ...(mutant ? ['-x'] : [])];
+  const options = [...PYTEST_OPTIONS, `--junit-xml=${report}`, ...(mutant ? ['-x'] : [])];
   const paths = files.map((file) => relative('clients/python', file));
-  const ended = await runLimited([`${bin}/pytest`, ...options, ...paths], mutant, { cwd: 'clients/python', env });
+  const result = await runWithTimeout([`${bin}/pytest`, ...options, ...paths], mutant, { cwd: 'clients/python', env });
   const outcomes = readJunit(report).map(({ name, status, seconds }) => {
     const [path, test] = name.split('::');
     return { file: `clients/python/${path}`, test, status, seconds };
   });
   rmSync(directory, { recursive: true });
-  return withLimit(outcomes, ended, files);
+  return addTimeoutFailure(outcomes, result, files);
 }
 
 /** The Go modules, most specific path first. `go test` runs in one module at a time. */
@@ -120,15 +120,15 @@ async function runModule(module, files, mutant) {
     ...(mutant ? ['-failfast'] : []),
     ...packages,
   ];
-  const ended = await runLimited(argv, mutant, { cwd: module, env: programHere() });
-  for (const ending of ['go', 'json']) rmSync(`${overlay}.${ending}`, { force: true });
+  const result = await runWithTimeout(argv, mutant, { cwd: module, env: programEnv() });
+  for (const extension of ['go', 'json']) rmSync(`${overlay}.${extension}`, { force: true });
   const directories = [...new Set(files.map(dirname))];
   const sources = directories
     .flatMap((directory) => readdirSync(directory).map((name) => join(directory, name)))
     .filter((path) => path.endsWith('_test.go'));
   const fileOf = (test) => sources.find((path) => readFileSync(path, 'utf8').includes(`func ${test}(`));
-  const outcomes = readGoOutcomes(module, ended.out).map((one) => ({ ...one, file: fileOf(one.test) }));
-  return withLimit(outcomes, ended, files);
+  const outcomes = readGoOutcomes(module, result.stdout).map((one) => ({ ...one, file: fileOf(one.test) }));
+  return addTimeoutFailure(outcomes, result, files);
 }
 
 /** Returns the test runner for the language of a source file or test file. */
