@@ -26,9 +26,14 @@ process.env['PEERSTER_DEFAULT_SEED'] ||= '1';
 /** Matches all test files. Projects exclude the files that they do not run. */
 const ALL_TESTS = ['test/**/*.test.ts'];
 /** Simulations that take minutes and overlap with smaller tests. `make verify CHECK=extended` runs them. */
-const SLOW_SIMULATIONS = ['example-strategies', 'go-nodes', 'idle', 'no-false-violations', 'tree-faults', 'unicast'].map(
-  (name) => `test/simulation/**/${name}.test.ts`,
-);
+const SLOW_SIMULATIONS = [
+  'example-strategies',
+  'go-nodes',
+  'idle',
+  'no-false-violations',
+  'tree-faults',
+  'unicast',
+].map((name) => `test/simulation/**/${name}.test.ts`);
 const SUBPROCESS_TESTS = ['test/e2e/**', 'test/clients/live/**'];
 /** Slower in-process tests, which use sockets, certificates, disks or whole networks. */
 const NETWORK_TESTS = [

@@ -105,7 +105,10 @@ const opened = await Promise.all(NAMES.map((name, at) => open(name, ports[at] as
 const nodes = opened.map(({ node }) => node);
 const signatures = new ProtobufSignatureScheme(new Ed25519(generateKey()));
 const fuzzer = new PacketFuzzer(SEED, NAMES, fromHex((opened[0] as { file: string }).file) as Uint8Array, signatures);
-const [unvalidatedSenders, validatedSenders] = [await openSenders(UNVALIDATED_SENDERS, true), await openSenders(VALIDATED_SENDERS, false)];
+const [unvalidatedSenders, validatedSenders] = [
+  await openSenders(UNVALIDATED_SENDERS, true),
+  await openSenders(VALIDATED_SENDERS, false),
+];
 
 const report = (collectGarbage = false): Promise<Report[]> =>
   Promise.all(nodes.map((node) => node.call<Report>('report', { collectGarbage })));
@@ -213,7 +216,8 @@ for (let sent = 0; sent < DATAGRAMS; ) {
   const joining = timeJoin();
   for (const kind of UNVALIDATED_PEER_KINDS)
     await sendBatch(`unvalidated: ${kind}`, BATCH_SIZE, unvalidatedSenders, () => fuzzer.next(kind, true));
-  for (const kind of PACKET_KINDS) await sendBatch(`validated: ${kind}`, BATCH_SIZE, validatedSenders, () => fuzzer.next(kind, false));
+  for (const kind of PACKET_KINDS)
+    await sendBatch(`validated: ${kind}`, BATCH_SIZE, validatedSenders, () => fuzzer.next(kind, false));
   slowdowns.push((await joining) / baselineMs);
   sent += BATCH_SIZE * (UNVALIDATED_PEER_KINDS.length + PACKET_KINDS.length);
   memory.push(Math.max(...(await report(true)).map((node) => node.memory)) / 1e6);
@@ -257,7 +261,11 @@ const checks: readonly (readonly [label: string, value: number, limit: number])[
     Math.max(...[...costs].map(([label, cost]) => (label.startsWith('honest') ? 0 : relativeCost(cost)))),
     5,
   ],
-  ['median join time relative to the baseline', slowdowns.toSorted((a, b) => a - b)[slowdowns.length >> 1] as number, 2],
+  [
+    'median join time relative to the baseline',
+    slowdowns.toSorted((a, b) => a - b)[slowdowns.length >> 1] as number,
+    2,
+  ],
 ];
 for (const [label, value, limit] of checks)
   console.log(`${value <= limit ? 'ok  ' : 'FAIL'} ${label}: ${value.toFixed(2)} (limit ${limit})`);

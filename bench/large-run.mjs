@@ -2,7 +2,8 @@
 import { spawnSync } from 'node:child_process';
 
 /** A module, preloaded into the child process, that prints the process's resource usage on exit. */
-const USAGE_REPORTER = 'data:text/javascript,process.on("exit",()=>console.error(JSON.stringify(process.resourceUsage())))';
+const USAGE_REPORTER =
+  'data:text/javascript,process.on("exit",()=>console.error(JSON.stringify(process.resourceUsage())))';
 
 /**
  * Raises V8's heap limit. A million nodes nearly fill the default of 4 GB, and the process would then spend most of its

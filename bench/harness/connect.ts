@@ -1,6 +1,6 @@
 // Helpers for jobs that run one server process and one client process.
 
-import type { Metrics, Job } from './measurement.js';
+import type { Job, Metrics } from './measurement.js';
 import { type Worker, withWorkers } from './process.js';
 
 /** Name under which the client process stores its connection to a job's only server. */

@@ -88,5 +88,10 @@ export function ratioRow(
   name: string,
   [job, baseline]: readonly [job: string, baseline: string],
 ): Row {
-  return { id, description, unit: '×', value: (round) => readMetric(round, job, name) / readMetric(round, baseline, name) };
+  return {
+    id,
+    description,
+    unit: '×',
+    value: (round) => readMetric(round, job, name) / readMetric(round, baseline, name),
+  };
 }

@@ -40,7 +40,8 @@ export function writeJson(sections: readonly Section[]): string {
 export function writeDocs(sections: readonly Section[]): void {
   const text = readFileSync(DOCS_PATH, 'utf8');
   const [begin, end] = [text.indexOf(BEGIN) + BEGIN.length, text.indexOf(END)];
-  if (!text.includes(BEGIN) || end < begin) throw new Error(`${DOCS_PATH} must contain the markers ${BEGIN} and ${END}`);
+  if (!text.includes(BEGIN) || end < begin)
+    throw new Error(`${DOCS_PATH} must contain the markers ${BEGIN} and ${END}`);
   const tables = new Map(
     text
       .slice(begin, end)

@@ -1,9 +1,9 @@
 // Summarizes the rounds of a measurement and compares each median with its threshold.
 
 import { type Threshold, thresholdOf } from '../thresholds.js';
+import { type Distribution, distribution } from './distribution.js';
 import type { Measurement, Round, Row } from './measurement.js';
 import type { Rounds } from './rounds.js';
-import { type Distribution, distribution } from './spread.js';
 
 export interface RowResult extends Distribution {
   readonly id: string;

@@ -1,7 +1,7 @@
 // Runs the jobs of a measurement in rounds, and repeats jobs during which the kernel dropped datagrams.
 
 import { receiveBufferErrorCount } from '../../src/node/udp/udp-socket.js';
-import type { Metrics, Job, Measurement, Round } from './measurement.js';
+import type { Job, Measurement, Metrics, Round } from './measurement.js';
 
 /** Maximum number of times that a job runs in one round before its metrics are reported as invalid. */
 const MAX_ATTEMPTS = 5;

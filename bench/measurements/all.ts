@@ -10,7 +10,7 @@ import { memory } from './memory.js';
 import { million } from './million.js';
 import { minute } from './minute.js';
 import { page, pageMemory } from './page.js';
-import { persistence } from './saved.js';
+import { persistence } from './persistence.js';
 import { send } from './send.js';
 import { stalled } from './stalled.js';
 import { start } from './start.js';

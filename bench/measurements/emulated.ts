@@ -2,12 +2,12 @@
 
 import {
   interleave,
-  type Metrics,
-  metricRow,
+  interleavedRatioRow,
   type Job,
   type Measurement,
+  type Metrics,
+  metricRow,
   type Row,
-  interleavedRatioRow,
   ratioRow,
 } from '../harness/measurement.js';
 import { callOnce } from '../harness/process.js';
@@ -60,7 +60,8 @@ function rowsOf(mode: PacketMode, nodes: number): Row[] {
 
 export const emulated: Measurement = {
   name: 'emulated',
-  description: 'One rumor in an emulated random 8-regular graph. The baseline is a discrete-event loop without a protocol',
+  description:
+    'One rumor in an emulated random 8-regular graph. The baseline is a discrete-event loop without a protocol',
   repetitions: 3,
   jobs,
   rows: [
@@ -73,7 +74,7 @@ export const emulated: Measurement = {
     ...SIZES.flatMap((nodes) => (Object.keys(PACKET_MODES) as PacketMode[]).flatMap((mode) => rowsOf(mode, nodes))),
     interleavedRatioRow(
       'emulated.small.ratio',
-      "100 nodes, 10 messages, mongering, with setup and report: datagram rate ÷ baseline",
+      '100 nodes, 10 messages, mongering, with setup and report: datagram rate ÷ baseline',
       'eventsPerSecond',
       ['small', 'loop.100'],
     ),

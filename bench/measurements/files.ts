@@ -4,7 +4,7 @@ import { createCipheriv } from 'node:crypto';
 import { appendFileSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { DEFAULT_SETTINGS } from '../../src/core/protocol/settings.js';
-import { type Metrics, metricRow, type Measurement, type Row, ratioRow } from '../harness/measurement.js';
+import { type Measurement, type Metrics, metricRow, type Row, ratioRow } from '../harness/measurement.js';
 import { type Worker, withDirectory, withWorkers } from '../harness/process.js';
 
 const MiB = 1_048_576;
@@ -60,7 +60,8 @@ const bare = (relays: number) => (): Promise<Metrics> =>
       ({ port } = await start('bare-files').call<{ port: number }>('relay', { port }));
     const request = { port, chunks: CHUNKS, window: DEFAULT_SETTINGS.downloadWindow };
     const downloader = start('bare-files');
-    for (const name of WARM_UP_FILES) await downloader.call('fetch', { ...request, file: join(directory, `${name} copy`) });
+    for (const name of WARM_UP_FILES)
+      await downloader.call('fetch', { ...request, file: join(directory, `${name} copy`) });
     touchMemory(directory);
     const { seconds } = await downloader.call<DownloadResult>('fetch', { ...request, file: join(directory, 'copy') });
     return { rate: FILE_BYTES / 1e6 / seconds };
@@ -104,13 +105,16 @@ function rowsOf(route: string, description: string): Row[] {
   return [
     ratioRow(`files.${route}.ratio`, `${description}: throughput ÷ baseline`, 'rate', [job, baseline]),
     metricRow(`files.${route}.rate`, `${description}: throughput`, 'MB/s', [job, 'rate']),
-    metricRow(`files.${route}.first`, `${description}: throughput for a process's first file`, 'MB/s', [job, 'firstRate']),
-    metricRow(`files.bare-${route}.rate`, `${description}: baseline throughput`, 'MB/s', [baseline, 'rate']),
-    metricRow(`files.${route}.grown`, `${description}: downloader RSS growth after one file`, 'MB', [
+    metricRow(`files.${route}.first`, `${description}: throughput for a process's first file`, 'MB/s', [
       job,
-      'rssGrowth',
+      'firstRate',
     ]),
-    metricRow(`files.${route}.grown.in-all`, `${description}: downloader RSS growth after five files`, 'MB', [job, 'totalRssGrowth']),
+    metricRow(`files.bare-${route}.rate`, `${description}: baseline throughput`, 'MB/s', [baseline, 'rate']),
+    metricRow(`files.${route}.grown`, `${description}: downloader RSS growth after one file`, 'MB', [job, 'rssGrowth']),
+    metricRow(`files.${route}.grown.in-all`, `${description}: downloader RSS growth after five files`, 'MB', [
+      job,
+      'totalRssGrowth',
+    ]),
     metricRow(`files.${route}.wrong`, `${description}: corrupted files`, 'files', [job, 'corrupted']),
   ];
 }

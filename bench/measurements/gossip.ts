@@ -1,13 +1,13 @@
 // Measures gossip throughput among ten UDP nodes in one process against a minimal dgram loop.
 
 import {
-  type Metrics,
-  readMetric,
-  metricRow,
   type Job,
   type Measurement,
+  type Metrics,
+  metricRow,
   type Row,
   ratioRow,
+  readMetric,
 } from '../harness/measurement.js';
 import { callOnce } from '../harness/process.js';
 
@@ -16,7 +16,13 @@ const NETWORKS = {
   plain: { description: 'no extensions', extensions: 0, strategy: 'mongering' },
   extension: { description: 'extensions', extensions: 1, strategy: 'mongering' },
   signed: { description: 'signed', extensions: 1, signatures: 1, strategy: 'mongering' },
-  keys: { description: 'signed with -sign-key', extensions: 1, signatures: 1, hasPersistentKeys: true, strategy: 'mongering' },
+  keys: {
+    description: 'signed with -sign-key',
+    extensions: 1,
+    signatures: 1,
+    hasPersistentKeys: true,
+    strategy: 'mongering',
+  },
   tree: { description: 'tree', extensions: 1, strategy: 'tree' },
 } as const;
 type Network = keyof typeof NETWORKS;
@@ -68,13 +74,15 @@ function rowsOf(network: Network, { name, topology, origins, lines }: Scenario):
       id: `${id}.ratio`,
       description: `${description}: delivery rate ÷ baseline`,
       unit: '×',
-      value: (round) => readMetric(round, job, 'deliveriesPerSecond') / readMetric(round, `loop.${name}`, 'packetsPerSecond'),
+      value: (round) =>
+        readMetric(round, job, 'deliveriesPerSecond') / readMetric(round, `loop.${name}`, 'packetsPerSecond'),
     },
     {
       id: `${id}.first`,
       description: `${description}: first burst ÷ baseline`,
       unit: '×',
-      value: (round) => readMetric(round, job, 'firstPerSecond') / readMetric(round, `loop.${name}`, 'packetsPerSecond'),
+      value: (round) =>
+        readMetric(round, job, 'firstPerSecond') / readMetric(round, `loop.${name}`, 'packetsPerSecond'),
     },
     metricRow(`${id}.packets`, `${description}: datagrams`, '/delivery', [job, 'packetsPerDelivery']),
     metricRow(`${id}.cpu`, `${description}: CPU`, 'µs/delivery', [job, 'cpuPerDelivery']),
@@ -94,8 +102,7 @@ function comparisonOf(network: 'tree' | 'signed' | 'keys', { name, topology, ori
 
 export const gossip: Measurement = {
   name: 'gossip',
-  description:
-    'A burst of 10,000 messages of 100 bytes, delivered to ten nodes in one process after one warm-up burst',
+  description: 'A burst of 10,000 messages of 100 bytes, delivered to ten nodes in one process after one warm-up burst',
   repetitions: 5,
   jobs: SCENARIOS.flatMap(jobsOf),
   rows: [

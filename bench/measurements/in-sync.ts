@@ -1,6 +1,6 @@
 // Measures the background traffic of converged networks.
 
-import { type Metrics, metricRow, type Job, type Measurement, type Row } from '../harness/measurement.js';
+import { type Job, type Measurement, type Metrics, metricRow, type Row } from '../harness/measurement.js';
 import { callOnce } from '../harness/process.js';
 
 const NETWORKS = ['ring', 'regular:4'].flatMap((topology) =>

@@ -3,12 +3,12 @@
 import { spawnSync } from 'node:child_process';
 import {
   interleave,
-  type Metrics,
-  metricRow,
+  interleavedRatioRow,
   type Job,
   type Measurement,
+  type Metrics,
+  metricRow,
   type Row,
-  interleavedRatioRow,
   ratioRow,
 } from '../harness/measurement.js';
 import { callOnce } from '../harness/process.js';
@@ -46,15 +46,17 @@ function timesOf(program: Program, nodes: number): Row[] {
   const job = `${nodes}.${program}`;
   const row = (name: string, description: string): Row =>
     metricRow(`latency.${job}.${name}`, `${nodes} nodes, ${program}: ${description}`, 'ms', [job, name]);
-  return [row('median', 'median'), row('p99', '99th percentile'), row('first', 'median for an origin's first message')];
+  return [row('median', 'median'), row('p99', '99th percentile'), row('first', 'median of first messages')];
 }
 
 function ratiosOf(nodes: number): Row[] {
   const row = (baseline: Program, name: string, description: string, ratio = ratioRow): Row =>
-    ratio(`latency.${nodes}.tree.${baseline}-${name}-ratio`, `${nodes} nodes, tree: ${description} ÷ ${baseline}`, name, [
-      `${nodes}.tree`,
-      `${nodes}.${baseline}`,
-    ]);
+    ratio(
+      `latency.${nodes}.tree.${baseline}-${name}-ratio`,
+      `${nodes} nodes, tree: ${description} ÷ ${baseline}`,
+      name,
+      [`${nodes}.tree`, `${nodes}.${baseline}`],
+    );
   return [
     row('bare', 'median', 'median', interleavedRatioRow),
     row('gossipsub', 'median', 'median'),

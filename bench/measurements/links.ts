@@ -1,6 +1,6 @@
 // Measures how accurately the UDP proxy applies link delay and packet loss, against the machine's timer accuracy.
 
-import { readMetric, metricRow, type Job, type Measurement, type Row } from '../harness/measurement.js';
+import { type Job, type Measurement, metricRow, type Row, readMetric } from '../harness/measurement.js';
 import { callOnce } from '../harness/process.js';
 
 const LINK_PARAMS = { packets: 100_000, rate: 5_000, loss: 0.2, delay: { min: 5, max: 60 } };

@@ -2,13 +2,13 @@
 
 import { join } from 'node:path';
 import {
-  type Metrics,
-  readMetric,
-  metricRow,
   type Job,
   type Measurement,
+  type Metrics,
+  metricRow,
   type Row,
   ratioRow,
+  readMetric,
 } from '../harness/measurement.js';
 import { type Worker, withDirectory, withWorkers } from '../harness/process.js';
 import { startNode } from '../harness/program.js';
@@ -30,13 +30,14 @@ async function timeToReady(directory: string): Promise<number> {
 }
 
 const appendRows = (writers: number): Row[] => [
-  ratioRow(
-    `log.append.${writers}.ratio`,
-    `synced 150-byte appends, concurrency ${writers}: rate ÷ baseline`,
+  ratioRow(`log.append.${writers}.ratio`, `synced 150-byte appends, concurrency ${writers}: rate ÷ baseline`, 'rate', [
+    `append-${writers}`,
+    `bare-${writers}`,
+  ]),
+  metricRow(`log.append.${writers}.rate`, `synced 150-byte appends, concurrency ${writers}: rate`, '/s', [
+    `append-${writers}`,
     'rate',
-    [`append-${writers}`, `bare-${writers}`],
-  ),
-  metricRow(`log.append.${writers}.rate`, `synced 150-byte appends, concurrency ${writers}: rate`, '/s', [`append-${writers}`, 'rate']),
+  ]),
 ];
 
 /** Compares the on-disk log with a loop that only writes and syncs the same number of bytes. */

@@ -2,7 +2,7 @@
 
 import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type Metrics, readMetric, metricRow, type Measurement } from '../harness/measurement.js';
+import { type Measurement, type Metrics, metricRow, readMetric } from '../harness/measurement.js';
 import { callOnce } from '../harness/process.js';
 import { startNode } from '../harness/program.js';
 
@@ -29,15 +29,13 @@ export const memory: Measurement = {
     { name: 'process', run: measureNodeProcess },
   ],
   rows: [
-    metricRow('memory.idle-core', 'core node with four peers, mean of 20,000', 'bytes', [
-      'idle',
-      'bytes',
-    ]),
+    metricRow('memory.idle-core', 'core node with four peers, mean of 20,000', 'bytes', ['idle', 'bytes']),
     {
       id: 'memory.in-one-process',
       description: `RSS per additional node with sockets and API, ${SHARED_PROCESS_NODES} nodes in one process`,
       unit: 'MB',
-      value: (round) => (readMetric(round, 'many', 'bytes') - readMetric(round, 'one', 'bytes')) / (SHARED_PROCESS_NODES - 1) / 1e6,
+      value: (round) =>
+        (readMetric(round, 'many', 'bytes') - readMetric(round, 'one', 'bytes')) / (SHARED_PROCESS_NODES - 1) / 1e6,
     },
     {
       id: 'memory.process',

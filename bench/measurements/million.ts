@@ -1,6 +1,6 @@
 // Measures the time and memory needed to spread one rumor among a million emulated nodes.
 
-import { type Metrics, metricRow, type Measurement, type Row } from '../harness/measurement.js';
+import { type Measurement, type Metrics, metricRow, type Row } from '../harness/measurement.js';
 import { runMillionNodes } from '../large-run.mjs';
 
 /** Packet loss probabilities of the links. Each probability is a separate job. */
@@ -28,7 +28,8 @@ async function runWithLoss(loss: number): Promise<Metrics> {
 /** Runs only one round because each job takes minutes. */
 export const million: Measurement = {
   name: 'million',
-  description: 'One rumor in a random 8-regular graph of 1,000,000 emulated nodes: `peerster network run bench/million.yaml`',
+  description:
+    'One rumor in a random 8-regular graph of 1,000,000 emulated nodes: `peerster network run bench/million.yaml`',
   repetitions: 1,
   jobs: LOSSES.map((loss) => ({ name: `million.${loss}`, run: () => runWithLoss(loss) })),
   rows: LOSSES.flatMap(rowsOf),

@@ -1,6 +1,6 @@
 // Measures the wall-clock time of a typical harness test that simulates one minute of virtual time.
 
-import { metricRow, type Measurement } from '../harness/measurement.js';
+import { type Measurement, metricRow } from '../harness/measurement.js';
 import { callOnce } from '../harness/process.js';
 
 export const minute: Measurement = {

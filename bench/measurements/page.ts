@@ -1,7 +1,7 @@
 // Measures the frame time, responsiveness and memory growth of the web UI in Chromium.
 
 import { findBrowser, MISSING_BROWSER } from '../../scripts/lib/browser.mjs';
-import { metricRow, type Job, type Measurement } from '../harness/measurement.js';
+import { type Job, type Measurement, metricRow } from '../harness/measurement.js';
 import { callOnce } from '../harness/process.js';
 
 /**
@@ -29,10 +29,7 @@ export const page: Measurement = {
   rows: [
     metricRow('page.script.median', 'script CPU time per frame: median', 'ms', ['frames', 'median']),
     metricRow('page.script.most', 'script CPU time per frame: 95th percentile', 'ms', ['frames', 'p95']),
-    metricRow('page.scrub', 'time from a click on the timeline to the updated graph', 'ms', [
-      'scrub',
-      'milliseconds',
-    ]),
+    metricRow('page.scrub', 'time from a click on the timeline to the updated graph', 'ms', ['scrub', 'milliseconds']),
     metricRow('page.opening', 'time from opening the page to the first animation', 'ms', ['opening', 'milliseconds']),
   ],
 };

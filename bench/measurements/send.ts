@@ -1,7 +1,7 @@
 // Measures SendMessage throughput and server CPU time against a nice-grpc echo server.
 
 import { CallTally, type ServerKind, withServers } from '../harness/measured-server.js';
-import { type Metrics, readMetric, metricRow, type Measurement, type Round, type Row } from '../harness/measurement.js';
+import { type Measurement, type Metrics, metricRow, type Round, type Row, readMetric } from '../harness/measurement.js';
 
 const IN_FLIGHT = [1, 16, 128] as const;
 const [PASSES, SLICE_MS] = [4, 300];
@@ -78,12 +78,10 @@ function rowsOf(name: string, { description }: Server, inFlight: number): Row[] 
 }
 
 const convergenceRows = (name: string): Row[] => [
-  metricRow(
-    `send.${name}.drain`,
-    `${SERVERS[name]?.description}, 128 in flight: maximum time to converge`,
-    'ms',
-    ['calls', `${name}.128.drain`],
-  ),
+  metricRow(`send.${name}.drain`, `${SERVERS[name]?.description}, 128 in flight: maximum time to converge`, 'ms', [
+    'calls',
+    `${name}.128.drain`,
+  ]),
   {
     id: `send.${name}.missing`,
     description: `${SERVERS[name]?.description}: missing on other nodes`,

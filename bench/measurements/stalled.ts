@@ -1,7 +1,7 @@
 // Checks backpressure: a watcher that stops reading must neither increase the node's memory use nor miss messages.
 
-import { connect, clientServerJob, SINGLE_NODE, SERVER } from '../harness/connect.js';
-import { type Metrics, readMetric, metricRow, type Job, type Measurement, type Round } from '../harness/measurement.js';
+import { clientServerJob, connect, SERVER, SINGLE_NODE } from '../harness/connect.js';
+import { type Job, type Measurement, type Metrics, metricRow, type Round, readMetric } from '../harness/measurement.js';
 import type { Worker } from '../harness/process.js';
 
 const [STEPS, MESSAGES_PER_STEP] = [10, 10_000];
@@ -38,7 +38,8 @@ function megabytes(round: Round): number {
 
 export const stalled: Measurement = {
   name: 'stalled',
-  description: 'A watcher that stops reading while 100,000 messages are published, then catches up. Memory is sampled every 10,000 messages',
+  description:
+    'A watcher that stops reading while 100,000 messages are published, then catches up. Memory is sampled every 10,000 messages',
   repetitions: 3,
   jobs: [job('unwatched', 0), job('stalled', 1)],
   rows: [

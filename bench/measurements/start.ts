@@ -1,6 +1,6 @@
 // Measures the startup time of common commands against an empty Node.js process.
 
-import { type Metrics, metricRow, type Measurement, type Row, ratioRow } from '../harness/measurement.js';
+import { type Measurement, type Metrics, metricRow, type Row, ratioRow } from '../harness/measurement.js';
 import { programArgs, startNode, timeToExit } from '../harness/program.js';
 
 async function client(): Promise<Metrics> {

@@ -1,6 +1,6 @@
 // Measures the speedup of a parallel sweep over the same runs executed sequentially.
 
-import { type Metrics, readMetric, type Measurement, ratioRow } from '../harness/measurement.js';
+import { type Measurement, type Metrics, ratioRow, readMetric } from '../harness/measurement.js';
 import { withDirectory } from '../harness/process.js';
 import { programArgs, timeToExit } from '../harness/program.js';
 
@@ -10,7 +10,9 @@ const RUNS = 500;
 function timeCommand(command: 'run' | 'sweep'): Promise<Metrics> {
   return withDirectory(async (directory) => {
     const outputFlags = command === 'sweep' ? ['--output-dir', directory] : [];
-    return { milliseconds: await timeToExit(programArgs('network', command, FILE, '--runs', String(RUNS), ...outputFlags)) };
+    return {
+      milliseconds: await timeToExit(programArgs('network', command, FILE, '--runs', String(RUNS), ...outputFlags)),
+    };
   });
 }
 
@@ -23,12 +25,15 @@ export const sweep: Measurement = {
     { name: 'sweep', hasNoDatagrams: true, run: () => timeCommand('sweep') },
   ],
   rows: [
-    ratioRow(
-      'sweep.ratio',
-      'speedup over sequential runs with `peerster network run --runs`',
-      'milliseconds',
-      ['run', 'sweep'],
-    ),
-    { id: 'sweep.run', description: 'time per run', unit: 'ms', value: (round) => readMetric(round, 'sweep', 'milliseconds') / RUNS },
+    ratioRow('sweep.ratio', 'speedup over sequential runs with `peerster network run --runs`', 'milliseconds', [
+      'run',
+      'sweep',
+    ]),
+    {
+      id: 'sweep.run',
+      description: 'time per run',
+      unit: 'ms',
+      value: (round) => readMetric(round, 'sweep', 'milliseconds') / RUNS,
+    },
   ],
 };

@@ -2,7 +2,7 @@
 
 import { SINGLE_NODE } from '../harness/connect.js';
 import { CallTally, withServers } from '../harness/measured-server.js';
-import { type Metrics, metricRow, type Measurement } from '../harness/measurement.js';
+import { type Measurement, type Metrics, metricRow } from '../harness/measurement.js';
 import { withDirectory } from '../harness/process.js';
 
 const IN_FLIGHT = 64;

@@ -1,7 +1,7 @@
 // Measures WatchRumors throughput, for new messages and for a backlog, against a plain nice-grpc stream.
 
-import { connect, clientServerJob, SINGLE_NODE, SERVER } from '../harness/connect.js';
-import { type Metrics, metricRow, type Measurement, type Row, ratioRow } from '../harness/measurement.js';
+import { clientServerJob, connect, SERVER, SINGLE_NODE } from '../harness/connect.js';
+import { type Measurement, type Metrics, metricRow, type Row, ratioRow } from '../harness/measurement.js';
 
 /** Number of messages for a single watcher, for each of ten watchers, and in the backlog. */
 const [SINGLE_WATCHER_MESSAGES, TEN_WATCHER_MESSAGES, BACKLOG_MESSAGES] = [40_000, 8_000, 100_000];

@@ -2,7 +2,7 @@
 
 import { SINGLE_NODE } from '../harness/connect.js';
 import { CallTally, withServers } from '../harness/measured-server.js';
-import { type Metrics, readMetric, type Measurement, type Round } from '../harness/measurement.js';
+import { type Measurement, type Metrics, type Round, readMetric } from '../harness/measurement.js';
 
 /** Number of concurrent calls. Browsers open at most six connections per host. */
 const IN_FLIGHT = 6;

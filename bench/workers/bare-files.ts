@@ -6,7 +6,7 @@
 import { createHash } from 'node:crypto';
 import type { RemoteInfo } from 'node:dgram';
 import { closeSync, openSync, readSync, writeSync } from 'node:fs';
-import { handleRequests } from '../harness/answer.js';
+import { handleRequests } from '../harness/handle-requests.js';
 import { openUdpSocket } from '../harness/udp-socket.js';
 
 const CHUNK_BYTES = 8_192;

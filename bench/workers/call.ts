@@ -4,7 +4,7 @@ import { Agent, request } from 'node:http';
 import { type Client, createChannel, createClient } from 'nice-grpc';
 import { toGrpcCredentials } from '../../clients/typescript/src/credentials.js';
 import { NodeServiceDefinition, type WatchRumorsResponse } from '../../src/gen/peerster/v1/node.js';
-import { handleRequests } from '../harness/answer.js';
+import { handleRequests } from '../harness/handle-requests.js';
 import type { Calls } from '../harness/measured-server.js';
 import { createPayload } from './messages.js';
 

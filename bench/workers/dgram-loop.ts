@@ -3,7 +3,7 @@
 // The loop keeps `window` datagrams of `size` bytes in flight. Its rate is an upper bound for any Node.js program.
 
 import type { Socket } from 'node:dgram';
-import { handleRequests } from '../harness/answer.js';
+import { handleRequests } from '../harness/handle-requests.js';
 import { openUdpSocket } from '../harness/udp-socket.js';
 
 handleRequests({

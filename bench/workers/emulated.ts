@@ -7,7 +7,7 @@ import { runAll } from '../../src/testbed/runner/run-all.js';
 import { uniformDelay } from '../../src/testbed/scenario/faults/fault.js';
 import { makeLinks } from '../../src/testbed/scenario/topology/registry.js';
 import { parseNetworkFile } from '../../src/testbed/scenario/yaml/network-file.js';
-import { handleRequests } from '../harness/answer.js';
+import { handleRequests } from '../harness/handle-requests.js';
 
 interface EmulatedParams {
   readonly nodes: number;
@@ -47,7 +47,7 @@ function spreadAll({ nodes, rumors, encoded }: EmulatedParams): SpreadResult {
   let remaining = nodes * rumors;
   network.observe({ onAccepted: () => remaining-- });
   const [published, before] = [performance.now(), network.events];
-  for (const node of sources) network.action(node, (at) => at.publish('have you heard that the king is dead?'));
+  for (const node of sources) network.act(node, (at) => at.publish('have you heard that the king is dead?'));
   network.runUntil(() => remaining === 0, 600_000);
   const [finishedAt, events] = [performance.now(), network.events - before];
   return {

@@ -4,14 +4,13 @@ import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { openUdpNode } from '../../src/node/udp/open-udp-node.js';
 import type { UdpNode } from '../../src/node/udp/udp-node.js';
-import { handleRequests } from '../harness/answer.js';
+import { handleRequests } from '../harness/handle-requests.js';
 
 /**
  * Returns the peak resident set size of this process in bytes. The kernel tracks the peak, so no sampling disturbs the
  * measurement. `maxRSS` is not used because it includes the peak of the parent process.
  */
-const readPeakRss = (): number =>
-  1_024 * Number(/VmHWM:\s*(\d+)/.exec(readFileSync('/proc/self/status', 'utf8'))?.[1]);
+const readPeakRss = (): number => 1_024 * Number(/VmHWM:\s*(\d+)/.exec(readFileSync('/proc/self/status', 'utf8'))?.[1]);
 
 let node: UdpNode;
 /** Resident set size before the first download, in bytes. */

@@ -2,7 +2,7 @@
 
 import { openUdpNode, type UdpNodeOptions } from '../../src/node/udp/open-udp-node.js';
 import type { UdpNode } from '../../src/node/udp/udp-node.js';
-import { handleRequests } from '../harness/answer.js';
+import { handleRequests } from '../harness/handle-requests.js';
 import { publish } from './messages.js';
 
 let node: UdpNode;
@@ -26,11 +26,18 @@ handleRequests({
     return { cpu: user + system, memory: heapUsed + external, lost: node.receiveBufferErrorCount() ?? 0 };
   },
   /** Waits until the node has `messages` messages from each origin in `names`. Returns the wait in milliseconds. */
-  waitForMessages({ names, messages }: { readonly names: readonly string[]; readonly messages: number }): Promise<number> {
+  waitForMessages({
+    names,
+    messages,
+  }: {
+    readonly names: readonly string[];
+    readonly messages: number;
+  }): Promise<number> {
     const start = performance.now();
     return new Promise((resolve) => {
       const check = (): void => {
-        if (names.every((name) => node.query((core) => core.nextId(name)) > messages)) resolve(performance.now() - start);
+        if (names.every((name) => node.query((core) => core.nextId(name)) > messages))
+          resolve(performance.now() - start);
       };
       node.onChange(check);
       check();

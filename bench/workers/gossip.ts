@@ -1,7 +1,7 @@
 // Publishes bursts of messages in a network of UDP nodes and measures how fast the messages are delivered.
 
 import type { UdpNode } from '../../src/node/udp/udp-node.js';
-import { handleRequests } from '../harness/answer.js';
+import { handleRequests } from '../harness/handle-requests.js';
 import { LinePrinters } from './line-printers.js';
 import { countLogErrors, publish } from './messages.js';
 import { type BenchNetworkOptions, countSentDatagrams, openNetwork, waitForEntries } from './network.js';

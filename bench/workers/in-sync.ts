@@ -1,7 +1,7 @@
 // Counts the datagrams that the nodes of a converged network send.
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import { handleRequests } from '../harness/answer.js';
+import { handleRequests } from '../harness/handle-requests.js';
 import { publish } from './messages.js';
 import { countSentDatagrams, openNetwork, waitForEntries } from './network.js';
 

@@ -1,10 +1,15 @@
 // Measures the broadcast latency of Peerster, gossipsub or plain sockets, with one message in flight at a time.
 
 import { percentile } from '../../src/testbed/recording/statistics.js';
-import { handleRequests } from '../harness/answer.js';
+import { handleRequests } from '../harness/handle-requests.js';
+import {
+  type BroadcastNetwork,
+  openBareNetwork,
+  openGossipsubNetwork,
+  openPeersterNetwork,
+} from './broadcast-network.js';
 import { createPayload } from './messages.js';
 import type { BenchNetworkOptions } from './network.js';
-import { openBareNetwork, openGossipsubNetwork, openPeersterNetwork, type BroadcastNetwork } from './text-network.js';
 
 const PROGRAMS = { peerster: openPeersterNetwork, gossipsub: openGossipsubNetwork, bare: openBareNetwork };
 
@@ -73,7 +78,8 @@ class Stopwatch {
     this.remaining = this.receivers;
     return new Promise((resolve, reject) => {
       const timer = setTimeout(
-        () => reject(new Error(`a message from node ${origin} did not reach every node within ${DELIVERY_TIMEOUT_MS} ms`)),
+        () =>
+          reject(new Error(`a message from node ${origin} did not reach every node within ${DELIVERY_TIMEOUT_MS} ms`)),
         DELIVERY_TIMEOUT_MS,
       );
       const start = performance.now();

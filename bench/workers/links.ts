@@ -8,7 +8,7 @@ import type { SocketAddress } from '../../src/testbed/scenario/courses/course.js
 import { loss, uniformDelay } from '../../src/testbed/scenario/faults/fault.js';
 import { DROP, type LinkRule } from '../../src/testbed/scenario/links/link-rule.js';
 import { LinkRules } from '../../test/support/link-rules.js';
-import { handleRequests } from '../harness/answer.js';
+import { handleRequests } from '../harness/handle-requests.js';
 import { openUdpSocket } from '../harness/udp-socket.js';
 
 interface LinkParams {

@@ -7,7 +7,7 @@ import { openLogDirectory } from '../../src/node/storage/log/directory-disk.js';
 import { type LogStore, openLogStore } from '../../src/node/storage/log/log-store.js';
 import type { StoredMessage } from '../../src/node/storage/log/records.js';
 import { LogRestorer } from '../../src/node/storage/open-node-storage.js';
-import { handleRequests } from '../harness/answer.js';
+import { handleRequests } from '../harness/handle-requests.js';
 
 interface LogLocation {
   readonly directory: string;

@@ -6,7 +6,7 @@ import { Node } from '../../src/core/node.js';
 import type { Outbox, Peer } from '../../src/core/protocol/context.js';
 import { Random } from '../../src/core/protocol/random.js';
 import { DEFAULT_SETTINGS } from '../../src/core/protocol/settings.js';
-import { handleRequests } from '../harness/answer.js';
+import { handleRequests } from '../harness/handle-requests.js';
 import { openNetwork } from './network.js';
 
 const OUTBOX: Outbox = { send: () => {}, sizeOf: () => 0, wants: () => false, emit: () => {} };

@@ -4,7 +4,7 @@ import { createChannel, createClientFactory, Metadata } from 'nice-grpc';
 import { NodeServiceDefinition } from '../../src/gen/peerster/v1/node.js';
 import { NetworkServiceDefinition } from '../../src/gen/peerster/v1alpha/network.js';
 import { serveNetworks } from '../../src/testbed/server/serve-networks.js';
-import { handleRequests } from '../harness/answer.js';
+import { handleRequests } from '../harness/handle-requests.js';
 
 /** Uses the API to create an emulated ring, publish one message per node, and advance virtual time by `minutes`. */
 async function runTest({

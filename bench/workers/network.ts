@@ -33,7 +33,15 @@ const HOST = '127.0.0.1';
 
 /** Starts and links the nodes, and waits until all of them are ready to publish. */
 export async function openNetwork(options: BenchNetworkOptions): Promise<UdpNode[]> {
-  const { nodes, extensions, signatures = 0, strategy = 'mongering', seed, data = false, hasPersistentKeys = false } = options;
+  const {
+    nodes,
+    extensions,
+    signatures = 0,
+    strategy = 'mongering',
+    seed,
+    data = false,
+    hasPersistentKeys = false,
+  } = options;
   const links = linksOf(options);
   // Nodes contact their initial peers at startup, so all addresses must be known in advance.
   const ports = await freePorts(nodes);

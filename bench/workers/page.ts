@@ -14,7 +14,7 @@ import {
   percentile,
 } from '../../test/e2e/web/page-probe.js';
 import { type Load, serveSteadyNetwork } from '../../test/e2e/web/steady-network.js';
-import { handleRequests } from '../harness/answer.js';
+import { handleRequests } from '../harness/handle-requests.js';
 import type { Metrics } from '../harness/measurement.js';
 import { startNetworkServer } from '../harness/program.js';
 

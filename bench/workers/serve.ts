@@ -6,7 +6,7 @@ import { serveWeb } from '../../src/api/gateway/web-server.js';
 import { serveNode } from '../../src/api/serve-node.js';
 import type { NodeControl } from '../../src/node/control/node-control.js';
 import type { UdpNode } from '../../src/node/udp/udp-node.js';
-import { handleRequests } from '../harness/answer.js';
+import { handleRequests } from '../harness/handle-requests.js';
 import { type BareServer, serveBare } from './bare-server.js';
 import { publish } from './messages.js';
 import { type BenchNetworkOptions, openNetwork, waitForEntries } from './network.js';

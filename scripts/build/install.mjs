@@ -16,7 +16,8 @@ const root = fileURLToPath(new URL('../..', import.meta.url));
 const directory = join(root, process.argv[3] ?? '');
 const QUIET_FLAGS = ['--no-audit', '--no-fund', '--no-update-notifier', '--loglevel=error'];
 
-const FIRST_RUN_MESSAGE = 'Installing dependencies and building Peerster. This takes 10 to 30 seconds on the first run.';
+const FIRST_RUN_MESSAGE =
+  'Installing dependencies and building Peerster. This takes 10 to 30 seconds on the first run.';
 /** Explains the demo of `make run` while a new user waits for the first installation. */
 const INTRODUCTION = `
   The demo starts ten nodes in a ring. Each node knows only its two neighbors.

@@ -68,9 +68,7 @@ const withoutNode = {
     }));
     bundler.onLoad({ filter: /.*/, namespace: 'node' }, ({ path }) => ({
       contents:
-        path in SHIMS
-          ? `module.exports = require(${JSON.stringify(shimPath(SHIMS[path]))})`
-          : 'module.exports = {}',
+        path in SHIMS ? `module.exports = require(${JSON.stringify(shimPath(SHIMS[path]))})` : 'module.exports = {}',
       resolveDir: root,
     }));
     bundler.onResolve({ filter: /^\..*\.js$/ }, ({ path, kind, resolveDir }) => {

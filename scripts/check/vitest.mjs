@@ -2,7 +2,7 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, readFileSync, rmSync } from 'node:fs';
-import { formatCounts, addRunnerFailure } from './outcomes.mjs';
+import { addRunnerFailure, formatCounts } from './outcomes.mjs';
 
 const VITEST = 'node_modules/.bin/vitest';
 
@@ -27,7 +27,9 @@ export async function runTests(projects, { isLowPriority = false } = {}) {
     'close',
   );
   const outcomes = addRunnerFailure(readOutcomes(report), { name: `vitest ${projects.join(' ')}`, status });
-  console.log(`${projects.join(', ')}: ${formatCounts(outcomes)} (${((performance.now() - since) / 1_000).toFixed(0)} s)`);
+  console.log(
+    `${projects.join(', ')}: ${formatCounts(outcomes)} (${((performance.now() - since) / 1_000).toFixed(0)} s)`,
+  );
   return outcomes;
 }
 

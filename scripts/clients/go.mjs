@@ -1,8 +1,8 @@
 // Generates the protobuf code of the Go client and runs the tests of the Go modules.
 import { join } from 'node:path';
-import { formatCounts, firstLine, addRunnerFailure } from '../check/outcomes.mjs';
+import { addRunnerFailure, firstLine, formatCounts } from '../check/outcomes.mjs';
 import { runWithRetry } from '../check/retry.mjs';
-import { runCheck, runOrThrow, run } from '../check/run.mjs';
+import { run, runCheck, runOrThrow } from '../check/run.mjs';
 
 const MODULE = 'clients/go';
 const GENERATORS = [

@@ -5,7 +5,7 @@
 //
 // A client whose language is not installed is skipped. If CI is set, a skipped client counts as a failure.
 import { fileURLToPath } from 'node:url';
-import { printSummary, firstLine } from '../check/outcomes.mjs';
+import { firstLine, printSummary } from '../check/outcomes.mjs';
 import { drawRunSeed } from '../check/retry.mjs';
 import { recordChecksum } from '../generate/checksums.mjs';
 import { checkTool } from '../lib/tools.mjs';
@@ -56,7 +56,9 @@ if (process.argv[1] === fileURLToPath(import.meta.url)) {
   if (command === 'generate') await generateClients();
   else if (command === 'test' && names.every((name) => name in CLIENTS)) {
     drawRunSeed();
-    process.exitCode = printSummary(await testClients(names.length > 0 ? names : undefined, { isThorough: true })).status;
+    process.exitCode = printSummary(
+      await testClients(names.length > 0 ? names : undefined, { isThorough: true }),
+    ).status;
   } else {
     console.error('usage: node scripts/clients/main.mjs generate | test [python|go|typescript]');
     process.exitCode = 2;

@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { addRunnerFailure } from '../check/outcomes.mjs';
 import { runWithRetry } from '../check/retry.mjs';
-import { runCheck, runOrThrow, run } from '../check/run.mjs';
+import { run, runCheck, runOrThrow } from '../check/run.mjs';
 import { checkTool } from '../lib/tools.mjs';
 import { packPython, testWheel } from '../release/packages/python.mjs';
 import { readJunit } from './junit.mjs';
@@ -80,7 +80,12 @@ function runSuite(bin) {
 async function runPytest(bin, options) {
   const report = join(ROOT, '.cache/pytest.xml');
   rmSync(report, { force: true });
-  const argv = [...PYTEST_OPTIONS, `--junit-xml=${report}`, `--peerster-seed=${process.env.PEERSTER_DEFAULT_SEED}`, ...options];
+  const argv = [
+    ...PYTEST_OPTIONS,
+    `--junit-xml=${report}`,
+    `--peerster-seed=${process.env.PEERSTER_DEFAULT_SEED}`,
+    ...options,
+  ];
   const { status, output } = await run(join(bin, 'pytest'), argv, { cwd: PACKAGE, env: PROGRAM });
   console.log(status === 0 ? `python: ${output.trim().split('\n').at(-1)}` : output);
   // Use the same message as the other suites, so that the summary has a single line for Go.

@@ -74,7 +74,9 @@ const alternativesOf = (schema) => (schema.anyOf === undefined ? [schema] : sche
 function typeOf(schema) {
   const all = alternativesOf(schema);
   const isFraction = all.some(({ pattern = '' }) => pattern.endsWith('%$'));
-  const words = all.filter(({ type }) => type !== 'null').map((alternative) => (isFraction ? 'fraction' : describeType(alternative)));
+  const words = all
+    .filter(({ type }) => type !== 'null')
+    .map((alternative) => (isFraction ? 'fraction' : describeType(alternative)));
   return [...new Set(words)].filter((word) => word !== '').join(' or ');
 }
 
@@ -85,7 +87,8 @@ function describeType({ type, pattern = '', enum: values, const: only, ...rest }
   if (pattern.includes('KiB')) return /-/.test(pattern) ? 'range' : 'size';
   if (pattern.includes('|ms|')) return /-/.test(pattern) ? 'range' : 'duration';
   if (pattern !== '') return 'range';
-  if (type === 'number' || type === 'integer') return describeRange({ type, minimum: rest.minimum, maximum: rest.maximum });
+  if (type === 'number' || type === 'integer')
+    return describeRange({ type, minimum: rest.minimum, maximum: rest.maximum });
   return (
     { object: 'map', array: 'list', string: 'string', boolean: 'boolean' }[type] ??
     (rest.minLength === undefined ? 'string' : 'name')

@@ -28,13 +28,18 @@ const PATHS_BY_LANGUAGE = {
 
 /** Records the current checksum for a language whose code has just been generated. */
 export function recordChecksum(language) {
-  writeFileSync(CHECKSUMS_PATH, `${JSON.stringify({ ...readChecksums(), [language]: hashOf(PATHS_BY_LANGUAGE[language]) }, undefined, 2)}\n`);
+  writeFileSync(
+    CHECKSUMS_PATH,
+    `${JSON.stringify({ ...readChecksums(), [language]: hashOf(PATHS_BY_LANGUAGE[language]) }, undefined, 2)}\n`,
+  );
 }
 
 /** Returns the languages whose inputs or generated code have changed since the last `make generate`. */
 export function findStaleLanguages() {
   const checksums = readChecksums();
-  return Object.keys(PATHS_BY_LANGUAGE).filter((language) => checksums[language] !== hashOf(PATHS_BY_LANGUAGE[language]));
+  return Object.keys(PATHS_BY_LANGUAGE).filter(
+    (language) => checksums[language] !== hashOf(PATHS_BY_LANGUAGE[language]),
+  );
 }
 
 const readChecksums = () => (existsSync(CHECKSUMS_PATH) ? JSON.parse(readFileSync(CHECKSUMS_PATH, 'utf8')) : {});

@@ -13,7 +13,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import * as Plot from '@observablehq/plot';
 import { freePorts } from '../lib/free-ports.mjs';
-import { loadCharts } from './pictures.mjs';
+import { loadCharts } from './load-charts.mjs';
 
 process.chdir(fileURLToPath(new URL('../..', import.meta.url)));
 if (spawnSync('prometheus', ['--version']).status !== 0) {

@@ -5,7 +5,7 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { runMillionNodes } from '../../bench/large-run.mjs';
-import { loadCharts } from './pictures.mjs';
+import { loadCharts } from './load-charts.mjs';
 
 process.chdir(fileURLToPath(new URL('../..', import.meta.url)));
 const { report, cost } = runMillionNodes(`nodes=${process.argv[2] ?? 1_000_000}`);

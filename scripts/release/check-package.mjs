@@ -47,8 +47,13 @@ try {
 }
 
 function contentProblems(paths) {
-  const missing = REQUIRED_FILES.filter((path) => !paths.includes(path)).map((path) => `the package is missing ${path}`);
-  return [...missing, ...paths.filter((path) => PRIVATE_PATHS.test(path)).map((path) => `the package must not contain ${path}`)];
+  const missing = REQUIRED_FILES.filter((path) => !paths.includes(path)).map(
+    (path) => `the package is missing ${path}`,
+  );
+  return [
+    ...missing,
+    ...paths.filter((path) => PRIVATE_PATHS.test(path)).map((path) => `the package must not contain ${path}`),
+  ];
 }
 
 async function publintProblems(tarball) {

@@ -49,7 +49,12 @@ async function testPackages(tarball, wheel) {
       { env },
     );
     return (
-      await Promise.all([hasVersion, testNpmPackage(tarball, env), testWheel(wheel, env), testGoRelease(modules, version, env)])
+      await Promise.all([
+        hasVersion,
+        testNpmPackage(tarball, env),
+        testWheel(wheel, env),
+        testGoRelease(modules, version, env),
+      ])
     ).flat();
   } finally {
     rmSync(prefix, { recursive: true, force: true });

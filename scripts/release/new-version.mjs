@@ -36,7 +36,7 @@ function updateChangelog() {
   const text = readFileSync('CHANGELOG.md', 'utf8');
   const [before, after] = text.split(UNRELEASED);
   if (after === undefined || /^\s*(## |$)/.test(after)) {
-    console.error('CHANGELOG.md has no entries under [Unreleased]. Describe this version\'s changes there first.');
+    console.error("CHANGELOG.md has no entries under [Unreleased]. Describe this version's changes there first.");
     process.exitCode = 1;
     return;
   }

@@ -113,7 +113,8 @@ const total = { falsePositives: 0, missed: 0 };
 
 async function testVariant(variant, runs) {
   const falsePositives = [];
-  for (const run of runs) falsePositives.push(...(await findFalsePositives(variant, run)).map((reason) => `run ${run}: ${reason}`));
+  for (const run of runs)
+    falsePositives.push(...(await findFalsePositives(variant, run)).map((reason) => `run ${run}: ${reason}`));
   total.falsePositives += falsePositives.length;
   return falsePositives;
 }

@@ -95,7 +95,15 @@ function installNode(major) {
   if (existsSync(path)) return path;
   mkdirSync(prefix, { recursive: true });
   writeFileSync(`${prefix}/package.json`, '{"private":true}\n');
-  captureOutput('npm', ['install', '--prefix', prefix, '--no-audit', '--no-fund', '--loglevel=error', `node@${NODE_VERSIONS[major]}`]);
+  captureOutput('npm', [
+    'install',
+    '--prefix',
+    prefix,
+    '--no-audit',
+    '--no-fund',
+    '--loglevel=error',
+    `node@${NODE_VERSIONS[major]}`,
+  ]);
   return path;
 }
 

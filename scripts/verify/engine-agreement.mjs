@@ -105,7 +105,10 @@ ${Math.max(...loads)}. On a busy machine, the latencies of the \`processes\` eng
 `;
   if (values.only === undefined) writeFileSync('docs/agreement.md', page);
   console.log(page);
-  return rows.filter(({ exceedsTolerance }) => exceedsTolerance).length + [...results.values()].filter(({ failure }) => failure).length;
+  return (
+    rows.filter(({ exceedsTolerance }) => exceedsTolerance).length +
+    [...results.values()].filter(({ failure }) => failure).length
+  );
 }
 
 function row(file, [metric, label, digits]) {

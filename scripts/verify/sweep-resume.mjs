@@ -10,7 +10,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
-import { runOrThrow, run } from '../check/run.mjs';
+import { run, runOrThrow } from '../check/run.mjs';
 import { requirePositiveInteger } from '../lib/arguments.mjs';
 
 process.chdir(fileURLToPath(new URL('../..', import.meta.url)));

@@ -1,6 +1,6 @@
 // Draws the figure of docs/studies/dissemination.md: latency against cost for each strategy, by topology and packet loss.
 import * as Plot from '@observablehq/plot';
-import { loadCharts } from '../../scripts/media/pictures.mjs';
+import { loadCharts } from '../../scripts/media/load-charts.mjs';
 
 const charts = await loadCharts();
 

@@ -12,7 +12,9 @@ export function findingsOf(combinations) {
   const findings = [trees, fanOut, coin, losses, hubs].map((find) => find(select));
   const contradicted = findings.filter(({ holds }) => !holds).map(({ text }) => text);
   if (contradicted.length > 0)
-    throw new Error(`the results contradict these findings; update studies/sweeps/findings.mjs:\n${contradicted.join('\n')}`);
+    throw new Error(
+      `the results contradict these findings; update studies/sweeps/findings.mjs:\n${contradicted.join('\n')}`,
+    );
   return findings.map(({ text }) => text);
 }
 
@@ -62,7 +64,9 @@ function losses(select) {
       `**Packet loss slows trees more than mongering** in every topology. With 20% loss, the last delivery takes ${range(tree, TIME)} ms with trees. With a mongering ` +
       `fan-out of 4, it takes ${range(four, TIME)} ms. Mongering sends redundant copies, whereas a tree must detect a loss and request the message again. Trees still send the fewest datagrams, ${range(tree, COST)} compared with ${range(four, COST)}.`,
     holds:
-      tree.every((each, at) => withSameTopology(four, each).every((other) => slowedTree[at] > slowedFour[four.indexOf(other)])) &&
+      tree.every((each, at) =>
+        withSameTopology(four, each).every((other) => slowedTree[at] > slowedFour[four.indexOf(other)]),
+      ) &&
       tree.every((each) => each[TIME] > maxOf(withSameTopology(four, each), TIME)) &&
       maxOf(tree, COST) < minOf(four, COST),
   };
@@ -83,7 +87,8 @@ function hubs(select) {
 
 /** Returns the combinations that have the same topology as the given row. */
 const withSameTopology = (combinations, { topology }) => combinations.filter((each) => each.topology === topology);
-const isSameConfiguration = (one, other) => ['strategy', 'fanOut', 'coin'].every((column) => one[column] === other[column]);
+const isSameConfiguration = (one, other) =>
+  ['strategy', 'fanOut', 'coin'].every((column) => one[column] === other[column]);
 
 const valuesOf = (combinations, column) => combinations.map((each) => Number(each[column]));
 const minOf = (combinations, column) => Math.min(...valuesOf(combinations, column));

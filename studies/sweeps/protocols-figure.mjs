@@ -1,6 +1,6 @@
 // Draws the figure of docs/studies/protocols.md, with one panel per protocol.
 import * as Plot from '@observablehq/plot';
-import { loadCharts } from '../../scripts/media/pictures.mjs';
+import { loadCharts } from '../../scripts/media/load-charts.mjs';
 
 const charts = await loadCharts();
 

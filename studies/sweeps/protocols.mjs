@@ -134,7 +134,9 @@ function check({ pull, shortRounds, hyparview, crashes, pushSum, sampling }) {
   };
   const contradicted = Object.keys(claims).filter((claim) => !claims[claim]);
   if (contradicted.length > 0)
-    throw new Error(`the results contradict these claims:\n${contradicted.join('\n')}\n${JSON.stringify({ pull, shortRounds })}`);
+    throw new Error(
+      `the results contradict these claims:\n${contradicted.join('\n')}\n${JSON.stringify({ pull, shortRounds })}`,
+    );
 }
 
 /** Returns the page as Markdown. */

@@ -11,7 +11,12 @@ export const DEMERS = [
 ] as const;
 
 /** Expected means for the default coin (k = 2), with their tolerances. Traffic excludes Status packets. */
-export const DEFAULT_COIN_EXPECTED = { residue: 0.204, residueError: 0.006, traffic: 1.59, trafficError: 0.03 } as const;
+export const DEFAULT_COIN_EXPECTED = {
+  residue: 0.204,
+  residueError: 0.006,
+  traffic: 1.59,
+  trafficError: 0.03,
+} as const;
 
 /** Returns the probability that a site continues mongering after each transmission, for the paper's parameter k. */
 export function coinOf(k: number): number {

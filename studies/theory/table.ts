@@ -18,8 +18,12 @@ interface MeasurementConditions {
 export function agreesWithTheory(rows: readonly Row[]): boolean {
   const defaultCoin = rows.find(({ k }) => k === 2);
   if (defaultCoin === undefined) return false;
-  const isResidueClose = Math.abs(defaultCoin.residue.mean - DEFAULT_COIN_EXPECTED.residue) <= DEFAULT_COIN_EXPECTED.residueError;
-  return isResidueClose && Math.abs(defaultCoin.traffic.mean - DEFAULT_COIN_EXPECTED.traffic) <= DEFAULT_COIN_EXPECTED.trafficError;
+  const isResidueClose =
+    Math.abs(defaultCoin.residue.mean - DEFAULT_COIN_EXPECTED.residue) <= DEFAULT_COIN_EXPECTED.residueError;
+  return (
+    isResidueClose &&
+    Math.abs(defaultCoin.traffic.mean - DEFAULT_COIN_EXPECTED.traffic) <= DEFAULT_COIN_EXPECTED.trafficError
+  );
 }
 
 /** Returns the contents of docs/theory.md. */

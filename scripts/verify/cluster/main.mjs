@@ -9,10 +9,10 @@ import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { runFunctionCheck } from '../../check/function-check.mjs';
 import { printSummary } from '../../check/outcomes.mjs';
 import { runWithRetry } from '../../check/retry.mjs';
 import { runOrThrow } from '../../check/run.mjs';
-import { runFunctionCheck } from '../../check/statement.mjs';
 import { requireKnownNames } from '../../lib/arguments.mjs';
 import { buildNodeImage, preparePodman } from '../containers/podman.mjs';
 import { validateManifests } from './kubernetes-schemas.mjs';
@@ -40,8 +40,9 @@ const CHECKS = {
     const rows = readFileSync(join(cwd, 'results/runs.csv'), 'utf8').trimEnd().split('\n').length - 1;
     assert.equal(rows, 9 * SWEEP_RUNS);
   },
-  "the Indexed Job for sweeps conforms to the Kubernetes schemas": () => validateManifests(['examples/scale/kubernetes.yaml']),
-  "rendered manifests conform to the Kubernetes schemas": async () => {
+  'the Indexed Job for sweeps conforms to the Kubernetes schemas': () =>
+    validateManifests(['examples/scale/kubernetes.yaml']),
+  'rendered manifests conform to the Kubernetes schemas': async () => {
     writeFileSync(join(directory, 'mixed.yaml'), MIXED_NODES);
     const examples = ['broadcast', 'cars', 'churn', 'fire', 'partition'].map((name) =>
       resolve(`examples/networks/${name}.yaml`),
@@ -50,7 +51,9 @@ const CHECKS = {
     for (const file of [...examples, join(directory, 'mixed.yaml')])
       for (const options of [[], ['--insecure'], ['--tls', join(directory, 'certificates')]]) {
         const to = join(directory, `rendered-${manifests.length}`);
-        await runOrThrow('peerster', ['network', 'render', 'kubernetes', file, '--output-dir', to, ...options], { env });
+        await runOrThrow('peerster', ['network', 'render', 'kubernetes', file, '--output-dir', to, ...options], {
+          env,
+        });
         manifests.push(join(to, 'kubernetes.yaml'));
       }
     await validateManifests(manifests);

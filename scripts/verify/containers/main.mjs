@@ -9,9 +9,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { runFunctionCheck } from '../../check/function-check.mjs';
 import { printSummary } from '../../check/outcomes.mjs';
-import { runOrThrow, run } from '../../check/run.mjs';
-import { runFunctionCheck } from '../../check/statement.mjs';
+import { run, runOrThrow } from '../../check/run.mjs';
 import { installMissing } from './install.mjs';
 import { buildNodeImage, preparePodman } from './podman.mjs';
 

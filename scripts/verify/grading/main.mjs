@@ -48,7 +48,9 @@ function submissionFiles({ variant = '', fault = '', layout = 'plain' }) {
   const main = read('main.go')
     .replace('os.Getenv("GO_NODE_MUTANT")', `os.Getenv("GO_NODE_MUTANT")+"${fault}"`)
     .replace('&variant, "variant", ""', `&variant, "variant", "${variant}"`);
-  const arranged = LAYOUTS[layout](Object.fromEntries(files.map((name) => [name, name === 'main.go' ? main : read(name)])));
+  const arranged = LAYOUTS[layout](
+    Object.fromEntries(files.map((name) => [name, name === 'main.go' ? main : read(name)])),
+  );
   return Object.fromEntries(Object.entries(arranged).map(([name, text]) => [name, Buffer.from(text)]));
 }
 
@@ -121,7 +123,9 @@ const status = await grade();
 const minutes = (performance.now() - startedAt) / 60_000;
 const grades = readGrades();
 const hasFullPoints = (row) => Number(row.Grade) === 100;
-const incorrect = grades.filter((row) => row.Grade === '' || row['Full name'].startsWith('correct') !== hasFullPoints(row));
+const incorrect = grades.filter(
+  (row) => row.Grade === '' || row['Full name'].startsWith('correct') !== hasFullPoints(row),
+);
 console.log(
   `${grades.length} submissions in ${minutes.toFixed(1)} minutes, exit statuses ${stopped} and ${status}; ${grades.filter(hasFullPoints).length} received full points; ${incorrect.length} incorrect grades`,
 );

@@ -110,7 +110,11 @@ export const LAYOUTS = {
     moveFiles(files, 'homework 1/Peerster-master', 'homework 1/Peerster-master/client'),
   'with a cmd directory': (files) => ({ ...moveFiles(files, 'cmd/peerster', 'cmd/client'), 'go.mod': MODULE }),
   'with a FlagSet': withFlagSet,
-  'with two modules': (files) => ({ ...files, 'go.mod': MODULE, 'client/go.mod': MODULE.replace('Peerster', 'client') }),
+  'with two modules': (files) => ({
+    ...files,
+    'go.mod': MODULE,
+    'client/go.mod': MODULE.replace('Peerster', 'client'),
+  }),
   vendored: (files) => ({
     ...files,
     'go.mod': `${MODULE}\nrequire ${codec} v1.0.11\n`,

@@ -29,7 +29,11 @@ async function testMutant(mutant) {
   let caught;
   let problem;
   try {
-    for (let from = 0, to = FIRST_BATCH_SIZE; from < tests.length && caught === undefined; [from, to] = [to, to + BATCH_SIZE])
+    for (
+      let from = 0, to = FIRST_BATCH_SIZE;
+      from < tests.length && caught === undefined;
+      [from, to] = [to, to + BATCH_SIZE]
+    )
       caught = (await runTests(tests.slice(from, to), mutant)).find(({ status }) => status === 'failed');
   } catch (error) {
     problem = error.message;

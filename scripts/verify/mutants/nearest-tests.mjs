@@ -12,7 +12,8 @@ const IMPORT = /(?:from|import\(?) ?'(\.{1,2}\/[^']+)'/g;
 const walk = (directory) =>
   readdirSync(directory, { recursive: true, encoding: 'utf8' }).map((path) => join(directory, path));
 const isTest = (path) =>
-  /(\.test\.ts|^clients\/python\/tests\/test_.*\.py|^clients\/go\/.*_test\.go)$/.test(path) && !EXCLUDED_TESTS.test(path);
+  /(\.test\.ts|^clients\/python\/tests\/test_.*\.py|^clients\/go\/.*_test\.go)$/.test(path) &&
+  !EXCLUDED_TESTS.test(path);
 const wordsOf = (path) => path.replace(/\.test\.|_test\.|^clients\/\w+\/|\.\w+$/g, '.').split(/[/._-]+/);
 
 let importers;

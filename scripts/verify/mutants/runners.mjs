@@ -19,7 +19,9 @@ const TIMEOUT_EXIT_STATUS = 124;
 const programEnv = () => ({ PEERSTER_PROGRAM: resolve('dist/peerster.cjs') });
 
 const runWithTimeout = (argv, mutant, options) =>
-  mutant === undefined ? run(argv[0], argv.slice(1), options) : run('timeout', [`${TIMEOUT_SECONDS}`, ...argv], options);
+  mutant === undefined
+    ? run(argv[0], argv.slice(1), options)
+    : run('timeout', [`${TIMEOUT_SECONDS}`, ...argv], options);
 
 /** Adds a failure if the run timed out before any test failed. Throws if the runner failed for another reason. */
 function addTimeoutFailure(outcomes, { status, output }, [file]) {

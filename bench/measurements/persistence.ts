@@ -2,7 +2,7 @@
 
 import { SINGLE_NODE } from '../harness/connect.js';
 import { CallTally, withServers } from '../harness/measured-server.js';
-import { type Metrics, readMetric, metricRow, type Measurement, type Round } from '../harness/measurement.js';
+import { type Measurement, type Metrics, metricRow, type Round, readMetric } from '../harness/measurement.js';
 import { callOnce } from '../harness/process.js';
 
 const [PASSES, SLICE_MS, IN_FLIGHT] = [6, 300, 64];
@@ -11,7 +11,8 @@ type Storage = keyof typeof USES_DISK;
 const STORAGES = Object.keys(USES_DISK) as Storage[];
 
 function measurePersistence(): Promise<Metrics> {
-  const kindOf = (storage: Storage) => ({ method: 'node', params: { ...SINGLE_NODE, data: USES_DISK[storage] } }) as const;
+  const kindOf = (storage: Storage) =>
+    ({ method: 'node', params: { ...SINGLE_NODE, data: USES_DISK[storage] } }) as const;
   return withServers({ memory: kindOf('memory'), disk: kindOf('disk') }, async (...servers) => {
     const tallies = servers.map((server) => ({ server, tally: new CallTally() }));
     for (let pass = 0; pass < PASSES; pass++)
@@ -49,7 +50,8 @@ const gossip = (storage: Storage) => (): Promise<Metrics> =>
     data: USES_DISK[storage],
   });
 
-const deliveries = (round: Round, storage: Storage): number => readMetric(round, `gossip.${storage}`, 'deliveriesPerSecond');
+const deliveries = (round: Round, storage: Storage): number =>
+  readMetric(round, `gossip.${storage}`, 'deliveriesPerSecond');
 
 /** Compares an on-disk log with an in-memory log, and replicated sends with unreplicated sends. */
 export const persistence: Measurement = {

@@ -1,6 +1,6 @@
 // The baseline for the emulated engine: a minimal discrete-event simulation of flooding, without a real protocol.
 
-import { handleRequests } from '../harness/answer.js';
+import { handleRequests } from '../harness/handle-requests.js';
 
 /** Number of random nodes to which each node forwards a new rumor. */
 const FANOUT = 6;
@@ -70,7 +70,8 @@ function spread(nodes: number, rumors: number): { readonly events: number; reado
     const known = seen[node] as Map<string, number>;
     if (id <= (known.get(origin) ?? 0)) return;
     known.set(origin, id);
-    for (let i = 0; i < FANOUT; i++) heap.push({ at: now + 10 + randomBelow(90_000) / 1_000, to: randomBelow(nodes), origin, id });
+    for (let i = 0; i < FANOUT; i++)
+      heap.push({ at: now + 10 + randomBelow(90_000) / 1_000, to: randomBelow(nodes), origin, id });
   };
   const startedAt = performance.now();
   for (let rumor = 0; rumor < rumors; rumor++) receive(rumor, `n${rumor}`, 1);
