@@ -86,7 +86,7 @@ const CHECKS = {
   'sweep-resume': {
     summary: 'Kills the shards of a sweep at random, and checks that the resumed sweep matches an uninterrupted sweep.',
     duration: 'minutes',
-    usage: '[--runs=10000] [--parts=20]',
+    usage: '[--runs=10000] [--shards=20]',
     script: 'scripts/verify/sweep-resume.mjs',
   },
   'checker-accuracy': {

@@ -17,7 +17,7 @@ const { values, positionals } = parseArgs({
   allowPositionals: true,
 });
 requirePositiveInteger('--runs', values.runs);
-requireKnownNames('STUDY', positionals, ['spreading', 'protocols']);
+requireKnownNames('STUDY', positionals, ['dissemination', 'protocols']);
 const isChosen = (study) => positionals.length === 0 || positionals.includes(study);
 
 const NETWORK = { loss: ['0', '20%'], topology: ['torus:8', 'regular:4', 'preferential:2'] };

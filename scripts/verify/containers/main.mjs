@@ -80,7 +80,7 @@ const CHECKS = {
     await runWithVolume('peerster_alice', 'log', 'restore', '/backups/monday', '/data');
     await compose('up', '--detach', '--no-build', 'alice');
     await awaitHealth(ALICE);
-    assert.match(await peerster(ALICE, 'send', 'after the loss'), /rumor 4 of alice/);
+    assert.match(await peerster(ALICE, 'send', 'after the loss'), /rumor 4 from alice/);
     await reader.until('after the loss');
     assert.deepEqual([...reader.texts], ['hello', 'before the backup', 'after the backup', 'after the loss']);
   },
@@ -94,7 +94,7 @@ const CHECKS = {
     while ([pid, '0'].includes(await inspect(ALICE, '{{.State.Pid}}'))) await sleep(100);
     await awaitHealth(ALICE);
     assert.match(await peerster(ALICE, 'messages'), /hello/);
-    assert.match(await peerster(ALICE, 'send', 'again'), /rumor 5 of alice/);
+    assert.match(await peerster(ALICE, 'send', 'again'), /rumor 5 from alice/);
   },
 };
 

@@ -76,7 +76,7 @@ function createGoSubmission(student) {
  */
 function create2021Submission(student) {
   const source = readFileSync(`${root}test/fixtures/json-node/main.mjs`, 'utf8');
-  const faults = [...source.matchAll(/([a-z-]+): a r/g)].map(([, name]) => name);
+  const faults = ['counts-twice', 'answers-once'];
   const fault = student % 5 === 3 ? faults[Math.floor(student / 5) % faults.length] : '';
   const path = ['main.mjs', 'peer/main.mjs', 'node/src/index.mjs'][student % 3];
   return [
