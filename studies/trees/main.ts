@@ -31,8 +31,8 @@ const COLUMNS = ['messages', 'last delivery ÷ lower bound: median', '99%', 'slo
 /** Simulates a network and prints its table. Returns whether its latency and redundancy are within the limits. */
 function measure({ nodes, origins, every, copies }: LargeNetwork): boolean {
   const startedAt = performance.now();
-  const senderOf = (text: number) => (text < origins ? text : (text * 10) % origins);
-  const { messages: texts, datagrams } = simulateBroadcasts({
+  const senderOf = (index: number) => (index < origins ? index : (index * 10) % origins);
+  const { messages, datagrams } = simulateBroadcasts({
     links: seededLinks('regular:5', nodes, 1),
     delay: 50,
     senderOf,
@@ -41,7 +41,7 @@ function measure({ nodes, origins, every, copies }: LargeNetwork): boolean {
     seed: 1,
   });
   const seconds = (performance.now() - startedAt) / 1_000;
-  const [first, later] = [texts.filter(({ number }) => number === 1), texts.filter(({ number }) => number > 3)];
+  const [first, later] = [messages.filter(({ number }) => number === 1), messages.filter(({ number }) => number > 3)];
   console.log(`\n${nodes.toLocaleString('en')} nodes, ${origins} origins, ${1_000 / every} messages per second\n`);
   console.log(`| ${COLUMNS.join(' | ')} |\n|${' --- |'.repeat(COLUMNS.length)}`);
   console.log(`${row('first per origin', first)}\n${row('fourth and later', later)}\n`);
@@ -56,10 +56,10 @@ function measure({ nodes, origins, every, copies }: LargeNetwork): boolean {
   );
 }
 
-function row(what: string, texts: readonly MessageSpread[]): string {
-  const late = latencyStretch(texts);
-  const figures = [quantile(late, 0.5), quantile(late, 0.99), Math.max(...late), copiesPerDelivery(texts)];
-  return `| ${[what, ...figures.map((figure) => figure.toFixed(2))].join(' | ')} |`;
+function row(label: string, messages: readonly MessageSpread[]): string {
+  const stretch = latencyStretch(messages);
+  const figures = [quantile(stretch, 0.5), quantile(stretch, 0.99), Math.max(...stretch), copiesPerDelivery(messages)];
+  return `| ${[label, ...figures.map((figure) => figure.toFixed(2))].join(' | ')} |`;
 }
 
 process.exit(NETWORKS.map(measure).every((isGood) => isGood) ? 0 : 1);
