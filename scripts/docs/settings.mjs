@@ -79,7 +79,7 @@ function memoryRows(limits) {
       2 * readConstant('node/udp/addresses/address-book.ts', 'GENERATION_SIZE'),
       300,
     ],
-    ['Cached public keys', 'node/ed25519.ts', readConstant('node/ed25519.ts', 'MOST_KEYS'), 2_000],
+    ['Cached public keys', 'node/ed25519.ts', readConstant('node/ed25519.ts', 'MAX_CACHED_KEYS'), 2_000],
     ['Runtime and program code', '', 1, 30_000_000],
   ];
 }
