@@ -3,7 +3,7 @@
 import { type ErrorCode, PeersterError } from '../core/protocol/errors.js';
 
 /** Maps API terms in error messages to their command-line equivalents. */
-const COMMANDS = {
+const CLI_TERMS = {
   CreateNetwork: 'peerster network create',
   ListFaults: 'peerster network get',
   RestartNodes: 'peerster network restart',
@@ -21,7 +21,7 @@ const COMMANDS = {
 } as const;
 
 /** Builds an error message. `term` translates an API term for the reader, who may be using the API or the CLI. */
-export type ApiSentence = (say: (part: keyof typeof COMMANDS) => string) => string;
+export type MessageBuilder = (term: (apiTerm: keyof typeof CLI_TERMS) => string) => string;
 
 /**
  * Creates an error whose message refers to RPCs or request fields. The metadata key `commandLine` contains the same
@@ -29,9 +29,9 @@ export type ApiSentence = (say: (part: keyof typeof COMMANDS) => string) => stri
  */
 export function apiError(
   code: ErrorCode,
-  sentence: ApiSentence,
+  buildMessage: MessageBuilder,
   metadata: Readonly<Record<string, string>> = {},
 ): PeersterError {
-  const message = sentence((part) => part);
-  return new PeersterError(code, message, { ...metadata, commandLine: sentence((part) => COMMANDS[part]) });
+  const message = buildMessage((apiTerm) => apiTerm);
+  return new PeersterError(code, message, { ...metadata, commandLine: buildMessage((apiTerm) => CLI_TERMS[apiTerm]) });
 }

@@ -3,14 +3,14 @@ import { type CallContext, Metadata } from 'nice-grpc-common';
 import { MAX_TIMER_DELAY_MS } from '../node/udp/system-clock.js';
 
 /** Metadata key for the deadline of a call, in milliseconds since the Unix epoch. */
-export const DEADLINE_KEY = 'peerster-deadline';
+export const DEADLINE_METADATA_KEY = 'peerster-deadline';
 
 /** How early a handler responds before the deadline: a fraction of the remaining time, clamped to a range. */
-const MARGIN = { part: 0.1, min: 10, max: 500 };
+const DEADLINE_MARGIN = { fraction: 0.1, min: 10, max: 500 };
 
 /** Returns the deadline of a call, in milliseconds since the Unix epoch, or Infinity if there is no deadline. */
-export function deadlineOf({ metadata }: CallContext): number {
-  return Number(metadata.get(DEADLINE_KEY) ?? Number.POSITIVE_INFINITY);
+export function getDeadline({ metadata }: CallContext): number {
+  return Number(metadata.get(DEADLINE_METADATA_KEY) ?? Number.POSITIVE_INFINITY);
 }
 
 /**
@@ -19,16 +19,19 @@ export function deadlineOf({ metadata }: CallContext): number {
  *
  * @returns A function that cancels the timer.
  */
-export function beforeDeadline(call: CallContext, act: () => void): () => void {
-  const timer = setTimeout(act, Math.min(timeToAnswer(call), MAX_TIMER_DELAY_MS));
+export function scheduleBeforeDeadline(call: CallContext, callback: () => void): () => void {
+  const timer = setTimeout(callback, Math.min(timeToRespond(call), MAX_TIMER_DELAY_MS));
   return () => clearTimeout(timer);
 }
 
 /** Returns the time until the handler must respond, in milliseconds, or Infinity if there is no deadline. */
-function timeToAnswer(call: CallContext): number {
-  const left = deadlineOf(call) - Date.now();
-  if (left === Number.POSITIVE_INFINITY) return left;
-  return Math.max(0, left - Math.min(MARGIN.max, Math.max(MARGIN.min, left * MARGIN.part)));
+function timeToRespond(call: CallContext): number {
+  const remaining = getDeadline(call) - Date.now();
+  if (remaining === Number.POSITIVE_INFINITY) return remaining;
+  return Math.max(
+    0,
+    remaining - Math.min(DEADLINE_MARGIN.max, Math.max(DEADLINE_MARGIN.min, remaining * DEADLINE_MARGIN.fraction)),
+  );
 }
 
 /** The parts of an HTTP request that make up a call context. */
@@ -47,7 +50,7 @@ const API_HEADER = /^peerster-/;
 export function createCallContext({ headers, signal, timeout = Number.POSITIVE_INFINITY }: HttpCall): CallContext {
   const metadata = Metadata();
   for (const [name, value] of headers) if (API_HEADER.test(name)) metadata.set(name, toAscii(String(value)));
-  metadata.set(DEADLINE_KEY, String(Date.now() + timeout));
+  metadata.set(DEADLINE_METADATA_KEY, String(Date.now() + timeout));
   return { metadata, peer: '', header: Metadata(), trailer: Metadata(), sendHeader: () => {}, signal };
 }
 

@@ -65,7 +65,7 @@ export interface EmbeddedWaitOptions {
 
 /** Options of {@link EmbeddedNode.search}. */
 export interface SearchOptions {
-  /** Maximum number of nodes to reach, in a single round. By default, the search expands until it has two full matches. */
+  /** Maximum number of nodes to reach in one round. By default, the search expands until it has two full matches. */
   readonly budget?: number | undefined;
   /** Cancels the search. */
   readonly signal?: AbortSignal | undefined;
@@ -319,7 +319,7 @@ export class EmbeddedNode implements AsyncDisposable {
   }
 
   /**
-   * Calls `listener` with the text that `peerster node` would print for each event: one or more newline-terminated lines.
+   * Calls `listener` with the text that `peerster node` would print for each event, as newline-terminated lines.
    *
    * @returns A function that removes the listener.
    */

@@ -5,7 +5,7 @@ import {
 } from '../gen/grpc/health/v1/health.js';
 import type { NodeControl } from '../node/control/node-control.js';
 import { whenAborted } from '../node/when-aborted.js';
-import type { Handlers } from './method.js';
+import type { ServiceHandlers } from './method.js';
 
 /**
  * Creates the handlers of the standard gRPC health service, grpc.health.v1. The handlers report on `services` and on
@@ -14,16 +14,16 @@ import type { Handlers } from './method.js';
  * The status is SERVING until `shutdownSignal` is aborted. If `node` is given, the status is NOT_SERVING until the node
  * is ready to assign rumor IDs.
  */
-export function healthService(
+export function createHealthService(
   services: readonly string[],
-  ending: AbortSignal,
+  shutdownSignal: AbortSignal,
   node?: Pick<NodeControl, 'query' | 'ready'>,
-): Handlers<typeof HealthDefinition> {
+): ServiceHandlers<typeof HealthDefinition> {
   const names = ['', ...services];
   const isReady = (): boolean => node?.query(({ isSettled }) => isSettled) ?? true;
   const statusOf = (service: string): ServingStatus => {
     if (!names.includes(service)) return ServingStatus.SERVICE_UNKNOWN;
-    return ending.aborted || !isReady() ? ServingStatus.NOT_SERVING : ServingStatus.SERVING;
+    return shutdownSignal.aborted || !isReady() ? ServingStatus.NOT_SERVING : ServingStatus.SERVING;
   };
   return {
     check: async ({ service }) => {
@@ -31,14 +31,14 @@ export function healthService(
       return { status: statusOf(service) };
     },
     async *watch({ service }, { signal }) {
-      const over = AbortSignal.any([signal, ending]);
+      const ended = AbortSignal.any([signal, shutdownSignal]);
       yield { status: statusOf(service) };
       if (names.includes(service) && !isReady()) {
         // A rejection means that the call or the server has ended, which is handled below.
-        await node?.ready(over).catch(() => {});
-        if (!over.aborted) yield { status: statusOf(service) };
+        await node?.ready(ended).catch(() => {});
+        if (!ended.aborted) yield { status: statusOf(service) };
       }
-      await whenAborted(over);
+      await whenAborted(ended);
       if (!signal.aborted) yield { status: statusOf(service) };
     },
     list: async () => ({ statuses: Object.fromEntries(names.map((name) => [name, { status: statusOf(name) }])) }),

@@ -1,16 +1,16 @@
 // A transport-independent representation of RPC methods, shared by gRPC, the HTTP gateway and in-process clients.
 //
-// An `RpcMethod` takes and returns encoded messages. `bindService` creates methods from handlers, which are plain functions
-// on decoded messages. `instrumentMethod` adds call metrics and converts exceptions to gRPC statuses.
+// An `RpcMethod` takes and returns encoded messages. `bindService` creates methods from handlers, which are plain
+// functions on decoded messages. `instrumentMethod` adds call metrics and converts exceptions to gRPC statuses.
 import { type CallContext, type CallOptions, Status } from 'nice-grpc-common';
 import { invalidRequest } from '../core/protocol/errors.js';
-import { answerError, emitWarning, type OnInternalError } from './status.js';
+import { emitWarning, type InternalErrorHandler, toServerError } from './status.js';
 
 /** An encoded request, or a stream of encoded requests for a client-streaming method. */
 export type RequestBytes = Uint8Array | AsyncIterable<Uint8Array>;
 
 /** The path of a method, and whether its requests and responses are streamed. */
-export interface MethodShape {
+export interface RpcMethodInfo {
   /** Method path, in the form `/package.Service/Method`. */
   readonly path: string;
   readonly requestStream: boolean;
@@ -18,12 +18,12 @@ export interface MethodShape {
 }
 
 /** An RPC method that operates on encoded messages. A unary method yields exactly one response. */
-export interface Method extends MethodShape {
+export interface RpcMethod extends RpcMethodInfo {
   readonly call: (requests: RequestBytes, context: CallContext) => AsyncIterable<Uint8Array>;
 }
 
 /** Returns the only response of a unary call. The stream is read to its end so that the trailers are complete. */
-export async function single<Item>(responses: AsyncIterable<Item>): Promise<Item> {
+export async function readUnaryResponse<Item>(responses: AsyncIterable<Item>): Promise<Item> {
   let response: Item | undefined;
   for await (const each of responses) response = each;
   return response as Item;
@@ -53,7 +53,7 @@ type ResponseOf<Method extends MethodDefinition> = Method['responseStream'] exte
   : MessageOf<Method['responseType']> | Promise<MessageOf<Method['responseType']>>;
 
 /** The handlers that implement the methods of a service. Handlers report failures by throwing a PeersterError. */
-export type Handlers<Service extends ServiceDefinition> = {
+export type ServiceHandlers<Service extends ServiceDefinition> = {
   readonly [Name in keyof Service['methods']]: (
     request: RequestOf<Service['methods'][Name]>,
     call: CallContext,
@@ -61,7 +61,7 @@ export type Handlers<Service extends ServiceDefinition> = {
 };
 
 /** Returns the path and the streaming flags of each method of a service. */
-export function shapesOf({ fullName, methods }: ServiceDefinition): MethodShape[] {
+export function listMethodInfos({ fullName, methods }: ServiceDefinition): RpcMethodInfo[] {
   return Object.values(methods).map(({ name, requestStream, responseStream }) => ({
     path: `/${fullName}/${name}`,
     requestStream,
@@ -70,10 +70,13 @@ export function shapesOf({ fullName, methods }: ServiceDefinition): MethodShape[
 }
 
 /** Creates the methods of a service from its definition and its handlers. */
-export function methodsOf<Service extends ServiceDefinition>(service: Service, handlers: Handlers<Service>): Method[] {
-  const shapes = shapesOf(service);
+export function bindService<Service extends ServiceDefinition>(
+  service: Service,
+  handlers: ServiceHandlers<Service>,
+): RpcMethod[] {
+  const shapes = listMethodInfos(service);
   return Object.entries(service.methods).map(([key, definition], index) =>
-    toMethod(shapes[index] as MethodShape, definition, (request, call) => handlers[key]?.(request as never, call)),
+    toMethod(shapes[index] as RpcMethodInfo, definition, (request, call) => handlers[key]?.(request as never, call)),
   );
 }
 
@@ -85,10 +88,10 @@ interface MessageType {
 }
 
 function toMethod(
-  shape: MethodShape,
+  shape: RpcMethodInfo,
   { requestType, responseType }: MethodDefinition,
   handle: (request: unknown, call: CallContext) => unknown,
-): Method {
+): RpcMethod {
   const decode = (bytes: Uint8Array): unknown => decodeRequest(requestType as MessageType, bytes);
   const encode = (response: unknown): Uint8Array =>
     response instanceof Uint8Array ? response : (responseType as MessageType).encode(response).finish();
@@ -121,7 +124,7 @@ export async function* mapStream<In, Out>(
  * Creates a client with the same interface as a nice-grpc client, including support for partial request messages. The
  * client passes encoded requests to `call`.
  */
-export function clientOf(
+export function createServiceClient(
   { fullName, methods }: ServiceDefinition,
   call: (path: string, requests: RequestBytes, options: CallOptions) => AsyncIterable<Uint8Array>,
 ): object {
@@ -136,7 +139,10 @@ export function clientOf(
         responseType.decode(bytes),
       );
     };
-    return [key, definition.responseStream ? start : (...given: Parameters<typeof start>) => single(start(...given))];
+    return [
+      key,
+      definition.responseStream ? start : (...args: Parameters<typeof start>) => readUnaryResponse(start(...args)),
+    ];
   });
   return Object.fromEntries(calls);
 }
@@ -144,14 +150,14 @@ export function clientOf(
 /** Observes API calls on all transports, for example to record metrics. */
 export interface CallObserver {
   /** Registers a method when the server starts. */
-  add(method: MethodShape): void;
+  add(method: RpcMethodInfo): void;
   /** Records the start of a call. Returns a function to call exactly once, with the final status. */
-  begin(method: MethodShape): (status: Status) => void;
+  begin(method: RpcMethodInfo): (status: Status) => void;
 }
 
-export interface AnswerOptions {
+export interface InstrumentationOptions {
   /** Callback for exceptions that are not a `PeersterError`. The client receives the status INTERNAL. */
-  readonly onInternalError?: OnInternalError | undefined;
+  readonly onInternalError?: InternalErrorHandler | undefined;
   /** Observer that is notified of every call. */
   readonly calls?: CallObserver | undefined;
 }
@@ -160,7 +166,10 @@ export interface AnswerOptions {
  * Wraps a method to report its calls to the observer and to convert its exceptions to gRPC statuses, with error details
  * in the trailers.
  */
-export function answered(method: Method, { onInternalError = emitWarning, calls }: AnswerOptions): Method {
+export function instrumentMethod(
+  method: RpcMethod,
+  { onInternalError = emitWarning, calls }: InstrumentationOptions,
+): RpcMethod {
   calls?.add(method);
   return {
     ...method,
@@ -171,9 +180,9 @@ export function answered(method: Method, { onInternalError = emitWarning, calls 
         for await (const response of method.call(requests, context)) yield response;
         if (!context.signal.aborted) status = Status.OK;
       } catch (error) {
-        const answer = answerError(error, context, onInternalError);
-        status = answer.code;
-        throw answer;
+        const serverError = toServerError(error, context, onInternalError);
+        status = serverError.code;
+        throw serverError;
       } finally {
         end?.(status);
       }

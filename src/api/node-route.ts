@@ -4,8 +4,8 @@ import { setMaxListeners } from 'node:events';
 import type { CallContext } from 'nice-grpc-common';
 import { HealthDefinition } from '../gen/grpc/health/v1/health.js';
 import { NodeServiceDefinition } from '../gen/peerster/v1/node.js';
-import { healthService } from './health-service.js';
-import { type Handlers, type Method, methodsOf, type RequestBytes, shapesOf } from './method.js';
+import { createHealthService } from './health-service.js';
+import { bindService, listMethodInfos, type RequestBytes, type RpcMethod, type ServiceHandlers } from './method.js';
 import { closedError } from './status.js';
 
 /** A channel to the API of one node. Methods are identified by path, and messages are passed in encoded form. */
@@ -26,49 +26,51 @@ export interface RouteCredentials {
  * Creates the methods of NodeService and of the health service. The health service reports on NodeService and
  * `otherServices` until `shutdownSignal` is aborted.
  */
-export function nodeMethods(
-  service: Handlers<typeof NodeServiceDefinition>,
-  ending: AbortSignal,
-  node?: Parameters<typeof healthService>[2],
-  others: readonly string[] = [],
-): Method[] {
-  const health = healthService([NodeServiceDefinition.fullName, ...others], ending, node);
-  return [...methodsOf(NodeServiceDefinition, service), ...methodsOf(HealthDefinition, health)];
+export function createNodeMethods(
+  service: ServiceHandlers<typeof NodeServiceDefinition>,
+  shutdownSignal: AbortSignal,
+  node?: Parameters<typeof createHealthService>[2],
+  otherServices: readonly string[] = [],
+): RpcMethod[] {
+  const health = createHealthService([NodeServiceDefinition.fullName, ...otherServices], shutdownSignal, node);
+  return [...bindService(NodeServiceDefinition, service), ...bindService(HealthDefinition, health)];
 }
 
 /**
  * Creates NodeService and health methods that forward each call to the route that `routeFor` selects. If `routeFor`
  * throws, the call fails with that error.
  */
-export function routedMethods(routeFor: (path: string, call: CallContext) => Pick<NodeRoute, 'call'>): Method[] {
-  return [...shapesOf(NodeServiceDefinition), ...shapesOf(HealthDefinition)].map((shape) => ({
+export function createRoutedMethods(
+  routeFor: (path: string, call: CallContext) => Pick<NodeRoute, 'call'>,
+): RpcMethod[] {
+  return [...listMethodInfos(NodeServiceDefinition), ...listMethodInfos(HealthDefinition)].map((shape) => ({
     ...shape,
     call: (requests, context) => routeFor(shape.path, context).call(shape.path, requests, context),
   }));
 }
 
 /** Metadata key that names the node to which a call is addressed. */
-export const NODE_METADATA = 'peerster-node';
+export const NODE_METADATA_KEY = 'peerster-node';
 
 /** A route to a node in this process. */
 export class LocalNodeRoute implements NodeRoute {
   private readonly closeController = new AbortController();
-  private readonly methods: ReadonlyMap<string, Method>;
+  private readonly methods: ReadonlyMap<string, RpcMethod>;
 
   /**
    * @param closing Signal that is aborted when the node closes.
    * @param serve Creates the node's methods, which must stop when the given signal is aborted.
    */
-  constructor(closing: AbortSignal, serve: (ending: AbortSignal) => readonly Method[]) {
-    const ending = this.closeController.signal;
-    setMaxListeners(0, ending); // Every waiting call may add a listener, so disable the listener limit.
-    this.methods = new Map(serve(ending).map((method) => [method.path, method]));
+  constructor(closing: AbortSignal, serve: (shutdownSignal: AbortSignal) => readonly RpcMethod[]) {
+    const shutdownSignal = this.closeController.signal;
+    setMaxListeners(0, shutdownSignal); // Every waiting call may add a listener, so disable the listener limit.
+    this.methods = new Map(serve(shutdownSignal).map((method) => [method.path, method]));
     // A route lasts only as long as its node. A restarted node gets a new route.
-    closing.addEventListener('abort', () => this.close(), { once: true, signal: ending });
+    closing.addEventListener('abort', () => this.close(), { once: true, signal: shutdownSignal });
   }
 
   call(path: string, requests: RequestBytes, context: CallContext): AsyncIterable<Uint8Array> {
-    return (this.methods.get(path) as Method).call(requests, context);
+    return (this.methods.get(path) as RpcMethod).call(requests, context);
   }
 
   close(): void {

@@ -13,11 +13,11 @@ import type {
 import { awaitChange, type WaitOptions } from '../node/control/change-notifier.js';
 import { cancelDownload } from '../node/control/follow-files.js';
 import type { MessageRequest, NodeControl } from '../node/control/node-control.js';
-import { type ApiSentence, apiError } from './api-error.js';
-import type { Handlers } from './method.js';
+import { apiError, type MessageBuilder } from './api-error.js';
+import type { ServiceHandlers } from './method.js';
 import { describeNode, getVersionVector } from './methods/describe-node.js';
 import { cancelSearch, downloadFile, listFiles, readFile, searchFiles, shareFile } from './methods/files.js';
-import { awaitRumors, listMessages, waitOf, watchRumors } from './methods/messages.js';
+import { awaitRumors, listMessages, toWaitOptions, watchRumors } from './methods/messages.js';
 import { addPeer, announceRoute, listPeers, listRoutes, removePeer } from './methods/peers.js';
 import { watchEvents } from './methods/watch-events.js';
 import { IdempotencyCache } from './server/idempotency-cache.js';
@@ -27,13 +27,13 @@ import type { ServiceContext } from './service-context.js';
  * Callback for the moment when a request's message is published. It runs once per message, even if the request is
  * retried or the response is never delivered.
  */
-export type OnPublish = (request: SendMessageRequest) => void;
+export type PublishListener = (request: SendMessageRequest) => void;
 
 /** Creates the NodeService handlers for one node. */
-export function nodeService(
+export function createNodeService(
   context: ServiceContext,
-  onPublish: OnPublish = () => {},
-): Handlers<typeof NodeServiceDefinition> {
+  onPublish: PublishListener = () => {},
+): ServiceHandlers<typeof NodeServiceDefinition> {
   const sender = new MessageSender(context, onPublish);
   return {
     getNode: () => ({ node: describeNode(context.control, context.version) }),
@@ -74,16 +74,16 @@ function shutdown({ control }: ServiceContext): ShutdownResponse {
  * has been persisted.
  */
 class MessageSender {
-  private readonly answers = new IdempotencyCache<SendMessageResponse>();
+  private readonly responses = new IdempotencyCache<SendMessageResponse>();
 
   constructor(
     private readonly context: ServiceContext,
-    private readonly onPublish: OnPublish,
+    private readonly onPublish: PublishListener,
   ) {
     const origin = context.control.info.name;
     for (const { requestId, fingerprint: request, id, position } of context.control.storage?.responses() ?? []) {
       // Build each response lazily, because there may be thousands and each may require a disk read.
-      this.answers.restore(requestId, request, () =>
+      this.responses.restore(requestId, request, () =>
         Promise.resolve({ origin, id, resumeToken: resumeTokenAfter(context, id, position) }),
       );
     }
@@ -100,9 +100,9 @@ class MessageSender {
   /** Publishes a message, unless the request is a retry, and waits until `min_replicas` nodes have stored it. */
   private async sendReplicated(request: SendMessageRequest, call: CallContext): Promise<SendMessageResponse> {
     const { minReplicas, requestId } = request;
-    const wait = waitOf(request, call);
+    const wait = toWaitOptions(request, call);
     checkMinReplicas(this.context.control, request);
-    if (!this.answers.has(requestId)) {
+    if (!this.responses.has(requestId)) {
       // Wait until ID recovery is final. Otherwise, a neighbor that has an older message with the same ID would be
       // counted as a replica.
       await this.awaitReplicas(0, minReplicas, ({ areIdsFinal }) => areIdsFinal, wait);
@@ -124,20 +124,20 @@ class MessageSender {
   private async awaitReplicas(
     id: number,
     minReplicas: number,
-    holds: (node: Node) => boolean,
+    isDone: (node: Node) => boolean,
     wait: WaitOptions,
   ): Promise<void> {
     const { control, notifier } = this.context;
-    const callOff = control.command((node) =>
+    const cancelRequest = control.command((node) =>
       node.replication.requestReplicas(id, id === 0 ? Number.POSITIVE_INFINITY : minReplicas - 1),
     );
-    if (await awaitChange(control, notifier, () => control.query(holds), wait).finally(callOff)) return;
-    const held = id === 0 ? 0 : 1 + control.query((node) => node.replication.countReplicas(id));
-    const sentence: ApiSentence = (say) =>
+    if (await awaitChange(control, notifier, () => control.query(isDone), wait).finally(cancelRequest)) return;
+    const replicaCount = id === 0 ? 0 : 1 + control.query((node) => node.replication.countReplicas(id));
+    const buildMessage: MessageBuilder = (term) =>
       id === 0
-        ? `the message was not published because too few neighbors responded; it is safe to retry with the same ${say('request_id')}`
-        : `${held} of ${minReplicas} nodes have stored the message so far; retry with the same ${say('request_id')} to keep waiting`;
-    throw apiError('TIMED_OUT', sentence, { replicaCount: String(held), id: String(id) });
+        ? `the message was not published because too few neighbors responded; it is safe to retry with the same ${term('request_id')}`
+        : `${replicaCount} of ${minReplicas} nodes have stored the message so far; retry with the same ${term('request_id')} to keep waiting`;
+    throw apiError('TIMED_OUT', buildMessage, { replicaCount: String(replicaCount), id: String(id) });
   }
 
   private publishOnce(message: SendMessageRequest, signal: AbortSignal): Promise<SendMessageResponse> {
@@ -147,7 +147,9 @@ class MessageSender {
     // retries.
     const content = destination === '' ? text : `${destination}\0${text}`;
     const request = { requestId, fingerprint: fingerprint(content) };
-    return this.answers.answer(requestId, content, () => this.publish(message, this.context.ending, request));
+    return this.responses.getOrRun(requestId, content, () =>
+      this.publish(message, this.context.shutdownSignal, request),
+    );
   }
 
   /** Publishes a message. If the node has storage, `request` is persisted with the message to deduplicate retries. */
@@ -168,11 +170,11 @@ class MessageSender {
     this.onPublish(message);
     const response = { origin: entry.origin, id: entry.id, resumeToken: resumeTokenAt(position + 1) };
     if (storage === undefined) return response;
-    const answerOnceSaved = (): Promise<SendMessageResponse> => storage.saved().then(() => response);
-    return answerOnceSaved().catch((error: unknown) => {
+    const respondOnceSaved = (): Promise<SendMessageResponse> => storage.saved().then(() => response);
+    return respondOnceSaved().catch((error: unknown) => {
       // The message is published but not yet persisted, for example because the disk is full. A retry must wait for the
       // write instead of publishing again.
-      if (request !== undefined) this.answers.restore(request.requestId, request.fingerprint, answerOnceSaved);
+      if (request !== undefined) this.responses.restore(request.requestId, request.fingerprint, respondOnceSaved);
       throw error;
     });
   }
@@ -187,14 +189,14 @@ function checkMinReplicas(control: NodeControl, { minReplicas, destination }: Se
   if (simple || destination !== '')
     throw apiError(
       'INVALID_REQUEST',
-      (say) =>
-        `${say('min_replicas')} cannot be used with ${simple ? 'simple' : 'private'} messages, which are not replicated`,
+      (term) =>
+        `${term('min_replicas')} cannot be used with ${simple ? 'simple' : 'private'} messages, which are not replicated`,
     );
   const peers = neighbors.length;
   if (minReplicas <= peers + 1) return;
-  const sentence: ApiSentence = (say) =>
-    `${say('min_replicas')} is ${minReplicas}, but the maximum is ${peers + 1} (this node and its neighbors); request fewer replicas, or add peers`;
-  throw apiError('TOO_FEW_PEERS', sentence, { peerCount: String(peers) });
+  const buildMessage: MessageBuilder = (term) =>
+    `${term('min_replicas')} is ${minReplicas}, but the maximum is ${peers + 1} (this node and its neighbors); request fewer replicas, or add peers`;
+  throw apiError('TOO_FEW_PEERS', buildMessage, { peerCount: String(peers) });
 }
 
 /**

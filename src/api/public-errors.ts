@@ -3,12 +3,12 @@
 
 import { PeersterError } from '../../clients/typescript/src/errors.js';
 import { PeersterError as CoreError } from '../core/protocol/errors.js';
-import { STATUS } from './status-codes.js';
+import { GRPC_STATUS_CODES } from './status-codes.js';
 
 /** Throws the public form of a core error. Rethrows any other error unchanged. */
 export function throwPublic(error: unknown): never {
   if (!(error instanceof CoreError)) throw error;
-  throw new PeersterError(STATUS[error.code], error.code, error.message, error.metadata);
+  throw new PeersterError(GRPC_STATUS_CODES[error.code], error.code, error.message, error.metadata);
 }
 
 /** Calls `operation` and converts the error that it throws or rejects with. */

@@ -5,61 +5,61 @@ import type { CallContext } from 'nice-grpc-common';
 import { PeersterError } from '../core/protocol/errors.js';
 import { NodeServiceDefinition } from '../gen/peerster/v1/node.js';
 import type { NodeControl } from '../node/control/node-control.js';
-import { methodPaths } from './access/method-scopes.js';
+import { listMethodPaths } from './access/method-scopes.js';
 import { decodePercent } from './call-context.js';
-import type { AnswerOptions, Method } from './method.js';
-import { NODE_METADATA, nodeMethods } from './node-route.js';
-import { nodeService } from './node-service.js';
+import type { InstrumentationOptions, RpcMethod } from './method.js';
+import { createNodeMethods, NODE_METADATA_KEY } from './node-route.js';
+import { createNodeService } from './node-service.js';
 import type { BindOptions } from './server/bind.js';
 import { type ListeningServer, listen } from './server/listen.js';
-import { reflectionMethods } from './server/reflection.js';
+import { createReflectionMethods } from './server/reflection.js';
 import { ServiceContext } from './service-context.js';
 import { closedError } from './status.js';
 
 export type { GrpcServer } from './server/listen.js';
 
-export interface ServeOptions extends BindOptions, AnswerOptions {
+export interface ServeNodeOptions extends BindOptions, InstrumentationOptions {
   /** Program version that GetNode reports. */
   readonly version: string;
   /** If set, ShareFile, SearchFiles and DownloadFile fail with UNSUPPORTED and this message. */
-  readonly noFiles?: string;
+  readonly filesDisabledReason?: string;
 }
 
 /**
  * Starts a gRPC server with NodeService, the health service and reflection for a node. Throws INVALID_ADDRESS if the
  * address cannot be bound, or if it is public and has neither TLS nor the `insecure` option.
  */
-export function serveNode(control: NodeControl, options: ServeOptions): Promise<ListeningServer> {
-  const ending = new AbortController();
-  setMaxListeners(0, ending.signal); // Every waiting call may add a listener, so disable the listener limit.
-  control.closing.addEventListener('abort', () => ending.abort(closedError()), { once: true });
-  const service = nodeService(new ServiceContext(control, options.version, ending.signal));
+export function serveNode(control: NodeControl, options: ServeNodeOptions): Promise<ListeningServer> {
+  const shutdown = new AbortController();
+  setMaxListeners(0, shutdown.signal); // Every waiting call may add a listener, so disable the listener limit.
+  control.closing.addEventListener('abort', () => shutdown.abort(closedError()), { once: true });
+  const service = createNodeService(new ServiceContext(control, options.version, shutdown.signal));
   const methods = [
-    ...nodeMethods(service, ending.signal, control).map((method) =>
-      forNode(control.info.name, method, options.noFiles),
+    ...createNodeMethods(service, shutdown.signal, control).map((method) =>
+      guardMethod(control.info.name, method, options.filesDisabledReason),
     ),
-    ...refusedAttachments(),
-    ...reflectionMethods([NodeServiceDefinition.fullName]),
+    ...createAttachmentStubs(),
+    ...createReflectionMethods([NodeServiceDefinition.fullName]),
   ];
-  return listen({ ...options, ending }, methods);
+  return listen({ ...options, shutdown }, methods);
 }
 
 /**
  * Wraps a method to reject calls that are addressed to another node. Such calls are meant for a network server, and a
- * message that the wrong node publishes cannot be retracted. Also rejects file methods if `noFiles` is set.
+ * message that the wrong node publishes cannot be retracted. Also rejects file methods if `filesDisabledReason` is set.
  */
-function forNode(name: string, method: Method, noFiles?: string): Method {
+function guardMethod(name: string, method: RpcMethod, filesDisabledReason?: string): RpcMethod {
   const check = ({ metadata }: CallContext): void => {
-    if (noFiles !== undefined && /(Share|Search|Download)File/.test(method.path))
-      throw new PeersterError('UNSUPPORTED', noFiles);
-    const wanted = metadata.get(NODE_METADATA);
-    if (wanted === undefined || wanted === name || decodePercent(wanted) === name) return;
+    if (filesDisabledReason !== undefined && /(Share|Search|Download)File/.test(method.path))
+      throw new PeersterError('UNSUPPORTED', filesDisabledReason);
+    const requested = metadata.get(NODE_METADATA_KEY);
+    if (requested === undefined || requested === name || decodePercent(requested) === name) return;
     throw new PeersterError(
       'UNKNOWN_NODE',
-      `unknown node "${decodePercent(wanted)}"; this server runs only node "${name}"`,
+      `unknown node "${decodePercent(requested)}"; this server runs only node "${name}"`,
     );
   };
-  const call: Method['call'] = (requests, context) => {
+  const call: RpcMethod['call'] = (requests, context) => {
     check(context);
     return method.call(requests, context);
   };
@@ -67,11 +67,11 @@ function forNode(name: string, method: Method, noFiles?: string): Method {
 }
 
 /** Returns AttachmentService stubs that tell the client to use -allow-attach, without loading the service's code. */
-function refusedAttachments(): Method[] {
+function createAttachmentStubs(): RpcMethod[] {
   const call = (): never => {
     throw new PeersterError('UNSUPPORTED', 'this node does not allow a testbed to attach; start it with -allow-attach');
   };
-  return methodPaths('peerster.v1alpha.AttachmentService').map((path) => ({
+  return listMethodPaths('peerster.v1alpha.AttachmentService').map((path) => ({
     path,
     requestStream: false,
     responseStream: false,

@@ -4,15 +4,15 @@ import { ChangeNotifier } from '../node/control/change-notifier.js';
 import type { NodeControl, ReadonlyNodeControl } from '../node/control/node-control.js';
 import { toMessage } from './messages/log-messages.js';
 import { encodeResumeToken } from './messages/resume-token.js';
-import type { Handlers } from './method.js';
+import type { ServiceHandlers } from './method.js';
 
 /** The service context for handlers that do not modify the node. */
 export type ReadonlyServiceContext = ServiceContext<ReadonlyNodeControl>;
 
-type NodeHandlers = Handlers<typeof NodeServiceDefinition>;
+type NodeHandlers = ServiceHandlers<typeof NodeServiceDefinition>;
 
 /** The handler of a NodeService method, which receives the node's service context as its first argument. */
-export type NodeMethod<Name extends keyof NodeHandlers, Context = ServiceContext> = (
+export type NodeHandler<Name extends keyof NodeHandlers, Context = ServiceContext> = (
   context: Context,
   ...call: Parameters<NodeHandlers[Name]>
 ) => ReturnType<NodeHandlers[Name]>;
@@ -31,11 +31,11 @@ export class ServiceContext<Control extends ReadonlyNodeControl = NodeControl> {
   constructor(
     readonly control: Control,
     readonly version: string,
-    readonly ending: AbortSignal,
+    readonly shutdownSignal: AbortSignal,
     readonly epochOf?: (origin: string, id: number) => number,
   ) {
     this.log = control.query((node) => node.log);
-    this.notifier = new ChangeNotifier(control, ending);
+    this.notifier = new ChangeNotifier(control, shutdownSignal);
   }
 
   /** The current incarnation of the node's log. */
@@ -62,13 +62,13 @@ export class ServiceContext<Control extends ReadonlyNodeControl = NodeControl> {
     const cached = this.cache[position % CACHE_SIZE];
     if (cached?.position === position && cached.incarnation === incarnation) return cached.bytes;
     const message = this.messageAt(position);
-    const bytes = WatchRumorsResponse.encode(responseWith([message], message.resumeToken)).finish();
+    const bytes = WatchRumorsResponse.encode(toBatchResponse([message], message.resumeToken)).finish();
     this.cache[position % CACHE_SIZE] = { position, incarnation, bytes };
     return bytes;
   }
 }
 
-export function responseWith(messages: NodeMessage[], resumeToken: string): WatchRumorsResponse {
+export function toBatchResponse(messages: NodeMessage[], resumeToken: string): WatchRumorsResponse {
   return { event: { $case: 'batch', value: { messages } }, resumeToken };
 }
 

@@ -4,7 +4,7 @@ import { Status } from 'nice-grpc-common';
 import type { ErrorCode } from '../core/protocol/errors.js';
 
 /** The gRPC status code of each error code. */
-export const STATUS: Readonly<Record<ErrorCode, Status>> = {
+export const GRPC_STATUS_CODES: Readonly<Record<ErrorCode, Status>> = {
   INVALID_TEXT: Status.INVALID_ARGUMENT,
   TEXT_TOO_LONG: Status.INVALID_ARGUMENT,
   INVALID_NAME: Status.INVALID_ARGUMENT,

@@ -4,10 +4,10 @@ import { BinaryWriter } from '@bufbuild/protobuf/wire';
 import { type CallContext, ServerError, Status } from 'nice-grpc-common';
 import { ErrorInfo } from 'nice-grpc-error-details';
 import { PeersterError } from '../core/protocol/errors.js';
-import { STATUS } from './status-codes.js';
+import { GRPC_STATUS_CODES } from './status-codes.js';
 
 /** Trailer key for the encoded google.rpc.Status of a failed call. */
-export const DETAILS_KEY = 'grpc-status-details-bin';
+export const STATUS_DETAILS_KEY = 'grpc-status-details-bin';
 
 /** A gRPC error together with its encoded google.rpc.Status. */
 interface DetailedStatus {
@@ -16,9 +16,9 @@ interface DetailedStatus {
 }
 
 /** Callback for an exception that is not a `PeersterError`, which indicates a bug in the server. */
-export type OnInternalError = (message: string, error: unknown) => void;
+export type InternalErrorHandler = (message: string, error: unknown) => void;
 
-/** The default `OnInternalError` callback, which emits a process warning. */
+/** The default `InternalErrorHandler`, which emits a process warning. */
 export function emitWarning(message: string, error: unknown): void {
   process.emitWarning(`${message}: ${error instanceof Error ? error.stack : String(error)}`);
 }
@@ -27,47 +27,48 @@ export function emitWarning(message: string, error: unknown): void {
  * Converts a handler's exception to a ServerError, and writes the error details to the trailers. An existing
  * ServerError, such as one forwarded from another server, is returned unchanged.
  */
-export function answerError(
+export function toServerError(
   error: unknown,
   { signal, trailer }: CallContext,
-  onInternalError: OnInternalError,
+  onInternalError: InternalErrorHandler,
 ): ServerError {
   if (error instanceof ServerError) return error;
-  const status = error instanceof PeersterError ? toStatus(error) : signal.aborted ? canceled() : internal();
+  const status =
+    error instanceof PeersterError ? toStatus(error) : signal.aborted ? canceledStatus() : internalStatus();
   if (status.error.code === Status.INTERNAL) onInternalError('internal error while handling an API call', error);
-  trailer.set(DETAILS_KEY, status.details);
+  trailer.set(STATUS_DETAILS_KEY, status.details);
   return status.error;
 }
 
 export function toStatus({ code, message, metadata }: PeersterError): DetailedStatus {
-  return detailed(STATUS[code], code, message, metadata);
+  return createStatus(GRPC_STATUS_CODES[code], code, message, metadata);
 }
 
 /** Returns the status for an unexpected exception. The cause is logged but not revealed to the client. */
-function internal(): DetailedStatus {
-  return detailed(Status.INTERNAL, 'INTERNAL', 'internal error; see the server log for details');
+function internalStatus(): DetailedStatus {
+  return createStatus(Status.INTERNAL, 'INTERNAL', 'internal error; see the server log for details');
 }
 
-function canceled(): DetailedStatus {
-  return detailed(Status.CANCELLED, 'CANCELLED', 'the caller canceled the call');
+function canceledStatus(): DetailedStatus {
+  return createStatus(Status.CANCELLED, 'CANCELLED', 'the caller canceled the call');
 }
 
 /**
  * Maximum lengths of a status message and of a metadata value, in characters. Both are sent in HTTP/2 trailers, which
  * clients limit to about 8 KiB.
  */
-const LONGEST = { message: 600, fact: 1_000 };
+const MAX_LENGTH = { message: 600, metadataValue: 1_000 };
 
-function detailed(
+function createStatus(
   code: Status,
   reason: string,
   text: string,
   metadata: Readonly<Record<string, string>> = {},
 ): DetailedStatus {
   const truncated = Object.fromEntries(
-    Object.entries(metadata).map(([name, value]) => [name, truncate(value, LONGEST.fact)]),
+    Object.entries(metadata).map(([name, value]) => [name, truncate(value, MAX_LENGTH.metadataValue)]),
   );
-  const message = truncate(text, LONGEST.message);
+  const message = truncate(text, MAX_LENGTH.message);
   const info = ErrorInfo.encode({ $type: ErrorInfo.$type, reason, domain: 'peerster', metadata: truncated }).finish();
   return { error: new ServerError(code, message), details: encodeStatus(code, message, info) };
 }
@@ -80,8 +81,8 @@ function encodeStatus(code: Status, message: string, info: Uint8Array): Uint8Arr
 }
 
 /** Truncates a string and replaces unpaired surrogates, which would make the transport's percent-encoding throw. */
-function truncate(text: string, longest: number): string {
-  const cut = text.length <= longest ? text : `${text.slice(0, longest)}…`;
+function truncate(text: string, maxLength: number): string {
+  const cut = text.length <= maxLength ? text : `${text.slice(0, maxLength)}…`;
   return cut.replace(/\p{Surrogate}/gu, '\uFFFD');
 }
 

@@ -6,8 +6,8 @@ import { loadFileDescriptorSetFromBuffer, type MethodDefinition, type ServiceDef
 import { ClientError, Status, Metadata as Trailer } from 'nice-grpc-common';
 import { toGrpcCredentials } from '../../clients/typescript/src/credentials.js';
 import { fromGrpcError } from '../../clients/typescript/src/errors.js';
-import { REGISTRY, readRequest } from '../api/gateway/json.js';
-import { DETAILS_KEY } from '../api/status.js';
+import { API_REGISTRY, parseJsonRequest } from '../api/gateway/json.js';
+import { STATUS_DETAILS_KEY } from '../api/status.js';
 import { suggestSpelling } from '../core/protocol/spelling.js';
 import { DURATION_UNITS, parseQuantity } from '../core/units.js';
 import { DESCRIPTOR_SET } from '../gen/descriptors.js';
@@ -105,7 +105,7 @@ function readRequests(method: DescMethod, json: string, { network = '' }: CallFl
   const { input } = method;
   const lines = getDefinition(method).requestStream ? json.split('\n').filter((line) => line.trim() !== '') : [json];
   return lines.map((text) => {
-    const request: Message & { network?: string } = withUsageErrors(() => readRequest(input, text));
+    const request: Message & { network?: string } = withUsageErrors(() => parseJsonRequest(input, text));
     if (request.network === '') request.network = network;
     return toBinary(input, request);
   });
@@ -129,7 +129,7 @@ async function describeFailure(
   { code, details: text, metadata }: ServiceError,
   { address, timeout }: CallFlags,
 ): Promise<string> {
-  const trailer = Trailer({ [DETAILS_KEY]: metadata?.get(DETAILS_KEY) ?? [] });
+  const trailer = Trailer({ [STATUS_DETAILS_KEY]: metadata?.get(STATUS_DETAILS_KEY) ?? [] });
   const error = await fromGrpcError(
     new ClientError('call', Status[status[code] as keyof typeof Status], text),
     trailer,
@@ -145,7 +145,7 @@ async function describeFailure(
 
 /** Formats an encoded message as one line of proto3 JSON, omitting fields that are not set. */
 function formatMessage(type: DescMessage, bytes: Uint8Array): string {
-  return JSON.stringify(toJson(type, fromBinary(type, bytes), { registry: REGISTRY }));
+  return JSON.stringify(toJson(type, fromBinary(type, bytes), { registry: API_REGISTRY }));
 }
 
 /** Service definitions in the format that grpc-js uses, by full service name. */
@@ -157,7 +157,7 @@ function getDefinition({ parent, name }: DescMethod): MethodDefinition<object, o
 
 /** Returns the methods of all services, with Peerster's services first. */
 export function listMethods(): readonly DescMethod[] {
-  const services = [...REGISTRY].filter((type) => type.kind === 'service');
+  const services = [...API_REGISTRY].filter((type) => type.kind === 'service');
   const rank = (name: string) => (name.startsWith('peerster.') ? 0 : 1);
   return services.sort((a, b) => rank(a.typeName) - rank(b.typeName)).flatMap((service) => service.methods);
 }

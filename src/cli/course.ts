@@ -4,7 +4,7 @@ import { rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { InvalidArgumentError, Option, Command as Parser } from 'commander';
-import { openPort, reasonOf, UI_PORT } from '../api/server/bind.js';
+import { describeBindError, openPort, UI_PORT_LABELS } from '../api/server/bind.js';
 import { formatAddress } from '../core/protocol/address.js';
 import { PeersterError } from '../core/protocol/errors.js';
 import { Course2021Node, type Course2021NodeOptions } from '../coursework/reference-node/course-2021-node.js';
@@ -108,7 +108,7 @@ async function start(flags: StartFlags, io: Io): Promise<void> {
     const bound = await openPort(http, host, port).catch((error: unknown) => {
       throw new PeersterError(
         'INVALID_ADDRESS',
-        `cannot serve HTTP on ${flags.proxyaddr}: ${reasonOf(error, '--proxyaddr')}`,
+        `cannot serve HTTP on ${flags.proxyaddr}: ${describeBindError(error, '--proxyaddr')}`,
       );
     });
     const proxy = formatAddress({ host, port: bound });
@@ -138,8 +138,11 @@ async function serveWebUi({ core }: Course2021Node, port: number): Promise<strin
     import('../api/serve-node.js'),
     import('../api/gateway/web-server.js'),
   ]);
-  const options = { host: '127.0.0.1', port, insecure: false, version: VERSION, noFiles: NO_FILES_MESSAGE };
-  const server = await serveNode(core, { ...options, labels: { ...UI_PORT, port: 'web UI', portFlag: '--uiport' } });
+  const options = { host: '127.0.0.1', port, insecure: false, version: VERSION, filesDisabledReason: NO_FILES_MESSAGE };
+  const server = await serveNode(core, {
+    ...options,
+    labels: { ...UI_PORT_LABELS, port: 'web UI', portFlag: '--uiport' },
+  });
   core.info.uiAddress = server.address;
   return (await serveWeb(server, { page: findWebUiFile(), port: server.port })).url;
 }

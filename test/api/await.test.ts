@@ -27,11 +27,11 @@ test('AwaitRumors returns only after the node has every rumor in the version vec
   void call.then(() => (returned = true));
   await expect.poll(() => control.listeners).toBe(1);
   for (const origin of ['bob', 'cid']) control.accept(origin, 'x');
-  control.endTurn();
+  control.notifyChange();
   await client.getNode({});
   expect(returned).toBe(false);
   control.accept('bob', 'x');
-  control.endTurn();
+  control.notifyChange();
   expect((await call).versionVector).toHaveLength(2);
   expect(control.listeners).toBe(0);
 });
@@ -54,7 +54,7 @@ test.each<[string, (client: NodeClient) => Promise<unknown>]>([
   control.accept('bob', 'x');
   let isAnswered = false;
   const answer = call(client).then(() => (isAnswered = true));
-  for (let turn = 0; turn < 3; turn++) await client.getNode({});
+  for (let attempt = 0; attempt < 3; attempt++) await client.getNode({});
   expect(isAnswered).toBe(false);
   save();
   expect(await answer).toBe(true);
@@ -109,7 +109,7 @@ test('AwaitRumors does not time out early when given the maximum Duration', asyn
   });
   await expect.poll(() => control.listeners).toBe(1);
   control.accept('bob', 'x');
-  control.endTurn();
+  control.notifyChange();
   expect((await call).versionVector).toEqual([{ origin: 'bob', lastId: 1 }]);
 });
 

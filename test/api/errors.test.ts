@@ -37,26 +37,26 @@ test('an unexpected exception fails only its call, with INTERNAL, and is reporte
   control.command = () => {
     throw new TypeError('a secret of the node');
   };
-  const { client, faults } = await startTestServer(control);
+  const { client, internalErrors } = await startTestServer(control);
   const { code, reason, message } = await callError(client.sendMessage({ text: 'x' }));
   expect({ code, reason }).toEqual({ code: Status.INTERNAL, reason: 'INTERNAL' });
   expect(message).not.toContain('secret');
-  expect(faults).toEqual([new TypeError('a secret of the node')]);
+  expect(internalErrors).toEqual([new TypeError('a secret of the node')]);
   expect((await client.getNode({})).node?.name).toBe('ann');
 });
 
 test('an unexpected exception in a watch fails the stream with INTERNAL', async () => {
   const control = new FakeControl();
-  const { client, faults } = await startTestServer(control);
+  const { client, internalErrors } = await startTestServer(control);
   const watch = stepReader(client.watchRumors({}));
   await watch.next();
   control.log.at = () => {
     throw new TypeError('broken');
   };
   control.accept('bob', 'x');
-  control.endTurn();
+  control.notifyChange();
   expect(await callError(watch.next())).toMatchObject({ code: Status.INTERNAL, reason: 'INTERNAL' });
-  expect(faults).toHaveLength(1);
+  expect(internalErrors).toHaveLength(1);
   expect(control.listeners).toBe(0);
 });
 
@@ -107,7 +107,7 @@ test('every method rejects an undecodable request with INVALID_ARGUMENT', async 
 });
 
 test('randomly generated requests cause no internal errors', async () => {
-  const { server, client, faults, control } = await startTestServer();
+  const { server, client, internalErrors, control } = await startTestServer();
   for (let i = 0; i < 20; i++) control.accept('bob', 'x');
   const raw = new Client(server.address, credentials.createInsecure());
   const requests = METHODS.filter((method) => method !== 'shutdown' && method !== 'awaitRumors');
@@ -130,6 +130,6 @@ test('randomly generated requests cause no internal errors', async () => {
     { numRuns: 150 },
   );
   raw.close();
-  expect(faults).toEqual([]);
+  expect(internalErrors).toEqual([]);
   expect((await client.getNode({})).node?.name).toBe('ann');
 });

@@ -1,6 +1,6 @@
 import { Status } from 'nice-grpc';
 import { expect, test } from 'vitest';
-import { API_KINDS } from '../../src/api/messages/event-messages.js';
+import { API_EVENT_KINDS } from '../../src/api/messages/event-messages.js';
 import { WatchQueue } from '../../src/api/methods/watch-events.js';
 import type { NodeEvent } from '../../src/core/protocol/events.js';
 import { rumor, simple, status, want } from '../../src/core/protocol/packet.js';
@@ -9,8 +9,8 @@ import { callError, startTestServer, stepReader } from './test-server.js';
 
 const peer = { host: '127.0.0.1', port: 5001 };
 const address = '127.0.0.1:5001';
-const word = rumor('bob', 7, 'hi');
-const told = { origin: 'bob', id: 7, text: 'hi' };
+const sampleRumor = rumor('bob', 7, 'hi');
+const rumorFields = { origin: 'bob', id: 7, text: 'hi' };
 
 function kindOf({ payload }: WatchEventsResponse): EventKind | undefined {
   return payload?.$case === 'event' ? payload.value.kind : undefined;
@@ -18,7 +18,7 @@ function kindOf({ payload }: WatchEventsResponse): EventKind | undefined {
 
 test('event kinds map one-to-one to the values of the EventKind enum', () => {
   const numbers = Object.values(EventKind).filter((value) => Number(value) > 0);
-  expect(new Set(Object.values(API_KINDS))).toEqual(new Set(numbers));
+  expect(new Set(Object.values(API_EVENT_KINDS))).toEqual(new Set(numbers));
 });
 
 const CASES: readonly [NodeEvent, Partial<TraceEvent>][] = [
@@ -31,31 +31,31 @@ const CASES: readonly [NodeEvent, Partial<TraceEvent>][] = [
     { kind: EventKind.EVENT_KIND_SIMPLE, peer: address, origin: 'bob', text: 'hi' },
   ],
   [
-    { kind: 'rumor', rumor: word, from: peer, isNew: true },
-    { kind: EventKind.EVENT_KIND_RUMOR, peer: address, ...told, accepted: true },
+    { kind: 'rumor', rumor: sampleRumor, from: peer, isNew: true },
+    { kind: EventKind.EVENT_KIND_RUMOR, peer: address, ...rumorFields, accepted: true },
   ],
   [
-    { kind: 'rumor', rumor: word, from: peer, isNew: false },
+    { kind: 'rumor', rumor: sampleRumor, from: peer, isNew: false },
     { kind: EventKind.EVENT_KIND_RUMOR, accepted: false },
   ],
   [
-    { kind: 'released', rumor: word, from: peer },
-    { kind: EventKind.EVENT_KIND_RELEASED, peer: address, ...told, accepted: true },
+    { kind: 'released', rumor: sampleRumor, from: peer },
+    { kind: EventKind.EVENT_KIND_RELEASED, peer: address, ...rumorFields, accepted: true },
   ],
   [
     { kind: 'status', status: status([want('bob', 8)]), from: peer },
     { kind: EventKind.EVENT_KIND_STATUS, peer: address, versionVector: [{ origin: 'bob', lastId: 7 }] },
   ],
   [
-    { kind: 'mongering', rumor: word, to: peer },
-    { kind: EventKind.EVENT_KIND_MONGERING, peer: address, ...told },
+    { kind: 'mongering', rumor: sampleRumor, to: peer },
+    { kind: EventKind.EVENT_KIND_MONGERING, peer: address, ...rumorFields },
   ],
   [
-    { kind: 'coin', heads: true, rumor: word, to: peer },
-    { kind: EventKind.EVENT_KIND_COIN, peer: address, ...told, heads: true },
+    { kind: 'coin', heads: true, rumor: sampleRumor, to: peer },
+    { kind: EventKind.EVENT_KIND_COIN, peer: address, ...rumorFields, heads: true },
   ],
   [
-    { kind: 'coin', heads: false, rumor: word, to: undefined },
+    { kind: 'coin', heads: false, rumor: sampleRumor, to: undefined },
     { kind: EventKind.EVENT_KIND_COIN, peer: '', heads: false },
   ],
   [
@@ -71,12 +71,12 @@ const CASES: readonly [NodeEvent, Partial<TraceEvent>][] = [
     { kind: EventKind.EVENT_KIND_PEER_REMOVED, peer: address },
   ],
   [
-    { kind: 'collision', rumor: word, from: peer },
-    { kind: EventKind.EVENT_KIND_COLLISION, peer: address, ...told },
+    { kind: 'collision', rumor: sampleRumor, from: peer },
+    { kind: EventKind.EVENT_KIND_COLLISION, peer: address, ...rumorFields },
   ],
   [
-    { kind: 'name-conflict', rumor: word, from: peer },
-    { kind: EventKind.EVENT_KIND_NAME_CONFLICT, peer: address, ...told },
+    { kind: 'name-conflict', rumor: sampleRumor, from: peer },
+    { kind: EventKind.EVENT_KIND_NAME_CONFLICT, peer: address, ...rumorFields },
   ],
   [
     { kind: 'dropped', reason: 'malformed', from: peer, bytes: 12 },

@@ -74,7 +74,7 @@ export class FakeControl implements NodeControl {
   }
 
   /** Notifies the change listeners, as a real node does at the end of an event-loop iteration. */
-  endTurn(): void {
+  notifyChange(): void {
     for (const listener of this.changeListeners) listener();
   }
 
@@ -89,7 +89,7 @@ export class FakeControl implements NodeControl {
   command<T>(act: (node: Node) => T): T {
     if (this.closing.aborted) throw new PeersterError('CLOSED', 'the node is closed');
     const value = act(this.node);
-    this.endTurn();
+    this.notifyChange();
     return value;
   }
 
@@ -177,7 +177,7 @@ export class FakeControl implements NodeControl {
 /** Creates a real node without peers, which supplies the parts that the fake does not implement. */
 function idleNode(): Node {
   const outbox = { send: () => {}, sizeOf: () => 0, wants: () => false, emit: () => {} };
-  const place = { address: '127.0.0.1:5000', peers: [], isSelf: () => false };
+  const addressing = { address: '127.0.0.1:5000', peers: [], isSelf: () => false };
   return new Node({
     name: 'ann',
     settings: DEFAULT_SETTINGS,
@@ -185,7 +185,7 @@ function idleNode(): Node {
     outbox,
     simple: false,
     now: 0,
-    ...place,
+    ...addressing,
   });
 }
 

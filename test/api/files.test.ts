@@ -10,7 +10,7 @@ import type { UdpNode } from '../../src/node/udp/udp-node.js';
 import { isEqual, seededBytes } from '../support/bytes.js';
 import { directoryForEachTest } from '../support/test-directory.js';
 import { startUdpNode } from './embedded-node/test-nodes.js';
-import { byPath, shareAndDisconnect, streamed } from './sharing.js';
+import { shareAndDisconnect, sharePathRequests, uploadRequests } from './sharing.js';
 import { callError, type NodeClient, startTestServer, type TestServer } from './test-server.js';
 
 const MiB = 1_048_576;
@@ -32,7 +32,7 @@ async function start(
 }
 
 /** Starts two nodes and waits until each has a route to the other. */
-async function pair(): Promise<[ann: TestServer<UdpNode>, bob: TestServer<UdpNode>]> {
+async function startPair(): Promise<[ann: TestServer<UdpNode>, bob: TestServer<UdpNode>]> {
   const ann = await start('ann');
   const bob = await start('bob', [ann.control.info.gossipAddress]);
   for (const [here, there] of [
@@ -48,7 +48,7 @@ function put(name: string, bytes: Uint8Array): void {
 }
 
 async function share(client: NodeClient, path: string): Promise<string> {
-  return (await client.shareFile(byPath(path))).file?.metahash as string;
+  return (await client.shareFile(sharePathRequests(path))).file?.metahash as string;
 }
 
 async function all<T>(stream: AsyncIterable<T>): Promise<T[]> {
@@ -61,7 +61,7 @@ const resultOf = (responses: readonly DownloadFileResponse[]) => responses.at(-1
 
 describe('file RPCs', () => {
   test('a node serves a downloaded file even after the saved copy and the original source are gone', async () => {
-    const [ann, bob] = await pair();
+    const [ann, bob] = await startPair();
     const bytes = seededBytes(2 * MiB + 1);
     put('film', bytes);
     const metahash = await share(ann.client, 'film');
@@ -92,8 +92,10 @@ describe('file RPCs', () => {
         code: Status.INVALID_ARGUMENT,
         reason: 'INVALID_FILE',
       });
-    expect(await callError(client.shareFile(streamed('none')))).toMatchObject({ reason: 'INVALID_FILE' });
-    expect(await callError(client.shareFile(streamed('..', seededBytes(1))))).toMatchObject({ reason: 'INVALID_FILE' });
+    expect(await callError(client.shareFile(uploadRequests('none')))).toMatchObject({ reason: 'INVALID_FILE' });
+    expect(await callError(client.shareFile(uploadRequests('..', seededBytes(1))))).toMatchObject({
+      reason: 'INVALID_FILE',
+    });
     async function* headless() {
       yield { content: { $case: 'data', value: seededBytes(1) } } as const;
     }
@@ -149,18 +151,18 @@ describe('file RPCs', () => {
 
   test('a download outlives its call, can be joined by another call, and stops on CancelDownload', async () => {
     const { client } = await start('ann', [], { downloadIdleTimeout: 3_600_000 });
-    const order = { metahash: 'ab'.repeat(32), name: 'x', sources: ['bob'] };
-    for await (const { event } of client.downloadFile(order)) if (event?.$case === 'started') break;
-    const second = client.downloadFile(order)[Symbol.asyncIterator]();
+    const request = { metahash: 'ab'.repeat(32), name: 'x', sources: ['bob'] };
+    for await (const { event } of client.downloadFile(request)) if (event?.$case === 'started') break;
+    const second = client.downloadFile(request)[Symbol.asyncIterator]();
     expect((await second.next()).value).toEqual({ event: { $case: 'started', value: { name: 'x' } } });
-    expect((await callError(all(client.downloadFile({ ...order, name: 'y' })))).reason).toBe('INVALID_STATE');
-    await client.cancelDownload({ metahash: order.metahash.toUpperCase() });
+    expect((await callError(all(client.downloadFile({ ...request, name: 'y' })))).reason).toBe('INVALID_STATE');
+    await client.cancelDownload({ metahash: request.metahash.toUpperCase() });
     const rest = all({ [Symbol.asyncIterator]: () => second });
     expect(await callError(rest)).toMatchObject({ code: Status.ABORTED, reason: 'DOWNLOAD_CANCELED' });
   });
 
   test('DownloadFile strips directories from the requested file name', async () => {
-    const [ann, bob] = await pair();
+    const [ann, bob] = await startPair();
     put('film', seededBytes(10_000));
     const metahash = await share(ann.client, 'film');
     await all(bob.client.downloadFile({ metahash, name: '../../up/film', sources: ['ann'] }));

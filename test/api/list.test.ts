@@ -5,7 +5,7 @@ import { type ListMessagesRequest, MessageKind } from '../../src/gen/peerster/v1
 import { FakeControl } from './fake-control.js';
 import { callError, type NodeClient, startTestServer } from './test-server.js';
 
-function filled(count: number, options: ConstructorParameters<typeof FakeControl>[0] = {}): FakeControl {
+function createFilledControl(count: number, options: ConstructorParameters<typeof FakeControl>[0] = {}): FakeControl {
   const control = new FakeControl(options);
   for (let i = 0; i < count; i++)
     control.accept(i % 3 === 0 ? 'bob' : 'cid', `text ${i}`, { host: '127.0.0.1', port: 5001 });
@@ -53,14 +53,14 @@ test('ListMessages returns every field of a message', async () => {
 });
 
 test('ListMessages pages cover the log without gaps or duplicates', async () => {
-  const { client } = await startTestServer(filled(25));
+  const { client } = await startTestServer(createFilledControl(25));
   const pages = await allPages(client, { pageSize: 10 });
   expect(pages.map((page) => page.length)).toEqual([10, 10, 5]);
   expect(pages.flat()).toEqual(Array.from({ length: 25 }, (_, i) => `text ${i}`));
 });
 
 test('ListMessages with wait_timeout waits for a matching message, or returns an empty page on timeout', async () => {
-  const control = filled(2);
+  const control = createFilledControl(2);
   const { client } = await startTestServer(control);
   const { resumeToken } = await client.listMessages({});
   expect(
@@ -82,14 +82,14 @@ test('ListMessages with wait_timeout waits for a matching message, or returns an
 });
 
 test('newest_first lists the log in reverse without gaps or duplicates', async () => {
-  const { client } = await startTestServer(filled(25));
+  const { client } = await startTestServer(createFilledControl(25));
   const pages = await allPages(client, { pageSize: 10, newestFirst: true });
   expect(pages.map((page) => page.length)).toEqual([10, 10, 5]);
   expect(pages.flat()).toEqual(Array.from({ length: 25 }, (_, i) => `text ${24 - i}`));
 });
 
 test('a message that arrives during a newest_first listing is reachable only through the resume token', async () => {
-  const control = filled(5);
+  const control = createFilledControl(5);
   const { client } = await startTestServer(control);
   const { nextPageToken: pageToken, resumeToken } = await client.listMessages({ pageSize: 3, newestFirst: true });
   control.accept('bob', 'later');
@@ -112,7 +112,7 @@ test('newest_first with a kind filter finds private messages among many rumors',
 });
 
 test('a newest_first listing ends without an error when older messages have been discarded', async () => {
-  const control = filled(10, { log: new MessageLog(10) });
+  const control = createFilledControl(10, { log: new MessageLog(10) });
   const { client } = await startTestServer(control);
   const { nextPageToken: pageToken } = await client.listMessages({ pageSize: 8, newestFirst: true });
   for (let i = 0; i < 8; i++) control.accept('bob', 'more');
@@ -123,7 +123,7 @@ test('a newest_first listing ends without an error when older messages have been
 });
 
 test('page_size defaults to 100 and is capped at 1,000', async () => {
-  const { client } = await startTestServer(filled(1_200));
+  const { client } = await startTestServer(createFilledControl(1_200));
   expect((await client.listMessages({})).messages).toHaveLength(100);
   expect((await client.listMessages({ pageSize: 2 ** 31 - 1 })).messages).toHaveLength(1_000);
 });
@@ -143,7 +143,7 @@ test('a page of three-byte characters stays within the gRPC message size limit',
 });
 
 test('ListMessages returns only the messages that match the origin and kind filters', async () => {
-  const control = filled(9);
+  const control = createFilledControl(9);
   control.accept('bob', 'plain', undefined, 'simple');
   const { client } = await startTestServer(control);
   expect((await allPages(client, { pageSize: 2, filter: { origin: 'bob' } })).flat()).toEqual([
@@ -173,7 +173,7 @@ test.each([
     { filter: { conversation: 'bob', kind: MessageKind.MESSAGE_KIND_RUMOR } },
   ],
 ])('ListMessages rejects %s', async (_what, request) => {
-  const { client } = await startTestServer(filled(3));
+  const { client } = await startTestServer(createFilledControl(3));
   expect(await callError(client.listMessages(request))).toMatchObject({
     code: Status.INVALID_ARGUMENT,
     reason: 'INVALID_REQUEST',
@@ -181,7 +181,7 @@ test.each([
 });
 
 test('ListMessages fails with OUT_OF_RANGE and reports the oldest offset if the page has been discarded', async () => {
-  const control = filled(10, { log: new MessageLog(10) });
+  const control = createFilledControl(10, { log: new MessageLog(10) });
   const { client } = await startTestServer(control);
   const { nextPageToken: pageToken } = await client.listMessages({ pageSize: 2 });
   for (let i = 0; i < 8; i++) control.accept('bob', 'more');
@@ -193,9 +193,9 @@ test('ListMessages fails with OUT_OF_RANGE and reports the oldest offset if the 
 });
 
 test('ListMessages fails with OUT_OF_RANGE for a page token from an earlier incarnation', async () => {
-  const { client: before } = await startTestServer(filled(5));
+  const { client: before } = await startTestServer(createFilledControl(5));
   const { nextPageToken: pageToken } = await before.listMessages({ pageSize: 2 });
-  const { client: after } = await startTestServer(filled(5, { incarnation: 'second-run' }));
+  const { client: after } = await startTestServer(createFilledControl(5, { incarnation: 'second-run' }));
   expect(await callError(after.listMessages({ pageToken }))).toMatchObject({
     code: Status.OUT_OF_RANGE,
     reason: 'RESUME_TOKEN_EXPIRED',
@@ -203,7 +203,7 @@ test('ListMessages fails with OUT_OF_RANGE for a page token from an earlier inca
 });
 
 test('ListMessages accepts the resume token of a message in either direction and with any filter', async () => {
-  const { client, control } = await startTestServer(filled(3));
+  const { client, control } = await startTestServer(createFilledControl(3));
   const { resumeToken: pageToken } = await client.sendMessage({ text: 'mine' });
   control.accept('bob', 'last');
   const after = async (more: Partial<ListMessagesRequest>) =>

@@ -9,33 +9,33 @@ import { expect, test } from 'vitest';
 import { DESCRIPTOR_SET } from '../../src/gen/descriptors.js';
 import { startTestServer } from './test-server.js';
 
-interface Answer {
+interface ReflectionResponse {
   list_services_response?: { service: { name: string }[] };
   file_descriptor_response?: { file_descriptor_proto: Buffer[] };
   error_response?: { error_code: number };
 }
 
-interface Asking {
-  ask(question: object): Promise<Answer>;
+interface ReflectionClient {
+  ask(request: object): Promise<ReflectionResponse>;
   close(): void;
 }
 
 const packages = loadPackageDefinition(loadFileDescriptorSetFromBuffer(Buffer.from(DESCRIPTOR_SET, 'base64')));
 
 /** Creates a reflection client that shares only the message descriptors with the server. */
-function reflect(address: string, version: string): Asking {
+function reflect(address: string, version: string): ReflectionClient {
   const path = ['grpc', 'reflection', version, 'ServerReflection'];
   const Reflection = path.reduce<unknown>(
     (from, name) => (from as Record<string, unknown>)[name],
     packages,
   ) as ServiceClientConstructor;
   const client = new Reflection(address, credentials.createInsecure());
-  const stream = (client['ServerReflectionInfo'] as () => ClientDuplexStream<object, Answer>).call(client);
+  const stream = (client['ServerReflectionInfo'] as () => ClientDuplexStream<object, ReflectionResponse>).call(client);
   stream.on('error', () => {});
-  const ask = (question: object): Promise<Answer> =>
+  const ask = (request: object): Promise<ReflectionResponse> =>
     new Promise((resolve) => {
       stream.once('data', resolve);
-      stream.write(question);
+      stream.write(request);
     });
   return {
     ask,

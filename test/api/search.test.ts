@@ -19,7 +19,11 @@ async function start(options: Partial<UdpNodeOptions> = {}): Promise<TestServer<
 }
 
 /** Injects a search reply in which `node` reports having the given chunks of a two-chunk file. */
-async function answer({ control }: TestServer<UdpNode>, node: string, ...chunks: readonly number[]): Promise<void> {
+async function injectReply(
+  { control }: TestServer<UdpNode>,
+  node: string,
+  ...chunks: readonly number[]
+): Promise<void> {
   const from = await control.resolve('127.0.0.1:9');
   control.command((core) =>
     core.receive(
@@ -41,11 +45,11 @@ test('SearchFiles streams the search ID, each match and the reason why the searc
   const ann = await start();
   const stream = stepReader(ann.client.searchFiles({ keywords: ['file'] }));
   expect(await stream.next()).toEqual(started(1));
-  await answer(ann, 'bob', 1, 2);
+  await injectReply(ann, 'bob', 1, 2);
   expect(await stream.next()).toEqual(match('bob', 1, 2));
-  await answer(ann, 'cid', 2);
+  await injectReply(ann, 'cid', 2);
   expect(await stream.next()).toEqual(match('cid', 2));
-  await answer(ann, 'cid', 1, 2);
+  await injectReply(ann, 'cid', 1, 2);
   expect(await stream.rest()).toEqual([match('cid', 1, 2), ended(SearchEndReason.SEARCH_END_REASON_FOUND, 2)]);
 });
 
@@ -56,8 +60,8 @@ test('a search outlives its call, and a later call receives all of its matches',
   await stream.next();
   caller.abort();
   await expect(stream.next()).rejects.toMatchObject({ name: 'AbortError' });
-  await answer(ann, 'bob', 1, 2);
-  await answer(ann, 'cid', 1, 2);
+  await injectReply(ann, 'bob', 1, 2);
+  await injectReply(ann, 'cid', 1, 2);
   expect(await stepReader(ann.client.searchFiles({ searchId: 1 })).rest()).toEqual([
     started(1),
     match('bob', 1, 2),
@@ -94,8 +98,8 @@ test('WatchEvents reports search matches and the end of a search', async () => {
   );
   await trace.next();
   await stepReader(ann.client.searchFiles({ keywords: ['file'] })).next();
-  await answer(ann, 'bob', 1, 2);
-  await answer(ann, 'cid', 1, 2);
+  await injectReply(ann, 'bob', 1, 2);
+  await injectReply(ann, 'cid', 1, 2);
   const events = [await trace.next(), await trace.next(), await trace.next(), await trace.next()];
   expect(events).toMatchObject([
     { payload: { value: { kind: EVENT_KIND_FOUND, origin: 'bob', found: { chunks: [1, 2] } } } },

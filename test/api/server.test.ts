@@ -4,10 +4,10 @@ import { connect as connectHttp2 } from 'node:http2';
 import { connect, createServer as createTcpServer } from 'node:net';
 import { createClient, Metadata, Status } from 'nice-grpc';
 import { expect, test, vi } from 'vitest';
-import type { Method } from '../../src/api/method.js';
+import type { RpcMethod } from '../../src/api/method.js';
 import { serveNode } from '../../src/api/serve-node.js';
 import { listen } from '../../src/api/server/listen.js';
-import { reflectionMethods } from '../../src/api/server/reflection.js';
+import { createReflectionMethods } from '../../src/api/server/reflection.js';
 import { PeersterError } from '../../src/core/protocol/errors.js';
 import { LIMITS } from '../../src/core/protocol/limits.js';
 import { HealthDefinition } from '../../src/gen/grpc/health/v1/health.js';
@@ -86,11 +86,11 @@ test('listen explains that the port is in use if another server takes it during 
   const other = createTcpServer();
   const { server } = await startTestServer();
   await server.close(); // Free the port.
-  const options = { host: '127.0.0.1', port: server.port, insecure: false, ending: new AbortController() };
+  const options = { host: '127.0.0.1', port: server.port, insecure: false, shutdown: new AbortController() };
   // `add` runs just before `listen` binds, so the other server takes the port at the last moment.
   const calls = { add: () => void other.listen(server.port), begin: () => () => {} };
-  const [method] = reflectionMethods([]);
-  await expect(listen({ ...options, calls }, [method as Method])).rejects.toMatchObject({
+  const [method] = createReflectionMethods([]);
+  await expect(listen({ ...options, calls }, [method as RpcMethod])).rejects.toMatchObject({
     code: 'INVALID_ADDRESS',
     message: expect.stringContaining('the port is in use'),
   });

@@ -3,12 +3,12 @@ import { connect } from 'node:http2';
 import { ShareFileRequest } from '../../src/gen/peerster/v1/node.js';
 
 /** Yields the ShareFile request for a file in the shared directory. */
-export async function* byPath(path: string) {
+export async function* sharePathRequests(path: string) {
   yield { content: { $case: 'path', value: path } } as const;
 }
 
 /** Yields the ShareFile requests that upload a file in the given pieces. */
-export async function* streamed(name: string, ...pieces: readonly Uint8Array[]) {
+export async function* uploadRequests(name: string, ...pieces: readonly Uint8Array[]) {
   yield { content: { $case: 'name', value: name } } as const;
   for (const piece of pieces) yield { content: { $case: 'data', value: piece } } as const;
 }
@@ -32,7 +32,7 @@ export async function shareAndDisconnect(
   };
   const call = session.request(headers);
   call.on('error', () => {}).resume();
-  for await (const request of streamed(name, bytes))
+  for await (const request of uploadRequests(name, bytes))
     await new Promise((resolve) => call.write(toGrpcFrame(ShareFileRequest.encode(request).finish()), resolve));
   session.destroy();
   await once(call, 'close');

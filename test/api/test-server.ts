@@ -1,7 +1,7 @@
 import { type Channel, type Client, ClientError, createChannel, createClientFactory, type Status } from 'nice-grpc';
 import { ErrorInfo, errorDetailsClientMiddleware, RichClientError } from 'nice-grpc-error-details';
 import { onTestFinished } from 'vitest';
-import { type ServeOptions, serveNode } from '../../src/api/serve-node.js';
+import { type ServeNodeOptions, serveNode } from '../../src/api/serve-node.js';
 import type { ListeningServer } from '../../src/api/server/listen.js';
 import { type NodeMessage, NodeServiceDefinition, type WatchRumorsResponse } from '../../src/gen/peerster/v1/node.js';
 import type { NodeControl } from '../../src/node/control/node-control.js';
@@ -15,22 +15,22 @@ export interface TestServer<Control extends NodeControl = FakeControl> {
   readonly channel: Channel;
   readonly client: NodeClient;
   /** Exceptions that the server reported as internal errors. */
-  readonly faults: unknown[];
+  readonly internalErrors: unknown[];
 }
 
 /** Starts a server on a free loopback port and connects a client. Both close when the test ends. */
 export async function startTestServer<Control extends NodeControl = FakeControl>(
   control: Control = new FakeControl() as NodeControl as Control,
-  options: Partial<ServeOptions> = {},
+  options: Partial<ServeNodeOptions> = {},
 ): Promise<TestServer<Control>> {
-  const faults: unknown[] = [];
-  const onFault = (_message: string, error: unknown) => void faults.push(error);
+  const internalErrors: unknown[] = [];
+  const onInternalError = (_message: string, error: unknown) => void internalErrors.push(error);
   const server = await serveNode(control, {
     host: '127.0.0.1',
     port: 0,
     version: '1.2.3',
     insecure: false,
-    onInternalError: onFault,
+    onInternalError,
     ...options,
   });
   const channel = createChannel(server.address);
@@ -39,7 +39,7 @@ export async function startTestServer<Control extends NodeControl = FakeControl>
     return server.close();
   });
   const client = createClientFactory().use(errorDetailsClientMiddleware).create(NodeServiceDefinition, channel);
-  return { control, server, channel, client, faults };
+  return { control, server, channel, client, internalErrors };
 }
 
 export interface CallError {

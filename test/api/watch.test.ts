@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { Status } from 'nice-grpc';
 import { expect, test } from 'vitest';
-import { positionOf } from '../../src/api/messages/resume-token.js';
+import { decodePosition } from '../../src/api/messages/resume-token.js';
 import { MessageLog } from '../../src/core/rumors/log.js';
 import { MessageKind, type Node } from '../../src/gen/peerster/v1/node.js';
 import { FakeControl } from './fake-control.js';
@@ -15,7 +15,7 @@ test('the first WatchRumors response confirms the subscription and carries a res
   const watch = stepReader(client.watchRumors({}));
   const { event, resumeToken } = await watch.next();
   expect(event).toEqual({ $case: 'subscribed', value: { logReset: false, virtualTime: false } });
-  expect(positionOf(resumeToken)).toBe(1);
+  expect(decodePosition(resumeToken)).toBe(1);
 });
 
 test('a watcher that is up to date receives each message in a separate response with a resume token', async () => {
@@ -23,10 +23,10 @@ test('a watcher that is up to date receives each message in a separate response 
   const watch = stepReader(client.watchRumors({}));
   await watch.next();
   for (const text of ['a', 'b', 'c']) control.accept('bob', text);
-  control.endTurn();
+  control.notifyChange();
   const responses = [await watch.next(), await watch.next(), await watch.next()];
   expect(responses.map((response) => messagesOf(response).map(({ text }) => text))).toEqual([['a'], ['b'], ['c']]);
-  expect(responses.map(({ resumeToken }) => positionOf(resumeToken))).toEqual([1, 2, 3]);
+  expect(responses.map(({ resumeToken }) => decodePosition(resumeToken))).toEqual([1, 2, 3]);
 });
 
 test('a watcher that is catching up receives all messages in order, in batches', async () => {
@@ -37,7 +37,7 @@ test('a watcher that is catching up receives all messages in order, in batches',
   const response = await watch.next();
   const first = messagesOf(response);
   expect(first.length).toBeGreaterThan(50);
-  expect(positionOf(response.resumeToken)).toBe(first.length);
+  expect(decodePosition(response.resumeToken)).toBe(first.length);
   const all = [...first, ...(await collect(watch, 1_000 - first.length))];
   expect(all.map(({ text }) => text)).toEqual(Array.from({ length: 1_000 }, (_, i) => String(i)));
 });
@@ -60,12 +60,12 @@ test('a watch that is interrupted and resumed neither loses nor repeats messages
         for await (const response of client.watchRumors({ resumeToken })) {
           seen.push(...messagesOf(response).map(({ offset }) => Number(offset)));
           resumeToken = response.resumeToken;
-          if (responses-- === 0 || positionOf(resumeToken) === control.log.end) break;
+          if (responses-- === 0 || decodePosition(resumeToken) === control.log.end) break;
         }
       };
       for (const { accepted, read } of steps) {
         for (let i = 0; i < accepted; i++) control.accept('bob', 'x');
-        control.endTurn();
+        control.notifyChange();
         await take(read);
       }
       await take(Number.POSITIVE_INFINITY);
@@ -82,10 +82,10 @@ test('a filtered watch returns only matching messages, and its resume token skip
   expect((await collect(watch, 5)).map(({ text }) => text)).toEqual(['0', '100', '200', '300', '400']);
   control.accept('cid', 'no');
   control.accept('bob', 'yes');
-  control.endTurn();
+  control.notifyChange();
   const response = await watch.next();
   expect(messagesOf(response).map(({ text }) => text)).toEqual(['yes']);
-  expect(positionOf(response.resumeToken)).toBe(502);
+  expect(decodePosition(response.resumeToken)).toBe(502);
 });
 
 test('a watch whose filter matches nothing in a long log reports progress up to the end of the log', async () => {
@@ -95,7 +95,7 @@ test('a watch whose filter matches nothing in a long log reports progress up to 
   const watch = stepReader(client.watchRumors({ ...BEGINNING, filter: { origin: 'bob' }, progressInterval }));
   await watch.next();
   let response = await watch.next();
-  while (positionOf(response.resumeToken) !== 30_000) response = await watch.next();
+  while (decodePosition(response.resumeToken) !== 30_000) response = await watch.next();
   expect(response.event).toEqual({ $case: 'progress', value: {} });
 });
 
@@ -144,7 +144,7 @@ test('a watch fails with RESUME_TOKEN_EXPIRED when it falls behind the retained 
   await watch.next();
   await client.getNode({});
   for (let i = 0; i < 5_000; i++) control.accept('bob', 'x');
-  control.endTurn();
+  control.notifyChange();
   expect(await callError(watch.rest())).toMatchObject({ code: Status.OUT_OF_RANGE, reason: 'RESUME_TOKEN_EXPIRED' });
 });
 
@@ -178,7 +178,7 @@ test('the maximum progress_interval does not overflow the progress timer', async
   const watch = stepReader(client.watchRumors({ progressInterval: { seconds: 315_576_000_000n, nanos: 0 } }));
   await watch.next();
   control.accept('bob', 'first thing to come');
-  control.endTurn();
+  control.notifyChange();
   expect((await watch.next()).event?.$case).toBe('batch');
 });
 
@@ -193,7 +193,7 @@ test('the server applies backpressure to a stalled watcher and later delivers ev
   for (let i = 0; i < 5_000; i++) {
     control.accept('bob', 'x'.repeat(1_000));
     if (i % 250 === 0) {
-      control.endTurn();
+      control.notifyChange();
       await client.listPeers({}); // Make a round trip, so that the stream can send as much as flow control allows.
     }
   }

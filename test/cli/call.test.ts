@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
-import { readRequest } from '../../src/api/gateway/json.js';
+import { parseJsonRequest } from '../../src/api/gateway/json.js';
 import { findMethod } from '../../src/cli/call.js';
 
-const read = (method: string, json: string) => readRequest(findMethod(method).input, json);
+const read = (method: string, json: string) => parseJsonRequest(findMethod(method).input, json);
 
 describe('readRequest', () => {
   test.each([

@@ -4,7 +4,7 @@
 
 import { beforeAll, expect, test } from 'vitest';
 import { stringify } from 'yaml';
-import { toEnum } from '../../src/api/messages/enums.js';
+import { stringToEnum } from '../../src/api/messages/enums.js';
 import { main } from '../../src/cli/main.js';
 import {
   type DeepPartial,
@@ -197,7 +197,7 @@ const API_CONVERTERS: { readonly [U in keyof UnitValues]?: (value: UnitValues[U]
   nodes: (names) => ({ names }),
   ends: ([a, b]) => ({ a, b }),
   ids: (ids) => ({ ids }),
-  memory: (memory) => toEnum(NodeMemory, memory),
+  memory: (memory) => stringToEnum(NodeMemory, memory),
 };
 
 function toCommand({

@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
-import { readRequest } from '../../src/api/gateway/json.js';
+import { parseJsonRequest } from '../../src/api/gateway/json.js';
 import { findMethod } from '../../src/cli/call.js';
 
 const PAGE = readFileSync(fileURLToPath(new URL('../../docs/networks.md', import.meta.url)), 'utf8');
@@ -14,7 +14,7 @@ test('docs/networks.md contains more than 20 example API calls', () => {
 });
 
 test.each(CALLS)('the %s example in docs/networks.md has a valid request: %s', (method, json) => {
-  expect(readRequest(findMethod(method as string).input, json)).toBeDefined();
+  expect(parseJsonRequest(findMethod(method as string).input, json)).toBeDefined();
 });
 
 test('docs/networks/README.md mentions every network file in examples/networks', () => {

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { afterEach, expect, test } from 'vitest';
 import { type Connection, connect, connectToService } from '../../clients/typescript/src/connect.js';
 import { AttachmentServiceDefinition } from '../../src/gen/peerster/v1alpha/attachment.js';
-import { streamed } from '../api/sharing.js';
+import { uploadRequests } from '../api/sharing.js';
 import { runCommand } from '../support/run-command.js';
 import { makeTestDirectory } from '../support/test-directory.js';
 import { TestProcesses } from './test-processes.js';
@@ -185,7 +185,7 @@ test('network run --attach names each node that it cannot attach and suggests a 
     /n2 has 1 message .*restart the node to discard them, or start it with -data/,
   );
   const own = connect(n1.api);
-  await own.node.shareFile(streamed('notes.txt', Buffer.from('all that I know')));
+  await own.node.shareFile(uploadRequests('notes.txt', Buffer.from('all that I know')));
   own.close();
   expect(await attachError(n1)).toMatch(/n1 has 1 file in memory that would be lost by attaching to it; .*-data/);
 });

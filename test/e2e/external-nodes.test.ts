@@ -22,7 +22,7 @@ import { runAll } from '../../src/testbed/runner/run-all.js';
 import type { ScenarioRunner } from '../../src/testbed/runner/scenario-runner.js';
 import { DEFAULT_PROGRAM_LIMITS, type ExternalProgram } from '../../src/testbed/scenario/programs/external-program.js';
 import { parseNetworkFile } from '../../src/testbed/scenario/yaml/network-file.js';
-import { streamed } from '../api/sharing.js';
+import { uploadRequests } from '../api/sharing.js';
 import { callError as callRefusal } from '../api/test-server.js';
 import { captureAsyncError } from '../support/capture-error.js';
 import { PEERSTER_AS_EXTERNAL, shellProgram } from '../support/external-program.js';
@@ -213,7 +213,7 @@ describe('a line of three external nodes with routes', () => {
 
   test('external nodes share, search for and download a file, and reject CancelDownload and AddPeer as unsupported', async () => {
     const content = Buffer.alloc(20_000, 'peerster');
-    const { file } = await node('n3').shareFile(streamed('some text.bin', content));
+    const { file } = await node('n3').shareFile(uploadRequests('some text.bin', content));
     expect(file).toMatchObject({ name: 'some text.bin', chunkCount: 3n });
     const found: string[] = [];
     for await (const { event } of node('n1').searchFiles({ keywords: ['text'], budget: 4n })) {

@@ -4,7 +4,7 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, describe, expect, test } from 'vitest';
 import { connect } from '../../clients/typescript/src/connect.js';
-import { streamed } from '../api/sharing.js';
+import { uploadRequests } from '../api/sharing.js';
 import { seededBytes } from '../support/bytes.js';
 import { runCommand } from '../support/run-command.js';
 import { directoryForEachTest } from '../support/test-directory.js';
@@ -95,7 +95,7 @@ describe('file commands', () => {
   test('ShareFile handles 40 concurrent uploads on one connection', async () => {
     const connection = connect((await programs.localNode()).info.uiAddress);
     const share = async (name: string) =>
-      (await connection.node.shareFile(streamed(name, Buffer.from(name)))).file?.name;
+      (await connection.node.shareFile(uploadRequests(name, Buffer.from(name)))).file?.name;
     const names = Array.from({ length: 40 }, (_, at) => `file ${at}`);
     expect(await Promise.all(names.map(share))).toEqual(names);
     connection.close();

@@ -9,7 +9,7 @@ import { text } from 'node:stream/consumers';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { type Connection, connect } from '../../clients/typescript/src/connect.js';
 import { freePorts } from '../../scripts/lib/free-ports.mjs';
-import { positionOf } from '../../src/api/messages/resume-token.js';
+import { decodePosition } from '../../src/api/messages/resume-token.js';
 import { rumor } from '../../src/core/protocol/packet.js';
 import type { SendMessageResponse } from '../../src/gen/peerster/v1/node.js';
 import { decode, encode } from '../../src/wire/codec.js';
@@ -111,7 +111,7 @@ inThoroughMode(() =>
       const { status, lines } = await runCommand('call', 'GetNode', '--address', `127.0.0.1:${ui}`);
       expect(status).toBe(0);
       const { next, oldestOffset } = JSON.parse(lines[0] as string).node as Record<'next' | 'oldestOffset', string>;
-      expect(positionOf(next)).toBe(RUMORS);
+      expect(decodePosition(next)).toBe(RUMORS);
       expect(Number(oldestOffset)).toBeGreaterThan(1);
       ended.catch(() => {});
     } finally {

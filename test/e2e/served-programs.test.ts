@@ -5,7 +5,7 @@ import { NetworkEngine, NewNode } from '../../src/gen/peerster/v1alpha/network.j
 import { callError } from '../api/test-server.js';
 import { requires } from '../support/requires.js';
 import { makeTestDirectory } from '../support/test-directory.js';
-import { lineOf, networkRequest, STDIO_NODE, startTestServer } from '../testbed/server/test-server.js';
+import { externalLineRequest, networkRequest, STDIO_NODE, startTestServer } from '../testbed/server/test-server.js';
 
 const { path: directory, write } = makeTestDirectory();
 
@@ -28,7 +28,7 @@ const startServer = () => startTestServer({ programs: { allowsPrograms: true } }
 
 test('a network of stdio nodes defaults to the emulated engine and delivers messages to a node that is added later', async () => {
   const { networks, node } = await startServer();
-  const { network } = await networks.createNetwork(lineOf(STDIO_NODE));
+  const { network } = await networks.createNetwork(externalLineRequest(STDIO_NODE));
   expect(network?.engine).toBe(NetworkEngine.NETWORK_ENGINE_EMULATED);
   await networks.addNodes({
     nodes: [{ neighbors: ['n2'], program: { ...STDIO_NODE, node: 'node node.mjs --reusable' } }],
@@ -63,7 +63,7 @@ test("a sandboxed stdio node cannot see the host's files or network interfaces",
     [true, /^\/submission false 0$/],
   ] as const) {
     const name = `sandboxed-${sandboxed}`;
-    await networks.createNetwork(lineOf({ ...spy, sandboxed }, { name }));
+    await networks.createNetwork(externalLineRequest({ ...spy, sandboxed }, { name }));
     const { lines: printed } = await networks.listOutputLines({ network: name, node: 'n1' });
     expect(printed).toEqual([expect.stringMatching(seen)]);
   }

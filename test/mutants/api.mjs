@@ -21,20 +21,20 @@ export const API = [
   [
     'refused-text-stays-refused',
     'server/idempotency-cache.ts',
-    'if (this.answers.get(id) === cached) this.answers.delete(id);',
+    'if (this.entries.get(id) === cached) this.entries.delete(id);',
     '',
   ],
   [
     'resumed-watch-repeats-a-message',
     'service-context.ts',
-    'responseWith([message], message.resumeToken)',
-    'responseWith([message], this.resumeTokenAt(position))',
+    'toBatchResponse([message], message.resumeToken)',
+    'toBatchResponse([message], this.resumeTokenAt(position))',
   ],
   [
     'taken-back-token-keeps-its-watch',
     'access/access-control.ts',
-    'if (scope !== undefined) this.keepChecking(call);',
+    'if (scope !== undefined) this.trackCall(call);',
     '',
   ],
-  ['token-in-plain-text-counts', 'access/access-control.ts', ' || (this.speaksTls && !isEncrypted(socket))', ''],
+  ['token-in-plain-text-counts', 'access/access-control.ts', '|| (this.usesTls && !isEncrypted(socket))', ''],
 ];

@@ -230,13 +230,13 @@ export const TESTBED = [
   [
     'strategies-that-were-sent-stay-on-the-disk',
     'server/methods/create-network.ts',
-    "served.closing.addEventListener('abort', remove);",
+    "hosted.closing.addEventListener('abort', remove);",
     '',
   ],
   [
     'network-has-converged-without-a-text-just-published',
     'server/methods/run-until.ts',
-    '    await waitForReportedVectors(engine, limit, signal);\n    await wait(',
+    'await waitForReportedVectors(engine, timeoutMs, signal);\n    await wait(',
     '    await wait(',
   ],
   [
@@ -260,8 +260,8 @@ export const TESTBED = [
   [
     'metric-falls-after-a-warm-up',
     'server/network-metrics.ts',
-    '(now[part] < before[part] ? 0 : before[part])',
-    'before[part]',
+    '(now[field] < before[field] ? 0 : before[field])',
+    'before[field]',
   ],
   [
     'second-process-of-a-sweep-overwrites-the-first',

@@ -2,7 +2,7 @@
 
 import { type Client, Code, ConnectError, createClient } from '@connectrpc/connect';
 import { afterEach, describe, expect, test } from 'vitest';
-import type { Method } from '../../src/api/method.js';
+import type { RpcMethod } from '../../src/api/method.js';
 import { ReadFileResponse } from '../../src/gen/peerster/v1/node.js';
 import { NodeService } from '../../src/gen/web/peerster/v1/node_pb.js';
 import { NetworkEngine } from '../../src/gen/web/peerster/v1alpha/network_pb.js';
@@ -99,14 +99,14 @@ test('a canceled upload is not shared', async () => {
 });
 
 /** Returns a stub for a NodeService method. */
-function method(name: string, more: Partial<Method>): Method {
+function method(name: string, more: Partial<RpcMethod>): RpcMethod {
   const call = () => {
     throw new Error('not called');
   };
   return { path: `/peerster.v1.NodeService/${name}`, requestStream: false, responseStream: false, call, ...more };
 }
 
-function clientOf(served: Method): Client<typeof NodeService> {
+function clientOf(served: RpcMethod): Client<typeof NodeService> {
   const transport = connect((port) => serveCalls(port, new Map([[served.path, served]])));
   return createClient(NodeService, transport);
 }

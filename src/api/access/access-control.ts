@@ -11,9 +11,9 @@ import type { Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
 import { PeersterError } from '../../core/protocol/errors.js';
 import { decodePercent } from '../call-context.js';
-import { subjectOf } from '../tls/certificate-directory.js';
-import { neededScope } from './method-scopes.js';
-import { type AccessScope, includesScope, isScope, missingScope, SCOPE_KEY } from './scope.js';
+import { getSubjectField } from '../tls/certificate-directory.js';
+import { getRequiredScope } from './method-scopes.js';
+import { type AccessScope, includesScope, isScope, missingScopeError, SCOPE_METADATA_KEY } from './scope.js';
 import type { TokenFile } from './token-file.js';
 
 /** A call whose headers have been received but whose body has not been read yet. */
@@ -26,29 +26,29 @@ interface IncomingCall {
   /** Value of the `authorization` header. */
   readonly authorization: string | undefined;
   /** Response stream, which emits `close` when the call ends. */
-  readonly answer: EventEmitter;
+  readonly response: EventEmitter;
   /** Terminates the call with an error. Invoked again at every check until the call has closed. */
   end(reason: PeersterError): void;
 }
 
 /** Interval between authorization checks of active calls, in milliseconds. */
-const CHECK_INTERVAL = 1_000;
+const RECHECK_INTERVAL_MS = 1_000;
 
-const NO_TOKEN = "missing bearer token; send one of the tokens listed in the server's -token-file";
-const UNKNOWN_TOKEN = "invalid bearer token: not found in the server's -token-file";
+const MISSING_TOKEN_MESSAGE = "missing bearer token; send one of the tokens listed in the server's -token-file";
+const INVALID_TOKEN_MESSAGE = "invalid bearer token: not found in the server's -token-file";
 
 /** Authorizes calls by client certificate if the port uses TLS, and by bearer token if there is a token file. */
 export class AccessControl {
   /** Callback for every call that `authorize` rejects. */
-  onRefused: (path: string, code: PeersterError['code']) => void = () => {};
+  onRejected: (path: string, code: PeersterError['code']) => void = () => {};
   /** Cached result of certificate verification for each connection: the caller, or an error message. */
   private readonly callers = new WeakMap<object, Caller | string>();
   /** Calls in progress, which are terminated if their credentials become invalid. */
-  private readonly running = new Set<IncomingCall>();
-  private checking: NodeJS.Timeout | undefined;
+  private readonly activeCalls = new Set<IncomingCall>();
+  private recheckTimer: NodeJS.Timeout | undefined;
 
   constructor(
-    readonly speaksTls: boolean,
+    readonly usesTls: boolean,
     private readonly tokens: TokenFile | undefined,
   ) {}
 
@@ -59,30 +59,30 @@ export class AccessControl {
    * @returns The caller's scope, or undefined if the method is public.
    * @throws PeersterError with the code UNAUTHENTICATED or MISSING_SCOPE.
    */
-  admit(call: IncomingCall): AccessScope | undefined {
+  authorize(call: IncomingCall): AccessScope | undefined {
     try {
       const scope = this.check(call);
-      if (scope !== undefined) this.keepChecking(call);
+      if (scope !== undefined) this.trackCall(call);
       return scope;
     } catch (error) {
-      this.onRefused(call.path, (error as PeersterError).code);
+      this.onRejected(call.path, (error as PeersterError).code);
       throw error;
     }
   }
 
   /** Registers a call for periodic checks. All calls share one timer because most end before the first check. */
-  private keepChecking(call: IncomingCall): void {
-    this.running.add(call);
-    call.answer.once('close', () => this.running.delete(call));
-    this.checking ??= setInterval(() => this.checkRunning(), CHECK_INTERVAL).unref();
+  private trackCall(call: IncomingCall): void {
+    this.activeCalls.add(call);
+    call.response.once('close', () => this.activeCalls.delete(call));
+    this.recheckTimer ??= setInterval(() => this.recheckActiveCalls(), RECHECK_INTERVAL_MS).unref();
   }
 
-  private checkRunning(): void {
-    if (this.running.size === 0) {
-      clearInterval(this.checking);
-      this.checking = undefined;
+  private recheckActiveCalls(): void {
+    if (this.activeCalls.size === 0) {
+      clearInterval(this.recheckTimer);
+      this.recheckTimer = undefined;
     }
-    for (const call of this.running) {
+    for (const call of this.activeCalls) {
       try {
         this.check(call);
       } catch (error) {
@@ -92,16 +92,16 @@ export class AccessControl {
   }
 
   private check(call: IncomingCall): AccessScope | undefined {
-    const needed = neededScope(call.path);
-    if (needed === 'public') return undefined;
-    const scope = this.identify(call);
+    const required = getRequiredScope(call.path);
+    if (required === 'public') return undefined;
+    const scope = this.authenticate(call);
     const method = call.path.slice(call.path.lastIndexOf('/') + 1);
-    if (needed === undefined)
+    if (required === undefined)
       throw new PeersterError(
         'MISSING_SCOPE',
         `cannot authorize ${method}: the method is unknown or has no scope assigned`,
       );
-    if (!includesScope(scope, needed)) throw missingScope(method, needed, scope);
+    if (!includesScope(scope, required)) throw missingScopeError(method, required, scope);
     return scope;
   }
 
@@ -110,23 +110,23 @@ export class AccessControl {
    * one, because a browser may send a stale token cookie along with its certificate. A token that is sent in plaintext
    * to a TLS port is treated as compromised and ignored.
    */
-  private identify({ connection, socket, authorization }: IncomingCall): AccessScope {
-    const tokens = authorization === undefined || (this.speaksTls && !isEncrypted(socket)) ? undefined : this.tokens;
-    const ofToken = tokens?.find((authorization as string).replace(/^Bearer +/i, ''));
-    const ofCertificate = this.speaksTls ? this.checkCertificate(connection, socket) : { problem: NO_TOKEN };
-    if ('problem' in ofCertificate) {
-      if (ofToken === undefined)
-        throw new PeersterError('UNAUTHENTICATED', tokens === undefined ? ofCertificate.problem : UNKNOWN_TOKEN);
-      return ofToken;
+  private authenticate({ connection, socket, authorization }: IncomingCall): AccessScope {
+    const tokens = authorization === undefined || (this.usesTls && !isEncrypted(socket)) ? undefined : this.tokens;
+    const tokenScope = tokens?.find((authorization as string).replace(/^Bearer +/i, ''));
+    const certificate = this.usesTls ? this.checkCertificate(connection, socket) : { problem: MISSING_TOKEN_MESSAGE };
+    if ('problem' in certificate) {
+      if (tokenScope === undefined)
+        throw new PeersterError('UNAUTHENTICATED', tokens === undefined ? certificate.problem : INVALID_TOKEN_MESSAGE);
+      return tokenScope;
     }
-    return ofToken !== undefined && includesScope(ofToken, ofCertificate.scope) ? ofToken : ofCertificate.scope;
+    return tokenScope !== undefined && includesScope(tokenScope, certificate.scope) ? tokenScope : certificate.scope;
   }
 
   private checkCertificate(connection: object, socket: Socket): Pick<Caller, 'scope'> | { readonly problem: string } {
     const caller = this.callers.get(connection) ?? identifyCaller(socket);
     this.callers.set(connection, caller);
     if (typeof caller === 'string') return { problem: caller };
-    return caller.expiresAt < Date.now() ? { problem: expiredCertificate(caller.expiresAt) } : caller;
+    return caller.expiresAt < Date.now() ? { problem: describeExpiry(caller.expiresAt) } : caller;
   }
 }
 
@@ -137,24 +137,24 @@ interface Caller {
   readonly expiresAt: number;
 }
 
-const THREE_FILES = "ca.pem, client.pem and client-key.pem from the server's -tls directory";
+const CLIENT_FILES_HINT = "ca.pem, client.pem and client-key.pem from the server's -tls directory";
 
-const PLAIN_TEXT = `this port requires TLS, but the request was sent in plaintext; connect with ${THREE_FILES} (peerster --tls DIR)`;
-const NO_CERTIFICATE = `missing client certificate; connect with ${THREE_FILES} (peerster --tls DIR)`;
+const PLAINTEXT_MESSAGE = `this port requires TLS, but the request was sent in plaintext; connect with ${CLIENT_FILES_HINT} (peerster --tls DIR)`;
+const MISSING_CERTIFICATE_MESSAGE = `missing client certificate; connect with ${CLIENT_FILES_HINT} (peerster --tls DIR)`;
 
 /** Returns the caller that the client certificate identifies, or an error message if there is no valid certificate. */
 function identifyCaller(socket: Socket | TLSSocket): Caller | string {
-  if (!isEncrypted(socket)) return PLAIN_TEXT;
+  if (!isEncrypted(socket)) return PLAINTEXT_MESSAGE;
   const certificate = socket.getPeerX509Certificate();
-  if (certificate === undefined) return NO_CERTIFICATE;
-  const [name, scope] = [subjectOf(certificate, 'CN'), subjectOf(certificate, 'OU')];
-  if (!socket.authorized) return describeProblem(String(socket.authorizationError), name, certificate);
+  if (certificate === undefined) return MISSING_CERTIFICATE_MESSAGE;
+  const [name, scope] = [getSubjectField(certificate, 'CN'), getSubjectField(certificate, 'OU')];
+  if (!socket.authorized) return describeVerifyError(String(socket.authorizationError), name, certificate);
   if (!isScope(scope))
     return `the certificate for ${name} has no scope: its subject must include OU=read, OU=write or OU=admin`;
   return { scope, expiresAt: Date.parse(certificate.validTo) };
 }
 
-function expiredCertificate(expiresAt: number): string {
+function describeExpiry(expiresAt: number): string {
   const date = new Date(expiresAt).toISOString().slice(0, 10);
   return `the client certificate expired on ${date}; issue a new one with "peerster tls client"`;
 }
@@ -164,13 +164,13 @@ export function isEncrypted(socket: Socket | TLSSocket): socket is TLSSocket {
 }
 
 /** Converts an OpenSSL certificate verification error code to a message for the client. */
-function describeProblem(code: string, name: string, { validFrom, validTo }: X509Certificate): string {
-  if (code === 'CERT_HAS_EXPIRED') return expiredCertificate(Date.parse(validTo));
+function describeVerifyError(code: string, name: string, { validFrom, validTo }: X509Certificate): string {
+  if (code === 'CERT_HAS_EXPIRED') return describeExpiry(Date.parse(validTo));
   if (code === 'CERT_NOT_YET_VALID')
     return `the certificate for ${name} is not valid until ${validFrom}; check the clocks on the client and the server`;
   if (code === 'INVALID_PURPOSE')
     return `the certificate for ${name} is not a client certificate; use client.pem and client-key.pem`;
-  return `the certificate for ${name} was not issued by this server's certificate authority (${code}); use ${THREE_FILES}`;
+  return `the certificate for ${name} was not issued by this server's certificate authority (${code}); use ${CLIENT_FILES_HINT}`;
 }
 
 /**
@@ -179,16 +179,16 @@ function describeProblem(code: string, name: string, { validFrom, validTo }: X50
  *
  * @throws PeersterError with the code UNAUTHENTICATED or MISSING_SCOPE.
  */
-export function admitRequest(
+export function authorizeRequest(
   { socket, headers }: IncomingMessage,
   response: ServerResponse,
   access: AccessControl,
   { path, end }: { readonly path: string; readonly end: (reason: PeersterError) => void },
 ): void {
   const authorization = headers.authorization ?? readCookie(headers.cookie ?? '', socket);
-  delete headers[SCOPE_KEY]; // Never trust a scope that the client supplied.
-  const scope = access.admit({ path, connection: socket, socket, authorization, answer: response, end });
-  if (scope !== undefined) headers[SCOPE_KEY] = scope;
+  delete headers[SCOPE_METADATA_KEY]; // Never trust a scope that the client supplied.
+  const scope = access.authorize({ path, connection: socket, socket, authorization, response: response, end });
+  if (scope !== undefined) headers[SCOPE_METADATA_KEY] = scope;
 }
 
 /**
@@ -197,7 +197,7 @@ export function admitRequest(
  *
  * @returns False if the URL has no token, in which case no response is sent.
  */
-export function acceptToken({ url = '', socket }: IncomingMessage, response: ServerResponse): boolean {
+export function handleTokenLogin({ url = '', socket }: IncomingMessage, response: ServerResponse): boolean {
   const token = new URLSearchParams(url.split('?', 2)[1]).get('token');
   if (token === null) return false;
   const cookie = `${cookieName(socket)}=${encodeURIComponent(token)}; Path=/; HttpOnly; SameSite=Strict${isEncrypted(socket) ? '; Secure' : ''}`;

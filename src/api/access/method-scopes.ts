@@ -3,13 +3,13 @@
 import type { AccessScope } from './scope.js';
 
 /** The scope that a method requires. A `public` method requires no credentials. */
-type NeededScope = AccessScope | 'public';
+type RequiredScope = AccessScope | 'public';
 
 /**
  * Required scopes, by service and method name. A port with access control rejects methods that are missing from this
  * table, so every new method needs an explicit entry.
  */
-const SERVICES: Readonly<Record<string, Readonly<Record<string, NeededScope>>>> = {
+const SCOPES_BY_SERVICE: Readonly<Record<string, Readonly<Record<string, RequiredScope>>>> = {
   'peerster.v1.NodeService': {
     GetNode: 'read',
     SendMessage: 'write',
@@ -77,18 +77,18 @@ const SERVICES: Readonly<Record<string, Readonly<Record<string, NeededScope>>>> 
   'grpc.reflection.v1alpha.ServerReflection': { ServerReflectionInfo: 'read' },
 };
 
-const BY_PATH: ReadonlyMap<string, NeededScope> = new Map(
-  Object.entries(SERVICES).flatMap(([service, methods]) =>
-    Object.entries(methods).map(([method, scope]): [string, NeededScope] => [`/${service}/${method}`, scope]),
+const SCOPES_BY_PATH: ReadonlyMap<string, RequiredScope> = new Map(
+  Object.entries(SCOPES_BY_SERVICE).flatMap(([service, methods]) =>
+    Object.entries(methods).map(([method, scope]): [string, RequiredScope] => [`/${service}/${method}`, scope]),
   ),
 );
 
 /** Returns the paths of a service's methods, in the form `/package.Service/Method`. */
-export function methodPaths(service: string): readonly string[] {
-  return Object.keys(SERVICES[service] ?? {}).map((method) => `/${service}/${method}`);
+export function listMethodPaths(service: string): readonly string[] {
+  return Object.keys(SCOPES_BY_SERVICE[service] ?? {}).map((method) => `/${service}/${method}`);
 }
 
 /** Returns the scope that the method at `path` requires, or undefined if the method is unknown and must be rejected. */
-export function neededScope(path: string): NeededScope | undefined {
-  return BY_PATH.get(path);
+export function getRequiredScope(path: string): RequiredScope | undefined {
+  return SCOPES_BY_PATH.get(path);
 }

@@ -11,12 +11,12 @@ import {
 import type { Server, Socket } from 'node:net';
 import { PeersterError } from '../../core/protocol/errors.js';
 import { SharedPort, type SharedPortOptions } from '../server/shared-port.js';
-import { DETAILS_KEY, toStatus } from '../status.js';
+import { STATUS_DETAILS_KEY, toStatus } from '../status.js';
 import { CertificateDirectory } from '../tls/certificate-directory.js';
-import { completeDirectory } from '../tls/complete-directory.js';
+import { ensureCertificates } from '../tls/complete-directory.js';
 import { createSecureServer } from '../tls/secure-server.js';
 import { AccessControl } from './access-control.js';
-import { type AccessScope, limitScope, SCOPE_KEY } from './scope.js';
+import { type AccessScope, limitScope, SCOPE_METADATA_KEY } from './scope.js';
 import { TokenFile } from './token-file.js';
 
 /** The certificate directory and the token file with which a port authenticates clients. */
@@ -26,7 +26,7 @@ export interface AccessOptions {
   /** Path of the bearer token file, which is created if missing. */
   readonly tokenFile?: string | undefined;
   /** Callback for notices to the operator, for example that the server certificate has expired. */
-  readonly onAdvice?: ((advice: string) => void) | undefined;
+  readonly onNotice?: ((notice: string) => void) | undefined;
 }
 
 /** Access control for a port that requires a client certificate or a bearer token. */
@@ -41,21 +41,21 @@ export interface PortAccess {
 }
 
 /** Loads the certificates and tokens, and creates missing files. Throws INVALID_SETTING if a file is unusable. */
-export async function openPortAccess({ tls, tokenFile, onAdvice = () => {} }: AccessOptions): Promise<PortAccess> {
+export async function openPortAccess({ tls, tokenFile, onNotice = () => {} }: AccessOptions): Promise<PortAccess> {
   const directory = tls === undefined ? undefined : new CertificateDirectory(tls);
-  const isNew = directory !== undefined && (await completeDirectory(directory));
+  const isNew = directory !== undefined && (await ensureCertificates(directory));
   const tokens = tokenFile === undefined ? undefined : new TokenFile(tokenFile);
-  if (tokens !== undefined) tokens.onFault = onAdvice;
-  if (directory !== undefined) adviceOn(directory, isNew).forEach((advice) => onAdvice(advice));
+  if (tokens !== undefined) tokens.onWarning = onNotice;
+  if (directory !== undefined) describeCertificates(directory, isNew).forEach((notice) => onNotice(notice));
   const control = new AccessControl(directory !== undefined, tokens);
   let port: SharedPort | undefined;
-  const secure = directory && createSecureServer(directory, () => port?.speaksHttp === true);
+  const secure = directory && createSecureServer(directory, () => port?.servesHttp === true);
   const protect = (bound: Omit<SharedPortOptions, 'secure'>): SharedPort =>
-    (port = takeOver({ ...bound, secure }, control));
+    (port = protectPort({ ...bound, secure }, control));
   return { control, tls: directory?.path, tokenFile: tokens?.path, protect };
 }
 
-function adviceOn(directory: CertificateDirectory, isNew: boolean): string[] {
+function describeCertificates(directory: CertificateDirectory, isNew: boolean): string[] {
   const copy =
     'to connect from another machine, copy ca.pem, client.pem and client-key.pem to a directory there and pass --tls DIR';
   if (isNew) return [`created certificates in ${directory.path}; ${copy}`];
@@ -67,7 +67,7 @@ function adviceOn(directory: CertificateDirectory, isNew: boolean): string[] {
       ];
 }
 
-function takeOver(options: SharedPortOptions, control: AccessControl): SharedPort {
+function protectPort(options: SharedPortOptions, control: AccessControl): SharedPort {
   if (options.listeners.length === 0)
     throw new PeersterError(
       'UNSUPPORTED',
@@ -77,11 +77,11 @@ function takeOver(options: SharedPortOptions, control: AccessControl): SharedPor
   return new SharedPort(options);
 }
 
-type OnStream = (
+type StreamListener = (
   this: Http2Server,
   stream: ServerHttp2Stream,
   headers: IncomingHttpHeaders,
-  ...more: unknown[]
+  ...rest: unknown[]
 ) => void;
 
 /**
@@ -90,37 +90,38 @@ type OnStream = (
  */
 function protectGrpc(listener: Server, access: AccessControl): void {
   const server = listener as Http2Server;
-  const accept = server.listeners('stream') as OnStream[];
+  const accept = server.listeners('stream') as StreamListener[];
   server.removeAllListeners('stream');
-  server.on('stream', (stream: ServerHttp2Stream, headers: IncomingHttpHeaders, ...more: unknown[]) => {
+  server.on('stream', (stream: ServerHttp2Stream, headers: IncomingHttpHeaders, ...rest: unknown[]) => {
     try {
-      headers[SCOPE_KEY] = limitScope(admit(stream, headers, access), headers[SCOPE_KEY]);
+      headers[SCOPE_METADATA_KEY] = limitScope(authorizeStream(stream, headers, access), headers[SCOPE_METADATA_KEY]);
     } catch (error) {
-      return refuse(stream, error as PeersterError);
+      return rejectStream(stream, error as PeersterError);
     }
-    for (const each of accept) each.call(server, stream, headers, ...more);
+    for (const each of accept) each.call(server, stream, headers, ...rest);
   });
 }
 
-function admit(
+function authorizeStream(
   stream: ServerHttp2Stream,
   { ':path': path = '', authorization }: IncomingHttpHeaders,
   access: AccessControl,
 ): AccessScope | undefined {
   const { session } = stream;
-  const end = (reason: PeersterError): void => (stream.headersSent ? breakOff(stream, reason) : refuse(stream, reason));
-  return access.admit({
+  const end = (reason: PeersterError): void =>
+    stream.headersSent ? abortStream(stream, reason) : rejectStream(stream, reason);
+  return access.authorize({
     path,
     connection: session as object,
     socket: session?.socket as Socket,
     authorization,
-    answer: stream,
+    response: stream,
     end,
   });
 }
 
 /** Rejects a call with a gRPC trailers-only response, as the library does when a handler throws. */
-function refuse(stream: ServerHttp2Stream, error: PeersterError): void {
+function rejectStream(stream: ServerHttp2Stream, error: PeersterError): void {
   stream.on('error', () => {}); // Ignore errors from a client that has already disconnected.
   if (stream.destroyed || stream.closed) return;
   stream.respond(
@@ -134,7 +135,7 @@ function refuse(stream: ServerHttp2Stream, error: PeersterError): void {
  * Ends a response that has already started, sending `error` in the trailers instead of the library's status. If the
  * client does not read the trailers, the next invocation resets the stream.
  */
-function breakOff(stream: ServerHttp2Stream, error: PeersterError): void {
+function abortStream(stream: ServerHttp2Stream, error: PeersterError): void {
   if (stream.destroyed || stream.writableEnded) return stream.close(constants.NGHTTP2_REFUSED_STREAM);
   stream.on('error', () => {}); // The library may still write to the ended stream.
   stream.removeAllListeners('wantTrailers');
@@ -142,11 +143,11 @@ function breakOff(stream: ServerHttp2Stream, error: PeersterError): void {
   stream.end();
 }
 
-function statusHeaders(refused: PeersterError): OutgoingHttpHeaders {
-  const { error, details } = toStatus(refused);
+function statusHeaders(cause: PeersterError): OutgoingHttpHeaders {
+  const { error, details } = toStatus(cause);
   return {
     'grpc-status': String(error.code),
     'grpc-message': encodeURI(error.details),
-    [DETAILS_KEY]: Buffer.from(details).toString('base64'),
+    [STATUS_DETAILS_KEY]: Buffer.from(details).toString('base64'),
   };
 }

@@ -7,32 +7,37 @@ import { PeersterError } from '../../core/protocol/errors.js';
  * Scopes from lowest to highest. `read` allows queries. `write` also allows changes to nodes and networks. `admin` also
  * allows shutting down a node and accessing the machine on which the node runs.
  */
-export const SCOPES = ['read', 'write', 'admin'] as const;
-export type AccessScope = (typeof SCOPES)[number];
+export const ACCESS_SCOPES = ['read', 'write', 'admin'] as const;
+export type AccessScope = (typeof ACCESS_SCOPES)[number];
 
 export function isScope(text: string): text is AccessScope {
-  return (SCOPES as readonly string[]).includes(text);
+  return (ACCESS_SCOPES as readonly string[]).includes(text);
 }
 
 /** Reports whether `scope` grants at least the permissions of `required`. */
-export function includesScope(scope: AccessScope, needed: AccessScope): boolean {
-  return SCOPES.indexOf(scope) >= SCOPES.indexOf(needed);
+export function includesScope(scope: AccessScope, required: AccessScope): boolean {
+  return ACCESS_SCOPES.indexOf(scope) >= ACCESS_SCOPES.indexOf(required);
 }
 
 /**
  * Returns the effective scope of a call. A caller may request a scope lower than the granted scope, but never a higher
  * one. The network server uses this to forward a call with the scope of the original caller.
  */
-export function limitScope(own: AccessScope | undefined, asked: unknown): AccessScope | undefined {
-  return own !== undefined && typeof asked === 'string' && isScope(asked) && includesScope(own, asked) ? asked : own;
+export function limitScope(granted: AccessScope | undefined, requested: unknown): AccessScope | undefined {
+  return granted !== undefined &&
+    typeof requested === 'string' &&
+    isScope(requested) &&
+    includesScope(granted, requested)
+    ? requested
+    : granted;
 }
 
 /** Metadata key for the caller's scope. A server with access control overwrites the value on every call. */
-export const SCOPE_KEY = 'peerster-scope';
+export const SCOPE_METADATA_KEY = 'peerster-scope';
 
 /** Reports whether the call arrived on a server that authenticates clients with certificates or tokens. */
 export function hasAccessControl({ metadata }: CallContext): boolean {
-  return metadata.has(SCOPE_KEY);
+  return metadata.has(SCOPE_METADATA_KEY);
 }
 
 /**
@@ -41,18 +46,18 @@ export function hasAccessControl({ metadata }: CallContext): boolean {
  *
  * @param action Description of the requested operation, for the error message.
  */
-export function requireScope({ metadata }: CallContext, needed: AccessScope, action: string): void {
-  const scope = metadata.get(SCOPE_KEY);
-  if (scope !== undefined && !(isScope(scope) && includesScope(scope, needed)))
-    throw missingScope(action, needed, scope);
+export function requireScope({ metadata }: CallContext, required: AccessScope, action: string): void {
+  const scope = metadata.get(SCOPE_METADATA_KEY);
+  if (scope !== undefined && !(isScope(scope) && includesScope(scope, required)))
+    throw missingScopeError(action, required, scope);
 }
 
-export function missingScope(action: string, needed: AccessScope, scope: string): PeersterError {
+export function missingScopeError(action: string, required: AccessScope, scope: string): PeersterError {
   return new PeersterError(
     'MISSING_SCOPE',
-    `${action} requires the ${needed} scope, but the caller has the ${scope} scope`,
+    `${action} requires the ${required} scope, but the caller has the ${scope} scope`,
     {
-      requiredScope: needed,
+      requiredScope: required,
       scope,
     },
   );

@@ -4,10 +4,10 @@ import { resolve } from 'node:path';
 import { invalidSetting } from '../../core/protocol/errors.js';
 import { fileVersion } from '../../node/storage/blobs/stored-file.js';
 import { createFile } from '../../node/storage/partial-files.js';
-import { type AccessScope, isScope, SCOPES } from './scope.js';
+import { ACCESS_SCOPES, type AccessScope, isScope } from './scope.js';
 
 /** Minimum interval between checks of the token file for changes, in milliseconds. */
-const CHECK_INTERVAL = 1_000;
+const RELOAD_INTERVAL_MS = 1_000;
 
 /**
  * A file of bearer tokens, with one `SCOPE TOKEN` entry per line. A missing file is created with one random admin
@@ -16,7 +16,7 @@ const CHECK_INTERVAL = 1_000;
 export class TokenFile {
   readonly path: string;
   /** Callback that receives a warning if the file cannot be reloaded. */
-  onFault: (fault: string) => void = () => {};
+  onWarning: (warning: string) => void = () => {};
   /** Scopes, keyed by the SHA-256 hash of the token so that lookup times reveal nothing about the tokens. */
   private scopes: ReadonlyMap<string, AccessScope> = new Map();
   private version = '';
@@ -28,7 +28,7 @@ export class TokenFile {
     try {
       createFile(
         this.path,
-        `# Bearer tokens, one per line, in the form "SCOPE TOKEN". Scopes: ${SCOPES.join(', ')}.\nadmin ${randomBytes(32).toString('hex')}\n`,
+        `# Bearer tokens, one per line, in the form "SCOPE TOKEN". Scopes: ${ACCESS_SCOPES.join(', ')}.\nadmin ${randomBytes(32).toString('hex')}\n`,
       );
       this.scopes = parseTokens(readFileSync(this.path, 'utf8'));
     } catch (error) {
@@ -38,7 +38,7 @@ export class TokenFile {
 
   /** Returns the scope of a token, or undefined if the token is unknown or has been revoked. */
   find(token: string): AccessScope | undefined {
-    if (performance.now() - this.checkedAt > CHECK_INTERVAL) this.refresh();
+    if (performance.now() - this.checkedAt > RELOAD_INTERVAL_MS) this.refresh();
     return this.scopes.get(hash(token));
   }
 
@@ -53,7 +53,7 @@ export class TokenFile {
       this.replaceTokens(text);
     } catch (error) {
       if (this.scopes.size > 0)
-        this.onFault(`rejecting all tokens until the token file can be read: ${(error as Error).message}`);
+        this.onWarning(`rejecting all tokens until the token file can be read: ${(error as Error).message}`);
       [this.scopes, this.version] = [new Map(), ''];
     }
   }
@@ -63,7 +63,7 @@ export class TokenFile {
     try {
       this.scopes = parseTokens(text);
     } catch (error) {
-      this.onFault(
+      this.onWarning(
         `cannot reload token file ${this.path}: ${(error as Error).message}; the previous tokens remain valid until the file is fixed`,
       );
     }
@@ -86,7 +86,9 @@ function parseLine(line: string, number: number): [hash: string, scope: AccessSc
   // A scope name alone on a line is an entry with a missing token, so it must not become an admin token.
   if (second === undefined && !isScope(first)) return [hash(first), 'admin'];
   if (second !== undefined && isScope(first) && rest.length === 0) return [hash(second), first];
-  throw new Error(`line ${number}: expected "TOKEN" or "SCOPE TOKEN", where SCOPE is one of ${SCOPES.join(', ')}`);
+  throw new Error(
+    `line ${number}: expected "TOKEN" or "SCOPE TOKEN", where SCOPE is one of ${ACCESS_SCOPES.join(', ')}`,
+  );
 }
 
 function hash(token: string): string {

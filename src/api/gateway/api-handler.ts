@@ -24,26 +24,26 @@ import {
   type ShareFileRequest,
   ShareFileResponse,
 } from '../../gen/peerster/v1/node.js';
-import { type AccessControl, admitRequest } from '../access/access-control.js';
+import { type AccessControl, authorizeRequest } from '../access/access-control.js';
 import { createCallContext } from '../call-context.js';
-import { clientOf, type Method, mapStream, single } from '../method.js';
-import { DETAILS_KEY, toStatus } from '../status.js';
-import { type CallHandler, type HttpHandler, refuse } from './http-handler.js';
-import { REGISTRY, readRequest } from './json.js';
+import { createServiceClient, mapStream, type RpcMethod, readUnaryResponse } from '../method.js';
+import { STATUS_DETAILS_KEY, toStatus } from '../status.js';
+import { type CallHandler, type HttpHandler, rejectRequest } from './http-handler.js';
+import { API_REGISTRY, parseJsonRequest } from './json.js';
 
 /** Response headers that stop reverse proxies from buffering the messages of a stream. */
-const UNBUFFERED = Object.entries({ 'x-accel-buffering': 'no', 'cache-control': 'no-cache, no-transform' });
+const NO_BUFFERING_HEADERS = Object.entries({ 'x-accel-buffering': 'no', 'cache-control': 'no-cache, no-transform' });
 
 /** Creates the HTTP handler for RPCs and file transfers. */
-export function createApiHandler(methods: readonly Method[], access?: AccessControl): HttpHandler {
-  const [answerCall, answerFile] = [createCallHandler(methods), createFileHandler(methods)];
+export function createApiHandler(methods: readonly RpcMethod[], access?: AccessControl): HttpHandler {
+  const [handleCall, handleFile] = [createCallHandler(methods), createFileHandler(methods)];
   return async (request, response) => {
     const call = new AbortController();
     response.once('close', () => response.writableFinished || call.abort());
-    for (const [name, value] of UNBUFFERED) response.setHeader(name, value);
+    for (const [name, value] of NO_BUFFERING_HEADERS) response.setHeader(name, value);
     try {
-      if (access !== undefined) admit(request, response, access, call);
-      await (isTransfer(request) ? answerFile : answerCall)(request, response, call.signal);
+      if (access !== undefined) authorize(request, response, access, call);
+      await (isTransfer(request) ? handleFile : handleCall)(request, response, call.signal);
     } catch (error) {
       sendError(response, ConnectError.from(error));
     }
@@ -55,13 +55,21 @@ function isTransfer({ url = '' }: IncomingMessage): boolean {
 }
 
 /** Authorizes a request. Throws a ConnectError if the caller may not make the call. */
-function admit(request: IncomingMessage, response: ServerResponse, access: AccessControl, call: AbortController): void {
+function authorize(
+  request: IncomingMessage,
+  response: ServerResponse,
+  access: AccessControl,
+  call: AbortController,
+): void {
   try {
-    admitRequest(request, response, access, { path: methodOf(request), end: (reason) => end(response, call, reason) });
+    authorizeRequest(request, response, access, {
+      path: getMethodPath(request),
+      end: (reason) => terminateCall(response, call, reason),
+    });
   } catch (error) {
     // Drain the request body, because browsers read the response only after sending the whole request.
     request.resume();
-    throw error instanceof PeersterError ? toRefusal(error) : error;
+    throw error instanceof PeersterError ? toAccessError(error) : error;
   }
 }
 
@@ -69,19 +77,19 @@ function admit(request: IncomingMessage, response: ServerResponse, access: Acces
  * Terminates a call whose credentials have become invalid. The first invocation aborts the handler, which then reports
  * the error in the call's protocol. A second invocation ends the response forcibly.
  */
-function end(response: ServerResponse, call: AbortController, reason: PeersterError): void {
-  const error = toRefusal(reason);
+function terminateCall(response: ServerResponse, call: AbortController, reason: PeersterError): void {
+  const error = toAccessError(reason);
   if (call.signal.aborted) sendError(response, error);
   else call.abort(error);
 }
 
-function toRefusal(refused: PeersterError): ConnectError {
-  const { error, details } = toStatus(refused);
+function toAccessError(cause: PeersterError): ConnectError {
+  const { error, details } = toStatus(cause);
   return toConnectError(error, details);
 }
 
 /** Returns the path of the RPC that a request invokes. File transfers map to ShareFile and ReadFile. */
-function methodOf(request: IncomingMessage): string {
+function getMethodPath(request: IncomingMessage): string {
   if (!isTransfer(request)) return (request.url as string).split('?', 1)[0] as string;
   const { shareFile, readFile } = NodeServiceDefinition.methods;
   return `/${NodeServiceDefinition.fullName}/${(request.method === 'PUT' ? shareFile : readFile).name}`;
@@ -91,57 +99,64 @@ function methodOf(request: IncomingMessage): string {
 function sendError(response: ServerResponse, error: ConnectError): void {
   if (response.headersSent) return void response.destroy();
   response.writeHead(codeToHttpStatus(error.code), { 'content-type': 'application/json' });
-  response.end(JSON.stringify(errorToJson(error, { registry: REGISTRY })));
+  response.end(JSON.stringify(errorToJson(error, { registry: API_REGISTRY })));
 }
 
 const JSON_TYPE = /^application\/json\b/i;
 const CONTENT_TYPES = /^application\/(json|proto|connect\+(json|proto)|grpc-web(-text)?(\+(json|proto))?)\b/i;
 
 /** A size threshold that no response reaches. This disables compression, which only slows down local clients. */
-const UNCOMPRESSED = 0xffff_ffff;
+const NEVER_COMPRESS_BYTES = 0xffff_ffff;
 
 /**
  * Creates the handler for `POST /package.Service/Method`. The handler supports the Connect protocol, with JSON or
  * binary messages, and gRPC-Web. Client-streaming methods are unavailable because browsers cannot stream requests.
  */
-function createCallHandler(encoded: readonly Method[]): CallHandler {
+function createCallHandler(encoded: readonly RpcMethod[]): CallHandler {
   const methods = describeMethods(encoded);
   const connectHandlers = createConnectHandlers(methods.values());
   return (request, response, signal) => {
     const [path = ''] = (request.url ?? '').split('?', 1);
     const [method, connectHandler] = [methods.get(path), connectHandlers.get(path)];
     const type = request.headers['content-type'] ?? '';
-    if (method === undefined || connectHandler === undefined) return refuse(response, 404, 'no such page or method');
+    if (method === undefined || connectHandler === undefined)
+      return rejectRequest(response, 404, 'no such page or method');
     if (request.method !== 'POST')
-      return refuse(response.setHeader('allow', 'POST'), 405, 'API methods require POST with a JSON request body');
+      return rejectRequest(
+        response.setHeader('allow', 'POST'),
+        405,
+        'API methods require POST with a JSON request body',
+      );
     if (!CONTENT_TYPES.test(type))
-      return refuse(
+      return rejectRequest(
         response,
         415,
         'unsupported content type; send JSON with the header "content-type: application/json"',
       );
     if (JSON_TYPE.test(type) && request.headers['content-encoding'] === undefined)
-      return answerJson(request, response, method, signal);
-    return answerByConnect(request, response, connectHandler, signal);
+      return handleJsonCall(request, response, method, signal);
+    return handleConnectCall(request, response, connectHandler, signal);
   };
 }
 
 /** Creates the Connect library's handlers, keyed by method path. */
-function createConnectHandlers(methods: Iterable<MessageMethod>): ReadonlyMap<string, UniversalHandler> {
+function createConnectHandlers(methods: Iterable<DecodedMethod>): ReadonlyMap<string, UniversalHandler> {
   const router = createConnectRouter({
-    jsonOptions: { registry: REGISTRY, ignoreUnknownFields: false },
+    jsonOptions: { registry: API_REGISTRY, ignoreUnknownFields: false },
     grpc: false,
     acceptCompression: [compressionGzip],
-    compressMinBytes: UNCOMPRESSED,
-    readMaxBytes: MOST_BYTES,
+    compressMinBytes: NEVER_COMPRESS_BYTES,
+    readMaxBytes: MAX_REQUEST_BYTES,
   });
   for (const method of methods) addRoute(router, method);
   return new Map(router.handlers.map((handler) => [handler.requestPath, handler]));
 }
 
-function addRoute(router: ConnectRouter, method: MessageMethod): void {
+function addRoute(router: ConnectRouter, method: DecodedMethod): void {
   const call = (request: Message, context: HandlerContext) => method.call(request, toCallContext(context));
-  const implementation = method.isStream ? call : (...given: Parameters<typeof call>) => single(call(...given));
+  const implementation = method.isStream
+    ? call
+    : (...args: Parameters<typeof call>) => readUnaryResponse(call(...args));
   router.rpc(method.descriptor, implementation as never);
 }
 
@@ -153,38 +168,38 @@ function toCallContext({ requestHeader, signal, timeoutMs }: HandlerContext): Ca
  * Passes a request to a Connect handler. The library's own Node.js adapter is not used because it logs to standard
  * error whenever a client disconnects.
  */
-async function answerByConnect(
+async function handleConnectCall(
   request: IncomingMessage,
   response: ServerResponse,
   handler: UniversalHandler,
   signal: AbortSignal,
 ): Promise<void> {
-  const answer = await handler({ ...universalRequestFromNodeRequest(request, response, undefined, undefined), signal });
-  await universalResponseToNodeResponse(answer, response);
+  const result = await handler({ ...universalRequestFromNodeRequest(request, response, undefined, undefined), signal });
+  await universalResponseToNodeResponse(result, response);
 }
 
 /** Strict decoder that throws on invalid UTF-8 instead of silently inserting replacement characters. */
 const UTF8 = new TextDecoder('utf-8', { fatal: true });
 
 /** Name of the Connect protocol header that carries the client's timeout, in milliseconds. */
-const TIMEOUT = 'connect-timeout-ms';
+const TIMEOUT_HEADER = 'connect-timeout-ms';
 
 /**
  * Handles a call with a JSON body. A unary response follows the Connect protocol, but takes half as long as it does
  * with the Connect library. A streaming response uses JSON Lines instead of Connect's binary frames, so that it is
  * readable in a terminal. If an error occurs after the first line, the last line is `{"error": …}`.
  */
-async function answerJson(
+async function handleJsonCall(
   request: IncomingMessage,
   response: ServerResponse,
-  method: MessageMethod,
+  method: DecodedMethod,
   signal: AbortSignal,
 ): Promise<void> {
   const message = parseRequest(await readMessage(request), method);
-  const timeout = Number(request.headers[TIMEOUT]) || undefined;
+  const timeout = Number(request.headers[TIMEOUT_HEADER]) || undefined;
   const context = createCallContext({ headers: Object.entries(request.headers), signal, timeout });
   if (!method.isStream) {
-    const text = formatResponse(await single(method.call(message, context)), method);
+    const text = formatResponse(await readUnaryResponse(method.call(message, context)), method);
     return void response.writeHead(200, { 'content-type': 'application/json' }).end(text);
   }
   const responses = await startStream(method.call(message, context));
@@ -192,31 +207,31 @@ async function answerJson(
   await pipeline(toLines(responses, method), response);
 }
 
-function parseRequest(bytes: Uint8Array, { descriptor }: MessageMethod): Message {
+function parseRequest(bytes: Uint8Array, { descriptor }: DecodedMethod): Message {
   try {
-    return readRequest(descriptor.input, UTF8.decode(bytes));
+    return parseJsonRequest(descriptor.input, UTF8.decode(bytes));
   } catch (error) {
     throw new ConnectError((error as Error).message, Code.InvalidArgument);
   }
 }
 
-function formatResponse(response: Message, { descriptor }: MessageMethod): string {
-  return JSON.stringify(toJson(descriptor.output, response, { registry: REGISTRY }));
+function formatResponse(response: Message, { descriptor }: DecodedMethod): string {
+  return JSON.stringify(toJson(descriptor.output, response, { registry: API_REGISTRY }));
 }
 
-async function* toLines(responses: AsyncIterable<Message>, method: MessageMethod): AsyncGenerator<string> {
+async function* toLines(responses: AsyncIterable<Message>, method: DecodedMethod): AsyncGenerator<string> {
   try {
     for await (const response of responses) yield `${formatResponse(response, method)}\n`;
   } catch (error) {
-    yield `${JSON.stringify({ error: errorToJson(ConnectError.from(error), { registry: REGISTRY }) })}\n`;
+    yield `${JSON.stringify({ error: errorToJson(ConnectError.from(error), { registry: API_REGISTRY }) })}\n`;
   }
 }
 
 /** Adapts a method to decoded messages, which can be converted to JSON, and converts its errors to ConnectErrors. */
-class MessageMethod {
+class DecodedMethod {
   constructor(
     readonly descriptor: DescMethod,
-    private readonly method: Method,
+    private readonly method: RpcMethod,
   ) {}
 
   get isStream(): boolean {
@@ -237,20 +252,20 @@ class MessageMethod {
 }
 
 /** Returns the methods that can be called over HTTP/1.1, keyed by path. Client-streaming methods are excluded. */
-function describeMethods(methods: readonly Method[]): ReadonlyMap<string, MessageMethod> {
+function describeMethods(methods: readonly RpcMethod[]): ReadonlyMap<string, DecodedMethod> {
   return new Map(
     methods.flatMap((method) => {
       const descriptor = findDescriptor(method.path);
       return descriptor === undefined || method.requestStream
         ? []
-        : [[method.path, new MessageMethod(descriptor, method)]];
+        : [[method.path, new DecodedMethod(descriptor, method)]];
     }),
   );
 }
 
 function findDescriptor(path: string): DescMethod | undefined {
   const [, service = '', name] = path.split('/');
-  return REGISTRY.getService(service)?.methods.find((method) => method.name === name);
+  return API_REGISTRY.getService(service)?.methods.find((method) => method.name === name);
 }
 
 /** URL prefix for file transfers. `PUT /files/NAME` shares a file, and `GET /files/METAHASH/NAME` reads a file. */
@@ -260,20 +275,20 @@ const FILES_PATH = '/files/';
  * Creates the handler for file transfers, which need their own endpoint because browsers cannot make client-streaming
  * calls. The handler throws ConnectErrors.
  */
-function createFileHandler(methods: readonly Method[]): CallHandler {
+function createFileHandler(methods: readonly RpcMethod[]): CallHandler {
   const byPath = new Map(methods.map((method) => [method.path, method]));
   return async (request, response, signal) => {
     const { segments, query } = parseUrl(request.url as string);
     const context = createCallContext({ headers: [...Object.entries(request.headers), ...toHeaders(query)], signal });
-    const call: Parameters<typeof clientOf>[1] = (path, requests) =>
-      (byPath.get(path) as Method).call(requests, context);
-    const node = clientOf(NodeServiceDefinition, call) as NodeServiceClient;
+    const call: Parameters<typeof createServiceClient>[1] = (path, requests) =>
+      (byPath.get(path) as RpcMethod).call(requests, context);
+    const node = createServiceClient(NodeServiceDefinition, call) as NodeServiceClient;
     try {
       if (request.method === 'PUT') await receiveFile(request, response, node, segments.join('/'));
       else if (request.method === 'GET' || request.method === 'HEAD')
         await sendFile(response, node, signal, ...segments);
       else
-        refuse(
+        rejectRequest(
           response.setHeader('allow', 'GET, HEAD, PUT'),
           405,
           'method not allowed; use PUT to share a file or GET to read it',
@@ -312,8 +327,8 @@ async function receiveFile(
 ): Promise<void> {
   const requests = toShareRequests(request, name);
   try {
-    const answer = ShareFileResponse.toJSON(await node.shareFile(requests));
-    response.writeHead(200, { 'content-type': 'application/json' }).end(JSON.stringify(answer));
+    const result = ShareFileResponse.toJSON(await node.shareFile(requests));
+    response.writeHead(200, { 'content-type': 'application/json' }).end(JSON.stringify(result));
   } finally {
     await requests.return();
   }
@@ -361,7 +376,7 @@ function encodeFilename(name: string): string {
 }
 
 /** Maximum size of a request message, in bytes. The gRPC server has the same limit. */
-const MOST_BYTES = 4 * 1_024 * 1_024;
+const MAX_REQUEST_BYTES = 4 * 1_024 * 1_024;
 
 /**
  * Yields the chunks of a request body. If the consumer stops early, the rest of the body is discarded, because browsers
@@ -383,8 +398,8 @@ async function readMessage(request: IncomingMessage): Promise<Buffer> {
   let length = 0;
   for await (const piece of readPieces(request)) {
     length += piece.length;
-    if (length > MOST_BYTES)
-      throw new ConnectError(`the request exceeds the limit of ${MOST_BYTES} bytes`, Code.ResourceExhausted);
+    if (length > MAX_REQUEST_BYTES)
+      throw new ConnectError(`the request exceeds the limit of ${MAX_REQUEST_BYTES} bytes`, Code.ResourceExhausted);
     pieces.push(piece);
   }
   return Buffer.concat(pieces);
@@ -420,19 +435,19 @@ function toConnectError(error: ServerError, details: unknown): ConnectError {
 function toFinalError(error: unknown, context: CallContext): unknown {
   const { reason } = context.signal as { readonly reason: unknown };
   if (reason instanceof ConnectError) return reason;
-  return error instanceof ServerError ? toConnectError(error, context.trailer.get(DETAILS_KEY)) : error;
+  return error instanceof ServerError ? toConnectError(error, context.trailer.get(STATUS_DETAILS_KEY)) : error;
 }
 
 type ErrorDetail = NonNullable<ConstructorParameters<typeof ConnectError>[3]>[number];
 
 /** Decodes the details of a google.rpc.Status, skipping details of unknown message types. */
 function readDetails(bytes: Uint8Array): ErrorDetail[] {
-  const status = REGISTRY.getMessage('google.rpc.Status');
+  const status = API_REGISTRY.getMessage('google.rpc.Status');
   if (status === undefined) return [];
   const { details } = fromBinary(status, bytes) as unknown as { readonly details: readonly Any[] };
   return details.flatMap((detail) => {
-    const value = anyUnpack(detail, REGISTRY);
-    const desc = REGISTRY.getMessage(value?.$typeName ?? '');
+    const value = anyUnpack(detail, API_REGISTRY);
+    const desc = API_REGISTRY.getMessage(value?.$typeName ?? '');
     return value === undefined || desc === undefined ? [] : [{ desc, value }];
   });
 }

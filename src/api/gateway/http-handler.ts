@@ -16,7 +16,7 @@ export type CallHandler = (
 ) => void | Promise<void>;
 
 /** Connect error codes, keyed by the equivalent HTTP status. */
-const CODES: Readonly<Record<number, string>> = {
+const CONNECT_CODES: Readonly<Record<number, string>> = {
   403: 'permission_denied',
   404: 'unimplemented',
   408: 'deadline_exceeded',
@@ -26,18 +26,18 @@ const CODES: Readonly<Record<number, string>> = {
  * Rejects a request with an explanation. Connect requests receive a Connect error, which clients can display. Other
  * requests receive plain text.
  */
-export function refuse(response: ServerResponse, status: number, reason: string): void {
+export function rejectRequest(response: ServerResponse, status: number, reason: string): void {
   const type = response.req.headers['content-type'] ?? '';
-  const error = { code: CODES[status] ?? 'invalid_argument', message: reason };
+  const error = { code: CONNECT_CODES[status] ?? 'invalid_argument', message: reason };
   if (type.startsWith('application/connect+'))
-    response.writeHead(200, { 'content-type': type }).end(lastMessage(JSON.stringify({ error })));
+    response.writeHead(200, { 'content-type': type }).end(encodeEndOfStream(JSON.stringify({ error })));
   else if (/^application\/(json|proto)\b/.test(type))
     response.writeHead(status, { 'content-type': 'application/json' }).end(JSON.stringify(error));
   else response.writeHead(status, { 'content-type': 'text/plain; charset=utf-8' }).end(`${reason}\n`);
 }
 
 /** Encodes a Connect end-of-stream frame: a flags byte, a four-byte length and the JSON payload. */
-function lastMessage(json: string): Buffer {
+function encodeEndOfStream(json: string): Buffer {
   const head = Buffer.from([2, 0, 0, 0, 0]);
   const body = Buffer.from(json);
   head.writeUInt32BE(body.length, 1);

@@ -17,15 +17,17 @@ import { invalidRequest } from '../../core/protocol/errors.js';
 import { DESCRIPTOR_SET } from '../../gen/descriptors.js';
 
 /** Descriptors of all API services and messages. They are slow to parse, so all servers in a process share them. */
-export const REGISTRY = createFileRegistry(fromBinary(FileDescriptorSetSchema, Buffer.from(DESCRIPTOR_SET, 'base64')));
+export const API_REGISTRY = createFileRegistry(
+  fromBinary(FileDescriptorSetSchema, Buffer.from(DESCRIPTOR_SET, 'base64')),
+);
 
 /**
  * Parses a request in the proto3 JSON format. Throws INVALID_REQUEST with a message that, unlike the library's errors,
  * lists the valid fields or values.
  */
-export function readRequest(type: DescMessage, text: string): Message {
+export function parseJsonRequest(type: DescMessage, text: string): Message {
   try {
-    return fromJsonString(type, text, { registry: REGISTRY });
+    return fromJsonString(type, text, { registry: API_REGISTRY });
   } catch (error) {
     checkMessage(type, parse(type, text), '');
     throw invalidRequest((error as Error).message);
@@ -48,7 +50,7 @@ function checkMessage(type: DescMessage, json: JsonValue, path: string): void {
   const claimed = new Map<object, string>();
   for (const [key, value] of Object.entries(asObject(json, path, type.name))) {
     if (value === null) continue;
-    const field = fieldOf(type, key, path);
+    const field = findField(type, key, path);
     checkExclusive(claimed, field, key, path);
     checkField(field, value, `${path}${key}`);
   }
@@ -56,11 +58,11 @@ function checkMessage(type: DescMessage, json: JsonValue, path: string): void {
 
 function asObject(json: JsonValue, path: string, name: string): Readonly<Record<string, JsonValue>> {
   if (typeof json === 'object' && json !== null && !Array.isArray(json)) return json;
-  return refuseValue(path, json, `a JSON object (${name})`);
+  return rejectValue(path, json, `a JSON object (${name})`);
 }
 
 /** Looks up a field by its JSON name (`requestId`) or its proto name (`request_id`). */
-function fieldOf(type: DescMessage, key: string, path: string): DescField {
+function findField(type: DescMessage, key: string, path: string): DescField {
   const field = type.fields.find(({ name, jsonName }) => key === name || key === jsonName);
   if (field !== undefined) return field;
   const known =
@@ -81,7 +83,7 @@ function checkExclusive(claimed: Map<object, string>, field: DescField, key: str
 
 function checkField(field: DescField, json: JsonValue, path: string): void {
   if (field.fieldKind === 'list') {
-    if (!Array.isArray(json)) refuseValue(path, json, 'a JSON array');
+    if (!Array.isArray(json)) rejectValue(path, json, 'a JSON array');
     json.forEach((item, at) => checkValue(field, item, `${path}[${at}]`, [item]));
   } else if (field.fieldKind === 'map') {
     for (const [key, value] of Object.entries(asObject(json, path, 'map')))
@@ -93,11 +95,12 @@ function checkField(field: DescField, json: JsonValue, path: string): void {
  * Checks a single value of a field. For a repeated or map field, `wrapped` is the value inside a one-element list or
  * map. Otherwise, `wrapped` is the value itself.
  */
-function checkValue(field: DescField, json: JsonValue, path: string, whole: JsonValue): void {
+function checkValue(field: DescField, json: JsonValue, path: string, wrapped: JsonValue): void {
   const { message, enum: enumeration } = field;
-  if (message !== undefined && !TIMES.has(message.typeName)) return checkMessage(message, json, `${path}.`);
-  if (isReadable(field, whole)) return;
-  if (enumeration === undefined) refuseValue(path, json, describeType(field));
+  if (message !== undefined && !STRING_TYPE_EXAMPLES.has(message.typeName))
+    return checkMessage(message, json, `${path}.`);
+  if (isReadable(field, wrapped)) return;
+  if (enumeration === undefined) rejectValue(path, json, describeType(field));
   const names = enumeration.values.map(({ name }) => name).join(', ');
   throw invalidRequest(
     `${formatPath(path)}unknown ${enumeration.name} value ${JSON.stringify(json)}; valid values: ${names}`,
@@ -113,7 +116,7 @@ function isReadable({ parent, jsonName }: DescField, json: JsonValue): boolean {
   }
 }
 
-function refuseValue(path: string, json: JsonValue, expected: string): never {
+function rejectValue(path: string, json: JsonValue, expected: string): never {
   const shown = JSON.stringify(json);
   throw invalidRequest(
     `${formatPath(path)}invalid value ${shown.length > 40 ? `${shown.slice(0, 40)}…` : shown}: must be ${expected}`,
@@ -126,13 +129,13 @@ function formatPath(path: string): string {
 }
 
 /** Example values for the well-known message types that JSON represents as strings. */
-const TIMES: ReadonlyMap<string, string> = new Map([
+const STRING_TYPE_EXAMPLES: ReadonlyMap<string, string> = new Map([
   ['google.protobuf.Timestamp', '2026-11-02T10:11:12.131Z'],
   ['google.protobuf.Duration', '1.5s'],
 ]);
 
 /** Descriptions of the protobuf scalar types that the API uses, for error messages. */
-const SCALARS: Readonly<Partial<Record<ScalarType, string>>> = {
+const SCALAR_DESCRIPTIONS: Readonly<Partial<Record<ScalarType, string>>> = {
   [ScalarType.STRING]: 'a string',
   [ScalarType.BOOL]: 'true or false',
   [ScalarType.BYTES]: 'a base64-encoded string',
@@ -143,6 +146,6 @@ const SCALARS: Readonly<Partial<Record<ScalarType, string>>> = {
 };
 
 function describeType({ message, scalar }: DescField): string {
-  if (message !== undefined) return `a string such as "${TIMES.get(message.typeName)}"`;
-  return SCALARS[scalar as ScalarType] ?? 'a number';
+  if (message !== undefined) return `a string such as "${STRING_TYPE_EXAMPLES.get(message.typeName)}"`;
+  return SCALAR_DESCRIPTIONS[scalar as ScalarType] ?? 'a number';
 }

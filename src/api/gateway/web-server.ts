@@ -9,12 +9,12 @@ import { setTimeout } from 'node:timers/promises';
 import { gzipSync } from 'node:zlib';
 import { formatAddress } from '../../core/protocol/address.js';
 import { isLoopback, isUnspecified } from '../../node/udp/addresses/address.js';
-import { type AccessControl, acceptToken, isEncrypted } from '../access/access-control.js';
-import type { Method } from '../method.js';
+import { type AccessControl, handleTokenLogin, isEncrypted } from '../access/access-control.js';
+import type { RpcMethod } from '../method.js';
 import { openPort } from '../server/bind.js';
-import { GRACE, type ListeningServer, PING_AFTER } from '../server/listen.js';
+import { KEEPALIVE_INTERVAL_MS, type ListeningServer, SHUTDOWN_GRACE_MS } from '../server/listen.js';
 import { SharedPort } from '../server/shared-port.js';
-import { type HttpHandler, refuse } from './http-handler.js';
+import { type HttpHandler, rejectRequest } from './http-handler.js';
 
 interface WebOptions {
   /** Path of the web UI's HTML file. */
@@ -33,7 +33,7 @@ export interface WebServer {
 }
 
 /** Maximum time to wait for more data from an incomplete request, in milliseconds. */
-const SILENCE_LIMIT = 30_000;
+const IDLE_TIMEOUT_MS = 30_000;
 
 /**
  * Serves the web UI, the JSON API and file transfers over HTTP/1.1, either on the gRPC server's port or on a separate
@@ -41,23 +41,24 @@ const SILENCE_LIMIT = 30_000;
  * cannot be bound.
  */
 export async function serveWeb(grpc: ListeningServer, { page, port, origins = [] }: WebOptions): Promise<WebServer> {
-  const answer = createWebHandler(grpc, page, new Callers(origins, !isLoopback(grpc.host)));
+  const handler = createWebHandler(grpc, page, new OriginPolicy(origins, !isLoopback(grpc.host)));
   // Disable the overall request timeout, because uploads can take a long time.
-  const http = createServer({ requestTimeout: 0 }, answer);
-  requireProgress(http, SILENCE_LIMIT);
+  const http = createServer({ requestTimeout: 0 }, handler);
+  enforceIdleTimeout(http, IDLE_TIMEOUT_MS);
   grpc.connections.watchHttp(http);
-  http.on('connection', (socket: Socket) => socket.setNoDelay(true).setKeepAlive(true, PING_AFTER));
-  const whenAnswered = trackResponses(http);
+  http.on('connection', (socket: Socket) => socket.setNoDelay(true).setKeepAlive(true, KEEPALIVE_INTERVAL_MS));
+  const waitForResponses = trackResponses(http);
   const isShared = port === grpc.port && grpc.listeners.length > 0;
   const sharedPort = grpc.sharedPort ?? (isShared ? new SharedPort(grpc) : undefined);
   sharedPort?.serveHttp(http);
-  const own = isShared ? undefined : listenerFor(http, grpc.sharedPort);
-  const bound = own === undefined ? port : await openPort(own, grpc.host, port === grpc.port ? 0 : port);
+  const separateListener = isShared ? undefined : listenerFor(http, grpc.sharedPort);
+  const bound =
+    separateListener === undefined ? port : await openPort(separateListener, grpc.host, port === grpc.port ? 0 : port);
   const close = async (): Promise<void> => {
     http.close();
-    own?.close();
+    separateListener?.close();
     sharedPort?.close();
-    await Promise.race([whenAnswered(), setTimeout(GRACE, undefined, { ref: false })]);
+    await Promise.race([waitForResponses(), setTimeout(SHUTDOWN_GRACE_MS, undefined, { ref: false })]);
     http.closeAllConnections();
   };
   return {
@@ -94,33 +95,33 @@ function toLoopback(host: string): string {
 }
 
 /** File name of the playground, which is stored next to the web UI and runs custom strategies in the browser. */
-const PLAYGROUND = 'playground.html';
+const PLAYGROUND_FILE = 'playground.html';
 
 /** Creates the top-level handler, which serves the web UI at `/`, the playground, and the API on all other paths. */
 function createWebHandler(
   { methods, port, access: secured }: ListeningServer,
   page: string,
-  callers: Callers,
+  policy: OriginPolicy,
 ): RequestListener {
   const access = secured?.control;
   const services = [String(port), ...new Set(methods.map(({ path }) => path.split('/')[1] as string))];
   const pages = new Map([
     ['', createPageHandler(page, services)],
-    [PLAYGROUND, createPageHandler(join(dirname(page), PLAYGROUND), services)],
+    [PLAYGROUND_FILE, createPageHandler(join(dirname(page), PLAYGROUND_FILE), services)],
   ]);
-  const answerApi = createLazyApiHandler(methods, access);
-  const speaksTls = access?.speaksTls === true;
+  const handleApi = createLazyApiHandler(methods, access);
+  const usesTls = access?.usesTls === true;
   return (request, response) => {
-    const answerPage = pages.get((request.url ?? '').replace(/^\/|\?.*$/g, ''));
-    const isPage = answerPage !== undefined;
+    const handlePage = pages.get((request.url ?? '').replace(/^\/|\?.*$/g, ''));
+    const isPage = handlePage !== undefined;
     // With TLS, the server certificate already prevents DNS rebinding.
-    const foreignHost = speaksTls ? undefined : callers.hostProblem(request);
+    const hostProblem = usesTls ? undefined : policy.checkHost(request);
     // Pages skip the origin check because other sites may link to them.
-    const problem = foreignHost ?? (isPage ? undefined : callers.originProblem(request));
-    if (problem !== undefined) refuse(response, 403, problem);
-    else if (!isPage) answerApi(request, response);
-    else if (speaksTls && !isEncrypted(request.socket)) redirectToTls(request, response);
-    else if (access === undefined || !acceptToken(request, response)) answerPage(request, response);
+    const problem = hostProblem ?? (isPage ? undefined : policy.checkOrigin(request));
+    if (problem !== undefined) rejectRequest(response, 403, problem);
+    else if (!isPage) handleApi(request, response);
+    else if (usesTls && !isEncrypted(request.socket)) redirectToTls(request, response);
+    else if (access === undefined || !handleTokenLogin(request, response)) handlePage(request, response);
   };
 }
 
@@ -130,16 +131,20 @@ function redirectToTls(
 ): void {
   // HTTP/1.0 requests may omit the Host header.
   const host = headers.host ?? formatAddress({ host: localAddress, port: localPort });
-  refuse(response.setHeader('location', `https://${host}/`), 308, `this port requires TLS; use https://${host}/`);
+  rejectRequest(
+    response.setHeader('location', `https://${host}/`),
+    308,
+    `this port requires TLS; use https://${host}/`,
+  );
 }
 
 /** Creates an API handler that loads the Connect library on the first request, so that startup stays fast. */
-function createLazyApiHandler(methods: readonly Method[], access: AccessControl | undefined): RequestListener {
+function createLazyApiHandler(methods: readonly RpcMethod[], access: AccessControl | undefined): RequestListener {
   let loaded: Promise<HttpHandler> | undefined;
   const load = async (): Promise<HttpHandler> => (await import('./api-handler.js')).createApiHandler(methods, access);
   return (request, response) => {
     loaded ??= load();
-    void loaded.then((answer) => answer(request, response)).catch(() => response.destroy());
+    void loaded.then((handler) => handler(request, response)).catch(() => response.destroy());
   };
 }
 
@@ -147,22 +152,22 @@ function createLazyApiHandler(methods: readonly Method[], access: AccessControl 
  * Closes connections on which the client has sent nothing for `timeoutMs` while a request is expected or incomplete.
  * There is no limit on the total duration of a request that makes progress, or on the duration of a response.
  */
-export function requireProgress(http: Server, limit: number): void {
-  http.setTimeout(limit);
+export function enforceIdleTimeout(http: Server, timeoutMs: number): void {
+  http.setTimeout(timeoutMs);
   http.on('request', (request, response) => {
-    request.on('timeout', () => onSilence(request, response, limit));
+    request.on('timeout', () => onIdleTimeout(request, response, timeoutMs));
     response.on('timeout', () => {}); // Without a listener, Node.js would close the connection of a slow response.
   });
 }
 
-function onSilence(request: IncomingMessage, response: ServerResponse, limit: number): void {
+function onIdleTimeout(request: IncomingMessage, response: ServerResponse, timeoutMs: number): void {
   // Unread data means that the server is slow, not the client, so restart the timer.
-  if (request.readableLength > 0) return void request.socket.setTimeout(limit);
+  if (request.readableLength > 0) return void request.socket.setTimeout(timeoutMs);
   if (response.headersSent) return void response.destroy();
-  refuse(
+  rejectRequest(
     response.setHeader('connection', 'close'),
     408,
-    `timed out after ${limit / 1_000} s waiting for the rest of the request; send the request again`,
+    `timed out after ${timeoutMs / 1_000} s waiting for the rest of the request; send the request again`,
   );
 }
 
@@ -170,14 +175,14 @@ function onSilence(request: IncomingMessage, response: ServerResponse, limit: nu
 const LOCAL_NAME = /^[^.]+$|\.local$/;
 
 /** Decides which Host and Origin headers the web server accepts. */
-class Callers {
+class OriginPolicy {
   private readonly origins: ReadonlySet<string | undefined>;
   private readonly hosts: ReadonlySet<string | undefined>;
 
   /** If `isExposed` is true, other machines can reach the server, so local network names are also accepted. */
   constructor(
     origins: readonly string[],
-    private readonly isOpen: boolean,
+    private readonly isExposed: boolean,
   ) {
     this.origins = new Set(origins.map((each) => parseUrl(each)?.origin));
     this.hosts = new Set(origins.map((each) => parseUrl(each)?.hostname));
@@ -187,15 +192,15 @@ class Callers {
    * Returns an error message if the Host header is not allowed, or undefined otherwise. This prevents DNS rebinding, in
    * which an attacker's domain resolves to this machine so that the attacker's pages pass the same-origin check.
    */
-  hostProblem({ headers: { host = '' } }: IncomingMessage): string | undefined {
+  checkHost({ headers: { host = '' } }: IncomingMessage): string | undefined {
     const name = parseUrl(`http://${host}`)?.hostname;
-    if (name !== undefined && ((this.isOpen && LOCAL_NAME.test(name)) || isOwnHost(name) || this.hosts.has(name)))
+    if (name !== undefined && ((this.isExposed && LOCAL_NAME.test(name)) || isOwnHost(name) || this.hosts.has(name)))
       return undefined;
     return `host "${host}" is not allowed; use this machine's IP address, localhost or ${hostname()}, or start the server with --public-url (see docs/remote.md)`;
   }
 
   /** Returns an error message if the request comes from a page of a disallowed origin, or undefined otherwise. */
-  originProblem({ headers, socket }: IncomingMessage): string | undefined {
+  checkOrigin({ headers, socket }: IncomingMessage): string | undefined {
     const { origin } = headers;
     const scheme = isEncrypted(socket) ? 'https' : 'http';
     const isSame =
@@ -225,7 +230,7 @@ function isOwnHost(name: string): boolean {
  * Matches the position in the HTML at which the server inserts its gRPC port and service names. The web UI calls only
  * the services that are listed there.
  */
-const SERVICES = /(?<=<meta name="services" content=")/;
+const SERVICES_PLACEHOLDER = /(?<=<meta name="services" content=")/;
 
 /**
  * Creates a handler that serves an HTML file, which is read on the first request. The file defines its own content
@@ -237,9 +242,13 @@ function createPageHandler(file: string, services: readonly string[]): RequestLi
   let page: Page | undefined;
   return (request, response) => {
     page ??= loadPage(file, services);
-    if (page === undefined) return refuse(response, 404, 'the web UI has not been built; run "make build"');
+    if (page === undefined) return rejectRequest(response, 404, 'the web UI has not been built; run "make build"');
     if (request.method !== 'GET' && request.method !== 'HEAD')
-      return refuse(response.setHeader('allow', 'GET, HEAD'), 405, 'method not allowed; use GET to load the web UI');
+      return rejectRequest(
+        response.setHeader('allow', 'GET, HEAD'),
+        405,
+        'method not allowed; use GET to load the web UI',
+      );
     sendPage(page, request, response);
   };
 }
@@ -252,7 +261,7 @@ interface Page {
 /** Reads and compresses an HTML file. Returns undefined if the file cannot be read. */
 function loadPage(file: string, services: readonly string[]): Page | undefined {
   try {
-    const html = Buffer.from(readFileSync(file, 'utf8').replace(SERVICES, services.join(' ')));
+    const html = Buffer.from(readFileSync(file, 'utf8').replace(SERVICES_PLACEHOLDER, services.join(' ')));
     return { html, compressed: gzipSync(html) };
   } catch {
     return undefined;

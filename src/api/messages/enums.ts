@@ -5,12 +5,12 @@
 type ApiEnum = Readonly<Record<string, string | number>>;
 
 /** Returns the enum value that corresponds to a kebab-case name. */
-export function toEnum<Enum extends ApiEnum>(type: Enum, word: string): Enum[keyof Enum] {
-  return type[`${prefixOf(type)}${word.replaceAll('-', '_').toUpperCase()}`] as Enum[keyof Enum];
+export function stringToEnum<Enum extends ApiEnum>(type: Enum, kebabName: string): Enum[keyof Enum] {
+  return type[`${prefixOf(type)}${kebabName.replaceAll('-', '_').toUpperCase()}`] as Enum[keyof Enum];
 }
 
 /** Returns the kebab-case name of an enum value: `unspecified` for zero, and an empty string for unknown values. */
-export function toWord(type: ApiEnum, value: number): string {
+export function enumToString(type: ApiEnum, value: number): string {
   const name = value < 0 ? '' : String(type[value] ?? '');
   return name.slice(prefixOf(type).length).replaceAll('_', '-').toLowerCase();
 }

@@ -18,17 +18,17 @@ import {
   TraceEvent,
   type VersionVectorEntry,
 } from '../../gen/peerster/v1/node.js';
-import { toEnum } from './enums.js';
+import { stringToEnum } from './enums.js';
 
 /** Maps each event kind to its protobuf enum value. */
-export const API_KINDS = Object.fromEntries(EVENT_KINDS.map((kind) => [kind, toEnum(ApiKind, kind)])) as Readonly<
-  Record<EventKind, ApiKind>
->;
+export const API_EVENT_KINDS = Object.fromEntries(
+  EVENT_KINDS.map((kind) => [kind, stringToEnum(ApiKind, kind)]),
+) as Readonly<Record<EventKind, ApiKind>>;
 
 /** Converts the event kinds of a request. An empty list selects all kinds. Throws INVALID_REQUEST for unknown kinds. */
-export function toEventKinds(asked: readonly ApiKind[]): ReadonlySet<EventKind> {
-  const kinds = asked.map((number) => {
-    const kind = EVENT_KINDS.find((candidate) => API_KINDS[candidate] === number);
+export function toEventKinds(requested: readonly ApiKind[]): ReadonlySet<EventKind> {
+  const kinds = requested.map((number) => {
+    const kind = EVENT_KINDS.find((candidate) => API_EVENT_KINDS[candidate] === number);
     if (kind === undefined) throw invalidRequest(`invalid kinds value ${number}: must be an EventKind`);
     return kind;
   });
@@ -58,7 +58,7 @@ const DETAILS: { readonly [K in EventKind]: (event: Extract<NodeEvent, { kind: K
   downloading: ({ file, metahash, chunk, from }) => ({ fileName: file, metahash, chunk: BigInt(chunk), origin: from }),
   reconstructed: ({ file, metahash }) => ({ fileName: file, metahash }),
   'download-failed': ({ file, metahash, code, message }) => ({ fileName: file, metahash, reason: code, text: message }),
-  found: ({ match }) => ({ origin: match.node, found: toMatch(match) }),
+  found: ({ match }) => ({ origin: match.node, found: toSearchMatch(match) }),
   'search-finished': ({ search }) => ({ searchId: search }),
   'search-ended': ({ search, reason }) => ({ searchId: search, searchEndReason: toSearchEndReason(reason) }),
   'peer-discovered': ({ peer }) => ({ peer: formatAddress(peer) }),
@@ -67,12 +67,12 @@ const DETAILS: { readonly [K in EventKind]: (event: Extract<NodeEvent, { kind: K
 };
 
 /** Converts a node event to a TraceEvent. `at` is the time of the event, in milliseconds since the Unix epoch. */
-export function toEvent(event: NodeEvent, at: number): TraceEvent {
-  return TraceEvent.fromPartial({ kind: API_KINDS[event.kind], time: toTimestamp(at), ...detailsOf(event) });
+export function toTraceEvent(event: NodeEvent, at: number): TraceEvent {
+  return TraceEvent.fromPartial({ kind: API_EVENT_KINDS[event.kind], time: toTimestamp(at), ...toEventDetails(event) });
 }
 
 /** Returns the TraceEvent fields that are specific to the event's kind, which excludes `kind` and `time`. */
-export function detailsOf(event: NodeEvent): Details {
+export function toEventDetails(event: NodeEvent): Details {
   const details = DETAILS[event.kind] as (event: NodeEvent) => Details;
   return details(event);
 }
@@ -82,10 +82,10 @@ export function toVersionVectorEntry({ identifier, nextId }: Want): VersionVecto
 }
 
 export function toSearchEndReason(reason: SearchEndReason): ApiEndReason {
-  return toEnum(ApiEndReason, reason);
+  return stringToEnum(ApiEndReason, reason);
 }
 
-export function toMatch({ fileName, metahash, node, chunks, chunkCount }: Match): SearchMatch {
+export function toSearchMatch({ fileName, metahash, node, chunks, chunkCount }: Match): SearchMatch {
   return { fileName, metahash, node, chunks: [...chunks], chunkCount: BigInt(chunkCount) };
 }
 

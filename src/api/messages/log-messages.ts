@@ -5,7 +5,7 @@ import { formatAddress } from '../../core/protocol/address.js';
 import { invalidRequest } from '../../core/protocol/errors.js';
 import type { LogEntry, LogEntryKind } from '../../core/rumors/log.js';
 import { type MessageFilter, MessageKind, type NodeMessage } from '../../gen/peerster/v1/node.js';
-import { toWord } from './enums.js';
+import { enumToString } from './enums.js';
 
 const KINDS: Readonly<Record<LogEntryKind, MessageKind>> = {
   rumor: MessageKind.MESSAGE_KIND_RUMOR,
@@ -44,7 +44,7 @@ export function toMessage(
 }
 
 /** Estimates the encoded size of a message, in bytes. Non-ASCII text can be up to three times larger. */
-export function roughBytes(entry: LogEntry): number {
+export function estimateMessageBytes(entry: LogEntry): number {
   return entry.text.length + entry.origin.length + 48;
 }
 
@@ -80,9 +80,9 @@ export function matchesFilter(entry: LogEntry, { kind, origin, conversation }: E
   return conversation === undefined || entry.origin === conversation || entry.destination === conversation;
 }
 
-function toKind(wanted: MessageKind): LogEntryKind | undefined {
-  const kind = toWord(MessageKind, wanted);
+function toKind(requested: MessageKind): LogEntryKind | undefined {
+  const kind = enumToString(MessageKind, requested);
   if (kind === '')
-    throw invalidRequest(`invalid filter.kind value ${wanted}: must be 1 (rumor), 2 (simple) or 3 (private)`);
+    throw invalidRequest(`invalid filter.kind value ${requested}: must be 1 (rumor), 2 (simple) or 3 (private)`);
   return kind === 'unspecified' ? undefined : (kind as LogEntryKind);
 }

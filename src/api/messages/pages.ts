@@ -13,51 +13,51 @@ export interface PageRequest {
 }
 
 /** The default and maximum number of items per page. */
-export interface PageBounds {
-  readonly fallback: number;
-  readonly most: number;
+export interface PageSizeLimits {
+  readonly defaultSize: number;
+  readonly maxSize: number;
 }
 
 /** Page size limits for lists of small items. */
-const SMALL_ITEMS: PageBounds = { fallback: 1_000, most: 10_000 };
+const DEFAULT_PAGE_LIMITS: PageSizeLimits = { defaultSize: 1_000, maxSize: 10_000 };
 
 /** Returns the requested page size, after applying the default and the maximum. Throws INVALID_REQUEST if negative. */
-export function pageSizeOf(
+export function resolvePageSize(
   { pageSize }: Pick<PageRequest, 'pageSize'>,
-  { fallback, most }: PageBounds = SMALL_ITEMS,
+  { defaultSize, maxSize }: PageSizeLimits = DEFAULT_PAGE_LIMITS,
 ): number {
   if (pageSize < 0)
     throw invalidRequest(
-      `invalid page_size ${pageSize}: must be between 0 and ${most} (0 selects the default of ${fallback})`,
+      `invalid page_size ${pageSize}: must be between 0 and ${maxSize} (0 selects the default of ${defaultSize})`,
     );
-  return pageSize === 0 ? fallback : Math.min(pageSize, most);
+  return pageSize === 0 ? defaultSize : Math.min(pageSize, maxSize);
 }
 
 /**
  * Returns the requested page of an in-memory list. `listKey` identifies the list and all filters that were applied.
  * Throws INVALID_REQUEST if the page size or token is invalid.
  */
-export function pageOf<Item>(
+export function paginate<Item>(
   items: readonly Item[],
   request: PageRequest,
-  what: string,
+  listKey: string,
 ): { readonly page: readonly Item[]; readonly nextPageToken: string } {
-  const [begin = 0] = readPageToken(request, what);
-  const end = begin + pageSizeOf(request);
-  return { page: items.slice(begin, end), nextPageToken: end < items.length ? writePageToken(what, end) : '' };
+  const [begin = 0] = decodePageToken(request, listKey);
+  const end = begin + resolvePageSize(request);
+  return { page: items.slice(begin, end), nextPageToken: end < items.length ? encodePageToken(listKey, end) : '' };
 }
 
 /** Creates a page token. `cursor` is any sequence of numbers from which the list method can locate the next page. */
-export function writePageToken(what: string, ...place: readonly number[]): string {
-  const numbers = place.join('.');
-  return `${numbers}.${fingerprint(`${numbers} ${what}`).toString(36)}`;
+export function encodePageToken(listKey: string, ...cursor: readonly number[]): string {
+  const numbers = cursor.join('.');
+  return `${numbers}.${fingerprint(`${numbers} ${listKey}`).toString(36)}`;
 }
 
 /** Returns the cursor in a page token, which is empty for the first page. Throws INVALID_REQUEST for a bad token. */
-export function readPageToken({ pageToken }: Pick<PageRequest, 'pageToken'>, what: string): readonly number[] {
+export function decodePageToken({ pageToken }: Pick<PageRequest, 'pageToken'>, listKey: string): readonly number[] {
   if (pageToken === '') return [];
-  const place = pageToken.split('.').slice(0, -1).map(Number);
-  if (writePageToken(what, ...place) === pageToken) return place;
+  const cursor = pageToken.split('.').slice(0, -1).map(Number);
+  if (encodePageToken(listKey, ...cursor) === pageToken) return cursor;
   throw invalidRequest(
     'invalid page_token: it is malformed or belongs to a different list or filter; omit it to start from the first page',
   );

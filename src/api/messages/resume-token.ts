@@ -20,7 +20,7 @@ interface NumberedLog {
 
 /** The position at which to resume. If `logReset` is true, the token came from another log and reading starts over. */
 export interface StartPosition {
-  readonly number: number;
+  readonly position: number;
   readonly logReset: boolean;
 }
 
@@ -28,32 +28,32 @@ export interface StartPosition {
 const DIGITS = '0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZ_abcdefghijklmnopqrstuvwxyz~';
 const CODES = new TextEncoder().encode(DIGITS);
 // Character offsets at which the three fields of a token end.
-const [POSITION, CHECKSUM, INCARNATION] = [7, 12, 17];
+const [POSITION_END, CHECKSUM_END, INCARNATION_END] = [7, 12, 17];
 
 /** Reusable buffer for the character codes of a token. Encoding must be fast because every message has a token. */
-const written = new Array<number>(INCARNATION).fill(0);
+const tokenBuffer = new Array<number>(INCARNATION_END).fill(0);
 
 /**
  * Returns the resume token for a client that has read all entries before `position`. The token is valid for any method
  * and filter that reads the same log.
  */
 export function encodeResumeToken(log: NumberedLog, incarnation: string, position: number): string {
-  write(position, 0, POSITION);
-  write(checksumAt(log, position - 1), POSITION, CHECKSUM);
-  write(idOf(incarnation), CHECKSUM, INCARNATION);
-  return String.fromCharCode(...written);
+  write(position, 0, POSITION_END);
+  write(checksumAt(log, position - 1), POSITION_END, CHECKSUM_END);
+  write(hashIncarnation(incarnation), CHECKSUM_END, INCARNATION_END);
+  return String.fromCharCode(...tokenBuffer);
 }
 
 function write(value: number, from: number, to: number): void {
   let rest = value;
   for (let at = to - 1; at >= from; at--) {
-    written[at] = CODES[rest % 64] as number;
+    tokenBuffer[at] = CODES[rest % 64] as number;
     rest = Math.floor(rest / 64);
   }
 }
 
 /** Returns the log position in a resume token, which equals the number of entries that precede the next entry. */
-export const positionOf = (token: string): number => read(token, 0, POSITION);
+export const decodePosition = (token: string): number => read(token, 0, POSITION_END);
 
 function read(token: string, from: number, to: number): number {
   return Array.from(token.slice(from, to), (digit) => DIGITS.indexOf(digit)).reduce(
@@ -66,10 +66,10 @@ function read(token: string, from: number, to: number): number {
  * Returns the position at which a token resumes. Throws INVALID_REQUEST if the token is malformed, and
  * RESUME_TOKEN_EXPIRED if the next entry is no longer retained.
  */
-export function readResumeToken(token: string, log: NumberedLog, incarnation: string): StartPosition {
+export function resolveResumeToken(token: string, log: NumberedLog, incarnation: string): StartPosition {
   const start = decodeResumeToken(token, log, incarnation);
-  if (start.number < log.oldest)
-    throw gone(
+  if (start.position < log.oldest)
+    throw tokenExpiredError(
       'resume_token has expired: the next message is no longer in the log; omit the token to receive only new messages, or set from_beginning instead to start at the oldest message',
       log,
     );
@@ -89,37 +89,38 @@ export function decodeResumeToken(
 ): StartPosition {
   if (!/^[\w~]{17}$/.test(token))
     throw invalidRequest(`invalid ${field}: must be a token returned by this API; omit it to start over`);
-  const number = positionOf(token);
-  const checksum = read(token, POSITION, CHECKSUM);
-  if (read(token, CHECKSUM, INCARNATION) !== idOf(incarnation) || number > log.end)
-    return { number: log.oldest, logReset: true };
-  const isOther = checksum !== NOT_KEPT && number > log.oldest && checksum !== checksumAt(log, number - 1);
-  return isOther ? { number: log.oldest, logReset: true } : { number, logReset: false };
+  const position = decodePosition(token);
+  const checksum = read(token, POSITION_END, CHECKSUM_END);
+  if (read(token, CHECKSUM_END, INCARNATION_END) !== hashIncarnation(incarnation) || position > log.end)
+    return { position: log.oldest, logReset: true };
+  const isDifferentLog =
+    checksum !== NO_CHECKSUM && position > log.oldest && checksum !== checksumAt(log, position - 1);
+  return isDifferentLog ? { position: log.oldest, logReset: true } : { position, logReset: false };
 }
 
 /** Creates a RESUME_TOKEN_EXPIRED error whose `oldestOffset` metadata is the offset of the oldest retained entry. */
-export function gone(message: string, log: NumberedLog): PeersterError {
+export function tokenExpiredError(message: string, log: NumberedLog): PeersterError {
   return new PeersterError('RESUME_TOKEN_EXPIRED', message, { oldestOffset: String(log.oldest + 1) });
 }
 
 /** Cached result of `hashIncarnation`, because consecutive messages almost always have the same incarnation. */
-let latest = { incarnation: '', id: 0 };
+let cachedHash = { incarnation: '', id: 0 };
 
 /** Returns a 30-bit hash of an incarnation. */
-function idOf(incarnation: string): number {
-  if (latest.incarnation !== incarnation) latest = { incarnation, id: fingerprint(incarnation) % 2 ** 30 };
-  return latest.id;
+function hashIncarnation(incarnation: string): number {
+  if (cachedHash.incarnation !== incarnation) cachedHash = { incarnation, id: fingerprint(incarnation) % 2 ** 30 };
+  return cachedHash.id;
 }
 
 /** Checksum value that stands for an entry that is no longer retained. */
-const NOT_KEPT = 0;
+const NO_CHECKSUM = 0;
 
 /**
  * Returns a nonzero 30-bit checksum of an entry, or `NO_CHECKSUM` if the entry is not retained. Hashing a prefix of the
  * text is enough because the origin and the ID already distinguish rumors.
  */
 function checksumAt(log: NumberedLog, position: number): number {
-  if (position < log.oldest) return NOT_KEPT;
+  if (position < log.oldest) return NO_CHECKSUM;
   const { origin = '', id = 0, text = '' } = log.at(position) as Partial<LogEntry>;
   return mix(mix(id, origin, origin.length), text, 24) >>> 2 || 1;
 }
@@ -128,8 +129,9 @@ function checksumAt(log: NumberedLog, position: number): number {
  * Mixes a prefix of `text` into a hash, with one multiplication per character. Using `fingerprint` here made watches
  * about 10% slower.
  */
-function mix(hash: number, text: string, most: number): number {
+function mix(hash: number, text: string, maxLength: number): number {
   let mixed = hash;
-  for (let at = 0; at < text.length && at < most; at++) mixed = Math.imul(mixed ^ text.charCodeAt(at), 2_654_435_761);
+  for (let at = 0; at < text.length && at < maxLength; at++)
+    mixed = Math.imul(mixed ^ text.charCodeAt(at), 2_654_435_761);
   return mixed ^ (mixed >>> 15);
 }

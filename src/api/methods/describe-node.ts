@@ -15,7 +15,7 @@ import {
 } from '../../gen/peerster/v1/node.js';
 import type { NodeControl, ReadonlyNodeControl, StorageControl } from '../../node/control/node-control.js';
 import { ALL_COUNTER_LABELS, type PacketCounters } from '../../wire/packet-counters.js';
-import { toEnum } from '../messages/enums.js';
+import { stringToEnum } from '../messages/enums.js';
 import { toVersionVectorEntry } from '../messages/event-messages.js';
 import { encodeResumeToken } from '../messages/resume-token.js';
 import type { ReadonlyServiceContext } from '../service-context.js';
@@ -23,12 +23,12 @@ import type { ReadonlyServiceContext } from '../service-context.js';
 export function describeNode(control: NodeControl, version: string): Node {
   const { log, strategyName, settings, signing } = control.query((node) => node);
   return {
-    ...identityOf(control),
+    ...getNodeIdentity(control),
     version,
     strategy: strategyName,
     settings: describeSettings(settings),
     startTime: toTimestamp(control.info.startTime),
-    counters: countersOf(control.counters, control.sendErrorCount, control.receiveBufferErrorCount()),
+    counters: toCountersMessage(control.counters, control.sendErrorCount, control.receiveBufferErrorCount()),
     resumeToken: encodeResumeToken(log, control.info.incarnation, log.end),
     oldestOffset: BigInt(log.oldest + 1),
     signing: signing && { publicKey: toHex(signing.key), forkedOrigins: [...signing.forkedOrigins] },
@@ -38,7 +38,7 @@ export function describeNode(control: NodeControl, version: string): Node {
 
 function describeStorage(storage: StorageControl | undefined): NodeStorage | undefined {
   if (storage === undefined) return undefined;
-  return { dataDirectory: storage.directory, syncMode: toEnum(SyncMode, storage.sync) };
+  return { dataDirectory: storage.directory, syncMode: stringToEnum(SyncMode, storage.sync) };
 }
 
 export function getVersionVector({ control, epochOf }: ReadonlyServiceContext): GetVersionVectorResponse {
@@ -51,7 +51,7 @@ export function describeSettings(settings: Settings): Setting[] {
 }
 
 /** Returns a node's name, incarnation and addresses. */
-export function identityOf({
+export function getNodeIdentity({
   info,
 }: ReadonlyNodeControl): Pick<Node, 'name' | 'incarnation' | 'gossipAddress' | 'uiAddress'> {
   return {
@@ -66,14 +66,18 @@ export function identityOf({
  * Converts packet counters to the API's message. `receiveErrorCount` is the number of datagrams that the operating
  * system dropped because the receive buffer was full, or undefined if that number is unavailable.
  */
-export function countersOf(counters: PacketCounters, sendErrorCount: number, lost: number | undefined): Counters {
+export function toCountersMessage(
+  counters: PacketCounters,
+  sendErrorCount: number,
+  receiveErrorCount: number | undefined,
+): Counters {
   return {
     packets: packetCounts(counters),
     drops: DROP_REASONS.map((reason) => ({ reason, count: BigInt(counters.drops[reason]) })).filter(
       ({ count }) => count > 0n,
     ),
     sendErrorCount: BigInt(sendErrorCount),
-    receiveBufferErrorCount: lost === undefined ? undefined : BigInt(lost),
+    receiveBufferErrorCount: receiveErrorCount === undefined ? undefined : BigInt(receiveErrorCount),
   };
 }
 

@@ -13,9 +13,9 @@ import type {
 } from '../../gen/peerster/v1/node.js';
 import { followDownload, followSearch, type TransferProgress } from '../../node/control/follow-files.js';
 import { requireScope } from '../access/scope.js';
-import { toMatch, toSearchEndReason } from '../messages/event-messages.js';
-import { pageOf } from '../messages/pages.js';
-import type { NodeMethod, ServiceContext } from '../service-context.js';
+import { toSearchEndReason, toSearchMatch } from '../messages/event-messages.js';
+import { paginate } from '../messages/pages.js';
+import type { NodeHandler, ServiceContext } from '../service-context.js';
 
 function toFile({ name, metahash, size = 0, chunkCount, storedChunkCount }: LocalFile): NodeFile {
   return {
@@ -28,13 +28,13 @@ function toFile({ name, metahash, size = 0, chunkCount, storedChunkCount }: Loca
 }
 
 /** Shares a file by path or from streamed data. Throws INVALID_REQUEST, MISSING_SCOPE or a `FileControl` error. */
-export const shareFile: NodeMethod<'shareFile'> = async ({ control }, requests, call) => {
+export const shareFile: NodeHandler<'shareFile'> = async ({ control }, requests, call) => {
   const stream = requests[Symbol.asyncIterator]();
-  const first = contentOf(await stream.next());
+  const first = getShareContent(await stream.next());
   checkPathScope(first, call);
   if (first?.$case === 'path') return { file: toFile(await control.files.share(first.value)) };
   if (first?.$case === 'name')
-    return { file: toFile(await control.files.shareBytes(first.value, dataOf(stream, call.signal))) };
+    return { file: toFile(await control.files.shareBytes(first.value, readUploadData(stream, call.signal))) };
   throw invalidRequest(
     'the first request must contain a file path or a file name; after a file name, send the data in subsequent requests',
   );
@@ -45,13 +45,13 @@ export function checkPathScope(content: ShareFileRequest['content'], call: CallC
   if (content?.$case === 'path') requireScope(call, 'admin', 'sharing a file by path');
 }
 
-export const listFiles: NodeMethod<'listFiles'> = ({ control }, request) => {
+export const listFiles: NodeHandler<'listFiles'> = ({ control }, request) => {
   const all = control.query(({ files }) => [...files.localFiles]);
-  const { page, nextPageToken } = pageOf(all, request, `files of ${control.info.name}`);
+  const { page, nextPageToken } = paginate(all, request, `files of ${control.info.name}`);
   return { files: page.map(toFile), nextPageToken };
 };
 
-export const readFile: NodeMethod<'readFile'> = async function* ({ control }, { metahash }) {
+export const readFile: NodeHandler<'readFile'> = async function* ({ control }, { metahash }) {
   for await (const data of control.files.content(metahash.toLowerCase())) yield { data };
 };
 
@@ -59,7 +59,7 @@ export const readFile: NodeMethod<'readFile'> = async function* ({ control }, { 
  * Yields the data of the ShareFile requests that follow the file name. Throws INVALID_REQUEST if a request has other
  * content, and throws the abort reason of `signal` if the call was canceled.
  */
-export async function* dataOf(
+export async function* readUploadData(
   stream: AsyncIterator<ShareFileRequest>,
   signal: AbortSignal,
 ): AsyncGenerator<Uint8Array> {
@@ -67,7 +67,7 @@ export async function* dataOf(
     const next = await stream.next();
     // A canceled call also ends the stream, and must not be mistaken for a complete upload.
     if (next.done === true) return signal.throwIfAborted();
-    const content = contentOf(next);
+    const content = getShareContent(next);
     if (content?.$case !== 'data')
       throw invalidRequest('after the request with the file name, each request must contain only data');
     yield content.value;
@@ -75,7 +75,7 @@ export async function* dataOf(
 }
 
 /** Returns the content of a ShareFile request, or undefined at the end of the stream. */
-export function contentOf({ done, value }: IteratorResult<ShareFileRequest>): ShareFileRequest['content'] {
+export function getShareContent({ done, value }: IteratorResult<ShareFileRequest>): ShareFileRequest['content'] {
   return done === true ? undefined : value.content;
 }
 
@@ -83,7 +83,7 @@ export function contentOf({ done, value }: IteratorResult<ShareFileRequest>): Sh
  * Starts a download, or joins a running one, and streams its progress. The download continues if the call ends. Throws
  * the download's error if it fails, and CLOSED if the node closes.
  */
-export const downloadFile: NodeMethod<'downloadFile'> = async function* (context, request, { signal }) {
+export const downloadFile: NodeHandler<'downloadFile'> = async function* (context, request, { signal }) {
   const download = context.control.command(({ files, routes }) =>
     files.download(request.metahash, request.name, routes.resolveDestinations(request.sources)),
   );
@@ -118,23 +118,23 @@ function toProgress({
  * Starts a search, or joins an existing one, and streams its matches. The search continues if the call ends. Throws
  * INVALID_REQUEST, UNKNOWN_SEARCH, TOO_MANY_SEARCHES, INVALID_STATE or CLOSED.
  */
-export const searchFiles: NodeMethod<'searchFiles'> = async function* (context, request, { signal }) {
-  const search = begin(context, request);
+export const searchFiles: NodeHandler<'searchFiles'> = async function* (context, request, { signal }) {
+  const search = startOrFindSearch(context, request);
   yield { event: { $case: 'started', value: { searchId: search.id } } };
   for await (const match of followSearch(context.control, context.notifier, search, signal))
-    yield { event: { $case: 'found', value: toMatch(match) } };
+    yield { event: { $case: 'found', value: toSearchMatch(match) } };
   const { endReason, fullMatchCount } = search;
   if (endReason !== undefined)
     yield { event: { $case: 'ended', value: { reason: toSearchEndReason(endReason), fullMatchCount } } };
 };
 
-export const cancelSearch: NodeMethod<'cancelSearch'> = ({ control }, { searchId }) => {
+export const cancelSearch: NodeHandler<'cancelSearch'> = ({ control }, { searchId }) => {
   findSearch(control, searchId);
   control.command(({ services }) => services.searches.cancel(searchId)); // Canceling a finished search has no effect.
   return {};
 };
 
-function begin({ control }: ServiceContext, { keywords, budget, searchId }: SearchFilesRequest): Search {
+function startOrFindSearch({ control }: ServiceContext, { keywords, budget, searchId }: SearchFilesRequest): Search {
   if (searchId === 0) return control.command(({ services }) => services.searches.start(keywords, Number(budget)));
   return findSearch(control, searchId);
 }

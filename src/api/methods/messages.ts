@@ -25,47 +25,56 @@ import {
 import type { NodeClock } from '../../node/control/node-control.js';
 import { MAX_TIMER_DELAY_MS } from '../../node/udp/system-clock.js';
 import { textSize } from '../../wire/protobuf.js';
-import { beforeDeadline } from '../call-context.js';
+import { scheduleBeforeDeadline } from '../call-context.js';
 import { toMilliseconds } from '../messages/durations.js';
 import { toVersionVectorEntry } from '../messages/event-messages.js';
-import { type EntryFilter, matchesFilter, roughBytes, toEntryFilter } from '../messages/log-messages.js';
-import { type PageBounds, pageSizeOf } from '../messages/pages.js';
-import { decodeResumeToken, gone, readResumeToken, type StartPosition } from '../messages/resume-token.js';
-import { type NodeMethod, type ReadonlyServiceContext, responseWith } from '../service-context.js';
+import { type EntryFilter, estimateMessageBytes, matchesFilter, toEntryFilter } from '../messages/log-messages.js';
+import { type PageSizeLimits, resolvePageSize } from '../messages/pages.js';
+import {
+  decodeResumeToken,
+  resolveResumeToken,
+  type StartPosition,
+  tokenExpiredError,
+} from '../messages/resume-token.js';
+import { type NodeHandler, type ReadonlyServiceContext, toBatchResponse } from '../service-context.js';
 
-const PAGE: PageBounds = { fallback: 100, most: LIMITS.pageMessages };
+const PAGE_LIMITS: PageSizeLimits = { defaultSize: 100, maxSize: LIMITS.pageMessages };
 
 /** Maximum number of entries to scan per page. A selective filter yields short pages instead of blocking the node. */
-const PAGE_SCAN = 65_536;
+const MAX_SCANNED_ENTRIES = 65_536;
 
 /**
  * Returns a page of the log. If the page would be empty and `wait_timeout` is set, waits for a matching message (long
  * polling). Throws INVALID_REQUEST, RESUME_TOKEN_EXPIRED or CLOSED.
  */
-export const listMessages: NodeMethod<'listMessages', ReadonlyServiceContext> = async (context, request, call) => {
+export const listMessages: NodeHandler<'listMessages', ReadonlyServiceContext> = async (context, request, call) => {
   const { control, notifier } = context;
   // Wait for pending writes, so that a client that has seen a message being accepted also finds it in the list.
   await awaitSavedForReaders(control);
-  let page = pageOf(context, request);
+  let page = readPage(context, request);
   if (request.waitTimeout === undefined) return page;
   if (request.newestFirst) throw invalidRequest('wait_timeout cannot be combined with newest_first');
   const hasMore = (): boolean => {
-    page = pageOf(context, { ...request, pageToken: page.resumeToken });
+    page = readPage(context, { ...request, pageToken: page.resumeToken });
     return page.messages.length > 0 || page.nextPageToken !== '';
   };
-  const wait = { ...waitOf({}, call), timeout: toMilliseconds(request.waitTimeout, 'wait_timeout') };
+  const wait = { ...toWaitOptions({}, call), timeout: toMilliseconds(request.waitTimeout, 'wait_timeout') };
   if (page.messages.length === 0 && page.nextPageToken === '') await awaitChange(control, notifier, hasMore, wait);
   return page;
 };
 
-function pageOf(context: ReadonlyServiceContext, request: ListMessagesRequest): ListMessagesResponse {
+function readPage(context: ReadonlyServiceContext, request: ListMessagesRequest): ListMessagesResponse {
   const { log, resumeTokenAt } = context;
   const { newestFirst, pageToken } = request;
   const filter = toEntryFilter(request.filter);
-  const most = { messages: pageSizeOf(request, PAGE), bytes: LIMITS.pageBytes, entries: PAGE_SCAN };
+  const limits = {
+    messages: resolvePageSize(request, PAGE_LIMITS),
+    bytes: LIMITS.pageBytes,
+    entries: MAX_SCANNED_ENTRIES,
+  };
   const start =
     pageToken === '' ? (newestFirst ? log.end - 1 : log.oldest) : startAfter(pageToken, newestFirst, context);
-  const { found, position, hasMore } = readLog(log, start, filter, most, newestFirst);
+  const { found, position, hasMore } = readLog(log, start, filter, limits, newestFirst);
   return {
     messages: found.map(context.messageAt),
     nextPageToken: hasMore ? resumeTokenAt(newestFirst ? position + 2 : position) : '',
@@ -74,7 +83,7 @@ function pageOf(context: ReadonlyServiceContext, request: ListMessagesRequest): 
 }
 
 /** Limits on a single read of the log. `entries` counts scanned entries, whether or not they match the filter. */
-interface Portion {
+interface ReadLimits {
   readonly messages: number;
   readonly bytes: number;
   readonly entries: number;
@@ -88,7 +97,7 @@ function readLog(
   log: MessageLog,
   start: number,
   filter: EntryFilter,
-  most: Portion,
+  limits: ReadLimits,
   isBackward = false,
 ): { readonly found: readonly number[]; readonly position: number; readonly hasMore: boolean } {
   const seek = (from: number): number => (isBackward ? log.seekBack(from, filter.kind) : log.seek(from, filter.kind));
@@ -97,14 +106,14 @@ function readLog(
   let position = seek(start);
   const hasMore = (): boolean => (isBackward ? position >= log.oldest : position < log.end);
   for (
-    let looked = 0;
-    hasMore() && looked < most.entries && found.length < most.messages && bytes < most.bytes;
-    looked++
+    let scanned = 0;
+    hasMore() && scanned < limits.entries && found.length < limits.messages && bytes < limits.bytes;
+    scanned++
   ) {
     const entry = log.at(position);
     if (matchesFilter(entry, filter)) {
       found.push(position);
-      bytes += roughBytes(entry);
+      bytes += estimateMessageBytes(entry);
     }
     position = seek(position + (isBackward ? -1 : 1));
   }
@@ -116,31 +125,31 @@ function readLog(
  * discarded entries are not an error; the listing just ends earlier.
  */
 function startAfter(token: string, isBackward: boolean, { log, incarnation }: ReadonlyServiceContext): number {
-  const { number, logReset } = decodeResumeToken(token, log, incarnation, 'page_token');
-  if (!logReset && (isBackward || number >= log.oldest)) return isBackward ? number - 2 : number;
-  throw gone(
+  const { position, logReset } = decodeResumeToken(token, log, incarnation, 'page_token');
+  if (!logReset && (isBackward || position >= log.oldest)) return isBackward ? position - 2 : position;
+  throw tokenExpiredError(
     `page_token has expired: ${logReset ? 'the log was reset' : 'the next message is no longer in the log'}; omit the token to start over`,
     log,
   );
 }
 
-const PROGRESS_INTERVAL = { usual: 10_000, least: 100 };
+const PROGRESS_INTERVAL_MS = { default: 10_000, min: 100 };
 /**
  * Maximum virtual time that a watch advances after its last message, in milliseconds. Without this limit, a watch on a
  * quiet emulated network would keep the emulator running forever.
  */
-const PATIENCE = 60_000;
+const MAX_IDLE_ADVANCE_MS = 60_000;
 
 /** Streams messages until the client ends the call. Throws CLOSED when the node closes. */
-export const watchRumors: NodeMethod<'watchRumors', ReadonlyServiceContext> = async function* (
+export const watchRumors: NodeHandler<'watchRumors', ReadonlyServiceContext> = async function* (
   context,
   request,
   { signal },
 ) {
   const interval = progressInterval(request);
-  const start = startOf(context, request);
+  const start = resolveStart(context, request);
   const filter = toEntryFilter(request.filter);
-  let position = start.number;
+  let position = start.position;
   const waiter = context.notifier.register(signal);
   let isProgressDue = false;
   const startTimer = (): NodeJS.Timeout =>
@@ -158,7 +167,7 @@ export const watchRumors: NodeMethod<'watchRumors', ReadonlyServiceContext> = as
     };
     while (!signal.aborted) {
       context.notifier.checkOpen();
-      const { messages, next } = readOn(context, position, filter);
+      const { messages, next } = readNextResponse(context, position, filter);
       position = next;
       if (messages !== undefined) readAt = clock.now();
       if (messages !== undefined || isProgressDue) {
@@ -167,7 +176,10 @@ export const watchRumors: NodeMethod<'watchRumors', ReadonlyServiceContext> = as
         clearInterval(progressTimer);
         progressTimer = startTimer();
       } else if (position < context.log.end) await setImmediate();
-      else await (request.advanceTime ? waitRunning(waiter, clock, readAt + PATIENCE - clock.now()) : waiter.wait());
+      else
+        await (request.advanceTime
+          ? waitAdvancingTime(waiter, clock, readAt + MAX_IDLE_ADVANCE_MS - clock.now())
+          : waiter.wait());
     }
   } finally {
     clearInterval(progressTimer);
@@ -176,53 +188,60 @@ export const watchRumors: NodeMethod<'watchRumors', ReadonlyServiceContext> = as
 };
 
 /** Waits for a notification while letting virtual time advance by at most `ms` milliseconds. */
-async function waitRunning(waiter: Waiter, clock: NodeClock, ms: number): Promise<void> {
+async function waitAdvancingTime(waiter: Waiter, clock: NodeClock, ms: number): Promise<void> {
   const endRun = clock.beginWait();
-  const callOff = clock.after(Math.max(0, ms), endRun);
+  const cancelTimer = clock.after(Math.max(0, ms), endRun);
   await waiter.wait();
-  callOff();
+  cancelTimer();
   endRun();
 }
 
 function progressInterval(request: WatchRumorsRequest): number {
-  if (request.progressInterval === undefined) return PROGRESS_INTERVAL.usual;
+  if (request.progressInterval === undefined) return PROGRESS_INTERVAL_MS.default;
   const interval = toMilliseconds(request.progressInterval, 'progress_interval');
-  if (interval < PROGRESS_INTERVAL.least)
-    throw invalidRequest(`invalid progress_interval of ${interval} ms: must be at least ${PROGRESS_INTERVAL.least} ms`);
+  if (interval < PROGRESS_INTERVAL_MS.min)
+    throw invalidRequest(
+      `invalid progress_interval of ${interval} ms: must be at least ${PROGRESS_INTERVAL_MS.min} ms`,
+    );
   return Math.min(interval, MAX_TIMER_DELAY_MS);
 }
 
-function startOf(
+function resolveStart(
   { log, incarnation }: ReadonlyServiceContext,
   { resumeToken, fromBeginning }: WatchRumorsRequest,
 ): StartPosition {
-  if (resumeToken !== '') return readResumeToken(resumeToken, log, incarnation);
-  return { number: fromBeginning ? log.oldest : log.end, logReset: false };
+  if (resumeToken !== '') return resolveResumeToken(resumeToken, log, incarnation);
+  return { position: fromBeginning ? log.oldest : log.end, logReset: false };
 }
 
 /** Minimum backlog, in entries, at which a watcher receives messages in batches. */
-const CATCHING_UP = 16;
-const ONE: Portion = { messages: 1, bytes: 1, entries: CATCHING_UP };
+const BATCH_THRESHOLD = 16;
+const SINGLE_READ_LIMITS: ReadLimits = { messages: 1, bytes: 1, entries: BATCH_THRESHOLD };
 /** Limits for one batch. The `entries` limit keeps a selective filter from starving other calls. */
-const BATCH: Portion = { messages: LIMITS.batchMessages, bytes: LIMITS.batchBytes, entries: 8_192 };
+const BATCH_READ_LIMITS: ReadLimits = { messages: LIMITS.batchMessages, bytes: LIMITS.batchBytes, entries: 8_192 };
 
 /**
  * Returns the next response for a watcher at `position`, and the watcher's new position. The response is undefined if
  * none of the scanned entries matched, even though unscanned entries may remain.
  */
-function readOn(
+function readNextResponse(
   context: ReadonlyServiceContext,
   position: number,
   filter: EntryFilter,
 ): { messages: WatchRumorsResponse | Uint8Array | undefined; next: number } {
   const { log } = context;
-  const isLate = log.end - position >= CATCHING_UP;
-  const { found, position: next } = readLog(log, position, filter, isLate ? BATCH : ONE);
+  const isCatchingUp = log.end - position >= BATCH_THRESHOLD;
+  const { found, position: next } = readLog(
+    log,
+    position,
+    filter,
+    isCatchingUp ? BATCH_READ_LIMITS : SINGLE_READ_LIMITS,
+  );
   const [first] = found;
   if (first === undefined) return { messages: undefined, next };
   return {
-    messages: isLate
-      ? responseWith(found.map(context.messageAt), context.resumeTokenAt(next))
+    messages: isCatchingUp
+      ? toBatchResponse(found.map(context.messageAt), context.resumeTokenAt(next))
       : context.responseAt(first),
     next,
   };
@@ -232,10 +251,10 @@ function readOn(
  * Waits until the node has every rumor in the requested version vector. Throws TIMED_OUT after the timeout or shortly
  * before the call's deadline, CLOSED, or INVALID_REQUEST.
  */
-export const awaitRumors: NodeMethod<'awaitRumors', ReadonlyServiceContext> = async (context, request, call) => {
+export const awaitRumors: NodeHandler<'awaitRumors', ReadonlyServiceContext> = async (context, request, call) => {
   checkVector(request.versionVector);
   const vector = request.versionVector.map(({ origin, lastId }) => [origin, lastId + 1] as const);
-  await awaitVector(context.control, context.notifier, vector, waitOf(request, call));
+  await awaitVector(context.control, context.notifier, vector, toWaitOptions(request, call));
   return {
     versionVector: context.control.query((node) =>
       vector.map(([origin]) => toVersionVectorEntry({ identifier: origin, nextId: node.nextId(origin) })),
@@ -247,11 +266,14 @@ export const awaitRumors: NodeMethod<'awaitRumors', ReadonlyServiceContext> = as
  * Returns wait options that expire after the request's timeout or shortly before the call's deadline, whichever comes
  * first. Throws INVALID_REQUEST if the timeout is invalid.
  */
-export function waitOf({ timeout }: { readonly timeout?: Duration | undefined }, call: CallContext): WaitOptions {
+export function toWaitOptions(
+  { timeout }: { readonly timeout?: Duration | undefined },
+  call: CallContext,
+): WaitOptions {
   return {
     timeout: timeout === undefined ? Number.POSITIVE_INFINITY : toMilliseconds(timeout, 'timeout'),
     signal: call.signal,
-    armDeadline: (expire) => beforeDeadline(call, expire),
+    armDeadline: (expire) => scheduleBeforeDeadline(call, expire),
   };
 }
 

@@ -5,11 +5,11 @@ import type { PeerInfo } from '../../core/node.js';
 import { formatAddress } from '../../core/protocol/address.js';
 import { PeersterError } from '../../core/protocol/errors.js';
 import { type Peer, PeerDialect } from '../../gen/peerster/v1/node.js';
-import { pageOf } from '../messages/pages.js';
-import type { NodeMethod, ReadonlyServiceContext, ServiceContext } from '../service-context.js';
+import { paginate } from '../messages/pages.js';
+import type { NodeHandler, ReadonlyServiceContext, ServiceContext } from '../service-context.js';
 
 /** Adds a configured peer. Throws TOO_MANY_PEERS, or INVALID_ADDRESS if the address is invalid or the node's own. */
-export const addPeer: NodeMethod<'addPeer'> = async (context, { address }) => {
+export const addPeer: NodeHandler<'addPeer'> = async (context, { address }) => {
   const peer = await context.control.resolve(address);
   const added = context.control.command((node) => node.addPeer(peer));
   if (added === undefined)
@@ -19,7 +19,7 @@ export const addPeer: NodeMethod<'addPeer'> = async (context, { address }) => {
 };
 
 /** Removes a peer. An unknown peer is ignored, so the call is safe to retry. Throws INVALID_ADDRESS. */
-export const removePeer: NodeMethod<'removePeer'> = async (context, { address }) => {
+export const removePeer: NodeHandler<'removePeer'> = async (context, { address }) => {
   const peer = await context.control.resolve(address);
   context.control.command((node) => node.removePeer(peer));
   await savePeers(context);
@@ -32,16 +32,16 @@ async function savePeers({ control: { storage } }: ServiceContext): Promise<void
   await storage?.saved();
 }
 
-export const listPeers: NodeMethod<'listPeers', ReadonlyServiceContext> = (context, request) => {
+export const listPeers: NodeHandler<'listPeers', ReadonlyServiceContext> = (context, request) => {
   const { control } = context;
   const peers = control.query((node) => node.listPeers());
-  const { page, nextPageToken } = pageOf(peers, request, `peers of ${control.info.name}`);
+  const { page, nextPageToken } = paginate(peers, request, `peers of ${control.info.name}`);
   return { peers: page.map((info) => toPeer(context, info)), nextPageToken };
 };
 
-export const listRoutes: NodeMethod<'listRoutes', ReadonlyServiceContext> = ({ control }, request) => {
+export const listRoutes: NodeHandler<'listRoutes', ReadonlyServiceContext> = ({ control }, request) => {
   const routes = control.query((node) => node.routes.list());
-  const { page, nextPageToken } = pageOf(routes, request, `routes of ${control.info.name}`);
+  const { page, nextPageToken } = paginate(routes, request, `routes of ${control.info.name}`);
   return {
     routes: page.map(({ destination, nextHop, id }) => ({ destination, nextHop: formatAddress(nextHop), rumorId: id })),
     nextPageToken,
@@ -64,7 +64,7 @@ function toDialect(dialect: PeerInfo['dialect'], capabilities: number): PeerDial
 }
 
 /** Publishes a route rumor. Throws INVALID_STATE in simple mode, and CLOSED if the node closes. */
-export const announceRoute: NodeMethod<'announceRoute'> = async ({ control }, _, { signal }) => {
+export const announceRoute: NodeHandler<'announceRoute'> = async ({ control }, _, { signal }) => {
   await control.ready(signal);
   control.command((node) => {
     if (node.simple)

@@ -3,8 +3,8 @@
 import type { NodeEvent } from '../../core/protocol/events.js';
 import { LIMITS } from '../../core/protocol/limits.js';
 import type { WatchEventsResponse } from '../../gen/peerster/v1/node.js';
-import { toEvent, toEventKinds } from '../messages/event-messages.js';
-import type { NodeMethod, ReadonlyServiceContext } from '../service-context.js';
+import { toEventKinds, toTraceEvent } from '../messages/event-messages.js';
+import type { NodeHandler, ReadonlyServiceContext } from '../service-context.js';
 
 interface QueuedEvent {
   readonly event: NodeEvent;
@@ -28,7 +28,7 @@ export class WatchQueue {
       return;
     }
     this.events.push({ event, at });
-    this.bytes += bytesOf(event);
+    this.bytes += estimateEventBytes(event);
   }
 
   /** Empties the queue. Returns the queued events and the number of later events that were dropped. */
@@ -41,7 +41,7 @@ export class WatchQueue {
 }
 
 /** Estimates the memory that an event's payload retains, in bytes. */
-function bytesOf(event: NodeEvent): number {
+function estimateEventBytes(event: NodeEvent): number {
   if ('rumor' in event) return event.rumor.text.length + (event.rumor.raw?.length ?? 0);
   if (event.kind === 'status') return event.status.want.length * WANT_BYTES;
   if (event.kind === 'simple') return event.message.contents.length;
@@ -54,7 +54,7 @@ const WANT_BYTES = 64;
 const CHUNK_NUMBER_BYTES = 8;
 
 /** Streams events until the call ends. Throws CLOSED when the node closes, and INVALID_REQUEST for an unknown kind. */
-export const watchEvents: NodeMethod<'watchEvents', ReadonlyServiceContext> = async function* (
+export const watchEvents: NodeHandler<'watchEvents', ReadonlyServiceContext> = async function* (
   context,
   request,
   { signal },
@@ -83,6 +83,6 @@ export const watchEvents: NodeMethod<'watchEvents', ReadonlyServiceContext> = as
 
 function* drainQueue(queue: WatchQueue): Generator<WatchEventsResponse> {
   const { events, missed } = queue.take();
-  for (const { event, at } of events) yield { payload: { $case: 'event', value: toEvent(event, at) } };
+  for (const { event, at } of events) yield { payload: { $case: 'event', value: toTraceEvent(event, at) } };
   if (missed > 0) yield { payload: { $case: 'missedEventCount', value: BigInt(missed) } };
 }

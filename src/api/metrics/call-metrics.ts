@@ -1,9 +1,9 @@
 import { Status } from 'nice-grpc-common';
 import type { MetricRegistry, Sample } from '../../node/metrics/metric-registry.js';
-import type { CallObserver, MethodShape } from '../method.js';
+import type { CallObserver, RpcMethodInfo } from '../method.js';
 
 /** Histogram bucket bounds, in seconds. They range from sub-millisecond sends to long downloads. */
-const BUCKETS = [0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 60];
+const DURATION_BUCKETS_SECONDS = [0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 60];
 
 const METHOD_LABELS = ['grpc_type', 'grpc_service', 'grpc_method'];
 const CODE_LABELS = [...METHOD_LABELS, 'grpc_code'];
@@ -15,7 +15,7 @@ const CODE_LABELS = [...METHOD_LABELS, 'grpc_code'];
 export class CallMetrics implements CallObserver {
   private readonly countStarted;
   private readonly countHandled;
-  private readonly noteDuration;
+  private readonly observeDuration;
 
   constructor(metrics: MetricRegistry) {
     const describe = (name: string, help: string, labelNames: readonly string[]) => ({
@@ -34,28 +34,28 @@ export class CallMetrics implements CallObserver {
       'Duration of RPCs, in seconds. For a streaming RPC, this is the lifetime of the stream.',
       METHOD_LABELS,
     );
-    this.noteDuration = metrics.durationHistogram({ ...duration, buckets: BUCKETS });
+    this.observeDuration = metrics.durationHistogram({ ...duration, buckets: DURATION_BUCKETS_SECONDS });
   }
 
   /** Initializes a method's counters to zero. Otherwise, Prometheus's `rate()` would miss the first call. */
-  add(method: MethodShape): void {
+  add(method: RpcMethodInfo): void {
     const labels = labelsOf(method);
     this.countStarted(labels, 0);
     this.countHandled({ ...labels, grpc_code: Status[Status.OK] }, 0);
   }
 
-  begin(method: MethodShape): (status: Status) => void {
+  begin(method: RpcMethodInfo): (status: Status) => void {
     const labels = labelsOf(method);
     const startedAt = performance.now();
     this.countStarted(labels);
     return (status) => {
       this.countHandled({ ...labels, grpc_code: Status[status] });
-      this.noteDuration((performance.now() - startedAt) / 1_000, labels);
+      this.observeDuration((performance.now() - startedAt) / 1_000, labels);
     };
   }
 }
 
-function labelsOf({ path, requestStream, responseStream }: MethodShape): NonNullable<Sample['labels']> {
+function labelsOf({ path, requestStream, responseStream }: RpcMethodInfo): NonNullable<Sample['labels']> {
   const [, service = '', method = ''] = path.split('/');
   const type = requestStream
     ? responseStream

@@ -6,11 +6,11 @@ import { PeersterError } from '../../core/protocol/errors.js';
 import type { MetricRegistry } from '../../node/metrics/metric-registry.js';
 import { parseAddress } from '../../node/udp/addresses/address.js';
 import type { HttpHandler } from '../gateway/http-handler.js';
-import { openPort, reasonOf } from '../server/bind.js';
+import { describeBindError, openPort } from '../server/bind.js';
 import { ConnectionLimit } from '../server/connection-limit.js';
 
 /** Health checks of a process. Each check returns a description of the problem, or undefined if the check passes. */
-export interface Health {
+export interface HealthChecks {
   /** Returns the reason why the process should be restarted, if any. */
   livenessProblem(): Promise<string | undefined>;
   /** Returns the reason why the process should not receive requests now, if any. */
@@ -28,7 +28,7 @@ export interface MetricsServer {
  * Maximum number of concurrent connections. At the limit, a new connection evicts an idle one. Otherwise, any client
  * could block the liveness probe and cause the node to be restarted.
  */
-const MOST_CONNECTIONS = 64;
+const MAX_CONNECTIONS = 64;
 
 /**
  * Serves `/metrics`, `/livez` and `/readyz` over HTTP. The endpoints are read-only and expose no message contents, so
@@ -37,17 +37,17 @@ const MOST_CONNECTIONS = 64;
 export async function serveMetrics(
   { host, port, flag }: MetricsAddress,
   metrics: MetricRegistry,
-  health: Health,
+  health: HealthChecks,
 ): Promise<MetricsServer> {
-  const answer = createMetricsHandler(metrics, health);
+  const handler = createMetricsHandler(metrics, health);
   const server = createServer(
-    (request, response) => void Promise.resolve(answer(request, response)).catch(() => response.destroy()),
+    (request, response) => void Promise.resolve(handler(request, response)).catch(() => response.destroy()),
   );
-  new ConnectionLimit(MOST_CONNECTIONS).watchHttp(server);
+  new ConnectionLimit(MAX_CONNECTIONS).watchHttp(server);
   const bound = await openPort(server, host, port).catch((error: unknown) => {
     throw new PeersterError(
       'INVALID_ADDRESS',
-      `cannot serve metrics on ${formatAddress({ host, port })}: ${reasonOf(error, flag)}`,
+      `cannot serve metrics on ${formatAddress({ host, port })}: ${describeBindError(error, flag)}`,
       {
         system: String((error as NodeJS.ErrnoException).code),
       },
@@ -62,25 +62,25 @@ export async function serveMetrics(
   return { url: `http://${formatAddress({ host, port: bound })}/metrics`, port: bound, close };
 }
 
-function createMetricsHandler(metrics: MetricRegistry, health: Health): HttpHandler {
+function createMetricsHandler(metrics: MetricRegistry, health: HealthChecks): HttpHandler {
   return async ({ method, url = '' }, response) => {
-    const answer = (status: number, text: string, type = 'text/plain; charset=utf-8'): void =>
+    const respond = (status: number, text: string, type = 'text/plain; charset=utf-8'): void =>
       void response
         .writeHead(status, { 'content-type': type, 'cache-control': 'no-store' })
         .end(method === 'HEAD' ? '' : text);
-    const answerProbe = (problem: string | undefined): void =>
-      answer(problem === undefined ? 200 : 503, `${problem ?? 'ok'}\n`);
+    const respondToProbe = (problem: string | undefined): void =>
+      respond(problem === undefined ? 200 : 503, `${problem ?? 'ok'}\n`);
     const [path = ''] = url.split('?', 1);
-    if (method !== 'GET' && method !== 'HEAD') return answer(405, 'method not allowed; use GET\n');
+    if (method !== 'GET' && method !== 'HEAD') return respond(405, 'method not allowed; use GET\n');
     switch (path) {
       case '/metrics':
-        return answer(200, await metrics.format(), metrics.contentType);
+        return respond(200, await metrics.format(), metrics.contentType);
       case '/livez':
-        return answerProbe(await health.livenessProblem());
+        return respondToProbe(await health.livenessProblem());
       case '/readyz':
-        return answerProbe(health.readinessProblem());
+        return respondToProbe(health.readinessProblem());
       default:
-        return answer(404, 'not found; valid paths: /metrics, /livez, /readyz\n');
+        return respond(404, 'not found; valid paths: /metrics, /livez, /readyz\n');
     }
   };
 }

@@ -5,7 +5,7 @@ import { MetricRegistry } from '../../node/metrics/metric-registry.js';
 import { addNodeMetrics, addProcessMetrics } from '../../node/metrics/node-metrics.js';
 import type { CallObserver } from '../method.js';
 import { CallMetrics } from './call-metrics.js';
-import { type Health, type MetricsAddress, type MetricsServer, serveMetrics } from './metrics-server.js';
+import { type HealthChecks, type MetricsAddress, type MetricsServer, serveMetrics } from './metrics-server.js';
 
 /** A node's metrics server, with the observer that records the node's API calls. */
 export interface NodeMetricsServer extends MetricsServer {
@@ -19,20 +19,20 @@ export interface NodeMetricsServer extends MetricsServer {
 export async function serveNodeMetrics(
   control: NodeControl,
   address: MetricsAddress,
-  standsStill?: () => boolean,
+  isPaused?: () => boolean,
 ): Promise<NodeMetricsServer> {
   const metrics = new MetricRegistry();
   addNodeMetrics(metrics, control);
   addProcessMetrics(metrics);
   const calls = new CallMetrics(metrics);
-  return { ...(await serveMetrics(address, metrics, healthOfNode(control, standsStill))), calls };
+  return { ...(await serveMetrics(address, metrics, createNodeHealthChecks(control, isPaused))), calls };
 }
 
 /**
  * Timer delay after which a node counts as stalled, in milliseconds. The threshold is high so that a busy machine does
  * not cause a restart.
  */
-const LATE = 30_000;
+const STALL_THRESHOLD_MS = 30_000;
 
 /**
  * Creates the health checks of a node.
@@ -41,14 +41,14 @@ const LATE = 30_000;
  * reports a deliberate pause. If the event loop itself is blocked, the probe gets no response at all. The readiness
  * check passes once the node can assign rumor IDs.
  */
-export function healthOfNode(control: NodeControl, standsStill = (): boolean => false): Health {
+export function createNodeHealthChecks(control: NodeControl, isPaused = (): boolean => false): HealthChecks {
   return {
     async livenessProblem() {
       // Yield to the event loop, so that a process that was just resumed can run its overdue timers first.
       await setImmediate();
       await setImmediate();
       const overdue = control.clock.now() - control.query(({ nextDeadline }) => nextDeadline);
-      return overdue > LATE && !control.closing.aborted && !standsStill()
+      return overdue > STALL_THRESHOLD_MS && !control.closing.aborted && !isPaused()
         ? `the node has been stalled for ${Math.round(overdue / 1_000)} s`
         : undefined;
     },

@@ -30,7 +30,7 @@ export interface PortLabels {
   readonly insecureFlag: string;
 }
 
-export const UI_PORT: PortLabels = {
+export const UI_PORT_LABELS: PortLabels = {
   port: 'UIPort',
   command: 'peerster node',
   hostFlag: '-UIAddr',
@@ -43,9 +43,15 @@ export const UI_PORT: PortLabels = {
  * Returns the host to bind to, with `localhost` resolved and IPv6 brackets removed. Throws INVALID_ADDRESS for a
  * non-loopback address unless TLS or `insecure` is set.
  */
-export function checkBindHost({ host, insecure, tls, tokenFile, labels = UI_PORT }: Omit<BindOptions, 'port'>): string {
-  const plain = host === 'localhost' ? '127.0.0.1' : host.replace(/^\[(.*)\]$/, '$1');
-  if (insecure || tls !== undefined || isLoopback(plain)) return plain;
+export function checkBindHost({
+  host,
+  insecure,
+  tls,
+  tokenFile,
+  labels = UI_PORT_LABELS,
+}: Omit<BindOptions, 'port'>): string {
+  const normalized = host === 'localhost' ? '127.0.0.1' : host.replace(/^\[(.*)\]$/, '$1');
+  if (insecure || tls !== undefined || isLoopback(normalized)) return normalized;
   const { port, command, hostFlag, tlsFlag, insecureFlag } = labels;
   const danger =
     tokenFile === undefined
@@ -61,8 +67,15 @@ export function checkBindHost({ host, insecure, tls, tokenFile, labels = UI_PORT
  * Converts a bind failure of the gRPC library to an INVALID_ADDRESS error. The library includes the system error code
  * only in its message, and omits the code if the host could not be resolved.
  */
-export function toBindError({ message }: Error, { port, labels = UI_PORT }: BindOptions, host: string): PeersterError {
-  const reason = reasonOf({ code: /\bE[A-Z]{4,}\b/.exec(message)?.[0] ?? 'ENOTFOUND', message }, labels.portFlag);
+export function toBindError(
+  { message }: Error,
+  { port, labels = UI_PORT_LABELS }: BindOptions,
+  host: string,
+): PeersterError {
+  const reason = describeBindError(
+    { code: /\bE[A-Z]{4,}\b/.exec(message)?.[0] ?? 'ENOTFOUND', message },
+    labels.portFlag,
+  );
   return new PeersterError(
     'INVALID_ADDRESS',
     `cannot serve the ${labels.port} on ${formatAddress({ host, port })}: ${reason}`,
@@ -80,7 +93,7 @@ export async function openPort(server: Server, host: string, port: number): Prom
 }
 
 /** Explains why a port could not be bound. `portFlag` is the flag with which the user can choose another port. */
-export function reasonOf(error: unknown, portFlag: string): string {
+export function describeBindError(error: unknown, portFlag: string): string {
   const { code, message } = error as NodeJS.ErrnoException;
   if (code === 'EADDRINUSE')
     return `the port is in use; choose a different port with ${portFlag} (0 selects a free port)`;
@@ -90,7 +103,7 @@ export function reasonOf(error: unknown, portFlag: string): string {
 }
 
 /** Returns the origin of each URL, such as `https://lab.example.org`. Throws INVALID_SETTING for a non-HTTP URL. */
-export function readOrigins(urls: readonly string[]): string[] {
+export function parseOrigins(urls: readonly string[]): string[] {
   return urls.map((url) => {
     if (!/^https?:/.test(url) || !URL.canParse(url))
       throw invalidSetting(`invalid URL "${url}": must be an HTTP or HTTPS URL, for example https://lab.example.org`);

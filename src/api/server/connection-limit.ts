@@ -15,7 +15,7 @@ export class ConnectionLimit {
   /** Connections without an active call, starting with the least recently used. */
   private readonly idle = new Set<Connection>();
 
-  constructor(private readonly most: number) {}
+  constructor(private readonly maxConnections: number) {}
 
   /** Applies the limit to the HTTP/2 sessions of a gRPC server. */
   watchGrpc(listener: TcpServer): void {
@@ -34,7 +34,7 @@ export class ConnectionLimit {
     this.idle.add(connection);
     connection.once('close', () => this.remove(connection));
     const [idlest] = this.idle;
-    if (this.calls.size <= this.most || idlest === undefined) return;
+    if (this.calls.size <= this.maxConnections || idlest === undefined) return;
     this.remove(idlest);
     idlest.destroy();
   }

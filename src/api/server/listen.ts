@@ -17,17 +17,24 @@ import type { ErrorCode } from '../../core/protocol/errors.js';
 import { LIMITS } from '../../core/protocol/limits.js';
 import { processMemory } from '../../node/process-memory.js';
 import type { PortAccess } from '../access/port-access.js';
-import { DEADLINE_KEY } from '../call-context.js';
-import { type AnswerOptions, answered, type CallObserver, type Method, type RequestBytes, single } from '../method.js';
+import { DEADLINE_METADATA_KEY } from '../call-context.js';
+import {
+  type CallObserver,
+  type InstrumentationOptions,
+  instrumentMethod,
+  type RequestBytes,
+  type RpcMethod,
+  readUnaryResponse,
+} from '../method.js';
 import { closedError } from '../status.js';
-import { STATUS } from '../status-codes.js';
+import { GRPC_STATUS_CODES } from '../status-codes.js';
 import { type BindOptions, checkBindHost, toBindError } from './bind.js';
 import { ConnectionLimit } from './connection-limit.js';
 import type { SharedPort } from './shared-port.js';
 
-interface ListenOptions extends BindOptions, AnswerOptions {
+interface ListenOptions extends BindOptions, InstrumentationOptions {
   /** Controller that is aborted when the server or its node starts to close. */
-  readonly ending: AbortController;
+  readonly shutdown: AbortController;
 }
 
 export interface GrpcServer {
@@ -38,12 +45,12 @@ export interface GrpcServer {
 }
 
 /** Time that open calls have to finish during shutdown before they are terminated, in milliseconds. */
-export const GRACE = 150;
+export const SHUTDOWN_GRACE_MS = 150;
 /**
  * Idle time after which a connection is probed, in milliseconds. Without keepalives, the watches of a client whose
  * machine has failed would stay open forever.
  */
-export const PING_AFTER = 60_000;
+export const KEEPALIVE_INTERVAL_MS = 60_000;
 
 /**
  * Returns the per-connection limits of the gRPC server. Keepalive pings detect clients that have failed or stopped
@@ -52,7 +59,7 @@ export const PING_AFTER = 60_000;
  */
 function connectionLimits(): ChannelOptions {
   return {
-    'grpc.keepalive_time_ms': PING_AFTER,
+    'grpc.keepalive_time_ms': KEEPALIVE_INTERVAL_MS,
     'grpc.keepalive_timeout_ms': 20_000,
     'grpc.max_connection_idle_ms': 600_000,
     'grpc.max_concurrent_streams': LIMITS.callsPerConnection,
@@ -63,7 +70,7 @@ function connectionLimits(): ChannelOptions {
 /** A gRPC server that exposes its methods and listeners, so that the web server can share them. */
 export interface ListeningServer extends GrpcServer, BoundPort {
   readonly host: string;
-  readonly methods: readonly Method[];
+  readonly methods: readonly RpcMethod[];
   /** The limit on the number of open connections. */
   readonly connections: ConnectionLimit;
   /** The port's access control, or undefined if the server does not authenticate clients. */
@@ -76,15 +83,17 @@ export interface ListeningServer extends GrpcServer, BoundPort {
  * Starts a gRPC server with the given methods. Throws INVALID_ADDRESS if the address cannot be bound or is not allowed,
  * and INVALID_SETTING if the certificates or the token file are unusable.
  */
-export async function listen(options: ListenOptions, handled: readonly Method[]): Promise<ListeningServer> {
-  const { port: wanted, ending, calls } = options;
+export async function listen(options: ListenOptions, handled: readonly RpcMethod[]): Promise<ListeningServer> {
+  const { port: requestedPort, shutdown, calls } = options;
   const host = checkBindHost(options);
   const access = await openAccess(options);
   const server = createServer({ interceptors: [confirmStreamEnds, passDeadline], ...connectionLimits() });
-  const methods = handled.map((method) => answered(method, options));
+  const methods = handled.map((method) => instrumentMethod(method, options));
   for (const method of methods)
-    server.add({ call: inBytes(method) }, { call: method.responseStream ? method.call : respondOnce(method) } as never);
-  const bound = await findListeners(() => bindQuietly(server, formatAddress({ host, port: wanted }))).catch(
+    server.add({ call: toRawDefinition(method) }, {
+      call: method.responseStream ? method.call : toUnaryHandler(method),
+    } as never);
+  const bound = await findListeners(() => bindQuietly(server, formatAddress({ host, port: requestedPort }))).catch(
     (error: Error) => {
       throw toBindError(error, options, host);
     },
@@ -92,7 +101,7 @@ export async function listen(options: ListenOptions, handled: readonly Method[])
   const connections = new ConnectionLimit(LIMITS.apiConnections);
   for (const listener of bound.listeners) connections.watchGrpc(listener);
   const sharedPort = access?.protect({ ...bound, connections });
-  if (access !== undefined && calls !== undefined) access.control.onRefused = observeRefusals(methods, calls);
+  if (access !== undefined && calls !== undefined) access.control.onRejected = observeRejections(methods, calls);
   let closing: Promise<void> | undefined;
   return {
     ...bound,
@@ -102,34 +111,34 @@ export async function listen(options: ListenOptions, handled: readonly Method[])
     access,
     sharedPort,
     address: formatAddress({ host, port: bound.port }),
-    close: () => (closing ??= close(server, ending)),
+    close: () => (closing ??= close(server, shutdown)),
   };
 }
 
 /** Number of `bindQuietly` calls in progress. */
-let binding = 0;
+let pendingBinds = 0;
 
 /**
  * Binds the server with gRPC logging disabled, because the library logs its own error if binding fails. Testing the
  * port beforehand would open it twice, which would mislead clients that are waiting for the port.
  */
 async function bindQuietly(server: GrpcListener, address: string): Promise<number> {
-  const usual = process.env['GRPC_NODE_VERBOSITY'] ?? process.env['GRPC_VERBOSITY'] ?? 'ERROR';
-  if (binding++ === 0) setLogVerbosity(logVerbosity.NONE);
+  const verbosity = process.env['GRPC_NODE_VERBOSITY'] ?? process.env['GRPC_VERBOSITY'] ?? 'ERROR';
+  if (pendingBinds++ === 0) setLogVerbosity(logVerbosity.NONE);
   try {
     return await server.listen(address);
   } finally {
-    if (--binding === 0)
-      setLogVerbosity(logVerbosity[usual.toUpperCase() as keyof typeof logVerbosity] ?? logVerbosity.ERROR);
+    if (--pendingBinds === 0)
+      setLogVerbosity(logVerbosity[verbosity.toUpperCase() as keyof typeof logVerbosity] ?? logVerbosity.ERROR);
   }
 }
 
 /** Returns a gRPC method definition whose serializers pass bytes through unchanged. */
-function inBytes({
+function toRawDefinition({
   path,
   requestStream,
   responseStream,
-}: Method): MethodDefinition<Uint8Array, Uint8Array, Uint8Array, Uint8Array> {
+}: RpcMethod): MethodDefinition<Uint8Array, Uint8Array, Uint8Array, Uint8Array> {
   const keep = (bytes: Uint8Array): Uint8Array => bytes;
   const codec = {
     requestSerialize: keep,
@@ -141,18 +150,22 @@ function inBytes({
 }
 
 /** Adapts a method with a single response to the gRPC library, which expects a promise instead of a stream. */
-function respondOnce({ call }: Method) {
-  return (requests: RequestBytes, context: CallContext): Promise<Uint8Array> => single(call(requests, context));
+function toUnaryHandler({ call }: RpcMethod) {
+  return (requests: RequestBytes, context: CallContext): Promise<Uint8Array> =>
+    readUnaryResponse(call(requests, context));
 }
 
 /**
  * Returns a callback that records calls rejected by access control. Unknown methods are not recorded, because
  * unauthenticated clients could otherwise create unlimited metric labels.
  */
-function observeRefusals(methods: readonly Method[], calls: CallObserver): (path: string, code: ErrorCode) => void {
+function observeRejections(
+  methods: readonly RpcMethod[],
+  calls: CallObserver,
+): (path: string, code: ErrorCode) => void {
   return (path, code) => {
     const method = methods.find((each) => each.path === path);
-    if (method !== undefined) calls.begin(method)(STATUS[code]);
+    if (method !== undefined) calls.begin(method)(GRPC_STATUS_CODES[code]);
   };
 }
 
@@ -163,14 +176,14 @@ async function openAccess(options: ListenOptions): Promise<PortAccess | undefine
   return openPortAccess(options);
 }
 
-async function close(server: GrpcListener, ending: AbortController): Promise<void> {
-  ending.abort(closedError());
-  await Promise.race([server.shutdown(), setTimeout(GRACE, undefined, { ref: false })]);
+async function close(server: GrpcListener, shutdown: AbortController): Promise<void> {
+  shutdown.abort(closedError());
+  await Promise.race([server.shutdown(), setTimeout(SHUTDOWN_GRACE_MS, undefined, { ref: false })]);
   server.forceShutdown();
 }
 
 /** Diagnostics channel on which Node.js reports each server that starts listening (since 20.16 and 22.3). */
-const LISTENING = 'tracing:net.server.listen:asyncStart';
+const LISTEN_CHANNEL = 'tracing:net.server.listen:asyncStart';
 
 /** A bound port and its listeners, one for each address of the host. */
 interface BoundPort {
@@ -182,14 +195,14 @@ interface BoundPort {
 /** Calls `bind` and returns the port together with its listeners, which the gRPC libraries do not expose. */
 async function findListeners(bind: () => Promise<number>): Promise<BoundPort> {
   const servers: Server[] = [];
-  const note = (message: unknown): void => void servers.push((message as { readonly server: Server }).server);
-  subscribe(LISTENING, note);
+  const onListen = (message: unknown): void => void servers.push((message as { readonly server: Server }).server);
+  subscribe(LISTEN_CHANNEL, onListen);
   try {
     const port = await bind();
     // Filter by port, because unrelated servers may have started listening at the same time.
     return { port, listeners: servers.filter((server) => (server.address() as AddressInfo | null)?.port === port) };
   } finally {
-    unsubscribe(LISTENING, note);
+    unsubscribe(LISTEN_CHANNEL, onListen);
   }
 }
 
@@ -201,7 +214,7 @@ const passDeadline: ServerInterceptor = (_method, call) => {
     start: (next) =>
       next({
         onReceiveMetadata: (metadata, pass) => {
-          metadata.set(DEADLINE_KEY, String(deadline));
+          metadata.set(DEADLINE_METADATA_KEY, String(deadline));
           pass(metadata);
         },
       }),
@@ -243,18 +256,18 @@ class RoundTrips {
   constructor(private readonly session: Http2Session) {}
 
   /** Calls `callback` after a round trip that starts now or later. If the connection fails, the call never happens. */
-  after(act: () => void): void {
-    this.waiting.push(act);
+  after(callback: () => void): void {
+    this.waiting.push(callback);
     if (!this.isPinging) this.ping();
   }
 
   private ping(): void {
     if (this.session.destroyed) return;
-    const acts = this.waiting.splice(0);
+    const callbacks = this.waiting.splice(0);
     this.isPinging = true;
     this.session.ping((error) => {
       this.isPinging = false;
-      if (error === null) for (const act of acts) act();
+      if (error === null) for (const callback of callbacks) callback();
       if (this.waiting.length > 0 && !this.isPinging) this.ping();
     });
   }

@@ -2,20 +2,20 @@
 
 import { DESCRIPTOR_SET } from '../../gen/descriptors.js';
 import { HealthDefinition } from '../../gen/grpc/health/v1/health.js';
-import { type Method, mapStream } from '../method.js';
+import { mapStream, type RpcMethod } from '../method.js';
 
 /** Versions of the reflection protocol. Both use the same messages, but older tools support only v1alpha. */
 const VERSIONS = ['v1', 'v1alpha'];
 
-type Answer = Method['call'];
+type ReflectionHandler = RpcMethod['call'];
 
 /** Creates the reflection methods, which list `services`, the health service and the reflection service itself. */
-export function reflectionMethods(services: readonly string[]): Method[] {
+export function createReflectionMethods(services: readonly string[]): RpcMethod[] {
   const reflection = VERSIONS.map((version) => `grpc.reflection.${version}.ServerReflection`);
   const all = [...services, HealthDefinition.fullName, ...reflection];
-  let loaded: Promise<Answer> | undefined;
+  let loaded: Promise<ReflectionHandler> | undefined;
   // Load the reflection library and the descriptors on the first call, to keep startup fast.
-  const call: Answer = async function* (requests, context) {
+  const call: ReflectionHandler = async function* (requests, context) {
     loaded ??= load(all);
     yield* (await loaded)(requests, context);
   };
@@ -27,7 +27,7 @@ export function reflectionMethods(services: readonly string[]): Method[] {
   }));
 }
 
-async function load(services: string[]): Promise<Answer> {
+async function load(services: string[]): Promise<ReflectionHandler> {
   const { ServerReflection, ServerReflectionService } = await import('nice-grpc-server-reflection');
   const { requestDeserialize, responseSerialize } = ServerReflectionService.serverReflectionInfo;
   const service = ServerReflection(Buffer.from(DESCRIPTOR_SET, 'base64'), services);

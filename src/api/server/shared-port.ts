@@ -9,11 +9,11 @@ import type { ConnectionLimit } from './connection-limit.js';
 /**
  * Start of the HTTP/2 connection preface, which every gRPC client sends. No HTTP/1.1 method starts with these bytes.
  */
-const HTTP2 = 'PRI';
+const HTTP2_PREFIX = 'PRI';
 /** First byte of every TLS connection, the content type of a handshake record. */
-const TLS = '\x16';
+const TLS_PREFIX = '\x16';
 /** Maximum time to wait for the first bytes of a new connection, in milliseconds. */
-const SILENCE_LIMIT = 10_000;
+const DETECTION_TIMEOUT_MS = 10_000;
 
 type Accept = (this: Server, socket: Socket) => void;
 
@@ -45,7 +45,7 @@ export class SharedPort {
     options.secure?.on('secureConnection', (socket) => this.onSecured(socket));
   }
 
-  get speaksHttp(): boolean {
+  get servesHttp(): boolean {
     return this.http !== undefined;
   }
 
@@ -69,10 +69,11 @@ export class SharedPort {
     this.undecided.add(socket);
     this.options.connections.add(socket);
     socket.once('close', () => this.undecided.delete(socket));
-    readStart(socket, (start) => {
-      if (start.startsWith(TLS) && this.options.secure !== undefined) return this.secure(socket, this.options.secure);
+    peekPrefix(socket, (start) => {
+      if (start.startsWith(TLS_PREFIX) && this.options.secure !== undefined)
+        return this.secure(socket, this.options.secure);
       this.decide(socket);
-      this.handOver(socket, start === HTTP2);
+      this.dispatch(socket, start === HTTP2_PREFIX);
     });
   }
 
@@ -81,27 +82,27 @@ export class SharedPort {
     this.options.connections.remove(socket);
   }
 
-  private handOver(socket: Socket, isHttp2: boolean): void {
+  private dispatch(socket: Socket, isHttp2: boolean): void {
     if (isHttp2 || this.http === undefined) this.acceptGrpc(socket);
     else this.http.emit('connection', socket);
   }
 
   private secure(socket: Socket, server: SecureServer): void {
-    const ends = endsOf(socket);
+    const ends = connectionKey(socket);
     this.handshakes.set(ends, socket);
     socket.once('close', () => this.handshakes.delete(ends));
     server.emit('connection', socket);
   }
 
   private onSecured(socket: TLSSocket): void {
-    const raw = this.handshakes.get(endsOf(socket));
+    const raw = this.handshakes.get(connectionKey(socket));
     if (raw !== undefined) this.decide(raw);
-    this.handOver(socket, socket.alpnProtocol === 'h2');
+    this.dispatch(socket, socket.alpnProtocol === 'h2');
   }
 }
 
 /** Returns a key that identifies an open connection by its local and remote addresses and ports. */
-function endsOf({ remoteAddress, remotePort, localAddress, localPort }: Socket): string {
+function connectionKey({ remoteAddress, remotePort, localAddress, localPort }: Socket): string {
   return `${remoteAddress} ${remotePort} ${localAddress} ${localPort}`;
 }
 
@@ -109,18 +110,18 @@ function endsOf({ remoteAddress, remotePort, localAddress, localPort }: Socket):
  * Calls `onPrefix` with the first bytes of a connection, as soon as they identify the protocol. The bytes are pushed
  * back onto the socket. The connection is closed on a timeout or an error.
  */
-function readStart(socket: Socket, decide: (start: string) => void): void {
+function peekPrefix(socket: Socket, onPrefix: (start: string) => void): void {
   const close = (): void => void socket.destroy();
-  socket.setTimeout(SILENCE_LIMIT, close);
+  socket.setTimeout(DETECTION_TIMEOUT_MS, close);
   socket.on('error', close);
   let start = Buffer.alloc(0);
   const read = (): void => {
     start = Buffer.concat([start, (socket.read() as Buffer | null) ?? Buffer.alloc(0)]);
-    const text = start.toString('latin1', 0, HTTP2.length);
-    if (text !== HTTP2 && HTTP2.startsWith(text)) return void socket.once('readable', read);
+    const text = start.toString('latin1', 0, HTTP2_PREFIX.length);
+    if (text !== HTTP2_PREFIX && HTTP2_PREFIX.startsWith(text)) return void socket.once('readable', read);
     socket.unshift(start);
     socket.setTimeout(0).off('timeout', close).off('error', close);
-    decide(text);
+    onPrefix(text);
   };
   socket.once('readable', read);
 }

@@ -7,14 +7,14 @@ import { invalidSetting } from '../../core/protocol/errors.js';
 import { ensureDirectory } from '../../node/storage/ensure-directory.js';
 import { removeAbandoned } from '../../node/storage/partial-files.js';
 import type { AccessScope } from '../access/scope.js';
-import { type CertificateDirectory, type CertificateFile, subjectOf } from './certificate-directory.js';
-import type { Signer } from './sign-certificate.js';
+import { type CertificateDirectory, type CertificateFile, getSubjectField } from './certificate-directory.js';
+import type { CertificateAuthority } from './sign-certificate.js';
 
 /** Validity periods of new certificates, in days. Some browsers reject server certificates valid for over 825 days. */
-export const VALID_DAYS = { authority: 3_650, server: 730, client: 3_650 };
+export const VALIDITY_DAYS = { authority: 3_650, server: 730, client: 3_650 };
 
 /** How long before its expiration a server certificate is renewed, in milliseconds. */
-const RENEW_BEFORE = 30 * 86_400_000;
+const RENEW_BEFORE_MS = 30 * 86_400_000;
 
 /**
  * Creates the missing files of a server's certificate directory, and renews the server certificate if necessary.
@@ -24,7 +24,7 @@ const RENEW_BEFORE = 30 * 86_400_000;
  * @returns Whether the directory had no certificate authority before.
  * @throws PeersterError with the code INVALID_SETTING if the directory is unusable.
  */
-export async function completeDirectory(directory: CertificateDirectory): Promise<boolean> {
+export async function ensureCertificates(directory: CertificateDirectory): Promise<boolean> {
   try {
     ensureDirectory(directory.path, 0o700);
     removeAbandoned(directory.path);
@@ -32,8 +32,9 @@ export async function completeDirectory(directory: CertificateDirectory): Promis
     if (isNew) await createAuthority(directory);
     if (!directory.has('ca-key.pem')) checkServer(directory);
     else {
-      if (lacksOne(directory, 'server.pem', 'server-key.pem') || isOutdated(directory)) await renewServer(directory);
-      if (lacksOne(directory, 'client.pem', 'client-key.pem')) await createClient(directory);
+      if (isAnyMissing(directory, 'server.pem', 'server-key.pem') || isOutdated(directory))
+        await renewServerCertificate(directory);
+      if (isAnyMissing(directory, 'client.pem', 'client-key.pem')) await createClient(directory);
     }
     return isNew;
   } catch (error) {
@@ -45,17 +46,19 @@ export async function completeDirectory(directory: CertificateDirectory): Promis
  * Issues a new server certificate that covers this machine's names and addresses, `hosts`, and the hosts of the
  * previous certificate. Throws INVALID_SETTING if the CA key is missing or does not match.
  */
-export async function renewServer(
+export async function renewServerCertificate(
   directory: CertificateDirectory,
-  days = VALID_DAYS.server,
+  days = VALIDITY_DAYS.server,
   hosts: readonly string[] = [],
 ): Promise<void> {
-  const { signServer } = await import('./sign-certificate.js');
-  const known = directory.has('server.pem') ? hostsOf(new X509Certificate(directory.read('server.pem'))) : [];
-  const names = [...new Set([...ownHosts(), ...hosts, ...known])];
+  const { createServerCertificate } = await import('./sign-certificate.js');
+  const known = directory.has('server.pem')
+    ? listCertificateHosts(new X509Certificate(directory.read('server.pem')))
+    : [];
+  const names = [...new Set([...listLocalHosts(), ...hosts, ...known])];
   directory.replace(
     'server.pem',
-    await signServer(signerOf(directory), ensureKey(directory, 'server-key.pem'), names, { days }),
+    await createServerCertificate(loadAuthority(directory), ensureKey(directory, 'server-key.pem'), names, { days }),
   );
 }
 
@@ -63,7 +66,7 @@ export async function renewServer(
  * Loads the CA certificate and key of a directory. Throws INVALID_SETTING if the key is missing or does not match the
  * certificate, because no client would trust the resulting signatures.
  */
-export function signerOf(directory: CertificateDirectory): Signer {
+export function loadAuthority(directory: CertificateDirectory): CertificateAuthority {
   if (!directory.has('ca-key.pem'))
     throw invalidSetting(
       `cannot sign certificates: ${directory.path} has no ca-key.pem; use the server's -tls directory`,
@@ -88,33 +91,33 @@ async function createAuthority(directory: CertificateDirectory): Promise<void> {
   const orphan = (['server.pem', 'client.pem'] as const).find((file) => directory.has(file));
   if (orphan !== undefined && !directory.has('ca.pem'))
     throw new Error(`found ${orphan} but no ca.pem; restore ca.pem, or use an empty directory`);
-  const { signAuthority } = await import('./sign-certificate.js');
+  const { createCaCertificate } = await import('./sign-certificate.js');
   directory.create(
     'ca.pem',
-    await signAuthority(ensureKey(directory, 'ca-key.pem'), `Peerster at ${hostname()}`, {
-      days: VALID_DAYS.authority,
+    await createCaCertificate(ensureKey(directory, 'ca-key.pem'), `Peerster at ${hostname()}`, {
+      days: VALIDITY_DAYS.authority,
     }),
   );
 }
 
 async function createClient(directory: CertificateDirectory): Promise<void> {
-  const { signClient } = await import('./sign-certificate.js');
-  const identity = { name: 'client', scope: 'admin', days: VALID_DAYS.client } as const;
+  const { createClientCertificate } = await import('./sign-certificate.js');
+  const identity = { name: 'client', scope: 'admin', days: VALIDITY_DAYS.client } as const;
   directory.replace(
     'client.pem',
-    await signClient(signerOf(directory), ensureKey(directory, 'client-key.pem'), identity),
+    await createClientCertificate(loadAuthority(directory), ensureKey(directory, 'client-key.pem'), identity),
   );
 }
 
 /** Throws if the server certificate or key is missing. Without the CA key, they cannot be created. */
 function checkServer(directory: CertificateDirectory): void {
-  if (lacksOne(directory, 'server.pem', 'server-key.pem'))
+  if (isAnyMissing(directory, 'server.pem', 'server-key.pem'))
     throw new Error(
       "a server requires server.pem and server-key.pem, or ca-key.pem to create them; use the server's directory instead of a client's copy",
     );
 }
 
-function lacksOne(directory: CertificateDirectory, ...files: readonly CertificateFile[]): boolean {
+function isAnyMissing(directory: CertificateDirectory, ...files: readonly CertificateFile[]): boolean {
   return files.some((file) => !directory.has(file));
 }
 
@@ -126,8 +129,8 @@ function isOutdated(directory: CertificateDirectory): boolean {
   const certificate = new X509Certificate(directory.read('server.pem'));
   if (!certificate.checkIssued(new X509Certificate(directory.read('ca.pem')))) return false;
   return (
-    Date.parse(certificate.validTo) - Date.now() < RENEW_BEFORE ||
-    ownHosts().some((host) => !isForHost(certificate, host))
+    Date.parse(certificate.validTo) - Date.now() < RENEW_BEFORE_MS ||
+    listLocalHosts().some((host) => !coversHost(certificate, host))
   );
 }
 
@@ -135,10 +138,10 @@ function isOutdated(directory: CertificateDirectory): boolean {
 const SERVER_NAME = 'peerster';
 
 /** Maximum number of hosts to carry over from a certificate. Containers that share a directory each add their own. */
-const MOST_HOSTS = 50;
+const MAX_HOSTS = 50;
 
 /** Returns this machine's names and IP addresses, which browsers and other tools expect in the certificate. */
-export function ownHosts(): string[] {
+export function listLocalHosts(): string[] {
   const addresses = Object.values(networkInterfaces()).flatMap((each) => each ?? []);
   // Skip link-local addresses.
   const ips = addresses.filter(({ scopeid = 0 }) => scopeid === 0).map(({ address }) => address);
@@ -146,9 +149,9 @@ export function ownHosts(): string[] {
 }
 
 /** Returns the DNS names and IP addresses that a certificate covers, up to `MAX_HOSTS`. */
-export function hostsOf({ subjectAltName = '' }: X509Certificate): string[] {
+export function listCertificateHosts({ subjectAltName = '' }: X509Certificate): string[] {
   const hosts = [...subjectAltName.matchAll(/(?:DNS|IP Address):([^,]+)/g)].map(([, host = '']) => host);
-  return hosts.map((host) => (isIP(host) === 6 ? shorten(host) : host)).slice(0, MOST_HOSTS);
+  return hosts.map((host) => (isIP(host) === 6 ? shorten(host) : host)).slice(0, MAX_HOSTS);
 }
 
 /** Converts an IPv6 address to its canonical form, for example 0:0:0:0:0:0:0:1 to ::1. */
@@ -156,7 +159,7 @@ function shorten(ipv6: string): string {
   return new URL(`http://[${ipv6}]`).hostname.slice(1, -1);
 }
 
-export function isForHost(certificate: X509Certificate, host: string): boolean {
+export function coversHost(certificate: X509Certificate, host: string): boolean {
   return (isIP(host) === 0 ? certificate.checkHost(host) : certificate.checkIP(host)) !== undefined;
 }
 
@@ -171,27 +174,27 @@ export interface ClientIdentity {
  * Issues or renews a client certificate, and writes the three files that the client needs to the directory `client`.
  * Throws INVALID_SETTING if that directory belongs to another client or server, or if the CA key is unavailable.
  */
-export async function issueClient(
+export async function createClientDirectory(
   server: CertificateDirectory,
-  copy: CertificateDirectory,
+  client: CertificateDirectory,
   identity: ClientIdentity,
 ): Promise<X509Certificate> {
-  const authority = signerOf(server);
-  checkOwner(server, copy, identity.name);
-  const { signClient } = await import('./sign-certificate.js');
-  ensureDirectory(copy.path, 0o700);
-  const certificate = await signClient(authority, ensureKey(copy, 'client-key.pem'), identity);
-  copy.replace('client.pem', certificate);
-  copy.create('ca.pem', server.read('ca.pem'));
+  const authority = loadAuthority(server);
+  checkOwner(server, client, identity.name);
+  const { createClientCertificate } = await import('./sign-certificate.js');
+  ensureDirectory(client.path, 0o700);
+  const certificate = await createClientCertificate(authority, ensureKey(client, 'client-key.pem'), identity);
+  client.replace('client.pem', certificate);
+  client.create('ca.pem', server.read('ca.pem'));
   return new X509Certificate(certificate);
 }
 
-function checkOwner(server: CertificateDirectory, copy: CertificateDirectory, name: string): void {
-  const owner = copy.has('client.pem') ? subjectOf(new X509Certificate(copy.read('client.pem')), 'CN') : name;
+function checkOwner(server: CertificateDirectory, client: CertificateDirectory, name: string): void {
+  const owner = client.has('client.pem') ? getSubjectField(new X509Certificate(client.read('client.pem')), 'CN') : name;
   if (owner !== name)
     throw invalidSetting(
-      `${copy.path} already contains the certificate for ${owner}; use a different directory for ${name}`,
+      `${client.path} already contains the certificate for ${owner}; use a different directory for ${name}`,
     );
-  if (copy.has('ca.pem') && copy.read('ca.pem') !== server.read('ca.pem'))
-    throw invalidSetting(`${copy.path} contains the ca.pem of a different server; use a different directory`);
+  if (client.has('ca.pem') && client.read('ca.pem') !== server.read('ca.pem'))
+    throw invalidSetting(`${client.path} contains the ca.pem of a different server; use a different directory`);
 }

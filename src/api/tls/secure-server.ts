@@ -4,9 +4,9 @@ import { invalidSetting } from '../../core/protocol/errors.js';
 import type { CertificateDirectory } from './certificate-directory.js';
 
 /** Maximum duration of a TLS handshake, in milliseconds. */
-const HANDSHAKE_LIMIT = 10_000;
+const HANDSHAKE_TIMEOUT_MS = 10_000;
 /** Minimum interval between checks for renewed certificates, in milliseconds. A new connection triggers the check. */
-const CHECK_INTERVAL = 10_000;
+const RELOAD_INTERVAL_MS = 10_000;
 
 /**
  * Creates a TLS server that does not listen on a port. Emit `connection` on the server to pass it an accepted socket;
@@ -20,8 +20,8 @@ const CHECK_INTERVAL = 10_000;
  */
 export function createSecureServer(
   directory: CertificateDirectory,
-  speaksHttp: () => boolean,
-  handshakeTimeout = HANDSHAKE_LIMIT,
+  servesHttp: () => boolean,
+  handshakeTimeout = HANDSHAKE_TIMEOUT_MS,
 ): Server {
   const server = createServer({
     requestCert: true,
@@ -29,7 +29,7 @@ export function createSecureServer(
     handshakeTimeout,
     // Prefer HTTP/1.1. Clients that offer both protocols are browsers or curl, whereas gRPC clients offer only HTTP/2.
     ALPNCallback: ({ protocols: offered }) =>
-      (speaksHttp() ? ['http/1.1', 'h2'] : ['h2']).find((protocol) => offered.includes(protocol)),
+      (servesHttp() ? ['http/1.1', 'h2'] : ['h2']).find((protocol) => offered.includes(protocol)),
   });
   // Node.js leaves the socket open after a handshake timeout.
   server.on('tlsClientError', (_, socket) => void socket.destroy());
@@ -65,7 +65,7 @@ class CertificateLoader {
   }
 
   refresh(): void {
-    if (performance.now() - this.checkedAt < CHECK_INTERVAL) return;
+    if (performance.now() - this.checkedAt < RELOAD_INTERVAL_MS) return;
     try {
       this.load();
     } catch {

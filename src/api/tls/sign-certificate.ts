@@ -7,7 +7,7 @@ import * as x509 from '@peculiar/x509';
 import type { AccessScope } from '../access/scope.js';
 
 /** The certificate and private key of a certificate authority, in PEM format. */
-export interface Signer {
+export interface CertificateAuthority {
   readonly certificate: string;
   readonly key: string;
 }
@@ -17,14 +17,14 @@ interface Validity {
   readonly days: number;
 }
 
-const DAY = 86_400_000;
+const DAY_MS = 86_400_000;
 /** Time by which certificates are backdated to tolerate clock skew, in milliseconds. */
-const CLOCK_SKEW = 3_600_000;
+const CLOCK_SKEW_MS = 3_600_000;
 
 const { KeyUsageFlags, ExtendedKeyUsage } = x509;
 
 /** Creates a self-signed CA certificate. `key` is the CA's private key, in PEM format. */
-export async function signAuthority(key: string, name: string, { days }: Validity): Promise<string> {
+export async function createCaCertificate(key: string, name: string, { days }: Validity): Promise<string> {
   const privateKey = createPrivateKey(key);
   const publicKey = toSpki(privateKey);
   const subject = [{ CN: [name] }];
@@ -42,8 +42,8 @@ export async function signAuthority(key: string, name: string, { days }: Validit
 }
 
 /** Creates a server certificate for the given host names and IP addresses. */
-export function signServer(
-  authority: Signer,
+export function createServerCertificate(
+  authority: CertificateAuthority,
   key: string,
   hosts: readonly string[],
   { days }: Validity,
@@ -56,8 +56,8 @@ export function signServer(
 }
 
 /** Creates a client certificate, with the client's name in the CN field and its scope in the OU field. */
-export function signClient(
-  authority: Signer,
+export function createClientCertificate(
+  authority: CertificateAuthority,
   key: string,
   { name, scope, days }: Validity & { readonly name: string; readonly scope: AccessScope },
 ): Promise<string> {
@@ -67,7 +67,7 @@ export function signClient(
 }
 
 async function signLeaf(
-  authority: Signer,
+  authority: CertificateAuthority,
   key: string,
   subject: x509.JsonName,
   days: number,
@@ -130,5 +130,5 @@ function toSpki(privateKey: KeyObject): Uint8Array<ArrayBuffer> {
 }
 
 function periodOf(days: number): { readonly notBefore: Date; readonly notAfter: Date } {
-  return { notBefore: new Date(Date.now() - CLOCK_SKEW), notAfter: new Date(Date.now() + days * DAY) };
+  return { notBefore: new Date(Date.now() - CLOCK_SKEW_MS), notAfter: new Date(Date.now() + days * DAY_MS) };
 }

@@ -7,7 +7,7 @@ import { createHash } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import { join, relative, resolve } from 'node:path';
 import { CertificateDirectory } from '../../api/tls/certificate-directory.js';
-import { completeDirectory } from '../../api/tls/complete-directory.js';
+import { ensureCertificates } from '../../api/tls/complete-directory.js';
 import { ensureDirectory } from '../../node/storage/ensure-directory.js';
 import { replaceFile } from '../../node/storage/partial-files.js';
 import { type PodAccess, renderKubernetes } from '../../testbed/deploy/kubernetes.js';
@@ -108,7 +108,7 @@ async function preparePodAccess({
   if (insecure === true) return { kind: 'insecure' };
   if (tls === undefined) return { kind: 'forwarded', firstPort: port };
   const directory = new CertificateDirectory(tls);
-  await completeDirectory(directory);
+  await ensureCertificates(directory);
   const { ca, cert, key } = directory.readServer();
   return {
     kind: 'tls',

@@ -1,12 +1,12 @@
 // `peerster network serve`: runs a network server, through which clients create and control networks.
 
 import type { MetricsAddress } from '../../api/metrics/metrics-server.js';
-import { checkBindHost, readOrigins } from '../../api/server/bind.js';
+import { checkBindHost, parseOrigins } from '../../api/server/bind.js';
 import { formatJsonLine, lineFields } from '../../node/logging/json-line.js';
 import { LineWriter } from '../../node/logging/line-writer.js';
 import type { LogLevel } from '../../node/logging/log-options.js';
 import { whenAborted } from '../../node/when-aborted.js';
-import { NETWORK_PORT, type NetworkServer, serveNetworks } from '../../testbed/server/serve-networks.js';
+import { NETWORK_PORT_LABELS, type NetworkServer, serveNetworks } from '../../testbed/server/serve-networks.js';
 import { applyAndPrintRecipes } from '../external-programs.js';
 import { ExitError, type Io, UsageError, withUsageErrors } from '../io.js';
 import { formatCredentials, programName } from '../output/format-values.js';
@@ -70,7 +70,7 @@ async function serveUntilStopped(
     data,
   } = flags;
   const stop = io.stopSignal();
-  withUsageErrors(() => checkBindHost({ host, insecure, tls, tokenFile, labels: NETWORK_PORT }));
+  withUsageErrors(() => checkBindHost({ host, insecure, tls, tokenFile, labels: NETWORK_PORT_LABELS }));
   const defaultProgram = programFromFlags(flags);
   // The recipe is only printed here. Each network applies the recipe again when it is created.
   if (defaultProgram !== undefined)
@@ -82,11 +82,11 @@ async function serveUntilStopped(
     tls,
     tokenFile,
     dataDirectory: data,
-    onAdvice: (advice) => log(`peerster network: ${advice}`, 'info'),
+    onNotice: (advice) => log(`peerster network: ${advice}`, 'info'),
     onInternalError: (message, error) =>
       log(`peerster network: ${message}: ${error instanceof Error ? error.stack : String(error)}`, 'error'),
     page: findWebUiFile(),
-    origins: withUsageErrors(() => readOrigins(flags.publicUrl ?? [])),
+    origins: withUsageErrors(() => parseOrigins(flags.publicUrl ?? [])),
     metrics,
     programs: {
       allowsPrograms: allowPrograms,

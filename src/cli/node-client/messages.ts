@@ -5,7 +5,7 @@ import { Argument, Option } from 'commander';
 import { fromTimestamp } from '../../../clients/typescript/src/durations.js';
 import { PeersterError } from '../../../clients/typescript/src/errors.js';
 import type { Node } from '../../../clients/typescript/src/node.js';
-import { toEnum, toWord } from '../../api/messages/enums.js';
+import { enumToString, stringToEnum } from '../../api/messages/enums.js';
 import { escapeName } from '../../core/protocol/names.js';
 import {
   type MessageFilter,
@@ -83,7 +83,11 @@ const KIND_OPTION = new Option('--kind <kind>', 'show only messages of this kind
 ]);
 
 function readFilter({ origin = '', conversation = '', kind }: FilterFlags): MessageFilter {
-  return { origin, conversation, kind: toEnum(MessageKind, kind ?? (conversation === '' ? 'unspecified' : 'private')) };
+  return {
+    origin,
+    conversation,
+    kind: stringToEnum(MessageKind, kind ?? (conversation === '' ? 'unspecified' : 'private')),
+  };
 }
 
 function messageCells(message: NodeMessage, { kind }: MessageFilter): string[] {
@@ -279,7 +283,7 @@ async function removePeer(peer: string, { json, ...to }: NodeClientFlags, io: Io
 }
 
 function peerCells({ address, configured, lastHeardTime, dialect }: Peer): string[] {
-  const shownDialect = dialect === PeerDialect.PEER_DIALECT_UNSPECIFIED ? '-' : toWord(PeerDialect, dialect);
+  const shownDialect = dialect === PeerDialect.PEER_DIALECT_UNSPECIFIED ? '-' : enumToString(PeerDialect, dialect);
   return [address, configured ? 'configured' : 'discovered', formatAge(lastHeardTime), shownDialect];
 }
 

@@ -1,8 +1,8 @@
 // `peerster status`: a summary of one node's configuration, state and traffic.
 import { fromTimestamp } from '../../../clients/typescript/src/durations.js';
 import type { Node } from '../../../clients/typescript/src/node.js';
-import { toWord } from '../../api/messages/enums.js';
-import { positionOf } from '../../api/messages/resume-token.js';
+import { enumToString } from '../../api/messages/enums.js';
+import { decodePosition } from '../../api/messages/resume-token.js';
 import { formatBytes, formatNumber } from '../../core/format.js';
 import { escapeName } from '../../core/protocol/names.js';
 import {
@@ -63,7 +63,7 @@ async function fetchStatus(node: Node): Promise<NodeStatus> {
     peerCount: peers.length,
     routeCount: routes.length,
     // The API has no message count, but the node's resume token encodes the end of the log.
-    messageCount: positionOf(info.resumeToken) - Number(info.oldestOffset) + 1,
+    messageCount: decodePosition(info.resumeToken) - Number(info.oldestOffset) + 1,
     versionVector,
   };
 }
@@ -102,7 +102,7 @@ function formatSummary({ info, uptimeSeconds, peerCount, routeCount, messageCoun
       'Storage',
       storage === undefined
         ? 'in memory'
-        : `${storage.dataDirectory} (sync mode: ${toWord(SyncMode, storage.syncMode)})`,
+        : `${storage.dataDirectory} (sync mode: ${enumToString(SyncMode, storage.syncMode)})`,
     ],
     ['Signing', signing === undefined ? 'disabled' : `enabled (public key ${signing.publicKey})`],
     ['Peers', formatNumber(peerCount)],

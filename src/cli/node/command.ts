@@ -3,10 +3,10 @@
 // The node prints protocol events to standard output and logs to standard error. The flags are parsed in flags.ts.
 
 import { serveWeb, type WebServer } from '../../api/gateway/web-server.js';
-import { detailsOf } from '../../api/messages/event-messages.js';
+import { toEventDetails } from '../../api/messages/event-messages.js';
 import type { NodeMetricsServer } from '../../api/metrics/serve-node-metrics.js';
-import { type ServeOptions, serveNode } from '../../api/serve-node.js';
-import { checkBindHost, reasonOf } from '../../api/server/bind.js';
+import { type ServeNodeOptions, serveNode } from '../../api/serve-node.js';
+import { checkBindHost, describeBindError } from '../../api/server/bind.js';
 import type { ListeningServer } from '../../api/server/listen.js';
 import { isStrategyName } from '../../core/dissemination/built-in-strategies.js';
 import { formatAddress } from '../../core/protocol/address.js';
@@ -199,12 +199,12 @@ class NodeRunner {
     };
   }
 
-  private async listen(node: UdpNode, calls: ServeOptions['calls']): Promise<ListeningServer> {
+  private async listen(node: UdpNode, calls: ServeNodeOptions['calls']): Promise<ListeningServer> {
     const { logger } = this.outputs;
-    const options: ServeOptions = {
+    const options: ServeNodeOptions = {
       ...this.options.ui,
       calls,
-      onAdvice: (advice) => logger.log('warn', advice),
+      onNotice: (advice) => logger.log('warn', advice),
       version: VERSION,
       onInternalError: (message, error) =>
         logger.log('error', message, {
@@ -230,7 +230,10 @@ class NodeRunner {
         origins,
       });
     } catch (error) {
-      this.outputs.logger.log('warn', `cannot serve the web UI on GUIPort ${guiPort}: ${reasonOf(error, '-GUIPort')}`);
+      this.outputs.logger.log(
+        'warn',
+        `cannot serve the web UI on GUIPort ${guiPort}: ${describeBindError(error, '-GUIPort')}`,
+      );
       return undefined;
     }
   }
@@ -329,7 +332,7 @@ function writeEvents(node: UdpNode, output: NodeOutputFormat, writer: LineWriter
   }
   const { name } = node.info;
   node.onEvent(PRINTED_KINDS, (event) =>
-    writer.write(`${formatJsonLine({ node: name, level: 'info', message: event.kind }, detailsOf(event))}\n`),
+    writer.write(`${formatJsonLine({ node: name, level: 'info', message: event.kind }, toEventDetails(event))}\n`),
   );
 }
 

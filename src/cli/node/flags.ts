@@ -4,7 +4,7 @@ import { createHash, randomBytes } from 'node:crypto';
 import { hostname, networkInterfaces } from 'node:os';
 import { resolve } from 'node:path';
 import { type MetricsAddress, parseMetricsAddress } from '../../api/metrics/metrics-server.js';
-import { type BindOptions, readOrigins } from '../../api/server/bind.js';
+import { type BindOptions, parseOrigins } from '../../api/server/bind.js';
 import { checkStrategyName, isStrategyName } from '../../core/dissemination/built-in-strategies.js';
 import { SETTING_NAMES, validateStrategySettings } from '../../core/protocol/settings.js';
 import { DURATION_UNITS, parseQuantity, SIZE_UNITS, type Units } from '../../core/units.js';
@@ -326,7 +326,7 @@ export function parseNodeArguments(values: FlagValues): NodeArguments {
     ui: parseUi(values),
     guiPort: parseOptionalNumber('GUIPort', values, 65_535),
     origins: withUsageErrors(() =>
-      readOrigins((values.get('public-url') ?? '').split(',').filter((origin) => origin !== '')),
+      parseOrigins((values.get('public-url') ?? '').split(',').filter((origin) => origin !== '')),
     ),
     strategy: parseStrategy(values),
     verbose: values.isEnabled('v'),

@@ -2,14 +2,14 @@
 import { X509Certificate } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { Option, Command as Parser } from 'commander';
-import { SCOPES } from '../../api/access/scope.js';
-import { CertificateDirectory, subjectOf } from '../../api/tls/certificate-directory.js';
+import { ACCESS_SCOPES } from '../../api/access/scope.js';
+import { CertificateDirectory, getSubjectField } from '../../api/tls/certificate-directory.js';
 import {
   type ClientIdentity,
-  hostsOf,
-  issueClient,
-  renewServer,
-  VALID_DAYS,
+  createClientDirectory,
+  listCertificateHosts,
+  renewServerCertificate,
+  VALIDITY_DAYS,
 } from '../../api/tls/complete-directory.js';
 import { commanderCommand, integerParser } from '../commander-command.js';
 import { type Io, UsageError } from '../io.js';
@@ -49,10 +49,10 @@ function clientParser(io: Io): Parser {
     .addOption(new Option('--name <name>', 'name of the client').makeOptionMandatory())
     .addOption(
       new Option('--scope <scope>', 'permission level: read-only access, read and write access, or full access')
-        .choices(SCOPES)
+        .choices(ACCESS_SCOPES)
         .default('write'),
     )
-    .addOption(daysOption(VALID_DAYS.client))
+    .addOption(daysOption(VALIDITY_DAYS.client))
     .option('--output-dir <dir>', 'directory to write the certificates to (default: the client name)')
     .action((directory, flags) => issueClientCertificate(directory, flags, io));
 }
@@ -73,14 +73,14 @@ function renewParser(io: Io): Parser {
     )
     .argument(...DIRECTORY)
     .option('--host <name...>', 'additional host names or IP addresses to include in the certificate')
-    .addOption(daysOption(VALID_DAYS.server))
+    .addOption(daysOption(VALIDITY_DAYS.server))
     .action((directory, flags) => renewCertificate(directory, flags, io));
 }
 
 function daysOption(defaultDays: number): Option {
   return new Option('--days <n>', 'validity period in days; 0 issues an expired certificate')
     .default(defaultDays)
-    .argParser(integerParser(0, VALID_DAYS.authority));
+    .argParser(integerParser(0, VALIDITY_DAYS.authority));
 }
 
 interface ClientFlags extends ClientIdentity {
@@ -102,7 +102,7 @@ async function issueClientCertificate(
   if (to === undefined && /[/\\]|^\.+$/.test(name))
     throw new UsageError(`cannot use "${name}" as a directory name; specify a directory with --output-dir`);
   const copy = new CertificateDirectory(to ?? name);
-  const certificate = await issueClient(openCertificateDirectory(directory), copy, identity);
+  const certificate = await createClientDirectory(openCertificateDirectory(directory), copy, identity);
   io.out(
     `wrote a certificate for ${name} to ${copy.path} (scope ${scope}, valid until ${formatExpiryDate(certificate)}); pass this directory to --tls or set PEERSTER_TLS\n`,
   );
@@ -113,13 +113,13 @@ async function showCertificates(path: string, io: Io): Promise<void> {
   const files = (['ca.pem', 'server.pem', 'client.pem'] as const).filter((file) => directory.has(file));
   const rows = files.map((file) => {
     const certificate = new X509Certificate(directory.read(file));
-    const scope = subjectOf(certificate, 'OU') || '-';
+    const scope = getSubjectField(certificate, 'OU') || '-';
     return [
       file,
-      subjectOf(certificate, 'CN'),
+      getSubjectField(certificate, 'CN'),
       scope,
       formatExpiryDate(certificate),
-      hostsOf(certificate).join(' ') || '-',
+      listCertificateHosts(certificate).join(' ') || '-',
     ];
   });
   await printList(
@@ -132,7 +132,7 @@ async function showCertificates(path: string, io: Io): Promise<void> {
 
 async function renewCertificate(path: string, { host = [], days }: RenewFlags, io: Io): Promise<void> {
   const directory = openCertificateDirectory(path);
-  await renewServer(directory, days, host);
+  await renewServerCertificate(directory, days, host);
   io.out(`server.pem is valid until ${formatExpiryDate(new X509Certificate(directory.read('server.pem')))}\n`);
 }
 

@@ -154,7 +154,7 @@ export function memoryLostError(name: string): PeersterError {
   const reason = 'a killed process loses its in-memory state';
   return apiError(
     'UNSUPPORTED',
-    (say) =>
-      `cannot restart ${name} with its memory because ${reason}; restart it ${say('with memory lost')} (a log on disk is preserved)`,
+    (term) =>
+      `cannot restart ${name} with its memory because ${reason}; restart it ${term('with memory lost')} (a log on disk is preserved)`,
   );
 }

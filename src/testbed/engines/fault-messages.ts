@@ -6,7 +6,7 @@
 
 import { toDuration } from '../../../clients/typescript/src/durations.js';
 import { toMilliseconds } from '../../api/messages/durations.js';
-import { toWord } from '../../api/messages/enums.js';
+import { enumToString } from '../../api/messages/enums.js';
 import { invalidRequest } from '../../core/protocol/errors.js';
 import type { Duration } from '../../gen/google/protobuf/duration.js';
 import {
@@ -142,7 +142,7 @@ export function toLinkSelectionMessage(selection: LinkSelector): LinkSelection {
 
 /** Converts a NodeMemory value, or returns `ifUnset` if it is unspecified. Throws INVALID_REQUEST for an unknown value. */
 export function readMemory(memory: NodeMemory, ifUnset: RestartMemory = 'kept'): RestartMemory {
-  const word = toWord(NodeMemory, memory);
+  const word = enumToString(NodeMemory, memory);
   if (word === '') throw invalidRequest(`invalid memory value ${String(memory)}: must be 1 (kept) or 2 (lost)`);
   return word === 'lost' || word === 'kept' ? word : ifUnset;
 }

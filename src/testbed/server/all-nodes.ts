@@ -11,32 +11,32 @@ import { toMilliseconds } from '../../api/messages/durations.js';
 import { toVersionVectorEntry } from '../../api/messages/event-messages.js';
 import { matchesFilter, toEntryFilter } from '../../api/messages/log-messages.js';
 import { decodeResumeToken } from '../../api/messages/resume-token.js';
-import { clientOf, type Handlers, type Method, methodsOf } from '../../api/method.js';
+import { bindService, createServiceClient, type RpcMethod, type ServiceHandlers } from '../../api/method.js';
 import type { NodeRoute } from '../../api/node-route.js';
-import { STATUS } from '../../api/status-codes.js';
+import { GRPC_STATUS_CODES } from '../../api/status-codes.js';
 import { invalidRequest, PeersterError } from '../../core/protocol/errors.js';
 import * as api from '../../gen/peerster/v1/node.js';
 import { Waiter } from '../../node/control/change-notifier.js';
 import { SYSTEM_CLOCK } from '../../node/udp/system-clock.js';
 import type { Engine } from '../engines/engine.js';
-import type { Epochs } from './epochs.js';
+import type { EpochTracker } from './epochs.js';
 
 const { fullName, methods } = api.NodeServiceDefinition;
 const { watchRumors, listMessages, getVersionVector } = methods;
 const SERVICE = { fullName, methods: { watchRumors, listMessages, getVersionVector } };
 
 /** Delay before reopening the stream of a node that is still up, in milliseconds. */
-const PAUSE = 50;
+const RETRY_DELAY_MS = 50;
 /** Maximum time to wait for all nodes before confirming a watch, in milliseconds. A node's process may hang. */
-const PATIENCE = 1_000;
+const START_TIMEOUT_MS = 1_000;
 /** Budget for resume tokens per response, in bytes. Every message has a token, which grows with the number of nodes. */
-const NEXT_BYTES = 1_000_000;
+const MAX_TOKEN_BYTES_PER_RESPONSE = 1_000_000;
 
 /** The parts of a `HostedNetwork` that the merged watch uses. */
-interface NodesOfNetwork {
+interface WatchedNetwork {
   readonly engine: Engine;
   readonly nodeRoutes: { to(node: number): NodeRoute };
-  readonly epochs: Epochs;
+  readonly epochs: EpochTracker;
   /** Signal that is aborted when the network starts to close. */
   readonly closing: AbortSignal;
   /** Throws CLOSED if the network is closing. */
@@ -44,14 +44,14 @@ interface NodesOfNetwork {
 }
 
 /** Creates the methods of the pseudo-node. ListMessages returns no messages; it only waits until there are some. */
-export function allNodesMethods(served: NodesOfNetwork): Method[] {
-  const handlers: Handlers<typeof SERVICE> = {
-    watchRumors: (request, call) => new AllNodesWatch(served, request, call).responses(),
-    listMessages: (request, call) => awaitMessage(served, request, call),
+export function createAllNodesMethods(hosted: WatchedNetwork): RpcMethod[] {
+  const handlers: ServiceHandlers<typeof SERVICE> = {
+    watchRumors: (request, call) => new AllNodesWatch(hosted, request, call).responses(),
+    listMessages: (request, call) => awaitMessage(hosted, request, call),
     // Clients need no version vector, because the merged watch already removes duplicates after a restart.
     getVersionVector: () => ({ versionVector: [] }),
   };
-  return methodsOf(SERVICE, handlers);
+  return bindService(SERVICE, handlers);
 }
 
 /** Throws INVALID_REQUEST if the method at `path` requires a single node. */
@@ -63,7 +63,7 @@ export function checkAllNodesMethod(path: string): void {
 }
 
 /** The combined resume token of a client that has not read anything yet. */
-const BEGINNING = '*{}';
+const INITIAL_TOKEN = '*{}';
 
 /**
  * The resume tokens of all nodes, by node name. The combined token is `*` followed by a JSON object.
@@ -75,14 +75,14 @@ class ResumeTokens {
   private readonly byNode = new Map<string, string>();
   /** Cached JSON fragment of each node. Every message needs all fragments, but only one changes per message. */
   private readonly parts = new Map<string, string>();
-  private written: string | undefined;
+  private cachedText: string | undefined;
 
   constructor(entries: readonly (readonly [node: string, text: string])[] = []) {
     for (const [node, text] of entries) this.write(node, text);
   }
 
   get text(): string {
-    return (this.written ??= `*{${[...this.parts.values()].join()}}`);
+    return (this.cachedText ??= `*{${[...this.parts.values()].join()}}`);
   }
 
   /** Returns the resume token of a node, or undefined if there is none yet. */
@@ -99,20 +99,20 @@ class ResumeTokens {
     return acceptedAt - Number(this.absentAt(node) ?? Number.NEGATIVE_INFINITY);
   }
 
-  noteAbsent(node: string, at: number): void {
+  markAbsent(node: string, at: number): void {
     this.write(node, `${this.get(node) ?? ''}@${at}`);
   }
 
-  set(node: string, next: string): void {
+  set(node: string, token: string): void {
     const absentAt = this.absentAt(node);
-    this.write(node, absentAt === undefined ? next : `${next}@${absentAt}`);
+    this.write(node, absentAt === undefined ? token : `${token}@${absentAt}`);
   }
 
   /** Deletes the entry of a removed node, so that the token does not grow without bound. */
   remove(node: string): void {
     this.byNode.delete(node);
     this.parts.delete(node);
-    this.written = undefined;
+    this.cachedText = undefined;
   }
 
   private absentAt(node: string): string | undefined {
@@ -123,21 +123,21 @@ class ResumeTokens {
     if (this.byNode.get(node) === text) return;
     this.byNode.set(node, text);
     this.parts.set(node, `${JSON.stringify(node)}:"${text}"`);
-    this.written = undefined;
+    this.cachedText = undefined;
   }
 }
 
 /** Matches the entry of one node: an optional resume token, followed by an optional `@TIME`. */
-const ONE_TOKEN = /^([\w~]{17})?(@\d{1,15}(\.\d+)?)?$/;
+const ENTRY_PATTERN = /^([\w~]{17})?(@\d{1,15}(\.\d+)?)?$/;
 
 /** Parses a combined resume token, and drops the entries of nodes for which `isKnown` returns false. */
-function readNexts(text: string, isKnown: (node: string) => boolean): ResumeTokens {
+function parseResumeTokens(text: string, isKnown: (node: string) => boolean): ResumeTokens {
   if (text === '') return new ResumeTokens();
   try {
     const entries = text.startsWith('*{')
       ? Object.entries(JSON.parse(text.slice(1)) as Record<string, string>)
       : undefined;
-    if (entries?.every(([, next]) => ONE_TOKEN.test(next)) === true)
+    if (entries?.every(([, token]) => ENTRY_PATTERN.test(token)) === true)
       return new ResumeTokens(entries.filter(([name]) => isKnown(name)));
   } catch {
     // Malformed JSON is reported below.
@@ -148,11 +148,11 @@ function readNexts(text: string, isKnown: (node: string) => boolean): ResumeToke
 }
 
 /** A response from one node, queued for the merged stream. */
-interface Arrival {
+interface QueuedResponse {
   readonly node: string;
   readonly response: api.WatchRumorsResponse;
   /** Signals that the response has been consumed, which lets the node's stream continue. */
-  readonly taken: () => void;
+  readonly onConsumed: () => void;
 }
 
 class AllNodesWatch {
@@ -163,7 +163,7 @@ class AllNodesWatch {
   /** Whether some node no longer has the log that the resume token refers to, so that its messages may repeat. */
   private hasRestarted = false;
   private readonly followed = new Set<number>();
-  private readonly arrivals: Arrival[] = [];
+  private readonly queue: QueuedResponse[] = [];
   private readonly waiter = new Waiter();
   /** The error that terminates the watch, if any. */
   private failure: Error | undefined;
@@ -173,30 +173,30 @@ class AllNodesWatch {
    * Controllers that end the per-node streams when the merged stream ends. Each stream has its own controller because
    * adding a listener to a shared signal takes time proportional to the number of listeners.
    */
-  private readonly endings = new Set<AbortController>();
+  private readonly streamControllers = new Set<AbortController>();
   private hasEnded = false;
   /** Nodes whose first response must arrive before the subscription is confirmed. */
   private readonly starting = new Set<number>();
 
   constructor(
-    private readonly served: NodesOfNetwork,
+    private readonly hosted: WatchedNetwork,
     private readonly request: api.WatchRumorsRequest,
     private readonly call: CallContext,
   ) {
-    this.tokens = readNexts(request.resumeToken, (name) => served.engine.find(name) !== undefined);
+    this.tokens = parseResumeTokens(request.resumeToken, (name) => hosted.engine.find(name) !== undefined);
     this.isFromBeginning = request.fromBeginning || request.resumeToken !== '';
   }
 
   async *responses(): AsyncGenerator<api.WatchRumorsResponse> {
     const { signal } = this.call;
-    const { engine, closing } = this.served;
+    const { engine, closing } = this.hosted;
     const wake = (): void => this.waiter.wake();
     for (const each of [signal, closing]) each.addEventListener('abort', wake, { once: true });
     const stop = engine.observe({ onNodeChange: (_, node) => this.follow(node) });
     try {
       engine.names.forEach((_, node) => this.follow(node, true));
       engine.names.forEach(
-        (_, node) => !this.followed.has(node) && engine.state(node) !== 'removed' && this.noteAbsent(node),
+        (_, node) => !this.followed.has(node) && engine.state(node) !== 'removed' && this.markAbsent(node),
       );
       await this.awaitStart();
       this.checkFailure(); // Report an invalid request before confirming the subscription.
@@ -206,19 +206,19 @@ class AllNodesWatch {
         resumeToken: this.tokens.text,
       };
       for (; !signal.aborted; await this.waiter.wait()) {
-        this.served.checkOpen();
+        this.hosted.checkOpen();
         this.checkFailure();
-        for (let arrival = this.arrivals.shift(); arrival !== undefined; arrival = this.arrivals.shift()) {
+        for (let arrival = this.queue.shift(); arrival !== undefined; arrival = this.queue.shift()) {
           yield* this.read(arrival);
-          arrival.taken();
+          arrival.onConsumed();
         }
       }
     } finally {
       stop();
       this.hasEnded = true;
-      for (const ending of this.endings) ending.abort();
+      for (const controller of this.streamControllers) controller.abort();
       for (const each of [signal, closing]) each.removeEventListener('abort', wake);
-      for (const { taken } of this.arrivals.splice(0)) taken();
+      for (const { onConsumed: taken } of this.queue.splice(0)) taken();
     }
   }
 
@@ -227,15 +227,15 @@ class AllNodesWatch {
    * beginning proceeds as soon as any response is queued.
    */
   private async awaitStart(): Promise<void> {
-    let isOver = false;
-    const callOff = SYSTEM_CLOCK.after(PATIENCE, () => {
-      isOver = true;
+    let hasTimedOut = false;
+    const cancelTimer = SYSTEM_CLOCK.after(START_TIMEOUT_MS, () => {
+      hasTimedOut = true;
       this.waiter.wake();
     });
-    const isReady = (): boolean => this.starting.size === 0 || (this.isFromBeginning && this.arrivals.length > 0);
-    while (!isReady() && !isOver && !this.call.signal.aborted) await this.waiter.wait();
-    callOff();
-    for (const node of this.starting) this.noteAbsent(node);
+    const isReady = (): boolean => this.starting.size === 0 || (this.isFromBeginning && this.queue.length > 0);
+    while (!isReady() && !hasTimedOut && !this.call.signal.aborted) await this.waiter.wait();
+    cancelTimer();
+    for (const node of this.starting) this.markAbsent(node);
   }
 
   private checkFailure(): void {
@@ -243,10 +243,10 @@ class AllNodesWatch {
   }
 
   /** Converts a node's response to merged responses, in which every message carries the combined resume token. */
-  private *read({ node, response: { event, resumeToken } }: Arrival): Generator<api.WatchRumorsResponse> {
+  private *read({ node, response: { event, resumeToken } }: QueuedResponse): Generator<api.WatchRumorsResponse> {
     const messages = event?.$case === 'batch' ? event.value.messages : [];
-    const fresh = messages.filter((message) => this.isNewAt(node, message) && this.seenOf(node).add(message));
-    const size = Math.max(1, Math.floor(NEXT_BYTES / this.tokens.text.length));
+    const fresh = messages.filter((message) => this.isNewAt(node, message) && this.deduplicatorFor(node).add(message));
+    const size = Math.max(1, Math.floor(MAX_TOKEN_BYTES_PER_RESPONSE / this.tokens.text.length));
     for (let at = 0; at < fresh.length; at += size) {
       const part = fresh.slice(at, at + size).map((message) => {
         this.tokens.set(node, message.resumeToken);
@@ -268,34 +268,34 @@ class AllNodesWatch {
   }
 
   /** Returns a node's version vector, with epochs. */
-  private statusOf(node: number): api.VersionVectorEntry[] {
-    const { engine, epochs } = this.served;
+  private versionVectorOf(node: number): api.VersionVectorEntry[] {
+    const { engine, epochs } = this.hosted;
     const origins = engine.vector(node).map(toVersionVectorEntry);
-    return origins.map((each) => ({ ...each, epoch: epochs.of(each.origin, each.lastId) }));
+    return origins.map((each) => ({ ...each, epoch: epochs.epochOf(each.origin, each.lastId) }));
   }
 
-  private noteAbsent(node: number): void {
-    const { engine } = this.served;
+  private markAbsent(node: number): void {
+    const { engine } = this.hosted;
     const name = engine.names[node] as string;
-    if (!this.isFromBeginning) this.tokens.noteAbsent(name, engine.time.toWall(engine.time.now));
+    if (!this.isFromBeginning) this.tokens.markAbsent(name, engine.time.toWall(engine.time.now));
     // The client either has a token for this node, or must still receive what the node accepted since the watch
     // started.
     else if (this.tokens.get(name) !== undefined || !this.hasBeenDown(node)) return;
-    const held = this.statusOf(node);
-    this.absentVectors.set(name, new Map(held.map(({ origin, lastId }) => [origin, lastId])));
-    const seen = this.seenOf(name);
-    seen.markSeen(held);
+    const versionVector = this.versionVectorOf(node);
+    this.absentVectors.set(name, new Map(versionVector.map(({ origin, lastId }) => [origin, lastId])));
+    const seen = this.deduplicatorFor(name);
+    seen.markSeen(versionVector);
     seen.startNewLog(); // The node may restart without its state and receive every rumor again.
   }
 
   /** Reports whether a node is down and has been down since the watch originally started. */
   private hasBeenDown(node: number): boolean {
-    const { engine, epochs } = this.served;
+    const { engine, epochs } = this.hosted;
     const name = engine.names[node] as string;
     return engine.state(node) === 'down' && this.tokens.ageOf(name, engine.time.toWall(epochs.downSince(name))) <= 0;
   }
 
-  private seenOf(node: string): Deduplicator {
+  private deduplicatorFor(node: string): Deduplicator {
     const seen = this.seen.get(node) ?? new Deduplicator();
     this.seen.set(node, seen);
     return seen;
@@ -303,24 +303,24 @@ class AllNodesWatch {
 
   /** Starts reading a node's stream if the node is up, and reopens the stream whenever it ends. */
   private follow(node: number, isStarting = false): void {
-    const { engine } = this.served;
+    const { engine } = this.hosted;
     if (!this.followed.has(node) && engine.state(node) === 'removed') this.forget(engine.names[node] as string);
     if (this.followed.has(node) || engine.state(node) !== 'up') return;
     this.followed.add(node);
     if (isStarting) this.starting.add(node);
-    const ending = new AbortController();
-    this.endings.add(ending);
-    void this.readNode(node, ending.signal)
+    const controller = new AbortController();
+    this.streamControllers.add(controller);
+    void this.readNode(node, controller.signal)
       .catch((error: unknown) => {
-        if (!isCut(error)) this.failure = error as Error;
+        if (!isNodeStopped(error)) this.failure = error as Error;
       })
       .then(async () => {
-        this.endings.delete(ending);
+        this.streamControllers.delete(controller);
         this.starting.delete(node);
         this.waiter.wake();
-        if (engine.state(node) === 'up' && !this.hasEnded) await setTimeout(PAUSE);
+        if (engine.state(node) === 'up' && !this.hasEnded) await setTimeout(RETRY_DELAY_MS);
         this.followed.delete(node);
-        if (!this.hasEnded && !this.served.closing.aborted && this.failure === undefined) this.follow(node);
+        if (!this.hasEnded && !this.hosted.closing.aborted && this.failure === undefined) this.follow(node);
       });
   }
 
@@ -331,44 +331,45 @@ class AllNodesWatch {
   }
 
   private async readNode(node: number, signal: AbortSignal): Promise<void> {
-    const { engine, nodeRoutes } = this.served;
+    const { engine, nodeRoutes } = this.hosted;
     const name = engine.names[node] as string;
-    const next = this.tokens.get(name) ?? '';
-    const start = { resumeToken: next, fromBeginning: next === '' && this.isFromBeginning };
-    if (!start.fromBeginning && next === '') this.seenOf(name).markSeen(this.statusOf(node));
-    const callNode: Parameters<typeof clientOf>[1] = (path, bytes) =>
+    const token = this.tokens.get(name) ?? '';
+    const start = { resumeToken: token, fromBeginning: token === '' && this.isFromBeginning };
+    if (!start.fromBeginning && token === '') this.deduplicatorFor(name).markSeen(this.versionVectorOf(node));
+    const callNode: Parameters<typeof createServiceClient>[1] = (path, bytes) =>
       nodeRoutes.to(node).call(path, bytes, { ...this.call, signal });
-    const client = clientOf(SERVICE, callNode) as api.NodeServiceClient;
+    const client = createServiceClient(SERVICE, callNode) as api.NodeServiceClient;
     for await (const response of client.watchRumors({ ...this.request, ...start })) {
       const isLate = this.isFromBeginning && !start.fromBeginning && this.tokens.get(name) === undefined;
       // A stream that subscribed late would skip messages accepted since the watch started, so return and reopen it.
       if (signal.aborted || isLate) return;
-      await this.note(node, name, response);
+      await this.enqueue(node, name, response);
     }
   }
 
   /** Queues a node's response for the merged stream. Except for a subscription, resolves once it has been consumed. */
-  private async note(node: number, name: string, response: api.WatchRumorsResponse): Promise<void> {
+  private async enqueue(node: number, name: string, response: api.WatchRumorsResponse): Promise<void> {
     if (response.event?.$case === 'subscribed') {
-      if (response.event.value.logReset) this.seenOf(name).startNewLog();
+      if (response.event.value.logReset) this.deduplicatorFor(name).startNewLog();
       this.hasRestarted ||= response.event.value.logReset;
       this.tokens.set(name, response.resumeToken);
       // Send progress, so that a client that waits with a token from the node's previous log receives the new token.
       const progress = { event: { $case: 'progress', value: {} }, resumeToken: response.resumeToken } as const;
-      if (!this.starting.delete(node)) this.arrivals.push({ node: name, response: progress, taken: () => {} });
+      if (!this.starting.delete(node)) this.queue.push({ node: name, response: progress, onConsumed: () => {} });
       return this.waiter.wake();
     }
     await new Promise<void>((taken) => {
-      this.arrivals.push({ node: name, response, taken });
+      this.queue.push({ node: name, response, onConsumed: taken });
       this.waiter.wake();
     });
   }
 }
 
 /** Reports whether a stream failed because its node stopped. */
-function isCut(error: unknown): boolean {
-  const code = error instanceof PeersterError ? STATUS[error.code] : (error as { readonly code?: unknown }).code;
-  return code === STATUS.CLOSED || (error instanceof PeersterError && error.code === 'INVALID_STATE');
+function isNodeStopped(error: unknown): boolean {
+  const code =
+    error instanceof PeersterError ? GRPC_STATUS_CODES[error.code] : (error as { readonly code?: unknown }).code;
+  return code === GRPC_STATUS_CODES.CLOSED || (error instanceof PeersterError && error.code === 'INVALID_STATE');
 }
 
 /**
@@ -376,71 +377,71 @@ function isCut(error: unknown): boolean {
  * emulated network advances only up to that message.
  */
 async function awaitMessage(
-  served: NodesOfNetwork,
+  hosted: WatchedNetwork,
   request: api.ListMessagesRequest,
   call: CallContext,
 ): Promise<api.ListMessagesResponse> {
-  const { engine } = served;
+  const { engine } = hosted;
   if (request.waitTimeout === undefined)
     throw invalidRequest('cannot list the messages of all nodes; watch them from the beginning instead');
   const limit = toMilliseconds(request.waitTimeout, 'wait_timeout');
-  const isThere = engine.time.isVirtual
-    ? await engine.time.until(makeCheck(engine, request), limit, AbortSignal.any([call.signal, served.closing]))
-    : await hasArrival(served, request, call, limit);
-  const resumeToken = request.pageToken === '' ? BEGINNING : request.pageToken;
-  return { messages: [], nextPageToken: isThere ? resumeToken : '', resumeToken };
+  const hasMessage = engine.time.isVirtual
+    ? await engine.time.until(makeUnreadCheck(engine, request), limit, AbortSignal.any([call.signal, hosted.closing]))
+    : await awaitBatch(hosted, request, call, limit);
+  const resumeToken = request.pageToken === '' ? INITIAL_TOKEN : request.pageToken;
+  return { messages: [], nextPageToken: hasMessage ? resumeToken : '', resumeToken };
 }
 
 /**
  * Returns a predicate that reports whether an in-process node has a message that the client has not read. Each
  * evaluation scans only the entries that were added since the previous one.
  */
-function makeCheck(engine: Engine, { pageToken, filter }: api.ListMessagesRequest): () => boolean {
-  const tokens = readNexts(pageToken, (name) => engine.find(name) !== undefined);
+function makeUnreadCheck(engine: Engine, { pageToken, filter }: api.ListMessagesRequest): () => boolean {
+  const tokens = parseResumeTokens(pageToken, (name) => engine.find(name) !== undefined);
   const wanted = toEntryFilter(filter);
-  const looked: number[] = [];
+  const scanned: number[] = [];
   const hasMore = (): boolean =>
     engine.names.some((name, node) => {
       const control = engine.state(node) === 'up' ? engine.control(node) : undefined;
       const log = engine.externalNode?.(node)?.record.log ?? control?.query((core) => core.log);
-      if (log === undefined || looked[node] === log.end) return false;
-      const next = tokens.get(name);
+      if (log === undefined || scanned[node] === log.end) return false;
+      const token = tokens.get(name);
       const incarnation = control?.info.incarnation ?? engine.externalNode?.(node)?.incarnationId ?? '';
       const start =
-        next === undefined ? { number: log.oldest, logReset: false } : decodeResumeToken(next, log, incarnation);
+        token === undefined ? { position: log.oldest, logReset: false } : decodeResumeToken(token, log, incarnation);
       // The stream has either messages from the previous log or a new token to deliver.
       if (start.logReset) return true;
-      const from = looked[node] ?? start.number;
-      looked[node] = log.end;
+      const from = scanned[node] ?? start.position;
+      scanned[node] = log.end;
       for (let position = Math.max(from, log.oldest); position < log.end; position++)
         if (matchesFilter(log.at(position), wanted) && tokens.ageOf(name, engine.time.toWall(log.at(position).at)) >= 0)
           return true;
       return false;
     });
-  let isThere = false;
+  let hasMessage = false;
   // Remember a positive result, because later evaluations skip the entries that were already scanned.
-  return () => (isThere ||= hasMore());
+  return () => (hasMessage ||= hasMore());
 }
 
-async function hasArrival(
-  served: NodesOfNetwork,
+async function awaitBatch(
+  hosted: WatchedNetwork,
   { pageToken, filter }: api.ListMessagesRequest,
   call: CallContext,
   limit: number,
 ): Promise<boolean> {
-  const ending = new AbortController();
-  const callOff = SYSTEM_CLOCK.after(limit, () => ending.abort());
-  const signal = AbortSignal.any([call.signal, ending.signal]);
+  const controller = new AbortController();
+  const cancelTimer = SYSTEM_CLOCK.after(limit, () => controller.abort());
+  const signal = AbortSignal.any([call.signal, controller.signal]);
   const request = api.WatchRumorsRequest.fromPartial({
     resumeToken: pageToken,
     fromBeginning: pageToken === '',
     filter,
   });
   try {
-    for await (const { event } of new AllNodesWatch(served, request, { ...call, signal }).responses())
+    for await (const { event } of new AllNodesWatch(hosted, request, { ...call, signal }).responses())
       if (event?.$case === 'batch') return true;
     return false;
   } finally {
-    callOff();
+    cancelTimer();
   }
 }

@@ -5,59 +5,59 @@ import type { ServerConnection } from '../../../clients/typescript/src/connect.j
 import { fromGrpcError } from '../../../clients/typescript/src/errors.js';
 import { createLazyConnection } from '../../../clients/typescript/src/lazy-connection.js';
 import { createCallContext } from '../../api/call-context.js';
-import { clientOf, type Method } from '../../api/method.js';
+import { createServiceClient, type RpcMethod } from '../../api/method.js';
 import { type NodeServiceClient, NodeServiceDefinition } from '../../gen/peerster/v1/node.js';
 import { type NetworkServiceClient, NetworkServiceDefinition } from '../../gen/peerster/v1alpha/network.js';
-import { localApiOf } from './network-service.js';
-import { Networks } from './networks.js';
+import { createInProcessApi } from './network-service.js';
+import { NetworkRegistry } from './networks.js';
 
 /** Returns a connection that hosts emulated networks in this process. Closing the connection closes the networks. */
-export function connectLocally(): ServerConnection {
-  return createLazyConnection('', async () => openLocally());
+export function connectInProcess(): ServerConnection {
+  return createLazyConnection('', async () => openConnection());
 }
 
-function openLocally(): ServerConnection {
-  const networks = new Networks({
+function openConnection(): ServerConnection {
+  const networks = new NetworkRegistry({
     allowsPrograms: false,
     // Custom strategies are safe here, because they come from the program that owns this process.
     allowsStrategies: true,
     advice: 'start a server with startNetwork from peerster/testing',
   });
-  const methods = localApiOf(networks);
+  const methods = createInProcessApi(networks);
   return {
     address: '',
-    networks: clientOf(NetworkServiceDefinition, callTo(methods)) as NetworkServiceClient,
+    networks: createServiceClient(NetworkServiceDefinition, createTransport(methods)) as NetworkServiceClient,
     node: ({ node = '', network = '' }) => {
       const headers = { 'peerster-node': encodeURIComponent(node), 'peerster-network': encodeURIComponent(network) };
-      return clientOf(NodeServiceDefinition, callTo(methods, headers)) as NodeServiceClient;
+      return createServiceClient(NodeServiceDefinition, createTransport(methods, headers)) as NodeServiceClient;
     },
     close: () => networks.close(),
   };
 }
 
 /** Returns a transport that calls `methods` with gRPC's error and cancellation behavior, and sends `headers`. */
-function callTo(
-  methods: ReadonlyMap<string, Method>,
+function createTransport(
+  methods: ReadonlyMap<string, RpcMethod>,
   headers: Readonly<Record<string, string>> = {},
-): Parameters<typeof clientOf>[1] {
+): Parameters<typeof createServiceClient>[1] {
   return async function* call(path, requests, { signal }) {
     signal?.throwIfAborted();
-    const left = new AbortController(); // Cancels the handler when the consumer stops reading.
+    const controller = new AbortController(); // Cancels the handler when the consumer stops reading.
     const context = createCallContext({
       headers: Object.entries(headers),
-      signal: signal === undefined ? left.signal : AbortSignal.any([signal, left.signal]),
+      signal: signal === undefined ? controller.signal : AbortSignal.any([signal, controller.signal]),
     });
     try {
-      yield* (methods.get(path) as Method).call(requests, context);
+      yield* (methods.get(path) as RpcMethod).call(requests, context);
     } catch (error) {
-      throw signal?.aborted === true ? signal.reason : await explain(error, path, context);
+      throw signal?.aborted === true ? signal.reason : await toClientError(error, path, context);
     } finally {
-      left.abort();
+      controller.abort();
     }
   };
 }
 
-async function explain(error: unknown, path: string, { trailer }: CallContext): Promise<unknown> {
+async function toClientError(error: unknown, path: string, { trailer }: CallContext): Promise<unknown> {
   return error instanceof ServerError
     ? fromGrpcError(new ClientError(path, error.code, error.details), trailer)
     : error;

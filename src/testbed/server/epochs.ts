@@ -28,13 +28,13 @@ interface OriginEpochs {
 }
 
 /** Highest epoch of any real-time network in this process. Several networks may be created within one second. */
-let highest = 0;
+let highestEpoch = 0;
 
 /** Maximum expected difference between the clocks of two processes, in milliseconds. */
-const TOLERANCE = 5;
+const CLOCK_TOLERANCE_MS = 5;
 
 /** Assigns an epoch to each rumor ID of each origin, and starts a new epoch when an origin reuses an ID. */
-export class Epochs {
+export class EpochTracker {
   private readonly byOrigin = new Map<string, OriginEpochs>();
   /**
    * The initial epoch. A real-time network uses the Unix time in seconds, so that a later network with the same name
@@ -43,7 +43,7 @@ export class Epochs {
    */
   first: number;
   /** Highest number of additional epochs that any origin has started. */
-  private later = 0;
+  private extraEpochs = 0;
 
   /**
    * Origins for which waiting for an epoch has timed out, with the rumor ID that was awaited. This happens if the
@@ -56,22 +56,24 @@ export class Epochs {
     private readonly engine: Engine,
     private readonly hasStorage: boolean,
   ) {
-    this.first = engine.time.isVirtual ? 1 : (highest = Math.max(Math.floor(Date.now() / 1_000), highest + 1));
+    this.first = engine.time.isVirtual
+      ? 1
+      : (highestEpoch = Math.max(Math.floor(Date.now() / 1_000), highestEpoch + 1));
     engine.observe({
       // Ignore messages without an ID, such as simple messages.
       onAccepted: (at, node, origin, id, from) =>
-        void (id > 0 && from < 0 && engine.names[node] === origin && this.note(at, origin, id)),
+        void (id > 0 && from < 0 && engine.names[node] === origin && this.recordPublication(at, origin, id)),
       onNodeChange: (at, node, change) => this.onNodeChange(at, engine.names[node] as string, change),
     });
   }
 
   /** The highest epoch so far. */
   get last(): number {
-    return this.first + this.later;
+    return this.first + this.extraEpochs;
   }
 
   /** Returns the epoch of a rumor. */
-  readonly of = (origin: string, id: number): number =>
+  readonly epochOf = (origin: string, id: number): number =>
     this.first + Math.max(0, this.byOrigin.get(origin)?.starts.findLastIndex((start) => start <= id) ?? 0);
 
   /** Returns the time at which a node that is currently down crashed, in milliseconds of network time. */
@@ -79,13 +81,15 @@ export class Epochs {
     return this.originOf(name).latestAt;
   }
 
-  private note(at: number, name: string, id: number): void {
+  private recordPublication(at: number, name: string, id: number): void {
     const origin = this.originOf(name);
     const isLater =
-      this.hasStorage || !this.engine.time.isVirtual ? at > origin.latestAt + TOLERANCE : at >= origin.latestAt;
+      this.hasStorage || !this.engine.time.isVirtual
+        ? at > origin.latestAt + CLOCK_TOLERANCE_MS
+        : at >= origin.latestAt;
     if (id <= origin.last && !isLater) return;
-    if (id <= origin.last) this.later = Math.max(this.later, origin.starts.push(id) - 1);
-    if (!this.engine.time.isVirtual) highest = Math.max(highest, this.last);
+    if (id <= origin.last) this.extraEpochs = Math.max(this.extraEpochs, origin.starts.push(id) - 1);
+    if (!this.engine.time.isVirtual) highestEpoch = Math.max(highestEpoch, this.last);
     origin.last = id;
     origin.latestAt = Math.max(at, origin.latestAt);
   }
@@ -102,7 +106,7 @@ export class Epochs {
 }
 
 /** Maximum time to wait for the engine to observe a rumor at its origin, in milliseconds. */
-const PATIENCE = 1_000;
+const EPOCH_TIMEOUT_MS = 1_000;
 
 /** A route to a node in another process. Nodes do not know about epochs, so the route adds them to responses. */
 export class RemoteNodeRoute implements NodeRoute {
@@ -111,7 +115,7 @@ export class RemoteNodeRoute implements NodeRoute {
   /** `address` is the node's API address, as `ip:port`. */
   constructor(
     private readonly engine: Engine,
-    private readonly epochs: Epochs,
+    private readonly epochs: EpochTracker,
     private readonly node: number,
     private readonly address: string,
   ) {}
@@ -126,16 +130,16 @@ export class RemoteNodeRoute implements NodeRoute {
     for await (const bytes of responses) {
       if (path.endsWith('/ListMessages')) {
         const response = ListMessagesResponse.decode(bytes);
-        await this.number(response.messages, context);
+        await this.assignEpochs(response.messages, context);
         yield ListMessagesResponse.encode(response).finish();
       } else if (path.endsWith('/GetVersionVector')) {
         const response = GetVersionVectorResponse.decode(bytes);
         await this.awaitEpochs(new Map(response.versionVector.map(({ origin, lastId }) => [origin, lastId])), context);
-        for (const each of response.versionVector) each.epoch = this.epochs.of(each.origin, each.lastId);
+        for (const each of response.versionVector) each.epoch = this.epochs.epochOf(each.origin, each.lastId);
         yield GetVersionVectorResponse.encode(response).finish();
       } else {
         const response = WatchRumorsResponse.decode(bytes);
-        if (response.event?.$case === 'batch') await this.number(response.event.value.messages, context);
+        if (response.event?.$case === 'batch') await this.assignEpochs(response.event.value.messages, context);
         yield WatchRumorsResponse.encode(response).finish();
       }
     }
@@ -149,10 +153,10 @@ export class RemoteNodeRoute implements NodeRoute {
     return (this.proxy ??= new GrpcProxy(address, engine.names[node] as string, engine.credentialsOf?.(node)));
   }
 
-  private async number(messages: readonly NodeMessage[], context: CallContext): Promise<void> {
+  private async assignEpochs(messages: readonly NodeMessage[], context: CallContext): Promise<void> {
     const rumors = messages.filter(({ id }) => id > 0);
     await this.awaitEpochs(new Map(rumors.map(({ origin, id }) => [origin, id])), context);
-    for (const message of rumors) message.epoch = this.epochs.of(message.origin, message.id);
+    for (const message of rumors) message.epoch = this.epochs.epochOf(message.origin, message.id);
   }
 
   /**
@@ -167,11 +171,11 @@ export class RemoteNodeRoute implements NodeRoute {
     const { engine } = this;
     const { isolated } = this.epochs;
     const node = engine.find(origin);
-    const knows = (last: number): boolean =>
+    const isObserved = (last: number): boolean =>
       node === undefined || engine.state(node) !== 'up' || engine.nextId(node, origin) > last;
-    if (knows(isolated.get(origin) ?? 0)) isolated.delete(origin);
-    if (isolated.has(origin) || knows(id)) return;
-    const isInTime = await engine.time.until(() => knows(id), PATIENCE, signal).catch(() => false);
+    if (isObserved(isolated.get(origin) ?? 0)) isolated.delete(origin);
+    if (isolated.has(origin) || isObserved(id)) return;
+    const isInTime = await engine.time.until(() => isObserved(id), EPOCH_TIMEOUT_MS, signal).catch(() => false);
     if (!isInTime && !signal.aborted) isolated.set(origin, id);
   }
 }

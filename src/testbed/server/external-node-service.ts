@@ -7,19 +7,19 @@ import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import type { CallContext } from 'nice-grpc';
 import { toTimestamp } from '../../../clients/typescript/src/durations.js';
-import { type ApiSentence, apiError } from '../../api/api-error.js';
-import { toMatch } from '../../api/messages/event-messages.js';
-import { pageOf } from '../../api/messages/pages.js';
+import { apiError, type MessageBuilder } from '../../api/api-error.js';
+import { toSearchMatch } from '../../api/messages/event-messages.js';
+import { paginate } from '../../api/messages/pages.js';
 import { encodeResumeToken } from '../../api/messages/resume-token.js';
-import type { Handlers } from '../../api/method.js';
-import { countersOf, getVersionVector, identityOf } from '../../api/methods/describe-node.js';
-import { checkPathScope, contentOf, dataOf } from '../../api/methods/files.js';
+import type { ServiceHandlers } from '../../api/method.js';
+import { getNodeIdentity, getVersionVector, toCountersMessage } from '../../api/methods/describe-node.js';
+import { checkPathScope, getShareContent, readUploadData } from '../../api/methods/files.js';
 import { awaitRumors, listMessages, watchRumors } from '../../api/methods/messages.js';
 import { listPeers, listRoutes } from '../../api/methods/peers.js';
 import { watchEvents } from '../../api/methods/watch-events.js';
-import type { OnPublish } from '../../api/node-service.js';
+import type { PublishListener } from '../../api/node-service.js';
 import { IdempotencyCache } from '../../api/server/idempotency-cache.js';
-import type { NodeMethod, ReadonlyServiceContext } from '../../api/service-context.js';
+import type { NodeHandler, ReadonlyServiceContext } from '../../api/service-context.js';
 import { sanitizeFileName } from '../../core/files/base-name.js';
 import { CHUNK_BYTES } from '../../core/files/blocks.js';
 import { HashTreeBuilder } from '../../core/files/hash-tree.js';
@@ -39,23 +39,23 @@ import type { Engine } from '../engines/engine.js';
 import type { ExternalNode } from '../engines/external-node.js';
 
 /** Creates the NodeService handlers for an external node. */
-export function externalNodeService(
+export function createExternalNodeService(
   node: ExternalNode,
   context: ReadonlyServiceContext,
-  onPublish: OnPublish,
-): Handlers<typeof api.NodeServiceDefinition> {
+  onPublish: PublishListener,
+): ServiceHandlers<typeof api.NodeServiceDefinition> {
   const files = new ExternalNodeFiles(node);
-  const unsupported = (reason: ApiSentence) => () => {
-    throw apiError('UNSUPPORTED', (say) => `${node.name} is an external program and ${reason(say)}`);
+  const unsupported = (reason: MessageBuilder) => () => {
+    throw apiError('UNSUPPORTED', (term) => `${node.name} is an external program and ${reason(term)}`);
   };
   return {
     getNode: () => ({ node: describeNode(node, context) }),
-    sendMessage: messageSender(node, onPublish),
+    sendMessage: createMessageSender(node, onPublish),
     listMessages: (request, call) => listMessages(context, request, call),
     watchRumors: (request, call) => watchRumors(context, request, call),
-    addPeer: unsupported((say) => `does not support adding peers; use ${say('AddLinks')} to link it to another node`),
+    addPeer: unsupported((term) => `does not support adding peers; use ${term('AddLinks')} to link it to another node`),
     removePeer: unsupported(
-      (say) => `does not support removing peers; use ${say('RemoveLinks')} to unlink it from a peer`,
+      (term) => `does not support removing peers; use ${term('RemoveLinks')} to unlink it from a peer`,
     ),
     listPeers: (request, call) => listPeers(context, request, call),
     searchFiles: (request, call) => search(node, request, call),
@@ -66,7 +66,7 @@ export function externalNodeService(
     ),
     shareFile: (requests, call) => files.share(requests, call),
     listFiles: (request) => {
-      const { page, nextPageToken } = pageOf(files.list, request, `files of ${node.name}`);
+      const { page, nextPageToken } = paginate(files.list, request, `files of ${node.name}`);
       return { files: [...page], nextPageToken };
     },
     downloadFile: (request, call) => download(files, request, call),
@@ -85,12 +85,12 @@ export function externalNodeService(
 function describeNode({ record, startTime }: ExternalNode, context: ReadonlyServiceContext): api.Node {
   const { control, log } = context;
   return {
-    ...identityOf(control),
+    ...getNodeIdentity(control),
     version: '',
     strategy: record.simple ? 'simple' : 'mongering',
     settings: [],
     startTime: toTimestamp(startTime),
-    counters: countersOf(record.counters, 0, undefined),
+    counters: toCountersMessage(record.counters, 0, undefined),
     resumeToken: context.resumeTokenAt(log.end),
     signing: undefined,
     oldestOffset: BigInt(log.oldest + 1),
@@ -102,28 +102,28 @@ function describeNode({ record, startTime }: ExternalNode, context: ReadonlyServ
  * Creates the SendMessage handler for an external node. The handler throws INVALID_TEXT, TEXT_TOO_LONG,
  * INVALID_REQUEST, REQUEST_ID_REUSED, PROGRAM_FAILED or UNSUPPORTED.
  */
-function messageSender(
+function createMessageSender(
   node: ExternalNode,
-  onPublish: OnPublish,
+  onPublish: PublishListener,
 ): (request: api.SendMessageRequest) => Promise<api.SendMessageResponse> {
-  const answers = new IdempotencyCache<api.SendMessageResponse>();
+  const responses = new IdempotencyCache<api.SendMessageResponse>();
   return async (request) => {
     const { text, destination, requestId, minReplicas } = request;
     if (minReplicas > 1)
       throw apiError(
         'UNSUPPORTED',
-        (say) => `${node.name} is an external program and cannot wait for replicas; omit ${say('min_replicas')}`,
+        (term) => `${node.name} is an external program and cannot wait for replicas; omit ${term('min_replicas')}`,
       );
     if (requestId === '') return publish(node, request, onPublish);
     const content = destination === '' ? text : `${destination}\0${text}`;
-    return answers.answer(requestId, content, () => publish(node, request, onPublish));
+    return responses.getOrRun(requestId, content, () => publish(node, request, onPublish));
   };
 }
 
 async function publish(
   node: ExternalNode,
   request: api.SendMessageRequest,
-  onPublish: OnPublish,
+  onPublish: PublishListener,
 ): Promise<api.SendMessageResponse> {
   const { text, destination } = request;
   validateMessageText(text);
@@ -139,12 +139,12 @@ async function publish(
   return {
     origin: node.name,
     id,
-    resumeToken: encodeResumeToken(node.record.log, node.incarnationId, endOf(node, id)),
+    resumeToken: encodeResumeToken(node.record.log, node.incarnationId, positionAfter(node, id)),
   };
 }
 
 /** Returns the log position after the node's own rumor `id`, or the end of the log if there is no such rumor. */
-function endOf({ name, record: { log } }: ExternalNode, id: number): number {
+function positionAfter({ name, record: { log } }: ExternalNode, id: number): number {
   for (let position = log.end - 1; id > 0 && position >= log.oldest; position--) {
     const entry = log.at(position);
     if (entry.id === id && entry.origin === name) return position + 1;
@@ -153,7 +153,7 @@ function endOf({ name, record: { log } }: ExternalNode, id: number): number {
 }
 
 /** Creates a read-only `NodeControl` from the observed and inferred state of an external node. */
-export function externalNodeControl(engine: Engine, node: ExternalNode): ReadonlyNodeControl {
+export function createExternalNodeControl(engine: Engine, node: ExternalNode): ReadonlyNodeControl {
   const { time } = engine;
   const { name, incarnationId: incarnation, gossipAddress, startTime, inferredState, record } = node;
   const view: NodeView = {
@@ -188,7 +188,7 @@ export function externalNodeControl(engine: Engine, node: ExternalNode): Readonl
 }
 
 /** Maximum amount of data in one ReadFile response, in bytes. */
-const READ_BYTES = 64 * 1_024;
+const READ_CHUNK_BYTES = 64 * 1_024;
 
 /** Error codes which mean that a path does not refer to a regular file. */
 const NOT_A_FILE = ['UNKNOWN_FILE', 'INVALID_FILE'];
@@ -211,11 +211,11 @@ class ExternalNodeFiles {
     // This call throws UNSUPPORTED, which rejects the request before any file is written.
     if (!this.node.supports('file')) await this.node.callClient({ file: '' });
     const stream = requests[Symbol.asyncIterator]();
-    const first = contentOf(await stream.next());
+    const first = getShareContent(await stream.next());
     checkPathScope(first, call);
     const shared = join(this.node.directory, '_SharedFiles');
     if (first?.$case === 'name')
-      await this.writeShared(join(shared, sanitizeFileName(first.value)), dataOf(stream, call.signal));
+      await this.writeShared(join(shared, sanitizeFileName(first.value)), readUploadData(stream, call.signal));
     else if (first?.$case !== 'path')
       throw invalidRequest('the first request must contain either a file path, or a file name followed by data');
     const name = first.$case === 'name' ? sanitizeFileName(first.value) : first.value;
@@ -230,7 +230,7 @@ class ExternalNodeFiles {
     const known = this.filesByMetahash.get(metahash.toLowerCase());
     if (known === undefined)
       throw new PeersterError('UNKNOWN_FILE', 'no file with this metahash was shared or downloaded through this API');
-    for await (const data of createReadStream(known.path, { highWaterMark: READ_BYTES }))
+    for await (const data of createReadStream(known.path, { highWaterMark: READ_CHUNK_BYTES }))
       yield { data: data as Buffer };
   }
 
@@ -271,7 +271,7 @@ class ExternalNodeFiles {
 }
 
 /** A queue of the output lines that a node prints after the queue is created. */
-class PrintedLines {
+class OutputLineQueue {
   private readonly waiter = new Waiter();
   private lines: ParsedLine[] = [];
   readonly stop: () => void;
@@ -293,22 +293,22 @@ class PrintedLines {
 }
 
 /** Interval between checks for the downloaded file, in milliseconds. */
-const POLL_INTERVAL = 250;
+const POLL_INTERVAL_MS = 250;
 /** Time without progress after which a download fails, in milliseconds. */
-const DOWNLOAD_SILENCE = 30_000;
+const DOWNLOAD_IDLE_TIMEOUT_MS = 30_000;
 
 /**
  * Starts a download with the node's client, and derives progress from the node's output lines. The download is complete
  * when the file appears in `_Downloads` with the requested metahash. Throws INVALID_REQUEST, INVALID_FILE,
  * CORRUPT_FILE, SOURCES_UNRESPONSIVE or PROGRAM_FAILED.
  */
-const download: NodeMethod<'downloadFile', ExternalNodeFiles> = async function* (files, request, { signal }) {
+const download: NodeHandler<'downloadFile', ExternalNodeFiles> = async function* (files, request, { signal }) {
   const { node } = files;
   const metahash = request.metahash.toLowerCase();
   const name = sanitizeFileName(request.name);
   checkRequest(metahash, request);
-  const lines = new PrintedLines(node);
-  let [last, heardAt]: [DownloadLine | undefined, number] = [undefined, performance.now()];
+  const lines = new OutputLineQueue(node);
+  let [last, progressAt]: [DownloadLine | undefined, number] = [undefined, performance.now()];
   try {
     await node.callClient({ file: name, request: metahash, dest: request.sources[0] });
     yield { event: { $case: 'started', value: { name } } };
@@ -316,11 +316,12 @@ const download: NodeMethod<'downloadFile', ExternalNodeFiles> = async function* 
       node.ending.throwIfAborted();
       const file = await files.indexFile(join(node.directory, '_Downloads', name), name);
       if (file?.metahash === metahash) return yield { event: { $case: 'file', value: file } };
-      if (last?.kind === 'reconstructed') throw corruptFile(name, file?.metahash);
-      if (performance.now() - heardAt > DOWNLOAD_SILENCE) throw silentSources(node, name, request.sources[0]);
-      const printed = (await lines.take(POLL_INTERVAL)).filter((line) => isOfDownload(line, name)).at(-1);
+      if (last?.kind === 'reconstructed') throw corruptFileError(name, file?.metahash);
+      if (performance.now() - progressAt > DOWNLOAD_IDLE_TIMEOUT_MS)
+        throw unresponsiveSourceError(node, name, request.sources[0]);
+      const printed = (await lines.take(POLL_INTERVAL_MS)).filter((line) => isDownloadLine(line, name)).at(-1);
       if (printed === undefined) continue;
-      [last, heardAt] = [printed, performance.now()];
+      [last, progressAt] = [printed, performance.now()];
       if (last.kind === 'downloading') yield progressTo(last.chunk);
     }
   } finally {
@@ -330,7 +331,7 @@ const download: NodeMethod<'downloadFile', ExternalNodeFiles> = async function* 
 
 type DownloadLine = Extract<ParsedLine, { readonly kind: 'downloading' | 'reconstructed' }>;
 
-function isOfDownload(line: ParsedLine, name: string): line is DownloadLine {
+function isDownloadLine(line: ParsedLine, name: string): line is DownloadLine {
   return (line.kind === 'downloading' || line.kind === 'reconstructed') && line.file === name;
 }
 
@@ -345,7 +346,7 @@ function progressTo(chunk: number): api.DownloadFileResponse {
   };
 }
 
-function corruptFile(name: string, metahashOnDisk: string | undefined): PeersterError {
+function corruptFileError(name: string, metahashOnDisk: string | undefined): PeersterError {
   const found = metahashOnDisk === undefined ? 'does not exist' : `has the wrong metahash (${metahashOnDisk})`;
   return new PeersterError('CORRUPT_FILE', `the node printed RECONSTRUCTED, but _Downloads/${name} ${found}`);
 }
@@ -353,14 +354,18 @@ function corruptFile(name: string, metahashOnDisk: string | undefined): Peerster
 /**
  * Creates the error for a stalled download. It hints at a missing route, since course nodes learn routes from rumors.
  */
-function silentSources({ name: own, record }: ExternalNode, name: string, source: string | undefined): PeersterError {
+function unresponsiveSourceError(
+  { name: own, record }: ExternalNode,
+  name: string,
+  source: string | undefined,
+): PeersterError {
   const hasRoute = source === undefined || record.routeList().some(({ destination }) => destination === source);
   const hint = hasRoute
     ? ''
     : `; ${own} may have no route to ${source} because it has received no rumors from that node. Publish a message on ${source} first`;
   return new PeersterError(
     'SOURCES_UNRESPONSIVE',
-    `timed out after ${DOWNLOAD_SILENCE / 1_000} s waiting for the download of ${name} to make progress${hint}`,
+    `timed out after ${DOWNLOAD_IDLE_TIMEOUT_MS / 1_000} s waiting for the download of ${name} to make progress${hint}`,
   );
 }
 
@@ -373,13 +378,13 @@ function checkRequest(metahash: string, { sources }: api.DownloadFileRequest): v
 }
 
 /** Time without a match after which a search ends, in milliseconds. A node needs 5 s to reach the maximum budget. */
-const SEARCH_SILENCE = 8_000;
+const SEARCH_IDLE_TIMEOUT_MS = 8_000;
 
 /**
  * Starts a search with the node's client, and derives matches from the node's output lines. Chunk counts come from the
  * search replies that the node received. Throws INVALID_REQUEST, UNKNOWN_SEARCH, UNSUPPORTED or PROGRAM_FAILED.
  */
-const search: NodeMethod<'searchFiles', ExternalNode> = async function* (
+const search: NodeHandler<'searchFiles', ExternalNode> = async function* (
   node,
   { keywords, budget, searchId },
   { signal },
@@ -390,23 +395,23 @@ const search: NodeMethod<'searchFiles', ExternalNode> = async function* (
       'cannot watch an existing search on an external node; start a new search',
     );
   if (keywords.length === 0) throw invalidRequest('a search requires at least one keyword');
-  const lines = new PrintedLines(node);
-  let [fullMatchCount, silentAt] = [0, performance.now() + SEARCH_SILENCE];
+  const lines = new OutputLineQueue(node);
+  let [fullMatchCount, idleDeadline] = [0, performance.now() + SEARCH_IDLE_TIMEOUT_MS];
   const end = (reason: api.SearchEndReason): api.SearchFilesResponse => ({
     event: { $case: 'ended', value: { reason, fullMatchCount } },
   });
   try {
     await node.callClient({ keywords: keywords.join(','), budget: budget === 0n ? undefined : String(budget) });
     yield { event: { $case: 'started', value: { searchId: 0 } } };
-    while (!signal.aborted && performance.now() < silentAt) {
+    while (!signal.aborted && performance.now() < idleDeadline) {
       node.ending.throwIfAborted();
-      for (const line of await lines.take(silentAt - performance.now())) {
+      for (const line of await lines.take(idleDeadline - performance.now())) {
         if (line.kind === 'search-finished') return yield end(api.SearchEndReason.SEARCH_END_REASON_FOUND);
         if (line.kind !== 'found') continue;
         const chunkCount = node.record.chunkCount(line.metahash);
         if (line.chunks.length === chunkCount) fullMatchCount++;
-        silentAt = performance.now() + SEARCH_SILENCE;
-        yield { event: { $case: 'found', value: toMatch({ ...line, chunkCount }) } };
+        idleDeadline = performance.now() + SEARCH_IDLE_TIMEOUT_MS;
+        yield { event: { $case: 'found', value: toSearchMatch({ ...line, chunkCount }) } };
       }
     }
     if (!signal.aborted) yield end(api.SearchEndReason.SEARCH_END_REASON_EXHAUSTED);

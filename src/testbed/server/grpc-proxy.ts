@@ -4,10 +4,10 @@ import { once } from 'node:events';
 import { Client, type ClientDuplexStream, Metadata, type ServiceError, status } from '@grpc/grpc-js';
 import { type CallContext, ServerError, Status } from 'nice-grpc';
 import { toGrpcCredentials } from '../../../clients/typescript/src/credentials.js';
-import { deadlineOf } from '../../api/call-context.js';
+import { getDeadline } from '../../api/call-context.js';
 import type { RequestBytes } from '../../api/method.js';
 import type { RouteCredentials } from '../../api/node-route.js';
-import { DETAILS_KEY } from '../../api/status.js';
+import { STATUS_DETAILS_KEY } from '../../api/status.js';
 import { PeersterError } from '../../core/protocol/errors.js';
 
 /**
@@ -21,7 +21,7 @@ const CONNECTION_METADATA =
 export class GrpcProxy {
   private readonly client: Client;
   /** Metadata with the proxy's own credentials, which is added to every call. */
-  private readonly ownMetadata: readonly (readonly [string, string])[];
+  private readonly credentialMetadata: readonly (readonly [string, string])[];
 
   /** `address` is the node's API address, as `ip:port`. */
   constructor(
@@ -31,14 +31,14 @@ export class GrpcProxy {
   ) {
     const { channel, options, metadata } = toGrpcCredentials(credentials);
     this.client = new Client(address, channel, { 'grpc.enable_http_proxy': 0, ...options });
-    this.ownMetadata = Object.entries(metadata);
+    this.credentialMetadata = Object.entries(metadata);
   }
 
   /** Forwards a call as a bidirectional stream. On the wire, all four kinds of gRPC methods have this form. */
   async *call(path: string, requests: RequestBytes, incoming: CallContext): AsyncGenerator<Uint8Array> {
     const ended = new AbortController();
     const call = this.client.makeBidiStreamRequest(path, asBuffer, (bytes) => bytes, this.metadataFor(incoming), {
-      deadline: deadlineOf(incoming),
+      deadline: getDeadline(incoming),
     });
     forwardEvents(call, incoming);
     void forwardRequests(requests, call, ended.signal, incoming.signal);
@@ -58,13 +58,13 @@ export class GrpcProxy {
 
   private metadataFor(incoming: CallContext): Metadata {
     const metadata = forwardedMetadata(incoming);
-    for (const [name, value] of this.ownMetadata) metadata.set(name, value);
+    for (const [name, value] of this.credentialMetadata) metadata.set(name, value);
     return metadata;
   }
 
   /** Converts the node's error, or returns CLOSED if the node was unreachable. */
   private toError({ code, details, metadata }: ServiceError, incoming: CallContext): Error {
-    if (code === status.UNAVAILABLE && metadata?.get(DETAILS_KEY).length === 0) {
+    if (code === status.UNAVAILABLE && metadata?.get(STATUS_DETAILS_KEY).length === 0) {
       return new PeersterError(
         'CLOSED',
         `${this.name} is not responding at ${this.address}; it has just stopped or is still starting`,
@@ -116,7 +116,7 @@ function forwardedMetadata({ metadata }: CallContext): Metadata {
 
 function copyMetadata(from: Metadata | undefined, to: CallContext['trailer']): void {
   for (const name of Object.keys(from?.getMap() ?? {})) {
-    if (!CONNECTION_METADATA.test(name) || name === DETAILS_KEY)
+    if (!CONNECTION_METADATA.test(name) || name === STATUS_DETAILS_KEY)
       for (const value of from?.get(name) ?? []) to.append(name, value);
   }
 }

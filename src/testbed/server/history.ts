@@ -1,8 +1,8 @@
 // The event log of a network, from which WatchNetwork and RunUntil read.
 
 import { toDuration } from '../../../clients/typescript/src/durations.js';
-import { toEnum } from '../../api/messages/enums.js';
-import { toEvent } from '../../api/messages/event-messages.js';
+import { stringToEnum } from '../../api/messages/enums.js';
+import { toTraceEvent } from '../../api/messages/event-messages.js';
 import type { EventKind, NodeEvent } from '../../core/protocol/events.js';
 import * as api from '../../gen/peerster/v1alpha/network.js';
 import type { Engine } from '../engines/engine.js';
@@ -10,7 +10,7 @@ import type { NetworkObserver } from '../engines/network-observer.js';
 import { DROP } from '../scenario/links/link-rule.js';
 
 /** An event in a network. Nodes are identified by their index in the engine. */
-export interface HistoryEntry {
+export interface NetworkEventEntry {
   readonly kind: api.NetworkEventKind;
   /** Time of the event, in milliseconds of network time. */
   readonly at: number;
@@ -27,9 +27,9 @@ export interface HistoryEntry {
 }
 
 /** A packet event. Most entries are packets, so this class saves memory by avoiding a closure per entry. */
-class SentPacket implements HistoryEntry {
+class SentPacket implements NetworkEventEntry {
   constructor(
-    private readonly history: History,
+    private readonly eventLog: NetworkEventLog,
     readonly at: number,
     readonly node: number,
     readonly other: number,
@@ -44,10 +44,10 @@ class SentPacket implements HistoryEntry {
 
   payload(): api.NetworkEvent['payload'] {
     const { packet, bytes, delay } = this;
-    const way = delay === DROP ? { lost: true, delay: undefined } : { lost: false, delay: toDuration(delay) };
+    const outcome = delay === DROP ? { lost: true, delay: undefined } : { lost: false, delay: toDuration(delay) };
     return {
       $case: 'packet',
-      value: { receiver: this.history.nameOf(this.other), kind: packet, sizeBytes: bytes, ...way },
+      value: { receiver: this.eventLog.nameOf(this.other), kind: packet, sizeBytes: bytes, ...outcome },
     };
   }
 }
@@ -63,11 +63,11 @@ const DEFAULT_CAPACITY = 65_536;
  *
  * Invariant: every position from `oldest` up to, but not including, `end` can be read.
  */
-export class History {
+export class NetworkEventLog {
   end = 0;
-  private readonly entries: (HistoryEntry | undefined)[] = [];
+  private readonly entries: (NetworkEventEntry | undefined)[] = [];
   private readonly tracedKinds = new Set<EventKind>();
-  private readonly listeners = new Set<(entry: HistoryEntry) => void>();
+  private readonly listeners = new Set<(entry: NetworkEventEntry) => void>();
   private readonly stopObservingChanges: () => void;
   private stopObserving: (() => void) | undefined;
 
@@ -77,7 +77,7 @@ export class History {
   ) {
     this.stopObservingChanges = engine.observe({
       onNodeChange: (at, node, change) => {
-        const payload = () => ({ $case: 'change', value: toEnum(api.NodeChange, change) }) as const;
+        const payload = () => ({ $case: 'change', value: stringToEnum(api.NodeChange, change) }) as const;
         this.append({ kind: api.NetworkEventKind.NETWORK_EVENT_KIND_NODE, at, node, payload });
       },
       onLinkChange: (at, node, other, up) => {
@@ -91,8 +91,8 @@ export class History {
     return Math.max(0, this.end - this.capacity);
   }
 
-  at(number: number): HistoryEntry {
-    return this.entries[number % this.capacity] as HistoryEntry;
+  at(position: number): NetworkEventEntry {
+    return this.entries[position % this.capacity] as NetworkEventEntry;
   }
 
   /** Starts recording packets and deliveries if necessary, and adds the given kinds of trace events. */
@@ -106,7 +106,7 @@ export class History {
   }
 
   /** Calls `listener` after each event. The listener must not block. Returns a function that removes the listener. */
-  listen(listener: (entry: HistoryEntry) => void): () => void {
+  listen(listener: (entry: NetworkEventEntry) => void): () => void {
     this.listeners.add(listener);
     return () => void this.listeners.delete(listener);
   }
@@ -117,7 +117,7 @@ export class History {
     this.stopObserving = undefined;
   }
 
-  fault(at: number, id: string, active: boolean): void {
+  recordFault(at: number, id: string, active: boolean): void {
     this.append({
       kind: api.NetworkEventKind.NETWORK_EVENT_KIND_FAULT,
       at,
@@ -141,14 +141,14 @@ export class History {
     return {
       ...observer,
       onEvent: (at, node, event) => {
-        const payload = () => ({ $case: 'trace', value: toEvent(event, this.engine.time.toWall(at)) }) as const;
+        const payload = () => ({ $case: 'trace', value: toTraceEvent(event, this.engine.time.toWall(at)) }) as const;
         this.append({ kind: api.NetworkEventKind.NETWORK_EVENT_KIND_TRACE, at, node, event, payload });
       },
       wants: (kind) => this.tracedKinds.has(kind),
     };
   }
 
-  private append(entry: HistoryEntry): void {
+  private append(entry: NetworkEventEntry): void {
     this.entries[this.end++ % this.capacity] = entry;
     for (const listener of this.listeners) listener(entry);
   }

@@ -17,17 +17,17 @@ interface NodeLines {
 /** A buffer of the most recent `count` lines. */
 class RecentLines {
   /** Up to twice `count` lines, so that trimming is rare. */
-  private kept: string[] = [];
+  private lines: string[] = [];
 
   constructor(private readonly count: number) {}
 
   get list(): readonly string[] {
-    return this.kept.slice(-this.count);
+    return this.lines.slice(-this.count);
   }
 
   add(line: string): void {
-    this.kept.push(line);
-    if (this.kept.length > 2 * this.count) this.kept = this.kept.slice(-this.count);
+    this.lines.push(line);
+    if (this.lines.length > 2 * this.count) this.lines = this.lines.slice(-this.count);
   }
 }
 
@@ -35,7 +35,7 @@ class RecentLines {
  * The recent output lines of in-process nodes. These nodes print nothing, so the lines are formatted from their events.
  * The store is enabled by `max_output_lines` in the network's request.
  */
-export class KeptLines {
+export class OutputLineStore {
   private readonly byNode = new Map<number, NodeLines>();
   readonly stop: () => void;
 
@@ -56,7 +56,7 @@ export class KeptLines {
   }
 
   /** Returns a node's lines, or only its notable lines, oldest first. Throws INVALID_STATE if the store is disabled. */
-  of(node: number, notable = false): readonly string[] {
+  linesOf(node: number, notable = false): readonly string[] {
     if (this.count === 0)
       throw new PeersterError(
         'INVALID_STATE',
@@ -70,7 +70,7 @@ export class KeptLines {
     for (const line of nodeLines.lines.format(event).split('\n')) {
       if (line === '') continue;
       nodeLines.all.add(line);
-      if (isNotable(line)) nodeLines.notable.add(line);
+      if (isNotableLine(line)) nodeLines.notable.add(line);
     }
   }
 
@@ -83,18 +83,18 @@ export class KeptLines {
 }
 
 /** Matches routine output: lines that nodes print for every packet even when idle, and the ready line. */
-const QUIET_LINE = /^(STATUS from|PEERS|MONGERING with|FLIPPED COIN sending|IN SYNC WITH|DSDV|\{"ready":true)\b/;
+const ROUTINE_LINE = /^(STATUS from|PEERS|MONGERING with|FLIPPED COIN sending|IN SYNC WITH|DSDV|\{"ready":true)\b/;
 
 /** Matches the start of a line for a received message, up to and including the sender's address. */
 const RECEIVED_LINE = /^((?:RUMOR|SIMPLE MESSAGE) origin .*? from )(\S+):(\d+)(?= )/;
 
 /** Reports whether a line describes a significant event, such as a rumor, a file transfer or an error. */
-export function isNotable(line: string): boolean {
-  return !QUIET_LINE.test(line);
+export function isNotableLine(line: string): boolean {
+  return !ROUTINE_LINE.test(line);
 }
 
 /** Replaces the sender's address in a line for a received message with the sender's name. */
-export function nameNeighbor(line: string, engine: Engine): string {
+export function replaceSenderAddress(line: string, engine: Engine): string {
   return line.replace(RECEIVED_LINE, (all, start: string, host: string, port: string) => {
     // In an emulated address, the port is the node's index.
     const node = host === 'virtual' ? Number(port) : engine.nodeOf({ host, port: Number(port) });

@@ -4,7 +4,7 @@ import { randomUUID } from 'node:crypto';
 import type { CallContext } from 'nice-grpc-common';
 import { toDuration } from '../../../clients/typescript/src/durations.js';
 import { toMilliseconds } from '../../api/messages/durations.js';
-import type { Handlers } from '../../api/method.js';
+import type { ServiceHandlers } from '../../api/method.js';
 import { PeersterError } from '../../core/protocol/errors.js';
 import * as api from '../../gen/peerster/v1alpha/network.js';
 import type { Engine } from '../engines/engine.js';
@@ -13,42 +13,42 @@ import type { LinkFault } from '../scenario/faults/fault.js';
 import { matchesPatterns, unmatchedPatterns } from '../scenario/node-patterns.js';
 import type { Scenario } from '../scenario/scenario.js';
 import type { NodeState } from '../scenario/scenario-node.js';
-import type { NetworkDirectory, SavedNetwork } from './network-directory.js';
-import type { ServedNetwork } from './served-network.js';
+import type { NetworkDirectory, NetworkSnapshot } from './network-directory.js';
+import type { HostedNetwork } from './served-network.js';
 
 /** Delays in milliseconds: for batching changes into one snapshot, and for retrying after a failed write. */
-const [SAVE_EVERY, RETRY_AFTER] = [100, 1_000];
+const [SAVE_DELAY_MS, RETRY_DELAY_MS] = [100, 1_000];
 
 /** Maximum number of ended fault IDs in a snapshot. They let a retried HealFaults call succeed after a restart. */
-const MOST_ENDED = 1_000;
+const MAX_ENDED_FAULTS = 1_000;
 
 /** Persists a network in `directory` from now on, including changes without a command, such as an expiring fault. */
-export function keepNetwork(served: ServedNetwork, directory: NetworkDirectory): void {
-  served.directory = directory;
+export function persistNetwork(hosted: HostedNetwork, directory: NetworkDirectory): void {
+  hosted.directory = directory;
   let timer: NodeJS.Timeout | undefined;
   const save = (): void => {
     timer = undefined;
     try {
-      if (!served.closing.aborted) saveNetwork(served);
+      if (!hosted.closing.aborted) saveNetwork(hosted);
     } catch {
       // Retry later. In the meantime, commands report the write error to their callers.
-      timer = setTimeout(save, RETRY_AFTER);
+      timer = setTimeout(save, RETRY_DELAY_MS);
     }
   };
-  const saveSoon = (): void => void (timer ??= setTimeout(save, SAVE_EVERY));
-  served.engine.observe({ onNodeChange: saveSoon, onLinkChange: saveSoon });
-  served.network.faults.onChange(saveSoon);
-  served.closing.addEventListener('abort', () => clearTimeout(timer));
+  const saveSoon = (): void => void (timer ??= setTimeout(save, SAVE_DELAY_MS));
+  hosted.engine.observe({ onNodeChange: saveSoon, onLinkChange: saveSoon });
+  hosted.network.faults.onChange(saveSoon);
+  hosted.closing.addEventListener('abort', () => clearTimeout(timer));
 }
 
 /** Writes a snapshot if the network is persistent. Throws DISK_FAILED. */
-export function saveNetwork(served: ServedNetwork): void {
-  const { name, request, engine, faults, added, directory, epochs, formerNames } = served;
+export function saveNetwork(hosted: HostedNetwork): void {
+  const { name, request, engine, faults, added, directory, epochs, formerNames } = hosted;
   if (directory === undefined) return;
   // Skip faults that are about to expire, because a duration of zero would be rejected on restore.
-  const lasting = faults.list().filter(({ id }) => faults.remainingMs(id) !== 0);
-  const ending = faults.list().filter(({ id }) => faults.remainingMs(id) === 0);
-  const inForce = lasting.map((fault) =>
+  const ongoing = faults.list().filter(({ id }) => faults.remainingMs(id) !== 0);
+  const expiring = faults.list().filter(({ id }) => faults.remainingMs(id) === 0);
+  const activeFaults = ongoing.map((fault) =>
     api.Fault.toJSON(toFaultMessage(fault.id, fault, faults.remainingMs(fault.id))),
   );
   const states = engine.names.map((each, node) => ({
@@ -57,35 +57,35 @@ export function saveNetwork(served: ServedNetwork): void {
     links: linksOf(engine, node),
   }));
   const present = states.flatMap((node) => (node.state === 'removed' ? [] : [node.name]));
-  const groups = lasting.flatMap(({ on }) => (on.links === 'all' ? [] : on.groups));
+  const groups = ongoing.flatMap(({ on }) => (on.links === 'all' ? [] : on.groups));
   // A fault may refer only to removed nodes. Keep those nodes, so that the fault is still valid on restore.
   const orphaned = groups.flatMap((group) => unmatchedPatterns(group, present));
   const nodes = states.filter(
     (node) => node.state !== 'removed' || orphaned.some((pattern) => matchesPatterns([pattern], node.name)),
   );
-  const isKept = new Set(nodes.map((node) => node.name));
+  const savedNames = new Set(nodes.map((node) => node.name));
   directory.write({
     request: api.CreateNetworkRequest.toJSON({
       ...(request as api.CreateNetworkRequest),
       name,
       seed: BigInt(engine.seed),
     }),
-    added: [...added.values()].filter((node) => isKept.has(node.name)).map((node) => api.NewNode.toJSON(node)),
+    added: [...added.values()].filter((node) => savedNames.has(node.name)).map((node) => api.NewNode.toJSON(node)),
     nodes,
-    faults: inForce,
-    formerNames: [...formerNames, ...engine.names.filter((each) => !isKept.has(each))],
+    faults: activeFaults,
+    formerNames: [...formerNames, ...engine.names.filter((each) => !savedNames.has(each))],
     savedAt: Date.now(),
     epoch: epochs.last,
-    endedFaults: [...served.network.faults.endedIds, ...ending.map(({ id }) => id)]
-      .filter((id) => !id.startsWith(RETURNING))
-      .slice(-MOST_ENDED),
+    endedFaults: [...hosted.network.faults.endedIds, ...expiring.map(({ id }) => id)]
+      .filter((id) => !id.startsWith(RESTORE_FAULT_PREFIX))
+      .slice(-MAX_ENDED_FAULTS),
   });
 }
 
 /** Writes a snapshot after a command. On failure, the error explains that the command has still taken effect. */
-export function saveChange(served: ServedNetwork): void {
+export function saveAfterCommand(hosted: HostedNetwork): void {
   try {
-    saveNetwork(served);
+    saveNetwork(hosted);
   } catch (error) {
     throw new PeersterError(
       'DISK_FAILED',
@@ -95,10 +95,10 @@ export function saveChange(served: ServedNetwork): void {
 }
 
 /** Returns the scenario with its topology replaced by the links in the snapshot. */
-export function withSavedLinks(scenario: Scenario, { nodes }: SavedNetwork): Scenario {
-  const isThere = new Set(scenario.nodes.map(({ name }) => name));
+export function withSavedLinks(scenario: Scenario, { nodes }: NetworkSnapshot): Scenario {
+  const names = new Set(scenario.nodes.map(({ name }) => name));
   const links = nodes.flatMap(({ name, links: others }) => others.map((other) => [name, other] as const));
-  return { ...scenario, topology: links.filter((link) => link.every((name) => isThere.has(name))) };
+  return { ...scenario, topology: links.filter((link) => link.every((name) => names.has(name))) };
 }
 
 /**
@@ -106,10 +106,10 @@ export function withSavedLinks(scenario: Scenario, { nodes }: SavedNetwork): Sce
  * messages from crossing saved faults or reaching nodes that were not up. All other nodes gossip immediately, because
  * they need to recover the rumor IDs that they have used.
  */
-export function returningFaults(scenario: Scenario, { nodes, faults }: SavedNetwork): LinkFault[] {
+export function createRestoreFaults(scenario: Scenario, { nodes, faults }: NetworkSnapshot): LinkFault[] {
   const names = scenario.nodes.map(({ name }) => name);
-  const resting = nodes.flatMap(({ name, state }) => (state === 'up' || !names.includes(name) ? [] : [name]));
-  const inForce = faults.map((each) => {
+  const stopped = nodes.flatMap(({ name, state }) => (state === 'up' || !names.includes(name) ? [] : [name]));
+  const activeFaults = faults.map((each) => {
     const { kind, selection } = api.Fault.fromJSON(each);
     const on = readLinkSelection(selection, (named) =>
       (named?.names ?? []).filter((name) => unmatchedPatterns([name], names).length === 0),
@@ -118,19 +118,19 @@ export function returningFaults(scenario: Scenario, { nodes, faults }: SavedNetw
     const groups = on.links === 'all' ? [] : on.groups.filter((group) => group.length > 0);
     return { on: on.links === 'all' ? on : { ...on, groups }, fault: readFaultKind(kind) };
   });
-  const isolated = { on: { links: 'of', groups: [resting] }, fault: { kind: 'linkFailure' } } as const;
-  return [...inForce, ...(resting.length === 0 ? [] : [isolated])].map((each, at) => ({
-    id: `${RETURNING}${at}`,
+  const isolated = { on: { links: 'of', groups: [stopped] }, fault: { kind: 'linkFailure' } } as const;
+  return [...activeFaults, ...(stopped.length === 0 ? [] : [isolated])].map((each, at) => ({
+    id: `${RESTORE_FAULT_PREFIX}${at}`,
     ...each,
   }));
 }
 
 /** ID prefix of the temporary faults. It is random so that it cannot collide with a client's fault. */
-const RETURNING = `returning ${randomUUID()} `;
+const RESTORE_FAULT_PREFIX = `returning ${randomUUID()} `;
 
 /** Brings a newly recreated network to the state in a snapshot. The network file's timeline is not resumed. */
 export async function restoreNetwork(
-  { name: network, engine, epochs, hasStorage, formerNames, network: { faults: inForce } }: ServedNetwork,
+  { name: network, engine, epochs, hasStorage, formerNames, network: { faults: activeFaults } }: HostedNetwork,
   {
     added,
     nodes,
@@ -139,26 +139,29 @@ export async function restoreNetwork(
     formerNames: former = [],
     endedFaults = [],
     savedAt = Date.now(),
-  }: SavedNetwork,
-  service: Handlers<typeof api.NetworkServiceDefinition>,
+  }: NetworkSnapshot,
+  service: ServiceHandlers<typeof api.NetworkServiceDefinition>,
   call: CallContext,
 ): Promise<void> {
   epochs.first = hasStorage ? epoch : Math.max(epochs.first, epoch + 1);
-  inForce.markEnded(endedFaults);
+  activeFaults.markEnded(endedFaults);
   const asAdded = new Map(added.map((node) => api.NewNode.fromJSON(node)).map((node) => [node.name, node]));
   const missing = nodes.filter(({ name }) => engine.find(name) === undefined);
   // A node that the network file's timeline added has no saved request, so only its name is known.
   const toAdd = missing.map(({ name }) => api.NewNode.fromPartial({ ...asAdded.get(name), name, neighbors: [] }));
   if (toAdd.length > 0) await service.addNodes({ network, nodes: toAdd }, call);
-  const had = new Set(nodes.flatMap(({ name, links }) => links.map((other) => formatLink(name, other))));
-  const has = new Set(
+  const savedLinks = new Set(nodes.flatMap(({ name, links }) => links.map((other) => formatLink(name, other))));
+  const currentLinks = new Set(
     engine.names.flatMap((name, node) => linksOf(engine, node).map((other) => formatLink(name, other))),
   );
-  await service.removeLinks({ network, links: parseLinks([...has].filter((link) => !had.has(link))) }, call);
+  await service.removeLinks(
+    { network, links: parseLinks([...currentLinks].filter((link) => !savedLinks.has(link))) },
+    call,
+  );
   const faults = saved
     .map((fault) => api.Fault.fromJSON(fault))
-    .flatMap((fault) => withoutTimePassed(fault, Date.now() - savedAt));
-  inForce.markEnded(
+    .flatMap((fault) => shortenFault(fault, Date.now() - savedAt));
+  activeFaults.markEnded(
     saved.map((fault) => api.Fault.fromJSON(fault).id).filter((id) => !faults.some((fault) => fault.id === id)),
   );
   if (faults.length > 0) await service.addFaults({ network, faults }, call);
@@ -167,18 +170,21 @@ export async function restoreNetwork(
     const names = engine.names.filter((name) => (states.get(name) ?? 'removed') === state);
     return names.length === 0 ? undefined : { network, nodes: { names, all: false, count: 0 } };
   };
-  const [gone, down, paused] = [select('removed'), select('down'), select('paused')];
+  const [removed, down, paused] = [select('removed'), select('down'), select('paused')];
   for (const name of former) formerNames.add(name);
-  if (gone !== undefined) await service.removeNodes(gone, call);
+  if (removed !== undefined) await service.removeNodes(removed, call);
   if (down !== undefined) await service.crashNodes(down, call);
   if (paused !== undefined) await service.pauseNodes(paused, call);
   // Add links last, because some of them lead to nodes that were added above.
-  await service.addLinks({ network, links: parseLinks([...had].filter((link) => !has.has(link))) }, call);
-  for (const { id } of inForce.list()) if (id.startsWith(RETURNING)) inForce.remove(id);
+  await service.addLinks(
+    { network, links: parseLinks([...savedLinks].filter((link) => !currentLinks.has(link))) },
+    call,
+  );
+  for (const { id } of activeFaults.list()) if (id.startsWith(RESTORE_FAULT_PREFIX)) activeFaults.remove(id);
 }
 
 /** Shortens a fault's duration by `ms`. Returns an empty list if the fault would have expired. */
-function withoutTimePassed(fault: api.Fault, ms: number): api.Fault[] {
+function shortenFault(fault: api.Fault, ms: number): api.Fault[] {
   if (fault.duration === undefined) return [fault];
   const left = toMilliseconds(fault.duration, 'duration') - ms;
   return left > 0 ? [{ ...fault, duration: toDuration(left) }] : [];

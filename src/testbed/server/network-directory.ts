@@ -10,7 +10,7 @@ import { removeAbandoned, replaceFile, toDirectoryName } from '../../node/storag
 import type { NodeState } from '../scenario/scenario-node.js';
 
 /** The persisted state of a network. API messages are stored in their JSON form. */
-export interface SavedNetwork {
+export interface NetworkSnapshot {
   readonly request: unknown;
   /** The NewNode requests of nodes that were added after the network was created. */
   readonly added: readonly unknown[];
@@ -29,16 +29,16 @@ export interface SavedNetwork {
 }
 
 /** Name of the lock file in the server's data directory. Network directory names never start with a dot. */
-const LOCK = '.lock';
+const LOCK_FILE = '.lock';
 
 /**
  * Locks a server's data directory, and returns a function that releases the lock. Throws DISK_FAILED if the directory
  * is unusable or another server has locked it.
  */
-export async function takeNetworkDirectory(directory: string): Promise<() => void> {
+export async function lockDataDirectory(directory: string): Promise<() => void> {
   try {
     ensureDirectory(directory, 0o700);
-    const fd = await openLocked(join(directory, LOCK));
+    const fd = await openLocked(join(directory, LOCK_FILE));
     if (fd !== undefined) return () => closeSync(fd);
   } catch (error) {
     throw new PeersterError('DISK_FAILED', `cannot store networks in ${directory}: ${(error as Error).message}`);
@@ -53,16 +53,16 @@ export async function takeNetworkDirectory(directory: string): Promise<() => voi
  * Name of the marker file in a directory that is being created or deleted. If a directory has the marker but no
  * snapshot, the server was killed during that operation and the directory can safely be removed.
  */
-const UNFINISHED = 'unfinished';
+const UNFINISHED_MARKER = 'unfinished';
 
 /** The directory in which one network is persisted. */
 export class NetworkDirectory {
   private readonly file: string;
-  private readonly mark: string;
+  private readonly marker: string;
 
   constructor(readonly path: string) {
     this.file = join(path, 'network.json');
-    this.mark = join(path, UNFINISHED);
+    this.marker = join(path, UNFINISHED_MARKER);
   }
 
   /** Returns the directory of the named network, or undefined if it does not exist. */
@@ -81,7 +81,7 @@ export class NetworkDirectory {
         `${path} already exists but does not contain a network; choose another name or remove the directory`,
       );
     ensureDirectory(path, 0o700);
-    writeFileSync(created.mark, '');
+    writeFileSync(created.marker, '');
     return created;
   }
 
@@ -92,7 +92,7 @@ export class NetworkDirectory {
     const found = readdirSync(directory).map((name) => new NetworkDirectory(join(directory, name)));
     for (const each of found)
       if (existsSync(each.file)) removeAbandoned(each.path);
-      else if (existsSync(each.mark)) each.remove();
+      else if (existsSync(each.marker)) each.remove();
     return found.filter(({ file }) => existsSync(file));
   }
 
@@ -102,29 +102,29 @@ export class NetworkDirectory {
   }
 
   /** Replaces the snapshot atomically. Throws DISK_FAILED. */
-  write(saved: SavedNetwork): void {
+  write(saved: NetworkSnapshot): void {
     try {
       replaceFile(this.file, JSON.stringify(saved));
-      rmSync(this.mark, { force: true });
+      rmSync(this.marker, { force: true });
     } catch (error) {
       throw new PeersterError('DISK_FAILED', `cannot save the network in ${this.path}: ${(error as Error).message}`);
     }
   }
 
   /** Reads the snapshot. Throws INVALID_REQUEST if the file is unreadable or malformed. */
-  read(): SavedNetwork {
+  read(): NetworkSnapshot {
     try {
-      const saved = JSON.parse(readFileSync(this.file, 'utf8')) as Partial<SavedNetwork> | null;
+      const saved = JSON.parse(readFileSync(this.file, 'utf8')) as Partial<NetworkSnapshot> | null;
       if (saved?.request === undefined || saved.nodes === undefined)
         throw new Error('the file was not saved by a Peerster network server');
-      return saved as SavedNetwork;
+      return saved as NetworkSnapshot;
     } catch (error) {
       throw invalidRequest(`cannot read ${this.file}: ${(error as Error).message}`);
     }
   }
 
   remove(): void {
-    if (existsSync(this.file)) renameSync(this.file, this.mark);
+    if (existsSync(this.file)) renameSync(this.file, this.marker);
     // Delete the node data before the marker, so that an interrupted removal is finished at the next start.
     rmSync(this.nodes, { recursive: true, force: true });
     rmSync(this.path, { recursive: true, force: true });

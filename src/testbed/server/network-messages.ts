@@ -4,7 +4,7 @@
 import { toDuration, toTimestamp } from '../../../clients/typescript/src/durations.js';
 import { apiError } from '../../api/api-error.js';
 import { toMilliseconds } from '../../api/messages/durations.js';
-import { toEnum } from '../../api/messages/enums.js';
+import { stringToEnum } from '../../api/messages/enums.js';
 import { checkStrategyName, isStrategyName } from '../../core/dissemination/built-in-strategies.js';
 import { invalidRequest, PeersterError } from '../../core/protocol/errors.js';
 import type { Random } from '../../core/protocol/random.js';
@@ -25,16 +25,16 @@ import { durationProblem, type LinkFault } from '../scenario/faults/fault.js';
 import type { KindDefinition, KindField } from '../scenario/kinds.js';
 import { hasPercentages, type NodePatterns } from '../scenario/node-patterns.js';
 import { ACTION_KINDS, type TimelineAction, type TimelineEntry } from '../scenario/timeline/timeline-entry.js';
-import { NO_PROGRAMS, type ProgramPolicy } from './program-messages.js';
+import { DEFAULT_PROGRAM_POLICY, type ProgramPolicy } from './program-messages.js';
 import { readNodePatterns } from './select-nodes.js';
-import type { ServedNetwork, TimedFault, TimelineCommand } from './served-network.js';
+import type { HostedNetwork, TimedFault, TimelineCommand } from './served-network.js';
 
-export function toNetworkMessage(served: ServedNetwork): api.Network {
-  const { name, engine, network, createdAt, faults } = served;
+export function toNetworkMessage(hosted: HostedNetwork): api.Network {
+  const { name, engine, network, createdAt, faults } = hosted;
   const census = countNetwork(engine);
   return {
     name,
-    engine: toEnum(api.NetworkEngine, engine.kind),
+    engine: stringToEnum(api.NetworkEngine, engine.kind),
     seed: BigInt(engine.seed),
     time: toDuration(engine.time.now),
     createTime: toTimestamp(createdAt),
@@ -45,14 +45,14 @@ export function toNetworkMessage(served: ServedNetwork): api.Network {
     scheduledActionCount: network.timeline.pending,
     speed: engine.time.speed,
     failure: network.failure?.message ?? '',
-    strategy: served.strategy,
+    strategy: hosted.strategy,
   };
 }
 
-export function toNodeMessage(engine: Engine, node: number): api.NetworkNode {
+export function toNetworkNodeMessage(engine: Engine, node: number): api.NetworkNode {
   return {
     name: engine.names[node] as string,
-    state: toEnum(api.NodeState, engine.state(node)),
+    state: stringToEnum(api.NodeState, engine.state(node)),
     gossipAddress: engine.gossipAddress(node) ?? '',
     uiAddress: engine.uiAddress(node) ?? '',
     linkCount: engine.state(node) === 'removed' ? 0 : engine.neighbors(node).size,
@@ -90,7 +90,7 @@ export function readFault(
   const on = readLinkSelection(message.selection, (selection) => readNames(engine, selection, random));
   return {
     fault: message.id === '' ? { on, fault } : { id: message.id, on, fault },
-    duration: message.duration && readLastingMs(message.duration),
+    duration: message.duration && readFaultDuration(message.duration),
   };
 }
 
@@ -102,7 +102,7 @@ export function readLinkSettings({ delay, loss = 0 }: Partial<api.LinkSettings> 
   return kinds.map((kind) => ({ on: { links: 'all' }, fault: readFaultKind(kind) }));
 }
 
-function readLastingMs(duration: Duration): number {
+function readFaultDuration(duration: Duration): number {
   const ms = readWholeMs(duration, 'duration');
   const problem = durationProblem(ms);
   if (problem !== undefined) throw invalidRequest(problem);
@@ -147,7 +147,7 @@ function readAction(engine: Engine, command: api.TimelineEntry['action'], random
   if (command.$case === 'settle')
     throw invalidRequest('the settle action is allowed only in a replay; set defer_validation to run a replay');
   if (command.$case === 'fault') {
-    const { fault, duration } = readFault(engine, command.value, random, readLaterPatterns);
+    const { fault, duration } = readFault(engine, command.value, random, readDeferredPatterns);
     return duration === undefined ? { do: 'fault', fault } : { do: 'fault', fault, duration };
   }
   if (command.$case === 'add') checkNewNode(command.value);
@@ -161,7 +161,7 @@ function readAction(engine: Engine, command: api.TimelineEntry['action'], random
 }
 
 /** Converts a timeline action to its API form. This is the inverse of `readAction`. */
-export function toCommand(action: TimelineAction): TimelineCommand {
+export function toTimelineCommand(action: TimelineAction): TimelineCommand {
   const select = (names: NodePatterns): api.NodeSelection => ({ names: [...names], all: false, count: 0 });
   switch (action.do) {
     case 'fault':
@@ -173,7 +173,7 @@ export function toCommand(action: TimelineAction): TimelineCommand {
     case 'restart':
       return {
         $case: 'restart',
-        value: { nodes: select(action.nodes), memory: toEnum(api.NodeMemory, action.memory) },
+        value: { nodes: select(action.nodes), memory: stringToEnum(api.NodeMemory, action.memory) },
       };
     case 'link':
     case 'unlink':
@@ -192,7 +192,7 @@ export function toCommand(action: TimelineAction): TimelineCommand {
  * Reads a node selection but leaves unknown names unresolved, because a timeline may add those nodes before the fault
  * starts.
  */
-function readLaterPatterns(engine: Engine, selection: api.NodeSelection | undefined, random: Random): NodePatterns {
+function readDeferredPatterns(engine: Engine, selection: api.NodeSelection | undefined, random: Random): NodePatterns {
   try {
     return readNodePatterns(engine, selection, random);
   } catch (error) {
@@ -201,7 +201,7 @@ function readLaterPatterns(engine: Engine, selection: api.NodeSelection | undefi
     const { names } = selection;
     return names.length === 1
       ? names
-      : names.flatMap((name) => readLaterPatterns(engine, { ...selection, names: [name] }, random));
+      : names.flatMap((name) => readDeferredPatterns(engine, { ...selection, names: [name] }, random));
   }
 }
 
@@ -210,7 +210,7 @@ function checkNewNode({ name, program }: api.NewNode): void {
   if (program !== undefined)
     throw apiError(
       'UNSUPPORTED',
-      (say) => `a node added by a timeline cannot have its own program; use ${say('AddNodes')} instead`,
+      (term) => `a node added by a timeline cannot have its own program; use ${term('AddNodes')} instead`,
     );
 }
 
@@ -238,15 +238,15 @@ function readUnresolvedPatterns(selection: api.NodeSelection | readonly string[]
  * Returns the dissemination strategy of a request, or undefined if the request does not set one. Throws INVALID_REQUEST
  * for an invalid name, and UNSUPPORTED for a custom strategy that the policy does not allow.
  */
-export function readStrategy(text: string, policy: ProgramPolicy = NO_PROGRAMS): string | undefined {
-  return text === '' ? undefined : checkServedStrategy(checkStrategyName(text), policy);
+export function readStrategy(text: string, policy: ProgramPolicy = DEFAULT_PROGRAM_POLICY): string | undefined {
+  return text === '' ? undefined : checkStrategyAllowed(checkStrategyName(text), policy);
 }
 
 /**
  * Returns `name` if the strategy may run. For a custom strategy, throws UNSUPPORTED if the server does not allow custom
  * strategies, and MISSING_SCOPE if the caller lacks the admin scope.
  */
-export function checkServedStrategy(name: string, { allowsStrategies = false, checkCaller }: ProgramPolicy): string {
+export function checkStrategyAllowed(name: string, { allowsStrategies = false, checkCaller }: ProgramPolicy): string {
   if (isStrategyName(name)) return name;
   if (allowsStrategies) {
     checkCaller?.('running a custom strategy');
@@ -260,7 +260,7 @@ export function checkServedStrategy(name: string, { allowsStrategies = false, ch
 
 export function toResultMessage({ outcome, reasons, violations, checkCounts, machine }: Result): api.RunResult {
   return {
-    outcome: toEnum(api.Outcome, outcome),
+    outcome: stringToEnum(api.Outcome, outcome),
     reasons: [...reasons],
     violations: violations.map(toViolationMessage),
     checkCounts: Object.fromEntries(

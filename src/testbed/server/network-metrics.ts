@@ -7,10 +7,10 @@ import { MetricRegistry, type Sample } from '../../node/metrics/metric-registry.
 import { addProcessMetrics } from '../../node/metrics/node-metrics.js';
 import { countNetwork } from '../engines/engine.js';
 import { ENGINE_KINDS, type EngineKind } from '../scenario/scenario-node.js';
-import type { ServedNetwork } from './served-network.js';
+import type { HostedNetwork } from './served-network.js';
 
 /** Cumulative counters of a network. */
-interface Progress {
+interface NetworkCounters {
   /** Elapsed network time, in seconds. */
   readonly seconds: number;
   readonly datagrams: number;
@@ -18,7 +18,7 @@ interface Progress {
   readonly deliveries: number;
 }
 
-const NOTHING: Progress = { seconds: 0, datagrams: 0, lost: 0, deliveries: 0 };
+const ZERO_COUNTERS: NetworkCounters = { seconds: 0, datagrams: 0, lost: 0, deliveries: 0 };
 
 /** The name, help text and source field of each counter metric. */
 const COUNTERS = [
@@ -42,8 +42,8 @@ const COUNTERS = [
  */
 class NetworkMetrics {
   /** The open networks, with their counter values at the last reading. */
-  private readonly networks = new Map<ServedNetwork, Progress>();
-  private readonly totals = new Map<EngineKind, Progress>(ENGINE_KINDS.map((kind) => [kind, NOTHING]));
+  private readonly networks = new Map<HostedNetwork, NetworkCounters>();
+  private readonly totals = new Map<EngineKind, NetworkCounters>(ENGINE_KINDS.map((kind) => [kind, ZERO_COUNTERS]));
 
   constructor(metrics: MetricRegistry) {
     const describe = (name: string, help: string, ...labelNames: string[]) => ({
@@ -66,19 +66,19 @@ class NetworkMetrics {
     metrics.gauge(describe('network_links', 'Number of links in all networks.'), () =>
       this.sum(({ engine }) => countNetwork(engine).links),
     );
-    for (const [name, help, part] of COUNTERS) metrics.counter(describe(name, help), () => this.count(part));
+    for (const [name, help, field] of COUNTERS) metrics.counter(describe(name, help), () => this.count(field));
   }
 
   /** Includes a new network in the metrics until the network closes. */
-  readonly add = (network: ServedNetwork): void => {
-    this.networks.set(network, NOTHING);
+  readonly add = (network: HostedNetwork): void => {
+    this.networks.set(network, ZERO_COUNTERS);
     network.closing.addEventListener('abort', () => {
       this.read(network);
       this.networks.delete(network);
     });
   };
 
-  private sum(valueOf: (network: ServedNetwork) => number, labels: Sample['labels'] = {}): readonly Sample[] {
+  private sum(valueOf: (network: HostedNetwork) => number, labels: Sample['labels'] = {}): readonly Sample[] {
     const all = [...this.networks.keys()];
     return ENGINE_KINDS.map((kind) => ({
       labels: { engine: kind, ...labels },
@@ -86,17 +86,17 @@ class NetworkMetrics {
     }));
   }
 
-  private count(part: keyof Progress): readonly Sample[] {
+  private count(field: keyof NetworkCounters): readonly Sample[] {
     for (const network of this.networks.keys()) this.read(network);
-    return [...this.totals].map(([engine, progress]) => ({ labels: { engine }, value: progress[part] }));
+    return [...this.totals].map(([engine, progress]) => ({ labels: { engine }, value: progress[field] }));
   }
 
   /** Adds a network's growth since the last reading to the totals. A decrease means that its recorder was reset. */
-  private read(network: ServedNetwork): void {
-    const [before, now] = [this.networks.get(network) ?? NOTHING, progressOf(network)];
-    const total = this.totals.get(network.engine.kind) ?? NOTHING;
-    const grow = (part: keyof Progress): number =>
-      total[part] + now[part] - (now[part] < before[part] ? 0 : before[part]);
+  private read(network: HostedNetwork): void {
+    const [before, now] = [this.networks.get(network) ?? ZERO_COUNTERS, readCounters(network)];
+    const total = this.totals.get(network.engine.kind) ?? ZERO_COUNTERS;
+    const grow = (field: keyof NetworkCounters): number =>
+      total[field] + now[field] - (now[field] < before[field] ? 0 : before[field]);
     this.networks.set(network, now);
     this.totals.set(network.engine.kind, {
       seconds: grow('seconds'),
@@ -107,7 +107,7 @@ class NetworkMetrics {
   }
 }
 
-function progressOf({ engine, network: { recorder } }: ServedNetwork): Progress {
+function readCounters({ engine, network: { recorder } }: HostedNetwork): NetworkCounters {
   const { load, deliveries } = recorder;
   const datagrams = load.traffic().reduce((sum, { packets }) => sum + packets, 0);
   return { seconds: engine.time.now / 1_000, datagrams, lost: load.lost, deliveries };
@@ -117,21 +117,24 @@ function progressOf({ engine, network: { recorder } }: ServedNetwork): Progress 
 export interface NetworkMetricsServer extends MetricsServer {
   readonly calls: CallObserver;
   /** Callback to invoke for each new network. */
-  readonly onNetwork: (network: ServedNetwork) => void;
+  readonly onNetwork: (network: HostedNetwork) => void;
 }
 
 /**
  * Serves the metrics and health probes of a network server, which is ready until `shutdownSignal` is aborted. Throws
  * INVALID_ADDRESS if the port cannot be bound.
  */
-export async function serveNetworkMetrics(address: MetricsAddress, ending: AbortSignal): Promise<NetworkMetricsServer> {
+export async function serveNetworkMetrics(
+  address: MetricsAddress,
+  shutdownSignal: AbortSignal,
+): Promise<NetworkMetricsServer> {
   const metrics = new MetricRegistry();
   const networks = new NetworkMetrics(metrics);
   addProcessMetrics(metrics);
   const calls = new CallMetrics(metrics);
   const server = await serveMetrics(address, metrics, {
     livenessProblem: () => Promise.resolve(undefined), // Responding at all proves that the event loop is running.
-    readinessProblem: () => (ending.aborted ? 'the server is shutting down' : undefined),
+    readinessProblem: () => (shutdownSignal.aborted ? 'the server is shutting down' : undefined),
   });
   return { ...server, calls, onNetwork: networks.add };
 }

@@ -4,12 +4,19 @@
 import { type CallContext, Metadata } from 'nice-grpc-common';
 import { toDuration } from '../../../clients/typescript/src/durations.js';
 import { apiError } from '../../api/api-error.js';
-import { beforeDeadline, decodePercent } from '../../api/call-context.js';
-import { healthService } from '../../api/health-service.js';
-import { pageOf } from '../../api/messages/pages.js';
-import { type AnswerOptions, answered, clientOf, type Handlers, type Method, methodsOf } from '../../api/method.js';
+import { decodePercent, scheduleBeforeDeadline } from '../../api/call-context.js';
+import { createHealthService } from '../../api/health-service.js';
+import { paginate } from '../../api/messages/pages.js';
+import {
+  bindService,
+  createServiceClient,
+  type InstrumentationOptions,
+  instrumentMethod,
+  type RpcMethod,
+  type ServiceHandlers,
+} from '../../api/method.js';
 import { describeSettings } from '../../api/methods/describe-node.js';
-import { LocalNodeRoute, NODE_METADATA, type NodeRoute, routedMethods } from '../../api/node-route.js';
+import { createRoutedMethods, LocalNodeRoute, NODE_METADATA_KEY, type NodeRoute } from '../../api/node-route.js';
 import { invalidRequest } from '../../core/protocol/errors.js';
 import { HealthDefinition } from '../../gen/grpc/health/v1/health.js';
 import { type NodeServiceClient, NodeServiceDefinition, SendMessageRequest } from '../../gen/peerster/v1/node.js';
@@ -20,9 +27,9 @@ import type { ActiveFault } from '../scenario/faults/active-faults.js';
 import { notesOf } from '../scenario/strategy.js';
 import type { TimelineAction } from '../scenario/timeline/timeline-entry.js';
 import { checkAllNodesMethod } from './all-nodes.js';
-import { saveChange } from './kept-networks.js';
-import { addLinks, addNodes, commandNodes, removeLinks, restartNodes } from './methods/commands.js';
-import { notesOnOpening, openOrCreate } from './methods/create-network.js';
+import { saveAfterCommand } from './kept-networks.js';
+import { addLinks, addNodes, applyNodeCommand, removeLinks, restartNodes } from './methods/commands.js';
+import { describeCreationWarnings, openOrCreateNetwork } from './methods/create-network.js';
 import {
   getReplay,
   getReport,
@@ -33,39 +40,39 @@ import {
   listRumors,
 } from './methods/queries.js';
 import { advance, awaitConverged, explainMissing, runUntil } from './methods/run-until.js';
-import { readFault, readReplay, readTimeline, toCommand, toNetworkMessage } from './network-messages.js';
-import type { Networks } from './networks.js';
-import { policyFor } from './program-messages.js';
-import { describeNames, nodeNumber } from './select-nodes.js';
-import type { NetworkMethod, ServedNetwork } from './served-network.js';
+import { readFault, readReplay, readTimeline, toNetworkMessage, toTimelineCommand } from './network-messages.js';
+import type { NetworkRegistry } from './networks.js';
+import { policyForCall } from './program-messages.js';
+import { describeAvailableNodes, resolveNodeIndex } from './select-nodes.js';
+import type { HostedNetwork, NetworkHandler } from './served-network.js';
 import { watchNetwork } from './watch-network.js';
 
 /** Creates the NetworkService handlers. */
-export function networkService(networks: Networks): Methods {
+export function createNetworkService(networks: NetworkRegistry): Methods {
   const find: FindNetwork = ({ network }) => networks.find(network);
   return { ...commandMethods(networks, find), ...queryMethods(networks, find) };
 }
 
-type FindNetwork = (request: { readonly network: string }) => ServedNetwork;
-type Methods = Handlers<typeof NetworkServiceDefinition>;
+type FindNetwork = (request: { readonly network: string }) => HostedNetwork;
+type Methods = ServiceHandlers<typeof NetworkServiceDefinition>;
 
-function commandMethods(networks: Networks, find: FindNetwork) {
+function commandMethods(networks: NetworkRegistry, find: FindNetwork) {
   /** Runs a command, and saves a persistent network before responding. */
   const change = async <T>(
     request: { readonly network: string },
-    act: (served: ServedNetwork) => T | Promise<T>,
+    command: (hosted: HostedNetwork) => T | Promise<T>,
   ): Promise<T> => {
-    const served = find(request);
-    const response = await act(served);
-    saveChange(served);
+    const hosted = find(request);
+    const response = await command(hosted);
+    saveAfterCommand(hosted);
     return response;
   };
   return {
     createNetwork: async (request, call) => {
-      const { served, existed } = await openOrCreate(networks, request, call);
+      const { hosted, existed } = await openOrCreateNetwork(networks, request, call);
       return {
-        network: toNetworkMessage(served),
-        notes: [...notesOf(served.network.scenario), ...notesOnOpening(request, served, existed)],
+        network: toNetworkMessage(hosted),
+        notes: [...notesOf(hosted.network.scenario), ...describeCreationWarnings(request, hosted, existed)],
         existed,
       };
     },
@@ -74,17 +81,17 @@ function commandMethods(networks: Networks, find: FindNetwork) {
       return {};
     },
     addNodes: (request, call) =>
-      change(request, (served) => addNodes(served, request.nodes, policyFor(call, served.programs))),
-    removeNodes: (request) => change(request, (served) => commandNodes(served, 'remove', request.nodes)),
-    crashNodes: (request) => change(request, (served) => commandNodes(served, 'crash', request.nodes)),
-    restartNodes: (request) => change(request, (served) => restartNodes(served, request.nodes, request.memory)),
-    pauseNodes: (request) => change(request, (served) => commandNodes(served, 'pause', request.nodes)),
-    resumeNodes: (request) => change(request, (served) => commandNodes(served, 'resume', request.nodes)),
-    addLinks: (request) => change(request, (served) => addLinks(served, request.links)),
-    removeLinks: (request) => change(request, (served) => removeLinks(served, request.links)),
-    addFaults: (request, call) => change(request, (served) => addFaults(served, request, call)),
-    healFaults: (request, call) => change(request, (served) => healFaults(served, request, call)),
-    runTimeline: (request, call) => change(request, (served) => runTimeline(served, request, call)),
+      change(request, (hosted) => addNodes(hosted, request.nodes, policyForCall(call, hosted.programs))),
+    removeNodes: (request) => change(request, (hosted) => applyNodeCommand(hosted, 'remove', request.nodes)),
+    crashNodes: (request) => change(request, (hosted) => applyNodeCommand(hosted, 'crash', request.nodes)),
+    restartNodes: (request) => change(request, (hosted) => restartNodes(hosted, request.nodes, request.memory)),
+    pauseNodes: (request) => change(request, (hosted) => applyNodeCommand(hosted, 'pause', request.nodes)),
+    resumeNodes: (request) => change(request, (hosted) => applyNodeCommand(hosted, 'resume', request.nodes)),
+    addLinks: (request) => change(request, (hosted) => addLinks(hosted, request.links)),
+    removeLinks: (request) => change(request, (hosted) => removeLinks(hosted, request.links)),
+    addFaults: (request, call) => change(request, (hosted) => addFaults(hosted, request, call)),
+    healFaults: (request, call) => change(request, (hosted) => healFaults(hosted, request, call)),
+    runTimeline: (request, call) => change(request, (hosted) => runTimeline(hosted, request, call)),
     advance: (request, call) => advance(find(request), request, call),
     runUntil: (request, call) => runUntil(find(request), request, call),
     setSpeed: (request) => {
@@ -95,11 +102,11 @@ function commandMethods(networks: Networks, find: FindNetwork) {
   } satisfies Partial<Methods>;
 }
 
-function queryMethods(networks: Networks, find: FindNetwork) {
+function queryMethods(networks: NetworkRegistry, find: FindNetwork) {
   return {
     listNetworks: (request) => {
       const found = request.network === '' ? networks.listed : [networks.find(request.network)];
-      const { page, nextPageToken } = pageOf(found, request, 'networks');
+      const { page, nextPageToken } = paginate(found, request, 'networks');
       return { networks: page.map(toNetworkMessage), nextPageToken };
     },
     getNetwork: (request, call) => getNetwork(find(request), request, call),
@@ -119,17 +126,17 @@ function queryMethods(networks: Networks, find: FindNetwork) {
 /** Maximum numbers of nodes and links in a GetNetwork response. ListNodes and ListLinks return the complete lists. */
 const MAX_LISTED = { nodes: 1_000, links: 10_000 };
 
-const getNetwork: NetworkMethod<'getNetwork'> = (served) => {
+const getNetwork: NetworkHandler<'getNetwork'> = (hosted) => {
   return {
-    network: toNetworkMessage(served),
-    faults: served.faults.list().map((fault) => describeFault(served, fault)),
-    nodes: listNodes(served, { pageSize: MAX_LISTED.nodes, pageToken: '' }).nodes,
-    links: listLinks(served, { pageSize: MAX_LISTED.links, pageToken: '' }).links,
-    settings: describeSettings(served.settings),
+    network: toNetworkMessage(hosted),
+    faults: hosted.faults.list().map((fault) => describeFault(hosted, fault)),
+    nodes: listNodes(hosted, { pageSize: MAX_LISTED.nodes, pageToken: '' }).nodes,
+    links: listLinks(hosted, { pageSize: MAX_LISTED.links, pageToken: '' }).links,
+    settings: describeSettings(hosted.settings),
   };
 };
 
-const addFaults: NetworkMethod<'addFaults'> = async ({ engine, random, faults, commands }, request) => {
+const addFaults: NetworkHandler<'addFaults'> = async ({ engine, random, faults, commands }, request) => {
   const added = request.faults.map((fault) => readFault(engine, fault, random));
   for (const { fault } of added) engine.checkFault?.(fault);
   const ids = faults.add(added);
@@ -139,29 +146,29 @@ const addFaults: NetworkMethod<'addFaults'> = async ({ engine, random, faults, c
   return { ids };
 };
 
-const healFaults: NetworkMethod<'healFaults'> = async ({ engine, faults, commands }, { ids }) => {
+const healFaults: NetworkHandler<'healFaults'> = async ({ engine, faults, commands }, { ids }) => {
   const healed = faults.heal(ids);
   if (healed.length > 0) commands.add({ $case: 'heal', value: { ids: healed } });
   await engine.waitForFaults?.();
   return { ids: healed };
 };
 
-const listFaults: NetworkMethod<'listFaults'> = (served, request) => {
-  const { page, nextPageToken } = pageOf(served.faults.list(), request, `faults of ${served.name}`);
-  return { faults: page.map((fault) => describeFault(served, fault)), nextPageToken };
+const listFaults: NetworkHandler<'listFaults'> = (hosted, request) => {
+  const { page, nextPageToken } = paginate(hosted.faults.list(), request, `faults of ${hosted.name}`);
+  return { faults: page.map((fault) => describeFault(hosted, fault)), nextPageToken };
 };
 
-function describeFault({ faults }: ServedNetwork, fault: ActiveFault): Fault {
+function describeFault({ faults }: HostedNetwork, fault: ActiveFault): Fault {
   return toFaultMessage(fault.id, fault, faults.remainingMs(fault.id));
 }
 
-const runTimeline: NetworkMethod<'runTimeline'> = (served, { entries, deferValidation }) => {
+const runTimeline: NetworkHandler<'runTimeline'> = (hosted, { entries, deferValidation }) => {
   // A replay may be empty, but a timeline may not.
   if (entries.length === 0 && !deferValidation) throw invalidRequest('the timeline has no entries');
   const end = deferValidation
-    ? playCommands(served, readReplay(served.engine, entries, served.random))
-    : playChecked(served, entries);
-  for (const { action } of entries) if (action?.$case === 'add') served.added.set(action.value.name, action.value);
+    ? scheduleCommands(hosted, readReplay(hosted.engine, entries, hosted.random))
+    : scheduleValidated(hosted, entries);
+  for (const { action } of entries) if (action?.$case === 'add') hosted.added.set(action.value.name, action.value);
   return { endTime: toDuration(end) };
 };
 
@@ -169,12 +176,12 @@ const runTimeline: NetworkMethod<'runTimeline'> = (served, { entries, deferValid
  * Validates and schedules a timeline. In virtual time, the steps are scheduled exactly as in a replay, so that the run
  * and its replay cannot diverge.
  */
-function playChecked(served: ServedNetwork, entries: readonly TimelineEntry[]): number {
-  const { engine, random, network } = served;
+function scheduleValidated(hosted: HostedNetwork, entries: readonly TimelineEntry[]): number {
+  const { engine, random, network } = hosted;
   const timeline = readTimeline(engine, entries, random);
   if (!engine.time.isVirtual) return network.timeline.scheduleTimeline(timeline);
   const planned = network.timeline.plan(timeline);
-  playCommands(served, planned.flatMap(asInReplay));
+  scheduleCommands(hosted, planned.flatMap(toReplaySteps));
   return engine.time.now + (planned.at(-1)?.at ?? 0);
 }
 
@@ -183,21 +190,21 @@ function playChecked(served: ServedNetwork, entries: readonly TimelineEntry[]): 
  * its random sequence, which a replay cannot express. A heal without IDs is dropped, because in a replay it would heal
  * all faults.
  */
-function asInReplay({ at, action }: TimedCommand & { action: TimelineAction }): readonly TimedCommand[] {
+function toReplaySteps({ at, action }: TimedCommand & { action: TimelineAction }): readonly TimedCommand[] {
   if (action.do !== 'fault') return action.do === 'heal' && action.ids.length === 0 ? [] : [{ at, action }];
   const { sequence: _, ...fault } = action.fault;
   return [{ at, action: { do: 'fault', fault } }];
 }
 
-function playCommands({ network, commands }: ServedNetwork, steps: readonly TimedCommand[]): number {
-  return network.timeline.scheduleCommands(steps, (action) => commands.add(toCommand(action)));
+function scheduleCommands({ network, commands }: HostedNetwork, steps: readonly TimedCommand[]): number {
+  return network.timeline.scheduleCommands(steps, (action) => commands.add(toTimelineCommand(action)));
 }
 
 /** Names of the services that a network server provides. */
-export const SERVICES = [NetworkServiceDefinition.fullName, NodeServiceDefinition.fullName];
+export const NETWORK_SERVER_SERVICES = [NetworkServiceDefinition.fullName, NodeServiceDefinition.fullName];
 
 /** Metadata key that names the network of a call. It is optional if the server has only one network. */
-const NETWORK_METADATA = 'peerster-network';
+const NETWORK_METADATA_KEY = 'peerster-network';
 /** The node name that addresses all nodes of a network. */
 const ALL_NODES = '*';
 
@@ -205,14 +212,16 @@ const ALL_NODES = '*';
  * Creates the methods of a network server: NetworkService, plus NodeService and the health service of every node. A
  * health call that names no node refers to the server, which reports SERVING until `shutdownSignal` is aborted.
  */
-export function apiOf(networks: Networks, ending: AbortSignal): Method[] {
-  const server = new LocalNodeRoute(ending, () => methodsOf(HealthDefinition, healthService(SERVICES, ending)));
-  const nodeMethods = routedMethods((path, call) =>
-    isAboutServer(path, call) ? server : findRoute(networks, path, call),
+export function createNetworkApi(networks: NetworkRegistry, shutdownSignal: AbortSignal): RpcMethod[] {
+  const server = new LocalNodeRoute(shutdownSignal, () =>
+    bindService(HealthDefinition, createHealthService(NETWORK_SERVER_SERVICES, shutdownSignal)),
+  );
+  const nodeMethods = createRoutedMethods((path, call) =>
+    isServerHealthCall(path, call) ? server : findRoute(networks, path, call),
   );
   return [
-    ...methodsOf(NetworkServiceDefinition, networkService(networks)),
-    ...nodeMethods.map((method) => (method.path === SEND_MESSAGE ? withRoute(method, networks) : method)),
+    ...bindService(NetworkServiceDefinition, createNetworkService(networks)),
+    ...nodeMethods.map((method) => (method.path === SEND_MESSAGE ? withRouteDiscovery(method, networks) : method)),
   ];
 }
 
@@ -222,7 +231,7 @@ const SEND_MESSAGE = `/${NodeServiceDefinition.fullName}/${NodeServiceDefinition
  * Wraps SendMessage to discover routes. If the sender of a private message has no rumor from the destination yet, the
  * destination is asked to announce a route. The call waits for the route until shortly before its deadline.
  */
-function withRoute(method: Method, networks: Networks): Method {
+function withRouteDiscovery(method: RpcMethod, networks: NetworkRegistry): RpcMethod {
   return {
     ...method,
     async *call(requests, context) {
@@ -244,21 +253,21 @@ function destinationOf(request: Uint8Array): string {
 }
 
 /** Maximum time to wait for a route, in milliseconds of network time. */
-const PATIENCE = 60_000;
+const ROUTE_TIMEOUT_MS = 60_000;
 
-async function awaitRoute({ served, node }: FoundNode, destination: string, call: CallContext): Promise<void> {
-  const { engine, nodeRoutes } = served;
+async function awaitRoute({ hosted, node }: FoundNode, destination: string, call: CallContext): Promise<void> {
+  const { engine, nodeRoutes } = hosted;
   const to = engine.find(destination);
   if (to === undefined || to === node || engine.state(to) !== 'up' || engine.state(node) !== 'up') return;
   if (engine.nextId(node, destination) > 1) return;
   const deadline = new AbortController();
-  const callOff = beforeDeadline(call, () => deadline.abort());
-  const signal = AbortSignal.any([call.signal, deadline.signal, served.closing]);
+  const cancelTimer = scheduleBeforeDeadline(call, () => deadline.abort());
+  const signal = AbortSignal.any([call.signal, deadline.signal, hosted.closing]);
   // Use separate headers and trailers, so that these internal calls do not affect the client's response.
-  const own = { ...call, signal, header: Metadata(), trailer: Metadata() };
+  const internalCall = { ...call, signal, header: Metadata(), trailer: Metadata() };
   const clientAt = (at: number): NodeServiceClient =>
-    clientOf(NodeServiceDefinition, (path, requests) =>
-      nodeRoutes.to(at).call(path, requests, own),
+    createServiceClient(NodeServiceDefinition, (path, requests) =>
+      nodeRoutes.to(at).call(path, requests, internalCall),
     ) as NodeServiceClient;
   try {
     const { versionVector } = await clientAt(node).getVersionVector({});
@@ -267,59 +276,65 @@ async function awaitRoute({ served, node }: FoundNode, destination: string, call
     await clientAt(to).announceRoute({});
     await clientAt(node).awaitRumors({
       versionVector: [{ origin: destination, lastId: 1 }],
-      timeout: toDuration(PATIENCE),
+      timeout: toDuration(ROUTE_TIMEOUT_MS),
     });
   } catch {
     // Route discovery failed or timed out. SendMessage then reports the missing route.
   } finally {
-    callOff();
+    cancelTimer();
   }
 }
 
 /** Creates the network server's methods for in-process callers, keyed by path. */
-export function localApiOf(networks: Networks, options: AnswerOptions = {}): ReadonlyMap<string, Method> {
+export function createInProcessApi(
+  networks: NetworkRegistry,
+  options: InstrumentationOptions = {},
+): ReadonlyMap<string, RpcMethod> {
   return new Map(
-    apiOf(networks, new AbortController().signal).map((method) => [method.path, answered(method, options)]),
+    createNetworkApi(networks, new AbortController().signal).map((method) => [
+      method.path,
+      instrumentMethod(method, options),
+    ]),
   );
 }
 
-function isAboutServer(path: string, { metadata }: CallContext): boolean {
-  return path.startsWith(`/${HealthDefinition.fullName}/`) && !metadata.has(NODE_METADATA);
+function isServerHealthCall(path: string, { metadata }: CallContext): boolean {
+  return path.startsWith(`/${HealthDefinition.fullName}/`) && !metadata.has(NODE_METADATA_KEY);
 }
 
 /** Returns the route for a call. Throws the errors of `findNode`, and CLOSED if the node is unavailable. */
-function findRoute(networks: Networks, path: string, call: CallContext): NodeRoute {
+function findRoute(networks: NetworkRegistry, path: string, call: CallContext): NodeRoute {
   if (isForAllNodes(call)) {
     checkAllNodesMethod(path);
     return findNetwork(networks, call).allNodes;
   }
-  const { served, node } = findNode(networks, call);
-  return served.nodeRoutes.to(node);
+  const { hosted, node } = findNode(networks, call);
+  return hosted.nodeRoutes.to(node);
 }
 
 function isForAllNodes({ metadata }: CallContext): boolean {
-  return decodePercent(metadata.get(NODE_METADATA) ?? '') === ALL_NODES;
+  return decodePercent(metadata.get(NODE_METADATA_KEY) ?? '') === ALL_NODES;
 }
 
 interface FoundNode {
-  readonly served: ServedNetwork;
+  readonly hosted: HostedNetwork;
   readonly node: number;
 }
 
-function findNetwork(networks: Networks, { metadata }: CallContext): ServedNetwork {
-  return networks.find(decodePercent(metadata.get(NETWORK_METADATA) ?? ''));
+function findNetwork(networks: NetworkRegistry, { metadata }: CallContext): HostedNetwork {
+  return networks.find(decodePercent(metadata.get(NETWORK_METADATA_KEY) ?? ''));
 }
 
 /** Returns the node that a call names. Throws UNKNOWN_NETWORK, UNKNOWN_NODE, or INVALID_REQUEST if it names none. */
-function findNode(networks: Networks, call: CallContext): FoundNode {
-  const served = findNetwork(networks, call);
-  const { engine } = served;
-  const name = call.metadata.get(NODE_METADATA);
+function findNode(networks: NetworkRegistry, call: CallContext): FoundNode {
+  const hosted = findNetwork(networks, call);
+  const { engine } = hosted;
+  const name = call.metadata.get(NODE_METADATA_KEY);
   if (name !== undefined)
-    return { served, node: nodeNumber(engine, engine.find(name) === undefined ? decodePercent(name) : name) };
+    return { hosted, node: resolveNodeIndex(engine, engine.find(name) === undefined ? decodePercent(name) : name) };
   throw apiError(
     'INVALID_REQUEST',
-    (say) =>
-      `no node specified; ${say('add the metadata "peerster-node: NAME" to the call')} (${describeNames(engine)})`,
+    (term) =>
+      `no node specified; ${term('add the metadata "peerster-node: NAME" to the call')} (${describeAvailableNodes(engine)})`,
   );
 }

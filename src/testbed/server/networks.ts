@@ -8,11 +8,11 @@ import { suggestSpelling } from '../../core/protocol/spelling.js';
 import { formatNames } from '../scenario/node-patterns.js';
 import type { EngineKind } from '../scenario/scenario-node.js';
 import { NetworkDirectory } from './network-directory.js';
-import { NO_PROGRAMS, type ProgramPolicy } from './program-messages.js';
-import type { ServedNetwork } from './served-network.js';
+import { DEFAULT_PROGRAM_POLICY, type ProgramPolicy } from './program-messages.js';
+import type { HostedNetwork } from './served-network.js';
 
 /** Time without a call after which a temporary network is deleted, in milliseconds. */
-const ABSENCE = 120_000;
+const TEMPORARY_IDLE_TIMEOUT_MS = 120_000;
 
 /** A network that is being created. */
 interface PendingNetwork {
@@ -22,14 +22,14 @@ interface PendingNetwork {
 }
 
 /** The networks of one server, by name. */
-export class Networks {
-  private readonly byName = new Map<string, ServedNetwork>();
+export class NetworkRegistry {
+  private readonly byName = new Map<string, HostedNetwork>();
   /** Networks that are being created, by name. */
   private readonly pending = new Map<string, PendingNetwork>();
   /** Networks that are being deleted. Their names become available when the deletion completes. */
-  private readonly ending = new Map<string, Promise<void>>();
+  private readonly deleting = new Map<string, Promise<void>>();
   /** Error messages of saved networks that could not be restored, by directory path. */
-  readonly lost = new Map<string, string>();
+  readonly restoreErrors = new Map<string, string>();
   private isClosed = false;
 
   /**
@@ -39,14 +39,14 @@ export class Networks {
    * @param dataDirectory Directory in which networks on the `local` and `processes` engines are persisted.
    */
   constructor(
-    readonly programs: ProgramPolicy = NO_PROGRAMS,
+    readonly programs: ProgramPolicy = DEFAULT_PROGRAM_POLICY,
     private readonly engines: readonly EngineKind[] = ['emulated'],
-    private readonly onAdded: (network: ServedNetwork) => void = () => {},
+    private readonly onAdded: (network: HostedNetwork) => void = () => {},
     readonly dataDirectory?: string | undefined,
   ) {}
 
   /** All networks except temporary ones, which can be found only by name. */
-  get listed(): readonly ServedNetwork[] {
+  get listed(): readonly HostedNetwork[] {
     return [...this.byName.values()].filter(({ request }) => request?.temporary !== true);
   }
 
@@ -54,22 +54,22 @@ export class Networks {
    * Returns the named network. An empty name selects the only listed network. Throws UNKNOWN_NETWORK, INVALID_REQUEST,
    * CLOSED, or INVALID_STATE if the network is still being created.
    */
-  find(name: string): ServedNetwork {
+  find(name: string): HostedNetwork {
     const [first, second] = this.listed;
     if (name === '' && first !== undefined && second === undefined) return first;
     if (name === '' && first !== undefined)
       throw apiError(
         'INVALID_REQUEST',
-        (say) => `the server has several networks (${this.formatNames()}); ${say('specify one in the request')}`,
+        (term) => `the server has several networks (${this.formatNames()}); ${term('specify one in the request')}`,
       );
     const found = this.byName.get(name);
     if (found === undefined) throw this.unknownNetwork(name);
-    found.calledAt = performance.now();
+    found.lastCallAt = performance.now();
     return found;
   }
 
   /** Returns the named network after any pending creation has finished, or undefined if there is no such network. */
-  async findLater(name: string): Promise<ServedNetwork | undefined> {
+  async findWhenReady(name: string): Promise<HostedNetwork | undefined> {
     await this.pending.get(name)?.settled;
     return this.byName.get(name);
   }
@@ -80,22 +80,22 @@ export class Networks {
    */
   async add(
     requestedName: string,
-    create: (name: string, signal: AbortSignal) => Promise<ServedNetwork>,
-  ): Promise<ServedNetwork> {
-    const ending = this.ending.get(requestedName);
+    create: (name: string, signal: AbortSignal) => Promise<HostedNetwork>,
+  ): Promise<HostedNetwork> {
+    const deletion = this.deleting.get(requestedName);
     // Errors of the deletion are reported to the caller that requested it.
-    if (ending !== undefined) await ending.catch(() => {});
+    if (deletion !== undefined) await deletion.catch(() => {});
     if (this.isClosed) throw this.unknownNetwork(requestedName);
     const name = requestedName === '' ? this.freeName() : this.checkNew(requestedName);
     const abortController = new AbortController();
     const creation = create(name, abortController.signal);
     this.pending.set(name, { abortController, settled: Promise.allSettled([creation]) });
     try {
-      const served = await creation;
-      this.byName.set(name, served);
-      if (served.request?.temporary === true) this.endWhenLeft(served);
-      this.onAdded(served);
-      return served;
+      const hosted = await creation;
+      this.byName.set(name, hosted);
+      if (hosted.request?.temporary === true) this.deleteWhenIdle(hosted);
+      this.onAdded(hosted);
+      return hosted;
     } finally {
       this.pending.delete(name);
     }
@@ -114,10 +114,10 @@ export class Networks {
   async remove(name: string): Promise<void> {
     const pendingNetwork = this.pending.get(name);
     if (pendingNetwork === undefined) {
-      const served = this.find(name);
-      const ended = this.end(served).then(() => served.directory?.remove());
-      this.ending.set(served.name, ended);
-      return ended.finally(() => this.ending.delete(served.name));
+      const hosted = this.find(name);
+      const ended = this.end(hosted).then(() => hosted.directory?.remove());
+      this.deleting.set(hosted.name, ended);
+      return ended.finally(() => this.deleting.delete(hosted.name));
     }
     pendingNetwork.abortController.abort(
       new PeersterError('CLOSED', `network "${name}" was deleted while it was being created`),
@@ -130,19 +130,20 @@ export class Networks {
     this.isClosed = true;
     await Promise.all([
       ...[...this.pending.keys()].map((name) => this.remove(name)),
-      ...[...this.byName.values()].map((served) => this.end(served)),
+      ...[...this.byName.values()].map((hosted) => this.end(hosted)),
     ]);
   }
 
-  private endWhenLeft(served: ServedNetwork): void {
-    const look = (): void => void (performance.now() - served.calledAt >= ABSENCE && this.remove(served.name));
-    const timer = setInterval(look, ABSENCE / 10);
-    served.closing.addEventListener('abort', () => clearInterval(timer), { once: true });
+  private deleteWhenIdle(hosted: HostedNetwork): void {
+    const checkIdle = (): void =>
+      void (performance.now() - hosted.lastCallAt >= TEMPORARY_IDLE_TIMEOUT_MS && this.remove(hosted.name));
+    const timer = setInterval(checkIdle, TEMPORARY_IDLE_TIMEOUT_MS / 10);
+    hosted.closing.addEventListener('abort', () => clearInterval(timer), { once: true });
   }
 
-  private async end(served: ServedNetwork): Promise<void> {
-    this.byName.delete(served.name);
-    await served.close();
+  private async end(hosted: HostedNetwork): Promise<void> {
+    this.byName.delete(hosted.name);
+    await hosted.close();
   }
 
   private checkNew(name: string): string {
@@ -152,9 +153,9 @@ export class Networks {
         'NAME_IN_USE',
         `network "${name}" already exists; choose another name or delete the network first`,
       );
-    const lost = this.describeLost(name);
+    const restoreError = this.describeRestoreError(name);
     // A new network with this name would hide the one that could not be restored.
-    if (lost !== undefined) throw new PeersterError('NAME_IN_USE', `${lost}, or choose another name`);
+    if (restoreError !== undefined) throw new PeersterError('NAME_IN_USE', `${restoreError}, or choose another name`);
     return name;
   }
 
@@ -162,21 +163,21 @@ export class Networks {
     for (let number = 1; ; number++) {
       const name = `net${number}`;
       // Skip the names of saved networks that could not be restored.
-      const isKept = this.dataDirectory !== undefined && NetworkDirectory.find(this.dataDirectory, name) !== undefined;
-      if (!isKept && !this.isTaken(name)) return name;
+      const isSaved = this.dataDirectory !== undefined && NetworkDirectory.find(this.dataDirectory, name) !== undefined;
+      if (!isSaved && !this.isTaken(name)) return name;
     }
   }
 
   /** Returns an error message if a saved network with this name could not be restored, or undefined otherwise. */
-  private describeLost(name: string): string | undefined {
+  private describeRestoreError(name: string): string | undefined {
     const directory = this.dataDirectory === undefined ? undefined : NetworkDirectory.find(this.dataDirectory, name);
-    const reason = directory && this.lost.get(directory.path);
+    const reason = directory && this.restoreErrors.get(directory.path);
     if (reason === undefined) return undefined;
     return `cannot restore network "${name}": ${reason}. Its messages are in ${directory?.path}; fix the problem and restart the server`;
   }
 
   private isTaken(name: string): boolean {
-    return this.byName.has(name) || this.pending.has(name) || this.ending.has(name);
+    return this.byName.has(name) || this.pending.has(name) || this.deleting.has(name);
   }
 
   private unknownNetwork(name: string): PeersterError {
@@ -184,19 +185,19 @@ export class Networks {
     if (this.pending.has(name))
       return apiError(
         'INVALID_STATE',
-        (say) => `network "${name}" is still being created; wait for ${say('CreateNetwork')} to finish`,
+        (term) => `network "${name}" is still being created; wait for ${term('CreateNetwork')} to finish`,
       );
-    const lost = this.describeLost(name);
-    if (lost !== undefined) return new PeersterError('UNKNOWN_NETWORK', lost);
+    const restoreError = this.describeRestoreError(name);
+    if (restoreError !== undefined) return new PeersterError('UNKNOWN_NETWORK', restoreError);
     if (this.listed.length === 0)
-      return apiError('UNKNOWN_NETWORK', (say) => `no network exists yet; create one with ${say('CreateNetwork')}`);
-    const near = suggestSpelling(
+      return apiError('UNKNOWN_NETWORK', (term) => `no network exists yet; create one with ${term('CreateNetwork')}`);
+    const suggestion = suggestSpelling(
       name,
-      this.listed.map((served) => served.name),
+      this.listed.map((hosted) => hosted.name),
     );
     return new PeersterError(
       'UNKNOWN_NETWORK',
-      `unknown network "${name}"; ${near === undefined ? `available networks: ${this.formatNames()}` : `did you mean "${near}"?`}`,
+      `unknown network "${name}"; ${suggestion === undefined ? `available networks: ${this.formatNames()}` : `did you mean "${suggestion}"?`}`,
     );
   }
 

@@ -3,7 +3,7 @@ import { isAbsolute } from 'node:path';
 import type { CallContext } from 'nice-grpc';
 import { requireScope } from '../../api/access/scope.js';
 import { toMilliseconds } from '../../api/messages/durations.js';
-import { toWord } from '../../api/messages/enums.js';
+import { enumToString } from '../../api/messages/enums.js';
 import { invalidRequest, invalidSetting, PeersterError } from '../../core/protocol/errors.js';
 import type { Duration } from '../../gen/google/protobuf/duration.js';
 import * as api from '../../gen/peerster/v1alpha/network.js';
@@ -36,12 +36,12 @@ export interface ProgramPolicy {
   readonly checkCaller?: (action: string) => void;
 }
 
-export const NO_PROGRAMS: ProgramPolicy = { allowsPrograms: false };
+export const DEFAULT_PROGRAM_POLICY: ProgramPolicy = { allowsPrograms: false };
 
 /**
  * Returns the policy for one call. Running code requires the admin scope, because code has full access to the machine.
  */
-export function policyFor(call: CallContext, policy: ProgramPolicy): ProgramPolicy {
+export function policyForCall(call: CallContext, policy: ProgramPolicy): ProgramPolicy {
   return { ...policy, checkCaller: (action) => requireScope(call, 'admin', action) };
 }
 
@@ -92,8 +92,8 @@ export function readProgram(
  * Throws UNSUPPORTED if the server does not allow external programs, and MISSING_SCOPE if the caller may not run them.
  */
 export function checkProgramsAllowed({ allowsPrograms, advice, checkCaller }: ProgramPolicy): void {
-  const toDo = advice ?? 'start it with --allow-programs to let clients run arbitrary commands';
-  if (!allowsPrograms) throw new PeersterError('UNSUPPORTED', `this server does not allow external programs; ${toDo}`);
+  const hint = advice ?? 'start it with --allow-programs to let clients run arbitrary commands';
+  if (!allowsPrograms) throw new PeersterError('UNSUPPORTED', `this server does not allow external programs; ${hint}`);
   checkCaller?.('starting a program');
 }
 
@@ -136,7 +136,7 @@ function checkSandbox(program: ExternalProgram): void {
 }
 
 function readInterface(requested: api.ProgramInterface): ProgramInterface {
-  const found = toWord(api.ProgramInterface, requested);
+  const found = enumToString(api.ProgramInterface, requested);
   if (found === '')
     throw invalidRequest(`invalid interface ${requested}: must be 1 (sockets), 2 (stdio) or 3 (maelstrom)`);
   return found === 'unspecified' ? 'sockets' : (found as ProgramInterface);

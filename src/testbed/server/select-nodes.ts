@@ -13,23 +13,23 @@ import { formatNames, isGlob, matchesGlob, type NodePatterns } from '../scenario
 const MAX_NAMES_COMPARED = 10_000;
 
 /** Maximum number of ranges and patterns in one selection. Each requires a scan of all nodes. */
-const MOST_RANGES = 100;
+const MAX_RANGES = 100;
 
 /**
  * Returns the index of a node, accepting any Unicode normalization form of its name. Throws UNKNOWN_NODE if the node
  * does not exist or has been removed.
  */
-export function nodeNumber(engine: Engine, name: string): number {
+export function resolveNodeIndex(engine: Engine, name: string): number {
   const node = engine.find(name) ?? engine.find(findEquivalentName(name, engine.names) ?? name);
   if (node !== undefined && engine.state(node) !== 'removed') return node;
   if (node !== undefined) throw new PeersterError('UNKNOWN_NODE', `${name} has been removed from the network`);
-  const near = suggestSpelling(name, engine.names.slice(0, MAX_NAMES_COMPARED));
-  const advice = near === undefined ? describeNames(engine) : `did you mean "${near}"?`;
+  const suggestion = suggestSpelling(name, engine.names.slice(0, MAX_NAMES_COMPARED));
+  const advice = suggestion === undefined ? describeAvailableNodes(engine) : `did you mean "${suggestion}"?`;
   throw new PeersterError('UNKNOWN_NODE', `unknown node "${name}"; ${advice}`);
 }
 
 /** Lists the first few node names and the number of remaining nodes, for use in an error message. */
-export function describeNames(engine: Engine): string {
+export function describeAvailableNodes(engine: Engine): string {
   const present = engine.names.filter((_, node) => engine.state(node) !== 'removed');
   return present.length === 0 ? 'this network has no nodes yet' : `available nodes: ${formatNames(present)}`;
 }
@@ -42,14 +42,14 @@ export function selectNodes(engine: Engine, selection: NodeSelection | undefined
   if (selection === undefined || (selection.names.length === 0 && !selection.all))
     throw invalidRequest('no nodes selected; specify node names or select all nodes');
   const ranges = selection.names.filter((name) => isGlob(name) || name.includes('..')).length;
-  if (ranges > MOST_RANGES)
+  if (ranges > MAX_RANGES)
     throw invalidRequest(
-      `too many ranges and patterns: got ${ranges}, but the limit is ${MOST_RANGES}; list the nodes by name or split the request`,
+      `too many ranges and patterns: got ${ranges}, but the limit is ${MAX_RANGES}; list the nodes by name or split the request`,
     );
   const found = selection.all
     ? presentNodes(engine)
     : [...new Set(selection.names.flatMap((name) => resolveName(engine, name)))];
-  return drawNodes(found.sort(byNumber), selection.count, random);
+  return sampleNodes(found.sort(byNumber), selection.count, random);
 }
 
 /**
@@ -71,10 +71,10 @@ function presentNodes(engine: Engine): number[] {
 
 /** Returns the nodes that match a name, a range or a glob pattern. */
 function resolveName(engine: Engine, text: string): number[] {
-  if (engine.find(text) !== undefined) return [nodeNumber(engine, text)];
+  if (engine.find(text) !== undefined) return [resolveNodeIndex(engine, text)];
   const range = /^(.+)\.\.(.+)$/.exec(text);
   if (range !== null) return nodesInRange(engine, range[1] as string, range[2] as string);
-  if (!isGlob(text)) return [nodeNumber(engine, text)];
+  if (!isGlob(text)) return [resolveNodeIndex(engine, text)];
   const found = presentNodes(engine).filter((node) =>
     matchesGlob(text.normalize(), (engine.names[node] as string).normalize()),
   );
@@ -83,7 +83,7 @@ function resolveName(engine: Engine, text: string): number[] {
 }
 
 function nodesInRange(engine: Engine, first: string, last: string): number[] {
-  const [from, to] = [nodeNumber(engine, first), nodeNumber(engine, last)];
+  const [from, to] = [resolveNodeIndex(engine, first), resolveNodeIndex(engine, last)];
   if (from > to)
     throw invalidRequest(`invalid range "${first}..${last}": the nodes are in reverse order; use ${last}..${first}`);
   return presentNodes(engine).filter((node) => node >= from && node <= to);
@@ -93,7 +93,7 @@ function nodesInRange(engine: Engine, first: string, last: string): number[] {
  * Returns a sorted random sample of `count` nodes, or all nodes if `count` is 0. Throws INVALID_REQUEST if there are
  * too few nodes.
  */
-export function drawNodes(from: readonly number[], count: number, random: Random): number[] {
+export function sampleNodes(from: readonly number[], count: number, random: Random): number[] {
   if (count > from.length) throw invalidRequest(`invalid count ${count}: the selection has only ${from.length} nodes`);
   const nodes = [...from];
   if (count === 0) return nodes;

@@ -14,17 +14,17 @@ export interface ScenarioWithFiles {
   readonly remove: () => void;
 }
 
-type SentFiles = Readonly<Record<string, Uint8Array>>;
+type UploadedFiles = Readonly<Record<string, Uint8Array>>;
 
 /**
  * Writes uploaded files to a temporary directory, and points the scenario's strategies at them. An absolute path refers
  * to a module on the server and is left unchanged. Throws INVALID_REQUEST if a module was not uploaded.
  */
-export function writeSentStrategies(scenario: Scenario, files: SentFiles): ScenarioWithFiles {
+export function writeUploadedStrategies(scenario: Scenario, files: UploadedFiles): ScenarioWithFiles {
   const root = makeTemporaryDirectory('sent');
   const remove = (): void => rmSync(root, { recursive: true, force: true });
   try {
-    const directory = join(root, ...new Array<string>(deepestAscent(Object.keys(files))).fill('up'));
+    const directory = join(root, ...new Array<string>(maxParentSegments(Object.keys(files))).fill('up'));
     for (const [name, bytes] of Object.entries(files)) if (!isAbsolute(name)) writeInto(directory, name, bytes);
     return { scenario: mapStrategies(scenario, (reference) => locate(reference, directory, files)), remove };
   } catch (error) {
@@ -38,7 +38,7 @@ function writeInto(directory: string, name: string, bytes: Uint8Array): void {
   writeFileSync(join(directory, name), bytes);
 }
 
-function locate(reference: string, directory: string, files: SentFiles): string {
+function locate(reference: string, directory: string, files: UploadedFiles): string {
   const { path } = parseStrategyReference(reference);
   if (isAbsolute(path)) return reference;
   if (!Object.hasOwn(files, path))
@@ -49,7 +49,7 @@ function locate(reference: string, directory: string, files: SentFiles): string 
 }
 
 /** Returns the highest number of `..` segments in any path. Files are nested this deep so that no path can escape. */
-function deepestAscent(paths: readonly string[]): number {
+function maxParentSegments(paths: readonly string[]): number {
   // After normalization, all `..` segments are at the start of the path.
   const ascents = paths.map((path) => normalize(path).split(/[/\\]/).lastIndexOf('..') + 1);
   return Math.max(0, ...ascents);

@@ -4,29 +4,29 @@
 import { setMaxListeners } from 'node:events';
 import type { CallContext } from 'nice-grpc-common';
 import type { PortAccess } from '../../api/access/port-access.js';
-import { SCOPE_KEY } from '../../api/access/scope.js';
+import { SCOPE_METADATA_KEY } from '../../api/access/scope.js';
 import { createCallContext } from '../../api/call-context.js';
 import { serveWeb } from '../../api/gateway/web-server.js';
 import type { MetricsAddress } from '../../api/metrics/metrics-server.js';
 import type { BindOptions, PortLabels } from '../../api/server/bind.js';
 import { type GrpcServer, type ListeningServer, listen } from '../../api/server/listen.js';
-import { reflectionMethods } from '../../api/server/reflection.js';
-import type { OnInternalError } from '../../api/status.js';
+import { createReflectionMethods } from '../../api/server/reflection.js';
+import type { InternalErrorHandler } from '../../api/status.js';
 import { CreateNetworkRequest } from '../../gen/peerster/v1alpha/network.js';
 import type { ScenarioRunner } from '../runner/scenario-runner.js';
 import { ENGINE_KINDS } from '../scenario/scenario-node.js';
-import { keepNetwork, restoreNetwork } from './kept-networks.js';
+import { persistNetwork, restoreNetwork } from './kept-networks.js';
 import { createNetwork } from './methods/create-network.js';
-import { NetworkDirectory, takeNetworkDirectory } from './network-directory.js';
+import { lockDataDirectory, NetworkDirectory } from './network-directory.js';
 import type { NetworkMetricsServer } from './network-metrics.js';
-import { apiOf, networkService, SERVICES } from './network-service.js';
-import { Networks } from './networks.js';
+import { createNetworkApi, createNetworkService, NETWORK_SERVER_SERVICES } from './network-service.js';
+import { NetworkRegistry } from './networks.js';
 import type { ProgramPolicy } from './program-messages.js';
-import { ServedNetwork } from './served-network.js';
+import { HostedNetwork } from './served-network.js';
 
 interface ServeNetworksOptions extends BindOptions {
   /** Callback for unexpected exceptions in handlers. The client receives the status INTERNAL. */
-  readonly onInternalError?: OnInternalError;
+  readonly onInternalError?: InternalErrorHandler;
   /** Policy for external programs and custom strategies. */
   readonly programs?: ProgramPolicy;
   /** Directory in which `local` and `processes` networks are persisted. If unset, all networks end with the server. */
@@ -51,7 +51,7 @@ export interface NetworkServer extends GrpcServer {
 }
 
 /** Names of the network server's port and flags, for error messages. */
-export const NETWORK_PORT: PortLabels = {
+export const NETWORK_PORT_LABELS: PortLabels = {
   port: 'network port',
   command: 'peerster network serve',
   hostFlag: '--host',
@@ -65,24 +65,24 @@ export const NETWORK_PORT: PortLabels = {
  * closes its networks. Throws INVALID_ADDRESS if the address cannot be bound or is not allowed.
  */
 export async function serveNetworks(options: ServeNetworksOptions): Promise<NetworkServer> {
-  const ending = new AbortController();
-  setMaxListeners(0, ending.signal); // Every waiting call may add a listener, so disable the listener limit.
-  const metrics = await serveMetrics(options.metrics, ending.signal);
-  const networks = new Networks(options.programs, ENGINE_KINDS, metrics?.onNetwork, options.dataDirectory);
+  const shutdown = new AbortController();
+  setMaxListeners(0, shutdown.signal); // Every waiting call may add a listener, so disable the listener limit.
+  const metrics = await serveMetrics(options.metrics, shutdown.signal);
+  const networks = new NetworkRegistry(options.programs, ENGINE_KINDS, metrics?.onNetwork, options.dataDirectory);
   const { network, dataDirectory } = options;
-  let giveBack = (): void => {};
+  let unlock = (): void => {};
   const end = async (): Promise<void> => {
     await networks.close();
     await metrics?.close();
-    giveBack();
+    unlock();
   };
-  const methods = [...apiOf(networks, ending.signal), ...reflectionMethods(SERVICES)];
-  const listening = { labels: NETWORK_PORT, ...options, ending, calls: metrics?.calls };
+  const methods = [...createNetworkApi(networks, shutdown.signal), ...createReflectionMethods(NETWORK_SERVER_SERVICES)];
+  const listening = { labels: NETWORK_PORT_LABELS, ...options, shutdown, calls: metrics?.calls };
   const open = async (): Promise<ListeningServer> => {
-    if (dataDirectory !== undefined) giveBack = await takeNetworkDirectory(dataDirectory);
-    await restoreNetworks(networks, options, ending.signal);
+    if (dataDirectory !== undefined) unlock = await lockDataDirectory(dataDirectory);
+    await restoreNetworks(networks, options, shutdown.signal);
     if (network !== undefined)
-      await networks.add(network[0], (name) => Promise.resolve(new ServedNetwork(name, network[1])));
+      await networks.add(network[0], (name) => Promise.resolve(new HostedNetwork(name, network[1])));
     return listen(listening, methods); // Open the port last, so that the first client already finds all networks.
   };
   const server = await open().catch(async (error: unknown) => {
@@ -103,44 +103,48 @@ export async function serveNetworks(options: ServeNetworksOptions): Promise<Netw
 /** Starts the metrics server if an address is given. The Prometheus library is loaded only in that case. */
 async function serveMetrics(
   address: MetricsAddress | undefined,
-  ending: AbortSignal,
+  shutdownSignal: AbortSignal,
 ): Promise<NetworkMetricsServer | undefined> {
   if (address === undefined) return undefined;
   const { serveNetworkMetrics } = await import('./network-metrics.js');
-  return serveNetworkMetrics(address, ending);
+  return serveNetworkMetrics(address, shutdownSignal);
 }
 
 /** Restores one network. On failure, the network is closed but its directory is preserved. */
 async function restoreFrom(
   directory: NetworkDirectory,
-  networks: Networks,
-  service: ReturnType<typeof networkService>,
+  networks: NetworkRegistry,
+  service: ReturnType<typeof createNetworkService>,
   call: CallContext,
 ): Promise<void> {
   const saved = directory.read();
-  const served = await createNetwork(networks, CreateNetworkRequest.fromJSON(saved.request), call, directory);
+  const hosted = await createNetwork(networks, CreateNetworkRequest.fromJSON(saved.request), call, directory);
   try {
-    await restoreNetwork(served, saved, service, call);
-    keepNetwork(served, directory);
+    await restoreNetwork(hosted, saved, service, call);
+    persistNetwork(hosted, directory);
   } catch (error) {
-    served.directory = undefined;
-    await networks.remove(served.name);
+    hosted.directory = undefined;
+    await networks.remove(hosted.name);
     throw error;
   }
 }
 
 /** Restores all saved networks. A failure is reported through `onNotice` and leaves that directory untouched. */
-async function restoreNetworks(networks: Networks, options: ServeNetworksOptions, signal: AbortSignal): Promise<void> {
-  const { dataDirectory, tls, tokenFile, onAdvice = () => {} } = options;
+async function restoreNetworks(
+  networks: NetworkRegistry,
+  options: ServeNetworksOptions,
+  signal: AbortSignal,
+): Promise<void> {
+  const { dataDirectory, tls, tokenFile, onNotice = () => {} } = options;
   if (dataDirectory === undefined) return;
-  const asksWhoCalls = tls !== undefined || tokenFile !== undefined;
-  const call = createCallContext({ headers: asksWhoCalls ? [[SCOPE_KEY, 'admin']] : [], signal });
-  const service = networkService(networks);
+  const hasAuthentication = tls !== undefined || tokenFile !== undefined;
+  const call = createCallContext({ headers: hasAuthentication ? [[SCOPE_METADATA_KEY, 'admin']] : [], signal });
+  const service = createNetworkService(networks);
   for (const directory of NetworkDirectory.all(dataDirectory))
     try {
       await restoreFrom(directory, networks, service, call);
     } catch (error) {
-      networks.lost.set(directory.path, (error as Error).message);
-      onAdvice(`cannot restore the network in ${directory.path}: ${(error as Error).message}`);
+      networks.restoreErrors.set(directory.path, (error as Error).message);
+      onNotice(`cannot restore the network in ${directory.path}: ${(error as Error).message}`);
     }
 }

@@ -5,9 +5,9 @@ import { randomUUID } from 'node:crypto';
 import { setMaxListeners } from 'node:events';
 import type { CallContext } from 'nice-grpc';
 import { apiError } from '../../api/api-error.js';
-import type { Handlers } from '../../api/method.js';
-import { LocalNodeRoute, type NodeRoute, nodeMethods } from '../../api/node-route.js';
-import { nodeService, type OnPublish } from '../../api/node-service.js';
+import type { ServiceHandlers } from '../../api/method.js';
+import { createNodeMethods, LocalNodeRoute, type NodeRoute } from '../../api/node-route.js';
+import { createNodeService, type PublishListener } from '../../api/node-service.js';
 import { ServiceContext } from '../../api/service-context.js';
 import { PeersterError } from '../../core/protocol/errors.js';
 import { Random } from '../../core/protocol/random.js';
@@ -29,15 +29,15 @@ import type { ScenarioRunner } from '../runner/scenario-runner.js';
 import type { ActiveFault, ActiveFaults } from '../scenario/faults/active-faults.js';
 import { checkFault, type LinkFault } from '../scenario/faults/fault.js';
 import { strategyOf } from '../scenario/strategy.js';
-import { allNodesMethods } from './all-nodes.js';
-import { Epochs, RemoteNodeRoute } from './epochs.js';
-import { externalNodeControl, externalNodeService } from './external-node-service.js';
-import { History } from './history.js';
-import { KeptLines } from './kept-lines.js';
+import { createAllNodesMethods } from './all-nodes.js';
+import { EpochTracker, RemoteNodeRoute } from './epochs.js';
+import { createExternalNodeControl, createExternalNodeService } from './external-node-service.js';
+import { NetworkEventLog } from './history.js';
+import { OutputLineStore } from './kept-lines.js';
 import type { NetworkDirectory } from './network-directory.js';
-import { NO_PROGRAMS, type ProgramPolicy } from './program-messages.js';
+import { DEFAULT_PROGRAM_POLICY, type ProgramPolicy } from './program-messages.js';
 
-interface ServedNetworkOptions {
+interface HostedNetworkOptions {
   /** The default dissemination strategy, as written in the request. Defaults to the scenario's strategy. */
   readonly strategy?: string;
   /** Policy for the external programs of nodes that are added later. */
@@ -48,27 +48,27 @@ interface ServedNetworkOptions {
   readonly request?: CreateNetworkRequest | undefined;
 }
 
-type NetworkHandlers = Handlers<typeof NetworkServiceDefinition>;
+type NetworkHandlers = ServiceHandlers<typeof NetworkServiceDefinition>;
 
 /** The handler of a NetworkService method, which receives the requested network as its first argument. */
-export type NetworkMethod<Name extends keyof NetworkHandlers> = (
-  served: ServedNetwork,
+export type NetworkHandler<Name extends keyof NetworkHandlers> = (
+  hosted: HostedNetwork,
   ...call: Parameters<NetworkHandlers[Name]>
 ) => ReturnType<NetworkHandlers[Name]>;
 
 /** A running network, together with the state that the server maintains for it. */
-export class ServedNetwork {
+export class HostedNetwork {
   /** Identifier of this network's event log, which is part of every WatchNetwork resume token. */
   readonly incarnation = randomUUID();
   /** Wall-clock creation time, in milliseconds since the Unix epoch. */
   readonly createdAt = Date.now();
   /** Time of the last call that named this network, from `performance.now()`. */
-  calledAt = performance.now();
-  readonly history: History;
+  lastCallAt = performance.now();
+  readonly eventLog: NetworkEventLog;
   readonly faults: TimedFaults;
   readonly nodeRoutes: NodeRoutes;
-  readonly epochs: Epochs;
-  readonly lines: KeptLines;
+  readonly epochs: EpochTracker;
+  readonly lines: OutputLineStore;
   readonly programs: ProgramPolicy;
   readonly digest: Digest | undefined;
   /** The dissemination strategy of nodes that do not specify their own. */
@@ -94,7 +94,7 @@ export class ServedNetwork {
   constructor(
     readonly name: string,
     readonly network: ScenarioRunner,
-    { strategy, programs = NO_PROGRAMS, digest, request }: ServedNetworkOptions = {},
+    { strategy, programs = DEFAULT_PROGRAM_POLICY, digest, request }: HostedNetworkOptions = {},
   ) {
     this.programs = programs;
     this.strategy = strategy ?? strategyOf(network.scenario);
@@ -102,13 +102,13 @@ export class ServedNetwork {
     this.request = request;
     const { engine, faults } = network;
     this.engine = engine;
-    this.history = new History(engine);
+    this.eventLog = new NetworkEventLog(engine);
     this.commands = new CommandHistory(engine.time);
     this.faults = new TimedFaults(engine, faults, (id) => this.commands.add({ $case: 'heal', value: { ids: [id] } }));
-    faults.onChange((id, isInForce) => this.history.fault(engine.time.now, id, isInForce));
-    this.epochs = new Epochs(engine, this.hasStorage);
+    faults.onChange((id, isActive) => this.eventLog.recordFault(engine.time.now, id, isActive));
+    this.epochs = new EpochTracker(engine, this.hasStorage);
     this.nodeRoutes = new NodeRoutes(engine, this.commands, this.epochs);
-    this.lines = new KeptLines(engine, request?.maxOutputLines ?? 0);
+    this.lines = new OutputLineStore(engine, request?.maxOutputLines ?? 0);
     this.random = new Random(engine.seed).fork('requests');
     // Every waiting call may add a listener, so disable the listener limit.
     setMaxListeners(0, this.closeController.signal);
@@ -116,7 +116,7 @@ export class ServedNetwork {
 
   /** The route to the pseudo-node `*`, which represents all nodes. */
   get allNodes(): NodeRoute {
-    return (this.allNodesRoute ??= new LocalNodeRoute(this.closing, () => allNodesMethods(this)));
+    return (this.allNodesRoute ??= new LocalNodeRoute(this.closing, () => createAllNodesMethods(this)));
   }
 
   /** Whether the nodes persist their logs. */
@@ -151,7 +151,7 @@ export class ServedNetwork {
 
   private async closeAll(): Promise<void> {
     this.closeController.abort(new PeersterError('CLOSED', `network "${this.name}" is shutting down`));
-    this.history.stop();
+    this.eventLog.stop();
     this.lines.stop();
     this.faults.close();
     this.nodeRoutes.close();
@@ -168,7 +168,7 @@ class NodeRoutes {
   constructor(
     private readonly engine: Engine,
     private readonly commands: CommandHistory,
-    private readonly epochs: Epochs,
+    private readonly epochs: EpochTracker,
   ) {
     // End a node's calls when the node stops, as would happen if it were a separate process.
     this.stopObserving = engine.observe({
@@ -183,9 +183,10 @@ class NodeRoutes {
     const name = engine.names[node] as string;
     const state = engine.state(node);
     if (state === 'paused')
-      throw apiError('CLOSED', (say) => `${name} is paused; use ${say('ResumeNodes')} to resume it`);
+      throw apiError('CLOSED', (term) => `${name} is paused; use ${term('ResumeNodes')} to resume it`);
     const external = engine.externalNode?.(node);
-    if (state !== 'up') throw apiError('CLOSED', (say) => `${name} is down; use ${say('RestartNodes')} to restart it`);
+    if (state !== 'up')
+      throw apiError('CLOSED', (term) => `${name} is down; use ${term('RestartNodes')} to restart it`);
     const location = external ?? engine.control(node) ?? engine.uiAddress(node);
     if (location === undefined) throw new PeersterError('CLOSED', `${name} is not reachable yet; try again`);
     const existing = this.byNode.get(node);
@@ -206,28 +207,32 @@ class NodeRoutes {
 
   private createRoute(location: NodeControl | string, node: number): NodeRoute {
     if (typeof location === 'string') return new RemoteNodeRoute(this.engine, this.epochs, node, location);
-    return this.createLocalRoute(location.info.name, location.closing, (ending, onPublish) =>
-      nodeService(new ServiceContext(location, VERSION, ending, this.epochs.of), onPublish),
+    return this.createLocalRoute(location.info.name, location.closing, (shutdownSignal, onPublish) =>
+      createNodeService(new ServiceContext(location, VERSION, shutdownSignal, this.epochs.epochOf), onPublish),
     );
   }
 
   /** Creates a route that emulates the API of an external node from its client program and observed behavior. */
   private createExternalRoute(node: ExternalNode): NodeRoute {
-    const control = externalNodeControl(this.engine, node);
-    return this.createLocalRoute(node.name, node.ending, (ending, onPublish) =>
-      externalNodeService(node, new ServiceContext(control, VERSION, ending, this.epochs.of), onPublish),
+    const control = createExternalNodeControl(this.engine, node);
+    return this.createLocalRoute(node.name, node.ending, (shutdownSignal, onPublish) =>
+      createExternalNodeService(
+        node,
+        new ServiceContext(control, VERSION, shutdownSignal, this.epochs.epochOf),
+        onPublish,
+      ),
     );
   }
 
   private createLocalRoute(
     name: string,
     closing: AbortSignal,
-    create: (ending: AbortSignal, onPublish: OnPublish) => NodeService,
+    create: (shutdownSignal: AbortSignal, onPublish: PublishListener) => NodeService,
   ): NodeRoute {
-    return new LocalNodeRoute(closing, (ending) =>
-      nodeMethods(
-        recordCommands(name, this.commands, (onPublish) => create(ending, onPublish)),
-        ending,
+    return new LocalNodeRoute(closing, (shutdownSignal) =>
+      createNodeMethods(
+        recordCommands(name, this.commands, (onPublish) => create(shutdownSignal, onPublish)),
+        shutdownSignal,
       ),
     );
   }
@@ -289,14 +294,14 @@ class TimedFaults {
    * active. Throws UNKNOWN_FAULT, without healing anything, if an ID is neither active nor ended.
    */
   heal(requested: readonly string[]): string[] {
-    const inForce = this.list().map(({ id }) => id);
-    const unknown = requested.find((id) => !inForce.includes(id) && !this.faults.hasEnded(id));
+    const active = this.list().map(({ id }) => id);
+    const unknown = requested.find((id) => !active.includes(id) && !this.faults.hasEnded(id));
     if (unknown !== undefined)
       throw apiError(
         'UNKNOWN_FAULT',
-        (say) => `unknown fault "${unknown}"; use ${say('ListFaults')} to list the active faults`,
+        (term) => `unknown fault "${unknown}"; use ${term('ListFaults')} to list the active faults`,
       );
-    const ids = requested.length === 0 ? inForce : inForce.filter((id) => requested.includes(id));
+    const ids = requested.length === 0 ? active : active.filter((id) => requested.includes(id));
     for (const id of ids) this.faults.remove(id);
     return ids;
   }
@@ -325,13 +330,13 @@ class TimedFaults {
 }
 
 /** Maximum number of commands in a replay. A harness may send millions, which would be too many to share as a link. */
-const MOST_COMMANDS = 10_000;
+const MAX_COMMANDS = 10_000;
 /** Maximum number of descriptions of omitted commands. */
-const MOST_OMITTED = 100;
+const MAX_OMITTED = 100;
 
 export type TimelineCommand = NonNullable<TimelineEntry['action']>;
 
-interface GivenCommand {
+interface RecordedCommand {
   /** Time of the command, in milliseconds of network time. */
   readonly at: number;
   /** Number of simulator rounds that had already run at that time (see `Time.rounds`). */
@@ -344,7 +349,7 @@ const SETTLE: TimelineCommand = { $case: 'settle', value: true };
 /** Records the commands that an emulated network has received, from which GetReplay builds a replay. */
 class CommandHistory {
   private request: CreateNetworkRequest | undefined;
-  private readonly commands: GivenCommand[] = [];
+  private readonly commands: RecordedCommand[] = [];
   private readonly omittedCommands = new Set<string>();
 
   constructor(private readonly time: Time) {}
@@ -365,18 +370,18 @@ class CommandHistory {
     const { now: at, rounds, isVirtual, isInterrupted } = this.time;
     if (isInterrupted === true)
       this.omit(`the exact timing of a "${command.$case}" command (it is replayed at the end of the same millisecond)`);
-    if (isVirtual && this.commands.length <= MOST_COMMANDS) this.commands.push({ at, rounds, command });
+    if (isVirtual && this.commands.length <= MAX_COMMANDS) this.commands.push({ at, rounds, command });
   }
 
   omit(command: string): void {
-    if (this.omittedCommands.size < MOST_OMITTED) this.omittedCommands.add(command);
+    if (this.omittedCommands.size < MAX_OMITTED) this.omittedCommands.add(command);
   }
 
   /**
    * Returns the original request and the commands in execution order. Throws UNSUPPORTED or INVALID_STATE if the
    * network cannot be replayed.
    */
-  read(): { readonly request: CreateNetworkRequest; readonly commands: readonly GivenCommand[] } {
+  read(): { readonly request: CreateNetworkRequest; readonly commands: readonly RecordedCommand[] } {
     const { request, commands, time } = this;
     if (!time.isVirtual)
       throw new PeersterError(
@@ -386,19 +391,19 @@ class CommandHistory {
     if (request === undefined)
       throw apiError(
         'INVALID_STATE',
-        (say) =>
-          `cannot replay a network that was started from the command line; create the network with ${say('CreateNetwork')} instead`,
+        (term) =>
+          `cannot replay a network that was started from the command line; create the network with ${term('CreateNetwork')} instead`,
       );
-    if (commands.length > MOST_COMMANDS)
+    if (commands.length > MAX_COMMANDS)
       throw new PeersterError(
         'INVALID_STATE',
-        `cannot replay this network: it has received more than ${MOST_COMMANDS} commands`,
+        `cannot replay this network: it has received more than ${MAX_COMMANDS} commands`,
       );
-    return { request, commands: this.withSettling() };
+    return { request, commands: this.withSettleCommands() };
   }
 
   /** Returns the commands, with a `settle` command for each simulator round that ran without advancing the clock. */
-  private withSettling(): GivenCommand[] {
+  private withSettleCommands(): RecordedCommand[] {
     const { now, rounds } = this.time;
     let last = { at: 0, rounds: 0 };
     return [...this.commands, { at: now, rounds, command: undefined }].flatMap(({ command, ...moment }) => {
@@ -409,10 +414,10 @@ class CommandHistory {
   }
 }
 
-type NodeService = ReturnType<typeof nodeService>;
+type NodeService = ReturnType<typeof createNodeService>;
 
 /** NodeService methods that a replay cannot reproduce. */
-const OMITTED = [
+const UNREPLAYABLE_METHODS = [
   'announceRoute',
   'addPeer',
   'removePeer',
@@ -426,7 +431,7 @@ const OMITTED = [
 function recordCommands(
   node: string,
   history: CommandHistory,
-  createService: (onPublish: OnPublish) => NodeService,
+  createService: (onPublish: PublishListener) => NodeService,
 ): NodeService {
   const service = createService(({ text, destination, minReplicas }) => {
     if (destination !== '') history.omit(`a private message from ${node}`);
@@ -437,9 +442,9 @@ function recordCommands(
     if (request.minReplicas > 1) history.omit(`a message with min_replicas from ${node}`);
     return service.sendMessage(request, call) as Promise<SendMessageResponse>;
   };
-  return { ...service, sendMessage, ...Object.fromEntries(OMITTED.map((name) => [name, omitted(name)])) };
+  return { ...service, sendMessage, ...Object.fromEntries(UNREPLAYABLE_METHODS.map((name) => [name, omitted(name)])) };
 
-  function omitted(name: (typeof OMITTED)[number]) {
+  function omitted(name: (typeof UNREPLAYABLE_METHODS)[number]) {
     return (request: never, call: CallContext): unknown => {
       history.omit(`a call to ${name} on ${node}`);
       return service[name](request, call);

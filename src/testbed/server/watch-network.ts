@@ -5,7 +5,7 @@ import { toDuration } from '../../../clients/typescript/src/durations.js';
 import { apiError } from '../../api/api-error.js';
 import { toMilliseconds } from '../../api/messages/durations.js';
 import { toEventKinds } from '../../api/messages/event-messages.js';
-import { encodeResumeToken, readResumeToken, type StartPosition } from '../../api/messages/resume-token.js';
+import { encodeResumeToken, resolveResumeToken, type StartPosition } from '../../api/messages/resume-token.js';
 import { invalidRequest } from '../../core/protocol/errors.js';
 import type { EventKind } from '../../core/protocol/events.js';
 import * as api from '../../gen/peerster/v1alpha/network.js';
@@ -13,9 +13,9 @@ import { Waiter } from '../../node/control/change-notifier.js';
 import { countNetwork, type Engine } from '../engines/engine.js';
 import { NO_NODE } from '../recording/recorder.js';
 import { DROP } from '../scenario/links/link-rule.js';
-import type { HistoryEntry } from './history.js';
-import { nodeNumber } from './select-nodes.js';
-import type { NetworkMethod, ServedNetwork } from './served-network.js';
+import type { NetworkEventEntry } from './history.js';
+import { resolveNodeIndex } from './select-nodes.js';
+import type { HostedNetwork, NetworkHandler } from './served-network.js';
 
 /** Maximum number of events in one response. */
 const MAX_EVENTS_PER_RESPONSE = 128;
@@ -23,67 +23,67 @@ const MAX_EVENTS_PER_RESPONSE = 128;
 const MAX_EVENTS_SCANNED = 8_192;
 
 /** Streams events or aggregates until the call ends. Throws CLOSED when the network is deleted. */
-export const watchNetwork: NetworkMethod<'watchNetwork'> = async function* (served, request, { signal }) {
-  const filter = readEventFilter(served.engine, request.filter);
+export const watchNetwork: NetworkHandler<'watchNetwork'> = async function* (hosted, request, { signal }) {
+  const filter = readEventFilter(hosted.engine, request.filter);
   const interval = readInterval(request);
   const waiter = new Waiter();
   const wake = (): void => waiter.wake();
-  for (const ending of [signal, served.closing]) ending.addEventListener('abort', wake, { once: true });
+  for (const source of [signal, hosted.closing]) source.addEventListener('abort', wake, { once: true });
   try {
-    if (interval === undefined) yield* streamEvents(served, request, filter, waiter, signal);
-    else yield* streamAggregates(served, filter, interval, waiter, signal);
+    if (interval === undefined) yield* streamEvents(hosted, request, filter, waiter, signal);
+    else yield* streamAggregates(hosted, filter, interval, waiter, signal);
   } finally {
-    for (const ending of [signal, served.closing]) ending.removeEventListener('abort', wake);
+    for (const source of [signal, hosted.closing]) source.removeEventListener('abort', wake);
   }
 };
 
 function readInterval({ aggregateInterval, resumeToken, fromBeginning }: api.WatchNetworkRequest): number | undefined {
   if (aggregateInterval === undefined) return undefined;
   const interval = Math.floor(toMilliseconds(aggregateInterval, 'aggregate_interval'));
-  if (interval < 1) throw apiError('INVALID_REQUEST', (say) => `${say('aggregate_interval')} must be at least 1 ms`);
+  if (interval < 1) throw apiError('INVALID_REQUEST', (term) => `${term('aggregate_interval')} must be at least 1 ms`);
   if (resumeToken !== '' || fromBeginning)
     throw apiError(
       'INVALID_REQUEST',
-      (say) =>
-        `${say('aggregate_interval')} cannot be combined with ${say('resume_token or from_beginning')}, because aggregation starts at the current time`,
+      (term) =>
+        `${term('aggregate_interval')} cannot be combined with ${term('resume_token or from_beginning')}, because aggregation starts at the current time`,
     );
   return interval;
 }
 
 async function* streamEvents(
-  served: ServedNetwork,
+  hosted: HostedNetwork,
   request: api.WatchNetworkRequest,
   filter: EventFilter,
   waiter: Waiter,
   signal: AbortSignal,
 ): AsyncGenerator<api.WatchNetworkResponse> {
-  const { history, incarnation } = served;
-  const { number: first, logReset } = readStart(served, request);
-  history.start([...filter.tracedKinds]);
+  const { eventLog, incarnation } = hosted;
+  const { position: first, logReset } = readStart(hosted, request);
+  eventLog.start([...filter.tracedKinds]);
   let position = first;
-  const present = history.end;
-  let isInPast = request.fromBeginning;
+  const backlogEnd = eventLog.end;
+  let isCatchingUp = request.fromBeginning;
   const response = (event: api.WatchNetworkResponse['event']): api.WatchNetworkResponse => ({
     event,
-    resumeToken: encodeResumeToken(history, incarnation, position),
+    resumeToken: encodeResumeToken(eventLog, incarnation, position),
   });
-  const stopListening = history.listen(() => waiter.wake());
+  const stopListening = eventLog.listen(() => waiter.wake());
   try {
-    yield response({ $case: 'subscribed', value: { logReset, virtualTime: served.engine.time.isVirtual } });
+    yield response({ $case: 'subscribed', value: { logReset, virtualTime: hosted.engine.time.isVirtual } });
     while (!signal.aborted) {
-      served.checkOpen();
-      const missed = history.oldest - position;
+      hosted.checkOpen();
+      const missed = eventLog.oldest - position;
       if (missed > 0) {
-        position = history.oldest;
+        position = eventLog.oldest;
         yield response({ $case: 'missedEventCount', value: BigInt(missed) });
       }
-      const batch = readEvents(served, position, filter);
+      const batch = readEvents(hosted, position, filter);
       position = batch.position;
       if (batch.events.length > 0) yield response({ $case: 'batch', value: { events: batch.events } });
-      else if (position < history.end) await setImmediate();
-      else if (!isInPast) await waiter.wait();
-      if (!isInPast || position < present) continue;
-      isInPast = false;
+      else if (position < eventLog.end) await setImmediate();
+      else if (!isCatchingUp) await waiter.wait();
+      if (!isCatchingUp || position < backlogEnd) continue;
+      isCatchingUp = false;
       yield response({ $case: 'batch', value: { events: [] } });
     }
   } finally {
@@ -92,32 +92,32 @@ async function* streamEvents(
 }
 
 function readStart(
-  { history, incarnation }: ServedNetwork,
+  { eventLog, incarnation }: HostedNetwork,
   { resumeToken, fromBeginning }: api.WatchNetworkRequest,
 ): StartPosition {
-  if (resumeToken !== '') return readResumeToken(resumeToken, history, incarnation);
-  return { number: fromBeginning ? history.oldest : history.end, logReset: false };
+  if (resumeToken !== '') return resolveResumeToken(resumeToken, eventLog, incarnation);
+  return { position: fromBeginning ? eventLog.oldest : eventLog.end, logReset: false };
 }
 
 function readEvents(
-  { history }: ServedNetwork,
+  { eventLog }: HostedNetwork,
   start: number,
   filter: EventFilter,
 ): { events: api.NetworkEvent[]; position: number } {
   const events: api.NetworkEvent[] = [];
   let position = start;
   for (
-    const last = Math.min(history.end, start + MAX_EVENTS_SCANNED);
+    const last = Math.min(eventLog.end, start + MAX_EVENTS_SCANNED);
     position < last && events.length < MAX_EVENTS_PER_RESPONSE;
     position++
   ) {
-    const entry = history.at(position);
+    const entry = eventLog.at(position);
     const { at, node } = entry;
     if (filter.matches(entry))
       events.push({
         offset: BigInt(position + 1),
         time: toDuration(at),
-        node: history.nameOf(node),
+        node: eventLog.nameOf(node),
         payload: entry.payload(),
       });
   }
@@ -125,22 +125,22 @@ function readEvents(
 }
 
 async function* streamAggregates(
-  served: ServedNetwork,
+  hosted: HostedNetwork,
   filter: EventFilter,
   interval: number,
   waiter: Waiter,
   signal: AbortSignal,
 ): AsyncGenerator<api.WatchNetworkResponse> {
-  const aggregator = new Aggregator(served.engine, filter.nodes, interval, () => waiter.wake());
-  const resumeToken = encodeResumeToken(served.history, served.incarnation, served.history.end);
+  const aggregator = new Aggregator(hosted.engine, filter.nodes, interval, () => waiter.wake());
+  const resumeToken = encodeResumeToken(hosted.eventLog, hosted.incarnation, hosted.eventLog.end);
   try {
     yield {
-      event: { $case: 'subscribed', value: { logReset: false, virtualTime: served.engine.time.isVirtual } },
+      event: { $case: 'subscribed', value: { logReset: false, virtualTime: hosted.engine.time.isVirtual } },
       resumeToken,
     };
     while (!signal.aborted) {
-      served.checkOpen();
-      const { sums: finished, missed } = aggregator.take();
+      hosted.checkOpen();
+      const { aggregates: finished, missed } = aggregator.take();
       for (const value of finished) yield { event: { $case: 'aggregate', value }, resumeToken };
       if (missed > 0) yield { event: { $case: 'missedEventCount', value: BigInt(missed) }, resumeToken };
       await waiter.wait();
@@ -151,7 +151,7 @@ async function* streamAggregates(
 }
 
 /** Maximum number of aggregates to buffer for a slow client. Further aggregates are dropped and counted. */
-const MAX_FINISHED = 1_024;
+const MAX_BUFFERED_AGGREGATES = 1_024;
 
 /** Aggregates events over fixed intervals of network time. Intervals without events are skipped. */
 class Aggregator {
@@ -188,8 +188,8 @@ class Aggregator {
   }
 
   /** Removes and returns the completed aggregates, together with the number of later aggregates that were dropped. */
-  take(): { readonly sums: readonly api.NetworkAggregate[]; readonly missed: number } {
-    const taken = { sums: this.finished, missed: this.missed };
+  take(): { readonly aggregates: readonly api.NetworkAggregate[]; readonly missed: number } {
+    const taken = { aggregates: this.finished, missed: this.missed };
     this.finished = [];
     this.missed = 0;
     return taken;
@@ -227,7 +227,7 @@ class Aggregator {
   private finishInterval(): void {
     this.cancelTimer?.();
     if (this.current === undefined) return;
-    if (this.finished.length < MAX_FINISHED) this.finished.push(this.current.toMessage(this.upNodeCount));
+    if (this.finished.length < MAX_BUFFERED_AGGREGATES) this.finished.push(this.current.toMessage(this.upNodeCount));
     else this.missed++;
     this.current = undefined;
     this.onFinished();
@@ -282,16 +282,16 @@ interface EventFilter {
   readonly tracedKinds: ReadonlySet<EventKind>;
   /** Indexes of the selected nodes. An empty set selects all nodes. */
   readonly nodes: ReadonlySet<number>;
-  matches(entry: HistoryEntry): boolean;
+  matches(entry: NetworkEventEntry): boolean;
 }
 
 /** Parses an event filter. Throws UNKNOWN_NODE, or INVALID_REQUEST for unknown or inconsistent event kinds. */
 export function readEventFilter(engine: Engine, filter: api.NetworkEventFilter | undefined): EventFilter {
-  const nodes = new Set(filter?.nodes.map((name) => nodeNumber(engine, name)));
+  const nodes = new Set(filter?.nodes.map((name) => resolveNodeIndex(engine, name)));
   const traced = new Set(filter === undefined || filter.traceKinds.length === 0 ? [] : toEventKinds(filter.traceKinds));
   const kinds = readKinds(filter?.kinds ?? [], traced.size > 0);
   const origin = filter?.origin ?? '';
-  const matches = (entry: HistoryEntry): boolean =>
+  const matches = (entry: NetworkEventEntry): boolean =>
     kinds.has(entry.kind) &&
     (entry.event === undefined || traced.has(entry.event.kind)) &&
     (nodes.size === 0 || [entry.node, entry.other].some((node) => node !== undefined && nodes.has(node))) &&
@@ -311,7 +311,7 @@ function readKinds(requested: readonly api.NetworkEventKind[], isTraced: boolean
   return new Set(requested);
 }
 
-function originOf({ origin, event }: HistoryEntry): string | undefined {
+function originOf({ origin, event }: NetworkEventEntry): string | undefined {
   if (event === undefined) return origin;
   return 'rumor' in event
     ? event.rumor.origin

@@ -7,28 +7,28 @@ import type { TLSSocket } from 'node:tls';
 import { createClient, Status } from 'nice-grpc';
 import { expect, test, vi } from 'vitest';
 import { AccessControl } from '../../../src/api/access/access-control.js';
-import { neededScope } from '../../../src/api/access/method-scopes.js';
+import { getRequiredScope } from '../../../src/api/access/method-scopes.js';
 import { TokenFile } from '../../../src/api/access/token-file.js';
-import { REGISTRY } from '../../../src/api/gateway/json.js';
+import { API_REGISTRY } from '../../../src/api/gateway/json.js';
 import { HealthDefinition } from '../../../src/gen/grpc/health/v1/health.js';
 import { newDirectory } from '../../support/test-directory.js';
 import { FakeControl } from '../fake-control.js';
-import { byPath } from '../sharing.js';
+import { sharePathRequests } from '../sharing.js';
 import { callError, type NodeClient, startTestServer, stepReader } from '../test-server.js';
 import { connectWith, makeClientDirectory, makeTokenFile, startSecureServer } from './secure-server.js';
 
 test.each<[string, string, (client: NodeClient) => Promise<unknown>, readonly string[]]>([
   ['GetNode', 'GetNode', (client) => client.getNode({}), ['read', 'write', 'admin']],
   ['SendMessage', 'SendMessage', (client) => client.sendMessage({ text: 'x' }), ['write', 'admin']],
-  ['sharing a file by path', 'ShareFile', (client) => client.shareFile(byPath('x')), ['admin']],
+  ['sharing a file by path', 'ShareFile', (client) => client.shareFile(sharePathRequests('x')), ['admin']],
   ['Shutdown', 'Shutdown', (client) => client.shutdown({}), ['admin']],
 ])('%s is allowed only for callers with a sufficient scope', async (action, method, call, allowed) => {
   const { server, directory } = await startSecureServer();
   for (const scope of ['read', 'write', 'admin'] as const) {
-    const answer = call(connectWith(server.address, await makeClientDirectory(directory, scope)));
-    const error = await answer.then(
+    const response = call(connectWith(server.address, await makeClientDirectory(directory, scope)));
+    const error = await response.then(
       () => undefined,
-      () => callError(answer),
+      () => callError(response),
     );
     expect([scope, error?.code !== Status.PERMISSION_DENIED]).toEqual([scope, allowed.includes(scope)]);
     if (allowed.includes(scope)) continue;
@@ -44,14 +44,14 @@ test('a caller cannot raise its scope with the peerster-scope header', async () 
   const client = connectWith(server.address, await makeClientDirectory(directory, 'write'), '', {
     'peerster-scope': 'admin',
   });
-  await expect(client.shareFile(byPath('x'))).rejects.toMatchObject({ code: Status.PERMISSION_DENIED });
+  await expect(client.shareFile(sharePathRequests('x'))).rejects.toMatchObject({ code: Status.PERMISSION_DENIED });
 });
 
 test('a caller can lower its scope with the peerster-scope header, as the network server does when forwarding', async () => {
   const { server, directory } = await startSecureServer();
   const admin = await makeClientDirectory(directory, 'admin');
   const callAs = (scope: string) =>
-    connectWith(server.address, admin, '', { 'peerster-scope': scope }).shareFile(byPath('x'));
+    connectWith(server.address, admin, '', { 'peerster-scope': scope }).shareFile(sharePathRequests('x'));
   await expect(callAs('write')).rejects.toMatchObject({ code: Status.PERMISSION_DENIED });
   for (const scope of ['admin', 'made up'])
     await expect(callAs(scope)).rejects.not.toMatchObject({ code: Status.PERMISSION_DENIED });
@@ -149,18 +149,18 @@ test('AccessControl uses one timer for all calls and stops it after the last cal
   const access = new AccessControl(false, new TokenFile(tokenFile));
   vi.useFakeTimers();
   try {
-    const answers = Array.from({ length: 3 }, () => new EventEmitter());
-    for (const answer of answers)
-      access.admit({
+    const responses = Array.from({ length: 3 }, () => new EventEmitter());
+    for (const response of responses)
+      access.authorize({
         path: '/peerster.v1.NodeService/GetNode',
         connection: {},
         socket: new Socket(),
         authorization: 'secret',
-        answer,
+        response,
         end() {},
       });
     expect(vi.getTimerCount()).toBe(1);
-    for (const answer of answers) answer.emit('close');
+    for (const response of responses) response.emit('close');
     vi.advanceTimersByTime(1_000);
     expect(vi.getTimerCount()).toBe(0);
   } finally {
@@ -194,8 +194,8 @@ test.each(['TLSv1.2', 'TLSv1.3'] as const)(
       client.destroy();
       return { refusal: headers['grpc-message'], session };
     };
-    const { refusal, session } = await call({ cert, key });
-    expect([refusal, session]).toEqual([undefined, expect.any(Buffer)]);
+    const { refusal: rejection, session } = await call({ cert, key });
+    expect([rejection, session]).toEqual([undefined, expect.any(Buffer)]);
     expect((await call({ session })).refusal).toContain('missing%20client%20certificate');
   },
 );
@@ -254,24 +254,24 @@ test('call metrics count rejected calls of known methods and ignore unknown meth
   ]);
 });
 
-const methods = [...REGISTRY].flatMap((type) =>
+const methods = [...API_REGISTRY].flatMap((type) =>
   type.kind === 'service' ? type.methods.map(({ name }) => `/${type.typeName}/${name}`) : [],
 );
 
 test('every API method has a required scope', () => {
   expect(methods).toContain('/peerster.v1.NodeService/SendMessage');
-  expect(methods.filter((path) => neededScope(path) === undefined)).toEqual([]);
+  expect(methods.filter((path) => getRequiredScope(path) === undefined)).toEqual([]);
 });
 
 test('only the health probes are public', () => {
-  expect(methods.filter((path) => neededScope(path) === 'public')).toEqual([
+  expect(methods.filter((path) => getRequiredScope(path) === 'public')).toEqual([
     '/grpc.health.v1.Health/Check',
     '/grpc.health.v1.Health/List',
   ]);
 });
 
 test('only Shutdown and AttachmentService methods require the admin scope', () => {
-  const highest = methods.filter((path) => neededScope(path) === 'admin');
+  const highest = methods.filter((path) => getRequiredScope(path) === 'admin');
   expect(highest.filter((path) => !path.startsWith('/peerster.v1alpha.AttachmentService/'))).toEqual([
     '/peerster.v1.NodeService/Shutdown',
   ]);

@@ -8,22 +8,22 @@ import { expect, onTestFinished, test } from 'vitest';
 import { serveWeb } from '../../../src/api/gateway/web-server.js';
 import { newDirectory } from '../../support/test-directory.js';
 import { FakeControl } from '../fake-control.js';
-import { ask, call } from '../gateway/test-web-server.js';
+import { call, sendRequest } from '../gateway/test-web-server.js';
 import { startTestServer } from '../test-server.js';
 import { connectWith, makeClientDirectory, makeTokenFile, startSecureServer } from './secure-server.js';
 
-interface Answer {
+interface HttpResponse {
   readonly status: number | undefined;
   readonly headers: IncomingHttpHeaders;
   readonly text: string;
 }
 
 /** Sends an HTTPS request like curl does, offering both HTTP versions and verifying the address in the certificate. */
-function askSecurely(
+function requestHttps(
   url: string,
   directory: string,
   { body, anonymous = false, headers = {} }: { body?: object; anonymous?: boolean; headers?: IncomingHttpHeaders } = {},
-): Promise<Answer> {
+): Promise<HttpResponse> {
   const own = anonymous
     ? {}
     : { cert: readFileSync(join(directory, 'client.pem')), key: readFileSync(join(directory, 'client-key.pem')) };
@@ -64,18 +64,18 @@ test.each([
   const { web, directory, server } = await startSecureWeb(port);
   expect(web.url).toMatch(/^https:/);
   const method = `${web.url}/peerster.v1.NodeService/SendMessage`;
-  expect(await askSecurely(method, directory, { body: { text: 'x' } })).toMatchObject({
+  expect(await requestHttps(method, directory, { body: { text: 'x' } })).toMatchObject({
     status: 200,
     text: expect.stringContaining('"id":1'),
   });
   const reader = await makeClientDirectory(directory, 'read');
-  expect(await askSecurely(method, reader, { body: { text: 'x' } })).toMatchObject({
+  expect(await requestHttps(method, reader, { body: { text: 'x' } })).toMatchObject({
     status: 403,
     text: expect.stringMatching(
       /SendMessage requires the write scope, but the caller has the read scope.*MISSING_SCOPE/,
     ),
   });
-  expect(await askSecurely(method, directory, { body: { text: 'x' }, anonymous: true })).toMatchObject({
+  expect(await requestHttps(method, directory, { body: { text: 'x' }, anonymous: true })).toMatchObject({
     status: 401,
     text: expect.stringMatching(/missing client certificate.*UNAUTHENTICATED/),
   });
@@ -84,19 +84,19 @@ test.each([
 
 test('a login link stores its token in a cookie that authenticates later same-origin requests', async () => {
   const { web, directory } = await startSecureWeb();
-  const opened = await askSecurely(`${web.url}/?token=secret`, directory, { anonymous: true });
+  const opened = await requestHttps(`${web.url}/?token=secret`, directory, { anonymous: true });
   expect([opened.status, opened.headers.location]).toEqual([303, './']);
   const [cookie = ''] = opened.headers['set-cookie'] ?? [];
   expect(cookie).toMatch(/; HttpOnly; SameSite=Strict; Secure$/);
   const headers = { cookie: cookie.split(';', 1)[0] as string };
-  expect((await askSecurely(web.url, directory, { anonymous: true, headers })).text).toBe('<p>the page');
+  expect((await requestHttps(web.url, directory, { anonymous: true, headers })).text).toBe('<p>the page');
   const method = `${web.url}/peerster.v1.NodeService/GetNode`;
-  expect((await askSecurely(method, directory, { anonymous: true, headers, body: {} })).status).toBe(200);
+  expect((await requestHttps(method, directory, { anonymous: true, headers, body: {} })).status).toBe(200);
   const broken = { cookie: `${headers.cookie}%` };
-  expect((await askSecurely(method, directory, { anonymous: true, headers: broken, body: {} })).status).toBe(401);
+  expect((await requestHttps(method, directory, { anonymous: true, headers: broken, body: {} })).status).toBe(401);
   expect(
     (
-      await askSecurely(method, directory, {
+      await requestHttps(method, directory, {
         anonymous: true,
         headers: { ...headers, origin: 'https://evil.example' },
         body: {},
@@ -111,7 +111,7 @@ test('a stale token does not override a valid certificate, and the higher of two
   const reader = await makeClientDirectory(directory, 'read');
   const cookie = (token: string) => ({ cookie: `peerster-token-${new URL(web.url).port}=${token}` });
   const send = async (client: string, token: string) =>
-    (await askSecurely(method, client, { headers: cookie(token), body: { text: 'x' } })).status;
+    (await requestHttps(method, client, { headers: cookie(token), body: { text: 'x' } })).status;
   expect([await send(directory, 'old'), await send(reader, 'old'), await send(reader, 'secret')]).toEqual([
     200, 403, 200,
   ]);
@@ -152,14 +152,14 @@ test('open HTTP calls fail with UNAUTHENTICATED when their token is revoked', as
   const reason = /"unauthenticated".*invalid bearer token: not found.*"UNAUTHENTICATED"/;
   expect((await lines.text()).trimEnd().split('\n').at(-1)).toMatch(reason);
   expect(await frames.text()).toMatch(reason);
-  for (const answer of await Promise.all([waiting, upload]))
-    expect([answer.status, await answer.text()]).toEqual([401, expect.stringMatching(reason)]);
+  for (const response of await Promise.all([waiting, upload]))
+    expect([response.status, await response.text()]).toEqual([401, expect.stringMatching(reason)]);
 });
 
 test('a TLS port redirects plaintext page requests to HTTPS and rejects plaintext API calls', async () => {
   const { server } = await startSecureWeb();
   const url = `http://${server.address}`;
-  expect(await ask(url)).toMatchObject({ status: 308, headers: { location: `https://${server.address}/` } });
+  expect(await sendRequest(url)).toMatchObject({ status: 308, headers: { location: `https://${server.address}/` } });
   expect(await call(url, 'GetNode')).toMatchObject({ status: 401, text: expect.stringContaining('requires TLS') });
   const old = connect(Number(new URL(url).port), '127.0.0.1').end('GET / HTTP/1.0\r\n\r\n');
   expect(await text(old)).toContain(`location: https://${server.address}/`);

@@ -5,9 +5,9 @@ import { errorDetailsClientMiddleware } from 'nice-grpc-error-details';
 import { onTestFinished } from 'vitest';
 import { toGrpcCredentials } from '../../../clients/typescript/src/credentials.js';
 import type { AccessScope } from '../../../src/api/access/scope.js';
-import type { ServeOptions } from '../../../src/api/serve-node.js';
+import type { ServeNodeOptions } from '../../../src/api/serve-node.js';
 import { CertificateDirectory } from '../../../src/api/tls/certificate-directory.js';
-import { issueClient } from '../../../src/api/tls/complete-directory.js';
+import { createClientDirectory } from '../../../src/api/tls/complete-directory.js';
 import { NodeServiceDefinition } from '../../../src/gen/peerster/v1/node.js';
 import { newDirectory } from '../../support/test-directory.js';
 import { FakeControl } from '../fake-control.js';
@@ -15,7 +15,7 @@ import { type NodeClient, startTestServer, type TestServer } from '../test-serve
 
 /** Starts a test server with TLS, and returns the server with its certificate directory. */
 export async function startSecureServer(
-  options: Partial<ServeOptions> = {},
+  options: Partial<ServeNodeOptions> = {},
 ): Promise<TestServer & { readonly directory: string }> {
   const directory = newDirectory();
   return { ...(await startTestServer(new FakeControl(), { tls: directory, ...options })), directory };
@@ -24,7 +24,7 @@ export async function startSecureServer(
 /** Creates a client directory with a certificate of the given scope, issued by the CA in the directory `server`. */
 export async function makeClientDirectory(server: string, scope: AccessScope, days = 1): Promise<string> {
   const directory = newDirectory();
-  await issueClient(new CertificateDirectory(server), new CertificateDirectory(directory), {
+  await createClientDirectory(new CertificateDirectory(server), new CertificateDirectory(directory), {
     name: 'alice',
     scope,
     days,
@@ -44,14 +44,14 @@ export function connectWith(
   address: string,
   tls: string,
   token = '',
-  more: Readonly<Record<string, string>> = {},
+  extraMetadata: Readonly<Record<string, string>> = {},
 ): NodeClient {
   const { channel: credentials, options, metadata } = toGrpcCredentials({ tls, token });
   const channel = createChannel(address, credentials, options);
   onTestFinished(() => channel.close());
   return createClientFactory()
     .use((call, callOptions) =>
-      call.next(call.request as never, { ...callOptions, metadata: Metadata({ ...metadata, ...more }) }),
+      call.next(call.request as never, { ...callOptions, metadata: Metadata({ ...metadata, ...extraMetadata }) }),
     )
     .use(errorDetailsClientMiddleware)
     .create(NodeServiceDefinition, channel);

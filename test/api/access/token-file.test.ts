@@ -32,8 +32,8 @@ test.each([
 
 test('TokenFile warns once and keeps the old tokens after a bad edit, and rejects all tokens if the file is deleted', () => {
   const tokens = open('read one\n');
-  const faults: string[] = [];
-  tokens.onFault = (fault) => void faults.push(fault);
+  const warnings: string[] = [];
+  tokens.onWarning = (warning) => void warnings.push(warning);
   let now = performance.now();
   // Advance the clock so that every lookup checks the file for changes.
   vi.spyOn(performance, 'now').mockImplementation(() => (now += 2_000));
@@ -44,14 +44,14 @@ test('TokenFile warns once and keeps the old tokens after a bad edit, and reject
     ['read', undefined],
     ['read', undefined],
   ]);
-  expect(faults).toEqual([
+  expect(warnings).toEqual([
     expect.stringMatching(/line 2: expected "TOKEN" or "SCOPE TOKEN".*; the previous tokens remain valid/),
   ]);
   writeFileSync(tokens.path, 'write two\n');
   expect(search()).toEqual([undefined, 'write']);
   rmSync(tokens.path);
   expect([search(), search()].flat()).toEqual([undefined, undefined, undefined, undefined]);
-  expect(faults.slice(1)).toEqual([
+  expect(warnings.slice(1)).toEqual([
     expect.stringMatching(/^rejecting all tokens until the token file can be read: ENOENT/),
   ]);
 });

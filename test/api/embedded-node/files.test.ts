@@ -15,7 +15,7 @@ function start(name: string, options: Partial<EmbeddedNodeOptions> = {}): Promis
 }
 
 /** Starts two nodes and waits until each has a route to the other. */
-async function pair(settings: EmbeddedNodeOptions['settings'] = {}): Promise<[EmbeddedNode, EmbeddedNode]> {
+async function startPair(settings: EmbeddedNodeOptions['settings'] = {}): Promise<[EmbeddedNode, EmbeddedNode]> {
   const a = await start('A', { settings });
   const b = await start('B', { peers: [a.gossipAddress] });
   await Promise.all([a.send('here'), b.send('there')]);
@@ -24,20 +24,20 @@ async function pair(settings: EmbeddedNodeOptions['settings'] = {}): Promise<[Em
 }
 
 /** Reads a download to its end, and returns its progress reports and the resulting file. */
-async function followed(
+async function readDownload(
   download: AsyncGenerator<DownloadProgress, FileSummary>,
-): Promise<{ told: DownloadProgress[]; file: FileSummary }> {
-  const told: DownloadProgress[] = [];
+): Promise<{ reports: DownloadProgress[]; file: FileSummary }> {
+  const reports: DownloadProgress[] = [];
   for (;;) {
     const { done, value } = await download.next();
-    if (done === true) return { told, file: value };
-    told.push(value);
+    if (done === true) return { reports, file: value };
+    reports.push(value);
   }
 }
 
 describe('EmbeddedNode.files', () => {
   test('a shared file can be listed, downloaded with progress reports, and read', async () => {
-    const [a, b] = await pair();
+    const [a, b] = await startPair();
     const bytes = seededBytes(100 * 8_192 + 1);
     mkdirSync(join(directory, 'shared'));
     writeFileSync(join(directory, 'shared', 'film'), bytes);
@@ -51,9 +51,9 @@ describe('EmbeddedNode.files', () => {
     });
     expect(a.files.list()).toEqual([film]);
 
-    const { told, file } = await followed(b.files.download(film.metahash, { as: 'copy', from: 'A' }));
+    const { reports, file } = await readDownload(b.files.download(film.metahash, { as: 'copy', from: 'A' }));
     expect(file).toEqual({ ...film, name: 'copy' });
-    expect(told.at(-1)).toMatchObject({
+    expect(reports.at(-1)).toMatchObject({
       storedChunkCount: 101,
       chunkCount: 101,
       receivedBytes: bytes.length,
@@ -66,11 +66,11 @@ describe('EmbeddedNode.files', () => {
   });
 
   test('a download without sources uses the nodes that a search found', async () => {
-    const [a, b] = await pair();
+    const [a, b] = await startPair();
     await a.files.shareBytes('a film', seededBytes(5));
     for await (const { metahash, node } of b.search(['film'], { budget: 4 })) {
       expect(node).toBe('A');
-      expect((await followed(b.files.download(metahash, { as: 'copy' }))).file).toMatchObject({
+      expect((await readDownload(b.files.download(metahash, { as: 'copy' }))).file).toMatchObject({
         name: 'copy',
         size: 5,
       });
@@ -80,14 +80,14 @@ describe('EmbeddedNode.files', () => {
   });
 
   test('a download outlives its reader and fails with DOWNLOAD_CANCELED when it is canceled', async () => {
-    const [a, b] = await pair({ uploadRate: 10 });
+    const [a, b] = await startPair({ uploadRate: 10 });
     const { metahash } = await a.files.shareBytes('film', seededBytes(200 * 8_192));
     const caller = new AbortController();
     const follower = b.files.download(metahash, { from: 'A', signal: caller.signal });
     await follower.next();
     caller.abort(new Error('enough'));
-    await expect(followed(follower)).rejects.toThrow('enough');
-    const again = followed(b.files.download(metahash, { from: ['A'] }));
+    await expect(readDownload(follower)).rejects.toThrow('enough');
+    const again = readDownload(b.files.download(metahash, { from: ['A'] }));
     b.files.cancel(metahash);
     await expect(again).rejects.toMatchObject({ reason: 'DOWNLOAD_CANCELED' });
     expect(() => b.files.cancel(metahash)).toThrow(expect.objectContaining({ reason: 'UNKNOWN_FILE' }));
@@ -96,17 +96,17 @@ describe('EmbeddedNode.files', () => {
 
   test('downloaded chunks persist in the data directory across a restart', async () => {
     const data = join(directory, 'data');
-    const [a] = await pair();
+    const [a] = await startPair();
     const { metahash } = await a.files.shareBytes('film', seededBytes(40 * 8_192));
     const first = await start('C', { peers: [a.gossipAddress], directories: { data } });
     await first.awaitRumors({ A: 1 });
     await first.send('this way');
     await a.awaitRumors({ C: 1 });
-    await followed(first.files.download(metahash, { as: 'film', from: 'A' }));
+    await readDownload(first.files.download(metahash, { as: 'film', from: 'A' }));
     await first.close();
     const second = await start('C', { directories: { data } });
     expect(second.files.list()).toEqual([]);
-    expect((await followed(second.files.download(metahash, { as: 'film', from: 'nobody' }))).file).toMatchObject({
+    expect((await readDownload(second.files.download(metahash, { as: 'film', from: 'nobody' }))).file).toMatchObject({
       size: 40 * 8_192,
     });
   });
@@ -120,7 +120,7 @@ describe('EmbeddedNode.files', () => {
     const second = await start('A', { directories, peers: [b.gossipAddress] });
     await Promise.all([second.send('here again'), b.send('there')]);
     await Promise.all([second.awaitRumors({ B: 1 }), b.awaitRumors({ A: 1 })]);
-    expect((await followed(b.files.download(metahash, { as: 'film', from: 'A' }))).file).toMatchObject({
+    expect((await readDownload(b.files.download(metahash, { as: 'film', from: 'A' }))).file).toMatchObject({
       size: 40 * 8_192,
     });
   });

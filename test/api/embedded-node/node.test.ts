@@ -95,8 +95,8 @@ describe('EmbeddedNode', () => {
     expect(a.routes()).toEqual([{ destination: 'B', nextHop: b.gossipAddress }]);
     const sent = await a.send('only for you', { to: 'B' });
     expect(sent).toMatchObject({ kind: 'private', id: 0, origin: 'A', destination: 'B', receivedFrom: undefined });
-    const came = b.watch({ from: 2 });
-    expect((await came.next()).value).toMatchObject({
+    const watch = b.watch({ from: 2 });
+    expect((await watch.next()).value).toMatchObject({
       text: 'only for you',
       destination: 'B',
       receivedFrom: a.gossipAddress,
@@ -109,13 +109,13 @@ describe('EmbeddedNode', () => {
     const first = search.next();
     const result = searchResult('file', new Uint8Array(32), [1], 2);
     const [host, port] = node.gossipAddress.split(':');
-    const stranger = createSocket('udp4');
-    stranger.send(encode(searchReply('B', 'A', 5, [result]), 'course'), Number(port), host);
+    const sender = createSocket('udp4');
+    sender.send(encode(searchReply('B', 'A', 5, [result]), 'course'), Number(port), host);
     expect(await first).toMatchObject({
       value: { fileName: 'file', metahash: '00'.repeat(32), node: 'B', chunks: [1], chunkCount: 2 },
     });
     expect(await search.next()).toMatchObject({ done: true });
-    stranger.close();
+    sender.close();
   });
 
   test('search is canceled by its signal and rejects an empty keyword', async () => {
@@ -145,12 +145,12 @@ describe('EmbeddedNode', () => {
   test('awaitRumors rejects when its signal is aborted or the node closes', async () => {
     const node = await startNode('A');
     const caller = new AbortController();
-    const given = node.awaitRumors({ B: 1 }, { signal: caller.signal });
-    const kept = node.awaitRumors({ B: 1 });
+    const aborted = node.awaitRumors({ B: 1 }, { signal: caller.signal });
+    const pending = node.awaitRumors({ B: 1 });
     caller.abort(new Error('enough'));
-    await expect(given).rejects.toThrow('enough');
+    await expect(aborted).rejects.toThrow('enough');
     await node.close();
-    expect((await rejectionOf(kept)).reason).toBe('CLOSED');
+    expect((await rejectionOf(pending)).reason).toBe('CLOSED');
   });
 
   test('watch yields each new message once and skips earlier messages', async () => {

@@ -22,13 +22,13 @@ describe('Ed25519 signatures', () => {
     const b = await start('B', { peers: [a.gossipAddress] });
     await b.awaitRumors({ A: (await a.send('one')).id }, { timeout: 10_000 });
     await a.close();
-    const thief = await start('A', { peers: [b.gossipAddress] });
+    const impostor = await start('A', { peers: [b.gossipAddress] });
     const refused = new Promise((resolve) =>
       b.onEvent(['dropped'], (event) => event.kind === 'dropped' && resolve(event.reason)),
     );
-    await thief.send('two');
+    await impostor.send('two');
     expect(await refused).toBe('forged');
-    await thief.close();
+    await impostor.close();
     const again = await start('A', { peers: [b.gossipAddress], signing: { key: join(directory, 'a.pem') } });
     // If B responds late, A first reuses the ID of "one" and then reissues the message with a higher ID.
     await again.send('three');
@@ -55,13 +55,13 @@ describe('Ed25519 signatures', () => {
       signingKey: undefined,
       isNewIncarnation: true,
     };
-    const signsAtOnce = (key: string | undefined, history?: typeof firstRun) =>
+    const signsInBatches = (key: string | undefined, history?: typeof firstRun) =>
       openSigning('A', { key }, history).isHistoryKnown;
-    expect([signsAtOnce(undefined), signsAtOnce(undefined, firstRun)]).toEqual([true, true]);
-    expect([signsAtOnce(join(directory, 'kept-1.pem')), signsAtOnce(join(directory, 'kept-2.pem'), firstRun)]).toEqual([
-      false,
-      false,
-    ]);
+    expect([signsInBatches(undefined), signsInBatches(undefined, firstRun)]).toEqual([true, true]);
+    expect([
+      signsInBatches(join(directory, 'kept-1.pem')),
+      signsInBatches(join(directory, 'kept-2.pem'), firstRun),
+    ]).toEqual([false, false]);
   });
 
   test('a node that has signed messages refuses to start without its original key', async () => {
@@ -103,13 +103,13 @@ describe('Ed25519 signatures', () => {
     await a.close();
     await first.close();
     const b = await start('B', { directories: { data } });
-    const thief = await start('A', { settings, peers: [b.gossipAddress] });
+    const impostor = await start('A', { settings, peers: [b.gossipAddress] });
     const refused = new Promise((resolve) =>
       b.onEvent(['dropped'], (event) => event.kind === 'dropped' && resolve(event.reason)),
     );
-    await thief.send('stolen');
+    await impostor.send('stolen');
     expect(await refused).toBe('forged');
-    await thief.close();
+    await impostor.close();
     const again = await start('A', {
       settings,
       peers: [b.gossipAddress],
@@ -171,14 +171,14 @@ describe('Ed25519 signatures', () => {
       trustedKeys: join(directory, 'team', 'trusted-keys'),
     });
     const a = await start('A', { signing: signing('A') });
-    const [b, stranger] = [
+    const [b, outsider] = [
       await start('B', { signing: signing('B'), peers: [a.gossipAddress] }),
       await start('D', { peers: [a.gossipAddress] }),
     ];
     const refused = new Promise((resolve) =>
       a.onEvent(['dropped'], (event) => event.kind === 'dropped' && resolve(event.reason)),
     );
-    await stranger.send('let me in');
+    await outsider.send('let me in');
     expect(await refused).toBe('forged');
     await a.awaitRumors({ B: (await b.send('hello')).id }, { timeout: 10_000 });
     expect(a.messages().map(({ text }) => text)).toEqual(['hello']);

@@ -33,14 +33,14 @@ export function close(node: UdpNode): Promise<void> {
 }
 
 /** Resolves once the node's log has at least `count` messages. */
-export function untilMessages(node: UdpNode, count: number): Promise<void> {
+export function waitForMessages(node: UdpNode, count: number): Promise<void> {
   return new Promise((resolve) => {
-    const look = (): void => {
+    const check = (): void => {
       if (node.query((core) => core.log.end) < count) return;
       stop();
       resolve();
     };
-    const stop = node.onChange(look);
-    look();
+    const stop = node.onChange(check);
+    check();
   });
 }

@@ -6,7 +6,7 @@ import { Status } from 'nice-grpc';
 import { expect, test } from 'vitest';
 import { newDirectory } from '../../support/test-directory.js';
 import { callError } from '../test-server.js';
-import { ask, call, startWebServer, talk } from './test-web-server.js';
+import { call, exchangeRaw, sendRequest, startWebServer } from './test-web-server.js';
 
 test('a JSON error has the same code, message and reason as the gRPC error', async () => {
   const { client, web } = await startWebServer();
@@ -24,13 +24,13 @@ test('the gateway rejects a wrong content type, HTTP method or path with the mat
   const { web } = await startWebServer();
   const method = `${web.url}/peerster.v1.NodeService/GetNode`;
   const form = { method: 'POST', headers: { 'content-type': 'application/x-www-form-urlencoded' }, body: '{}' };
-  expect(await ask(method, form)).toMatchObject({
+  expect(await sendRequest(method, form)).toMatchObject({
     status: 415,
     text: expect.stringContaining('"content-type: application/json"'),
   });
-  expect(await ask(method)).toMatchObject({ status: 405, headers: { allow: 'POST' } });
+  expect(await sendRequest(method)).toMatchObject({ status: 405, headers: { allow: 'POST' } });
   for (const path of ['/none', '//', '/peerster.v1.NodeService/None', '/peerster.v1.NodeService/ShareFile', '/%'])
-    expect([path, (await ask(`${web.url}${path}`, { method: 'POST' })).status]).toEqual([path, 404]);
+    expect([path, (await sendRequest(`${web.url}${path}`, { method: 'POST' })).status]).toEqual([path, 404]);
 });
 
 test('the gateway rejects malformed JSON and unknown fields with status 400', async () => {
@@ -42,7 +42,7 @@ test('the gateway rejects malformed JSON and unknown fields with status 400', as
       { code: 'invalid_argument', message: expect.stringContaining('nothing') },
     ]);
     const broken = { method: 'POST', headers: { 'content-type': 'application/json' }, body: '{' };
-    expect((await ask(`${web.url}/peerster.v1.NodeService/${method}`, broken)).status).toBe(400);
+    expect((await sendRequest(`${web.url}/peerster.v1.NodeService/${method}`, broken)).status).toBe(400);
   }
 });
 
@@ -68,7 +68,7 @@ test('the gateway rejects invalid Unicode instead of replacing it', async () => 
   const { control, web } = await startWebServer();
   for (const body of [Buffer.from('{"text":"caf\xe9"}', 'latin1'), '{"text":"\\ud800"}']) {
     const options = { method: 'POST', headers: { 'content-type': 'application/json' }, body };
-    const { status, text } = await ask(`${web.url}/peerster.v1.NodeService/SendMessage`, options);
+    const { status, text } = await sendRequest(`${web.url}/peerster.v1.NodeService/SendMessage`, options);
     expect([status, text]).toEqual([400, expect.stringContaining('invalid_argument')]);
   }
   expect(control.log.end).toBe(0);
@@ -112,7 +112,7 @@ test.each([
   ['WatchEvents', 'application/connect+proto', new Uint8Array(5)],
   ['AwaitRumors', 'application/json', '{"versionVector":[{"origin":"bob","lastId":1}]}'],
 ])('%s ends without an internal error when the HTTP client disconnects', async (method, type, body) => {
-  const { control, web, faults } = await startWebServer();
+  const { control, web, internalErrors } = await startWebServer();
   const leaving = new AbortController();
   const options = { method: 'POST', headers: { 'content-type': type }, body, signal: leaving.signal };
   const call = fetch(`${web.url}/peerster.v1.NodeService/${method}`, options).then((answer) => answer.text());
@@ -120,7 +120,7 @@ test.each([
   leaving.abort();
   await expect(call).rejects.toThrow('aborted');
   await expect.poll(() => control.listeners).toBe(0);
-  expect(faults).toEqual([]);
+  expect(internalErrors).toEqual([]);
 });
 
 test('AwaitRumors reports the missing rumors before the Connect timeout expires', async () => {
@@ -165,15 +165,18 @@ test.each([...OWN_HOSTS, 'localhost:1'])('the web server accepts the Host header
 test.each(FOREIGN_HOSTS)(
   'the web server rejects the Host header "%s" for both the API and the web UI',
   async (host) => {
-    const { web, faults } = await startWebServer();
-    for (const answer of [await call(web.url, 'GetNode', {}, { host }), await ask(web.url, { headers: { host } })]) {
+    const { web, internalErrors } = await startWebServer();
+    for (const answer of [
+      await call(web.url, 'GetNode', {}, { host }),
+      await sendRequest(web.url, { headers: { host } }),
+    ]) {
       expect(answer.status).toBe(403);
       expect(answer.text.replaceAll('\\"', '"')).toContain(
         `host "${host}" is not allowed; use this machine's IP address, localhost or`,
       );
     }
     expect((await call(web.url, 'GetNode')).status).toBe(200);
-    expect(faults).toEqual([]);
+    expect(internalErrors).toEqual([]);
   },
 );
 
@@ -214,9 +217,9 @@ test('the web server accepts a configured public origin and disables proxy buffe
 
 test('the web server rejects a request without a Host header', async () => {
   const { web } = await startWebServer();
-  expect(await talk(web.url, 'GET / HTTP/1.0\r\n\r\n')).toMatch(/^HTTP\/1.1 403 .*host "" is not allowed/s);
-  expect(await talk(web.url, 'GET / HTTP/1.1\r\nHost:\r\nConnection: close\r\n\r\n')).toMatch(/^HTTP\/1.1 403 /);
-  expect(await talk(web.url, 'GET / HTTP/1.1\r\nConnection: close\r\n\r\n')).toMatch(/^HTTP\/1.1 400 /);
+  expect(await exchangeRaw(web.url, 'GET / HTTP/1.0\r\n\r\n')).toMatch(/^HTTP\/1.1 403 .*host "" is not allowed/s);
+  expect(await exchangeRaw(web.url, 'GET / HTTP/1.1\r\nHost:\r\nConnection: close\r\n\r\n')).toMatch(/^HTTP\/1.1 403 /);
+  expect(await exchangeRaw(web.url, 'GET / HTTP/1.1\r\nConnection: close\r\n\r\n')).toMatch(/^HTTP\/1.1 400 /);
 });
 
 test('the web server accepts same-origin requests regardless of how the address is written', async () => {
@@ -237,8 +240,8 @@ test.each(['http://evil.example', 'https://127.0.0.1', 'http://127.0.0.1:1', 'nu
     const { web, control } = await startWebServer();
     const answers = [
       await call(web.url, 'SendMessage', { text: 'x' }, { origin }),
-      await ask(`${web.url}/files/x`, { method: 'PUT', headers: { origin }, body: 'x' }),
-      await ask(`${web.url}/files/${'ab'.repeat(32)}`, { headers: { origin } }),
+      await sendRequest(`${web.url}/files/x`, { method: 'PUT', headers: { origin }, body: 'x' }),
+      await sendRequest(`${web.url}/files/${'ab'.repeat(32)}`, { headers: { origin } }),
     ];
     expect(answers.map(({ status }) => status)).toEqual([403, 403, 403]);
     expect(control.log.end).toBe(0);
@@ -249,8 +252,8 @@ test('another site can link to the web UI but cannot load files', async () => {
   const { web } = await startWebServer();
   for (const site of ['cross-site', 'same-site']) {
     const headers = { 'sec-fetch-site': site };
-    expect((await ask(`${web.url}/files/${'ab'.repeat(32)}`, { headers })).status).toBe(403);
-    expect((await ask(web.url, { headers })).text).toContain('the web UI has not been built');
+    expect((await sendRequest(`${web.url}/files/${'ab'.repeat(32)}`, { headers })).status).toBe(403);
+    expect((await sendRequest(web.url, { headers })).text).toContain('the web UI has not been built');
   }
 });
 
@@ -267,27 +270,35 @@ test('the web server serves the web UI at the root path with any query, and supp
   writeFileSync(page, HTML);
   const { web } = await startWebServer(undefined, { page });
   for (const path of ['', '/', '/?network=net1']) {
-    const { status, headers, text } = await ask(`${web.url}${path}`);
+    const { status, headers, text } = await sendRequest(`${web.url}${path}`);
     expect([status, headers['content-type'], text]).toEqual([200, 'text/html; charset=utf-8', HTML]);
   }
-  const compressed = await ask(web.url, { headers: { 'accept-encoding': 'gzip, br' } });
+  const compressed = await sendRequest(web.url, { headers: { 'accept-encoding': 'gzip, br' } });
   expect(gunzipSync(compressed.body).toString()).toBe(HTML);
-  const head = await ask(web.url, { method: 'HEAD' });
+  const head = await sendRequest(web.url, { method: 'HEAD' });
   expect([head.status, head.headers['content-length'], head.text]).toEqual([200, String(Buffer.byteLength(HTML)), '']);
-  expect(await ask(web.url, { method: 'POST' })).toMatchObject({ status: 405, headers: { allow: 'GET, HEAD' } });
+  expect(await sendRequest(web.url, { method: 'POST' })).toMatchObject({
+    status: 405,
+    headers: { allow: 'GET, HEAD' },
+  });
 });
 
 test('the web server returns 404 until the web UI has been built', async () => {
   const page = makePagePath();
   const { web } = await startWebServer(undefined, { page });
-  expect(await ask(web.url)).toMatchObject({ status: 404, text: 'the web UI has not been built; run "make build"\n' });
+  expect(await sendRequest(web.url)).toMatchObject({
+    status: 404,
+    text: 'the web UI has not been built; run "make build"\n',
+  });
   writeFileSync(page, HTML);
-  expect((await ask(web.url)).text).toBe(HTML);
+  expect((await sendRequest(web.url)).text).toBe(HTML);
 });
 
 test('the web server inserts its service names into the HTML of the web UI', async () => {
   const page = makePagePath();
   writeFileSync(page, '<meta name="services" content="">');
   const { web } = await startWebServer(undefined, { page });
-  expect((await ask(web.url)).text).toMatch(/^<meta name="services" content="(.+ )?peerster\.v1\.NodeService( .+)?">$/);
+  expect((await sendRequest(web.url)).text).toMatch(
+    /^<meta name="services" content="(.+ )?peerster\.v1\.NodeService( .+)?">$/,
+  );
 });

@@ -6,13 +6,13 @@ import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { setTimeout as wait } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
-import { requireProgress, serveWeb } from '../../../src/api/gateway/web-server.js';
+import { enforceIdleTimeout, serveWeb } from '../../../src/api/gateway/web-server.js';
 import { ConnectionLimit } from '../../../src/api/server/connection-limit.js';
 import { SharedPort } from '../../../src/api/server/shared-port.js';
-import { call, startWebServer, talk } from './test-web-server.js';
+import { call, exchangeRaw, startWebServer } from './test-web-server.js';
 
 /** The HTTP/2 connection preface, followed by an empty SETTINGS frame. */
-const HTTP2_START = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\x04\0\0\0\0\0', 'latin1');
+const HTTP2_PREFACE = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\x04\0\0\0\0\0', 'latin1');
 
 test('one port serves gRPC and HTTP calls concurrently', async () => {
   const { client, server, web } = await startWebServer();
@@ -29,10 +29,10 @@ test('one port serves gRPC and HTTP calls concurrently', async () => {
 
 test('protocol detection waits for more bytes when the first byte is ambiguous', async () => {
   const { web } = await startWebServer();
-  expect(await talk(web.url, 'P', 'OST /none HTTP/1.0\r\nHost: localhost\r\n\r\n')).toMatch(/^HTTP\/1.1 404 /);
+  expect(await exchangeRaw(web.url, 'P', 'OST /none HTTP/1.0\r\nHost: localhost\r\n\r\n')).toMatch(/^HTTP\/1.1 404 /);
   const { port } = new URL(web.url);
   const socket = connect(Number(port), '127.0.0.1');
-  for (const byte of HTTP2_START)
+  for (const byte of HTTP2_PREFACE)
     await new Promise((resolve) => socket.write(Buffer.of(byte), () => setImmediate(resolve)));
   const [settings] = (await once(socket, 'data')) as [Buffer];
   expect(settings[3]).toBe(4); // Frame type 4 is SETTINGS.
@@ -43,9 +43,9 @@ test('the web server uses a separate port on request, or if the gRPC port cannot
   const apart = await startWebServer(undefined, { port: 0 });
   expect(apart.web.url).not.toContain(apart.server.address);
   expect((await call(apart.web.url, 'GetNode')).status).toBe(200);
-  expect(await talk(`http://${apart.server.address}`, 'GET / HTTP/1.1\r\nHost: localhost\r\n\r\n')).not.toContain(
-    'HTTP/1.1',
-  );
+  expect(
+    await exchangeRaw(`http://${apart.server.address}`, 'GET / HTTP/1.1\r\nHost: localhost\r\n\r\n'),
+  ).not.toContain('HTTP/1.1');
   const unshared = await serveWeb({ ...apart.server, listeners: [] }, { page: 'none', port: apart.server.port });
   expect((await call(unshared.url, 'GetNode')).status).toBe(200);
   await unshared.close();
@@ -97,7 +97,7 @@ test('the connection limit evicts idle connections, whether or not their protoco
   await once(silent, 'connect');
   const idle = await openHttp(url);
   const ends = [silent, idle].map((socket) => once(socket, 'close'));
-  expect(await talk(url, HTTP2_START)).toBe('from gRPC');
+  expect(await exchangeRaw(url, HTTP2_PREFACE)).toBe('from gRPC');
   await ends[0];
   await openHttp(url);
   await openHttp(url);
@@ -161,12 +161,12 @@ test('the connection limit can evict a gRPC connection after its last call ends'
 });
 
 /** Idle timeout for the tests, in milliseconds. */
-const LIMIT = 500;
+const IDLE_TIMEOUT_MS = 500;
 
 /** Starts an HTTP server with an idle timeout, and connects to that server. */
 async function connectTo(answer: RequestListener): Promise<Socket> {
   const http = createHttpServer({ requestTimeout: 0 }, answer).listen(0, '127.0.0.1');
-  requireProgress(http, LIMIT);
+  enforceIdleTimeout(http, IDLE_TIMEOUT_MS);
   await once(http, 'listening');
   onTestFinished(() => http.close().closeAllConnections());
   return connect((http.address() as AddressInfo).port, '127.0.0.1');
@@ -186,11 +186,11 @@ test('the web server responds with 408 and closes the connection when a request 
 
 test('the idle timeout does not affect a slow but steady upload or a slow response', async () => {
   const socket = await connectTo((request, response) => {
-    void text(request).then((body) => setTimeout(() => response.end(`got ${body}`), 2 * LIMIT));
+    void text(request).then((body) => setTimeout(() => response.end(`got ${body}`), 2 * IDLE_TIMEOUT_MS));
   });
   socket.write('PUT / HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\nContent-Length: 10\r\n\r\n');
   for (let at = 0; at < 10; at++) {
-    await wait(LIMIT / 5);
+    await wait(IDLE_TIMEOUT_MS / 5);
     socket.write(String(at));
   }
   expect(await text(socket)).toContain('got 0123456789');

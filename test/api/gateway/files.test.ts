@@ -6,7 +6,7 @@ import type { UdpNode } from '../../../src/node/udp/udp-node.js';
 import { isEqual, seededBytes } from '../../support/bytes.js';
 import { newDirectory } from '../../support/test-directory.js';
 import { startUdpNode } from '../embedded-node/test-nodes.js';
-import { ask, startWebServer } from './test-web-server.js';
+import { sendRequest, startWebServer } from './test-web-server.js';
 
 let node: UdpNode;
 beforeEach(async () => {
@@ -17,7 +17,7 @@ beforeEach(async () => {
 });
 
 const put = (url: string, name: string, body: string | Uint8Array) =>
-  ask(`${url}/files/${name}`, { method: 'PUT', body });
+  sendRequest(`${url}/files/${name}`, { method: 'PUT', body });
 
 test('GET returns the exact bytes of a file that was shared with PUT', async () => {
   const { client, web } = await startWebServer(node);
@@ -26,13 +26,13 @@ test('GET returns the exact bytes of a file that was shared with PUT', async () 
   const { file } = JSON.parse(text) as { file: { name: string; metahash: string; size: string } };
   expect([status, file]).toMatchObject([200, { name: 'film', sizeBytes: '5000001' }]);
   expect((await client.listFiles({})).files).toMatchObject([{ name: 'film', metahash: file.metahash }]);
-  const answer = await ask(`${web.url}/files/${file.metahash.toUpperCase()}`);
+  const answer = await sendRequest(`${web.url}/files/${file.metahash.toUpperCase()}`);
   expect(isEqual(answer.body, bytes)).toBe(true);
   expect(answer.headers).toMatchObject({
     'content-length': '5000001',
     'content-disposition': "attachment; filename*=UTF-8''film",
   });
-  const head = await ask(`${web.url}/files/${file.metahash}/other`, { method: 'HEAD' });
+  const head = await sendRequest(`${web.url}/files/${file.metahash}/other`, { method: 'HEAD' });
   expect([head.headers['content-length'], head.body.length]).toEqual(['5000001', 0]);
   expect(head.headers['content-disposition']).toBe("attachment; filename*=UTF-8''other");
 });
@@ -49,7 +49,7 @@ test.each([
   expect((await put(web.url, path, 'x')).status).toBe(200);
   const [file] = (await client.listFiles({})).files;
   expect(file?.name).toBe(name);
-  const { headers, text } = await ask(`${web.url}/files/${file?.metahash}`);
+  const { headers, text } = await sendRequest(`${web.url}/files/${file?.metahash}`);
   expect([text, headers['content-type'], headers['x-content-type-options']]).toEqual([
     'x',
     'application/octet-stream',
@@ -61,7 +61,7 @@ test.each([
 });
 
 test('the gateway explains rejected uploads and downloads, even while a large body is being sent', async () => {
-  const { client, web, faults } = await startWebServer(node);
+  const { client, web, internalErrors } = await startWebServer(node);
   for (const [path, body] of [
     ['..', seededBytes(3_000_000)],
     ['', seededBytes(3_000_000)],
@@ -72,20 +72,20 @@ test('the gateway explains rejected uploads and downloads, even while a large bo
       { status: 400, text: expect.stringContaining('"reason":"INVALID_FILE"') },
     ]);
   expect(await put(web.url, '%zz', 'x')).toMatchObject({ status: 400, text: expect.stringContaining('use %25') });
-  expect(await ask(`${web.url}/files/none`)).toMatchObject({
+  expect(await sendRequest(`${web.url}/files/none`)).toMatchObject({
     status: 404,
     text: expect.stringContaining('"reason":"UNKNOWN_FILE"'),
   });
-  expect(await ask(`${web.url}/files/x`, { method: 'DELETE' })).toMatchObject({
+  expect(await sendRequest(`${web.url}/files/x`, { method: 'DELETE' })).toMatchObject({
     status: 405,
     headers: { allow: 'GET, HEAD, PUT' },
   });
   expect((await client.listFiles({})).files).toEqual([]);
-  expect(faults).toEqual([]);
+  expect(internalErrors).toEqual([]);
 });
 
 test('an aborted upload shares nothing and causes no internal error', async () => {
-  const { client, server, web, faults } = await startWebServer(node);
+  const { client, server, web, internalErrors } = await startWebServer(node);
   for (const framing of ['Content-Length: 100\r\n\r\nhalf', 'Transfer-Encoding: chunked\r\n\r\n4\r\nhalf\r\n'])
     for (const end of ['destroy', 'end'] as const) {
       const socket = connect(server.port, '127.0.0.1');
@@ -97,5 +97,5 @@ test('an aborted upload shares nothing and causes no internal error', async () =
     }
   expect((await put(web.url, 'whole', 'x')).status).toBe(200);
   expect((await client.listFiles({})).files.map(({ name }) => name)).toEqual(['whole']);
-  expect(faults).toEqual([]);
+  expect(internalErrors).toEqual([]);
 });

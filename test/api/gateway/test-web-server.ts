@@ -26,7 +26,7 @@ export async function startWebServer<Control extends NodeControl = FakeControl>(
   return { ...node, web };
 }
 
-interface Answer {
+interface HttpResponse {
   readonly status: number;
   readonly headers: IncomingHttpHeaders;
   readonly body: Buffer;
@@ -34,14 +34,14 @@ interface Answer {
 }
 
 /** Sends an HTTP request. Unlike `fetch`, this function allows any header and does not normalize the path. */
-export function ask(
+export function sendRequest(
   url: string,
   {
     method = 'GET',
     headers = {},
     body,
   }: { readonly method?: string; readonly headers?: OutgoingHttpHeaders; readonly body?: string | Uint8Array } = {},
-): Promise<Answer> {
+): Promise<HttpResponse> {
   return new Promise((resolve, reject) => {
     const request = httpRequest(
       url,
@@ -64,8 +64,8 @@ export function call(
   method: string,
   request: object = {},
   headers: OutgoingHttpHeaders = {},
-): Promise<Answer> {
-  return ask(`${url}/peerster.v1.NodeService/${method}`, {
+): Promise<HttpResponse> {
+  return sendRequest(`${url}/peerster.v1.NodeService/${method}`, {
     method: 'POST',
     headers: { 'content-type': 'application/json', ...headers },
     body: JSON.stringify(request),
@@ -73,10 +73,10 @@ export function call(
 }
 
 /** Writes each piece separately to a new TCP connection, and returns all data received until the server closes it. */
-export async function talk(url: string, ...pieces: readonly (string | Uint8Array)[]): Promise<string> {
+export async function exchangeRaw(url: string, ...pieces: readonly (string | Uint8Array)[]): Promise<string> {
   const { hostname, port } = new URL(url);
   const socket = connect({ host: hostname, port: Number(port), noDelay: true });
-  const answer = text(socket);
+  const received = text(socket);
   for (const piece of pieces) await new Promise((resolve) => socket.write(piece, () => setImmediate(resolve)));
-  return answer;
+  return received;
 }

@@ -5,7 +5,11 @@ import { readFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { parseMetricsAddress } from '../../../src/api/metrics/metrics-server.js';
-import { healthOfNode, type NodeMetricsServer, serveNodeMetrics } from '../../../src/api/metrics/serve-node-metrics.js';
+import {
+  createNodeHealthChecks,
+  type NodeMetricsServer,
+  serveNodeMetrics,
+} from '../../../src/api/metrics/serve-node-metrics.js';
 import { rumor } from '../../../src/core/protocol/packet.js';
 import type { NodeControl, ObservedDisk, StorageControl } from '../../../src/node/control/node-control.js';
 import type { UdpNodeOptions } from '../../../src/node/udp/open-udp-node.js';
@@ -173,9 +177,9 @@ describe('health probes', () => {
     const inAMinute = Object.assign(Object.create(node) as NodeControl, {
       clock: { now: () => node.clock.now() + 60_000 },
     });
-    expect(await healthOfNode(node).livenessProblem()).toBeUndefined();
-    expect(await healthOfNode(inAMinute).livenessProblem()).toMatch(/^the node has been stalled for \d\d s$/);
-    expect(await healthOfNode(inAMinute, () => true).livenessProblem()).toBeUndefined();
+    expect(await createNodeHealthChecks(node).livenessProblem()).toBeUndefined();
+    expect(await createNodeHealthChecks(inAMinute).livenessProblem()).toMatch(/^the node has been stalled for \d\d s$/);
+    expect(await createNodeHealthChecks(inAMinute, () => true).livenessProblem()).toBeUndefined();
   });
 
   test('probes succeed while another client keeps many connections open', async () => {

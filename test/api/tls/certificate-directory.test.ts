@@ -7,11 +7,11 @@ import { createSecureContext } from 'node:tls';
 import { beforeEach, expect, test } from 'vitest';
 import { CertificateDirectory } from '../../../src/api/tls/certificate-directory.js';
 import {
-  completeDirectory,
-  hostsOf,
-  isForHost,
-  ownHosts,
-  renewServer,
+  coversHost,
+  ensureCertificates,
+  listCertificateHosts,
+  listLocalHosts,
+  renewServerCertificate,
 } from '../../../src/api/tls/complete-directory.js';
 import { createSecureServer } from '../../../src/api/tls/secure-server.js';
 import { newDirectory } from '../../support/test-directory.js';
@@ -23,7 +23,7 @@ const certificateOf = (file: 'ca.pem' | 'server.pem' | 'client.pem'): X509Certif
   new X509Certificate(directory.read(file));
 
 test('concurrent initialization of one directory produces a consistent set of certificates', async () => {
-  await Promise.all(Array.from({ length: 8 }, () => completeDirectory(new CertificateDirectory(directory.path))));
+  await Promise.all(Array.from({ length: 8 }, () => ensureCertificates(new CertificateDirectory(directory.path))));
   expect(readdirSync(directory.path).sort()).toEqual([
     'ca-key.pem',
     'ca.pem',
@@ -43,35 +43,35 @@ test('concurrent initialization of one directory produces a consistent set of ce
 });
 
 test('the server certificate is renewed, with the same key, only when it expires within 30 days', async () => {
-  expect(await completeDirectory(directory)).toBe(true);
+  expect(await ensureCertificates(directory)).toBe(true);
   const first = directory.read('server.pem');
-  expect(await completeDirectory(directory)).toBe(false);
+  expect(await ensureCertificates(directory)).toBe(false);
   expect(directory.read('server.pem')).toBe(first);
-  await renewServer(directory, 29, ['node1.example.org']);
-  await completeDirectory(directory);
+  await renewServerCertificate(directory, 29, ['node1.example.org']);
+  await ensureCertificates(directory);
   const renewed = certificateOf('server.pem');
   expect(Date.parse(renewed.validTo) - Date.now()).toBeGreaterThan(700 * 86_400_000);
   expect(renewed.publicKey.equals(new X509Certificate(first).publicKey)).toBe(true);
-  expect([...ownHosts(), 'node1.example.org'].filter((host) => !isForHost(renewed, host))).toEqual([]);
-  expect(new Set(hostsOf(renewed)).size).toBe(hostsOf(renewed).length);
+  expect([...listLocalHosts(), 'node1.example.org'].filter((host) => !coversHost(renewed, host))).toEqual([]);
+  expect(new Set(listCertificateHosts(renewed)).size).toBe(listCertificateHosts(renewed).length);
 });
 
 test("initialization rejects a client's directory and a directory that has lost ca.pem", async () => {
-  await completeDirectory(directory);
+  await ensureCertificates(directory);
   for (const file of ['ca-key.pem', 'server.pem', 'server-key.pem']) rmSync(join(directory.path, file));
-  await expect(completeDirectory(directory)).rejects.toThrow('a server requires server.pem and server-key.pem');
+  await expect(ensureCertificates(directory)).rejects.toThrow('a server requires server.pem and server-key.pem');
   rmSync(join(directory.path, 'ca.pem'));
-  await expect(completeDirectory(directory)).rejects.toThrow('found client.pem but no ca.pem');
+  await expect(ensureCertificates(directory)).rejects.toThrow('found client.pem but no ca.pem');
 });
 
 test('the error for an invalid ca.pem names the directory', async () => {
-  await completeDirectory(directory);
+  await ensureCertificates(directory);
   writeFileSync(join(directory.path, 'ca.pem'), 'x');
-  await expect(completeDirectory(directory)).rejects.toThrow(directory.path);
+  await expect(ensureCertificates(directory)).rejects.toThrow(directory.path);
 });
 
 test('the server rejects empty certificate files, and renewal rejects a mismatched CA key', async () => {
-  await completeDirectory(directory);
+  await ensureCertificates(directory);
   const authority = directory.read('ca-key.pem');
   // Without the CA key, the directory resembles one with user-supplied certificates.
   rmSync(join(directory.path, 'ca-key.pem'));
@@ -83,13 +83,13 @@ test('the server rejects empty certificate files, and renewal rejects a mismatch
   }
   createSecureServer(directory, () => true);
   directory.create('ca-key.pem', directory.read('server-key.pem'));
-  await expect(renewServer(directory)).rejects.toThrow('does not match ca.pem');
+  await expect(renewServerCertificate(directory)).rejects.toThrow('does not match ca.pem');
   directory.replace('ca-key.pem', authority);
-  await renewServer(directory);
+  await renewServerCertificate(directory);
 });
 
 test('the TLS server closes a connection that never completes the handshake', async () => {
-  await completeDirectory(directory);
+  await ensureCertificates(directory);
   const server = createSecureServer(directory, () => true, 10).listen(0, '127.0.0.1');
   await once(server, 'listening');
   const socket = connect((server.address() as AddressInfo).port, '127.0.0.1');

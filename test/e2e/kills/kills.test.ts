@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { afterAll, test } from 'vitest';
 import { type Connection, connect } from '../../../clients/typescript/src/connect.js';
 import { freePorts } from '../../../scripts/lib/free-ports.mjs';
-import { positionOf } from '../../../src/api/messages/resume-token.js';
+import { decodePosition } from '../../../src/api/messages/resume-token.js';
 import { Random } from '../../../src/core/protocol/random.js';
 import type { NodeMessage } from '../../../src/gen/peerster/v1/node.js';
 import { seeds } from '../../support/seeds.js';
@@ -55,7 +55,7 @@ test.concurrent.for(seeds(1))(
     expect([alice.reader.logResets, alice.incarnations.size]).toEqual([0, 1]);
 
     for (const [text, { origin, id, resumeToken }] of alice.responses)
-      expect(toLine(messages[positionOf(resumeToken) - 1] as NodeMessage)).toBe(`${origin} ${id} ${text}`);
+      expect(toLine(messages[decodePosition(resumeToken) - 1] as NodeMessage)).toBe(`${origin} ${id} ${text}`);
     expect(messages.filter(({ text }) => !alice.sent.has(text))).toEqual([]);
     expect(new Set(messages.map(({ text }) => text)).size).toBe(messages.length);
     expect(new Set(messages.map(({ id }) => id)).size).toBe(messages.length);

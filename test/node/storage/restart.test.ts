@@ -5,7 +5,7 @@ import { SyncMode } from '../../../src/gen/peerster/v1/node.js';
 import { compactLog } from '../../../src/node/storage/log/compact-log.js';
 import type { UdpNodeOptions } from '../../../src/node/udp/open-udp-node.js';
 import type { UdpNode } from '../../../src/node/udp/udp-node.js';
-import { close, startUdpNode, untilMessages } from '../../api/embedded-node/test-nodes.js';
+import { close, startUdpNode, waitForMessages } from '../../api/embedded-node/test-nodes.js';
 import { startTestServer } from '../../api/test-server.js';
 import { captureAsyncError } from '../../support/capture-error.js';
 import { directoryForEachTest } from '../../support/test-directory.js';
@@ -90,11 +90,11 @@ test('a restarted node restores its peers and routes unless forgetPeers is set',
   const bob = await startBob();
   const first = await start({ peers: [bob.info.gossipAddress] });
   await publish(bob, 'I am here');
-  await untilMessages(first, 1);
+  await waitForMessages(first, 1);
   await close(first);
   const second = await start({ settings: { antiEntropy: 0, startupStatusPeers: 0, idRecoveryTimeout: 0 } });
   second.command((core) => core.services.sendPrivate('hello', 'Bob'));
-  await untilMessages(bob, 2);
+  await waitForMessages(bob, 2);
   expect(messagesOf(bob)).toContain('1 Ann 0 hello');
   expect(second.query((core) => core.listPeers())).toMatchObject([{ configured: false }]);
   await close(second);
@@ -135,7 +135,7 @@ test('a node that starts from a copied data directory begins a new incarnation a
   cpSync(join(directory, 'data'), join(directory, 'backup'), { recursive: true });
   const second = await start(options);
   await publish(second, 'two');
-  await untilMessages(bob, 2);
+  await waitForMessages(bob, 2);
   await close(second);
   const restored = await start({ ...options, directories: { data: join(directory, 'backup') } });
   await publish(restored, 'three');
@@ -184,7 +184,7 @@ test('a node detects a disk rollback when a peer has newer messages from it', as
   const earlier = snapshot(join(directory, 'data'));
   const second = await start(options);
   await publish(second, 'two');
-  await untilMessages(bob, 2);
+  await waitForMessages(bob, 2);
   await close(second);
   earlier.rollBack();
   const third = await start(options);
@@ -221,7 +221,7 @@ test('a signing node that is closed while paused stores messages that peers acce
   await close(first);
   const second = await start({ settings });
   const bob = await startBob({ settings, peers: [second.info.gossipAddress] });
-  await untilMessages(bob, 2);
+  await waitForMessages(bob, 2);
   expect(messagesOf(bob)).toEqual(['0 Ann 1 one', '1 Ann 2 two']);
 });
 
@@ -243,7 +243,7 @@ test.each([0, 1])(
     const texts = Array.from({ length: 8 }, (_, at) => `text ${at}`);
     await publish(ann, ...texts);
     await publish(bob, ...texts);
-    await Promise.all([ann, bob].map((node) => untilMessages(node, 16)));
+    await Promise.all([ann, bob].map((node) => waitForMessages(node, 16)));
     await close(ann);
     const log = join(directory, 'data', 'log');
     for (const file of readdirSync(log)) {
@@ -255,11 +255,11 @@ test.each([0, 1])(
     await compactLog(join(directory, 'data'), { retention: {}, onDamage: () => {}, now: Date.now, random: () => 7 });
 
     const restarted = await start({ settings, peers: [bob.info.gossipAddress] });
-    await untilMessages(restarted, 16);
+    await waitForMessages(restarted, 16);
     const withoutPositions = (node: UdpNode): string[] => messagesOf(node).map((line) => line.replace(/^\d+ /, ''));
     expect(withoutPositions(restarted).sort()).toEqual(withoutPositions(bob).sort());
     await publish(restarted, 'new');
-    await untilMessages(bob, 17);
+    await waitForMessages(bob, 17);
     expect(messagesOf(bob).at(-1)).toBe('16 Ann 9 new');
   },
 );

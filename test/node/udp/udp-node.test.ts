@@ -11,7 +11,7 @@ import { ALL_ORIGINS, Capability, rumor, status } from '../../../src/core/protoc
 import { Backlog, type UdpNode } from '../../../src/node/udp/udp-node.js';
 import { type OnDatagram, UdpSocket } from '../../../src/node/udp/udp-socket.js';
 import { encode } from '../../../src/wire/codec.js';
-import { close, startUdpNode, untilMessages } from '../../api/embedded-node/test-nodes.js';
+import { close, startUdpNode, waitForMessages } from '../../api/embedded-node/test-nodes.js';
 import { seededBytes } from '../../support/bytes.js';
 import { captureAsyncError, captureError } from '../../support/capture-error.js';
 import { newDirectory } from '../../support/test-directory.js';
@@ -32,7 +32,7 @@ describe('UdpNode', () => {
     const a = await startUdpNode('A', { gossipAddress, advertise: '[::1]:0' });
     const b = await startUdpNode('B', { gossipAddress, advertise: '[::1]:0', peers: [a.info.gossipAddress] });
     await publish(b, 'hello');
-    await untilMessages(a, 1);
+    await waitForMessages(a, 1);
     expect(textsOf(a)).toEqual(['hello']);
   });
 
@@ -40,7 +40,7 @@ describe('UdpNode', () => {
     const a = await startUdpNode('A');
     const b = await startUdpNode('B', { gossipAddress: '[::]:0', peers: [a.info.gossipAddress] });
     await publish(a, 'hello');
-    await untilMessages(b, 1);
+    await waitForMessages(b, 1);
     expect(peersOf(b)).toEqual([a.info.gossipAddress]);
   });
 
@@ -184,7 +184,7 @@ describe('UdpNode', () => {
     const b = await startUdpNode('B', { settings: { idRecoveryTimeout: 0 }, peers: [a.info.gossipAddress] });
     b.command((core) => core.publish('my last word'));
     b.close();
-    await untilMessages(a, 1);
+    await waitForMessages(a, 1);
     expect(textsOf(a)).toEqual(['my last word']);
   });
 

@@ -5,11 +5,11 @@ import { expect, test } from 'vitest';
 import { NetworkEngine, NewNode, ProgramInterface } from '../../../src/gen/peerster/v1alpha/network.js';
 import { openNetwork } from '../../../src/testbed/runner/open-network.js';
 import { EMPTY_SCENARIO } from '../../../src/testbed/scenario/scenario.js';
-import { byPath } from '../../api/sharing.js';
+import { sharePathRequests } from '../../api/sharing.js';
 import { callError } from '../../api/test-server.js';
 import { ROOT } from '../../architecture/sources.js';
 import { makeTestDirectory } from '../../support/test-directory.js';
-import { lineOf, networkRequest, STDIO_NODE, startTestServer } from './test-server.js';
+import { externalLineRequest, networkRequest, STDIO_NODE, startTestServer } from './test-server.js';
 
 const { write } = makeTestDirectory();
 const tokenFile = write('tokens', 'write of-a-student\nadmin of-the-teacher\n');
@@ -67,7 +67,7 @@ test("the caller's scope is enforced when a call is forwarded to a node in anoth
   const { nodes } = await startTestServer({ tokenFile, network: ['remote', network] });
   const share = (token: string) =>
     nodes({ 'peerster-node': 'n1', 'peerster-scope': 'admin', authorization: `Bearer ${token}` }).shareFile(
-      byPath('none.txt'),
+      sharePathRequests('none.txt'),
     );
   expect(await callError(share('of-a-student'))).toMatchObject({ reason: 'MISSING_SCOPE' });
   expect(await callError(share('of-the-teacher'))).toMatchObject({ reason: 'UNKNOWN_FILE' });
@@ -79,32 +79,32 @@ const { NETWORK_ENGINE_EMULATED: emulated, NETWORK_ENGINE_PROCESSES: processes }
 test.each([
   [
     'an engine that does not match its interface',
-    lineOf(STDIO_NODE, { engine: processes }),
+    externalLineRequest(STDIO_NODE, { engine: processes }),
     /use the emulated engine instead of processes/,
   ],
   [
     'sockets on the emulated engine',
-    lineOf({ node: './node', directory: '/' }, { engine: emulated }),
+    externalLineRequest({ node: './node', directory: '/' }, { engine: emulated }),
     /use the processes engine instead of emulated/,
   ],
   [
     'an unknown interface',
-    lineOf({ ...STDIO_NODE, programInterface: 9 as never }),
+    externalLineRequest({ ...STDIO_NODE, programInterface: 9 as never }),
     /invalid interface 9: must be 1 \(sockets\), 2 \(stdio\)/,
   ],
   [
     'a sandbox and sockets',
-    lineOf({ node: './node', directory: '/', sandboxed: true }),
+    externalLineRequest({ node: './node', directory: '/', sandboxed: true }),
     /use the STDIO interface, or .* run --sandbox/,
   ],
   [
     'a sandbox but no directory',
-    lineOf({ node: 'node -', programInterface: stdio, sandboxed: true }),
+    externalLineRequest({ node: 'node -', programInterface: stdio, sandboxed: true }),
     /a sandboxed program requires "directory"/,
   ],
   [
     'a sandbox and in_place',
-    lineOf({ ...STDIO_NODE, sandboxed: true, inPlace: true }),
+    externalLineRequest({ ...STDIO_NODE, sandboxed: true, inPlace: true }),
     /"in_place" cannot be combined with a sandbox/,
   ],
   [

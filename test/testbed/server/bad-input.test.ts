@@ -68,12 +68,12 @@ test.each<[string, Partial<CreateNetworkRequest>, string]>([
   ],
   ['a link from a node to itself', { shape: { $case: 'edges', value: { links: [{ a: 'x', b: 'x' }] } } }, 'x'],
 ])('CreateNetwork rejects %s with a helpful message and creates no network', async (_name, request, message) => {
-  const { networks, faults } = await startTestServer();
+  const { networks, internalErrors } = await startTestServer();
   const refused = await callError(networks.createNetwork(request));
   expect([Status.INVALID_ARGUMENT, Status.ALREADY_EXISTS]).toContain(refused.code);
   expect(refused.message).toContain(message);
   expect((await networks.listNetworks({})).networks).toEqual([]);
-  expect(faults).toEqual([]);
+  expect(internalErrors).toEqual([]);
 });
 
 test.each<[string, Partial<Fault>, string, string]>([

@@ -9,10 +9,10 @@ test('a fault with a duration is healed automatically when the duration expires'
   const quarter = 90 * 86_400_000;
   await networks.addFaults({ faults: [1_000, quarter].map((ms) => ({ kind, duration: toDuration(ms) })) });
   await networks.advance({ duration: toDuration(400) });
-  const inForce = async () => (await networks.listFaults({})).faults.map(({ duration }) => duration);
-  expect(await inForce()).toEqual([toDuration(600), toDuration(quarter - 400)]);
+  const remaining = async () => (await networks.listFaults({})).faults.map(({ duration }) => duration);
+  expect(await remaining()).toEqual([toDuration(600), toDuration(quarter - 400)]);
   await networks.advance({ duration: toDuration(600) });
-  expect(await inForce()).toEqual([toDuration(quarter - 1_000)]);
+  expect(await remaining()).toEqual([toDuration(quarter - 1_000)]);
 });
 
 test('AddFaults adds no fault if any fault in the request is invalid', async () => {

@@ -15,15 +15,15 @@ import { isEqual, seededBytes } from '../../support/bytes.js';
 import { startTestServer, type TestServer } from './test-server.js';
 
 /** Starts a server that reaches its nodes only through their UIPorts, as if they ran in other processes. */
-async function remote(more: (engine: Engine) => Partial<Engine> = () => ({})): Promise<TestServer> {
+async function startRemoteNodes(overrides: (engine: Engine) => Partial<Engine> = () => ({})): Promise<TestServer> {
   const nodes = ['n1', 'n2'].map((name) => ({ name }));
   const network = await openNetwork({ ...EMPTY_SCENARIO, engine: 'local', seed: 3, nodes, topology: [['n1', 'n2']] });
-  Object.assign(network.engine, { control: () => undefined, ...more(network.engine) });
+  Object.assign(network.engine, { control: () => undefined, ...overrides(network.engine) });
   return startTestServer({ network: ['remote', network], page: 'none' });
 }
 
 test('the proxy forwards calls, streams and errors of a remote node unchanged', async () => {
-  const { node, faults } = await remote();
+  const { node, internalErrors } = await startRemoteNodes();
   const watch = stepReader(node('n2').watchRumors({}));
   expect((await watch.next()).event?.$case).toBe('subscribed');
   expect(await node('n1').sendMessage({ text: 'hello' })).toMatchObject({ origin: 'n1', id: 1 });
@@ -35,19 +35,19 @@ test('the proxy forwards calls, streams and errors of a remote node unchanged', 
     metadata: { missing: '[{"origin":"nobody","firstId":1,"lastId":3}]', missingOriginCount: '1' },
   });
   expect(await callError(node('n1').sendMessage({ text: '' }))).toMatchObject({ reason: 'INVALID_TEXT' });
-  expect(faults).toEqual([]);
+  expect(internalErrors).toEqual([]);
 });
 
 test("the proxy retries loading a node's credentials after a failure", async () => {
   const credentials = { tls: '/nowhere' };
-  const { node } = await remote(() => ({ credentialsOf: () => credentials }));
+  const { node } = await startRemoteNodes(() => ({ credentialsOf: () => credentials }));
   await expect(node('n1').getNode({})).rejects.toThrow('INTERNAL');
   credentials.tls = '';
   expect(await node('n1').getNode({})).toMatchObject({ node: { name: 'n1' } });
 });
 
 test('HTTP calls and file transfers reach a remote node and preserve its error details', async () => {
-  const { address, node, faults } = await remote();
+  const { address, node, internalErrors } = await startRemoteNodes();
   const call = (text: string) =>
     fetch(`http://${address}/peerster.v1.NodeService/SendMessage`, {
       method: 'POST',
@@ -65,11 +65,11 @@ test('HTTP calls and file transfers reach a remote node and preserve its error d
   const [film] = (await node('n1').listFiles({})).files;
   const copy = await (await fetch(`http://${address}/files/${film?.metahash}?node=n1`)).arrayBuffer();
   expect(isEqual(new Uint8Array(copy), seededBytes(300_000))).toBe(true);
-  expect(faults).toEqual([]);
+  expect(internalErrors).toEqual([]);
 });
 
 test('the proxy forwards deadlines, so a remote node reports missing rumors before the deadline', async () => {
-  const { address } = await remote();
+  const { address } = await startRemoteNodes();
   const raw = new Client(address, credentials.createInsecure());
   const metadata = new RawMetadata();
   metadata.set('peerster-node', 'n2');
@@ -90,14 +90,14 @@ test('the proxy forwards deadlines, so a remote node reports missing rumors befo
 });
 
 test('a remote node shares nothing if the client disconnects during an upload', async () => {
-  const { address, node } = await remote();
+  const { address, node } = await startRemoteNodes();
   for (let attempt = 0; attempt < 4; attempt++)
     await shareAndDisconnect(address, 'half', seededBytes(4), { 'peerster-node': 'n1' });
   expect((await node('n1').listFiles({})).files).toEqual([]);
 });
 
 test('a remote node shares nothing if the client cancels an upload', async () => {
-  const { node } = await remote();
+  const { node } = await startRemoteNodes();
   for (let attempt = 0; attempt < 5; attempt++) {
     const leaving = new AbortController();
     async function* requests() {
@@ -113,7 +113,7 @@ test('a remote node shares nothing if the client cancels an upload', async () =>
 });
 
 test('the proxy forwards health checks, and fails streams with CLOSED when the node crashes', async () => {
-  const { networks, node, channel } = await remote();
+  const { networks, node, channel } = await startRemoteNodes();
   const health = createClient(HealthDefinition, channel);
   expect(
     await health.check({ service: 'peerster.v1.NodeService' }, { metadata: Metadata({ 'peerster-node': 'n2' }) }),
@@ -129,21 +129,24 @@ test('the proxy forwards health checks, and fails streams with CLOSED when the n
 });
 
 test('AwaitConverged includes a message that a remote node published but the engine has not observed yet', async () => {
-  let isTold = false;
-  const { node, networks } = await remote((engine) => {
+  let isReported = false;
+  const { node, networks } = await startRemoteNodes((engine) => {
     const [vector, nextId] = [engine.vector.bind(engine), engine.nextId.bind(engine)];
-    return { vector: (at) => (isTold ? vector(at) : []), nextId: (at, origin) => (isTold ? nextId(at, origin) : 1) };
+    return {
+      vector: (at) => (isReported ? vector(at) : []),
+      nextId: (at, origin) => (isReported ? nextId(at, origin) : 1),
+    };
   });
   await node('n1').sendMessage({ text: 'hello' });
   const waiting = networks.awaitConverged({ timeout: toDuration(20_000) });
   await node('n2').awaitRumors({ versionVector: [{ origin: 'n1', lastId: 1 }] });
-  isTold = true;
+  isReported = true;
   await node('n2').sendMessage({ text: 'told' });
   expect((await waiting).versionVector).toContainEqual({ origin: 'n1', lastId: 1 });
 });
 
 test('messages from a remote node get a new epoch when IDs are reused after all nodes lose their state', async () => {
-  const { node, networks } = await remote();
+  const { node, networks } = await startRemoteNodes();
   const epochs = async (): Promise<unknown[]> => {
     await node('n1').sendMessage({ text: 'a' });
     await networks.awaitConverged({});

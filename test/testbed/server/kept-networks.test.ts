@@ -10,8 +10,8 @@ import type { NodeMessage, WatchRumorsRequest } from '../../../src/gen/peerster/
 import { Fault, NetworkEngine, NodeMemory, NodeState } from '../../../src/gen/peerster/v1alpha/network.js';
 import type { Engine } from '../../../src/testbed/engines/engine.js';
 import type { NetworkObserver } from '../../../src/testbed/engines/network-observer.js';
-import { Epochs } from '../../../src/testbed/server/epochs.js';
-import type { SavedNetwork } from '../../../src/testbed/server/network-directory.js';
+import { EpochTracker } from '../../../src/testbed/server/epochs.js';
+import type { NetworkSnapshot } from '../../../src/testbed/server/network-directory.js';
 import { collect, stepReader } from '../../api/test-server.js';
 import { newDirectory } from '../../support/test-directory.js';
 import {
@@ -186,7 +186,7 @@ test.each([NetworkEngine.NETWORK_ENGINE_EMULATED, NetworkEngine.NETWORK_ENGINE_L
     const { address } = await startTestServer();
     const network = await Network.create(address, networkRequest('complete', 3, { engine }));
     onTestFinished(() => network.close());
-    const say = async (text: string): Promise<void> => {
+    const publish = async (text: string): Promise<void> => {
       await network.node('n1').send(text);
       await network.awaitConverged();
     };
@@ -194,12 +194,12 @@ test.each([NetworkEngine.NETWORK_ENGINE_EMULATED, NetworkEngine.NETWORK_ENGINE_L
       await network.kill(names);
       await network.restart(names);
     };
-    await say('a');
-    await say('b');
+    await publish('a');
+    await publish('b');
     const [n2, all] = [await network.node('n2').subscribe(), await network.node('*').subscribe()];
     onTestFinished(() => void [n2, all].map((watch) => watch.return?.()));
     await loseMemory(['n1', 'n2', 'n3']);
-    await say('a');
+    await publish('a');
     expect([await take(n2, 1), await take(all, 3)]).toEqual([['a'], ['a', 'a', 'a']]);
     const cut = await network.partition(['n3']);
     await network.node('n1').send('c'); // Message "d" will later reuse this ID.
@@ -207,9 +207,9 @@ test.each([NetworkEngine.NETWORK_ENGINE_EMULATED, NetworkEngine.NETWORK_ENGINE_L
     await loseMemory(['n1', 'n2']);
     await network.heal([cut]);
     await network.awaitConverged();
-    await say('d');
+    await publish('d');
     expect([await take(n2, 1), await take(all, 3)]).toEqual([['d'], ['d', 'd', 'd']]);
-    await say('e');
+    await publish('e');
     await loseMemory(['n1', 'n2', 'n3']); // The nodes lose their state before the client reads the message.
     expect(await take(all, 3)).toEqual(['e', 'e', 'e']);
   },
@@ -232,31 +232,31 @@ test('messages without an ID do not start a new epoch', () => {
     time: { isVirtual: true },
     observe: (observer: NetworkObserver) => observers.push(observer),
   };
-  const epochs = new Epochs(engine as unknown as Engine, false);
+  const epochs = new EpochTracker(engine as unknown as Engine, false);
   for (const id of [0, 0, 1]) observers[0]?.onAccepted?.(0, 0, 'n1', id, -1);
-  expect(epochs.of('n1', 1)).toBe(epochs.first);
+  expect(epochs.epochOf('n1', 1)).toBe(epochs.first);
 });
 
 test('an unresponsive node does not block a watch of all nodes, and its later messages are delivered', async () => {
   const { node, networks } = await startTestNetwork('line', 3, { engine: NetworkEngine.NETWORK_ENGINE_LOCAL });
   await node('n3').sendMessage({ text: 'old' });
   await networks.awaitConverged({});
-  let goOn = (): void => {};
-  const goesOn = new Promise<void>((resolve) => (goOn = resolve));
+  let unblock = (): void => {};
+  const unblocked = new Promise<void>((resolve) => (unblock = resolve));
   const call: LocalNodeRoute['call'] = Reflect.get(LocalNodeRoute.prototype, 'call');
   let calls = 0;
   const hanging = vi.spyOn(LocalNodeRoute.prototype, 'call').mockImplementation(async function* (
     this: LocalNodeRoute,
-    ...given
+    ...args
   ) {
-    if (++calls === 4) await goesOn; // The calls are for all nodes, n1, n2 and n3, in that order, so this blocks n3.
-    yield* call.apply(this, given);
+    if (++calls === 4) await unblocked; // The calls are for all nodes, n1, n2 and n3, in that order, so this blocks n3.
+    yield* call.apply(this, args);
   });
   onTestFinished(() => hanging.mockRestore());
   const watch = stepReader(node('*').watchRumors({}));
   expect((await watch.next()).event?.$case).toBe('subscribed');
   await node('n3').sendMessage({ text: 'new' });
-  goOn();
+  unblock();
   expect(deliveries(await collect(watch, 3))).toEqual(['new at n1', 'new at n2', 'new at n3']);
 });
 
@@ -272,7 +272,7 @@ test('the pseudo-node * rejects SendMessage and the resume tokens of other watch
 });
 
 /** Replaces a server with a new one on the same data directory. `meanwhile` runs between the two. */
-async function replace(
+async function restartServer(
   server: TestServer,
   dataDirectory: string,
   meanwhile: () => void = () => {},
@@ -297,7 +297,7 @@ test('a restarted server restores the nodes, links, faults and messages of a loc
   const seen = await read(board(first, '*'), 4, { fromBeginning: true });
   await first.networks.crashNodes({ network: 'board', nodes: { names: ['n3'], all: false } });
 
-  const second = await replace(first, dataDirectory);
+  const second = await restartServer(first, dataDirectory);
   expect((await second.networks.listNetworks({})).networks.map(({ name }) => name)).toEqual(['board']);
   const network = await second.networks.getNetwork({ network: 'board' });
   expect(network.faults.map(({ id }) => id)).toEqual(['lossy']);
@@ -335,7 +335,7 @@ test('no message crosses a partition or reaches a crashed node while a network i
   const selection = { groups: [{ names: ['n1', 'n2'] }, { names: ['n3', 'n4'] }] };
   await first.networks.addFaults({ faults: [{ kind: { $case: 'loss', value: 1 }, selection }] });
   await first.node('n1').sendMessage({ text: 'secret', minReplicas: 2 });
-  const second = await replace(first, dataDirectory);
+  const second = await restartServer(first, dataDirectory);
   await expect(second.networks.awaitConverged({ timeout: toDuration(50) })).rejects.toThrow('n3 is missing');
   await second.node('n1').sendMessage({ text: 'another' });
   // This proves that the nodes are gossiping again.
@@ -364,11 +364,11 @@ test('a snapshot includes expired faults, nodes that a timeline added, and nodes
   });
   await first.node('n4').shutdown({});
   const readSaved = () =>
-    JSON.parse(readFileSync(join(dataDirectory, 'board', 'network.json'), 'utf8')) as SavedNetwork;
+    JSON.parse(readFileSync(join(dataDirectory, 'board', 'network.json'), 'utf8')) as NetworkSnapshot;
   await expect.poll(() => readSaved().faults.length).toBe(3);
   await expect.poll(() => readSaved().nodes.map(({ state }) => state)).toEqual(['up', 'removed', 'up', 'down', 'up']);
 
-  const { networks } = await replace(first, dataDirectory, () => {
+  const { networks } = await restartServer(first, dataDirectory, () => {
     writeFileSync(
       join(dataDirectory, 'board', 'network.json'),
       JSON.stringify({ ...readSaved(), savedAt: Date.now() - 70_000 }),
@@ -434,8 +434,8 @@ test('open_existing returns an existing network only if the options match', asyn
 
 test('open_existing warns if the network is newly empty or will not fully survive a server restart', async () => {
   const { networks } = await startTestServer({ dataDirectory: newDirectory() });
-  const open = async (name: string, facts: object) =>
-    (await networks.createNetwork({ name, openExisting: true, ...networkRequest('ring', 4, facts) })).notes;
+  const open = async (name: string, overrides: object) =>
+    (await networks.createNetwork({ name, openExisting: true, ...networkRequest('ring', 4, overrides) })).notes;
   expect(await open('emulated', { storage: true })).toEqual([
     expect.stringContaining('this network and its data will be lost when the server stops'),
   ]);
@@ -443,8 +443,11 @@ test('open_existing warns if the network is newly empty or will not fully surviv
     expect.stringContaining('its messages will be lost'),
   ]);
   expect([await open('kept', LOCAL), await open('short', {})]).toEqual([[], []]);
-  const slip = async () => (await networks.createNetwork({ name: 'bord', openExisting: true })).notes;
-  expect([await slip(), await slip()]).toEqual([[expect.stringMatching('network "bord" did not exist')], []]);
+  const openMisspelled = async () => (await networks.createNetwork({ name: 'bord', openExisting: true })).notes;
+  expect([await openMisspelled(), await openMisspelled()]).toEqual([
+    [expect.stringMatching('network "bord" did not exist')],
+    [],
+  ]);
 });
 
 test('the server reports a network that it cannot restore, reserves its name and preserves its directory', async () => {
@@ -454,7 +457,7 @@ test('the server reports a network that it cannot restore, reserves its name and
     writeFileSync(join(dataDirectory, name, 'network.json'), '{');
   }
   const advice: string[] = [];
-  const { networks } = await startTestServer({ dataDirectory, onAdvice: (line) => advice.push(line) });
+  const { networks } = await startTestServer({ dataDirectory, onNotice: (line) => advice.push(line) });
   const named = (name: string) =>
     expect.stringMatching(new RegExp(`cannot restore the network in .*${name}: cannot read .*network\\.json`));
   expect(advice).toEqual([named('board'), named('net1')]);

@@ -4,7 +4,7 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { toDuration } from '../../../clients/typescript/src/durations.js';
 import { NetworkEventKind, NodeMemory } from '../../../src/gen/peerster/v1alpha/network.js';
 import { EMPTY_SCENARIO } from '../../../src/testbed/scenario/scenario.js';
-import { writeSentStrategies } from '../../../src/testbed/server/sent-strategies.js';
+import { writeUploadedStrategies } from '../../../src/testbed/server/sent-strategies.js';
 import { callError } from '../../api/test-server.js';
 import { ROOT } from '../../architecture/sources.js';
 import { makeTestDirectory } from '../../support/test-directory.js';
@@ -117,10 +117,10 @@ test('nodes can be crashed, restarted with or without state, paused, resumed, ad
     await networks.restartNodes({ nodes: { names: ['n4'] }, memory: NodeMemory.NODE_MEMORY_KEPT });
   await networks.restartNodes({ nodes: { names: ['n2'] }, memory: NodeMemory.NODE_MEMORY_KEPT });
   await networks.restartNodes({ nodes: { names: ['n3'] }, memory: NodeMemory.NODE_MEMORY_LOST });
-  const held = async (name: string) => (await node(name).listMessages({})).messages.length;
-  expect([await held('n2'), await held('n3')]).toEqual([1, 0]);
+  const messageCount = async (name: string) => (await node(name).listMessages({})).messages.length;
+  expect([await messageCount('n2'), await messageCount('n3')]).toEqual([1, 0]);
   await networks.awaitConverged({ timeout: toDuration(60_000) });
-  expect(await held('n3')).toBe(1);
+  expect(await messageCount('n3')).toBe(1);
   expect(
     (await networks.addNodes({ nodes: [{ neighbors: ['n1', 'late'] }, { name: 'late' }] })).nodes.map(
       ({ name }) => name,
@@ -133,7 +133,7 @@ test('nodes can be crashed, restarted with or without state, paused, resumed, ad
   });
   expect(await callError(networks.addNodes({ nodes: [{ name: 'n5' }] }))).toMatchObject({ reason: 'NAME_IN_USE' });
   await networks.awaitConverged({ timeout: toDuration(60_000) });
-  expect(await held('late')).toBe(1);
+  expect(await messageCount('late')).toBe(1);
 });
 
 test('a selection with a count samples only nodes to which the command applies', async () => {
@@ -229,7 +229,7 @@ test('virtual time advances automatically after SetSpeed', async () => {
 });
 
 test('a wait fails with CLOSED when its network is deleted, and ends when its call is canceled', async () => {
-  const { networks, node, faults } = await startTestNetwork('line', 2);
+  const { networks, node, internalErrors } = await startTestNetwork('line', 2);
   const leaving = new AbortController();
   await networks.setSpeed({ speed: 1 });
   const left = networks.advance({ duration: toDuration(3_600_000) }, { signal: leaving.signal });
@@ -240,7 +240,7 @@ test('a wait fails with CLOSED when its network is deleted, and ends when its ca
   await expect(left).rejects.toThrow('aborted');
   await networks.deleteNetwork({});
   expect([(await waiting).reason, (await atNode).reason]).toEqual(['CLOSED', 'CLOSED']);
-  expect(faults).toEqual([]);
+  expect(internalErrors).toEqual([]);
 });
 
 test('a network file can refer only to files that are included in the request', async () => {
@@ -269,11 +269,11 @@ function delayed(min: number, max: number) {
 }
 
 /** A node count large enough that other calls arrive while the network is still being created. */
-const MANY = 60_000;
+const LARGE_NODE_COUNT = 60_000;
 
 test('the server handles other calls while creating a large network, and DeleteNetwork cancels the creation', async () => {
   const { networks } = await startTestServer();
-  const creating = callError(networks.createNetwork(networkRequest('regular:4', MANY, { name: 'large' })));
+  const creating = callError(networks.createNetwork(networkRequest('regular:4', LARGE_NODE_COUNT, { name: 'large' })));
   expect(await callError(networks.getNetwork({ network: 'large' }))).toMatchObject({
     reason: 'INVALID_STATE',
     message: 'network "large" is still being created; wait for CreateNetwork to finish',
@@ -296,7 +296,7 @@ test('canceling CreateNetwork aborts the creation of the network', async () => {
   const { networks } = await startTestServer();
   const caller = new AbortController();
   const creating = networks
-    .createNetwork(networkRequest('regular:4', MANY, { name: 'large' }), { signal: caller.signal })
+    .createNetwork(networkRequest('regular:4', LARGE_NODE_COUNT, { name: 'large' }), { signal: caller.signal })
     .catch(() => 'left');
   expect(await callError(networks.getNetwork({ network: 'large' }))).toMatchObject({ reason: 'INVALID_STATE' });
   caller.abort();
@@ -307,7 +307,9 @@ test('canceling CreateNetwork aborts the creation of the network', async () => {
 
 test('closing the server aborts the creation of a network', async () => {
   const { networks, close } = await startTestServer();
-  const creating = networks.createNetwork(networkRequest('regular:4', MANY, { name: 'large' })).catch(() => 'ended');
+  const creating = networks
+    .createNetwork(networkRequest('regular:4', LARGE_NODE_COUNT, { name: 'large' }))
+    .catch(() => 'ended');
   expect(await callError(networks.getNetwork({ network: 'large' }))).toMatchObject({ reason: 'INVALID_STATE' });
   await close();
   expect(await creating).toBe('ended');
@@ -416,7 +418,7 @@ test('Explain lists only the lost rumor, not later ones, if the strategy accepts
 test('uploaded files cannot escape their temporary directory, and are deleted on cleanup', () => {
   const text = new TextEncoder().encode('1');
   const files = { 'a/../../../strategy.ts': text, '../../../../other.ts': text, '/etc/peerster': text };
-  const { scenario, remove } = writeSentStrategies(
+  const { scenario, remove } = writeUploadedStrategies(
     { ...EMPTY_SCENARIO, strategy: 'a/../../../strategy.ts?k=1' },
     files,
   );

@@ -5,7 +5,7 @@ import { HealthDefinition } from '../../../src/gen/grpc/health/v1/health.js';
 import { NetworkEngine, NodeMemory } from '../../../src/gen/peerster/v1alpha/network.js';
 import { openNetwork } from '../../../src/testbed/runner/open-network.js';
 import { EMPTY_SCENARIO } from '../../../src/testbed/scenario/scenario.js';
-import { KeptLines } from '../../../src/testbed/server/kept-lines.js';
+import { OutputLineStore } from '../../../src/testbed/server/kept-lines.js';
 import { callError, messagesOf, stepReader } from '../../api/test-server.js';
 import { networkRequest, startTestNetwork, startTestServer } from './test-server.js';
 
@@ -135,9 +135,9 @@ test('ListOutputLines explains how to enable output lines if they are not stored
 test('OutputLineStore retains fewer lines per node to stay within its total limit', async () => {
   const nodes = ['n1', 'n2', 'n3'].map((name) => ({ name }));
   const { engine } = await openNetwork({ ...EMPTY_SCENARIO, engine: 'emulated', seed: 3, nodes, topology: 'line' });
-  const lines = new KeptLines(engine, 200, 9);
+  const lines = new OutputLineStore(engine, 200, 9);
   for (const text of ['one', 'two', 'three', 'four']) await engine.publish(0, text);
-  expect(lines.of(0)).toHaveLength(3);
+  expect(lines.linesOf(0)).toHaveLength(3);
   await engine.close();
 });
 

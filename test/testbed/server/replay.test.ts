@@ -11,7 +11,7 @@ import {
 import { callError } from '../../api/test-server.js';
 import { replayHint as howToRepeat, seeds } from '../../support/seeds.js';
 import {
-  lineOf,
+  externalLineRequest,
   networkRequest,
   STDIO_NODE,
   startTestNetwork,
@@ -79,7 +79,7 @@ function command({ networks, node }: TestServer, random: Random): Promise<unknow
 }
 
 /** Replaces the server's only network with its replay, and asserts that the run is identical. */
-async function playAgain(networks: TestServer['networks'], failure = ''): Promise<void> {
+async function expectReplayMatches(networks: TestServer['networks'], failure = ''): Promise<void> {
   const { replay, omitted } = await networks.getReplay({});
   expect(omitted).toEqual([]);
   await networks.deleteNetwork({});
@@ -103,7 +103,7 @@ test.each(seeds(12))('replaying random commands reproduces the same run (seed %i
   });
   for (let count = 0; count < 50; count++) await command(server, random);
   expect((await server.networks.getReplay({})).replay?.actions.length).toBeGreaterThan(2);
-  await playAgain(server.networks, (await server.networks.getNetwork({})).network?.failure);
+  await expectReplayMatches(server.networks, (await server.networks.getNetwork({})).network?.failure);
 });
 
 test('faults from AddFaults, timelines and the network file get distinct IDs and replay identically', async () => {
@@ -123,7 +123,7 @@ test('faults from AddFaults, timelines and the network file get distinct IDs and
   await networks.advance({ duration: toDuration(600) });
   expect((await networks.healFaults({})).ids).toEqual(['loss-5', 'loss-3', 'loss-2']);
   await networks.advance({ duration: toDuration(600) });
-  await playAgain(networks);
+  await expectReplayMatches(networks);
 });
 
 test.each([false, true])(
@@ -135,7 +135,7 @@ test.each([false, true])(
     const entries = [0, 100].map((at) => ({ at: toDuration(at), action: { $case: 'fault', value } as const }));
     await networks.runTimeline({ entries, deferValidation });
     await networks.advance({ duration: toDuration(1_500) });
-    await playAgain(networks);
+    await expectReplayMatches(networks);
   },
 );
 
@@ -156,7 +156,7 @@ test('a scheduled heal applies only to the faults that existed when the timeline
   await networks.addFaults({ faults: [loss('later')] });
   await networks.advance({ duration: toDuration(500) });
   expect((await networks.listFaults({})).faults.map(({ id }) => id)).toEqual(['later', 'again']);
-  await playAgain(networks);
+  await expectReplayMatches(networks);
   await networks.runTimeline({
     entries: [{ action: { $case: 'heal', value: { ids: ['later', 'none'] } } }],
     deferValidation: true,
@@ -171,7 +171,7 @@ test('a replay orders a command after the workload that a zero-length Advance tr
   await networks.advance({ duration: toDuration(0) }); // A workload message is due, but no other event is.
   await networks.crashNodes({ nodes: { names: ['n1'] } });
   await networks.advance({ duration: toDuration(2_000) });
-  await playAgain(networks, (await networks.getNetwork({})).network?.failure);
+  await expectReplayMatches(networks, (await networks.getNetwork({})).network?.failure);
 });
 
 test('the end of a scheduled fault does not heal a later fault that reuses its ID', async () => {
@@ -184,7 +184,7 @@ test('the end of a scheduled fault does not heal a later fault that reuses its I
   await networks.addFaults({ faults: [fault] });
   await networks.advance({ duration: toDuration(2_000) });
   expect((await networks.listFaults({})).faults).toMatchObject([fault]);
-  await playAgain(networks);
+  await expectReplayMatches(networks);
 });
 
 test('Advance does not overshoot when a scheduled message has to wait for its node', async () => {
@@ -203,7 +203,7 @@ test('a replay applies a fault scheduled for the current time before a message s
   });
   await node('n1').sendMessage({ text: 'too late' });
   await networks.advance({ duration: toDuration(1_000) });
-  await playAgain(networks);
+  await expectReplayMatches(networks);
 });
 
 const INSTANT = { loss: 0, delay: undefined };
@@ -222,15 +222,15 @@ test.each<[string, number, Partial<CreateNetworkRequest>]>([
   await networks.advance({ duration: toDuration(start) });
   await node('n1').sendMessage({ text: 'a' });
   await networks.awaitConverged({});
-  await playAgain(networks);
+  await expectReplayMatches(networks);
   await networks.crashNodes({ nodes: { names: ['n1', 'n2'] } });
   await networks.restartNodes({ nodes: { names: ['n2'] }, memory: NodeMemory.NODE_MEMORY_KEPT });
   await node('n2').sendMessage({ text: 'b' });
   await networks.advance({ duration: toDuration(0) });
   await networks.crashNodes({ nodes: { names: ['n2'] } });
-  await playAgain(networks);
+  await expectReplayMatches(networks);
   await networks.advance({ duration: toDuration(5_000) });
-  await playAgain(networks);
+  await expectReplayMatches(networks);
 });
 
 test('a replay orders a command after the effects of a message scheduled in the same millisecond', async () => {
@@ -241,12 +241,12 @@ test('a replay orders a command after the effects of a message scheduled in the 
     condition: { $case: 'delivered', value: { versionVector: [{ origin: 'n2', lastId: 1 }] } },
   });
   await networks.crashNodes({ nodes: { names: ['n2'] } });
-  await playAgain(networks);
+  await expectReplayMatches(networks);
 });
 
 test.each<[string, Partial<CreateNetworkRequest>]>([
   ['nodes with storage', networkRequest('regular:4', 8, { storage: true })],
-  ['external programs', lineOf(STDIO_NODE)],
+  ['external programs', externalLineRequest(STDIO_NODE)],
 ])('a replay records a message once, at its publication time, for %s', async (_name, request) => {
   const { networks, node } = await startTestServer({ programs: { allowsPrograms: true } });
   await networks.createNetwork({ ...request, digest: true });
@@ -258,7 +258,7 @@ test.each<[string, Partial<CreateNetworkRequest>]>([
   expect(replay?.actions).toEqual([
     { at: toDuration(100), action: { $case: 'publish', value: { node: 'n1', text: 'a' } } },
   ]);
-  await playAgain(networks);
+  await expectReplayMatches(networks);
 });
 
 test('GetReplay lists the operations that it cannot reproduce', async () => {
@@ -272,7 +272,7 @@ test('GetReplay lists the operations that it cannot reproduce', async () => {
 
 test('GetReplay reports that it omits the program of an added node', async () => {
   const { networks } = await startTestServer({ programs: { allowsPrograms: true } });
-  await networks.createNetwork(lineOf(STDIO_NODE));
+  await networks.createNetwork(externalLineRequest(STDIO_NODE));
   await networks.addNodes({ nodes: [{ name: 'own', program: STDIO_NODE }] });
   expect((await networks.getReplay({})).omitted).toEqual(['the program of own']);
 });
@@ -296,5 +296,5 @@ test('a replay reproduces commands that were issued while virtual time advanced 
     await networks.crashNodes({ nodes: { names: [name] } });
   }
   await networks.setSpeed({ speed: 0 });
-  await playAgain(networks);
+  await expectReplayMatches(networks);
 });

@@ -5,7 +5,7 @@ import { callError } from '../../api/test-server.js';
 import { startTestNetwork, type TestServer } from './test-server.js';
 
 /** Returns the names of the nodes that have rumor `id` from n1. */
-async function holdersOf({ node }: TestServer, names: readonly string[], id: number): Promise<string[]> {
+async function replicasOf({ node }: TestServer, names: readonly string[], id: number): Promise<string[]> {
   const statuses = await Promise.all(names.map((name) => node(name).getVersionVector({})));
   return names.filter((_, at) =>
     statuses[at]?.versionVector.some(({ origin, lastId }) => origin === 'n1' && lastId >= id),
@@ -28,7 +28,7 @@ test.each(['tree', 'mongering'])(
     await node('n1').sendMessage({ text: 'first', minReplicas: 5 });
     const before = await timeOf(server);
     const { id } = await node('n1').sendMessage({ text: 'second', minReplicas: 4 });
-    expect((await holdersOf(server, ['n1', 'n2', 'n3', 'n4', 'n5'], id)).length).toBeGreaterThanOrEqual(4);
+    expect((await replicasOf(server, ['n1', 'n2', 'n3', 'n4', 'n5'], id)).length).toBeGreaterThanOrEqual(4);
     expect((await timeOf(server)) - before).toBeLessThan(100);
   },
 );
@@ -46,7 +46,7 @@ test('a min_replicas timeout reports the replica count, and a retry resumes wait
   });
   await networks.restartNodes({ nodes: { names: ['n3'] }, memory: NodeMemory.NODE_MEMORY_KEPT });
   expect(await node('n1').sendMessage(request)).toMatchObject({ id: 2 });
-  expect(await holdersOf(server, ['n1', 'n2', 'n3'], 2)).toHaveLength(3);
+  expect(await replicasOf(server, ['n1', 'n2', 'n3'], 2)).toHaveLength(3);
   expect(await callError(node('n1').sendMessage({ ...request, minReplicas: 9 }))).toMatchObject({
     reason: 'TOO_FEW_PEERS',
   });

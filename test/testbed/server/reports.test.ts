@@ -133,13 +133,13 @@ test('a run on the server has the same digest as "peerster network run"', async 
 test.each([
   ['in virtual time, where traffic is not checked', NetworkEngine.NETWORK_ENGINE_EMULATED, false],
   ['on real sockets', NetworkEngine.NETWORK_ENGINE_LOCAL, true],
-])('GetReport finds no violations for correct nodes %s', async (_name, engine, isJudged) => {
+])('GetReport finds no violations for correct nodes %s', async (_name, engine, isChecked) => {
   const { networks, node } = await startTestNetwork('line', 3, { engine });
   await node('n1').sendMessage({ text: 'hello' });
   await networks.awaitConverged({});
   const { result } = await networks.getReport({});
   expect(result?.violations).toEqual([]);
-  expect(Object.keys(result?.checkCounts ?? {}).includes('R6')).toBe(isJudged);
+  expect(Object.keys(result?.checkCounts ?? {}).includes('R6')).toBe(isChecked);
 });
 
 test('GetReport returns PASS, or FAIL if the caller supplies failures', async () => {
@@ -157,7 +157,7 @@ test('GetReport returns PASS, or FAIL if the caller supplies failures', async ()
 test('a Violation message includes the node, the time, the evidence packets and the output lines', () => {
   const evidence = [{ at: 1_400, from: 'n1', to: 'n2', summary: 'Rumor', payloadHex: '1200' }];
   const printed = [{ at: 1_490, text: 'MONGERING with 127.0.0.1:5000' }];
-  const broken = {
+  const violation = {
     requirement: 'G1',
     statement: 'ids start at 1',
     node: 'n1',
@@ -171,7 +171,7 @@ test('a Violation message includes the node, the time, the evidence packets and 
     outcome: 'FAIL',
     reasons: ['G1: n1 sent id 0'],
     failures: [],
-    violations: [broken],
+    violations: [violation],
     checkCounts: { G1: 3 },
     machine: undefined,
   });

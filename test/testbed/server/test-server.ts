@@ -30,7 +30,7 @@ export interface TestServer {
   /** Returns a client for the named node of the server's only network. */
   readonly node: (name: string) => NodeClient;
   /** Exceptions that the server reported as internal errors. */
-  readonly faults: unknown[];
+  readonly internalErrors: unknown[];
   readonly close: () => Promise<void>;
 }
 
@@ -50,17 +50,17 @@ export async function startTestServer(options?: ServerOptions): Promise<TestServ
 export async function startTestNetwork(
   name: string,
   nodes: number,
-  more: Partial<CreateNetworkRequest> = {},
+  overrides: Partial<CreateNetworkRequest> = {},
 ): Promise<TestServer> {
   const server = await startTestServer();
-  await server.networks.createNetwork(networkRequest(name, nodes, more));
+  await server.networks.createNetwork(networkRequest(name, nodes, overrides));
   return server;
 }
 
 /** Starts a test server without automatic cleanup. The caller must close the server and its channel. */
 export async function openTestServer(options: ServerOptions = {}): Promise<TestServer> {
-  const faults: unknown[] = [];
-  const onInternalError = (_message: string, error: unknown) => void faults.push(error);
+  const internalErrors: unknown[] = [];
+  const onInternalError = (_message: string, error: unknown) => void internalErrors.push(error);
   const server = await serveNetworks({ host: '127.0.0.1', port: 0, insecure: false, onInternalError, ...options });
   const channel = createChannel(server.address);
   const factory = createClientFactory().use(errorDetailsClientMiddleware);
@@ -75,7 +75,7 @@ export async function openTestServer(options: ServerOptions = {}): Promise<TestS
     networks: factory.create(NetworkServiceDefinition, channel),
     nodes,
     node: (name) => nodes({ 'peerster-node': name }),
-    faults,
+    internalErrors,
     close: () => server.close(),
   };
 }
@@ -84,9 +84,9 @@ export async function openTestServer(options: ServerOptions = {}): Promise<TestS
 export function networkRequest(
   name: string,
   nodes: number,
-  more: Partial<CreateNetworkRequest> = {},
+  overrides: Partial<CreateNetworkRequest> = {},
 ): Partial<CreateNetworkRequest> {
-  return { engine: ENGINE, seed: 7n, shape: { $case: 'topology', value: { name, nodes } }, ...more };
+  return { engine: ENGINE, seed: 7n, shape: { $case: 'topology', value: { name, nodes } }, ...overrides };
 }
 
 /** An external program that implements a stdio node. */
@@ -97,10 +97,10 @@ export const STDIO_NODE = {
 };
 
 /** Returns a request for a line of two external nodes. The server chooses the engine that suits the program. */
-export function lineOf(
+export function externalLineRequest(
   program: DeepPartial<ExternalProgram>,
-  more: Partial<CreateNetworkRequest> = {},
+  overrides: Partial<CreateNetworkRequest> = {},
 ): Partial<CreateNetworkRequest> {
   const engine = NetworkEngine.NETWORK_ENGINE_UNSPECIFIED;
-  return networkRequest('line', 2, { engine, program: ExternalProgram.fromPartial(program), ...more });
+  return networkRequest('line', 2, { engine, program: ExternalProgram.fromPartial(program), ...overrides });
 }

@@ -154,7 +154,7 @@ function requestOf({ input }: DescMethod): JsonObject {
 }
 
 /** Replaces all networks on the server with one new, converged network. */
-async function renewNetwork({ networks, node }: TestServer): Promise<void> {
+async function resetNetwork({ networks, node }: TestServer): Promise<void> {
   for (const { name } of (await networks.listNetworks({})).networks) await networks.deleteNetwork({ network: name });
   await networks.createNetwork(networkRequest('ring', 3, { name: 'net1' }));
   await node('n1').sendMessage({ text: 'hello' });
@@ -167,8 +167,8 @@ async function callAll(server: TestServer, caller: keyof typeof CALLERS): Promis
   const outcomes: Record<string, CallOutcome> = {};
   let isUnchanged = false;
   for (const method of METHODS) {
-    if (!isUnchanged) await renewNetwork(server);
-    outcomes[method.name] = withoutChance(
+    if (!isUnchanged) await resetNetwork(server);
+    outcomes[method.name] = maskRandomValues(
       await CALLERS[caller]({ address, method, node: 'n1', request: requestOf(method) }),
     );
     isUnchanged =
@@ -178,7 +178,7 @@ async function callAll(server: TestServer, caller: keyof typeof CALLERS): Promis
 }
 
 /** Masks the values that differ between runs: random IDs, seeds, epochs and wall-clock times. */
-function withoutChance(outcome: CallOutcome): CallOutcome {
+function maskRandomValues(outcome: CallOutcome): CallOutcome {
   const text = JSON.stringify(outcome, (key, value: unknown) =>
     ['createTime', 'seed', 'epoch'].includes(key) ? 'any' : value,
   );
@@ -199,7 +199,7 @@ test(`every method returns the same result over ${OTHERS.join(' and ')} as over 
 });
 
 test('gRPC-Web calls return the same responses and errors as gRPC calls', async () => {
-  const { address, faults } = await startTestServer({ page: 'none' });
+  const { address, internalErrors } = await startTestServer({ page: 'none' });
   const [listNetworks, watchNetwork] = ['ListNetworks', 'WatchNetwork'].map((name) =>
     METHODS.find((method) => method.name === name),
   );
@@ -207,5 +207,5 @@ test('gRPC-Web calls return the same responses and errors as gRPC calls', async 
   expect(await CALLERS['gRPC-Web']({ ...call, method: listNetworks as DescMethod })).toEqual({ response: {} });
   const refused = { ...call, method: watchNetwork as DescMethod };
   expect(await CALLERS['gRPC-Web'](refused)).toEqual(await CALLERS.gRPC(refused));
-  expect(faults).toEqual([]);
+  expect(internalErrors).toEqual([]);
 });

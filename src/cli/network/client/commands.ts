@@ -8,7 +8,7 @@ import { fromDuration, toDuration } from '../../../../clients/typescript/src/dur
 import { isUnreachable, PeersterError } from '../../../../clients/typescript/src/errors.js';
 import { selectNodes } from '../../../../clients/typescript/src/selection.js';
 import { pagesOf, readAll } from '../../../../clients/typescript/src/values.js';
-import { toEnum, toWord } from '../../../api/messages/enums.js';
+import { enumToString, stringToEnum } from '../../../api/messages/enums.js';
 import { formatCount, formatNumber, formatPercent } from '../../../core/format.js';
 import { escapeName } from '../../../core/protocol/names.js';
 import type { Duration } from '../../../gen/google/protobuf/duration.js';
@@ -133,7 +133,7 @@ export async function create(
     throw new UsageError(`--storage cannot be combined with a network file; set "storage: true" in ${file}`);
   const response = await networks.createNetwork({
     name: network,
-    engine: toEnum(api.NetworkEngine, engine),
+    engine: stringToEnum(api.NetworkEngine, engine),
     ...(seed !== undefined && { seed: BigInt(seed) }),
     strategy,
     storage: flags.storage ?? false,
@@ -147,7 +147,7 @@ export async function create(
   const details = [
     formatCount(created.nodeCount, 'node'),
     formatCount(Number(created.linkCount), 'link'),
-    toWord(api.NetworkEngine, created.engine),
+    enumToString(api.NetworkEngine, created.engine),
   ];
   return [api.Network.toJSON(created), `${created.name}: ${details.join(', ')}, seed ${created.seed}`];
 }
@@ -188,9 +188,9 @@ export async function restart(
   const { nodes } = await networks.restartNodes({
     network,
     nodes: selectNodes(words),
-    memory: toEnum(api.NodeMemory, flags.memory),
+    memory: stringToEnum(api.NodeMemory, flags.memory),
   });
-  const restarted = nodes.map(({ name, state }) => `${name} (${toWord(api.NodeState, state)})`);
+  const restarted = nodes.map(({ name, state }) => `${name} (${enumToString(api.NodeState, state)})`);
   return [
     nodes.map(({ name }) => name),
     `restarted (memory ${flags.memory}): ${formatNames(restarted, MAX_LISTED_NODES)}`,
@@ -339,7 +339,7 @@ export async function list({ networks, flags, io }: HandlerContext): Promise<voi
   if (flags.json) return io.out(all.map((each) => formatJsonLine(api.Network.toJSON(each))).join(''));
   const rows = all.map((each) => [
     each.name,
-    toWord(api.NetworkEngine, each.engine),
+    enumToString(api.NetworkEngine, each.engine),
     `${formatNumber(each.upNodeCount)} of ${formatNumber(each.nodeCount)} up`,
     formatNumber(Number(each.linkCount)),
     formatMs(each.time),
@@ -370,7 +370,7 @@ export async function get({
   const response = await networks.getNetwork({ network });
   const summary = response.network as api.Network;
   const lines = [
-    `${summary.name}: ${toWord(api.NetworkEngine, summary.engine)}, strategy ${summary.strategy}, seed ${summary.seed}, time ${formatMs(summary.time)}${formatSpeed(summary.speed)}`,
+    `${summary.name}: ${enumToString(api.NetworkEngine, summary.engine)}, strategy ${summary.strategy}, seed ${summary.seed}, time ${formatMs(summary.time)}${formatSpeed(summary.speed)}`,
     `${formatNumber(summary.upNodeCount)} of ${formatCount(summary.nodeCount, 'node')} up, ${formatCount(Number(summary.linkCount), 'link')}, ${formatCount(summary.scheduledActionCount, 'scheduled action')}`,
     ...(summary.failure === '' ? [] : [`failed: ${summary.failure}`]),
     ...response.faults.map((fault) => `fault ${fault.id}: ${fault.description}`),
@@ -387,7 +387,7 @@ async function listNodes({ networks, network, flags, io }: HandlerContext): Prom
   if (flags.json) return;
   const rows = all.map(({ name, state, linkCount, gossipAddress, uiAddress }) => [
     name,
-    toWord(api.NodeState, state),
+    enumToString(api.NodeState, state),
     String(linkCount),
     gossipAddress || '-',
     uiAddress || '-',
@@ -488,7 +488,7 @@ export async function watch({ networks, network, flags, io }: HandlerContext<Wat
 function readKind(name: string): api.NetworkEventKind {
   if (!EVENT_KINDS.includes(name))
     throw new UsageError(`invalid --kind value "${name}": must be one of ${EVENT_KINDS.join(', ')}`);
-  return toEnum(api.NetworkEventKind, name);
+  return stringToEnum(api.NetworkEventKind, name);
 }
 
 function formatJson({ event: item }: api.WatchNetworkResponse): string[] {
@@ -520,7 +520,7 @@ function formatEvent({ node: name, payload }: api.NetworkEvent): string {
     case 'accepted':
       return `${node} accepted rumor ${payload.value.id} from ${escapeName(payload.value.origin)}${payload.value.sender === '' ? '' : ` via ${escapeName(payload.value.sender)}`}`;
     case 'change':
-      return `${node} ${toWord(api.NodeChange, payload.value)}`;
+      return `${node} ${enumToString(api.NodeChange, payload.value)}`;
     case 'link':
       return `${node} and ${escapeName(payload.value.peer)} ${payload.value.up ? 'linked' : 'unlinked'}`;
     case 'fault':

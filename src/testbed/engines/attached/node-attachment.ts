@@ -8,7 +8,7 @@ import { type Connection, connect, connectToService } from '../../../../clients/
 import { type Credentials, readToken } from '../../../../clients/typescript/src/credentials.js';
 import { fromTimestamp, toDuration } from '../../../../clients/typescript/src/durations.js';
 import { PeersterError as ApiError, isUnreachable } from '../../../../clients/typescript/src/errors.js';
-import { toEnum } from '../../../api/messages/enums.js';
+import { stringToEnum } from '../../../api/messages/enums.js';
 import { invalidSetting, PeersterError } from '../../../core/protocol/errors.js';
 import type { Node } from '../../../gen/peerster/v1/node.js';
 import {
@@ -140,7 +140,11 @@ export class NodeAttachment {
 
   async setState(state: 'up' | 'paused' | 'down', memory: RestartMemory = 'kept'): Promise<void> {
     const before = this.state?.instance ?? 0;
-    const request = { runId: this.runId, state: toEnum(NodeState, state), memory: toEnum(NodeMemory, memory) };
+    const request = {
+      runId: this.runId,
+      state: stringToEnum(NodeState, state),
+      memory: stringToEnum(NodeMemory, memory),
+    };
     await this.service.client.setNodeState(request).catch((error: unknown) => {
       throw this.toAttachmentError(error);
     });

@@ -6,7 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Connection } from '../../../../clients/typescript/src/connect.js';
 import { fromTimestamp } from '../../../../clients/typescript/src/durations.js';
 import { watch } from '../../../../clients/typescript/src/watch.js';
-import { API_KINDS, toSearchEndReason } from '../../../api/messages/event-messages.js';
+import { API_EVENT_KINDS, toSearchEndReason } from '../../../api/messages/event-messages.js';
 import { PeersterError } from '../../../core/protocol/errors.js';
 import {
   type DropReason,
@@ -124,7 +124,7 @@ export abstract class RemoteInstance implements NodeInstance {
   ): Promise<void> {
     try {
       for await (const { payload } of this.connection.node.watchEvents(
-        { kinds: [...kinds].map((kind) => API_KINDS[kind]) },
+        { kinds: [...kinds].map((kind) => API_EVENT_KINDS[kind]) },
         { signal },
       )) {
         if (payload?.$case === 'subscribed') onSubscribed();
@@ -153,7 +153,7 @@ const COMMAND_TIMEOUT_MS = 5_000;
  */
 const SUBSCRIBE_TIMEOUT_MS = 2_000;
 
-const BY_API_KIND = new Map<ApiKind, EventKind>(EVENT_KINDS.map((kind) => [API_KINDS[kind], kind]));
+const BY_API_KIND = new Map<ApiKind, EventKind>(EVENT_KINDS.map((kind) => [API_EVENT_KINDS[kind], kind]));
 
 const END_REASONS = new Map(
   (['found', 'exhausted', 'canceled'] as const).map((reason) => [toSearchEndReason(reason), reason]),

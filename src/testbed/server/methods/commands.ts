@@ -1,7 +1,7 @@
 // NetworkService handlers that change nodes and links. Commands run one at a time, and validate the entire request
 // before they change anything.
 
-import { type ApiSentence, apiError } from '../../../api/api-error.js';
+import { apiError, type MessageBuilder } from '../../../api/api-error.js';
 import { invalidRequest, PeersterError } from '../../../core/protocol/errors.js';
 import { settings as checkSettings, validateStrategySettings } from '../../../core/protocol/settings.js';
 import type * as api from '../../../gen/peerster/v1alpha/network.js';
@@ -10,37 +10,37 @@ import { readMemory } from '../../engines/fault-messages.js';
 import type { ExternalProgram } from '../../scenario/programs/external-program.js';
 import { checkEngine, checkSameProtocol } from '../../scenario/programs/program-check.js';
 import type { NodeState, ScenarioNode } from '../../scenario/scenario-node.js';
-import { readStrategy, toCommand, toNodeMessage } from '../network-messages.js';
+import { readStrategy, toNetworkNodeMessage, toTimelineCommand } from '../network-messages.js';
 import { checkSandboxAvailable, type ProgramPolicy, readProgram } from '../program-messages.js';
-import { drawNodes, nodeNumber, selectNodes } from '../select-nodes.js';
-import type { ServedNetwork } from '../served-network.js';
+import { resolveNodeIndex, sampleNodes, selectNodes } from '../select-nodes.js';
+import type { HostedNetwork } from '../served-network.js';
 
 /**
  * Adds nodes and their links. Throws NAME_IN_USE, UNKNOWN_NODE, INVALID_NAME, INVALID_SETTING or MISSING_SCOPE before
  * adding any node.
  */
 export function addNodes(
-  served: ServedNetwork,
+  hosted: HostedNetwork,
   requests: readonly api.NewNode[],
   policy: ProgramPolicy,
 ): Promise<api.AddNodesResponse> {
-  return served.runExclusively(async () => {
-    const { engine } = served;
-    const names = assignNames(served, requests);
+  return hosted.runExclusively(async () => {
+    const { engine } = hosted;
+    const names = assignNames(hosted, requests);
     const programs = requests.map(({ program }) => readProgram(program, policy));
     for (const program of programs) {
       if (program === undefined) continue;
       checkEngine(program, engine.kind);
-      checkSameProtocol(program, served.network.scenario.programs);
+      checkSameProtocol(program, hosted.network.scenario.programs);
     }
     await checkSandboxAvailable(programs);
     const added = new Set(names);
     requests.forEach(({ settings, strategy, neighbors }, at) => {
       checkSettings(settings);
-      if (readStrategy(strategy) === undefined) validateStrategySettings(settings, served.strategy);
+      if (readStrategy(strategy) === undefined) validateStrategySettings(settings, hosted.strategy);
       for (const neighbor of neighbors) {
         checkLinkEnds(names[at] as string, neighbor);
-        if (!added.has(neighbor)) nodeNumber(engine, neighbor);
+        if (!added.has(neighbor)) resolveNodeIndex(engine, neighbor);
       }
     });
     const nodes: number[] = [];
@@ -48,19 +48,19 @@ export function addNodes(
       nodes.push(await engine.add(readScenarioNode(node, names[at] as string, programs[at])));
     for (const [at, node] of requests.entries()) {
       const value = { ...node, name: names[at] as string, neighbors: [] };
-      served.added.set(value.name, value);
-      if (value.program !== undefined) served.commands.omit(`the program of ${value.name}`);
-      served.commands.add({ $case: 'add', value: { ...value, program: undefined } });
+      hosted.added.set(value.name, value);
+      if (value.program !== undefined) hosted.commands.omit(`the program of ${value.name}`);
+      hosted.commands.add({ $case: 'add', value: { ...value, program: undefined } });
     }
     for (const [at, { neighbors }] of requests.entries()) {
-      for (const neighbor of neighbors) await link(served, nodes[at] as number, nodeNumber(engine, neighbor));
+      for (const neighbor of neighbors) await link(hosted, nodes[at] as number, resolveNodeIndex(engine, neighbor));
     }
-    return { nodes: nodes.map((node) => toNodeMessage(engine, node)) };
+    return { nodes: nodes.map((node) => toNetworkNodeMessage(engine, node)) };
   });
 }
 
 /** Links two nodes, unless they are already linked. */
-async function link({ engine, commands }: ServedNetwork, a: number, b: number): Promise<void> {
+async function link({ engine, commands }: HostedNetwork, a: number, b: number): Promise<void> {
   if (engine.areLinked(a, b)) return;
   await engine.link(a, b);
   commands.add({ $case: 'link', value: { a: engine.names[a] as string, b: engine.names[b] as string } });
@@ -81,7 +81,7 @@ export function readScenarioNode(
 }
 
 /** Returns the names of new nodes. A node without a requested name gets the next free name of the form `n7`. */
-function assignNames({ engine, formerNames }: ServedNetwork, requests: readonly api.NewNode[]): string[] {
+function assignNames({ engine, formerNames }: HostedNetwork, requests: readonly api.NewNode[]): string[] {
   const isUsed = (name: string): boolean => engine.find(name) !== undefined || formerNames.has(name);
   const taken = new Set(requests.map(({ name }) => name).filter((name) => name !== ''));
   const assigned = new Set<string>();
@@ -103,36 +103,36 @@ function assignNames({ engine, formerNames }: ServedNetwork, requests: readonly 
 }
 
 /** A node state transition: the target state, the allowed source states, and a hint for nodes in any other state. */
-interface Change {
+interface Transition {
   readonly to: NodeState;
   readonly from: readonly NodeState[];
-  readonly advice: ApiSentence;
+  readonly advice: MessageBuilder;
 }
 
-const bringsBack: ApiSentence = (say) => `use ${say('RestartNodes')} to restart it`;
+const restartHint: MessageBuilder = (term) => `use ${term('RestartNodes')} to restart it`;
 const COMMANDS = {
   remove: { to: 'removed', from: ['up', 'paused', 'down'], advice: () => '' },
   crash: { to: 'down', from: ['up', 'paused'], advice: () => '' },
-  pause: { to: 'paused', from: ['up'], advice: bringsBack },
-  resume: { to: 'up', from: ['paused'], advice: bringsBack },
-} as const satisfies Record<string, Change>;
-const RESTART: Change = { to: 'up', from: ['down'], advice: (say) => `use ${say('ResumeNodes')} to resume it` };
+  pause: { to: 'paused', from: ['up'], advice: restartHint },
+  resume: { to: 'up', from: ['paused'], advice: restartHint },
+} as const satisfies Record<string, Transition>;
+const RESTART: Transition = { to: 'up', from: ['down'], advice: (term) => `use ${term('ResumeNodes')} to resume it` };
 
 /**
  * Applies a command to the selected nodes. Nodes that are already in the target state are skipped, so the call is safe
  * to retry. Throws UNKNOWN_NODE, INVALID_REQUEST or INVALID_STATE before changing any node.
  */
-export function commandNodes(
-  served: ServedNetwork,
+export function applyNodeCommand(
+  hosted: HostedNetwork,
   name: keyof typeof COMMANDS,
   selection: api.NodeSelection | undefined,
 ): Promise<{ names: string[] }> {
-  return served.runExclusively(async () => {
-    const { selected, changing } = selectToChange(served, selection, COMMANDS[name]);
-    await Promise.all(changing.map((node) => served.engine[name](node)));
-    const names = namesOf(served.engine, changing);
-    if (names.length > 0) served.commands.add(toCommand({ do: name, nodes: names }));
-    return { names: namesOf(served.engine, selected) };
+  return hosted.runExclusively(async () => {
+    const { selected, changing } = selectToChange(hosted, selection, COMMANDS[name]);
+    await Promise.all(changing.map((node) => hosted.engine[name](node)));
+    const names = namesOf(hosted.engine, changing);
+    if (names.length > 0) hosted.commands.add(toTimelineCommand({ do: name, nodes: names }));
+    return { names: namesOf(hosted.engine, selected) };
   });
 }
 
@@ -142,33 +142,33 @@ function namesOf({ names }: Engine, nodes: readonly number[]): string[] {
 
 /** Restarts crashed nodes. Throws the same errors as `applyNodeCommand`. */
 export function restartNodes(
-  served: ServedNetwork,
+  hosted: HostedNetwork,
   selection: api.NodeSelection | undefined,
   memory: api.NodeMemory,
 ): Promise<api.AddNodesResponse> {
-  return served.runExclusively(async () => {
-    const { engine } = served;
-    const { selected, changing } = selectToChange(served, selection, RESTART);
+  return hosted.runExclusively(async () => {
+    const { engine } = hosted;
+    const { selected, changing } = selectToChange(hosted, selection, RESTART);
     const memoryKind = readMemory(memory, 'lost'); // Only this mode works on every engine.
     await Promise.all(changing.map((node) => engine.restart(node, memoryKind)));
     if (changing.length > 0)
-      served.commands.add(toCommand({ do: 'restart', nodes: namesOf(engine, changing), memory: memoryKind }));
-    return { nodes: selected.map((node) => toNodeMessage(engine, node)) };
+      hosted.commands.add(toTimelineCommand({ do: 'restart', nodes: namesOf(engine, changing), memory: memoryKind }));
+    return { nodes: selected.map((node) => toNetworkNodeMessage(engine, node)) };
   });
 }
 
 /** Adds links. Throws UNKNOWN_NODE or INVALID_REQUEST before adding any link. */
-export function addLinks(served: ServedNetwork, links: readonly api.NetworkLink[]): Promise<Record<string, never>> {
-  return served.runExclusively(async () => {
-    for (const [a, b] of readLinkEnds(served.engine, links)) await link(served, a, b);
+export function addLinks(hosted: HostedNetwork, links: readonly api.NetworkLink[]): Promise<Record<string, never>> {
+  return hosted.runExclusively(async () => {
+    for (const [a, b] of readLinkEnds(hosted.engine, links)) await link(hosted, a, b);
     return {};
   });
 }
 
 /** Removes links, ignoring those that do not exist. Throws UNKNOWN_NODE or INVALID_REQUEST before removing any link. */
-export function removeLinks(served: ServedNetwork, links: readonly api.NetworkLink[]): Promise<Record<string, never>> {
-  return served.runExclusively(async () => {
-    const { engine, commands } = served;
+export function removeLinks(hosted: HostedNetwork, links: readonly api.NetworkLink[]): Promise<Record<string, never>> {
+  return hosted.runExclusively(async () => {
+    const { engine, commands } = hosted;
     for (const [at, [a, b]] of readLinkEnds(engine, links).entries()) {
       if (!engine.areLinked(a, b)) continue;
       await engine.unlink(a, b);
@@ -181,7 +181,7 @@ export function removeLinks(served: ServedNetwork, links: readonly api.NetworkLi
 function readLinkEnds(engine: Engine, links: readonly api.NetworkLink[]): [number, number][] {
   return links.map(({ a, b }) => {
     checkLinkEnds(a, b);
-    return [nodeNumber(engine, a), nodeNumber(engine, b)];
+    return [resolveNodeIndex(engine, a), resolveNodeIndex(engine, b)];
   });
 }
 
@@ -194,28 +194,32 @@ function checkLinkEnds(a: string, b: string): void {
  * can make the transition. `all` and patterns skip nodes in an incompatible state, unless no node remains.
  */
 function selectToChange(
-  { engine, random }: ServedNetwork,
+  { engine, random }: HostedNetwork,
   selection: api.NodeSelection | undefined,
-  { to, from, advice }: Change,
+  { to, from, advice }: Transition,
 ): { readonly selected: readonly number[]; readonly changing: readonly number[] } {
   const names =
-    selection?.names.filter((name) => to !== 'removed' || !name.split('..').every((end) => isGone(engine, end))) ?? [];
+    selection?.names.filter((name) => to !== 'removed' || !name.split('..').every((end) => isRemoved(engine, end))) ??
+    [];
   if (selection?.all === false && selection.names.length > 0 && names.length === 0)
     return { selected: [], changing: [] };
   const count = selection?.count ?? 0;
   const found = selectNodes(engine, selection && { ...selection, names, count: 0 }, random);
-  const able = found.filter((node) => from.includes(engine.state(node)));
-  const selected = count === 0 ? found : drawNodes(able, count, random);
-  const fits = (node: number): boolean => engine.state(node) === to || from.includes(engine.state(node));
-  const fitting = selected.filter(fits);
+  const eligible = found.filter((node) => from.includes(engine.state(node)));
+  const selected = count === 0 ? found : sampleNodes(eligible, count, random);
+  const isCompatible = (node: number): boolean => engine.state(node) === to || from.includes(engine.state(node));
+  const compatible = selected.filter(isCompatible);
   const named = new Set(names.map((name) => engine.find(name)));
-  const misfit = selected.find((node) => !fits(node) && (named.has(node) || fitting.length === 0));
-  if (misfit !== undefined)
-    throw apiError('INVALID_STATE', (say) => `${engine.names[misfit]} is ${engine.state(misfit)}; ${advice(say)}`);
-  return { selected: fitting, changing: fitting.filter((node) => engine.state(node) !== to) };
+  const incompatible = selected.find((node) => !isCompatible(node) && (named.has(node) || compatible.length === 0));
+  if (incompatible !== undefined)
+    throw apiError(
+      'INVALID_STATE',
+      (term) => `${engine.names[incompatible]} is ${engine.state(incompatible)}; ${advice(term)}`,
+    );
+  return { selected: compatible, changing: compatible.filter((node) => engine.state(node) !== to) };
 }
 
-function isGone(engine: Engine, name: string): boolean {
+function isRemoved(engine: Engine, name: string): boolean {
   const node = engine.find(name);
   return node !== undefined && engine.state(node) === 'removed';
 }

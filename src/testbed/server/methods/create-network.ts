@@ -3,7 +3,7 @@
 
 import type { CallContext } from 'nice-grpc';
 import { hasAccessControl } from '../../../api/access/scope.js';
-import { toWord } from '../../../api/messages/enums.js';
+import { enumToString } from '../../../api/messages/enums.js';
 import { isStrategyName } from '../../../core/dissemination/built-in-strategies.js';
 import { invalidRequest, invalidSetting, PeersterError } from '../../../core/protocol/errors.js';
 import { CreateNetworkRequest, NetworkEngine } from '../../../gen/peerster/v1alpha/network.js';
@@ -32,20 +32,20 @@ import { parseGraphmlIncrementally } from '../../scenario/topology/formats/graph
 import type { NamedGraph } from '../../scenario/topology/formats/named-graph.js';
 import type { Incremental } from '../../scenario/topology/incremental.js';
 import { parseNetworkFileIncrementally } from '../../scenario/yaml/network-file.js';
-import { keepNetwork, returningFaults, saveNetwork, withSavedLinks } from '../kept-networks.js';
+import { createRestoreFaults, persistNetwork, saveNetwork, withSavedLinks } from '../kept-networks.js';
 import { NetworkDirectory } from '../network-directory.js';
-import { checkServedStrategy, readAttachedMessage, readLinkSettings, readStrategy } from '../network-messages.js';
-import type { Networks } from '../networks.js';
+import { checkStrategyAllowed, readAttachedMessage, readLinkSettings, readStrategy } from '../network-messages.js';
+import type { NetworkRegistry } from '../networks.js';
 import {
   checkDirectory,
   checkProgramsAllowed,
   checkSandboxAvailable,
   type ProgramPolicy,
-  policyFor,
+  policyForCall,
   readProgram,
 } from '../program-messages.js';
 import type { ScenarioWithFiles } from '../sent-strategies.js';
-import { ServedNetwork } from '../served-network.js';
+import { HostedNetwork } from '../served-network.js';
 import { addNodes, readScenarioNode } from './commands.js';
 
 /**
@@ -56,30 +56,35 @@ import { addNodes, readScenarioNode } from './commands.js';
  *   MISSING_SCOPE.
  */
 export function createNetwork(
-  networks: Networks,
+  networks: NetworkRegistry,
   request: CreateNetworkRequest,
   call: CallContext,
   restored?: NetworkDirectory,
-): Promise<ServedNetwork> {
+): Promise<HostedNetwork> {
   return networks.add(request.name, async (name, deleted) => {
     const signal = AbortSignal.any([call.signal, deleted]);
-    const policy = policyFor(call, networks.programs);
+    const policy = policyForCall(call, networks.programs);
     const scenario = await runInSlices(readScenario(request, name, policy), { signal });
     networks.checkEngine(scenario.engine);
     await checkSandboxAvailable([...scenario.programs, ...scenario.nodes].map(({ program }) => program));
-    const directory = restored ?? directoryFor(networks, scenario);
-    let served: ServedNetwork | undefined;
+    const directory = restored ?? createDirectory(networks, scenario);
+    let hosted: HostedNetwork | undefined;
     try {
       const saved = restored?.read();
       const opened = saved === undefined ? scenario : withSavedLinks(scenario, saved);
-      const initialFaults = saved === undefined ? [] : returningFaults(scenario, saved);
-      served = await openServed(networks, request, { scenario: opened, directory, initialFaults }, { ...call, signal });
-      await begin(served, policy, signal, restored === undefined);
-      if (restored === undefined && directory !== undefined) keepNetwork(served, directory);
-      saveNetwork(served);
-      return served;
+      const initialFaults = saved === undefined ? [] : createRestoreFaults(scenario, saved);
+      hosted = await openHostedNetwork(
+        networks,
+        request,
+        { scenario: opened, directory, initialFaults },
+        { ...call, signal },
+      );
+      await startNetwork(hosted, policy, signal, restored === undefined);
+      if (restored === undefined && directory !== undefined) persistNetwork(hosted, directory);
+      saveNetwork(hosted);
+      return hosted;
     } catch (error) {
-      await served?.close();
+      await hosted?.close();
       if (restored === undefined) directory?.remove();
       throw error;
     }
@@ -93,12 +98,12 @@ interface RequestedNetwork {
   readonly initialFaults: readonly LinkFault[];
 }
 
-async function openServed(
-  networks: Networks,
+async function openHostedNetwork(
+  networks: NetworkRegistry,
   request: CreateNetworkRequest,
   { scenario: requested, directory, initialFaults }: RequestedNetwork,
   call: CallContext,
-): Promise<ServedNetwork> {
+): Promise<HostedNetwork> {
   const digest = request.digest && requested.engine === 'emulated' ? new Digest() : undefined;
   const audit = digest === undefined ? undefined : { digest, invariants: false };
   const { scenario, remove } = await receiveStrategies(requested, request);
@@ -115,56 +120,56 @@ async function openServed(
     throw error;
   });
   const { programs } = networks;
-  const served = new ServedNetwork(scenario.name, network, {
+  const hosted = new HostedNetwork(scenario.name, network, {
     strategy: strategyOf(requested),
     programs,
     digest,
     request,
   });
-  served.closing.addEventListener('abort', remove);
-  return served;
+  hosted.closing.addEventListener('abort', remove);
+  return hosted;
 }
 
 /**
  * Adds the requested nodes that are not in the topology. For a new network, also schedules the timeline and workload.
  */
-async function begin(
-  served: ServedNetwork,
+async function startNetwork(
+  hosted: HostedNetwork,
   policy: ProgramPolicy,
   signal: AbortSignal,
-  hasPlan: boolean,
+  isNew: boolean,
 ): Promise<void> {
-  const { network, commands, request } = served;
+  const { network, commands, request } = hosted;
   signal.throwIfAborted();
-  await addUnlinkedNodes(served, request as CreateNetworkRequest, policy, hasPlan);
+  await addUnlinkedNodes(hosted, request as CreateNetworkRequest, policy, isNew);
   signal.throwIfAborted();
   commands.begin(request as CreateNetworkRequest);
-  if (hasPlan) network.startSchedule(network.scenario.warmUp);
+  if (isNew) network.startSchedule(network.scenario.warmUp);
 }
 
 /** Creates the directory in which a new network is persisted. Returns undefined if the network is not persistent. */
-function directoryFor({ dataDirectory }: Networks, { name, engine }: Scenario): NetworkDirectory | undefined {
+function createDirectory({ dataDirectory }: NetworkRegistry, { name, engine }: Scenario): NetworkDirectory | undefined {
   if (dataDirectory === undefined) return undefined;
   return engine === 'local' || engine === 'processes' ? NetworkDirectory.create(dataDirectory, name) : undefined;
 }
 
 /** Creates a network, or returns the existing one if `open_existing` is set. Throws the errors of `createNetwork`. */
-export async function openOrCreate(
-  networks: Networks,
+export async function openOrCreateNetwork(
+  networks: NetworkRegistry,
   request: CreateNetworkRequest,
   call: CallContext,
-): Promise<{ readonly served: ServedNetwork; readonly existed: boolean }> {
+): Promise<{ readonly hosted: HostedNetwork; readonly existed: boolean }> {
   const existing = await findExisting(networks, request);
-  if (existing !== undefined) return { served: existing, existed: true };
+  if (existing !== undefined) return { hosted: existing, existed: true };
   try {
-    return { served: await createNetwork(networks, request, call), existed: false };
+    return { hosted: await createNetwork(networks, request, call), existed: false };
   } catch (error) {
     const taken =
       error instanceof PeersterError && error.code === 'NAME_IN_USE'
         ? await findExisting(networks, request)
         : undefined;
     if (taken === undefined) throw error;
-    return { served: taken, existed: true }; // A concurrent call created the network first.
+    return { hosted: taken, existed: true }; // A concurrent call created the network first.
   }
 }
 
@@ -172,15 +177,18 @@ export async function openOrCreate(
  * Returns the existing network if the request sets `open_existing`. Throws NAME_IN_USE if a field that the request sets
  * differs from the request that created the network.
  */
-async function findExisting(networks: Networks, request: CreateNetworkRequest): Promise<ServedNetwork | undefined> {
+async function findExisting(
+  networks: NetworkRegistry,
+  request: CreateNetworkRequest,
+): Promise<HostedNetwork | undefined> {
   if (!request.openExisting) return undefined;
   if (request.name === '') throw invalidRequest('a name is required to open an existing network');
-  const found = await networks.findLater(request.name);
+  const found = await networks.findWhenReady(request.name);
   if (found?.request === undefined) return found;
-  const made = CreateNetworkRequest.toJSON(found.request) as Record<string, unknown>;
-  const asked = CreateNetworkRequest.toJSON({ ...request, openExisting: false }) as Record<string, unknown>;
-  const other = Object.keys(asked).filter(
-    (field) => ![toSortedJson(made[field]), '{}'].includes(toSortedJson(asked[field])),
+  const original = CreateNetworkRequest.toJSON(found.request) as Record<string, unknown>;
+  const requested = CreateNetworkRequest.toJSON({ ...request, openExisting: false }) as Record<string, unknown>;
+  const other = Object.keys(requested).filter(
+    (field) => ![toSortedJson(original[field]), '{}'].includes(toSortedJson(requested[field])),
   );
   if (other.length === 0) return found;
   throw new PeersterError(
@@ -193,16 +201,16 @@ async function findExisting(networks: Networks, request: CreateNetworkRequest): 
  * Returns warnings for CreateNetwork: that `open_existing` created an empty network, which suggests a misspelled name,
  * and that the network or its messages will not survive a server restart.
  */
-export function notesOnOpening(
+export function describeCreationWarnings(
   { openExisting }: CreateNetworkRequest,
-  { name, directory, hasStorage, engine }: ServedNetwork,
+  { name, directory, hasStorage, engine }: HostedNetwork,
   existed: boolean,
 ): string[] {
   const isEmpty = openExisting && !existed && engine.names.length === 0;
   const empty = isEmpty ? [`network "${name}" did not exist, so an empty network was created`] : [];
   // An emulated network uses storage only to simulate disk faults, so storage does not imply persistence there.
-  const expectsMore = openExisting || (hasStorage && !engine.time.isVirtual);
-  if (!expectsMore || hasStorage === (directory !== undefined)) return empty;
+  const expectsPersistence = openExisting || (hasStorage && !engine.time.isVirtual);
+  if (!expectsPersistence || hasStorage === (directory !== undefined)) return empty;
   if (directory !== undefined)
     return [
       ...empty,
@@ -217,8 +225,8 @@ export function notesOnOpening(
 /** Writes the custom strategies in a request to local files, if there are any. The code for this is loaded lazily. */
 async function receiveStrategies(scenario: Scenario, { files }: CreateNetworkRequest): Promise<ScenarioWithFiles> {
   if (strategiesOf(scenario).every(isStrategyName)) return { scenario, remove: () => {} };
-  const { writeSentStrategies } = await import('../sent-strategies.js');
-  return writeSentStrategies(scenario, files);
+  const { writeUploadedStrategies } = await import('../sent-strategies.js');
+  return writeUploadedStrategies(scenario, files);
 }
 
 function* readScenario(request: CreateNetworkRequest, name: string, policy: ProgramPolicy): Incremental<Scenario> {
@@ -301,7 +309,7 @@ function* scenarioFromFile(
     );
   const scenario = yield* parseNetworkFileIncrementally(text, 'file', (path) => readSentFile(request, path));
   const strategy = readStrategy(request.strategy, policy) ?? scenario.strategy;
-  for (const each of strategiesOf({ ...scenario, strategy })) checkServedStrategy(each, policy);
+  for (const each of strategiesOf({ ...scenario, strategy })) checkStrategyAllowed(each, policy);
   if (scenario.programs.length > 0) checkProgramsAllowed(policy);
   if (scenario.pcap !== undefined)
     throw new PeersterError(
@@ -334,7 +342,7 @@ function readSentFile({ files }: CreateNetworkRequest, path: string): string {
 }
 
 function readEngine(requested: NetworkEngine): EngineKind | undefined {
-  const kind = toWord(NetworkEngine, requested);
+  const kind = enumToString(NetworkEngine, requested);
   if (kind === '')
     throw invalidRequest(`invalid engine ${requested}: must be 1 (emulated), 2 (local), 3 (processes) or 4 (attached)`);
   return kind === 'unspecified' ? undefined : (kind as EngineKind);
@@ -390,14 +398,14 @@ function scenarioNodesFor(
 
 /** Adds the requested nodes that are not in the topology. If `isNew` is false, the restore adds their links later. */
 async function addUnlinkedNodes(
-  served: ServedNetwork,
+  hosted: HostedNetwork,
   { nodes }: CreateNetworkRequest,
   policy: ProgramPolicy,
   isNew: boolean,
 ): Promise<void> {
-  const extras = nodes.filter(({ name }) => name === '' || served.engine.find(name) === undefined);
+  const extras = nodes.filter(({ name }) => name === '' || hosted.engine.find(name) === undefined);
   const added = isNew ? extras : extras.map((node) => ({ ...node, neighbors: [] }));
-  if (added.length > 0) await addNodes(served, added, policy);
+  if (added.length > 0) await addNodes(hosted, added, policy);
 }
 
 /** Throws INVALID_SETTING if the number of nodes exceeds the engine's limit. */

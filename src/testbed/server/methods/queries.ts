@@ -1,28 +1,28 @@
 // Read-only NetworkService handlers for nodes, links, output lines, rumors, reports and replays.
 
 import { toDuration } from '../../../../clients/typescript/src/durations.js';
-import { toEnum } from '../../../api/messages/enums.js';
+import { stringToEnum } from '../../../api/messages/enums.js';
 import {
-  type PageBounds,
+  decodePageToken,
+  encodePageToken,
   type PageRequest,
-  pageSizeOf,
-  readPageToken,
-  writePageToken,
+  type PageSizeLimits,
+  resolvePageSize,
 } from '../../../api/messages/pages.js';
 import * as api from '../../../gen/peerster/v1alpha/network.js';
 import { VERSION } from '../../../version.js';
 import type { Engine } from '../../engines/engine.js';
 import type { NetworkReport } from '../../recording/network-report.js';
 import { NO_NODE, type RumorRecord } from '../../recording/recorder.js';
-import { isNotable, nameNeighbor } from '../kept-lines.js';
-import { toLinkMessages, toNodeMessage, toResultMessage } from '../network-messages.js';
-import { nodeNumber } from '../select-nodes.js';
-import type { NetworkMethod, ServedNetwork } from '../served-network.js';
+import { isNotableLine, replaceSenderAddress } from '../kept-lines.js';
+import { toLinkMessages, toNetworkNodeMessage, toResultMessage } from '../network-messages.js';
+import { resolveNodeIndex } from '../select-nodes.js';
+import type { HostedNetwork, NetworkHandler } from '../served-network.js';
 
 /** Returns a page of the nodes that have not been removed. Throws INVALID_REQUEST for a bad page size or token. */
-export function listNodes({ engine, name }: ServedNetwork, request: PageRequest): api.ListNodesResponse {
-  const { nodes, nextPageToken } = pageOfNodes(engine, request, pageSizeOf(request), `nodes of ${name}`);
-  return { nodes: nodes.map((node) => toNodeMessage(engine, node)), nextPageToken };
+export function listNodes({ engine, name }: HostedNetwork, request: PageRequest): api.ListNodesResponse {
+  const { nodes, nextPageToken } = pageOfNodes(engine, request, resolvePageSize(request), `nodes of ${name}`);
+  return { nodes: nodes.map((node) => toNetworkNodeMessage(engine, node)), nextPageToken };
 }
 
 /**
@@ -33,24 +33,24 @@ function pageOfNodes(
   engine: Engine,
   request: PageRequest,
   size: number,
-  what: string,
+  listKey: string,
 ): { readonly nodes: number[]; readonly nextPageToken: string } {
   const nodes: number[] = [];
-  let [node = 0] = readPageToken(request, what);
+  let [node = 0] = decodePageToken(request, listKey);
   for (; node < engine.names.length && nodes.length < size; node++)
     if (engine.state(node) !== 'removed') nodes.push(node);
-  return { nodes, nextPageToken: node < engine.names.length ? writePageToken(what, node) : '' };
+  return { nodes, nextPageToken: node < engine.names.length ? encodePageToken(listKey, node) : '' };
 }
 
 /**
  * Returns a page of links, each listed under its lower node index. The page token contains that index and the number of
  * the node's links that were already returned.
  */
-export function listLinks({ engine, name }: ServedNetwork, request: PageRequest): api.ListLinksResponse {
-  const size = pageSizeOf(request);
+export function listLinks({ engine, name }: HostedNetwork, request: PageRequest): api.ListLinksResponse {
+  const size = resolvePageSize(request);
   const links: api.NetworkLink[] = [];
-  const what = `links of ${name}`;
-  const [first = 0, skipped = 0] = readPageToken(request, what);
+  const listKey = `links of ${name}`;
+  const [first = 0, skipped = 0] = decodePageToken(request, listKey);
   for (let node = first; node < engine.names.length; node++) {
     if (engine.state(node) === 'removed') continue;
     const all = toLinkMessages(engine, node);
@@ -58,58 +58,58 @@ export function listLinks({ engine, name }: ServedNetwork, request: PageRequest)
     const page = all.slice(from, from + size - links.length);
     for (const link of page) links.push(link);
     if (from + page.length < all.length)
-      return { links, nextPageToken: writePageToken(what, node, from + page.length) };
+      return { links, nextPageToken: encodePageToken(listKey, node, from + page.length) };
   }
   return { links, nextPageToken: '' };
 }
 
 /** Returns a node's recent output lines. Throws UNKNOWN_NODE, or INVALID_STATE if the network does not store lines. */
-export const listOutputLines: NetworkMethod<'listOutputLines'> = async (
+export const listOutputLines: NetworkHandler<'listOutputLines'> = async (
   { engine, lines },
   { node: name, limit, notable },
 ) => {
-  const node = nodeNumber(engine, name);
-  const all = (await engine.printed(node))?.map(({ text }) => text) ?? lines.of(node, notable);
-  const chosen = notable ? all.filter(isNotable).map((line) => nameNeighbor(line, engine)) : all;
+  const node = resolveNodeIndex(engine, name);
+  const all = (await engine.printed(node))?.map(({ text }) => text) ?? lines.linesOf(node, notable);
+  const chosen = notable ? all.filter(isNotableLine).map((line) => replaceSenderAddress(line, engine)) : all;
   return { lines: limit === 0 ? [...chosen] : chosen.slice(-limit) };
 };
 
-const PAGE: PageBounds = { fallback: 100, most: 1_000 };
-const NODE_PAGE: PageBounds = { fallback: 10_000, most: 10_000 };
+const RUMOR_PAGE_LIMITS: PageSizeLimits = { defaultSize: 100, maxSize: 1_000 };
+const NODE_PAGE_LIMITS: PageSizeLimits = { defaultSize: 10_000, maxSize: 10_000 };
 /** Maximum number of log entries to scan for the text of a rumor. */
-const MOST_SEARCHED = 10_000;
+const MAX_SCANNED_ENTRIES = 10_000;
 
 /**
  * Returns a page of rumors, newest first. The page token contains the number of older rumors that remain, so new rumors
  * do not shift the pages. Throws INVALID_REQUEST for a bad page size or token.
  */
-export const listRumors: NetworkMethod<'listRumors'> = ({ engine, name, network }, request) => {
+export const listRumors: NetworkHandler<'listRumors'> = ({ engine, name, network }, request) => {
   const { published } = network.recorder.deliveryTable;
-  const what = `rumors of ${name}`;
-  const [end = published.length] = readPageToken(request, what);
-  const begin = Math.max(0, end - pageSizeOf(request, PAGE));
+  const listKey = `rumors of ${name}`;
+  const [end = published.length] = decodePageToken(request, listKey);
+  const begin = Math.max(0, end - resolvePageSize(request, RUMOR_PAGE_LIMITS));
   const rumors = published.slice(begin, end).toReversed();
   return {
     rumors: rumors.map((rumor) => toMessage(engine, rumor)),
-    nextPageToken: begin === 0 ? '' : writePageToken(what, begin),
+    nextPageToken: begin === 0 ? '' : encodePageToken(listKey, begin),
   };
 };
 
 /**
  * Returns how a rumor reached each node in a page of nodes. Throws INVALID_REQUEST for an unknown rumor or bad page.
  */
-export const getRumor: NetworkMethod<'getRumor'> = ({ engine, name, network }, request) => {
+export const getRumor: NetworkHandler<'getRumor'> = ({ engine, name, network }, request) => {
   const rumor = network.recorder.deliveryTable.get(request.origin, request.id);
-  const what = `nodes of ${name} with rumor ${request.id} of ${request.origin}`;
-  const { nodes, nextPageToken } = pageOfNodes(engine, request, pageSizeOf(request, NODE_PAGE), what);
+  const listKey = `nodes of ${name} with rumor ${request.id} of ${request.origin}`;
+  const { nodes, nextPageToken } = pageOfNodes(engine, request, resolvePageSize(request, NODE_PAGE_LIMITS), listKey);
   const [hops, earliest] = [rumor.hops(), network.earliestArrivals(rumor)];
   const arrivals = nodes.map((node): api.RumorArrival => {
-    const isHeld = rumor.isStoredAt(node);
+    const isStored = rumor.isStoredAt(node);
     const earliestAt = earliest[node] ?? Number.POSITIVE_INFINITY;
     return {
       node: engine.names[node] as string,
-      sender: isHeld ? (engine.names[rumor.deliveredBy(node)] ?? '') : '',
-      time: isHeld ? toDuration(rumor.acceptedAt(node)) : undefined,
+      sender: isStored ? (engine.names[rumor.deliveredBy(node)] ?? '') : '',
+      time: isStored ? toDuration(rumor.acceptedAt(node)) : undefined,
       hopCount: hops[node] || 0, // An unknown hop count is reported as 0.
       earliestTime: Number.isFinite(earliestAt) ? toDuration(earliestAt) : undefined,
     };
@@ -120,16 +120,16 @@ export const getRumor: NetworkMethod<'getRumor'> = ({ engine, name, network }, r
 function toMessage(engine: Engine, rumor: RumorRecord): api.NetworkRumor {
   const { origin, id, source, publishedAt } = rumor;
   const publishTime = source === NO_NODE ? undefined : toDuration(publishedAt);
-  let holders = 0;
+  let replicaCount = 0;
   for (let node = 0; node < engine.names.length; node++)
-    if (rumor.isStoredAt(node) && engine.state(node) === 'up') holders++;
+    if (rumor.isStoredAt(node) && engine.state(node) === 'up') replicaCount++;
   return {
     origin,
     id,
     node: engine.names[source] ?? '',
     text: textOf(engine, rumor),
     publishTime,
-    replicaCount: holders,
+    replicaCount,
   };
 }
 
@@ -141,7 +141,7 @@ function textOf(engine: Engine, { origin, id, source }: RumorRecord): string {
   if (source === NO_NODE || engine.state(source) !== 'up') return '';
   return (
     engine.control(source)?.query(({ log }) => {
-      for (let position = log.end - 1; position >= Math.max(log.oldest, log.end - MOST_SEARCHED); position--) {
+      for (let position = log.end - 1; position >= Math.max(log.oldest, log.end - MAX_SCANNED_ENTRIES); position--) {
         const entry = log.at(position);
         if (entry.id === id && entry.origin === origin && entry.kind === 'rumor') return entry.text;
       }
@@ -151,7 +151,7 @@ function textOf(engine: Engine, { origin, id, source }: RumorRecord): string {
 }
 
 /** Evaluates a network, and returns the report both as a protobuf message and as JSON. */
-export const getReport: NetworkMethod<'getReport'> = async ({ network, digest }, { failures }) => {
+export const getReport: NetworkHandler<'getReport'> = async ({ network, digest }, { failures }) => {
   const { report, result } = await network.evaluate(failures);
   return {
     report: toReportMessage(report),
@@ -166,7 +166,7 @@ function toReportMessage(report: NetworkReport): api.NetworkReport {
   return {
     version: VERSION,
     seed: BigInt(report.seed),
-    engine: toEnum(api.NetworkEngine, report.engine),
+    engine: stringToEnum(api.NetworkEngine, report.engine),
     time: toDuration(report.durationMs),
     upNodeCount: report.nodes,
     rumorCount: BigInt(report.rumors),
@@ -199,7 +199,7 @@ function toReportMessage(report: NetworkReport): api.NetworkReport {
  * Returns the request and commands that reproduce the run so far. Throws UNSUPPORTED or INVALID_STATE if the network
  * cannot be replayed.
  */
-export const getReplay: NetworkMethod<'getReplay'> = ({ engine, commands: history, digest }) => {
+export const getReplay: NetworkHandler<'getReplay'> = ({ engine, commands: history, digest }) => {
   const { request, commands } = history.read();
   return {
     replay: {

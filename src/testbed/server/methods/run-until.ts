@@ -2,9 +2,9 @@
 // diagnoses missing rumors. In an emulated network, waiting advances virtual time.
 
 import { toDuration } from '../../../../clients/typescript/src/durations.js';
-import { beforeDeadline } from '../../../api/call-context.js';
+import { scheduleBeforeDeadline } from '../../../api/call-context.js';
 import { toMilliseconds } from '../../../api/messages/durations.js';
-import { toEnum } from '../../../api/messages/enums.js';
+import { stringToEnum } from '../../../api/messages/enums.js';
 import { invalidRequest, PeersterError } from '../../../core/protocol/errors.js';
 import type { VersionVectorEntry } from '../../../gen/peerster/v1/node.js';
 import * as api from '../../../gen/peerster/v1alpha/network.js';
@@ -23,12 +23,12 @@ import {
 import { isRunning, makeAllIndexesCheck, makeConvergenceCheck } from '../../engines/convergence.js';
 import type { Engine } from '../../engines/engine.js';
 import { formatNames } from '../../scenario/node-patterns.js';
-import { nodeNumber, selectNodes } from '../select-nodes.js';
-import type { NetworkMethod, ServedNetwork } from '../served-network.js';
+import { resolveNodeIndex, selectNodes } from '../select-nodes.js';
+import type { HostedNetwork, NetworkHandler } from '../served-network.js';
 import { readEventFilter } from '../watch-network.js';
 
 /** Default timeout of a wait, in milliseconds of network time. */
-const DEFAULT_LIMIT = 3_600_000;
+const DEFAULT_TIMEOUT_MS = 3_600_000;
 
 interface WaitCondition {
   holds(): boolean;
@@ -38,39 +38,39 @@ interface WaitCondition {
 const NEVER: WaitCondition = { holds: () => false };
 
 /** Waits until the requested amount of network time has passed. Throws INVALID_REQUEST or CLOSED. */
-export const advance: NetworkMethod<'advance'> = async (served, { duration }, { signal }) => {
+export const advance: NetworkHandler<'advance'> = async (hosted, { duration }, { signal }) => {
   if (duration === undefined) throw invalidRequest('duration is required');
-  await wait(served, NEVER, toMilliseconds(duration, 'duration'), signal);
-  return { time: toDuration(served.engine.time.now) };
+  await wait(hosted, NEVER, toMilliseconds(duration, 'duration'), signal);
+  return { time: toDuration(hosted.engine.time.now) };
 };
 
 /** Waits until a condition is met or the timeout expires. Throws INVALID_REQUEST, UNKNOWN_NODE or CLOSED. */
-export const runUntil: NetworkMethod<'runUntil'> = async (served, request, { signal }) => {
-  const limit = request.timeout === undefined ? DEFAULT_LIMIT : toMilliseconds(request.timeout, 'timeout');
-  if (request.condition?.$case === 'converged') await waitForReportedVectors(served.engine, limit, signal);
-  const held = await wait(served, conditionOf(served, request), limit, signal);
-  return { conditionMet: held, time: toDuration(served.engine.time.now) };
+export const runUntil: NetworkHandler<'runUntil'> = async (hosted, request, { signal }) => {
+  const timeoutMs = request.timeout === undefined ? DEFAULT_TIMEOUT_MS : toMilliseconds(request.timeout, 'timeout');
+  if (request.condition?.$case === 'converged') await waitForReportedVectors(hosted.engine, timeoutMs, signal);
+  const isMet = await wait(hosted, conditionOf(hosted, request), timeoutMs, signal);
+  return { conditionMet: isMet, time: toDuration(hosted.engine.time.now) };
 };
 
 /**
  * Waits until the network has converged. After the timeout, or shortly before the call's deadline, throws TIMED_OUT
  * with an explanation of the missing rumors. Can also throw INVALID_REQUEST or CLOSED.
  */
-export const awaitConverged: NetworkMethod<'awaitConverged'> = async (served, { timeout }, call) => {
-  const { engine, network } = served;
-  const limit =
+export const awaitConverged: NetworkHandler<'awaitConverged'> = async (hosted, { timeout }, call) => {
+  const { engine, network } = hosted;
+  const timeoutMs =
     timeout === undefined
       ? engine.time.isVirtual
-        ? DEFAULT_LIMIT
+        ? DEFAULT_TIMEOUT_MS
         : Number.POSITIVE_INFINITY
       : toMilliseconds(timeout, 'timeout');
   const holds = makeConvergenceCheck(engine, network.convergenceTarget);
   const deadline = new AbortController();
-  const cancelDeadline = beforeDeadline(call, () => deadline.abort());
+  const cancelDeadline = scheduleBeforeDeadline(call, () => deadline.abort());
   try {
     const signal = AbortSignal.any([call.signal, deadline.signal]);
-    await waitForReportedVectors(engine, limit, signal);
-    await wait(served, { holds }, limit, signal);
+    await waitForReportedVectors(engine, timeoutMs, signal);
+    await wait(hosted, { holds }, timeoutMs, signal);
   } catch (error) {
     if (!deadline.signal.aborted) throw error;
   } finally {
@@ -79,7 +79,7 @@ export const awaitConverged: NetworkMethod<'awaitConverged'> = async (served, { 
   if (!holds())
     throw new PeersterError(
       'TIMED_OUT',
-      `the network has not converged: ${explainMissing(served, undefined).description}`,
+      `the network has not converged: ${explainMissing(hosted, undefined).description}`,
     );
   const versionVector = [...network.convergenceTarget.nextIds()].map(([origin, nextId]) => ({
     origin,
@@ -93,31 +93,31 @@ export const awaitConverged: NetworkMethod<'awaitConverged'> = async (served, { 
  * the call is canceled.
  */
 async function wait(
-  served: ServedNetwork,
+  hosted: HostedNetwork,
   condition: WaitCondition,
-  limit: number,
+  timeoutMs: number,
   signal: AbortSignal,
 ): Promise<boolean> {
-  const { closing, engine } = served;
+  const { closing, engine } = hosted;
   try {
-    served.checkOpen();
-    return await engine.time.until(() => condition.holds(), limit, AbortSignal.any([signal, closing]));
+    hosted.checkOpen();
+    return await engine.time.until(() => condition.holds(), timeoutMs, AbortSignal.any([signal, closing]));
   } catch (error) {
-    served.checkOpen();
+    hosted.checkOpen();
     throw error;
   } finally {
     condition.close?.();
   }
 }
 
-function conditionOf(served: ServedNetwork, { condition }: api.RunUntilRequest): WaitCondition {
+function conditionOf(hosted: HostedNetwork, { condition }: api.RunUntilRequest): WaitCondition {
   switch (condition?.$case) {
     case 'converged':
-      return { holds: makeConvergenceCheck(served.engine, served.network.convergenceTarget) };
+      return { holds: makeConvergenceCheck(hosted.engine, hosted.network.convergenceTarget) };
     case 'delivered':
-      return vectorCondition(served, condition.value);
+      return vectorCondition(hosted, condition.value);
     case 'event':
-      return eventCondition(served, condition.value);
+      return eventCondition(hosted, condition.value);
     case undefined:
       return NEVER;
   }
@@ -125,7 +125,7 @@ function conditionOf(served: ServedNetwork, { condition }: api.RunUntilRequest):
 
 /** Creates a condition that is met when the selected nodes, or by default all nodes that are up, have the rumors. */
 function vectorCondition(
-  { engine, random }: ServedNetwork,
+  { engine, random }: HostedNetwork,
   { nodes, versionVector }: api.DeliveredCondition,
 ): WaitCondition {
   const invalid = versionVector.find(({ origin, lastId }) => origin === '' || lastId === 0);
@@ -143,32 +143,35 @@ function vectorCondition(
 }
 
 /** Creates a condition that is met after `count` more events have matched the filter. */
-function eventCondition({ engine, history }: ServedNetwork, { filter, count }: api.EventCondition): WaitCondition {
+function eventCondition({ engine, eventLog }: HostedNetwork, { filter, count }: api.EventCondition): WaitCondition {
   const eventFilter = readEventFilter(engine, filter);
-  history.start([...eventFilter.tracedKinds]);
+  eventLog.start([...eventFilter.tracedKinds]);
   let remaining = Math.max(1, count);
-  const stop = history.listen((entry) => {
+  const stop = eventLog.listen((entry) => {
     if (eventFilter.matches(entry)) remaining--;
   });
   return { holds: () => remaining <= 0, close: stop };
 }
 
 /** Bounds on the time to wait for remote nodes to report their version vectors, in milliseconds. */
-const [LEAST_TIMEOUT, REPORT_TIMEOUT] = [1_000, 5_000];
+const [MIN_REPORT_TIMEOUT_MS, MAX_REPORT_TIMEOUT_MS] = [1_000, 5_000];
 
 /**
  * Waits until the engine has caught up with the current version vectors of nodes in other processes, so that a
  * convergence check does not miss a message that was just published. Nodes that do not respond in time are skipped,
  * because their processes may hang.
  */
-async function waitForReportedVectors(engine: Engine, limit: number, signal: AbortSignal): Promise<void> {
+async function waitForReportedVectors(engine: Engine, timeoutMs: number, signal: AbortSignal): Promise<void> {
   // Emulated nodes are all in this process, and creating a control for each would waste memory.
   if (engine.time.isVirtual) return;
   const remoteNodes = [...engine.names.keys()].filter(
     (node) => engine.state(node) === 'up' && engine.control(node) === undefined,
   );
   if (remoteNodes.length === 0) return;
-  const until = AbortSignal.any([signal, timeoutSignal(Math.min(Math.max(limit, LEAST_TIMEOUT), REPORT_TIMEOUT))]);
+  const until = AbortSignal.any([
+    signal,
+    timeoutSignal(Math.min(Math.max(timeoutMs, MIN_REPORT_TIMEOUT_MS), MAX_REPORT_TIMEOUT_MS)),
+  ]);
   const vectors = await Promise.all(
     remoteNodes.map(async (node) => ({ node, origins: await readVector(engine, node, until) })),
   );
@@ -177,7 +180,7 @@ async function waitForReportedVectors(engine: Engine, limit: number, signal: Abo
       ({ node, origins }) =>
         engine.state(node) !== 'up' || origins.every(({ origin, lastId }) => engine.nextId(node, origin) > lastId),
     );
-  await engine.time.until(isReported, REPORT_TIMEOUT, signal);
+  await engine.time.until(isReported, MAX_REPORT_TIMEOUT_MS, signal);
 }
 
 async function readVector(engine: Engine, node: number, signal: AbortSignal): Promise<readonly VersionVectorEntry[]> {
@@ -204,13 +207,13 @@ const MAX_REPLICAS = 10;
  * Explains why a node is missing a rumor or, without `rumor`, why the network has not converged. Throws UNKNOWN_NODE or
  * INVALID_REQUEST.
  */
-export function explainMissing(served: ServedNetwork, rumor: api.RumorAtNode | undefined): api.ExplainResponse {
-  return rumor === undefined ? explainNetwork(served) : explainRumor(served, rumor);
+export function explainMissing(hosted: HostedNetwork, rumor: api.RumorAtNode | undefined): api.ExplainResponse {
+  return rumor === undefined ? explainNetwork(hosted) : explainRumor(hosted, rumor);
 }
 
-function explainNetwork(served: ServedNetwork): api.ExplainResponse {
-  const { missing, total, totalAtLiveNodes } = findMissing(served.network, MAX_LISTED);
-  const messages = toMessages(served, missing);
+function explainNetwork(hosted: HostedNetwork): api.ExplainResponse {
+  const { missing, total, totalAtLiveNodes } = findMissing(hosted.network, MAX_LISTED);
+  const messages = toMessages(hosted, missing);
   return {
     converged: totalAtLiveNodes === 0,
     description: total === 0 ? 'every node has every rumor' : formatMissing(messages, total),
@@ -219,27 +222,27 @@ function explainNetwork(served: ServedNetwork): api.ExplainResponse {
   };
 }
 
-function explainRumor(served: ServedNetwork, { origin, id, node: name }: api.RumorAtNode): api.ExplainResponse {
-  const { engine, network } = served;
-  const node = nodeNumber(engine, name);
+function explainRumor(hosted: HostedNetwork, { origin, id, node: name }: api.RumorAtNode): api.ExplainResponse {
+  const { engine, network } = hosted;
+  const node = resolveNodeIndex(engine, name);
   if (origin === '' || id === 0)
     throw invalidRequest('the "rumor" condition requires an origin and an ID of at least 1');
   if (hasRumor(network, node, origin, id))
     return { converged: true, description: `${name} has rumor ${id} from ${origin}`, missing: [], missingCount: 0n };
-  const isHeld = engine.names.some((_, other) => isRunning(engine, other) && hasRumor(network, other, origin, id));
+  const isStored = engine.names.some((_, other) => isRunning(engine, other) && hasRumor(network, other, origin, id));
   const lastKnown = highestStoredId(engine, origin);
-  const noHolder = `no running node has rumor ${id} from ${origin}; ${lastKnown === 0 ? 'no rumors from that origin are known' : `the highest known ID is ${lastKnown}`}`;
+  const noReplica = `no running node has rumor ${id} from ${origin}; ${lastKnown === 0 ? 'no rumors from that origin are known' : `the highest known ID is ${lastKnown}`}`;
   const first = network.recorder.countsArrivals ? id : engine.nextId(node, origin);
-  const messages = toMessages(served, [{ node, origin, first, last: id }]);
+  const messages = toMessages(hosted, [{ node, origin, first, last: id }]);
   return {
     converged: false,
-    description: isHeld ? formatMissing(messages, 1) : noHolder,
+    description: isStored ? formatMissing(messages, 1) : noReplica,
     missing: messages,
     missingCount: 1n,
   };
 }
 
-function toMessages({ engine, network }: ServedNetwork, missing: readonly MissingRumor[]): api.MissingRumors[] {
+function toMessages({ engine, network }: HostedNetwork, missing: readonly MissingRumor[]): api.MissingRumors[] {
   const nameOf: NameOf = (node) => engine.names[node] as string;
   const obstacles = new ObstacleFinder(network, (from, to) => network.faults.affecting(from, to));
   return missing.map((entry) => {
@@ -260,7 +263,7 @@ function toObstacleMessage(obstacle: Obstacle, nameOf: NameOf): api.Obstacle {
   const { kind } = obstacle;
   const due = kind === 'waiting' && obstacle.due !== Number.POSITIVE_INFINITY ? obstacle.due : undefined;
   return {
-    kind: toEnum(api.ObstacleKind, kind),
+    kind: stringToEnum(api.ObstacleKind, kind),
     description: formatObstacle(obstacle, nameOf),
     link: 'from' in obstacle ? { a: nameOf(obstacle.from), b: nameOf(obstacle.to) } : undefined,
     faultId: ('faults' in obstacle ? obstacle.faults[0] : undefined) ?? '',
@@ -274,7 +277,7 @@ const MAX_LINES = 20;
 /**
  * Maximum number of obstacles of the same kind and fault to describe in full. Above it, only the first is described.
  */
-const MAX_ALIKE = 2;
+const MAX_SIMILAR_OBSTACLES = 2;
 
 /** Nodes that are missing the same rumors for the same kinds of reasons. */
 interface Group {
@@ -305,12 +308,12 @@ function merge(groups: readonly Group[], keyOf: (group: Group) => string): reado
   const merged = new Map<string, Group>();
   for (const group of groups) {
     const before = merged.get(keyOf(group));
-    merged.set(keyOf(group), before === undefined ? group : unite(before, group));
+    merged.set(keyOf(group), before === undefined ? group : mergeGroups(before, group));
   }
   return [...merged.values()];
 }
 
-function unite(a: Group, b: Group): Group {
+function mergeGroups(a: Group, b: Group): Group {
   const reasons = [...a.reasons].map(([key, texts]) => [key, union(texts, b.reasons.get(key) ?? [])] as const);
   return { nodes: union(a.nodes, b.nodes), rumors: union(a.rumors, b.rumors), reasons: new Map(reasons) };
 }
@@ -320,9 +323,11 @@ function union(a: readonly string[], b: readonly string[]): readonly string[] {
 }
 
 function formatGroup({ nodes, rumors, reasons }: Group): string {
-  return `${formatNames(nodes)} ${nodes.length === 1 ? 'is' : 'are'} missing ${formatNames(rumors)}: ${[...reasons.values()].map(formatAlike).join('; ')}`;
+  return `${formatNames(nodes)} ${nodes.length === 1 ? 'is' : 'are'} missing ${formatNames(rumors)}: ${[...reasons.values()].map(formatSimilar).join('; ')}`;
 }
 
-function formatAlike(texts: readonly string[]): string {
-  return texts.length <= MAX_ALIKE ? texts.join('; ') : `${texts[0]} (and ${texts.length - 1} similar cases)`;
+function formatSimilar(texts: readonly string[]): string {
+  return texts.length <= MAX_SIMILAR_OBSTACLES
+    ? texts.join('; ')
+    : `${texts[0]} (and ${texts.length - 1} similar cases)`;
 }

@@ -3,26 +3,29 @@
 
 import { type CallContext, ServerError, Status } from 'nice-grpc-common';
 import { createCallContext } from '../../../api/call-context.js';
-import type { Method } from '../../../api/method.js';
-import { localApiOf } from '../../../testbed/server/network-service.js';
-import { Networks } from '../../../testbed/server/networks.js';
+import type { RpcMethod } from '../../../api/method.js';
+import { createInProcessApi } from '../../../testbed/server/network-service.js';
+import { NetworkRegistry } from '../../../testbed/server/networks.js';
 import { type CallFailure, type Port, type PortCall, readPort, writePort } from '../ports.js';
 
 /** Starts serving the API for emulated networks and their nodes. Call this in a web worker. */
 export function startEmulator(page: Pick<Port, 'addEventListener'>): void {
-  const networks = new Networks({ allowsPrograms: false, advice: 'run the file with "peerster network run"' });
-  serveCalls(page, localApiOf(networks, { onInternalError: (message, error) => console.error(message, error) }));
+  const networks = new NetworkRegistry({ allowsPrograms: false, advice: 'run the file with "peerster network run"' });
+  serveCalls(
+    page,
+    createInProcessApi(networks, { onInternalError: (message, error) => console.error(message, error) }),
+  );
 }
 
 /** Dispatches each `PortCall` that arrives on `page` to its method and writes the responses to the call's port. */
-export function serveCalls(page: Pick<Port, 'addEventListener'>, methods: ReadonlyMap<string, Method>): void {
+export function serveCalls(page: Pick<Port, 'addEventListener'>, methods: ReadonlyMap<string, RpcMethod>): void {
   page.addEventListener('message', ({ data }) => {
     const call = data as PortCall;
-    handleCall(call, methods.get(call.path) as Method);
+    handleCall(call, methods.get(call.path) as RpcMethod);
   });
 }
 
-function handleCall({ headers, timeout, request, responses }: PortCall, method: Method): void {
+function handleCall({ headers, timeout, request, responses }: PortCall, method: RpcMethod): void {
   const canceled = new AbortController();
   const context = createCallContext({ headers, timeout, signal: canceled.signal });
   const requests =

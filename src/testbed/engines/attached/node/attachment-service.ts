@@ -4,14 +4,14 @@
 import { setMaxListeners } from 'node:events';
 import { toDuration, toTimestamp } from '../../../../../clients/typescript/src/durations.js';
 import { toMilliseconds } from '../../../../api/messages/durations.js';
-import { toEnum, toWord } from '../../../../api/messages/enums.js';
-import { type CallObserver, type Handlers, type MethodShape, methodsOf } from '../../../../api/method.js';
+import { enumToString, stringToEnum } from '../../../../api/messages/enums.js';
+import { bindService, type CallObserver, type RpcMethodInfo, type ServiceHandlers } from '../../../../api/method.js';
 import { describeNode } from '../../../../api/methods/describe-node.js';
-import { LocalNodeRoute, nodeMethods, routedMethods } from '../../../../api/node-route.js';
-import { nodeService } from '../../../../api/node-service.js';
-import type { ServeOptions } from '../../../../api/serve-node.js';
+import { createNodeMethods, createRoutedMethods, LocalNodeRoute } from '../../../../api/node-route.js';
+import { createNodeService } from '../../../../api/node-service.js';
+import type { ServeNodeOptions } from '../../../../api/serve-node.js';
 import { type ListeningServer, listen } from '../../../../api/server/listen.js';
-import { reflectionMethods } from '../../../../api/server/reflection.js';
+import { createReflectionMethods } from '../../../../api/server/reflection.js';
 import { ServiceContext } from '../../../../api/service-context.js';
 import { formatAddress } from '../../../../core/protocol/address.js';
 import { invalidRequest, PeersterError } from '../../../../core/protocol/errors.js';
@@ -39,7 +39,7 @@ import type { AttachableNode, RunAttachment } from './attachable-node.js';
 import type { AttachedNeighbor, AttachedNetworkView, ReportedDatagram } from './outbound-links.js';
 
 /** Returns the RPC handlers of AttachmentService. */
-function attachmentService(node: AttachableNode): Handlers<typeof AttachmentServiceDefinition> {
+function attachmentService(node: AttachableNode): ServiceHandlers<typeof AttachmentServiceDefinition> {
   return {
     attach: (request) => attach(node, request),
     updateAttachment: (request) => update(node, request),
@@ -82,7 +82,7 @@ async function update(
   return {
     time: toTimestamp(control.clock.toWall(control.clock.now())),
     instance: attachment.instances,
-    state: toEnum(NodeState, attachment.state),
+    state: stringToEnum(NodeState, attachment.state),
     neighbors: attachment.links.neighbors.map(({ peer, reportedName }) => ({
       address: formatAddress(peer),
       reportedName,
@@ -122,7 +122,7 @@ async function setState(node: AttachableNode, { runId, state, memory }: SetNodeS
 }
 
 function readState(state: NodeState): RunAttachment['state'] {
-  const wanted = (['up', 'paused', 'down'] as const).find((each) => each === toWord(NodeState, state));
+  const wanted = (['up', 'paused', 'down'] as const).find((each) => each === enumToString(NodeState, state));
   if (wanted === undefined) throw invalidRequest(`invalid state ${state}: must be 1 (up), 2 (paused) or 3 (down)`);
   return wanted;
 }
@@ -153,27 +153,27 @@ export interface AttachableServer extends ListeningServer {
 }
 
 /** Serves AttachmentService together with the node's regular API. Throws the same errors as `serveNode`. */
-export async function serveAttachableNode(node: AttachableNode, options: ServeOptions): Promise<AttachableServer> {
+export async function serveAttachableNode(node: AttachableNode, options: ServeNodeOptions): Promise<AttachableServer> {
   const ending = new AbortController();
   setMaxListeners(0, ending.signal); // Every pending call may add a listener.
   let route: LocalNodeRoute | undefined;
   let { calls } = options;
-  const routed = routedMethods(() => {
+  const routed = createRoutedMethods(() => {
     if (route !== undefined) return route;
     throw new PeersterError('CLOSED', 'the node is starting; try again');
   });
-  const forwarded = calls && { add: () => {}, begin: (method: MethodShape) => (calls as CallObserver).begin(method) };
-  const server = await listen({ ...options, calls: forwarded, ending }, [
+  const forwarded = calls && { add: () => {}, begin: (method: RpcMethodInfo) => (calls as CallObserver).begin(method) };
+  const server = await listen({ ...options, calls: forwarded, shutdown: ending }, [
     ...routed,
-    ...methodsOf(AttachmentServiceDefinition, attachmentService(node)),
-    ...reflectionMethods([NodeServiceDefinition.fullName, AttachmentServiceDefinition.fullName]),
+    ...bindService(AttachmentServiceDefinition, attachmentService(node)),
+    ...createReflectionMethods([NodeServiceDefinition.fullName, AttachmentServiceDefinition.fullName]),
   ]);
   const routeTo: AttachableServer['routeTo'] = (control, observer) => {
     calls = observer;
     for (const method of server.methods) calls?.add(method);
     route = new LocalNodeRoute(control.closing, (signal) => {
-      const service = nodeService(new ServiceContext(control, options.version, signal));
-      return nodeMethods(service, signal, control, [AttachmentServiceDefinition.fullName]);
+      const service = createNodeService(new ServiceContext(control, options.version, signal));
+      return createNodeMethods(service, signal, control, [AttachmentServiceDefinition.fullName]);
     });
   };
   return { ...server, routeTo };
