@@ -5,7 +5,7 @@ import {
 } from '../gen/grpc/health/v1/health.js';
 import type { NodeControl } from '../node/control/node-control.js';
 import { whenAborted } from '../node/when-aborted.js';
-import type { ServiceHandlers } from './method.js';
+import type { ServiceHandlers } from './rpc-method.js';
 
 /**
  * Creates the handlers of the standard gRPC health service, grpc.health.v1. The handlers report on `services` and on

@@ -5,7 +5,7 @@ import type { CallContext } from 'nice-grpc-common';
 import { HealthDefinition } from '../gen/grpc/health/v1/health.js';
 import { NodeServiceDefinition } from '../gen/peerster/v1/node.js';
 import { createHealthService } from './health-service.js';
-import { bindService, listMethodInfos, type RequestBytes, type RpcMethod, type ServiceHandlers } from './method.js';
+import { bindService, listMethodInfos, type RequestBytes, type RpcMethod, type ServiceHandlers } from './rpc-method.js';
 import { closedError } from './status.js';
 
 /** A channel to the API of one node. Methods are identified by path, and messages are passed in encoded form. */

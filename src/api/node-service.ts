@@ -14,12 +14,12 @@ import { awaitChange, type WaitOptions } from '../node/control/change-notifier.j
 import { cancelDownload } from '../node/control/follow-files.js';
 import type { MessageRequest, NodeControl } from '../node/control/node-control.js';
 import { apiError, type MessageBuilder } from './api-error.js';
-import type { ServiceHandlers } from './method.js';
 import { describeNode, getVersionVector } from './methods/describe-node.js';
 import { cancelSearch, downloadFile, listFiles, readFile, searchFiles, shareFile } from './methods/files.js';
 import { awaitRumors, listMessages, toWaitOptions, watchRumors } from './methods/messages.js';
 import { addPeer, announceRoute, listPeers, listRoutes, removePeer } from './methods/peers.js';
 import { watchEvents } from './methods/watch-events.js';
+import type { ServiceHandlers } from './rpc-method.js';
 import { IdempotencyCache } from './server/idempotency-cache.js';
 import type { ServiceContext } from './service-context.js';
 

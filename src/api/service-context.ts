@@ -4,7 +4,7 @@ import { ChangeNotifier } from '../node/control/change-notifier.js';
 import type { NodeControl, ReadonlyNodeControl } from '../node/control/node-control.js';
 import { toMessage } from './messages/log-messages.js';
 import { encodeResumeToken } from './messages/resume-token.js';
-import type { ServiceHandlers } from './method.js';
+import type { ServiceHandlers } from './rpc-method.js';
 
 /** The service context for handlers that do not modify the node. */
 export type ReadonlyServiceContext = ServiceContext<ReadonlyNodeControl>;

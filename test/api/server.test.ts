@@ -4,7 +4,7 @@ import { connect as connectHttp2 } from 'node:http2';
 import { connect, createServer as createTcpServer } from 'node:net';
 import { createClient, Metadata, Status } from 'nice-grpc';
 import { expect, test, vi } from 'vitest';
-import type { RpcMethod } from '../../src/api/method.js';
+import type { RpcMethod } from '../../src/api/rpc-method.js';
 import { serveNode } from '../../src/api/serve-node.js';
 import { listen } from '../../src/api/server/listen.js';
 import { createReflectionMethods } from '../../src/api/server/reflection.js';

@@ -199,7 +199,7 @@ export const TESTBED = [
   ],
   [
     'replayed-command-comes-before-what-the-last-one-caused',
-    'server/served-network.ts',
+    'server/hosted-network.ts',
     '[...settling, ',
     '[...(command ? [] : settling), ',
   ],
@@ -211,13 +211,13 @@ export const TESTBED = [
   ],
   [
     'refused-faults-are-in-force-in-part',
-    'server/served-network.ts',
+    'server/hosted-network.ts',
     'for (const id of ids) this.faults.remove(id);\n      throw error;',
     'throw error;',
   ],
   [
     'network-that-was-deleted-during-its-set-up-is-there',
-    'server/networks.ts',
+    'server/network-registry.ts',
     'pendingNetwork.abortController.abort(',
     'void (',
   ],
@@ -253,7 +253,7 @@ export const TESTBED = [
   ],
   [
     'repeated-request-is-replayed-twice',
-    'server/served-network.ts',
+    'server/hosted-network.ts',
     'return service.sendMessage(request, call)',
     "history.add({ $case: 'publish', value: { node, text: request.text } });\n    return service.sendMessage(request, call)",
   ],

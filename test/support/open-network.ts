@@ -3,7 +3,7 @@ import type { Network } from '../../clients/typescript/src/network.js';
 import type { NetworkOptions } from '../../clients/typescript/src/network-options.js';
 import { createEmbeddedNetwork } from '../../src/testbed/server/embedded-network.js';
 // The library loads these modules lazily. Preload them so that compiling them does not count toward a test's timeout.
-import '../../src/testbed/server/connect-locally.js';
+import '../../src/testbed/server/in-process-connection.js';
 import '../../src/testbed/engines/emulated/emulated-engine.js';
 
 /** Creates an embedded network that is closed after the current test. */

@@ -2,7 +2,7 @@
 
 import { type Client, Code, ConnectError, createClient } from '@connectrpc/connect';
 import { afterEach, describe, expect, test } from 'vitest';
-import type { RpcMethod } from '../../src/api/method.js';
+import type { RpcMethod } from '../../src/api/rpc-method.js';
 import { ReadFileResponse } from '../../src/gen/peerster/v1/node.js';
 import { NodeService } from '../../src/gen/web/peerster/v1/node_pb.js';
 import { NetworkEngine } from '../../src/gen/web/peerster/v1alpha/network_pb.js';

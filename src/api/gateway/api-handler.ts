@@ -26,7 +26,7 @@ import {
 } from '../../gen/peerster/v1/node.js';
 import { type AccessControl, authorizeRequest } from '../access/access-control.js';
 import { createCallContext } from '../call-context.js';
-import { createServiceClient, mapStream, type RpcMethod, readUnaryResponse } from '../method.js';
+import { createServiceClient, mapStream, type RpcMethod, readUnaryResponse } from '../rpc-method.js';
 import { STATUS_DETAILS_KEY, toStatus } from '../status.js';
 import { type CallHandler, type HttpHandler, rejectRequest } from './http-handler.js';
 import { API_REGISTRY, parseJsonRequest } from './json.js';

@@ -10,7 +10,7 @@ import { gzipSync } from 'node:zlib';
 import { formatAddress } from '../../core/protocol/address.js';
 import { isLoopback, isUnspecified } from '../../node/udp/addresses/address.js';
 import { type AccessControl, handleTokenLogin, isEncrypted } from '../access/access-control.js';
-import type { RpcMethod } from '../method.js';
+import type { RpcMethod } from '../rpc-method.js';
 import { openPort } from '../server/bind.js';
 import { KEEPALIVE_INTERVAL_MS, type ListeningServer, SHUTDOWN_GRACE_MS } from '../server/listen.js';
 import { SharedPort } from '../server/shared-port.js';

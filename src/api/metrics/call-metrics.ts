@@ -1,6 +1,6 @@
 import { Status } from 'nice-grpc-common';
 import type { MetricRegistry, Sample } from '../../node/metrics/metric-registry.js';
-import type { CallObserver, RpcMethodInfo } from '../method.js';
+import type { CallObserver, RpcMethodInfo } from '../rpc-method.js';
 
 /** Histogram bucket bounds, in seconds. They range from sub-millisecond sends to long downloads. */
 const DURATION_BUCKETS_SECONDS = [0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 60];

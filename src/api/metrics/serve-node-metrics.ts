@@ -3,7 +3,7 @@ import { setImmediate } from 'node:timers/promises';
 import type { NodeControl } from '../../node/control/node-control.js';
 import { MetricRegistry } from '../../node/metrics/metric-registry.js';
 import { addNodeMetrics, addProcessMetrics } from '../../node/metrics/node-metrics.js';
-import type { CallObserver } from '../method.js';
+import type { CallObserver } from '../rpc-method.js';
 import { CallMetrics } from './call-metrics.js';
 import { type HealthChecks, type MetricsAddress, type MetricsServer, serveMetrics } from './metrics-server.js';
 

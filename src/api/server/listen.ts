@@ -25,7 +25,7 @@ import {
   type RequestBytes,
   type RpcMethod,
   readUnaryResponse,
-} from '../method.js';
+} from '../rpc-method.js';
 import { closedError } from '../status.js';
 import { GRPC_STATUS_CODES } from '../status-codes.js';
 import { type BindOptions, checkBindHost, toBindError } from './bind.js';

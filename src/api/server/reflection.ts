@@ -2,7 +2,7 @@
 
 import { DESCRIPTOR_SET } from '../../gen/descriptors.js';
 import { HealthDefinition } from '../../gen/grpc/health/v1/health.js';
-import { mapStream, type RpcMethod } from '../method.js';
+import { mapStream, type RpcMethod } from '../rpc-method.js';
 
 /** Versions of the reflection protocol. Both use the same messages, but older tools support only v1alpha. */
 const VERSIONS = ['v1', 'v1alpha'];

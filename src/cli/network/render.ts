@@ -6,8 +6,8 @@
 import { createHash } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import { join, relative, resolve } from 'node:path';
+import { ensureCertificates } from '../../api/tls/certificate-authority.js';
 import { CertificateDirectory } from '../../api/tls/certificate-directory.js';
-import { ensureCertificates } from '../../api/tls/complete-directory.js';
 import { ensureDirectory } from '../../node/storage/ensure-directory.js';
 import { replaceFile } from '../../node/storage/partial-files.js';
 import { type PodAccess, renderKubernetes } from '../../testbed/deploy/kubernetes.js';

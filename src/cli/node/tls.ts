@@ -3,14 +3,14 @@ import { X509Certificate } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { Option, Command as Parser } from 'commander';
 import { ACCESS_SCOPES } from '../../api/access/scope.js';
-import { CertificateDirectory, getSubjectField } from '../../api/tls/certificate-directory.js';
 import {
   type ClientIdentity,
   createClientDirectory,
   listCertificateHosts,
   renewServerCertificate,
   VALIDITY_DAYS,
-} from '../../api/tls/complete-directory.js';
+} from '../../api/tls/certificate-authority.js';
+import { CertificateDirectory, getSubjectField } from '../../api/tls/certificate-directory.js';
 import { commanderCommand, integerParser } from '../commander-command.js';
 import { type Io, UsageError } from '../io.js';
 import { printList } from '../output/format-values.js';

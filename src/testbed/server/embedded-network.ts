@@ -16,6 +16,6 @@ import type { CallOptions } from '../../../clients/typescript/src/options.js';
  */
 export async function createEmbeddedNetwork(network: NetworkOptions, options: CallOptions = {}): Promise<Network> {
   // Loaded on demand, so that programs that only use `EmbeddedNode` do not load the testbed.
-  const { connectInProcess } = await import('./connect-locally.js');
+  const { connectInProcess } = await import('./in-process-connection.js');
   return Network.create(connectInProcess(), network, options);
 }

@@ -3,8 +3,8 @@
 // Clients use the epoch to distinguish the new messages from the ones that they have already seen.
 
 import type { CallContext } from 'nice-grpc-common';
-import type { RequestBytes } from '../../api/method.js';
 import type { NodeRoute } from '../../api/node-route.js';
+import type { RequestBytes } from '../../api/rpc-method.js';
 import {
   GetVersionVectorResponse,
   ListMessagesResponse,

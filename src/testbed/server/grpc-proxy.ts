@@ -5,8 +5,8 @@ import { Client, type ClientDuplexStream, Metadata, type ServiceError, status } 
 import { type CallContext, ServerError, Status } from 'nice-grpc';
 import { toGrpcCredentials } from '../../../clients/typescript/src/credentials.js';
 import { getDeadline } from '../../api/call-context.js';
-import type { RequestBytes } from '../../api/method.js';
 import type { RouteCredentials } from '../../api/node-route.js';
+import type { RequestBytes } from '../../api/rpc-method.js';
 import { STATUS_DETAILS_KEY } from '../../api/status.js';
 import { PeersterError } from '../../core/protocol/errors.js';
 

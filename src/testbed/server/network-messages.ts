@@ -25,9 +25,9 @@ import { durationProblem, type LinkFault } from '../scenario/faults/fault.js';
 import type { KindDefinition, KindField } from '../scenario/kinds.js';
 import { hasPercentages, type NodePatterns } from '../scenario/node-patterns.js';
 import { ACTION_KINDS, type TimelineAction, type TimelineEntry } from '../scenario/timeline/timeline-entry.js';
+import type { HostedNetwork, TimedFault, TimelineCommand } from './hosted-network.js';
 import { DEFAULT_PROGRAM_POLICY, type ProgramPolicy } from './program-messages.js';
 import { readNodePatterns } from './select-nodes.js';
-import type { HostedNetwork, TimedFault, TimelineCommand } from './served-network.js';
 
 export function toNetworkMessage(hosted: HostedNetwork): api.Network {
   const { name, engine, network, createdAt, faults } = hosted;

@@ -1,13 +1,13 @@
 // Prometheus metrics of the network server, which cover its networks, their nodes and their traffic.
 
-import type { CallObserver } from '../../api/method.js';
 import { CallMetrics } from '../../api/metrics/call-metrics.js';
 import { type MetricsAddress, type MetricsServer, serveMetrics } from '../../api/metrics/metrics-server.js';
+import type { CallObserver } from '../../api/rpc-method.js';
 import { MetricRegistry, type Sample } from '../../node/metrics/metric-registry.js';
 import { addProcessMetrics } from '../../node/metrics/node-metrics.js';
 import { countNetwork } from '../engines/engine.js';
 import { ENGINE_KINDS, type EngineKind } from '../scenario/scenario-node.js';
-import type { HostedNetwork } from './served-network.js';
+import type { HostedNetwork } from './hosted-network.js';
 
 /** Cumulative counters of a network. */
 interface NetworkCounters {

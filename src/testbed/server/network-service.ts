@@ -7,6 +7,8 @@ import { apiError } from '../../api/api-error.js';
 import { decodePercent, scheduleBeforeDeadline } from '../../api/call-context.js';
 import { createHealthService } from '../../api/health-service.js';
 import { paginate } from '../../api/messages/pages.js';
+import { describeSettings } from '../../api/methods/describe-node.js';
+import { createRoutedMethods, LocalNodeRoute, NODE_METADATA_KEY, type NodeRoute } from '../../api/node-route.js';
 import {
   bindService,
   createServiceClient,
@@ -14,9 +16,7 @@ import {
   instrumentMethod,
   type RpcMethod,
   type ServiceHandlers,
-} from '../../api/method.js';
-import { describeSettings } from '../../api/methods/describe-node.js';
-import { createRoutedMethods, LocalNodeRoute, NODE_METADATA_KEY, type NodeRoute } from '../../api/node-route.js';
+} from '../../api/rpc-method.js';
 import { invalidRequest } from '../../core/protocol/errors.js';
 import { HealthDefinition } from '../../gen/grpc/health/v1/health.js';
 import { type NodeServiceClient, NodeServiceDefinition, SendMessageRequest } from '../../gen/peerster/v1/node.js';
@@ -27,7 +27,7 @@ import type { ActiveFault } from '../scenario/faults/active-faults.js';
 import { notesOf } from '../scenario/strategy.js';
 import type { TimelineAction } from '../scenario/timeline/timeline-entry.js';
 import { checkAllNodesMethod } from './all-nodes.js';
-import { saveAfterCommand } from './kept-networks.js';
+import type { HostedNetwork, NetworkHandler } from './hosted-network.js';
 import { addLinks, addNodes, applyNodeCommand, removeLinks, restartNodes } from './methods/commands.js';
 import { describeCreationWarnings, openOrCreateNetwork } from './methods/create-network.js';
 import {
@@ -41,10 +41,10 @@ import {
 } from './methods/queries.js';
 import { advance, awaitConverged, explainMissing, runUntil } from './methods/run-until.js';
 import { readFault, readReplay, readTimeline, toNetworkMessage, toTimelineCommand } from './network-messages.js';
-import type { NetworkRegistry } from './networks.js';
+import type { NetworkRegistry } from './network-registry.js';
+import { saveAfterCommand } from './persistence.js';
 import { policyForCall } from './program-messages.js';
 import { describeAvailableNodes, resolveNodeIndex } from './select-nodes.js';
-import type { HostedNetwork, NetworkHandler } from './served-network.js';
 import { watchNetwork } from './watch-network.js';
 
 /** Creates the NetworkService handlers. */

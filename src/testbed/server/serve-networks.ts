@@ -15,14 +15,14 @@ import type { InternalErrorHandler } from '../../api/status.js';
 import { CreateNetworkRequest } from '../../gen/peerster/v1alpha/network.js';
 import type { ScenarioRunner } from '../runner/scenario-runner.js';
 import { ENGINE_KINDS } from '../scenario/scenario-node.js';
-import { persistNetwork, restoreNetwork } from './kept-networks.js';
+import { HostedNetwork } from './hosted-network.js';
 import { createNetwork } from './methods/create-network.js';
 import { lockDataDirectory, NetworkDirectory } from './network-directory.js';
 import type { NetworkMetricsServer } from './network-metrics.js';
+import { NetworkRegistry } from './network-registry.js';
 import { createNetworkApi, createNetworkService, NETWORK_SERVER_SERVICES } from './network-service.js';
-import { NetworkRegistry } from './networks.js';
+import { persistNetwork, restoreNetwork } from './persistence.js';
 import type { ProgramPolicy } from './program-messages.js';
-import { HostedNetwork } from './served-network.js';
 
 interface ServeNetworksOptions extends BindOptions {
   /** Callback for unexpected exceptions in handlers. The client receives the status INTERNAL. */

@@ -13,9 +13,9 @@ import { Waiter } from '../../node/control/change-notifier.js';
 import { countNetwork, type Engine } from '../engines/engine.js';
 import { NO_NODE } from '../recording/recorder.js';
 import { DROP } from '../scenario/links/link-rule.js';
-import type { NetworkEventEntry } from './history.js';
+import type { HostedNetwork, NetworkHandler } from './hosted-network.js';
+import type { NetworkEventEntry } from './network-event-log.js';
 import { resolveNodeIndex } from './select-nodes.js';
-import type { HostedNetwork, NetworkHandler } from './served-network.js';
 
 /** Maximum number of events in one response. */
 const MAX_EVENTS_PER_RESPONSE = 128;

@@ -5,14 +5,14 @@ import { type AddressInfo, connect } from 'node:net';
 import { join } from 'node:path';
 import { createSecureContext } from 'node:tls';
 import { beforeEach, expect, test } from 'vitest';
-import { CertificateDirectory } from '../../../src/api/tls/certificate-directory.js';
 import {
   coversHost,
   ensureCertificates,
   listCertificateHosts,
   listLocalHosts,
   renewServerCertificate,
-} from '../../../src/api/tls/complete-directory.js';
+} from '../../../src/api/tls/certificate-authority.js';
+import { CertificateDirectory } from '../../../src/api/tls/certificate-directory.js';
 import { createSecureServer } from '../../../src/api/tls/secure-server.js';
 import { newDirectory } from '../../support/test-directory.js';
 

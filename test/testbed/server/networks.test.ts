@@ -4,7 +4,7 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { toDuration } from '../../../clients/typescript/src/durations.js';
 import { NetworkEventKind, NodeMemory } from '../../../src/gen/peerster/v1alpha/network.js';
 import { EMPTY_SCENARIO } from '../../../src/testbed/scenario/scenario.js';
-import { writeUploadedStrategies } from '../../../src/testbed/server/sent-strategies.js';
+import { writeUploadedStrategies } from '../../../src/testbed/server/uploaded-strategies.js';
 import { callError } from '../../api/test-server.js';
 import { ROOT } from '../../architecture/sources.js';
 import { makeTestDirectory } from '../../support/test-directory.js';

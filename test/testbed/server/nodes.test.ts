@@ -5,7 +5,7 @@ import { HealthDefinition } from '../../../src/gen/grpc/health/v1/health.js';
 import { NetworkEngine, NodeMemory } from '../../../src/gen/peerster/v1alpha/network.js';
 import { openNetwork } from '../../../src/testbed/runner/open-network.js';
 import { EMPTY_SCENARIO } from '../../../src/testbed/scenario/scenario.js';
-import { OutputLineStore } from '../../../src/testbed/server/kept-lines.js';
+import { OutputLineStore } from '../../../src/testbed/server/output-line-store.js';
 import { callError, messagesOf, stepReader } from '../../api/test-server.js';
 import { networkRequest, startTestNetwork, startTestServer } from './test-server.js';
 

@@ -10,10 +10,10 @@ import { readMemory } from '../../engines/fault-messages.js';
 import type { ExternalProgram } from '../../scenario/programs/external-program.js';
 import { checkEngine, checkSameProtocol } from '../../scenario/programs/program-check.js';
 import type { NodeState, ScenarioNode } from '../../scenario/scenario-node.js';
+import type { HostedNetwork } from '../hosted-network.js';
 import { readStrategy, toNetworkNodeMessage, toTimelineCommand } from '../network-messages.js';
 import { checkSandboxAvailable, type ProgramPolicy, readProgram } from '../program-messages.js';
 import { resolveNodeIndex, sampleNodes, selectNodes } from '../select-nodes.js';
-import type { HostedNetwork } from '../served-network.js';
 
 /**
  * Adds nodes and their links. Throws NAME_IN_USE, UNKNOWN_NODE, INVALID_NAME, INVALID_SETTING or MISSING_SCOPE before

@@ -32,10 +32,11 @@ import { parseGraphmlIncrementally } from '../../scenario/topology/formats/graph
 import type { NamedGraph } from '../../scenario/topology/formats/named-graph.js';
 import type { Incremental } from '../../scenario/topology/incremental.js';
 import { parseNetworkFileIncrementally } from '../../scenario/yaml/network-file.js';
-import { createRestoreFaults, persistNetwork, saveNetwork, withSavedLinks } from '../kept-networks.js';
+import { HostedNetwork } from '../hosted-network.js';
 import { NetworkDirectory } from '../network-directory.js';
 import { checkStrategyAllowed, readAttachedMessage, readLinkSettings, readStrategy } from '../network-messages.js';
-import type { NetworkRegistry } from '../networks.js';
+import type { NetworkRegistry } from '../network-registry.js';
+import { createRestoreFaults, persistNetwork, saveNetwork, withSavedLinks } from '../persistence.js';
 import {
   checkDirectory,
   checkProgramsAllowed,
@@ -44,8 +45,7 @@ import {
   policyForCall,
   readProgram,
 } from '../program-messages.js';
-import type { ScenarioWithFiles } from '../sent-strategies.js';
-import { HostedNetwork } from '../served-network.js';
+import type { ScenarioWithFiles } from '../uploaded-strategies.js';
 import { addNodes, readScenarioNode } from './commands.js';
 
 /**
@@ -225,7 +225,7 @@ export function describeCreationWarnings(
 /** Writes the custom strategies in a request to local files, if there are any. The code for this is loaded lazily. */
 async function receiveStrategies(scenario: Scenario, { files }: CreateNetworkRequest): Promise<ScenarioWithFiles> {
   if (strategiesOf(scenario).every(isStrategyName)) return { scenario, remove: () => {} };
-  const { writeUploadedStrategies } = await import('../sent-strategies.js');
+  const { writeUploadedStrategies } = await import('../uploaded-strategies.js');
   return writeUploadedStrategies(scenario, files);
 }
 

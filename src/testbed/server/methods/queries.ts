@@ -14,10 +14,10 @@ import { VERSION } from '../../../version.js';
 import type { Engine } from '../../engines/engine.js';
 import type { NetworkReport } from '../../recording/network-report.js';
 import { NO_NODE, type RumorRecord } from '../../recording/recorder.js';
-import { isNotableLine, replaceSenderAddress } from '../kept-lines.js';
+import type { HostedNetwork, NetworkHandler } from '../hosted-network.js';
 import { toLinkMessages, toNetworkNodeMessage, toResultMessage } from '../network-messages.js';
+import { isNotableLine, replaceSenderAddress } from '../output-line-store.js';
 import { resolveNodeIndex } from '../select-nodes.js';
-import type { HostedNetwork, NetworkHandler } from '../served-network.js';
 
 /** Returns a page of the nodes that have not been removed. Throws INVALID_REQUEST for a bad page size or token. */
 export function listNodes({ engine, name }: HostedNetwork, request: PageRequest): api.ListNodesResponse {

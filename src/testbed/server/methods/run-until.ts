@@ -23,8 +23,8 @@ import {
 import { isRunning, makeAllIndexesCheck, makeConvergenceCheck } from '../../engines/convergence.js';
 import type { Engine } from '../../engines/engine.js';
 import { formatNames } from '../../scenario/node-patterns.js';
+import type { HostedNetwork, NetworkHandler } from '../hosted-network.js';
 import { resolveNodeIndex, selectNodes } from '../select-nodes.js';
-import type { HostedNetwork, NetworkHandler } from '../served-network.js';
 import { readEventFilter } from '../watch-network.js';
 
 /** Default timeout of a wait, in milliseconds of network time. */

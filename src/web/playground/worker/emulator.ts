@@ -3,9 +3,9 @@
 
 import { type CallContext, ServerError, Status } from 'nice-grpc-common';
 import { createCallContext } from '../../../api/call-context.js';
-import type { RpcMethod } from '../../../api/method.js';
+import type { RpcMethod } from '../../../api/rpc-method.js';
+import { NetworkRegistry } from '../../../testbed/server/network-registry.js';
 import { createInProcessApi } from '../../../testbed/server/network-service.js';
-import { NetworkRegistry } from '../../../testbed/server/networks.js';
 import { type CallFailure, type Port, type PortCall, readPort, writePort } from '../ports.js';
 
 /** Starts serving the API for emulated networks and their nodes. Call this in a web worker. */

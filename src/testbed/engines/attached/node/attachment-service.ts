@@ -5,10 +5,15 @@ import { setMaxListeners } from 'node:events';
 import { toDuration, toTimestamp } from '../../../../../clients/typescript/src/durations.js';
 import { toMilliseconds } from '../../../../api/messages/durations.js';
 import { enumToString, stringToEnum } from '../../../../api/messages/enums.js';
-import { bindService, type CallObserver, type RpcMethodInfo, type ServiceHandlers } from '../../../../api/method.js';
 import { describeNode } from '../../../../api/methods/describe-node.js';
 import { createNodeMethods, createRoutedMethods, LocalNodeRoute } from '../../../../api/node-route.js';
 import { createNodeService } from '../../../../api/node-service.js';
+import {
+  bindService,
+  type CallObserver,
+  type RpcMethodInfo,
+  type ServiceHandlers,
+} from '../../../../api/rpc-method.js';
 import type { ServeNodeOptions } from '../../../../api/serve-node.js';
 import { type ListeningServer, listen } from '../../../../api/server/listen.js';
 import { createReflectionMethods } from '../../../../api/server/reflection.js';

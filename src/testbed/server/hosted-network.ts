@@ -5,9 +5,9 @@ import { randomUUID } from 'node:crypto';
 import { setMaxListeners } from 'node:events';
 import type { CallContext } from 'nice-grpc';
 import { apiError } from '../../api/api-error.js';
-import type { ServiceHandlers } from '../../api/method.js';
 import { createNodeMethods, LocalNodeRoute, type NodeRoute } from '../../api/node-route.js';
 import { createNodeService, type PublishListener } from '../../api/node-service.js';
+import type { ServiceHandlers } from '../../api/rpc-method.js';
 import { ServiceContext } from '../../api/service-context.js';
 import { PeersterError } from '../../core/protocol/errors.js';
 import { Random } from '../../core/protocol/random.js';
@@ -32,9 +32,9 @@ import { strategyOf } from '../scenario/strategy.js';
 import { createAllNodesMethods } from './all-nodes.js';
 import { EpochTracker, RemoteNodeRoute } from './epochs.js';
 import { createExternalNodeControl, createExternalNodeService } from './external-node-service.js';
-import { NetworkEventLog } from './history.js';
-import { OutputLineStore } from './kept-lines.js';
 import type { NetworkDirectory } from './network-directory.js';
+import { NetworkEventLog } from './network-event-log.js';
+import { OutputLineStore } from './output-line-store.js';
 import { DEFAULT_PROGRAM_POLICY, type ProgramPolicy } from './program-messages.js';
 
 interface HostedNetworkOptions {

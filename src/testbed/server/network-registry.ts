@@ -7,9 +7,9 @@ import { validateName } from '../../core/protocol/node-name.js';
 import { suggestSpelling } from '../../core/protocol/spelling.js';
 import { formatNames } from '../scenario/node-patterns.js';
 import type { EngineKind } from '../scenario/scenario-node.js';
+import type { HostedNetwork } from './hosted-network.js';
 import { NetworkDirectory } from './network-directory.js';
 import { DEFAULT_PROGRAM_POLICY, type ProgramPolicy } from './program-messages.js';
-import type { HostedNetwork } from './served-network.js';
 
 /** Time without a call after which a temporary network is deleted, in milliseconds. */
 const TEMPORARY_IDLE_TIMEOUT_MS = 120_000;

@@ -5,11 +5,11 @@ import type { ServerConnection } from '../../../clients/typescript/src/connect.j
 import { fromGrpcError } from '../../../clients/typescript/src/errors.js';
 import { createLazyConnection } from '../../../clients/typescript/src/lazy-connection.js';
 import { createCallContext } from '../../api/call-context.js';
-import { createServiceClient, type RpcMethod } from '../../api/method.js';
+import { createServiceClient, type RpcMethod } from '../../api/rpc-method.js';
 import { type NodeServiceClient, NodeServiceDefinition } from '../../gen/peerster/v1/node.js';
 import { type NetworkServiceClient, NetworkServiceDefinition } from '../../gen/peerster/v1alpha/network.js';
+import { NetworkRegistry } from './network-registry.js';
 import { createInProcessApi } from './network-service.js';
-import { NetworkRegistry } from './networks.js';
 
 /** Returns a connection that hosts emulated networks in this process. Closing the connection closes the networks. */
 export function connectInProcess(): ServerConnection {

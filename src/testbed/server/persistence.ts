@@ -4,7 +4,7 @@ import { randomUUID } from 'node:crypto';
 import type { CallContext } from 'nice-grpc-common';
 import { toDuration } from '../../../clients/typescript/src/durations.js';
 import { toMilliseconds } from '../../api/messages/durations.js';
-import type { ServiceHandlers } from '../../api/method.js';
+import type { ServiceHandlers } from '../../api/rpc-method.js';
 import { PeersterError } from '../../core/protocol/errors.js';
 import * as api from '../../gen/peerster/v1alpha/network.js';
 import type { Engine } from '../engines/engine.js';
@@ -13,8 +13,8 @@ import type { LinkFault } from '../scenario/faults/fault.js';
 import { matchesPatterns, unmatchedPatterns } from '../scenario/node-patterns.js';
 import type { Scenario } from '../scenario/scenario.js';
 import type { NodeState } from '../scenario/scenario-node.js';
+import type { HostedNetwork } from './hosted-network.js';
 import type { NetworkDirectory, NetworkSnapshot } from './network-directory.js';
-import type { HostedNetwork } from './served-network.js';
 
 /** Delays in milliseconds: for batching changes into one snapshot, and for retrying after a failed write. */
 const [SAVE_DELAY_MS, RETRY_DELAY_MS] = [100, 1_000];
