@@ -1,4 +1,4 @@
-// Draws the figure of docs/studies/dissemination.md: latency against cost for each strategy, by topology and packet loss.
+// Draws the figure of docs/studies/dissemination.md: latency against cost by strategy, topology and packet loss.
 import * as Plot from '@observablehq/plot';
 import { loadCharts } from '../../scripts/media/load-charts.mjs';
 
