@@ -1,3 +1,6 @@
+// Entry point of `make bench` and `make bench-check`. Runs the selected measurements, prints their tables and stores
+// the results. run.mjs bundles and starts this file.
+
 import { parseArgs } from 'node:util';
 import { describe, type Section, writeDocs, writeJson } from './harness/report.js';
 import { type RowResult, resultsOf } from './harness/results.js';
@@ -16,21 +19,21 @@ const { values } = parseArgs({
 const names = values.only?.split(',');
 const unknown = names?.find((name) => !MEASUREMENTS.some((each) => each.name === name));
 if (unknown !== undefined) {
-  console.error(`there is no measurement "${unknown}"; there are: ${MEASUREMENTS.map(({ name }) => name).join(', ')}`);
+  console.error(`invalid --only value "${unknown}": must be one of ${MEASUREMENTS.map(({ name }) => name).join(', ')}`);
   process.exit(2);
 }
 if (values.reps !== undefined && !/^[1-9]\d*$/.test(values.reps)) {
-  console.error(`--reps=${values.reps}: give a whole number from 1`);
+  console.error(`invalid --reps value "${values.reps}": must be a positive integer`);
   process.exit(2);
 }
 
 const sections: Section[] = [];
 for (const measurement of MEASUREMENTS) {
   if (names?.includes(measurement.name) === false) continue;
-  const { name, about } = measurement;
-  const lack = measurement.lacks?.();
-  if (lack !== undefined) {
-    console.error(`${name}: left out, ${lack}`);
+  const { name, description: about } = measurement;
+  const skipReason = measurement.checkPrerequisites?.();
+  if (skipReason !== undefined) {
+    console.error(`${name}: skipped because ${skipReason}`);
     continue;
   }
   const repetitions = values.reps === undefined ? measurement.repetitions : Number(values.reps);
@@ -40,16 +43,16 @@ for (const measurement of MEASUREMENTS) {
   console.log(`\n${name}: ${describe(section)}\n\n${formatTable(results)}\n`);
 }
 console.log(`JSON: ${writeJson(sections)}`);
-// A whole run is worth a page; a check is a question, not a publication.
+// Only a complete run with the default options updates the documentation, unless --write is given.
 if (values.write || (names === undefined && values.reps === undefined && !values.check)) writeDocs(sections);
 
 const failed = sections
   .flatMap(({ results }) => results)
-  .filter(({ verdict }) => verdict === 'short' || verdict === 'void');
-for (const each of failed) console.log(complaint(each));
+  .filter(({ verdict }) => verdict === 'missed' || verdict === 'invalid');
+for (const each of failed) console.log(describeFailure(each));
 process.exit(values.check && failed.length > 0 ? 1 : 0);
 
-function complaint({ id, about, verdict, median, threshold }: RowResult): string {
-  if (verdict === 'void') return `void: ${id} (${about}): the kernel lost datagrams in every try`;
-  return `short: ${id} (${about}): ${median} instead of ${JSON.stringify(threshold)}`;
+function describeFailure({ id, about, verdict, median, threshold }: RowResult): string {
+  if (verdict === 'invalid') return `invalid: ${id} (${about}): the kernel dropped datagrams in every attempt`;
+  return `missed: ${id} (${about}): median ${median}, threshold ${JSON.stringify(threshold)}`;
 }

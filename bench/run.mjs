@@ -1,4 +1,4 @@
-// Bundles bench and runs it under plain Node: what is measured is the program, not a test runner's version of it.
+// Bundles the benchmarks and runs them in plain Node.js, so that no test runner's instrumentation is measured.
 //
 //   node bench/run.mjs [--check] [--only=NAME,…] [--reps=N] [--write]
 //   node bench/run.mjs fuzz [DATAGRAMS] [SEED]
@@ -10,7 +10,7 @@ import { requirePositiveInteger } from '../scripts/lib/arguments.mjs';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
 const [program, args] = process.argv[2] === 'fuzz' ? ['fuzz', process.argv.slice(3)] : ['main', process.argv.slice(2)];
-// With an invalid count the fuzzer would send no datagrams and pass.
+// With an invalid count, the fuzzer would send no datagrams and pass.
 if (program === 'fuzz' && args[0] !== undefined) requirePositiveInteger('DATAGRAMS', args[0]);
 const outdir = `${root}.cache/${program === 'fuzz' ? 'fuzz' : 'bench'}`;
 rmSync(outdir, { recursive: true, force: true });

@@ -1,3 +1,5 @@
+// Runs benchmark workloads in child processes, so that each job starts with a new heap and no compiled code.
+
 import { type ChildProcess, fork } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -11,19 +13,24 @@ interface WorkerReply {
   readonly error?: string;
 }
 
-/** A process of its own that answers questions; see `answer`. */
+/** A child process that serves requests over IPC. The child registers its methods with `handleRequests`. */
 export class Worker {
   private constructor(private readonly child: ChildProcess) {}
 
-  /** `name`: of a file in workers/. `flags`: for Node, e.g. `--expose-gc`. */
+  /**
+   * Starts a worker process.
+   *
+   * @param name Name of a file in bench/workers, without the extension.
+   * @param flags Node.js flags, for example `--expose-gc`.
+   */
   static start(name: string, flags: readonly string[] = []): Worker {
     return new Worker(
       fork(join(WORKERS, `${name}.js`), { execArgv: [...flags], env: { ...process.env, NODE_ENV: 'production' } }),
     );
   }
 
-  /** Rejects if the process fails to answer. One question at a time. */
-  ask<T>(question: string, facts: object = {}): Promise<T> {
+  /** Calls a method of the worker. Rejects if the method throws or the process exits. Calls must not overlap. */
+  call<T>(method: string, params: object = {}): Promise<T> {
     return new Promise<T>((resolve, reject) => {
       const done = (settle: () => void): void => {
         this.child.off('message', onMessage);
@@ -31,29 +38,29 @@ export class Worker {
         settle();
       };
       const onMessage = ({ value, error }: WorkerReply): void =>
-        done(() => (error === undefined ? resolve(value as T) : reject(new Error(`${question}: ${error}`))));
+        done(() => (error === undefined ? resolve(value as T) : reject(new Error(`${method}: ${error}`))));
       const onExit = (code: number | null): void =>
-        done(() => reject(new Error(`${question}: the process ended with ${code}`)));
+        done(() => reject(new Error(`${method}: the worker exited with status ${code}`)));
       this.child.on('message', onMessage);
       this.child.on('exit', onExit);
-      this.child.send({ question, facts });
+      this.child.send({ method, params });
     });
   }
 
-  /** Resolves once the process is gone. */
+  /** Kills the process and waits until it has exited. */
   async stop(): Promise<void> {
     if (this.child.exitCode !== null || this.child.signalCode !== null) return;
-    const gone = new Promise<void>((resolve) => this.child.once('exit', () => resolve()));
+    const exited = new Promise<void>((resolve) => this.child.once('exit', () => resolve()));
     this.child.kill('SIGKILL');
-    await gone;
+    await exited;
   }
 }
 
-/** Lets `act` start processes, and ends them all after it. */
-export async function withWorkers<T>(act: (start: typeof Worker.start) => Promise<T>): Promise<T> {
+/** Calls `action` with a function that starts workers, and stops all of those workers afterward. */
+export async function withWorkers<T>(action: (start: typeof Worker.start) => Promise<T>): Promise<T> {
   const workers: Worker[] = [];
   try {
-    return await act((name, flags) => {
+    return await action((name, flags) => {
       const worker = Worker.start(name, flags);
       workers.push(worker);
       return worker;
@@ -63,18 +70,18 @@ export async function withWorkers<T>(act: (start: typeof Worker.start) => Promis
   }
 }
 
-/** Gives `act` an empty directory, and removes it afterward. */
-export function withDirectory<T>(act: (directory: string) => Promise<T>): Promise<T> {
+/** Calls `action` with an empty temporary directory, and removes the directory afterward. */
+export function withDirectory<T>(action: (directory: string) => Promise<T>): Promise<T> {
   const directory = mkdtempSync(join(tmpdir(), 'peerster-bench-'));
-  return act(directory).finally(() => rmSync(directory, { recursive: true }));
+  return action(directory).finally(() => rmSync(directory, { recursive: true }));
 }
 
-/** Asks one question of a fresh process. */
-export function askOnce<T>(
+/** Starts a worker, calls one of its methods, and stops the worker. */
+export function callOnce<T>(
   name: string,
-  question: string,
-  facts: object = {},
+  method: string,
+  params: object = {},
   flags: readonly string[] = [],
 ): Promise<T> {
-  return withWorkers((start) => start(name, flags).ask<T>(question, facts));
+  return withWorkers((start) => start(name, flags).call<T>(method, params));
 }

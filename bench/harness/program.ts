@@ -1,36 +1,37 @@
+// Starts and times the built `peerster` program.
+
 import { type ChildProcess, spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import type { Readable } from 'node:stream';
 
-/** The built program. */
-const PROGRAM = 'dist/peerster.cjs';
+const PROGRAM_PATH = 'dist/peerster.cjs';
 
-/** Milliseconds from the start of a Node process to its end. Throws if it does not exit with 0. */
+/** Runs Node.js and returns the elapsed time in milliseconds. Throws if the exit status is not 0. */
 export async function timeToExit(args: readonly string[]): Promise<number> {
   const start = performance.now();
   const child = spawn(process.execPath, args, { stdio: 'ignore' });
   const code = await new Promise<number | null>((resolve) => child.once('exit', resolve));
   const milliseconds = performance.now() - start;
-  if (code !== 0) throw new Error(`node ${args.join(' ')} ended with ${code}`);
+  if (code !== 0) throw new Error(`node ${args.join(' ')} exited with status ${code}`);
   return milliseconds;
 }
 
-export const program = (...args: string[]): string[] => [PROGRAM, ...args];
+export const programArgs = (...args: string[]): string[] => [PROGRAM_PATH, ...args];
 
 interface RunningNode {
   readonly uiPort: string;
   readonly pid: number;
-  /** From its start to its ready line. */
+  /** Time from the start of the process to its ready line. */
   readonly milliseconds: number;
   stop(): Promise<void>;
 }
 
-/** A node of the built program on free ports, up to its ready line. */
+/** Starts `peerster node` on free ports and waits for its ready line. */
 export async function startNode(...flags: readonly string[]): Promise<RunningNode> {
   const start = performance.now();
   const child = spawn(
     process.execPath,
-    program('node', '-name=bench', '-UIPort=0', '-gossipAddr=127.0.0.1:0', '-ready', ...flags),
+    programArgs('node', '-name=bench', '-UIPort=0', '-gossipAddr=127.0.0.1:0', '-ready', ...flags),
     {
       stdio: ['ignore', 'pipe', 'inherit'],
     },
@@ -46,25 +47,25 @@ export async function startNode(...flags: readonly string[]): Promise<RunningNod
   };
 }
 
-/** The program that serves networks, on a free port. */
+/** Starts `peerster network serve` on a free port and waits for its ready line. */
 export async function startNetworkServer(): Promise<{ readonly url: string; stop(): Promise<void> }> {
-  const child = spawn(process.execPath, program('network', 'serve', '--port=0', '--ready'), {
+  const child = spawn(process.execPath, programArgs('network', 'serve', '--port=0', '--ready'), {
     stdio: ['ignore', 'pipe', 'inherit'],
   });
-  const { webUrl: page } = JSON.parse(await firstLine(child, child.stdout)) as { readonly webUrl: string };
-  return { url: `${page}/`, stop: () => stop(child) };
+  const { webUrl } = JSON.parse(await firstLine(child, child.stdout)) as { readonly webUrl: string };
+  return { url: `${webUrl}/`, stop: () => stop(child) };
 }
 
-/** Rejects if the process ends before. */
+/** Resolves to the first line of `input`. Rejects if the process exits before printing a line. */
 function firstLine(child: ChildProcess, input: Readable): Promise<string> {
   return new Promise<string>((resolve, reject) => {
     createInterface({ input }).once('line', resolve);
-    child.once('exit', (code) => reject(new Error(`the program ended with ${code}`)));
+    child.once('exit', (code) => reject(new Error(`peerster exited with status ${code} before it was ready`)));
   });
 }
 
 async function stop(child: ChildProcess): Promise<void> {
-  const gone = new Promise<void>((resolve) => child.once('exit', () => resolve()));
+  const exited = new Promise<void>((resolve) => child.once('exit', () => resolve()));
   child.kill('SIGTERM');
-  await gone;
+  await exited;
 }

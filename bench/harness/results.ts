@@ -1,33 +1,38 @@
+// Summarizes the rounds of a measurement and compares each median with its threshold.
+
 import { type Threshold, thresholdOf } from '../thresholds.js';
+import { type Distribution, distribution } from './distribution.js';
 import type { Measurement, Round, Row } from './measurement.js';
 import type { Rounds } from './rounds.js';
-import { type Distribution, distribution } from './spread.js';
 
 export interface RowResult extends Distribution {
   readonly id: string;
   readonly about: string;
   readonly unit: string;
-  /** One for each round. */
+  /** The row's value in each round. */
   readonly values: readonly number[];
   readonly threshold: Threshold | undefined;
-  /** `void`: the kernel lost datagrams meanwhile. Of the median. */
-  readonly verdict: 'ok' | 'short' | 'void' | 'for orientation';
+  /**
+   * Whether the median meets the threshold. The verdict is `invalid` if the kernel dropped datagrams in every attempt
+   * of a job that the row uses, and `informational` if the row has no threshold.
+   */
+  readonly verdict: 'ok' | 'missed' | 'invalid' | 'informational';
 }
 
-export function resultsOf({ rows }: Measurement, { rounds, voidJobs }: Rounds): RowResult[] {
+export function resultsOf({ rows }: Measurement, { rounds, invalidJobs }: Rounds): RowResult[] {
   return rows.map((row) => {
     const values = rounds.map((round) => row.value(round));
     const threshold = thresholdOf(row.id);
-    const found = distribution(values);
-    const lost = jobsReadBy(row, rounds[0] as Round).some((job) => voidJobs.has(job));
-    const verdict = lost
-      ? 'void'
+    const summary = distribution(values);
+    const isInvalid = jobsReadBy(row, rounds[0] as Round).some((job) => invalidJobs.has(job));
+    const verdict = isInvalid
+      ? 'invalid'
       : threshold === undefined
-        ? 'for orientation'
-        : meets(threshold, found.median)
+        ? 'informational'
+        : meets(threshold, summary.median)
           ? 'ok'
-          : 'short';
-    return { id: row.id, about: row.about, unit: row.unit, values, threshold, ...found, verdict };
+          : 'missed';
+    return { id: row.id, about: row.description, unit: row.unit, values, threshold, ...summary, verdict };
   });
 }
 
@@ -38,7 +43,7 @@ export function meets(
   return value >= atLeast && value <= atMost;
 }
 
-/** A row says nowhere else which jobs it is made of. */
+/** Returns the names of the jobs that a row uses. Rows do not declare their jobs, so a proxy records the reads. */
 function jobsReadBy(row: Row, round: Round): string[] {
   const read: string[] = [];
   row.value(new Proxy(round, { get: (target, job: string) => (read.push(job), target[job]) }));

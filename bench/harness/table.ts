@@ -1,16 +1,18 @@
+// Formats benchmark results for the terminal and for docs/benchmarks.md.
+
 import { formatNumber } from '../../src/core/format.js';
 import type { RowResult } from './results.js';
 
-/** A Markdown table that is aligned as plain text too. */
+/** Formats the results as a Markdown table whose columns also line up in plain text. */
 export function formatTable(results: readonly RowResult[]): string {
   const rows = results.map((result) => [
     result.about,
     withUnit(result.median, result.unit),
     `${formatNumber(result.min)}..${formatNumber(result.max)}`,
     formatThreshold(result),
-    result.verdict === 'for orientation' ? '' : result.verdict,
+    result.verdict === 'informational' ? '' : result.verdict,
   ]);
-  return alignTable([['what', 'median', 'min..max', 'wanted', ''], ...rows]);
+  return alignTable([['metric', 'median', 'min..max', 'threshold', ''], ...rows]);
 }
 
 function alignTable(rows: readonly string[][]): string {

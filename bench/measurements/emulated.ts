@@ -1,85 +1,88 @@
+// Measures the event rate and memory use of the emulated engine against a minimal discrete-event loop.
+
 import {
-  byTurns,
-  type Figures,
-  figureRow,
+  interleave,
+  interleavedRatioRow,
   type Job,
   type Measurement,
+  type Metrics,
+  metricRow,
   type Row,
-  ratioOfTurns,
   ratioRow,
 } from '../harness/measurement.js';
-import { askOnce } from '../harness/process.js';
+import { callOnce } from '../harness/process.js';
 
 const SIZES = [10_000, 100_000];
-const WAYS = { objects: false, encoded: true } as const;
-type Way = keyof typeof WAYS;
-/** Nodes and rumors of runs of which the whole time counts. */
-const CROWDS = [
+const PACKET_MODES = { objects: false, encoded: true } as const;
+type PacketMode = keyof typeof PACKET_MODES;
+/** Networks with many rumors, for which the total time is measured, including setup. */
+const MANY_RUMOR_NETWORKS = [
   { nodes: 1_000, rumors: 60 },
   { nodes: 10_000, rumors: 60 },
 ];
 
-const emulate = (question: 'warm' | 'cold' | 'small', facts: object): Promise<Figures> =>
-  askOnce('emulated', question, facts);
+const emulate = (method: 'warm' | 'cold' | 'small', params: object): Promise<Metrics> =>
+  callOnce('emulated', method, params);
 
-/** The bare loop runs beside each size anew: the machine of a minute ago is no measure. */
+/** The baseline runs again for each network size, because the machine's speed changes over time. */
 const jobs: readonly Job[] = [
   ...SIZES.flatMap((nodes): Job[] => [
-    { name: `loop.${nodes}`, run: () => askOnce('agenda-loop', 'run', { nodes }) },
-    ...(Object.keys(WAYS) as Way[]).map((way) => ({
-      name: `${way}.${nodes}`,
-      run: () => emulate('warm', { nodes, rumors: 1, encoded: WAYS[way] }),
+    { name: `loop.${nodes}`, run: () => callOnce('event-loop', 'run', { nodes }) },
+    ...(Object.keys(PACKET_MODES) as PacketMode[]).map((mode) => ({
+      name: `${mode}.${nodes}`,
+      run: () => emulate('warm', { nodes, rumors: 1, encoded: PACKET_MODES[mode] }),
     })),
   ]),
-  ...byTurns(
-    { name: 'loop.100', run: () => askOnce('agenda-loop', 'run', { nodes: 100, rumors: 10 }) },
+  ...interleave(
+    { name: 'loop.100', run: () => callOnce('event-loop', 'run', { nodes: 100, rumors: 10 }) },
     { name: 'small', run: () => emulate('small', { runs: 200 }) },
   ),
-  ...CROWDS.map(({ nodes, rumors }) => ({
+  ...MANY_RUMOR_NETWORKS.map(({ nodes, rumors }) => ({
     name: `crowd.${nodes}`,
     run: () => emulate('cold', { nodes, rumors, encoded: false }),
   })),
 ];
 
-function rowsOf(way: Way, nodes: number): Row[] {
-  const job = `${way}.${nodes}`;
-  const about = `${nodes.toLocaleString('en-GB')} nodes, packets ${way === 'objects' ? 'handed over' : 'encoded and decoded'}`;
+function rowsOf(mode: PacketMode, nodes: number): Row[] {
+  const job = `${mode}.${nodes}`;
+  const description = `${nodes.toLocaleString('en-GB')} nodes, packets ${mode === 'objects' ? 'passed as objects' : 'encoded and decoded'}`;
   return [
-    ratioRow(`emulated.${job}.ratio`, `${about}: events/s of the bare loop's`, 'eventsPerSecond', [
+    ratioRow(`emulated.${job}.ratio`, `${description}: event rate ÷ baseline`, 'eventsPerSecond', [
       job,
       `loop.${nodes}`,
     ]),
-    figureRow(`emulated.${job}.events`, `${about}: events of a run`, 'events', [job, 'events']),
-    figureRow(`emulated.${job}.rate`, `${about}: events`, '/s', [job, 'eventsPerSecond']),
-    figureRow(`emulated.${job}.bytes`, `${about}: memory`, 'bytes/node', [job, 'bytesPerNode']),
-    figureRow(`emulated.${job}.missing`, `${about}: not reached`, 'of all', [job, 'missing']),
+    metricRow(`emulated.${job}.events`, `${description}: events per run`, 'events', [job, 'events']),
+    metricRow(`emulated.${job}.rate`, `${description}: event rate`, '/s', [job, 'eventsPerSecond']),
+    metricRow(`emulated.${job}.bytes`, `${description}: memory`, 'bytes/node', [job, 'bytesPerNode']),
+    metricRow(`emulated.${job}.missing`, `${description}: undelivered fraction`, '', [job, 'missing']),
   ];
 }
 
 export const emulated: Measurement = {
   name: 'emulated',
-  about: 'One rumor in a random 8-regular graph in virtual time, beside a binary heap of events without a protocol',
+  description:
+    'One rumor in an emulated random 8-regular graph. The baseline is a discrete-event loop without a protocol',
   repetitions: 3,
   jobs,
   rows: [
     ...SIZES.map((nodes) =>
-      figureRow(`emulated.loop.${nodes}`, `the bare loop, ${nodes.toLocaleString('en-GB')} nodes`, '/s', [
+      metricRow(`emulated.loop.${nodes}`, `baseline event rate, ${nodes.toLocaleString('en-GB')} nodes`, '/s', [
         `loop.${nodes}`,
         'eventsPerSecond',
       ]),
     ),
-    ...SIZES.flatMap((nodes) => (Object.keys(WAYS) as Way[]).flatMap((way) => rowsOf(way, nodes))),
-    ratioOfTurns(
+    ...SIZES.flatMap((nodes) => (Object.keys(PACKET_MODES) as PacketMode[]).flatMap((mode) => rowsOf(mode, nodes))),
+    interleavedRatioRow(
       'emulated.small.ratio',
-      "100 nodes, ten texts by mongering, set-up and report included: datagrams/s of the bare loop's",
+      '100 nodes, 10 messages, mongering, with setup and report: datagram rate ÷ baseline',
       'eventsPerSecond',
       ['small', 'loop.100'],
     ),
-    figureRow('emulated.small.runs', 'of these', 'runs/min', ['small', 'runsPerMinute']),
-    ...CROWDS.map(({ nodes, rumors }) =>
-      figureRow(
+    metricRow('emulated.small.runs', '100 nodes: run rate', 'runs/min', ['small', 'runsPerMinute']),
+    ...MANY_RUMOR_NETWORKS.map(({ nodes, rumors }) =>
+      metricRow(
         `emulated.crowd.${nodes}.seconds`,
-        `${nodes.toLocaleString('en-GB')} nodes, ${rumors} rumors of ${rumors} nodes, set-up included`,
+        `${nodes.toLocaleString('en-GB')} nodes, ${rumors} rumors from ${rumors} origins: total time with setup`,
         's',
         [`crowd.${nodes}`, 'seconds'],
       ),

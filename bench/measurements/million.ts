@@ -1,33 +1,36 @@
-import { type Figures, figureRow, type Measurement, type Row } from '../harness/measurement.js';
-import { playMillion } from '../large-run.mjs';
+// Measures the time and memory needed to spread one rumor among a million emulated nodes.
 
-/** What the links lose. */
+import { type Measurement, type Metrics, metricRow, type Row } from '../harness/measurement.js';
+import { runMillionNodes } from '../large-run.mjs';
+
+/** Packet loss probabilities of the links. Each probability is a separate job. */
 const LOSSES = [0, 0.05];
 
 function rowsOf(loss: number): Row[] {
   const job = `million.${loss}`;
-  const about = loss === 0 ? 'nothing lost' : `${loss * 100}% of the datagrams lost`;
-  const row = (name: string, what: string, unit: string): Row =>
-    figureRow(`${job}.${name}`, `${about}: ${what}`, unit, [job, name]);
+  const description = loss === 0 ? 'no packet loss' : `${loss * 100}% packet loss`;
+  const row = (name: string, label: string, unit: string): Row =>
+    metricRow(`${job}.${name}`, `${description}: ${label}`, unit, [job, name]);
   return [
-    row('seconds', 'from the start of the process to its end', 's'),
+    row('seconds', 'total time', 's'),
     row('cpuSeconds', 'CPU', 's'),
-    row('mebibytes', 'memory of the process at most', 'MiB'),
+    row('mebibytes', 'peak RSS', 'MiB'),
     row('datagrams', 'datagrams', 'datagrams'),
-    row('missing', 'not reached', 'of all'),
+    row('missing', 'undelivered fraction', ''),
   ];
 }
 
-async function play(loss: number): Promise<Figures> {
-  const { report, cost } = playMillion(`loss=${loss}`);
+async function runWithLoss(loss: number): Promise<Metrics> {
+  const { report, cost } = runMillionNodes(`loss=${loss}`);
   return { ...cost, datagrams: report.traffic.reduce((sum, { packets }) => sum + packets, 0), missing: report.residue };
 }
 
-/** Once: it is long. */
+/** Runs only one round because each job takes minutes. */
 export const million: Measurement = {
   name: 'million',
-  about: 'One rumor in a random 8-regular graph of 1,000,000 emulated nodes: `peerster network run bench/million.yaml`',
+  description:
+    'One rumor in a random 8-regular graph of 1,000,000 emulated nodes: `peerster network run bench/million.yaml`',
   repetitions: 1,
-  jobs: LOSSES.map((loss) => ({ name: `million.${loss}`, run: () => play(loss) })),
+  jobs: LOSSES.map((loss) => ({ name: `million.${loss}`, run: () => runWithLoss(loss) })),
   rows: LOSSES.flatMap(rowsOf),
 };

@@ -1,46 +1,48 @@
-import { findBrowser, MISSING_BROWSER } from '../../scripts/lib/browser.mjs';
-import { figureRow, type Job, type Measurement } from '../harness/measurement.js';
-import { askOnce } from '../harness/process.js';
+// Measures the frame time, responsiveness and memory growth of the web UI in Chromium.
 
-/** Datagrams a second, ms under way, ms that the network is old: at any time 10,000 datagrams are under way. */
+import { findBrowser, MISSING_BROWSER } from '../../scripts/lib/browser.mjs';
+import { type Job, type Measurement, metricRow } from '../harness/measurement.js';
+import { callOnce } from '../harness/process.js';
+
+/**
+ * A load that keeps 10,000 datagrams in flight. `rate` is in datagrams per second. The link `delay` and the `age` of
+ * the network are in milliseconds.
+ */
 const LARGE = { nodes: 1_000, rate: 2_600, delay: 5_000, age: 30_000 };
 const SMALL = { nodes: 100, rate: 1_000, delay: 100, age: 60_000 };
 
-const lacks = (): string | undefined => (findBrowser() === undefined ? MISSING_BROWSER : undefined);
+const checkPrerequisites = (): string | undefined => (findBrowser() === undefined ? MISSING_BROWSER : undefined);
 
 const job = (name: string, load: object): Job => ({
   name,
   hasNoDatagrams: true,
-  run: () => askOnce('page', name, load),
+  run: () => callOnce('page', name, load),
 });
 
 export const page: Measurement = {
   name: 'page',
-  about:
-    'The web page in Chromium, with a network of 1,000 nodes and 10,000 datagrams under way in which the same happens all the time; to open it, one of 100 nodes',
+  description:
+    'The web UI in Chromium, showing 1,000 nodes with a steady 10,000 datagrams in flight. The opening time uses 100 nodes',
   repetitions: 5,
-  lacks,
+  checkPrerequisites,
   jobs: [job('frames', LARGE), job('scrub', LARGE), job('opening', { nodes: 100 })],
   rows: [
-    figureRow('page.script.median', 'script for a frame, processor time: median', 'ms', ['frames', 'median']),
-    figureRow('page.script.most', 'script for a frame, processor time: 95th percentile', 'ms', ['frames', 'most']),
-    figureRow('page.scrub', 'from a press on the time line to the picture of that time', 'ms', [
-      'scrub',
-      'milliseconds',
-    ]),
-    figureRow('page.opening', 'from opening the page to the first movement', 'ms', ['opening', 'milliseconds']),
+    metricRow('page.script.median', 'script CPU time per frame: median', 'ms', ['frames', 'median']),
+    metricRow('page.script.most', 'script CPU time per frame: 95th percentile', 'ms', ['frames', 'p95']),
+    metricRow('page.scrub', 'time from a click on the timeline to the updated graph', 'ms', ['scrub', 'milliseconds']),
+    metricRow('page.opening', 'time from opening the page to the first animation', 'ms', ['opening', 'milliseconds']),
   ],
 };
 
 export const pageMemory: Measurement = {
   name: 'page-memory',
-  about:
-    'The web page with a network of 100 nodes that sends 1,000 datagrams a second, for ten minutes: memory after a collection each minute',
+  description:
+    'Memory use of the web UI over ten minutes with 100 nodes and 1,000 datagrams per second, sampled every minute after garbage collection',
   repetitions: 1,
-  lacks,
+  checkPrerequisites,
   jobs: [job('memory', SMALL)],
   rows: [
-    figureRow('page-memory.first', 'after the first minute', 'MB', ['memory', 'megabytes']),
-    figureRow('page-memory.growth', 'growth after that, at most', 'MB', ['memory', 'growth']),
+    metricRow('page-memory.first', 'memory after the first minute', 'MB', ['memory', 'megabytes']),
+    metricRow('page-memory.growth', 'maximum growth after the first minute', 'MB', ['memory', 'growth']),
   ],
 };

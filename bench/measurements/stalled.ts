@@ -1,57 +1,60 @@
-import { connect, jobOfTwo, LONE_NODE, SERVER } from '../harness/connect.js';
-import { type Figures, figure, figureRow, type Job, type Measurement, type Round } from '../harness/measurement.js';
+// Checks backpressure: a watcher that stops reading must neither increase the node's memory use nor miss messages.
+
+import { clientServerJob, connect, SERVER, SINGLE_NODE } from '../harness/connect.js';
+import { type Job, type Measurement, type Metrics, metricRow, type Round, readMetric } from '../harness/measurement.js';
 import type { Worker } from '../harness/process.js';
 
-const [STEPS, STEP] = [10, 10_000];
+const [STEPS, MESSAGES_PER_STEP] = [10, 10_000];
 
-/** `watchers`: 1 that subscribes, reads nothing until all messages have passed, and then reads them all; or none. */
+/** Returns a job with zero or one watchers. A watcher reads nothing until all messages have been published. */
 function job(name: string, watchers: number): Job {
-  const run = async (server: Worker, client: Worker): Promise<Figures> => {
-    await connect(server, client, 'node', LONE_NODE);
-    await client.ask('watch', { name: SERVER, watchers, fromBeginning: false });
-    const memory = await pass(server);
-    const { missing } = await client.ask<{ missing: number }>('read', { messages: STEPS * STEP });
+  const run = async (server: Worker, client: Worker): Promise<Metrics> => {
+    await connect(server, client, 'node', SINGLE_NODE);
+    await client.call('watch', { name: SERVER, watchers, fromBeginning: false });
+    const memory = await publishInSteps(server);
+    const { missing } = await client.call<{ missing: number }>('read', { messages: STEPS * MESSAGES_PER_STEP });
     return { ...memory, missing };
   };
-  return jobOfTwo(name, run, ['--expose-gc']);
+  return clientServerJob(name, run, ['--expose-gc']);
 }
 
-/** Live bytes of the server after each step. */
-async function pass(server: Worker): Promise<Figures> {
+/** Publishes the messages in steps, and returns the server's live memory after each step, in bytes. */
+async function publishInSteps(server: Worker): Promise<Metrics> {
   const memory: Record<string, number> = {};
   for (let step = 1; step <= STEPS; step++) {
-    await server.ask('feed', { messages: STEP, each: 100 });
-    memory[`bytes.${step}`] = (await server.ask<{ bytes: number }>('memory')).bytes;
+    await server.call('feed', { messages: MESSAGES_PER_STEP, each: 100 });
+    memory[`bytes.${step}`] = (await server.call<{ bytes: number }>('memory')).bytes;
   }
   return memory;
 }
 
 function megabytes(round: Round): number {
-  const beyond = Array.from({ length: STEPS }, (_, index) => {
-    const bytes = (name: string): number => figure(round, name, `bytes.${index + 1}`);
-    return bytes('stalled') - bytes('nobody');
+  const extraBytes = Array.from({ length: STEPS }, (_, index) => {
+    const bytes = (name: string): number => readMetric(round, name, `bytes.${index + 1}`);
+    return bytes('stalled') - bytes('unwatched');
   });
-  return Math.max(...beyond) / 1e6;
+  return Math.max(...extraBytes) / 1e6;
 }
 
 export const stalled: Measurement = {
   name: 'stalled',
-  about: 'A watcher that reads nothing while 100,000 messages pass, and then everything; looked at after every 10,000',
+  description:
+    'A watcher that stops reading while 100,000 messages are published, then catches up. Memory is sampled every 10,000 messages',
   repetitions: 3,
-  jobs: [job('nobody', 0), job('stalled', 1)],
+  jobs: [job('unwatched', 0), job('stalled', 1)],
   rows: [
     {
       id: 'stalled.megabytes',
-      about: 'memory that is alive beyond that of the same run without the watcher, at worst',
+      description: 'maximum extra live memory compared with no watcher',
       unit: 'MB',
       value: megabytes,
     },
-    figureRow('stalled.missing', 'missing when it has caught up', 'messages', ['stalled', 'missing']),
+    metricRow('stalled.missing', 'missing after the watcher catches up', 'messages', ['stalled', 'missing']),
     {
       id: 'stalled.log',
-      about: 'memory that is alive in that process after the last message, without the watcher',
+      description: 'live memory after the last message, with no watcher',
       unit: 'MB',
-      value: (round) => figure(round, 'nobody', `bytes.${STEPS}`) / 1e6,
+      value: (round) => readMetric(round, 'unwatched', `bytes.${STEPS}`) / 1e6,
     },
   ],
 };

@@ -1,32 +1,39 @@
-import { type Figures, figure, type Measurement, ratioRow } from '../harness/measurement.js';
+// Measures the speedup of a parallel sweep over the same runs executed sequentially.
+
+import { type Measurement, type Metrics, ratioRow, readMetric } from '../harness/measurement.js';
 import { withDirectory } from '../harness/process.js';
-import { program, timeToExit } from '../harness/program.js';
+import { programArgs, timeToExit } from '../harness/program.js';
 
 const FILE = 'examples/networks/bursts.yaml';
 const RUNS = 500;
 
-function play(command: 'run' | 'sweep'): Promise<Figures> {
+function timeCommand(command: 'run' | 'sweep'): Promise<Metrics> {
   return withDirectory(async (directory) => {
-    const to = command === 'sweep' ? ['--output-dir', directory] : [];
-    return { milliseconds: await timeToExit(program('network', command, FILE, '--runs', String(RUNS), ...to)) };
+    const outputFlags = command === 'sweep' ? ['--output-dir', directory] : [];
+    return {
+      milliseconds: await timeToExit(programArgs('network', command, FILE, '--runs', String(RUNS), ...outputFlags)),
+    };
   });
 }
 
 export const sweep: Measurement = {
   name: 'sweep',
-  about: `${RUNS} runs of bursts.yaml by \`peerster network sweep\`, from the start of the process to its end`,
+  description: `${RUNS} runs of bursts.yaml with \`peerster network sweep\`, including process startup`,
   repetitions: 3,
   jobs: [
-    { name: 'run', hasNoDatagrams: true, run: () => play('run') },
-    { name: 'sweep', hasNoDatagrams: true, run: () => play('sweep') },
+    { name: 'run', hasNoDatagrams: true, run: () => timeCommand('run') },
+    { name: 'sweep', hasNoDatagrams: true, run: () => timeCommand('sweep') },
   ],
   rows: [
-    ratioRow(
-      'sweep.ratio',
-      'speed ÷ that of `peerster network run --runs`, which plays one run after another',
-      'milliseconds',
-      ['run', 'sweep'],
-    ),
-    { id: 'sweep.run', about: 'of a run', unit: 'ms', value: (round) => figure(round, 'sweep', 'milliseconds') / RUNS },
+    ratioRow('sweep.ratio', 'speedup over sequential runs with `peerster network run --runs`', 'milliseconds', [
+      'run',
+      'sweep',
+    ]),
+    {
+      id: 'sweep.run',
+      description: 'time per run',
+      unit: 'ms',
+      value: (round) => readMetric(round, 'sweep', 'milliseconds') / RUNS,
+    },
   ],
 };

@@ -1,40 +1,41 @@
+// The baseline for the download benchmark, with the same number of processes as the real download.
+//
+// The downloader requests each chunk with a datagram as large as a real request, keeps up to `window` requests in
+// flight, and hashes and writes each reply. Like a node, it reads and writes files in blocks of 256 KiB.
+
 import { createHash } from 'node:crypto';
 import type { RemoteInfo } from 'node:dgram';
 import { closeSync, openSync, readSync, writeSync } from 'node:fs';
-import { answer } from '../harness/answer.js';
+import { handleRequests } from '../harness/handle-requests.js';
 import { openUdpSocket } from '../harness/udp-socket.js';
 
-const CHUNK = 8_192;
-const PIECE = 32 * CHUNK;
+const CHUNK_BYTES = 8_192;
+const BLOCK_BYTES = 32 * CHUNK_BYTES;
 
-/**
- * The yardstick of the file figures, in as many processes: whoever wants a file asks for each chunk with a datagram of a request's size, up
- * to `window` of them at a time, hashes what comes, and writes it. Reading and writing are done in pieces of 256 KiB, as a node does them.
- */
-answer({
+handleRequests({
   async source({ file }: { file: string }) {
     const socket = await openUdpSocket();
     const fd = openSync(file, 'r');
-    const piece = Buffer.alloc(PIECE);
-    let held = -1;
+    const block = Buffer.alloc(BLOCK_BYTES);
+    let loadedBlock = -1;
     socket.on('message', (request: Buffer, from: RemoteInfo) => {
       const chunk = request.readUInt32LE();
-      const number = Math.floor((chunk * CHUNK) / PIECE);
-      if (number !== held) readSync(fd, piece, 0, PIECE, number * PIECE);
-      held = number;
-      const at = (chunk * CHUNK) % PIECE;
-      socket.send(Buffer.concat([request, piece.subarray(at, at + CHUNK)]), from.port, '127.0.0.1');
+      const blockIndex = Math.floor((chunk * CHUNK_BYTES) / BLOCK_BYTES);
+      if (blockIndex !== loadedBlock) readSync(fd, block, 0, BLOCK_BYTES, blockIndex * BLOCK_BYTES);
+      loadedBlock = blockIndex;
+      const at = (chunk * CHUNK_BYTES) % BLOCK_BYTES;
+      socket.send(Buffer.concat([request, block.subarray(at, at + CHUNK_BYTES)]), from.port, '127.0.0.1');
     });
     return { port: socket.address().port };
   },
 
-  /** Passes on what comes, from either side to the other. */
+  /** Forwards datagrams in both directions between the downloader and the source at `port`. */
   async relay({ port }: { port: number }) {
     const socket = await openUdpSocket();
-    let asker = 0;
+    let downloaderPort = 0;
     socket.on('message', (datagram: Buffer, from: RemoteInfo) => {
-      if (from.port !== port) asker = from.port;
-      socket.send(Buffer.from(datagram), from.port === port ? asker : port, '127.0.0.1');
+      if (from.port !== port) downloaderPort = from.port;
+      socket.send(Buffer.from(datagram), from.port === port ? downloaderPort : port, '127.0.0.1');
     });
     return { port: socket.address().port };
   },
@@ -43,24 +44,24 @@ answer({
     const socket = await openUdpSocket();
     const fd = openSync(file, 'w');
     const start = performance.now();
-    const piece = Buffer.alloc(PIECE);
-    let [asked, got] = [0, 0];
-    const ask = (): void => {
-      if (asked === chunks) return;
+    const block = Buffer.alloc(BLOCK_BYTES);
+    let [requested, received] = [0, 0];
+    const requestNext = (): void => {
+      if (requested === chunks) return;
       const request = Buffer.alloc(80);
-      request.writeUInt32LE(asked++);
+      request.writeUInt32LE(requested++);
       socket.send(request, port, '127.0.0.1');
     };
     await new Promise<void>((resolve) => {
       socket.on('message', (reply: Buffer) => {
         const data = reply.subarray(80);
         createHash('sha256').update(data).digest();
-        piece.set(data, (got * CHUNK) % PIECE);
-        if ((++got * CHUNK) % PIECE === 0) writeSync(fd, piece);
-        if (got === chunks) resolve();
-        else ask();
+        block.set(data, (received * CHUNK_BYTES) % BLOCK_BYTES);
+        if ((++received * CHUNK_BYTES) % BLOCK_BYTES === 0) writeSync(fd, block);
+        if (received === chunks) resolve();
+        else requestNext();
       });
-      for (let i = 0; i < window; i++) ask();
+      for (let i = 0; i < window; i++) requestNext();
     });
     const seconds = (performance.now() - start) / 1_000;
     closeSync(fd);

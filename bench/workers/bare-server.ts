@@ -1,48 +1,50 @@
+// The baseline for the SendMessage and WatchRumors benchmarks: a nice-grpc server without a node behind it.
+
 import { createServer } from 'nice-grpc';
 import { MessageKind, NodeServiceDefinition, type WatchRumorsResponse } from '../../src/gen/peerster/v1/node.js';
-import { textOf } from './messages.js';
+import { createPayload } from './messages.js';
 
 const { sendMessage, watchRumors } = NodeServiceDefinition.methods;
 
-/** Two methods of the API as nice-grpc serves them with nothing behind: the yardsticks of SendMessage and WatchRumors. */
+/** The node service, reduced to the two methods that the benchmarks call. */
 const definition = { ...NodeServiceDefinition, methods: { sendMessage, watchRumors } } as const;
-const next = (position: number): string => `${position}.1f2e3d4c5b6.00000000-0000-4000-8000-000000000000`;
+const createResumeToken = (sequence: number): string => `${sequence}.1f2e3d4c5b6.00000000-0000-4000-8000-000000000000`;
 
 export interface BareServer {
   readonly address: string;
-  /** Makes the streams that are open begin. */
+  /** Starts sending `messages` messages on each open stream. */
   begin(messages: number): void;
 }
 
-/** Answers SendMessage with a response of the usual size, and WatchRumors with one message per response. */
+/** Starts a server that returns a typical SendMessage response and streams one message per WatchRumors response. */
 export async function serveBare(): Promise<BareServer> {
   let begin: BareServer['begin'] = () => {};
   const begun = new Promise<number>((resolve) => (begin = resolve));
   const server = createServer();
   server.add(definition, {
-    sendMessage: async () => ({ origin: 'node-0', id: 1, resumeToken: next(1) }),
+    sendMessage: async () => ({ origin: 'node-0', id: 1, resumeToken: createResumeToken(1) }),
     async *watchRumors() {
-      yield { event: { $case: 'subscribed' as const, value: {} }, resumeToken: next(0) };
+      yield { event: { $case: 'subscribed' as const, value: {} }, resumeToken: createResumeToken(0) };
       const messages = await begun;
-      for (let number = 0; number < messages; number++) yield response(number);
+      for (let index = 0; index < messages; index++) yield response(index);
     },
   });
   const port = await server.listen('127.0.0.1:0');
   return { address: `127.0.0.1:${port}`, begin };
 }
 
-function response(number: number): WatchRumorsResponse {
+function response(index: number): WatchRumorsResponse {
   const message = {
     kind: MessageKind.MESSAGE_KIND_RUMOR,
     origin: 'node-0',
-    id: number + 1,
-    text: textOf(number),
+    id: index + 1,
+    text: createPayload(index),
     receivedFrom: '',
-    acceptTime: { seconds: 1_800_000_000n, nanos: number },
-    offset: BigInt(number + 1),
+    acceptTime: { seconds: 1_800_000_000n, nanos: index },
+    offset: BigInt(index + 1),
     destination: '',
-    resumeToken: next(number + 1),
+    resumeToken: createResumeToken(index + 1),
     node: '',
   };
-  return { event: { $case: 'batch', value: { messages: [message] } }, resumeToken: next(number + 1) };
+  return { event: { $case: 'batch', value: { messages: [message] } }, resumeToken: createResumeToken(index + 1) };
 }

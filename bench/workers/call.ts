@@ -1,28 +1,30 @@
+// The client process of the API benchmarks. It generates SendMessage load and reads WatchRumors streams.
+
 import { Agent, request } from 'node:http';
 import { type Client, createChannel, createClient } from 'nice-grpc';
 import { toGrpcCredentials } from '../../clients/typescript/src/credentials.js';
 import { NodeServiceDefinition, type WatchRumorsResponse } from '../../src/gen/peerster/v1/node.js';
-import { answer } from '../harness/answer.js';
+import { handleRequests } from '../harness/handle-requests.js';
 import type { Calls } from '../harness/measured-server.js';
-import { textOf } from './messages.js';
+import { createPayload } from './messages.js';
 
 type NodeClient = Client<typeof NodeServiceDefinition>;
 
-/** By the names that the servers were given. */
+/** gRPC clients by server name. */
 const clients = new Map<string, NodeClient>();
 const addresses = new Map<string, string>();
 const agent = new Agent({ keepAlive: true });
 let streams: AsyncIterator<WatchRumorsResponse>[] = [];
 
-answer({
-  /** `tls`: the directory of certificates, for a server that speaks TLS. */
+handleRequests({
+  /** Connects to a server. If the server uses TLS, `tls` is the directory that contains the certificates. */
   connect({ name, address, tls = '' }: { name: string; address: string; tls?: string }) {
     const { channel, options } = toGrpcCredentials({ tls });
     clients.set(name, createClient(NodeServiceDefinition, createChannel(address, channel, options)));
     addresses.set(name, address);
   },
 
-  /** SendMessage with so many calls in flight for `ms`. */
+  /** Keeps `inFlight` SendMessage calls in progress for `ms` milliseconds. */
   async send({ name, inFlight, ms, http = false, minReplicas = 0 }: Calls & { readonly name: string }) {
     const client = clientOf(name);
     const send = http
@@ -30,23 +32,23 @@ answer({
       : (text: string) => client.sendMessage({ text, minReplicas });
     const start = performance.now();
     let calls = 0;
-    const one = async (): Promise<void> => {
+    const sendLoop = async (): Promise<void> => {
       while (performance.now() - start < ms) {
-        await send(textOf(calls++));
+        await send(createPayload(calls++));
       }
     };
-    await Promise.all(Array.from({ length: inFlight }, one));
+    await Promise.all(Array.from({ length: inFlight }, sendLoop));
     return { calls, seconds: (performance.now() - start) / 1000 };
   },
 
-  /** Opens watches; resolves once every subscription stands. */
+  /** Opens `watchers` streams and waits until the server has confirmed each subscription. */
   async watch({ name, watchers, fromBeginning }: { name: string; watchers: number; fromBeginning: boolean }) {
     const client = clientOf(name);
     streams = Array.from({ length: watchers }, () => client.watchRumors({ fromBeginning })[Symbol.asyncIterator]());
     await Promise.all(streams.map((stream) => stream.next()));
   },
 
-  /** Reads `messages` from every watch. */
+  /** Reads `messages` messages from each stream, and returns the throughput and the number of missing messages. */
   async read({ messages }: { messages: number }) {
     const start = performance.now();
     const counts = await Promise.all(streams.map((stream) => count(stream, messages)));
@@ -61,7 +63,7 @@ answer({
   },
 });
 
-/** As a browser does. */
+/** Calls SendMessage with JSON over HTTP/1.1. */
 function sendByHttp(address: string, text: string): Promise<void> {
   return new Promise((resolve, reject) => {
     const options = { method: 'POST', agent, headers: { 'content-type': 'application/json' } };
@@ -76,11 +78,11 @@ function sendByHttp(address: string, text: string): Promise<void> {
 
 function clientOf(name: string): NodeClient {
   const client = clients.get(name);
-  if (client === undefined) throw new Error(`there is no connection ${name}`);
+  if (client === undefined) throw new Error(`not connected to the server "${name}"`);
   return client;
 }
 
-/** `inOrder`: messages that came with the number with which they had to come. */
+/** Reads messages from a stream. Returns the number of responses and of messages that had the expected offset. */
 async function count(
   stream: AsyncIterator<WatchRumorsResponse>,
   messages: number,

@@ -1,17 +1,19 @@
-import type { UdpNode } from '../../src/node/udp/udp-node.js';
-import { answer } from '../harness/answer.js';
-import { LinePrinters } from './line-printers.js';
-import { countWrong, publish } from './messages.js';
-import { type BenchNetworkOptions, datagramsOut, openNetwork, waitForEntries } from './network.js';
+// Publishes bursts of messages in a network of UDP nodes and measures how fast the messages are delivered.
 
-interface GossipFacts extends BenchNetworkOptions {
-  /** Of each burst. */
+import type { UdpNode } from '../../src/node/udp/udp-node.js';
+import { handleRequests } from '../harness/handle-requests.js';
+import { LinePrinters } from './line-printers.js';
+import { countLogErrors, publish } from './messages.js';
+import { type BenchNetworkOptions, countSentDatagrams, openNetwork, waitForEntries } from './network.js';
+
+interface GossipParams extends BenchNetworkOptions {
+  /** Number of messages per burst. */
   readonly messages: number;
-  /** 2 unless told otherwise. */
+  /** Number of bursts, including the first. Defaults to 2. */
   readonly bursts?: number;
-  /** How many of the nodes publish. */
+  /** Number of nodes that publish. */
   readonly origins: number;
-  /** Whether every node prints its lines to a file. */
+  /** Whether each node writes its output lines to a file. */
   readonly lines: boolean;
 }
 
@@ -21,47 +23,47 @@ interface Burst {
   readonly cpuPerDelivery: number;
 }
 
-/** What has not come by then is missing. */
-const PATIENCE_MS = 60_000;
+/** Maximum wait for a burst. Messages that have not arrived by then count as missing. */
+const BURST_TIMEOUT_MS = 60_000;
 
-answer({
+handleRequests({
   /**
-   * Bursts one after another in one process. Before the first nobody has run and nobody has met. The figures are those of a later one, the median
-   * by its speed: what a process that has been up for a while does, as the yardstick's loop has.
+   * Runs the bursts in sequence and returns the metrics of the median burst by delivery rate. The first burst is
+   * reported separately, because the code is not yet optimized and the peers have barely exchanged packets.
    */
-  async run(facts: GossipFacts) {
-    const { messages, bursts = 2 } = facts;
-    const nodes = await openNetwork(facts);
-    const origins = nodes.slice(0, facts.origins);
-    const printing = facts.lines ? new LinePrinters(nodes) : undefined;
+  async run(params: GossipParams) {
+    const { messages, bursts = 2 } = params;
+    const nodes = await openNetwork(params);
+    const origins = nodes.slice(0, params.origins);
+    const printing = params.lines ? new LinePrinters(nodes) : undefined;
     const first = await burst(nodes, origins, 0, messages);
     const later: Burst[] = [];
     for (let number = 1; number < bursts; number++)
       later.push(await burst(nodes, origins, messages * number, messages * (number + 1)));
     const total = messages * bursts;
     const unprinted = printing?.close(total) ?? 0;
-    const missing = unprinted + nodes.reduce((sum, node) => sum + countWrong(node, origins, total), 0);
+    const missing = unprinted + nodes.reduce((sum, node) => sum + countLogErrors(node, origins, total), 0);
     return { ...medianOf(later), firstPerSecond: first.deliveriesPerSecond, missing };
   },
 });
 
-/** Publishes messages `from` to `to`−1 at once and takes the time until the last node has the last of them. */
+/** Publishes the messages with indexes in [from, to) at once, and measures until every node has all of them. */
 async function burst(nodes: readonly UdpNode[], origins: readonly UdpNode[], from: number, to: number): Promise<Burst> {
-  const whole = waitForEntries(nodes, to, PATIENCE_MS);
-  const [datagrams, cpu, start] = [datagramsOut(nodes), process.cpuUsage(), performance.now()];
+  const allDelivered = waitForEntries(nodes, to, BURST_TIMEOUT_MS);
+  const [datagrams, cpu, start] = [countSentDatagrams(nodes), process.cpuUsage(), performance.now()];
   publish(origins, from, to);
-  await whole;
+  await allDelivered;
   const seconds = (performance.now() - start) / 1000;
   const { user, system } = process.cpuUsage(cpu);
   const deliveries = (to - from) * (nodes.length - 1);
   return {
     deliveriesPerSecond: deliveries / seconds,
-    packetsPerDelivery: (datagramsOut(nodes) - datagrams) / deliveries,
+    packetsPerDelivery: (countSentDatagrams(nodes) - datagrams) / deliveries,
     cpuPerDelivery: (user + system) / deliveries,
   };
 }
 
-/** Of an odd number of bursts. */
+/** Returns the burst with the median delivery rate. The number of bursts should be odd. */
 function medianOf(bursts: readonly Burst[]): Burst {
   const sorted = bursts.toSorted((a, b) => a.deliveriesPerSecond - b.deliveriesPerSecond);
   return sorted[Math.floor(sorted.length / 2)] as Burst;

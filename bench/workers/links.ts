@@ -1,3 +1,5 @@
+// Measures the timing accuracy of the UDP proxy and of the machine's timers for the `links` benchmark.
+
 import type { Socket } from 'node:dgram';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Random } from '../../src/core/protocol/random.js';
@@ -6,35 +8,35 @@ import type { SocketAddress } from '../../src/testbed/scenario/courses/course.js
 import { loss, uniformDelay } from '../../src/testbed/scenario/faults/fault.js';
 import { DROP, type LinkRule } from '../../src/testbed/scenario/links/link-rule.js';
 import { LinkRules } from '../../test/support/link-rules.js';
-import { answer } from '../harness/answer.js';
+import { handleRequests } from '../harness/handle-requests.js';
 import { openUdpSocket } from '../harness/udp-socket.js';
 
-interface LinksFacts {
+interface LinkParams {
   readonly packets: number;
-  /** A second. */
+  /** Datagrams per second. */
   readonly rate: number;
   readonly loss: number;
-  /** ms. */
+  /** Range of the link delay, in milliseconds. */
   readonly delay: { readonly min: number; readonly max: number };
 }
 
-const BYTES = 100;
-const NOTHING = new Int32Array(new SharedArrayBuffer(4));
+const DATAGRAM_BYTES = 100;
+const SLEEP_CELL = new Int32Array(new SharedArrayBuffer(4));
 
-answer({
-  /** Datagrams over one link: how much later than asked they arrive, in ms, and how many of them get lost. */
-  async relay({ packets, rate, loss: share, delay: range }: LinksFacts) {
+handleRequests({
+  /** Sends datagrams over one link. Returns their lateness in milliseconds and the fraction that was dropped. */
+  async relay({ packets, rate, loss: lossProbability, delay: range }: LinkParams) {
     const random = new Random(1);
-    const rules = new LinkRules(loss(share, random.fork('loss')), uniformDelay(range, random.fork('delay')));
+    const rules = new LinkRules(loss(lossProbability, random.fork('loss')), uniformDelay(range, random.fork('delay')));
     const due = new Map<number, number>();
-    const note: LinkRule = (from, to, bytes, now) => {
-      const asked = rules.transitTime(from, to, bytes, now);
-      if (asked !== DROP) due.set(passed, now + asked);
+    const recordDueTime: LinkRule = (from, to, bytes, now) => {
+      const transitMs = rules.transitTime(from, to, bytes, now);
+      if (transitMs !== DROP) due.set(passed, now + transitMs);
       passed++;
-      return asked;
+      return transitMs;
     };
     let passed = 0;
-    const proxy = new UdpProxy({ behavior: new LinkRules(note), clock: () => performance.now() });
+    const proxy = new UdpProxy({ behavior: new LinkRules(recordDueTime), clock: () => performance.now() });
     proxy.link(0, 1);
     const [sender, receiver] = await Promise.all([attachSocket(proxy, 0), attachSocket(proxy, 1)]);
     const late: number[] = [];
@@ -48,11 +50,11 @@ answer({
     return { ...lateness(late), lost: (passed - due.size) / passed, arrived: late.length / due.size };
   },
 
-  /** How late a process that does nothing else wakes up from sleeps of 1 ms, in ms: what this machine can do at best. */
-  async sleeper({ naps }: { readonly naps: number }) {
-    const late = Array.from({ length: naps }, () => {
+  /** Measures how late an idle process wakes from a 1 ms sleep, which is the best accuracy this machine can achieve. */
+  async sleeper({ sleeps }: { readonly sleeps: number }) {
+    const late = Array.from({ length: sleeps }, () => {
       const due = performance.now() + 1;
-      Atomics.wait(NOTHING, 0, 0, 1);
+      Atomics.wait(SLEEP_CELL, 0, 0, 1);
       return performance.now() - due;
     });
     return lateness(late);
@@ -65,14 +67,17 @@ async function attachSocket(proxy: UdpProxy, node: number): Promise<Socket> {
   return socket;
 }
 
-/** Numbered datagrams at a rate, no more of them under way to the relay than fit any socket's buffer. */
+/**
+ * Sends numbered datagrams at `rate` per second. At most 200 datagrams are in flight to the proxy, so that its socket
+ * buffer cannot overflow.
+ */
 async function send(socket: Socket, port: number, packets: number, rate: number, passed: () => number): Promise<void> {
-  const began = performance.now();
+  const startedAt = performance.now();
   for (let sent = 0; sent < packets; await sleep(1)) {
-    const due = Math.min(packets, Math.floor(((performance.now() - began) / 1_000) * rate), passed() + 200);
+    const due = Math.min(packets, Math.floor(((performance.now() - startedAt) / 1_000) * rate), passed() + 200);
     for (; sent < due; sent++) {
-      const datagram = Buffer.alloc(BYTES);
-      datagram[0] = 0x12; // as a rumor begins
+      const datagram = Buffer.alloc(DATAGRAM_BYTES);
+      datagram[0] = 0x12; // The first byte of a rumor packet.
       datagram.writeUInt32LE(sent, 1);
       socket.send(datagram, port, '127.0.0.1');
     }
@@ -81,6 +86,6 @@ async function send(socket: Socket, port: number, packets: number, rate: number,
 
 function lateness(late: readonly number[]): { median: number; p99: number; within: number } {
   const sorted = late.toSorted((a, b) => a - b);
-  const at = (share: number) => sorted[Math.floor(share * (sorted.length - 1))] as number;
+  const at = (fraction: number) => sorted[Math.floor(fraction * (sorted.length - 1))] as number;
   return { median: at(0.5), p99: at(0.99), within: sorted.filter((ms) => ms <= 2).length / sorted.length };
 }

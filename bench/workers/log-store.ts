@@ -1,3 +1,5 @@
+// Exercises the on-disk log, without a node, for the `log` benchmark.
+
 import { fdatasync, openSync, write } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
@@ -5,24 +7,24 @@ import { openLogDirectory } from '../../src/node/storage/log/directory-disk.js';
 import { type LogStore, openLogStore } from '../../src/node/storage/log/log-store.js';
 import type { StoredMessage } from '../../src/node/storage/log/records.js';
 import { LogRestorer } from '../../src/node/storage/open-node-storage.js';
-import { answer } from '../harness/answer.js';
+import { handleRequests } from '../harness/handle-requests.js';
 
-interface Place {
+interface LogLocation {
   readonly directory: string;
 }
 
-interface Load extends Place {
+interface Load extends LogLocation {
   readonly writers: number;
   readonly ms: number;
 }
 
 const TEXT = 'x'.repeat(150);
-/** Origins whose messages a log holds. */
+/** Number of origins in a generated log. */
 const ORIGINS = 1_000;
 
-answer({ append, bare, fill, open });
+handleRequests({ append, bare, fill, open });
 
-/** Writers that wait each until its message is saved, as often as there is time. Returns messages a second. */
+/** Runs concurrent writers, each of which waits until its previous message is durable. Returns messages per second. */
 async function append({ writers, ms, directory }: Load): Promise<{ readonly rate: number }> {
   const { store } = openLog(directory);
   let isFlushing = false;
@@ -32,22 +34,22 @@ async function append({ writers, ms, directory }: Load): Promise<{ readonly rate
     isFlushing = false;
     store.flush();
   };
-  const writeOn = async (origin: string): Promise<void> => {
+  const runWriter = async (origin: string): Promise<void> => {
     for (let id = 1; performance.now() - start < ms; id++) {
       store.append(message(origin, id));
       if (!isFlushing) setImmediate(flush);
       isFlushing = true;
-      await saved(store);
+      await waitUntilDurable(store);
       appended++;
     }
   };
-  await Promise.all(Array.from({ length: writers }, (_, writer) => writeOn(`writer ${writer}`)));
+  await Promise.all(Array.from({ length: writers }, (_, writer) => runWriter(`writer ${writer}`)));
   const seconds = (performance.now() - start) / 1_000;
   await close(store);
   return { rate: appended / seconds };
 }
 
-/** The same bytes, written and synced in a loop with nothing around it. */
+/** The baseline for `append`. Writes and syncs the same number of payload bytes in a plain loop. */
 async function bare({ writers, ms, directory }: Load): Promise<{ readonly rate: number }> {
   const [writeBytes, sync] = [promisify(write), promisify(fdatasync)];
   const fd = openSync(join(directory, 'bare'), 'w');
@@ -61,20 +63,20 @@ async function bare({ writers, ms, directory }: Load): Promise<{ readonly rate: 
   return { rate: (rounds * writers * 1_000) / (performance.now() - start) };
 }
 
-/** Makes a log of so many messages. */
-async function fill({ messages, directory }: Place & { readonly messages: number }): Promise<void> {
+/** Creates a log that contains `messages` messages. */
+async function fill({ messages, directory }: LogLocation & { readonly messages: number }): Promise<void> {
   const { store } = openLog(directory);
   for (let at = 0; at < messages; at++) {
     store.append(message(`node ${at % ORIGINS}`, Math.floor(at / ORIGINS) + 1));
     if (at % 10_000 !== 9_999) continue;
     store.flush();
-    await saved(store);
+    await waitUntilDurable(store);
   }
   await close(store);
 }
 
-/** Opens that log. Returns how long that takes. */
-async function open({ directory }: Place): Promise<{ readonly seconds: number; readonly messages: number }> {
+/** Opens the log that `fill` created. Returns the elapsed time and the number of restored messages. */
+async function open({ directory }: LogLocation): Promise<{ readonly seconds: number; readonly messages: number }> {
   const start = performance.now();
   const { store, messages } = openLog(directory);
   const seconds = (performance.now() - start) / 1_000;
@@ -82,7 +84,7 @@ async function open({ directory }: Place): Promise<{ readonly seconds: number; r
   return { seconds, messages };
 }
 
-/** `messages`: how many a node would have. */
+/** Opens the log in `directory`. `messages` is the number of messages that a node would restore from it. */
 function openLog(directory: string): { readonly store: LogStore; readonly messages: number } {
   const restorer = new LogRestorer(() => ({ host: '127.0.0.1', port: 5_000 }), { fromWall: (at) => at });
   const options = { sync: 'always', retention: {}, now: Date.now, random: () => 7 } as const;
@@ -103,7 +105,7 @@ function message(origin: string, id: number): StoredMessage {
   };
 }
 
-function saved(store: LogStore): Promise<void> {
+function waitUntilDurable(store: LogStore): Promise<void> {
   return new Promise((resolve, reject) =>
     store.whenSaved((error) => (error === undefined ? resolve() : reject(error))),
   );

@@ -1,31 +1,36 @@
+// Generates, publishes and verifies the numbered messages that the benchmarks use.
+
 import type { UdpNode } from '../../src/node/udp/udp-node.js';
 
-/** Bytes of each message, as the figures are defined. */
-const BYTES = 100;
+/** Payload size of every benchmark message. */
+const MESSAGE_BYTES = 100;
 
-/** The `number`th text of a run, 100 bytes long and like no other. */
-export function textOf(number: number): string {
-  return `message ${number} `.padEnd(BYTES, 'x');
+/** Returns the unique 100-byte payload of the message with the given index. */
+export function createPayload(messageIndex: number): string {
+  return `message ${messageIndex} `.padEnd(MESSAGE_BYTES, 'x');
 }
 
-/** Publishes messages `from` to `to`−1, taking turns among the origins. */
+/** Publishes the messages with indexes in [from, to), assigning them to the origins in round-robin order. */
 export function publish(origins: readonly UdpNode[], from: number, to: number): void {
-  for (let number = from; number < to; number++) {
-    const origin = origins[number % origins.length] as UdpNode;
-    origin.command((core) => core.publish(textOf(number)));
+  for (let messageIndex = from; messageIndex < to; messageIndex++) {
+    const origin = origins[messageIndex % origins.length] as UdpNode;
+    origin.command((core) => core.publish(createPayload(messageIndex)));
   }
 }
 
-/** How many of messages 0 to `count`−1, published as above, a node's log has not exactly once under its origin and id. */
-export function countWrong(node: UdpNode, origins: readonly UdpNode[], count: number): number {
+/**
+ * Checks a node's log against the first `count` messages from `publish`. Returns the number of messages that are
+ * missing, duplicated, or stored with the wrong origin, ID or payload.
+ */
+export function countLogErrors(node: UdpNode, origins: readonly UdpNode[], count: number): number {
   const log = node.query((core) => core.log);
-  const lacking = new Set(Array.from({ length: count }, (_, number) => number));
+  const remaining = new Set(Array.from({ length: count }, (_, messageIndex) => messageIndex));
   let wrong = 0;
   for (let position = log.oldest; position < log.end; position++) {
     const { origin, id, text } = log.at(position);
-    const index = origins.findIndex(({ info: facts }) => facts.name === origin);
-    const number = (id - 1) * origins.length + index;
-    if (index < 0 || text !== textOf(number) || !lacking.delete(number)) wrong++;
+    const index = origins.findIndex(({ info }) => info.name === origin);
+    const messageIndex = (id - 1) * origins.length + index;
+    if (index < 0 || text !== createPayload(messageIndex) || !remaining.delete(messageIndex)) wrong++;
   }
-  return lacking.size + wrong;
+  return remaining.size + wrong;
 }

@@ -1,7 +1,7 @@
-// Builds dist: the program, the library, the web page and the playground. Needs only the runtime dependencies. Type
+// Builds the program, the library, the web UI and the playground into dist/. Needs only the runtime dependencies. Type
 // declarations are added if TypeScript is installed.
 //
-//   node scripts/build/main.mjs --types   adds them everywhere: for `npm pack`
+//   node scripts/build/main.mjs --types   always adds type declarations, as `npm pack` requires
 import { spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -17,7 +17,7 @@ const root = fileURLToPath(new URL('../..', import.meta.url));
 const dist = join(root, 'dist');
 const { version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
 const commit = findCommit();
-const facts = {
+const buildConstants = {
   PEERSTER_VERSION: JSON.stringify(version),
   ...(commit !== undefined && { PEERSTER_COMMIT: JSON.stringify(commit) }),
 };
@@ -36,17 +36,20 @@ async function main() {
   mkdirSync(dist, { recursive: true });
   const [metafiles] = await Promise.all([
     Promise.all([
-      buildProgram(dist, { ...common, define: facts }),
+      buildProgram(dist, { ...common, define: buildConstants }),
       buildPage({ entry: 'main.tsx', out: join(dist, 'page.html') }),
       buildPlayground(join(dist, 'playground.html')),
     ]),
-    library(), // The library bundles no third-party code.
+    buildLibrary(), // The library bundles no third-party code.
   ]);
   writeFileSync(join(dist, 'THIRD-PARTY-NOTICES.txt'), generateNotices(root, metafiles.flat()));
-  buildTypes(root, { isNeeded: process.argv.includes('--types') });
+  buildTypes(root, { isRequired: process.argv.includes('--types') });
 }
 
-/** Undefined outside of git. The directory itself has to be a repository: a copy of it may lie in one of somebody else. */
+/**
+ * Returns the current Git commit, or undefined if the project root is not a repository. Parent directories do not
+ * count, because a copy of the sources may be inside an unrelated repository.
+ */
 function findCommit() {
   if (!existsSync(join(root, '.git'))) return undefined;
   const options = ['describe', '--always', '--dirty', '--abbrev=40', '--exclude=*'];
@@ -55,10 +58,11 @@ function findCommit() {
 }
 
 /**
- * dist/index.js: the node as a library; dist/client.js: the client of the APIs; dist/testing.js: what starts nodes in tests; dist/vitest.js: the
- * same as fixtures of Vitest. Their dependencies stay packages; what they import late (gRPC) stays in files of its own.
+ * Builds the package's entry points: the embedded node (index.js), the API client (client.js), the test helpers
+ * (testing.js) and the Vitest fixtures (vitest.js). Dependencies stay external, and dynamically imported modules such
+ * as the gRPC server go into separate chunks.
  */
-async function library() {
+async function buildLibrary() {
   rmSync(join(dist, 'library'), { recursive: true, force: true });
   /** @type {import('esbuild').BuildOptions} */
   const options = {
@@ -68,7 +72,7 @@ async function library() {
     chunkNames: 'library/[name]-[hash]',
     packages: 'external',
     sourcemap: true,
-    define: facts,
+    define: buildConstants,
   };
   await build({
     ...options,

@@ -1,4 +1,5 @@
-// Builds the playground: the page and the emulated engine, which runs in a web worker, in one HTML file that needs no server.
+// Builds the playground: a single HTML file that needs no server. It contains the web UI and the emulated engine, which
+// runs in a web worker.
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -8,8 +9,8 @@ import { buildPage } from './page.mjs';
 const root = fileURLToPath(new URL('../..', import.meta.url));
 const { version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
 
-/** What of Node.js emulated networks use, and what stands in for it in a browser: files of src/web/playground/worker/node. */
-const STAND_INS = {
+/** Browser replacements for the Node.js modules that the emulated engine uses, in src/web/playground/worker/node. */
+const SHIMS = {
   events: 'events.ts',
   'node:events': 'events.ts',
   'node:crypto': 'crypto.ts',
@@ -17,8 +18,8 @@ const STAND_INS = {
   'node:v8': 'v8.ts',
 };
 
-/** About nodes in processes, whose other files are loaded late. */
-const ABOUT_PROCESSES = '/external-node-service.js';
+/** A statically imported module that only external node processes need. It is replaced with an empty module. */
+const EXTERNAL_NODE_MODULE = '/external-node-service.js';
 
 /** Writes the playground to `out` and resolves to the esbuild metafiles. */
 export async function buildPlayground(out) {
@@ -26,7 +27,7 @@ export async function buildPlayground(out) {
   const define = { EMULATOR: JSON.stringify(outputFiles[0].text) };
   const page = await buildPage({
     entry: 'playground/main.tsx',
-    look: 'strategy-editor/strategy-editor.css',
+    stylesheet: 'strategy-editor/strategy-editor.css',
     out,
     define,
   });
@@ -46,17 +47,17 @@ function bundleEmulator() {
     legalComments: 'none',
     logLevel: 'warning',
     write: false,
-    inject: [standIn('timers.ts')],
+    inject: [shimPath('timers.ts')],
     define: { PEERSTER_VERSION: JSON.stringify(version) },
     plugins: [withoutNode],
   });
 }
 
-function standIn(file) {
+function shimPath(file) {
   return join(root, 'src/web/playground/worker/node', file);
 }
 
-/** Leaves out what only other engines need: sockets, processes, files. Nothing that an emulated network does calls it. */
+/** Excludes the code for sockets, processes and files, which the emulated engine never calls. */
 const withoutNode = {
   name: 'without-node',
   setup(bundler) {
@@ -67,16 +68,14 @@ const withoutNode = {
     }));
     bundler.onLoad({ filter: /.*/, namespace: 'node' }, ({ path }) => ({
       contents:
-        path in STAND_INS
-          ? `module.exports = require(${JSON.stringify(standIn(STAND_INS[path]))})`
-          : 'module.exports = {}',
+        path in SHIMS ? `module.exports = require(${JSON.stringify(shimPath(SHIMS[path]))})` : 'module.exports = {}',
       resolveDir: root,
     }));
     bundler.onResolve({ filter: /^\..*\.js$/ }, ({ path, kind, resolveDir }) => {
       if (resolveDir.includes('node_modules')) return undefined;
-      // What is loaded late is another engine, the checks of its traffic, or a user's own strategy.
+      // The other dynamic imports load real-time engines, their traffic checks or custom strategies.
       if (kind === 'dynamic-import' && !path.endsWith('/emulated-engine.js')) return { path, external: true };
-      if (path.endsWith(ABOUT_PROCESSES)) return { path, namespace: 'node', sideEffects: false };
+      if (path.endsWith(EXTERNAL_NODE_MODULE)) return { path, namespace: 'node', sideEffects: false };
       return { path: join(resolveDir, path.replace(/\.js$/, '.ts')), sideEffects: false };
     });
   },

@@ -3,25 +3,25 @@
 //   node scripts/check/main.mjs all     everything
 //   node scripts/check/main.mjs quick   static checks and unit tests (under a minute)
 //
-// Each static check counts as one test. See `conclude` in outcomes.mjs for skipped and flaky tests.
+// Each static check counts as one test. See `printSummary` in outcomes.mjs for skipped and flaky tests.
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { testClients } from '../clients/main.mjs';
-import { conclude } from './outcomes.mjs';
+import { printSummary } from './outcomes.mjs';
 import { drawRunSeed } from './retry.mjs';
-import { check } from './run.mjs';
+import { runCheck } from './run.mjs';
 import { runStaticChecks } from './static-checks.mjs';
 import { runTests } from './vitest.mjs';
 
 /** Runs the CPU-bound work at low priority, so that it does not delay the real-time tests. */
-async function compute() {
+async function runCpuBoundChecks() {
   const checks = await runStaticChecks();
-  return [...checks, ...(await runTests(['in-process'], { isPatient: true }))];
+  return [...checks, ...(await runTests(['in-process'], { isLowPriority: true }))];
 }
 
 /** Runs the tests that start processes. The groups run in sequence because starting a process is CPU-intensive. */
 async function runPrograms() {
-  const built = await check('build', 'node', ['scripts/build/main.mjs']);
+  const built = await runCheck('build', 'node', ['scripts/build/main.mjs']);
   process.env.PEERSTER_BUILT = '1'; // Prevents test/support/build.ts from building again.
   const first = await runTests(['e2e']);
   // The web tests use only one worker, which leaves enough CPU time for the client tests.
@@ -34,7 +34,7 @@ function checkSite() {
 }
 
 async function runAll() {
-  const outcomes = (await Promise.all([runPrograms(), compute()])).flat();
+  const outcomes = (await Promise.all([runPrograms(), runCpuBoundChecks()])).flat();
   return process.env.PEERSTER_CHECK_SITE ? [...outcomes, ...(await checkSite())] : outcomes;
 }
 
@@ -53,6 +53,6 @@ delete process.env.NODE_EXTRA_CA_CERTS;
 process.env.GOGC ??= '400'; // The linter and the Go compiler are short-lived and faster with less garbage collection.
 drawRunSeed();
 mkdirSync('.cache', { recursive: true });
-const { counts, status } = conclude(await plan());
+const { counts, status } = printSummary(await plan());
 writeFileSync('.cache/summary', `${counts}\n`);
 process.exit(status);

@@ -1,62 +1,64 @@
-// The clients.
+// Generates code for the client libraries and runs their tests.
 //
-//   node scripts/clients/main.mjs generate                     their code from proto
-//   node scripts/clients/main.mjs test [python|go|typescript]  their tests
+//   node scripts/clients/main.mjs generate                     generates code from proto/
+//   node scripts/clients/main.mjs test [python|go|typescript]  runs the tests
 //
 // A client whose language is not installed is skipped. If CI is set, a skipped client counts as a failure.
 import { fileURLToPath } from 'node:url';
-import { conclude, firstLine } from '../check/outcomes.mjs';
+import { firstLine, printSummary } from '../check/outcomes.mjs';
 import { drawRunSeed } from '../check/retry.mjs';
-import { seal } from '../generate/checksums.mjs';
+import { recordChecksum } from '../generate/checksums.mjs';
 import { checkTool } from '../lib/tools.mjs';
 import { generateGo, testGo } from './go.mjs';
 import { generatePython, testPython } from './python.mjs';
 import { testTypescript } from './typescript.mjs';
 
 const CLIENTS = {
-  python: { isMissing: () => checkTool('python'), generate: generatePython, test: testPython },
-  go: { isMissing: () => checkTool('go'), generate: generateGo, test: testGo },
-  // Its code is src/gen, which scripts/generate/generate.sh has made.
-  typescript: { isMissing: () => undefined, generate: () => {}, test: testTypescript },
+  python: { checkPrerequisites: () => checkTool('python'), generate: generatePython, test: testPython },
+  go: { checkPrerequisites: () => checkTool('go'), generate: generateGo, test: testGo },
+  // The TypeScript client uses src/gen, which scripts/generate/generate.sh generates.
+  typescript: { checkPrerequisites: () => undefined, generate: () => {}, test: testTypescript },
 };
 
 /**
- * Runs the tests of each client whose language is there, beside one another, because they mostly wait. Resolves to outcomes: one that is
- * not there is one skipped. `isThorough`: what takes minutes, too.
+ * Runs the clients' test suites concurrently, because they are mostly idle, and resolves to the outcomes. A client
+ * whose language is missing counts as one skipped test. `isThorough` adds the checks that take minutes.
  */
 export async function testClients(names = Object.keys(CLIENTS), options = { isThorough: false }) {
   return (await Promise.all(names.map((name) => testClient(name, CLIENTS[name], options)))).flat();
 }
 
-async function testClient(name, { isMissing, test }, options) {
-  const why = isMissing();
-  if (why === undefined) return test(options).catch((error) => reportCrash(name, error));
-  return [{ name: `the ${name} client`, status: 'skipped', skipReasons: [why] }];
+async function testClient(name, { checkPrerequisites, test }, options) {
+  const skipReason = checkPrerequisites();
+  if (skipReason === undefined) return test(options).catch((error) => reportCrash(name, error));
+  return [{ name: `${name} client`, status: 'skipped', skipReasons: [skipReason] }];
 }
 
 function reportCrash(name, error) {
   console.log(error.stack);
-  return [{ name: `the ${name} client`, status: 'failed', note: firstLine(error.message) }];
+  return [{ name: `${name} client`, status: 'failed', note: firstLine(error.message) }];
 }
 
 async function generateClients() {
-  for (const [name, { isMissing, generate }] of Object.entries(CLIENTS)) {
-    const why = isMissing();
-    if (why !== undefined) {
-      console.log(`SKIP  code generation for the ${name} client: ${why}`);
+  for (const [name, { checkPrerequisites, generate }] of Object.entries(CLIENTS)) {
+    const skipReason = checkPrerequisites();
+    if (skipReason !== undefined) {
+      console.log(`SKIP  code generation for the ${name} client: ${skipReason}`);
       continue;
     }
     await generate();
-    seal(name);
+    recordChecksum(name);
   }
 }
 
 if (process.argv[1] === fileURLToPath(import.meta.url)) {
-  const [what, ...names] = process.argv.slice(2);
-  if (what === 'generate') await generateClients();
-  else if (what === 'test' && names.every((name) => name in CLIENTS)) {
+  const [command, ...names] = process.argv.slice(2);
+  if (command === 'generate') await generateClients();
+  else if (command === 'test' && names.every((name) => name in CLIENTS)) {
     drawRunSeed();
-    process.exitCode = conclude(await testClients(names.length > 0 ? names : undefined, { isThorough: true })).status;
+    process.exitCode = printSummary(
+      await testClients(names.length > 0 ? names : undefined, { isThorough: true }),
+    ).status;
   } else {
     console.error('usage: node scripts/clients/main.mjs generate | test [python|go|typescript]');
     process.exitCode = 2;

@@ -1,12 +1,12 @@
-// Makes the references of docs/ out of what they describe.
+// Generates the reference pages, schemas and diagrams in docs/ from the source code.
 //
-//   node scripts/docs/main.mjs           writes them
-//   node scripts/docs/main.mjs --check   fails if one of them is not what would be written
+//   node scripts/docs/main.mjs           writes the files
+//   node scripts/docs/main.mjs --check   fails if a file is out of date
 import { fileURLToPath } from 'node:url';
 import { apiReference } from './api.mjs';
 import { cliReference } from './cli.mjs';
 import { gradingSchema } from './grading-file.mjs';
-import { guidePictures } from './guide.mjs';
+import { guideDiagrams } from './guide.mjs';
 import { networkFileReference, networkSchema } from './network-file.mjs';
 import { settingsReference } from './settings.mjs';
 import { updateFiles } from './update-files.mjs';
@@ -22,5 +22,5 @@ await updateFiles({
   'docs/network.schema.json': networkSchema,
   'docs/reference/settings.md': settingsReference,
   'docs/reference/vectors.md': vectorsReference,
-  ...guidePictures,
+  ...guideDiagrams,
 });

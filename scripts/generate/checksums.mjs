@@ -1,15 +1,18 @@
-// Seals of the generated code. To make it all again takes generators in three languages and a minute of the processor. So `make generate` notes a
-// hash of what each part is made of together with what was made, and the tests compare that: neither can a definition change without its code,
-// nor the code by hand. `make verify CHECK=extended` does make everything again.
+// Checks that the generated code is up to date without running the generators, which need three languages and a minute
+// of CPU time.
 //
-//   node scripts/generate/checksums.mjs    fails if a part is not fresh
+// For each language, `make generate` records one hash of the inputs and the outputs. The hash no longer matches if an
+// input changes without regeneration or if generated code is edited by hand. `make verify CHECK=extended` does
+// regenerate everything.
+//
+//   node scripts/generate/checksums.mjs    fails if any generated code is out of date
 import { createHash } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
-const SEALS = 'scripts/generate/checksums.json';
-const PARTS = {
+const CHECKSUMS_PATH = 'scripts/generate/checksums.json';
+const PATHS_BY_LANGUAGE = {
   typescript: [
     ...['proto/peerster', 'proto/grpc', 'scripts/generate/descriptors.mjs'],
     ...['scripts/generate/generate.sh', 'scripts/generate/program.yaml', 'scripts/generate/web.yaml'],
@@ -23,18 +26,23 @@ const PARTS = {
   go: ['proto/peerster', 'scripts/generate/go.yaml', 'clients/go/peersterv1', 'clients/go/peersterv1alpha'],
 };
 
-/** Notes that this part has just been made. */
-export function seal(part) {
-  writeFileSync(SEALS, `${JSON.stringify({ ...readSeals(), [part]: hashOf(PARTS[part]) }, undefined, 2)}\n`);
+/** Records the current checksum for a language whose code has just been generated. */
+export function recordChecksum(language) {
+  writeFileSync(
+    CHECKSUMS_PATH,
+    `${JSON.stringify({ ...readChecksums(), [language]: hashOf(PATHS_BY_LANGUAGE[language]) }, undefined, 2)}\n`,
+  );
 }
 
-/** The parts that are not what `make generate` made. */
-export function staleParts() {
-  const seals = readSeals();
-  return Object.keys(PARTS).filter((part) => seals[part] !== hashOf(PARTS[part]));
+/** Returns the languages whose inputs or generated code have changed since the last `make generate`. */
+export function findStaleLanguages() {
+  const checksums = readChecksums();
+  return Object.keys(PATHS_BY_LANGUAGE).filter(
+    (language) => checksums[language] !== hashOf(PATHS_BY_LANGUAGE[language]),
+  );
 }
 
-const readSeals = () => (existsSync(SEALS) ? JSON.parse(readFileSync(SEALS, 'utf8')) : {});
+const readChecksums = () => (existsSync(CHECKSUMS_PATH) ? JSON.parse(readFileSync(CHECKSUMS_PATH, 'utf8')) : {});
 
 function hashOf(paths) {
   const hash = createHash('sha256');
@@ -49,10 +57,10 @@ function filesIn(path) {
 }
 
 if (process.argv[1] === fileURLToPath(import.meta.url)) {
-  const stale = staleParts();
+  const stale = findStaleLanguages();
   if (stale.length > 0) {
     console.error(
-      `The generated code (${stale.join(', ')}) is not what its sources make: run make generate where Python and Go are installed, and commit.`,
+      `generated code is out of date (${stale.join(', ')}); run "make generate" with Python and Go installed, and commit the result`,
     );
     process.exitCode = 1;
   }

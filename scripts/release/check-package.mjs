@@ -1,7 +1,7 @@
-// Fails if the package is not one that others can install and import: packs it as it would be published, and asks publint and attw
-// ("are the types wrong?"), and whether everything that belongs into it is there and nothing else.
+// Checks that the npm package can be installed and imported. Packs it as for publication, checks the list of files, and
+// runs publint and attw ("Are the types wrong?").
 //
-//   node scripts/release/check-package.mjs     needs a build
+//   node scripts/release/check-package.mjs     requires a build
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -10,8 +10,8 @@ import { publint } from 'publint';
 import { formatMessage } from 'publint/utils';
 import { packNpm } from './packages/npm.mjs';
 
-/** What others need. */
-const NEEDED = [
+/** Files that the package must contain. */
+const REQUIRED_FILES = [
   'dist/peerster.cjs',
   'dist/peerster.cjs.map',
   'dist/THIRD-PARTY-NOTICES.txt',
@@ -29,26 +29,31 @@ const NEEDED = [
   'LICENSE',
   'README.md',
 ];
-/** What is nobody's business but ours. */
+/** Matches the files that must not be published. */
 const PRIVATE_PATHS =
   /^(src|test|clients\/(?!python\/src\/gossipnode|go\/gossipnode)|scripts|node_modules|\.cache)\/|__pycache__|\.tar|\.tgz$/;
-/** The package has modules only (`"type": "module"`), for programs of Node 20: older ways to find one are not served. */
+/** The module resolution modes to check. The package is ESM-only, so CommonJS and legacy modes are unsupported. */
 const CHECKED_RESOLUTIONS = new Set(['node16-esm', 'bundler']);
 
 const directory = mkdtempSync(join(tmpdir(), 'peerster-package-'));
 try {
   const { path, paths } = await packNpm(directory);
   const tarball = readFileSync(path);
-  const complaints = [...contentProblems(paths), ...(await publintProblems(tarball)), ...(await attwProblems(tarball))];
-  for (const complaint of complaints) console.error(complaint);
-  process.exitCode = complaints.length > 0 ? 1 : 0;
+  const problems = [...contentProblems(paths), ...(await publintProblems(tarball)), ...(await attwProblems(tarball))];
+  for (const problem of problems) console.error(problem);
+  process.exitCode = problems.length > 0 ? 1 : 0;
 } finally {
   rmSync(directory, { recursive: true });
 }
 
 function contentProblems(paths) {
-  const missing = NEEDED.filter((path) => !paths.includes(path)).map((path) => `npm pack leaves out ${path}`);
-  return [...missing, ...paths.filter((path) => PRIVATE_PATHS.test(path)).map((path) => `npm pack takes in ${path}`)];
+  const missing = REQUIRED_FILES.filter((path) => !paths.includes(path)).map(
+    (path) => `the package is missing ${path}`,
+  );
+  return [
+    ...missing,
+    ...paths.filter((path) => PRIVATE_PATHS.test(path)).map((path) => `the package must not contain ${path}`),
+  ];
 }
 
 async function publintProblems(tarball) {
@@ -58,11 +63,11 @@ async function publintProblems(tarball) {
 
 async function attwProblems(tarball) {
   const result = await checkPackage(createPackageFromTarballData(tarball));
-  if (result.types === false) return ['attw: there are no types'];
-  const ours = result.problems.filter(
+  if (result.types === false) return ['attw: the package has no type declarations'];
+  const relevant = result.problems.filter(
     (problem) => !('resolutionKind' in problem) || CHECKED_RESOLUTIONS.has(problem.resolutionKind),
   );
-  return ours.map(({ kind, ...where }) => `attw: ${kind} ${JSON.stringify(where)}`);
+  return relevant.map(({ kind, ...where }) => `attw: ${kind} ${JSON.stringify(where)}`);
 }
 
 function arrayBufferOf(bytes) {

@@ -1,16 +1,17 @@
-// Makes the packages of a release, of what is here now, and uses each as somebody does who has nothing else. All have the version of package.json.
+// Builds the npm, Python and Go packages from the working tree into release/, with the version in package.json. Then
+// installs each package in an empty directory and runs its README example. CONTRIBUTING.md explains how to publish.
 //
-//   node scripts/release/main.mjs      needs a build; CONTRIBUTING.md says how to publish what is in release/ then
+//   node scripts/release/main.mjs      requires a build
 import { mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
-import { conclude } from '../check/outcomes.mjs';
-import { check, must } from '../check/run.mjs';
-import { makeEnvironment } from '../clients/python.mjs';
+import { printSummary } from '../check/outcomes.mjs';
+import { runCheck, runOrThrow } from '../check/run.mjs';
+import { ensureVirtualEnv } from '../clients/python.mjs';
 import { checkTool } from '../lib/tools.mjs';
-import { packGo, tryGoRelease } from './packages/go.mjs';
-import { packNpm, tryNpm } from './packages/npm.mjs';
-import { packPython, tryPython } from './packages/python.mjs';
+import { packGo, testGoRelease } from './packages/go.mjs';
+import { packNpm, testNpmPackage } from './packages/npm.mjs';
+import { packPython, testWheel } from './packages/python.mjs';
 
 const { version } = JSON.parse(readFileSync('package.json', 'utf8'));
 const directory = resolve('release');
@@ -28,27 +29,32 @@ async function release() {
   mkdirSync(directory);
   const [npm, wheel] = await Promise.all([
     packNpm(directory),
-    makeEnvironment().then((bin) => packPython(directory, bin)),
+    ensureVirtualEnv().then((bin) => packPython(directory, bin)),
     packGo(modules, version),
   ]);
-  console.log(`The packages of ${version} are in release/.`);
-  process.exitCode = conclude(await tryAll(npm.path, wheel)).status;
+  console.log(`Wrote the packages for version ${version} to release/.`);
+  process.exitCode = printSummary(await testPackages(npm.path, wheel)).status;
 }
 
-/** Clients find the program as the command that npm has installed. */
-async function tryAll(tarball, wheel) {
+/** Installs the tarball's `peerster` command in a temporary prefix, and tests each client with it on the PATH. */
+async function testPackages(tarball, wheel) {
   const prefix = mkdtempSync(join(tmpdir(), 'peerster-command-'));
   const env = { PATH: `${join(prefix, 'bin')}:${process.env.PATH}` };
   try {
-    await must('npm', ['install', '--global', '--prefix', prefix, '--no-audit', '--no-fund', tarball]);
-    const hasVersion = check(
-      'the command says its version',
+    await runOrThrow('npm', ['install', '--global', '--prefix', prefix, '--no-audit', '--no-fund', tarball]);
+    const hasVersion = runCheck(
+      'the installed command prints the release version',
       'sh',
       ['-c', `peerster --version | grep -q '^${version} '`],
       { env },
     );
     return (
-      await Promise.all([hasVersion, tryNpm(tarball, env), tryPython(wheel, env), tryGoRelease(modules, version, env)])
+      await Promise.all([
+        hasVersion,
+        testNpmPackage(tarball, env),
+        testWheel(wheel, env),
+        testGoRelease(modules, version, env),
+      ])
     ).flat();
   } finally {
     rmSync(prefix, { recursive: true, force: true });

@@ -1,21 +1,21 @@
-// What `npm version` does besides (the scripts `version` and `postversion` of package.json): its own commit and tag are for npm alone.
+// Implements the `version` and `postversion` hooks of `npm version`, which by itself updates only the npm package.
 //
-//   node scripts/release/new-version.mjs files   gives the new version to the Python package, and, with the date of today, to what is unreleased in CHANGELOG.md
-//   node scripts/release/new-version.mjs tags    tags the Go modules where npm has made its own tag
+//   node scripts/release/new-version.mjs files   sets the Python package's version and dates the changelog entry
+//   node scripts/release/new-version.mjs tags    tags the Go modules at the commit that npm tagged
 import { execFileSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { GO_MODULES } from './packages/go.mjs';
 
 const UNRELEASED = '## [Unreleased]\n';
-/** It must build without package.json: from a copy of its directory. */
+/** This file repeats the version because the Python package must build without package.json. */
 const PYTHON_PROJECT = 'clients/python/pyproject.toml';
 const { version } = JSON.parse(readFileSync('package.json', 'utf8'));
 const git = (...argv) => execFileSync('git', argv, { stdio: 'inherit' });
 
 switch (process.argv[2]) {
   case 'files':
-    versionPython();
-    nameChanges();
+    updatePythonVersion();
+    updateChangelog();
     break;
   case 'tags':
     for (const module of GO_MODULES)
@@ -26,17 +26,17 @@ switch (process.argv[2]) {
     process.exitCode = 2;
 }
 
-function versionPython() {
+function updatePythonVersion() {
   const text = readFileSync(PYTHON_PROJECT, 'utf8');
   writeFileSync(PYTHON_PROJECT, text.replace(/^version = "[^"]+"/m, `version = "${version}"`));
   git('add', PYTHON_PROJECT);
 }
 
-function nameChanges() {
+function updateChangelog() {
   const text = readFileSync('CHANGELOG.md', 'utf8');
   const [before, after] = text.split(UNRELEASED);
   if (after === undefined || /^\s*(## |$)/.test(after)) {
-    console.error('CHANGELOG.md has nothing under [Unreleased]: say there what this version changes.');
+    console.error("CHANGELOG.md has no entries under [Unreleased]. Describe this version's changes there first.");
     process.exitCode = 1;
     return;
   }

@@ -87,7 +87,7 @@ const CHECKS = {
   'sweep-resume': {
     summary: 'Kills the shards of a sweep at random, and checks that the resumed sweep matches an uninterrupted sweep.',
     duration: 'minutes',
-    usage: '[--runs=10000] [--parts=20]',
+    usage: '[--runs=10000] [--shards=20]',
     script: 'scripts/verify/sweep-resume.mjs',
   },
   'checker-accuracy': {
@@ -100,7 +100,7 @@ const CHECKS = {
   'false-positives': {
     summary: "Checks that no violation is reported for Peerster's own node while other programs load the CPU.",
     duration: 'hours',
-    usage: '[--runs=200] [--loads=0,50,100] [--beside=1]',
+    usage: '[--runs=200] [--loads=0,50,100] [--concurrency=1]',
     script: 'scripts/verify/false-positives.mjs',
   },
   grading: {

@@ -1,9 +1,10 @@
-// Judges the Go node of test/fixtures again and again: each correct way to write it, which must never be accused, and each faulty version, which
-// must be convicted of the requirement that its fault breaks in nine of ten runs. Half of the runs have the machine busy.
+// Measures the accuracy of the conformance checker with the Go node in test/fixtures. No correct variant of the node
+// may ever fail. Each mutant must fail its expected requirement in at least 90% of the runs. Half of the runs take
+// place under CPU load.
 //
 //   node scripts/verify/checker-accuracy.mjs [--runs=50] [--mutant-runs=10] [--concurrency=4] [NAME …]
 //
-// A run of a correct node is one of `peerster conform` and one of a network with losses and a partition.
+// Each run of a correct variant consists of `peerster conform` and a network with packet loss and a partition.
 import { execFile, spawn, spawnSync } from 'node:child_process';
 import { mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
@@ -14,9 +15,9 @@ import { readGoNodeVariants } from './go-node-variants.mjs';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
 const NODE = `${root}.cache/go-node`;
-const RESULTS = `${root}.cache/verdicts`;
-/** The least share of runs in which a fault is found. */
-const CONVICTED = 0.9;
+const RESULTS = `${root}.cache/checker-accuracy`;
+/** Minimum fraction of runs in which each mutant must be detected. */
+const MIN_DETECTION_RATE = 0.9;
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,
@@ -40,12 +41,12 @@ function build() {
   const argv = ['build', '-C', `${root}test/fixtures/go-node`, '-o', `${NODE}/`, '.', './client'];
   const built = spawnSync('go', argv, { encoding: 'utf8' });
   if (built.status === 0) return;
-  console.error(`the Go node cannot be built: ${built.error?.message ?? built.stderr}`);
+  console.error(`failed to build the Go node: ${built.error?.message ?? built.stderr}`);
   process.exit(1);
 }
 
-/** Keeps each processor busy for half of the time. Returns a function that stops it. */
-function makeBusy() {
+/** Loads every CPU to 50%. Returns a function that stops the load. */
+function startCpuLoad() {
   const script = `for (;;) { const end = performance.now() + 50; while (performance.now() < end);
     Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 50); }`;
   const busy = Array.from({ length: availableParallelism() }, () =>
@@ -56,13 +57,13 @@ function makeBusy() {
   return stop;
 }
 
-/** Runs this program with `--json`; resolves with what that has. */
-async function judge(name, argv) {
+/** Runs `peerster` with `--json` redirected to a file, and resolves to the parsed file. */
+async function runPeerster(name, argv) {
   const json = `${RESULTS}/${name}.json`;
-  const words = [`${root}dist/peerster.cjs`, ...argv.map((word) => (word === '--json' ? `--json=${json}` : word))];
+  const args = [`${root}dist/peerster.cjs`, ...argv.map((word) => (word === '--json' ? `--json=${json}` : word))];
   const options = { maxBuffer: 2 ** 28 };
   const errors = await new Promise((resolve) =>
-    execFile(process.execPath, words, options, (_, __, stderr) => resolve(stderr)),
+    execFile(process.execPath, args, options, (_, __, stderr) => resolve(stderr)),
   );
   try {
     return JSON.parse(readFileSync(json, 'utf8'));
@@ -71,9 +72,10 @@ async function judge(name, argv) {
   }
 }
 
+/** Runs `peerster conform` and resolves to the program failures and the IDs of the failed requirements. */
 async function conform(name, nodeFlag, ...flags) {
   const client = ['--client', `${NODE}/client`];
-  const { requirements, failures } = await judge(name, [
+  const { requirements, failures } = await runPeerster(name, [
     'conform',
     '--json',
     ...flags,
@@ -82,18 +84,18 @@ async function conform(name, nodeFlag, ...flags) {
     `${NODE}/Peerster`,
     nodeFlag,
   ]);
-  const broken = requirements.filter(({ state }) => state === 'failed').map(({ requirement }) => requirement);
-  return [...failures.map((failure) => failure.split('\n', 1)[0]), ...broken];
+  const failed = requirements.filter(({ state }) => state === 'failed').map(({ requirement }) => requirement);
+  return [...failures.map((failure) => failure.split('\n', 1)[0]), ...failed];
 }
 
-/** What a correct node is accused of; nothing, if all is well. */
-async function accuse(variant, run) {
+/** Tests a correct variant once and resolves to the reported failures, all of which are false positives. */
+async function findFalsePositives(variant, run) {
   const flag = `-variant=${variant === 'plain' ? '' : variant}`;
-  const accusations = await conform(`${variant}-${run}-conform`, flag);
+  const failures = await conform(`${variant}-${run}-conform`, flag);
   const programs = ['--directory', NODE, '--build', 'true', '--client', './client -UIPort={ui} -msg={text}'];
   const node = ['--node', `./Peerster ${flag} -UIPort={ui} -gossipAddr={gossip} -name={name} -peers={peers}`];
   const file = `${root}examples/networks/grade.yaml`;
-  const { runs } = await judge(`${variant}-${run}-network`, [
+  const { runs } = await runPeerster(`${variant}-${run}-network`, [
     'network',
     'run',
     file,
@@ -104,69 +106,70 @@ async function accuse(variant, run) {
     ...node,
   ]);
   const [{ result }] = runs;
-  return result.outcome === 'FAIL' ? [...accusations, ...result.reasons] : accusations;
+  return result.outcome === 'FAIL' ? [...failures, ...result.reasons] : failures;
 }
 
-const total = { accused: 0, missed: 0 };
+const total = { falsePositives: 0, missed: 0 };
 
-async function judgeVariant(variant, runs) {
-  const accused = [];
-  for (const run of runs) accused.push(...(await accuse(variant, run)).map((reason) => `run ${run}: ${reason}`));
-  total.accused += accused.length;
-  return accused;
+async function testVariant(variant, runs) {
+  const falsePositives = [];
+  for (const run of runs)
+    falsePositives.push(...(await findFalsePositives(variant, run)).map((reason) => `run ${run}: ${reason}`));
+  total.falsePositives += falsePositives.length;
+  return falsePositives;
 }
 
-async function judgeMutant(mutant, runs) {
+async function testMutant(mutant, runs) {
   const found = [];
   for (const run of runs) {
-    const broken = await conform(`${mutant}-${run}`, `-mutant=${mutant}`, '--strict');
-    found.push(broken.includes(MUTANTS[mutant]) ? '' : `run ${run}: ${broken.join(', ') || 'nothing'}`);
+    const failed = await conform(`${mutant}-${run}`, `-mutant=${mutant}`, '--strict');
+    found.push(failed.includes(MUTANTS[mutant]) ? '' : `run ${run}: ${failed.join(', ') || 'no failures'}`);
   }
   return found;
 }
 
-/** Plays the tasks, a few at a time. Each resolves with a line. */
-async function playAll(tasks) {
+/** Runs the tasks with limited concurrency and prints the line that each task returns. */
+async function runAll(tasks) {
   const work = async () => {
     for (let task = tasks.shift(); task !== undefined; task = tasks.shift()) console.log(await task());
   };
   await Promise.all(Array.from({ length: Number(values.concurrency) }, work));
 }
 
-function numbers(from, to) {
+function range(from, to) {
   return Array.from({ length: to - from }, (_, at) => from + at);
 }
 
-async function playHalf(isBusy) {
-  const stop = isBusy ? makeBusy() : () => {};
-  const half = (count) => (isBusy ? numbers(Math.ceil(count / 2), Number(count)) : numbers(0, Math.ceil(count / 2)));
-  const when = isBusy ? 'busy machine' : 'quiet machine';
-  const isWanted = (name) => positionals.length === 0 || positionals.includes(name);
-  const variants = VARIANTS.filter(isWanted).map((variant) => async () => {
+async function runHalf(isBusy) {
+  const stop = isBusy ? startCpuLoad() : () => {};
+  const half = (count) => (isBusy ? range(Math.ceil(count / 2), Number(count)) : range(0, Math.ceil(count / 2)));
+  const when = isBusy ? 'busy machine' : 'idle machine';
+  const isSelected = (name) => positionals.length === 0 || positionals.includes(name);
+  const variants = VARIANTS.filter(isSelected).map((variant) => async () => {
     const runs = half(values.runs);
-    const accused = await judgeVariant(variant, runs);
-    return `${accused.length === 0 ? ' ok ' : 'FAIL'}  ${when}: ${variant}: ${runs.length} runs, ${accused.length} accusations ${accused.join('; ')}`.trimEnd();
+    const falsePositives = await testVariant(variant, runs);
+    return `${falsePositives.length === 0 ? ' ok ' : 'FAIL'}  ${when}: ${variant}: ${runs.length} runs, ${falsePositives.length} false positives ${falsePositives.join('; ')}`.trimEnd();
   });
   const mutants = Object.keys(MUTANTS)
-    .filter(isWanted)
+    .filter(isSelected)
     .map((mutant) => async () => {
       const runs = half(values['mutant-runs']);
-      const missed = (await judgeMutant(mutant, runs)).filter((each) => each !== '');
-      convicted.set(mutant, (convicted.get(mutant) ?? 0) + runs.length - missed.length);
+      const missed = (await testMutant(mutant, runs)).filter((each) => each !== '');
+      detections.set(mutant, (detections.get(mutant) ?? 0) + runs.length - missed.length);
       return `${missed.length === 0 ? ' ok ' : 'miss'}  ${when}: ${mutant}: ${MUTANTS[mutant]} in ${runs.length - missed.length} of ${runs.length} runs ${missed.join('; ')}`.trimEnd();
     });
-  await playAll([...variants, ...mutants]);
+  await runAll([...variants, ...mutants]);
   stop();
 }
 
-const convicted = new Map();
+const detections = new Map();
 build();
 rmSync(RESULTS, { recursive: true, force: true });
 mkdirSync(RESULTS, { recursive: true });
-await playHalf(false);
-await playHalf(true);
-const escaped = [...convicted]
-  .filter(([, times]) => times < CONVICTED * Number(values['mutant-runs']))
+await runHalf(false);
+await runHalf(true);
+const undetected = [...detections]
+  .filter(([, times]) => times < MIN_DETECTION_RATE * Number(values['mutant-runs']))
   .map(([mutant]) => mutant);
-console.log(`${total.accused} accusations of correct nodes; convicted too rarely: ${escaped.join(', ') || 'none'}`);
-process.exitCode = total.accused + escaped.length === 0 ? 0 : 1;
+console.log(`${total.falsePositives} false positives; mutants detected too rarely: ${undetected.join(', ') || 'none'}`);
+process.exitCode = total.falsePositives + undetected.length === 0 ? 0 : 1;

@@ -1,7 +1,9 @@
-// Plays examples/networks/grade.yaml with our nodes as processes, many times under each foreign load, and fails where a node of ours is accused
-// or too many runs say nothing. node scripts/verify/false-positives.mjs [--runs 200] [--loads 0,50,100] [--beside 1]
+// Checks that CPU load does not cause false violations. Runs examples/networks/grade.yaml many times with Peerster's
+// own node at each level of background load. Fails if any run fails or more than 2% of the runs are invalid.
 //
-// --beside: how many runs go on at a time. They are load for one another, besides the foreign one, and it takes as much less time.
+//   node scripts/verify/false-positives.mjs [--runs 200] [--loads 0,50,100] [--concurrency 1]
+//
+// Concurrent runs finish sooner, but they add to the background load.
 import { execFile, spawn } from 'node:child_process';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
@@ -13,56 +15,56 @@ const { values } = parseArgs({
   options: {
     runs: { type: 'string', default: '200' },
     loads: { type: 'string', default: '0,50,100' },
-    beside: { type: 'string', default: '1' },
+    concurrency: { type: 'string', default: '1' },
   },
 });
 const runs = Number(requirePositiveInteger('--runs', values.runs));
-const concurrency = Number(requirePositiveInteger('--beside', values.beside));
+const concurrency = Number(requirePositiveInteger('--concurrency', values.concurrency));
 if (!/^(100|\d\d?)(,(100|\d\d?))*$/.test(values.loads)) {
   console.error(`invalid --loads value "${values.loads}": must be a comma-separated list of percentages from 0 to 100`);
   process.exit(2);
 }
 const loads = values.loads.split(',').map(Number);
 
-/** The share of runs that may say nothing. */
-const MOST_INVALID = 0.02;
+/** Maximum fraction of runs that may have the outcome INVALID. */
+const MAX_INVALID_FRACTION = 0.02;
 
 const directory = 'bench-results';
 mkdirSync(directory, { recursive: true });
 
-/** One process for each processor that is busy for so many of each 100 ms. */
-const BUSY_SCRIPT = `const share = Number(process.argv[1]);
+/** A program that keeps one CPU busy for the given number of milliseconds out of every 100. */
+const BUSY_SCRIPT = `const busyMs = Number(process.argv[1]);
 for (;;) {
-  const end = performance.now() + share;
+  const end = performance.now() + busyMs;
   while (performance.now() < end);
-  if (share < 100) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 100 - share);
+  if (busyMs < 100) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 100 - busyMs);
 }`;
 
-function startLoad(share) {
-  if (share === 0) return () => {};
+function startLoad(percent) {
+  if (percent === 0) return () => {};
   const busy = Array.from({ length: availableParallelism() }, () =>
-    spawn(process.execPath, ['-e', BUSY_SCRIPT, String(share)], { stdio: 'ignore' }),
+    spawn(process.execPath, ['-e', BUSY_SCRIPT, String(percent)], { stdio: 'ignore' }),
   );
   const stop = () => busy.forEach((child) => child.kill('SIGKILL'));
   process.once('exit', stop);
   return stop;
 }
 
-/** The seeds are shared out: each process plays its runs one after another. */
-async function playUnder(load) {
+/** Runs all seeds under `load` percent of background CPU load. Each concurrent process runs a range of seeds. */
+async function runUnderLoad(load) {
   const stop = startLoad(load);
-  const began = performance.now();
+  const startedAt = performance.now();
   try {
     const seeds = Array.from({ length: concurrency + 1 }, (_, at) => 1 + Math.floor((at * runs) / concurrency));
-    const told = await Promise.all(seeds.slice(1).map((end, at) => play(load, seeds[at], end - seeds[at])));
-    return { seconds: (performance.now() - began) / 1_000, runs: told.flat() };
+    const results = await Promise.all(seeds.slice(1).map((end, at) => runSeeds(load, seeds[at], end - seeds[at])));
+    return { seconds: (performance.now() - startedAt) / 1_000, runs: results.flat() };
   } finally {
     stop();
   }
 }
 
-async function play(load, seed, count) {
-  const json = join(directory, `fairness-${load}-${seed}.json`);
+async function runSeeds(load, seed, count) {
+  const json = join(directory, `false-positives-${load}-${seed}.json`);
   const argv = [
     'dist/peerster.cjs',
     'network',
@@ -78,34 +80,39 @@ async function play(load, seed, count) {
   try {
     await promisify(execFile)(process.execPath, argv.map(String), { maxBuffer: 2 ** 26 });
   } catch (error) {
-    // 1 and 3 are outcomes, which the JSON tells.
+    // Exit statuses 1 (FAIL) and 3 (INVALID) are outcomes, which are read from the JSON file.
     if (error.code !== 1 && error.code !== 3) throw error;
     if (readFileSync(json, 'utf8') === '') throw error;
   }
   return JSON.parse(readFileSync(json, 'utf8')).runs;
 }
 
-function machineOf({ runs: all }) {
+function describeMachineLoad({ runs: all }) {
   const machines = all.map(({ result }) => result.machine);
-  const most = (pick) => Math.max(...machines.map(pick));
+  const maxOf = (pick) => Math.max(...machines.map(pick));
   const pressure = machines.map(({ cpuPressure }) => cpuPressure ?? Number.NaN).toSorted((a, b) => a - b)[
     Math.floor(machines.length / 2)
   ];
-  return `late by ${Math.round(most(({ timerLag }) => timerLag.max))} ms at most, work up to ${most(({ slowdown }) => slowdown.p90).toFixed(1)} times its best, others kept a processor from nodes for up to ${Math.round(100 * most(({ cpuStarvation }) => cpuStarvation))}% of the time, somebody waited ${Math.round(100 * pressure)}% of the time`;
+  return [
+    `max timer lag ${Math.round(maxOf(({ timerLag }) => timerLag.max))} ms`,
+    `max slowdown ${maxOf(({ slowdown }) => slowdown.p90).toFixed(1)}×`,
+    `max CPU starvation ${Math.round(100 * maxOf(({ cpuStarvation }) => cpuStarvation))}%`,
+    `median CPU pressure ${Math.round(100 * pressure)}%`,
+  ].join(', ');
 }
 
-let isBad = false;
+let hasFailed = false;
 for (const load of loads) {
-  const played = await playUnder(load);
+  const batch = await runUnderLoad(load);
   const [passed, failed, invalid] = ['PASS', 'FAIL', 'INVALID'].map(
-    (outcome) => played.runs.filter(({ result }) => result.outcome === outcome).length,
+    (outcome) => batch.runs.filter(({ result }) => result.outcome === outcome).length,
   );
   console.log(
-    `${String(load).padStart(3)}% foreign load: ${passed} PASS, ${failed} FAIL, ${invalid} INVALID of ${runs} runs in ${Math.round(played.seconds)} s; ${machineOf(played)}`,
+    `${String(load).padStart(3)}% background load: ${passed} PASS, ${failed} FAIL, ${invalid} INVALID of ${runs} runs in ${Math.round(batch.seconds)} s; ${describeMachineLoad(batch)}`,
   );
-  for (const { seed, result } of played.runs)
+  for (const { seed, result } of batch.runs)
     if (result.outcome !== 'PASS') console.log(`      ${result.outcome} seed ${seed}: ${result.reasons.join('; ')}`);
-  if (failed > 0 || invalid > MOST_INVALID * runs) isBad = true;
+  if (failed > 0 || invalid > MAX_INVALID_FRACTION * runs) hasFailed = true;
 }
-writeFileSync(join(directory, 'fairness.txt'), `${isBad ? 'missed' : 'reached'}\n`);
-process.exitCode = isBad ? 1 : 0;
+writeFileSync(join(directory, 'false-positives.txt'), `${hasFailed ? 'failed' : 'passed'}\n`);
+process.exitCode = hasFailed ? 1 : 0;

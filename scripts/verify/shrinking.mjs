@@ -1,25 +1,30 @@
-// Plants faults into the protocol, finds each with a random network of at least 20 nodes and 30 steps, and shrinks that: at least 18 of 20 must come
-// down to five nodes and five steps within a minute, and go the same way twice. Takes minutes.
+// Checks that shrinking produces small, reproducible counterexamples. Takes minutes.
 //
-//   node scripts/verify/shrinking.mjs               all of them
-//   node scripts/verify/shrinking.mjs TEXT …        those whose names contain one of these texts, with their new network files
-//   node scripts/verify/shrinking.mjs nodes TEXT …  the same for faults in stdio nodes, in Go, Python and JavaScript: of the first thirty that a network
-//                                          shows, 27 must come down to three nodes, two steps and a story of five datagrams. With a text the picture of each
-//                                          fault in JavaScript is written to docs/media
+//   node scripts/verify/shrinking.mjs [NAME_SUBSTRING]...
+//   node scripts/verify/shrinking.mjs nodes [NAME_SUBSTRING]...
+//
+// The first form injects bugs into the protocol and finds each with a random network of at least 20 nodes and 30 steps.
+// At least 90% must shrink to five nodes and five steps within a minute and replay with the same digest.
+//
+// The second form injects bugs into stdio nodes in Go, Python and JavaScript. Of the first 30 bugs that a network
+// exposes, 27 must shrink to three nodes, two steps and a counterexample of five datagrams.
+//
+// Substrings select bugs by name or file, and also print the minimal network files. For the selected JavaScript nodes,
+// the sequence diagrams are written to docs/media.
 import { writeFileSync } from 'node:fs';
 import { loadNodeProof, loadWith, withNode } from '../../test/mutants/shrink/build.mjs';
-import { NODE_FAULTS } from '../../test/mutants/shrink/node-faults.mjs';
+import { NODE_MUTANTS } from '../../test/mutants/shrink/node-faults.mjs';
 import { PLANTED_FAULTS } from '../../test/mutants/shrink/planted-faults.mjs';
 import { requireKnownNames } from '../lib/arguments.mjs';
 
-const MOST_NODES = 5;
-const MOST_STEPS = 5;
-/** Of the processor, which others may use as well. */
-const MOST_SECONDS = 60;
-const LEAST_SHARE = 18 / 20;
-const LEAST_NAMED = 15 / 20;
+const MAX_NODES = 5;
+const MAX_STEPS = 5;
+/** Maximum duration of one shrink. Protocol bugs are measured in CPU time, so other load does not count. */
+const MAX_SECONDS = 60;
+const MIN_SHRUNK_FRACTION = 18 / 20;
+const MIN_LOCATED_FRACTION = 15 / 20;
 const COLUMNS = [
-  'planted fault',
+  'injected bug',
   'seed',
   'nodes',
   'links',
@@ -29,31 +34,31 @@ const COLUMNS = [
   'seconds',
   'same digest',
   'correct nodes pass',
-  'events from moment to fault',
+  'events from failure point to bug',
 ];
 
-function isGood({ after, digests, seconds }) {
-  return after.nodes <= MOST_NODES && after.steps <= MOST_STEPS && digests[0] === digests[1] && seconds <= MOST_SECONDS;
+function meetsLimits({ after, digests, seconds }) {
+  return after.nodes <= MAX_NODES && after.steps <= MAX_STEPS && digests[0] === digests[1] && seconds <= MAX_SECONDS;
 }
 
 function rowOf({ name }, proof) {
-  if (proof === undefined) return [name, 'no random network found it'];
-  const { seed, before, after, played, seconds, digests, isKeptByCorrectNodes, eventsApart } = proof;
+  if (proof === undefined) return [name, 'not found by any random network'];
+  const { seed, before, after, played, seconds, digests, passesWithoutMutant, eventsApart } = proof;
   const sizes = ['nodes', 'links', 'steps', 'messages'].map((part) => `${before[part]} → ${after[part]}`);
-  const answers = [digests[0] === digests[1], isKeptByCorrectNodes].map((answer) => (answer ? 'yes' : 'no'));
+  const answers = [digests[0] === digests[1], passesWithoutMutant].map((answer) => (answer ? 'yes' : 'no'));
   return [name, seed, ...sizes, played, seconds.toFixed(1), ...answers, eventsApart];
 }
 
-function select(faults, asked) {
+function select(faults, filters) {
   const names = faults.map(({ name, file }) => `${name} ${file}`);
-  requireKnownNames('NAME_SUBSTRING', asked, names, { matchSubstring: true });
+  requireKnownNames('NAME_SUBSTRING', filters, names, { matchSubstring: true });
   return faults.filter(
-    ({ name, file }) => asked.length === 0 || asked.some((text) => `${name} ${file}`.includes(text)),
+    ({ name, file }) => filters.length === 0 || filters.some((text) => `${name} ${file}`.includes(text)),
   );
 }
 
 const NODE_COLUMNS = [
-  'fault',
+  'bug',
   'node',
   'seed',
   'nodes',
@@ -62,34 +67,34 @@ const NODE_COLUMNS = [
   'datagrams',
   'runs',
   'seconds',
-  'same replays',
+  'replays match',
   'correct nodes pass',
 ];
-const WANTED = 30;
-const LEAST_SMALL = 27;
+const NODE_BUG_COUNT = 30;
+const MIN_SMALL_NODE_BUGS = 27;
 
-async function proveNodes(asked) {
+async function checkNodeBugs(filters) {
   const { proveNode } = await loadNodeProof();
   console.log(`| ${NODE_COLUMNS.join(' | ')} |\n|${' --- |'.repeat(NODE_COLUMNS.length)}`);
-  let [shown, small, same] = [0, 0, 0];
-  for (const fault of select(NODE_FAULTS, asked)) {
-    if (shown === WANTED) break;
+  let [exposed, small, same] = [0, 0, 0];
+  for (const fault of select(NODE_MUTANTS, filters)) {
+    if (exposed === NODE_BUG_COUNT) break;
     const proof = await withNode(fault, proveNode);
     const language = fault.file.split('.').at(-1);
     if (proof === undefined) {
-      console.log(`| ${fault.name} | ${language} | no network shows it |`);
+      console.log(`| ${fault.name} | ${language} | not found by any network |`);
       continue;
     }
-    const { seed, nodes, steps, messages, played, seconds, story, areReplaysEqual, isKeptByCorrectNodes } = proof;
+    const { seed, nodes, steps, messages, played, seconds, story, areReplaysEqual, passesWithoutMutant } = proof;
     const datagrams = story?.steps.filter(({ to }) => to !== undefined).length;
-    shown++;
-    if (nodes <= 3 && steps <= 2 && seconds <= MOST_SECONDS && datagrams !== undefined && datagrams <= 5) small++;
+    exposed++;
+    if (nodes <= 3 && steps <= 2 && seconds <= MAX_SECONDS && datagrams !== undefined && datagrams <= 5) small++;
     if (areReplaysEqual) same++;
-    const answers = [areReplaysEqual, isKeptByCorrectNodes].map((answer) => (answer ? 'yes' : 'no'));
+    const answers = [areReplaysEqual, passesWithoutMutant].map((answer) => (answer ? 'yes' : 'no'));
     console.log(
-      `| ${[fault.name, language, seed, nodes, steps, messages, datagrams ?? 'no story', played, seconds.toFixed(1), ...answers].join(' | ')} |`,
+      `| ${[fault.name, language, seed, nodes, steps, messages, datagrams ?? 'no counterexample', played, seconds.toFixed(1), ...answers].join(' | ')} |`,
     );
-    if (asked.length === 0) continue;
+    if (filters.length === 0) continue;
     const lines =
       story?.steps.map(({ at, kind, from, to = '', text }) => `${kind} ${at} ms ${from} ${to} ${text}`) ?? [];
     if (language === 'mjs' && proof.picture !== undefined)
@@ -97,27 +102,27 @@ async function proveNodes(asked) {
     console.log(['', proof.failure, ...lines, story?.requirement, '', proof.file].join('\n'));
   }
   console.log(
-    `\n${small} of ${shown}: three nodes, two steps and five datagrams at the most, within a minute; ${same} do the same each time`,
+    `\n${small} of ${exposed} bugs shrank to at most three nodes, two steps and five datagrams within a minute; ${same} replayed identically`,
   );
-  process.exit(shown > 0 && same === shown && small >= (LEAST_SMALL / WANTED) * shown ? 0 : 1);
+  process.exit(exposed > 0 && same === exposed && small >= (MIN_SMALL_NODE_BUGS / NODE_BUG_COUNT) * exposed ? 0 : 1);
 }
 
-const asked = process.argv.slice(2);
-if (asked[0] === 'nodes') await proveNodes(asked.slice(1));
-const faults = select(PLANTED_FAULTS, asked);
+const filters = process.argv.slice(2);
+if (filters[0] === 'nodes') await checkNodeBugs(filters.slice(1));
+const faults = select(PLANTED_FAULTS, filters);
 console.log(`| ${COLUMNS.join(' | ')} |\n|${' --- |'.repeat(COLUMNS.length)}`);
-let [good, named] = [0, 0];
+let [shrunk, located] = [0, 0];
 for (const fault of faults) {
   const { prove } = await loadWith(fault);
   const proof = await prove();
-  if (proof !== undefined && isGood(proof)) good++;
-  if (proof !== undefined && proof.eventsApart <= 1) named++;
+  if (proof !== undefined && meetsLimits(proof)) shrunk++;
+  if (proof !== undefined && proof.eventsApart <= 1) located++;
   console.log(`| ${rowOf(fault, proof).join(' | ')} |`);
-  if (asked.length > 0 && proof !== undefined)
-    console.log(`\n${proof.failure}\ndecided ${proof.moment}\n\n${proof.file}`);
+  if (filters.length > 0 && proof !== undefined)
+    console.log(`\n${proof.failure}\nfailure point: ${proof.moment}\n\n${proof.file}`);
 }
 console.log(
-  `\n${good} of ${faults.length}: ${MOST_NODES} nodes and ${MOST_STEPS} steps at the most, within a minute, and the same run twice`,
+  `\n${shrunk} of ${faults.length} bugs shrank to at most ${MAX_NODES} nodes and ${MAX_STEPS} steps within a minute and replayed identically`,
 );
-console.log(`${named} of ${faults.length}: the moment is named that decided it, within one event of the fault`);
-process.exit(good >= LEAST_SHARE * faults.length && named >= LEAST_NAMED * faults.length ? 0 : 1);
+console.log(`${located} of ${faults.length} bugs were located to within one event`);
+process.exit(shrunk >= MIN_SHRUNK_FRACTION * faults.length && located >= MIN_LOCATED_FRACTION * faults.length ? 0 : 1);

@@ -1,5 +1,6 @@
-// Plays 10,000 runs of bursts.yaml twice: undisturbed, and in 20 shards that are killed at random moments and completed later. Fails unless both tables are the
-// same, byte for byte. Takes minutes.
+// Checks that an interrupted sweep can be resumed. Runs a sweep of bursts.yaml twice: once without interruption, and
+// once in shards that are killed at random times and then completed. Fails unless the two runs.csv files are identical.
+// Takes minutes.
 //
 //   node scripts/verify/sweep-resume.mjs [--runs 10000] [--shards 20]
 import { spawn } from 'node:child_process';
@@ -9,7 +10,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
-import { must, run } from '../check/run.mjs';
+import { run, runOrThrow } from '../check/run.mjs';
 import { requirePositiveInteger } from '../lib/arguments.mjs';
 
 process.chdir(fileURLToPath(new URL('../..', import.meta.url)));
@@ -23,30 +24,30 @@ const SWEEP = ['network', 'sweep', 'examples/networks/bursts.yaml', '--runs', va
 const directory = mkdtempSync(join(tmpdir(), 'peerster-sweeps-'));
 try {
   const [whole, killed] = [join(directory, 'whole'), join(directory, 'killed')];
-  const seconds = await playAll(whole);
-  console.log(`undisturbed: ${values.runs} runs in ${seconds.toFixed(0)} s`);
-  for (let shard = 1; shard <= shards; shard++) await playAndKill(killed, shard, (1.5 * seconds) / shards);
+  const seconds = await runWholeSweep(whole);
+  console.log(`uninterrupted: ${values.runs} runs in ${seconds.toFixed(0)} s`);
+  for (let shard = 1; shard <= shards; shard++) await runAndKillShard(killed, shard, (1.5 * seconds) / shards);
   const commands = await missingShards(killed);
-  console.log(`${commands.length} of ${shards} shards were killed before their end`);
+  console.log(`${commands.length} of ${shards} shards were killed before they finished`);
   for (const command of commands) await peerster(command.split(' ').slice(1));
   const isSame = readFileSync(join(whole, 'runs.csv')).equals(readFileSync(join(killed, 'runs.csv')));
-  console.log(isSame ? 'the tables are the same' : `the tables differ: ${directory}`);
+  console.log(isSame ? 'the results are identical' : `the results differ; see ${directory}`);
   process.exitCode = isSame && commands.length > 0 ? 0 : 1;
 } finally {
   if (process.exitCode === 0) rmSync(directory, { recursive: true });
 }
 
-async function playAll(to) {
+async function runWholeSweep(outputDirectory) {
   const startedAt = performance.now();
-  await peerster([...SWEEP, '--output-dir', to]);
+  await peerster([...SWEEP, '--output-dir', outputDirectory]);
   return (performance.now() - startedAt) / 1_000;
 }
 
-/** Kills a shard after up to so many seconds, unless it is complete before. */
-async function playAndKill(to, shard, seconds) {
+/** Starts a shard and kills it after a random time of up to `seconds`, unless it finishes first. */
+async function runAndKillShard(outputDirectory, shard, seconds) {
   const child = spawn(
     process.execPath,
-    ['dist/peerster.cjs', ...SWEEP, '--output-dir', to, '--shard', `${shard}/${shards}`],
+    ['dist/peerster.cjs', ...SWEEP, '--output-dir', outputDirectory, '--shard', `${shard}/${shards}`],
     {
       stdio: 'ignore',
     },
@@ -56,12 +57,12 @@ async function playAndKill(to, shard, seconds) {
   clearTimeout(timer);
 }
 
-/** The commands that `sweep merge` names. */
-async function missingShards(to) {
-  const { said } = await run(process.execPath, ['dist/peerster.cjs', 'network', 'sweep', 'merge', to]);
-  return said.split('\n').filter((line) => line.startsWith('peerster network sweep '));
+/** Returns the commands that `sweep merge` prints for completing the unfinished shards. */
+async function missingShards(outputDirectory) {
+  const { output } = await run(process.execPath, ['dist/peerster.cjs', 'network', 'sweep', 'merge', outputDirectory]);
+  return output.split('\n').filter((line) => line.startsWith('peerster network sweep '));
 }
 
 function peerster(argv) {
-  return must(process.execPath, ['dist/peerster.cjs', ...argv]);
+  return runOrThrow(process.execPath, ['dist/peerster.cjs', ...argv]);
 }

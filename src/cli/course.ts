@@ -4,7 +4,7 @@ import { rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { InvalidArgumentError, Option, Command as Parser } from 'commander';
-import { openPort, reasonOf, UI_PORT } from '../api/server/bind.js';
+import { describeBindError, openPort, UI_PORT_LABELS } from '../api/server/bind.js';
 import { formatAddress } from '../core/protocol/address.js';
 import { PeersterError } from '../core/protocol/errors.js';
 import { Course2021Node, type Course2021NodeOptions } from '../coursework/reference-node/course-2021-node.js';
@@ -59,7 +59,7 @@ export const courseCommand = commanderCommand((io: Io) =>
         )
         .option(
           '--continuemongering <probability>',
-          'probability of continuing to monger with another neighbor once a neighbor is in sync',
+          'probability of forwarding a rumor to another neighbor after a Status shows that the previous neighbor is in sync',
           parseFraction,
           0.5,
         )
@@ -108,13 +108,15 @@ async function start(flags: StartFlags, io: Io): Promise<void> {
     const bound = await openPort(http, host, port).catch((error: unknown) => {
       throw new PeersterError(
         'INVALID_ADDRESS',
-        `cannot serve HTTP on ${flags.proxyaddr}: ${reasonOf(error, '--proxyaddr')}`,
+        `cannot serve HTTP on ${flags.proxyaddr}: ${describeBindError(error, '--proxyaddr')}`,
       );
     });
     const proxy = formatAddress({ host, port: bound });
     const page = flags.uiport === undefined ? undefined : await serveWebUi(node, flags.uiport);
     for (const [at, address] of [proxy, node.address].entries()) replaceFile(files[at] as string, address, 0o644);
-    io.out(`${node.address} is controlled at http://${proxy}${page === undefined ? '' : `, and watched at ${page}`}\n`);
+    io.out(
+      `Node ${node.address} started. Control API: http://${proxy}${page === undefined ? '' : `, web UI: ${page}`}\n`,
+    );
     await stopped;
   } finally {
     for (const file of files) rmSync(file, { force: true });
@@ -136,8 +138,11 @@ async function serveWebUi({ core }: Course2021Node, port: number): Promise<strin
     import('../api/serve-node.js'),
     import('../api/gateway/web-server.js'),
   ]);
-  const options = { host: '127.0.0.1', port, insecure: false, version: VERSION, noFiles: NO_FILES_MESSAGE };
-  const server = await serveNode(core, { ...options, labels: { ...UI_PORT, port: 'web UI', portFlag: '--uiport' } });
+  const options = { host: '127.0.0.1', port, insecure: false, version: VERSION, filesDisabledReason: NO_FILES_MESSAGE };
+  const server = await serveNode(core, {
+    ...options,
+    labels: { ...UI_PORT_LABELS, port: 'web UI', portFlag: '--uiport' },
+  });
   core.info.uiAddress = server.address;
   return (await serveWeb(server, { page: findWebUiFile(), port: server.port })).url;
 }

@@ -1,15 +1,20 @@
-// What the study shows, in sentences. Each has the condition under which it is true, and is checked each time.
+// The conclusions of the dissemination study. Each finding has a condition that is checked against the data whenever
+// the page is generated.
 
 const [TIME, COST] = ['time_to_100_ms', 'packets_per_delivery'];
 
-/** Sentences for the page. `combinations`: rows of medians.csv. Throws an Error for one that the figures contradict. */
+/**
+ * Returns the findings as Markdown. `combinations` holds the rows of medians.csv. Throws if the data contradicts one.
+ */
 export function findingsOf(combinations) {
   const select = (wanted) =>
     combinations.filter((each) => Object.entries(wanted).every(([column, value]) => each[column] === value));
   const findings = [trees, fanOut, coin, losses, hubs].map((find) => find(select));
-  const wrong = findings.filter(({ holds }) => !holds).map(({ text }) => text);
-  if (wrong.length > 0)
-    throw new Error(`the figures say otherwise, write these anew in studies/sweeps/findings.mjs:\n${wrong.join('\n')}`);
+  const contradicted = findings.filter(({ holds }) => !holds).map(({ text }) => text);
+  if (contradicted.length > 0)
+    throw new Error(
+      `the results contradict these findings; update studies/sweeps/findings.mjs:\n${contradicted.join('\n')}`,
+    );
   return findings.map(({ text }) => text);
 }
 
@@ -18,11 +23,11 @@ function trees(select) {
   const slow = mongering.filter((each) => each.fanOut === '1');
   return {
     text:
-      `**Without losses trees are cheapest.** They take ${range(tree, COST)} datagrams for each delivery, mongering ${range(mongering, COST)}. Trees are also sooner ` +
-      `than mongering with a fan-out of 1: ${range(tree, TIME)} ms against ${range(slow, TIME)} ms.`,
+      `**Without packet loss, trees are cheapest.** They send ${range(tree, COST)} datagrams per delivery, and mongering sends ${range(mongering, COST)}. Trees are also faster ` +
+      `than mongering with a fan-out of 1: ${range(tree, TIME)} ms compared with ${range(slow, TIME)} ms.`,
     holds:
-      most(tree, COST) < least(mongering, COST) &&
-      tree.every((each) => each[`${TIME}_high`] - least(alike(slow, each), `${TIME}_low`) < 0),
+      maxOf(tree, COST) < minOf(mongering, COST) &&
+      tree.every((each) => each[`${TIME}_high`] - minOf(withSameTopology(slow, each), `${TIME}_low`) < 0),
   };
 }
 
@@ -31,7 +36,7 @@ function fanOut(select) {
   const [times, costs] = [TIME, COST].map((column) => ratios(one, four, column));
   return {
     text:
-      `**The fan-out buys time.** A node that sends a new text to 4 neighbors at once, not to 1, has it everywhere in ${percents(times)} of the time, ` +
+      `**A larger fan-out reduces latency.** With a fan-out of 4 instead of 1, a message reaches every node in ${percents(times)} of the time, ` +
       `for ${percents(costs.map((ratio) => ratio - 1))} more datagrams.`,
     holds: Math.max(...times) < 0.8 && Math.min(...costs) > 1,
   };
@@ -42,8 +47,8 @@ function coin(select) {
   const [times, costs] = [TIME, COST].map((column) => ratios(low, high, column));
   return {
     text:
-      `**The coin matters less.** From 0.2 to 0.8 it costs ${percents(costs.map((ratio) => ratio - 1))} more datagrams, and the time falls by ` +
-      `${Math.max(0, Math.round(100 * (1 - Math.min(...times))))}% at the most.`,
+      `**The coin matters less.** Raising it from 0.2 to 0.8 costs ${percents(costs.map((ratio) => ratio - 1))} more datagrams, and reduces latency by at most ` +
+      `${Math.max(0, Math.round(100 * (1 - Math.min(...times))))}%.`,
     holds: Math.min(...costs) > 1 && Math.min(...times) > 0.75 && Math.max(...times) < 1.1,
   };
 }
@@ -56,48 +61,51 @@ function losses(select) {
   ];
   return {
     text:
-      `**Losses slow trees down more,** in each topology. Where one datagram of five is lost, the last delivery of trees comes after ${range(tree, TIME)} ms, that of mongering with a ` +
-      `fan-out of 4 after ${range(four, TIME)} ms: of several copies one arrives, while a text that is lost on a tree is missed first, and then asked for. Trees still take the fewest datagrams, ${range(tree, COST)} against ${range(four, COST)}.`,
+      `**Packet loss slows trees more than mongering** in every topology. With 20% loss, the last delivery takes ${range(tree, TIME)} ms with trees. With a mongering ` +
+      `fan-out of 4, it takes ${range(four, TIME)} ms. Mongering sends redundant copies, whereas a tree must detect a loss and request the message again. Trees still send the fewest datagrams, ${range(tree, COST)} compared with ${range(four, COST)}.`,
     holds:
-      tree.every((each, at) => alike(four, each).every((other) => slowedTree[at] > slowedFour[four.indexOf(other)])) &&
-      tree.every((each) => each[TIME] > most(alike(four, each), TIME)) &&
-      most(tree, COST) < least(four, COST),
+      tree.every((each, at) =>
+        withSameTopology(four, each).every((other) => slowedTree[at] > slowedFour[four.indexOf(other)]),
+      ) &&
+      tree.every((each) => each[TIME] > maxOf(withSameTopology(four, each), TIME)) &&
+      maxOf(tree, COST) < minOf(four, COST),
   };
 }
 
 function hubs(select) {
   const [even, hubs] = ['regular:4', 'preferential:2'].map((topology) => select({ topology, loss: '0.2' }));
   const slower = hubs.filter(
-    (each) => Number(each[TIME]) > Number(even.find((other) => isSameWay(each, other))[TIME]),
+    (each) => Number(each[TIME]) > Number(even.find((other) => isSameConfiguration(each, other))[TIME]),
   ).length;
   return {
     text:
-      `**Hubs do not help.** Where a few nodes have many links, most others have only two. With losses ${slower} of the ${hubs.length} ways to spread are ` +
-      'slower there than in a random graph in which all nodes have four.',
+      `**Hubs do not help.** If a few nodes have many links, most other nodes have only two. With packet loss, ${slower} of the ${hubs.length} configurations are ` +
+      'slower in that topology than in a random graph with four links per node.',
     holds: slower > 0.8 * hubs.length,
   };
 }
 
-/** Those with the topology of another one. */
-const alike = (combinations, { topology }) => combinations.filter((each) => each.topology === topology);
-const isSameWay = (one, other) => ['strategy', 'fanOut', 'coin'].every((column) => one[column] === other[column]);
+/** Returns the combinations that have the same topology as the given row. */
+const withSameTopology = (combinations, { topology }) => combinations.filter((each) => each.topology === topology);
+const isSameConfiguration = (one, other) =>
+  ['strategy', 'fanOut', 'coin'].every((column) => one[column] === other[column]);
 
 const valuesOf = (combinations, column) => combinations.map((each) => Number(each[column]));
-const least = (combinations, column) => Math.min(...valuesOf(combinations, column));
-const most = (combinations, column) => Math.max(...valuesOf(combinations, column));
+const minOf = (combinations, column) => Math.min(...valuesOf(combinations, column));
+const maxOf = (combinations, column) => Math.max(...valuesOf(combinations, column));
 
-/** As `2.5 to 2.7`. */
+/** Formats the range of a column's values, for example `2.5 to 2.7`. */
 function range(combinations, column) {
   const format = (value) => (value >= 100 ? Math.round(value).toLocaleString('en-GB') : value.toFixed(1));
-  return [...new Set([least(combinations, column), most(combinations, column)].map(format))].join(' to ');
+  return [...new Set([minOf(combinations, column), maxOf(combinations, column)].map(format))].join(' to ');
 }
 
-/** Of each second one to the first one in the same place. */
-function ratios(ones, others, column) {
-  return others.map((other, at) => other[column] / ones[at][column]);
+/** Divides the `column` value of each row in `rows` by that of the row at the same index in `baselines`. */
+function ratios(baselines, rows, column) {
+  return rows.map((other, at) => other[column] / baselines[at][column]);
 }
 
-function percents(shares) {
-  const [low, high] = [Math.min(...shares), Math.max(...shares)].map((share) => Math.round(100 * share));
+function percents(fractions) {
+  const [low, high] = [Math.min(...fractions), Math.max(...fractions)].map((fraction) => Math.round(100 * fraction));
   return low === high ? `${low}%` : `${low} to ${high}%`;
 }

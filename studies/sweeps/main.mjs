@@ -1,4 +1,4 @@
-// Plays the studies of docs/studies with `peerster network`, and writes their pages and figures. Takes minutes.
+// Runs the studies in docs/studies with `peerster network`, and writes their pages and figures. Takes minutes.
 //
 //   node studies/sweeps/main.mjs [dissemination] [protocols] [--runs 30]
 import { spawnSync } from 'node:child_process';
@@ -8,7 +8,7 @@ import { parseArgs } from 'node:util';
 import { requireKnownNames, requirePositiveInteger } from '../../scripts/lib/arguments.mjs';
 import { drawFigure } from './figure.mjs';
 import { formatPage } from './page.mjs';
-import { formatProtocolsPage, playProtocols } from './protocols.mjs';
+import { formatProtocolsPage, runProtocols } from './protocols.mjs';
 import { drawProtocols } from './protocols-figure.mjs';
 
 process.chdir(fileURLToPath(new URL('../..', import.meta.url)));
@@ -17,7 +17,7 @@ const { values, positionals } = parseArgs({
   allowPositionals: true,
 });
 requirePositiveInteger('--runs', values.runs);
-requireKnownNames('STUDY', positionals, ['spreading', 'protocols']);
+requireKnownNames('STUDY', positionals, ['dissemination', 'protocols']);
 const isChosen = (study) => positionals.length === 0 || positionals.includes(study);
 
 const NETWORK = { loss: ['0', '20%'], topology: ['torus:8', 'regular:4', 'preferential:2'] };
@@ -31,7 +31,7 @@ if (isChosen('dissemination')) {
   write('dissemination', formatPage(combinations), drawFigure(combinations));
 }
 if (isChosen('protocols')) {
-  const measured = playProtocols(Number(values.runs));
+  const measured = runProtocols(Number(values.runs));
   write('protocols', formatProtocolsPage(measured), drawProtocols(measured));
 }
 
@@ -41,10 +41,10 @@ function write(study, page, figure) {
   console.log(`docs/studies/${study}.md, docs/media/${study}-study.svg`);
 }
 
-/** The rows of medians.csv, a map from columns to cells each. */
+/** Runs a sweep and returns the rows of its medians.csv as objects keyed by column name. */
 function sweep(name, parameters) {
   const directory = `.cache/study/${name}`;
-  rmSync(directory, { recursive: true, force: true }); // may be of an older build
+  rmSync(directory, { recursive: true, force: true }); // Discard results that an older build may have produced.
   const varied = Object.entries(parameters).flatMap(([parameter, all]) => ['--vary', `${parameter}=${all}`]);
   const argv = [
     'network',

@@ -1,13 +1,23 @@
-import { copiesOf, lateness, playTexts, quantile, seededLinks, type TextSpread } from '../../test/support/spread.js';
+// Implements `make verify CHECK=broadcast-trees`: checks the latency and redundancy of the tree strategy in large
+// emulated networks.
 
-/** One large network in which rumors spread along trees; each node has five neighbors, links take 50 ms. */
+import {
+  copiesPerDelivery,
+  latencyStretch,
+  type MessageSpread,
+  quantile,
+  seededLinks,
+  simulateBroadcasts,
+} from '../../test/support/spread.js';
+
+/** A random 5-regular network with 50 ms links that uses the tree strategy. */
 interface LargeNetwork {
   readonly nodes: number;
-  /** Nodes that publish once; a tenth of them then publishes five times more. */
+  /** Number of nodes that publish one message. A tenth of these nodes then publish five more. */
   readonly origins: number;
-  /** Ms between two texts. */
+  /** Interval between messages, in milliseconds. */
   readonly every: number;
-  /** Copies per delivery that the first text of an origin may take, and those from the fourth on. */
+  /** Maximum copies per delivery for an origin's first message, and for its fourth and later messages. */
   readonly copies: readonly [first: number, later: number];
 }
 
@@ -16,36 +26,40 @@ const NETWORKS: readonly LargeNetwork[] = [
   { nodes: 10_000, origins: 40, every: 20, copies: [2.5, 1.2] },
 ];
 
-const COLUMNS = ['texts', 'last delivery ÷ lower bound: median', '99%', 'slowest', 'copies per delivery'];
+const COLUMNS = ['messages', 'last delivery ÷ lower bound: median', '99%', 'slowest', 'copies per delivery'];
 
-/** Prints the table of one network. Returns whether it is as quick and as thrifty as trees are to be. */
+/** Simulates a network and prints its table. Returns whether its latency and redundancy are within the limits. */
 function measure({ nodes, origins, every, copies }: LargeNetwork): boolean {
   const startedAt = performance.now();
-  const senderOf = (text: number) => (text < origins ? text : (text * 10) % origins);
-  const { texts, datagrams } = playTexts({
+  const senderOf = (index: number) => (index < origins ? index : (index * 10) % origins);
+  const { messages, datagrams } = simulateBroadcasts({
     links: seededLinks('regular:5', nodes, 1),
     delay: 50,
     senderOf,
-    texts: origins * 1.5,
+    messages: origins * 1.5,
     every,
     seed: 1,
   });
   const seconds = (performance.now() - startedAt) / 1_000;
-  const [first, later] = [texts.filter(({ number }) => number === 1), texts.filter(({ number }) => number > 3)];
-  console.log(`\n${nodes.toLocaleString('en')} nodes, ${origins} of them publish, ${1_000 / every} texts a second\n`);
+  const [first, later] = [messages.filter(({ number }) => number === 1), messages.filter(({ number }) => number > 3)];
+  console.log(`\n${nodes.toLocaleString('en')} nodes, ${origins} origins, ${1_000 / every} messages per second\n`);
   console.log(`| ${COLUMNS.join(' | ')} |\n|${' --- |'.repeat(COLUMNS.length)}`);
-  console.log(`${row('first of an origin', first)}\n${row('from the fourth on', later)}\n`);
+  console.log(`${row('first per origin', first)}\n${row('fourth and later', later)}\n`);
   const memory = process.resourceUsage().maxRSS / 2 ** 20;
   console.log(
-    `${datagrams.toFixed(2)} datagrams per delivery; ${seconds.toFixed(0)} s and ${memory.toFixed(1)} GiB on this machine`,
+    `${datagrams.toFixed(2)} packets per delivery; ${seconds.toFixed(0)} s and ${memory.toFixed(1)} GiB on this machine`,
   );
-  return Math.max(...lateness(later)) <= 1.2 && copiesOf(first) <= copies[0] && copiesOf(later) <= copies[1];
+  return (
+    Math.max(...latencyStretch(later)) <= 1.2 &&
+    copiesPerDelivery(first) <= copies[0] &&
+    copiesPerDelivery(later) <= copies[1]
+  );
 }
 
-function row(what: string, texts: readonly TextSpread[]): string {
-  const late = lateness(texts);
-  const figures = [quantile(late, 0.5), quantile(late, 0.99), Math.max(...late), copiesOf(texts)];
-  return `| ${[what, ...figures.map((figure) => figure.toFixed(2))].join(' | ')} |`;
+function row(label: string, messages: readonly MessageSpread[]): string {
+  const stretch = latencyStretch(messages);
+  const figures = [quantile(stretch, 0.5), quantile(stretch, 0.99), Math.max(...stretch), copiesPerDelivery(messages)];
+  return `| ${[label, ...figures.map((figure) => figure.toFixed(2))].join(' | ')} |`;
 }
 
 process.exit(NETWORKS.map(measure).every((isGood) => isGood) ? 0 : 1);

@@ -1,6 +1,6 @@
 import { Status } from 'nice-grpc';
 import { expect, test } from 'vitest';
-import { API_KINDS } from '../../src/api/messages/event-messages.js';
+import { API_EVENT_KINDS } from '../../src/api/messages/event-messages.js';
 import { WatchQueue } from '../../src/api/methods/watch-events.js';
 import type { NodeEvent } from '../../src/core/protocol/events.js';
 import { rumor, simple, status, want } from '../../src/core/protocol/packet.js';
@@ -9,16 +9,16 @@ import { callError, startTestServer, stepReader } from './test-server.js';
 
 const peer = { host: '127.0.0.1', port: 5001 };
 const address = '127.0.0.1:5001';
-const word = rumor('bob', 7, 'hi');
-const told = { origin: 'bob', id: 7, text: 'hi' };
+const sampleRumor = rumor('bob', 7, 'hi');
+const rumorFields = { origin: 'bob', id: 7, text: 'hi' };
 
 function kindOf({ payload }: WatchEventsResponse): EventKind | undefined {
   return payload?.$case === 'event' ? payload.value.kind : undefined;
 }
 
-test('every kind of event has a number of its own, and every number a kind', () => {
+test('event kinds map one-to-one to the values of the EventKind enum', () => {
   const numbers = Object.values(EventKind).filter((value) => Number(value) > 0);
-  expect(new Set(Object.values(API_KINDS))).toEqual(new Set(numbers));
+  expect(new Set(Object.values(API_EVENT_KINDS))).toEqual(new Set(numbers));
 });
 
 const CASES: readonly [NodeEvent, Partial<TraceEvent>][] = [
@@ -31,31 +31,31 @@ const CASES: readonly [NodeEvent, Partial<TraceEvent>][] = [
     { kind: EventKind.EVENT_KIND_SIMPLE, peer: address, origin: 'bob', text: 'hi' },
   ],
   [
-    { kind: 'rumor', rumor: word, from: peer, isNew: true },
-    { kind: EventKind.EVENT_KIND_RUMOR, peer: address, ...told, accepted: true },
+    { kind: 'rumor', rumor: sampleRumor, from: peer, isNew: true },
+    { kind: EventKind.EVENT_KIND_RUMOR, peer: address, ...rumorFields, accepted: true },
   ],
   [
-    { kind: 'rumor', rumor: word, from: peer, isNew: false },
+    { kind: 'rumor', rumor: sampleRumor, from: peer, isNew: false },
     { kind: EventKind.EVENT_KIND_RUMOR, accepted: false },
   ],
   [
-    { kind: 'released', rumor: word, from: peer },
-    { kind: EventKind.EVENT_KIND_RELEASED, peer: address, ...told, accepted: true },
+    { kind: 'released', rumor: sampleRumor, from: peer },
+    { kind: EventKind.EVENT_KIND_RELEASED, peer: address, ...rumorFields, accepted: true },
   ],
   [
     { kind: 'status', status: status([want('bob', 8)]), from: peer },
     { kind: EventKind.EVENT_KIND_STATUS, peer: address, versionVector: [{ origin: 'bob', lastId: 7 }] },
   ],
   [
-    { kind: 'mongering', rumor: word, to: peer },
-    { kind: EventKind.EVENT_KIND_MONGERING, peer: address, ...told },
+    { kind: 'mongering', rumor: sampleRumor, to: peer },
+    { kind: EventKind.EVENT_KIND_MONGERING, peer: address, ...rumorFields },
   ],
   [
-    { kind: 'coin', heads: true, rumor: word, to: peer },
-    { kind: EventKind.EVENT_KIND_COIN, peer: address, ...told, heads: true },
+    { kind: 'coin', heads: true, rumor: sampleRumor, to: peer },
+    { kind: EventKind.EVENT_KIND_COIN, peer: address, ...rumorFields, heads: true },
   ],
   [
-    { kind: 'coin', heads: false, rumor: word, to: undefined },
+    { kind: 'coin', heads: false, rumor: sampleRumor, to: undefined },
     { kind: EventKind.EVENT_KIND_COIN, peer: '', heads: false },
   ],
   [
@@ -71,12 +71,12 @@ const CASES: readonly [NodeEvent, Partial<TraceEvent>][] = [
     { kind: EventKind.EVENT_KIND_PEER_REMOVED, peer: address },
   ],
   [
-    { kind: 'collision', rumor: word, from: peer },
-    { kind: EventKind.EVENT_KIND_COLLISION, peer: address, ...told },
+    { kind: 'collision', rumor: sampleRumor, from: peer },
+    { kind: EventKind.EVENT_KIND_COLLISION, peer: address, ...rumorFields },
   ],
   [
-    { kind: 'name-conflict', rumor: word, from: peer },
-    { kind: EventKind.EVENT_KIND_NAME_CONFLICT, peer: address, ...told },
+    { kind: 'name-conflict', rumor: sampleRumor, from: peer },
+    { kind: EventKind.EVENT_KIND_NAME_CONFLICT, peer: address, ...rumorFields },
   ],
   [
     { kind: 'dropped', reason: 'malformed', from: peer, bytes: 12 },
@@ -84,7 +84,7 @@ const CASES: readonly [NodeEvent, Partial<TraceEvent>][] = [
   ],
 ];
 
-test('WatchEvents tells everything that a node does, in order', async () => {
+test('WatchEvents streams events of every kind in order', async () => {
   const { client, control } = await startTestServer();
   const watch = stepReader(client.watchEvents({}));
   expect((await watch.next()).payload?.$case).toBe('subscribed');
@@ -95,7 +95,7 @@ test('WatchEvents tells everything that a node does, in order', async () => {
   }
 });
 
-test('WatchEvents tells only the kinds asked for', async () => {
+test('WatchEvents streams only the requested event kinds', async () => {
   const { client, control } = await startTestServer();
   const watch = stepReader(client.watchEvents({ kinds: [EventKind.EVENT_KIND_IN_SYNC, EventKind.EVENT_KIND_COIN] }));
   await watch.next();
@@ -105,15 +105,18 @@ test('WatchEvents tells only the kinds asked for', async () => {
   expect(kinds).toEqual([EventKind.EVENT_KIND_COIN, EventKind.EVENT_KIND_COIN, EventKind.EVENT_KIND_IN_SYNC]);
 });
 
-test.each([EventKind.EVENT_KIND_UNSPECIFIED, EventKind.UNRECOGNIZED])('WatchEvents refuses kind %i', async (kind) => {
-  const { client } = await startTestServer();
-  expect(await callError(stepReader(client.watchEvents({ kinds: [kind] })).next())).toMatchObject({
-    code: Status.INVALID_ARGUMENT,
-    reason: 'INVALID_REQUEST',
-  });
-});
+test.each([EventKind.EVENT_KIND_UNSPECIFIED, EventKind.UNRECOGNIZED])(
+  'WatchEvents rejects the invalid event kind %i',
+  async (kind) => {
+    const { client } = await startTestServer();
+    expect(await callError(stepReader(client.watchEvents({ kinds: [kind] })).next())).toMatchObject({
+      code: Status.INVALID_ARGUMENT,
+      reason: 'INVALID_REQUEST',
+    });
+  },
+);
 
-test('what a slow watcher misses is counted', async () => {
+test('WatchEvents reports the number of events that a slow client missed', async () => {
   const { client, control } = await startTestServer();
   const watch = stepReader(client.watchEvents({}));
   await watch.next();
@@ -125,21 +128,21 @@ test('what a slow watcher misses is counted', async () => {
   expect(items.at(-1)?.value).toBe(1_500n - 1_024n);
 });
 
-test('a queue of events keeps the first ones and counts the rest', () => {
+test('a full WatchQueue keeps the oldest events and counts the dropped ones', () => {
   const queue = new WatchQueue(2);
   for (let i = 0; i < 5; i++) queue.push({ kind: 'in-sync', with: peer }, i);
   expect(queue.take()).toMatchObject({ events: [{ at: 0 }, { at: 1 }], missed: 3 });
   expect(queue.take()).toEqual({ events: [], missed: 0 });
 });
 
-test('a queue of events keeps no more than its bytes', () => {
+test('WatchQueue drops events after reaching its byte limit', () => {
   const queue = new WatchQueue(100, 1_000);
   for (let id = 1; id <= 5; id++)
     queue.push({ kind: 'rumor', rumor: rumor('bob', id, 'x'.repeat(600)), from: peer, isNew: true }, id);
   expect(queue.take()).toMatchObject({ events: [{ at: 1 }, { at: 2 }], missed: 3 });
 });
 
-test('nothing traces any longer once the watcher has gone', async () => {
+test('WatchEvents unsubscribes from the node when the client cancels', async () => {
   const { client, control } = await startTestServer();
   const caller = new AbortController();
   const watch = stepReader(client.watchEvents({}, { signal: caller.signal }));

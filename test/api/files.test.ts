@@ -10,7 +10,7 @@ import type { UdpNode } from '../../src/node/udp/udp-node.js';
 import { isEqual, seededBytes } from '../support/bytes.js';
 import { directoryForEachTest } from '../support/test-directory.js';
 import { startUdpNode } from './embedded-node/test-nodes.js';
-import { byPath, shareAndDisconnect, streamed } from './sharing.js';
+import { shareAndDisconnect, sharePathRequests, uploadRequests } from './sharing.js';
 import { callError, type NodeClient, startTestServer, type TestServer } from './test-server.js';
 
 const MiB = 1_048_576;
@@ -31,8 +31,8 @@ async function start(
   return startTestServer(await startUdpNode(name, { peers, settings, directories }));
 }
 
-/** Two nodes that have a route to one another. */
-async function pair(): Promise<[ann: TestServer<UdpNode>, bob: TestServer<UdpNode>]> {
+/** Starts two nodes and waits until each has a route to the other. */
+async function startPair(): Promise<[ann: TestServer<UdpNode>, bob: TestServer<UdpNode>]> {
   const ann = await start('ann');
   const bob = await start('bob', [ann.control.info.gossipAddress]);
   for (const [here, there] of [
@@ -48,7 +48,7 @@ function put(name: string, bytes: Uint8Array): void {
 }
 
 async function share(client: NodeClient, path: string): Promise<string> {
-  return (await client.shareFile(byPath(path))).file?.metahash as string;
+  return (await client.shareFile(sharePathRequests(path))).file?.metahash as string;
 }
 
 async function all<T>(stream: AsyncIterable<T>): Promise<T[]> {
@@ -59,9 +59,9 @@ async function all<T>(stream: AsyncIterable<T>): Promise<T[]> {
 
 const resultOf = (responses: readonly DownloadFileResponse[]) => responses.at(-1)?.event;
 
-describe('files over gRPC', () => {
-  test('a downloader gives on what it has, also after its result and the source are gone', async () => {
-    const [ann, bob] = await pair();
+describe('file RPCs', () => {
+  test('a node serves a downloaded file even after the saved copy and the original source are gone', async () => {
+    const [ann, bob] = await startPair();
     const bytes = seededBytes(2 * MiB + 1);
     put('film', bytes);
     const metahash = await share(ann.client, 'film');
@@ -77,7 +77,7 @@ describe('files over gRPC', () => {
     expect(isEqual(readFileSync(join(directory, '_Downloads', 'again')), bytes)).toBe(true);
   });
 
-  test('what cannot be shared is refused with a line that says why', async () => {
+  test('ShareFile rejects missing files, empty files, invalid paths and malformed streams', async () => {
     const { client } = await start('ann');
     put('empty', new Uint8Array(0));
     mkdirSync(join(directory, '_SharedFiles', 'sub'));
@@ -92,15 +92,17 @@ describe('files over gRPC', () => {
         code: Status.INVALID_ARGUMENT,
         reason: 'INVALID_FILE',
       });
-    expect(await callError(client.shareFile(streamed('none')))).toMatchObject({ reason: 'INVALID_FILE' });
-    expect(await callError(client.shareFile(streamed('..', seededBytes(1))))).toMatchObject({ reason: 'INVALID_FILE' });
+    expect(await callError(client.shareFile(uploadRequests('none')))).toMatchObject({ reason: 'INVALID_FILE' });
+    expect(await callError(client.shareFile(uploadRequests('..', seededBytes(1))))).toMatchObject({
+      reason: 'INVALID_FILE',
+    });
     async function* headless() {
       yield { content: { $case: 'data', value: seededBytes(1) } } as const;
     }
     expect(await callError(client.shareFile(headless()))).toMatchObject({ reason: 'INVALID_REQUEST' });
   });
 
-  test('a link in the shared directory is followed, but not out of it, and a FIFO is no file', async () => {
+  test('ShareFile follows symbolic links only within the shared directory and rejects a FIFO', async () => {
     const { client } = await start('ann');
     const shared = join(directory, '_SharedFiles');
     put('film', seededBytes(5));
@@ -121,13 +123,13 @@ describe('files over gRPC', () => {
     });
   });
 
-  test('a client that is gone in the middle of a file has shared nothing', async () => {
+  test('ShareFile shares nothing if the client disconnects during the upload', async () => {
     const { client, server } = await start('ann');
     for (let attempt = 0; attempt < 4; attempt++) await shareAndDisconnect(server.address, 'half', seededBytes(4));
     expect((await client.listFiles({})).files.map(({ name }) => name)).toEqual([]);
   });
 
-  test('a download that cannot be says so: no hash, no source, no answer, no such download', async () => {
+  test('file RPCs report an invalid metahash, a missing source, an unresponsive source and an unknown file', async () => {
     const { client } = await start('ann', [], { downloadIdleTimeout: 300 });
     const metahash = 'ab'.repeat(32);
     expect(await callError(all(client.downloadFile({ metahash: 'xyz', name: 'x', sources: ['bob'] })))).toMatchObject({
@@ -147,20 +149,20 @@ describe('files over gRPC', () => {
     expect(await callError(all(client.readFile({ metahash })))).toMatchObject({ code: Status.NOT_FOUND });
   });
 
-  test('a download goes on without its caller, is followed by another call, and ends by a cancel', async () => {
+  test('a download outlives its call, can be joined by another call, and stops on CancelDownload', async () => {
     const { client } = await start('ann', [], { downloadIdleTimeout: 3_600_000 });
-    const order = { metahash: 'ab'.repeat(32), name: 'x', sources: ['bob'] };
-    for await (const { event } of client.downloadFile(order)) if (event?.$case === 'started') break;
-    const second = client.downloadFile(order)[Symbol.asyncIterator]();
+    const request = { metahash: 'ab'.repeat(32), name: 'x', sources: ['bob'] };
+    for await (const { event } of client.downloadFile(request)) if (event?.$case === 'started') break;
+    const second = client.downloadFile(request)[Symbol.asyncIterator]();
     expect((await second.next()).value).toEqual({ event: { $case: 'started', value: { name: 'x' } } });
-    expect((await callError(all(client.downloadFile({ ...order, name: 'y' })))).reason).toBe('INVALID_STATE');
-    await client.cancelDownload({ metahash: order.metahash.toUpperCase() });
+    expect((await callError(all(client.downloadFile({ ...request, name: 'y' })))).reason).toBe('INVALID_STATE');
+    await client.cancelDownload({ metahash: request.metahash.toUpperCase() });
     const rest = all({ [Symbol.asyncIterator]: () => second });
     expect(await callError(rest)).toMatchObject({ code: Status.ABORTED, reason: 'DOWNLOAD_CANCELED' });
   });
 
-  test('a name that leads elsewhere is taken as a base name', async () => {
-    const [ann, bob] = await pair();
+  test('DownloadFile strips directories from the requested file name', async () => {
+    const [ann, bob] = await startPair();
     put('film', seededBytes(10_000));
     const metahash = await share(ann.client, 'film');
     await all(bob.client.downloadFile({ metahash, name: '../../up/film', sources: ['ann'] }));

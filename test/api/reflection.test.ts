@@ -9,33 +9,33 @@ import { expect, test } from 'vitest';
 import { DESCRIPTOR_SET } from '../../src/gen/descriptors.js';
 import { startTestServer } from './test-server.js';
 
-interface Answer {
+interface ReflectionResponse {
   list_services_response?: { service: { name: string }[] };
   file_descriptor_response?: { file_descriptor_proto: Buffer[] };
   error_response?: { error_code: number };
 }
 
-interface Asking {
-  ask(question: object): Promise<Answer>;
+interface ReflectionClient {
+  ask(request: object): Promise<ReflectionResponse>;
   close(): void;
 }
 
 const packages = loadPackageDefinition(loadFileDescriptorSetFromBuffer(Buffer.from(DESCRIPTOR_SET, 'base64')));
 
-/** A reflection client that shares no code with the server but the descriptors of the two versions' messages. */
-function reflect(address: string, version: string): Asking {
+/** Creates a reflection client that shares only the message descriptors with the server. */
+function reflect(address: string, version: string): ReflectionClient {
   const path = ['grpc', 'reflection', version, 'ServerReflection'];
   const Reflection = path.reduce<unknown>(
     (from, name) => (from as Record<string, unknown>)[name],
     packages,
   ) as ServiceClientConstructor;
   const client = new Reflection(address, credentials.createInsecure());
-  const stream = (client['ServerReflectionInfo'] as () => ClientDuplexStream<object, Answer>).call(client);
+  const stream = (client['ServerReflectionInfo'] as () => ClientDuplexStream<object, ReflectionResponse>).call(client);
   stream.on('error', () => {});
-  const ask = (question: object): Promise<Answer> =>
+  const ask = (request: object): Promise<ReflectionResponse> =>
     new Promise((resolve) => {
       stream.once('data', resolve);
-      stream.write(question);
+      stream.write(request);
     });
   return {
     ask,
@@ -46,7 +46,7 @@ function reflect(address: string, version: string): Asking {
   };
 }
 
-test('reflection v1 and v1alpha list the services and give the files of each symbol', async () => {
+test('reflection v1 and v1alpha list the services and return the file descriptor of each symbol', async () => {
   const { server } = await startTestServer();
   for (const version of ['v1', 'v1alpha']) await checkReflection(server.address, version);
 });

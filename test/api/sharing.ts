@@ -2,19 +2,20 @@ import { once } from 'node:events';
 import { connect } from 'node:http2';
 import { ShareFileRequest } from '../../src/gen/peerster/v1/node.js';
 
-/** The requests of ShareFile for a file in the shared directory. */
-export async function* byPath(path: string) {
+/** Yields the ShareFile request for a file in the shared directory. */
+export async function* sharePathRequests(path: string) {
   yield { content: { $case: 'path', value: path } } as const;
 }
 
-/** Those for a file that comes along in these pieces. */
-export async function* streamed(name: string, ...pieces: readonly Uint8Array[]) {
+/** Yields the ShareFile requests that upload a file in the given pieces. */
+export async function* uploadRequests(name: string, ...pieces: readonly Uint8Array[]) {
   yield { content: { $case: 'name', value: name } } as const;
   for (const piece of pieces) yield { content: { $case: 'data', value: piece } } as const;
 }
 
 /**
- * Begins to share bytes and is gone. Not a client of gRPC, because these are told of the answer first. `metadata`: of the call.
+ * Starts an upload and then drops the connection. This uses raw HTTP/2 because a gRPC client would end the call
+ * cleanly. `metadata` is sent with the call.
  */
 export async function shareAndDisconnect(
   address: string,
@@ -31,13 +32,13 @@ export async function shareAndDisconnect(
   };
   const call = session.request(headers);
   call.on('error', () => {}).resume();
-  for await (const request of streamed(name, bytes))
+  for await (const request of uploadRequests(name, bytes))
     await new Promise((resolve) => call.write(toGrpcFrame(ShareFileRequest.encode(request).finish()), resolve));
   session.destroy();
   await once(call, 'close');
 }
 
-/** A message as it travels in gRPC. */
+/** Adds the five-byte gRPC length prefix to an encoded message. */
 function toGrpcFrame(message: Uint8Array): Uint8Array {
   const frame = new Uint8Array(5 + message.length);
   new DataView(frame.buffer).setUint32(1, message.length);

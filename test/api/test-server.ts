@@ -1,7 +1,7 @@
 import { type Channel, type Client, ClientError, createChannel, createClientFactory, type Status } from 'nice-grpc';
 import { ErrorInfo, errorDetailsClientMiddleware, RichClientError } from 'nice-grpc-error-details';
 import { onTestFinished } from 'vitest';
-import { type ServeOptions, serveNode } from '../../src/api/serve-node.js';
+import { type ServeNodeOptions, serveNode } from '../../src/api/serve-node.js';
 import type { ListeningServer } from '../../src/api/server/listen.js';
 import { type NodeMessage, NodeServiceDefinition, type WatchRumorsResponse } from '../../src/gen/peerster/v1/node.js';
 import type { NodeControl } from '../../src/node/control/node-control.js';
@@ -14,23 +14,23 @@ export interface TestServer<Control extends NodeControl = FakeControl> {
   readonly server: ListeningServer;
   readonly channel: Channel;
   readonly client: NodeClient;
-  /** What the server reported as faults. */
-  readonly faults: unknown[];
+  /** Exceptions that the server reported as internal errors. */
+  readonly internalErrors: unknown[];
 }
 
-/** A server on a free port of the loopback, and a client of it. Both are closed at the end of the test. */
+/** Starts a server on a free loopback port and connects a client. Both close when the test ends. */
 export async function startTestServer<Control extends NodeControl = FakeControl>(
   control: Control = new FakeControl() as NodeControl as Control,
-  options: Partial<ServeOptions> = {},
+  options: Partial<ServeNodeOptions> = {},
 ): Promise<TestServer<Control>> {
-  const faults: unknown[] = [];
-  const onFault = (_message: string, error: unknown) => void faults.push(error);
+  const internalErrors: unknown[] = [];
+  const onInternalError = (_message: string, error: unknown) => void internalErrors.push(error);
   const server = await serveNode(control, {
     host: '127.0.0.1',
     port: 0,
     version: '1.2.3',
     insecure: false,
-    onInternalError: onFault,
+    onInternalError,
     ...options,
   });
   const channel = createChannel(server.address);
@@ -39,7 +39,7 @@ export async function startTestServer<Control extends NodeControl = FakeControl>
     return server.close();
   });
   const client = createClientFactory().use(errorDetailsClientMiddleware).create(NodeServiceDefinition, channel);
-  return { control, server, channel, client, faults };
+  return { control, server, channel, client, internalErrors };
 }
 
 export interface CallError {
@@ -49,7 +49,7 @@ export interface CallError {
   readonly metadata: Record<string, string>;
 }
 
-/** The error that a call ends with. Throws unless it has exactly one ErrorInfo, of the domain "peerster". */
+/** Returns the error of a failed call. Throws unless the error has exactly one ErrorInfo in the domain "peerster". */
 export async function callError(call: Promise<unknown>): Promise<CallError> {
   const error = await call.then(
     () => new Error('the call succeeded'),
@@ -65,7 +65,7 @@ export async function callError(call: Promise<unknown>): Promise<CallError> {
   return { code: error.code, message: error.details, reason, metadata };
 }
 
-/** A stream that is read step by step. */
+/** Wraps a stream so that a test can read the next response, or all remaining responses. */
 export function stepReader<Response>(stream: AsyncIterable<Response>): {
   next(): Promise<Response>;
   rest(): Promise<Response[]>;
@@ -88,7 +88,7 @@ export function messagesOf(response: WatchRumorsResponse): NodeMessage[] {
   return response.event?.$case === 'batch' ? response.event.value.messages : [];
 }
 
-/** Reads messages until there are so many. */
+/** Reads from a WatchRumors stream until at least `count` messages have arrived. */
 export async function collect(stream: { next(): Promise<WatchRumorsResponse> }, count: number): Promise<NodeMessage[]> {
   const all: NodeMessage[] = [];
   while (all.length < count) all.push(...messagesOf(await stream.next()));

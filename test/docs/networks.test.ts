@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
-import { readRequest } from '../../src/api/gateway/json.js';
+import { parseJsonRequest } from '../../src/api/gateway/json.js';
 import { findMethod } from '../../src/cli/call.js';
 
 const PAGE = readFileSync(fileURLToPath(new URL('../../docs/guides/control-networks.md', import.meta.url)), 'utf8');
@@ -9,15 +9,15 @@ const CALLS = [...PAGE.matchAll(/peerster call (?:--\S+ \S+ )*(\w+)(?:[ \n]+'([^
   ([, method, json]) => [method, json ?? '{}'] as const,
 );
 
-test('the page of networks by hand shows many calls', () => {
+test('docs/networks.md contains more than 20 example API calls', () => {
   expect(CALLS.length).toBeGreaterThan(20);
 });
 
-test.each(CALLS)('it calls %s with what that takes: %s', (method, json) => {
-  expect(readRequest(findMethod(method as string).input, json)).toBeDefined();
+test.each(CALLS)('the %s example in docs/networks.md has a valid request: %s', (method, json) => {
+  expect(parseJsonRequest(findMethod(method as string).input, json)).toBeDefined();
 });
 
-test('every network of the examples has a page that explains it', () => {
+test('docs/networks/README.md mentions every network file in examples/networks', () => {
   const directory = new URL('../../', import.meta.url);
   const pages = readFileSync(new URL('docs/guides/example-networks.md', directory), 'utf8');
   const files = readdirSync(new URL('examples/networks', directory)).filter((name) => name.endsWith('.yaml'));

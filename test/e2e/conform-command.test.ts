@@ -1,9 +1,11 @@
+// Tests the `peerster conform` command against nodes that run on real sockets.
+
 import { once } from 'node:events';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { type AddressInfo, createServer } from 'node:net';
 import { join } from 'node:path';
 import { afterEach, describe, expect, onTestFinished, test, vi } from 'vitest';
-import { FreePorts } from '../../src/testbed/external/build/external-programs.js';
+import { PortAllocator } from '../../src/testbed/external/build/external-programs.js';
 import { PROGRAM } from '../support/build.js';
 import { running } from '../support/process-tree.js';
 import { isAvailable, requires } from '../support/requires.js';
@@ -12,7 +14,10 @@ import { directoryForEachTest } from '../support/test-directory.js';
 import { TestProcesses } from './test-processes.js';
 import { buildGoNode } from './tools.js';
 
-/** The node that is judged, and its client: those in Go, or ours where there is no Go, of which each takes a third of a second of the processor to start. */
+/**
+ * Commands that start the node under test and its client. The Go programs are preferred because each Peerster process
+ * takes about 0.3 s of CPU time to start.
+ */
 const [NODE, CLIENT] = isAvailable('go')
   ? goCommands()
   : [`${process.execPath} ${PROGRAM} node`, `${process.execPath} ${PROGRAM} client`];
@@ -28,7 +33,7 @@ describe('peerster conform', () => {
   directoryForEachTest((path) => void (directory = path));
   afterEach(() => programs.killAll());
 
-  test('judges a node that it is given as one line, calls a client with its name, and writes what it found', async () => {
+  test('conform accepts a node command as one string, passes {name} to the client and writes JSON and JUnit reports', async () => {
     const [json, junit] = [join(directory, 'results.json'), join(directory, 'results.xml')];
     const script = `test "$1" = Tested && exec ${CLIENT} -UIPort="$2" -msg="$3"`;
     const options = [
@@ -41,9 +46,9 @@ describe('peerster conform', () => {
       '--junit',
       junit,
     ];
-    const ended = await runCommand('conform', ...options, '--', NODE);
-    expect(ended).toMatchObject({ status: 0, complaints: [] });
-    expect(ended.lines.slice(-2)).toEqual([
+    const result = await runCommand('conform', ...options, '--', NODE);
+    expect(result).toMatchObject({ status: 0, errorLines: [] });
+    expect(result.lines.slice(-2)).toEqual([
       '2 passed, 0 failed, 0 not tested',
       expect.stringMatching(/^next +run the same command without --only/),
     ]);
@@ -54,29 +59,29 @@ describe('peerster conform', () => {
     expect(readFileSync(junit, 'utf8')).toContain('tests="2" failures="0"');
   });
 
-  test('builds and starts what a directory holds where it is given no command, and leaves the directory as it was', async () => {
+  test('conform --directory detects how to start the node and leaves the directory unchanged', async () => {
     writeFileSync(join(directory, 'Peerster'), `#!/bin/sh\nexec ${NODE} "$@"\n`);
-    const { status, lines, complaints } = await runCommand('conform', '--only', 'G2', '--directory', directory);
-    expect(complaints).toEqual([expect.stringContaining('used Peerster as submitted')]);
+    const { status, lines, errorLines } = await runCommand('conform', '--only', 'G2', '--directory', directory);
+    expect(errorLines).toEqual([expect.stringContaining('used Peerster as submitted')]);
     expect([status, lines.at(-2)]).toEqual([0, '1 passed, 0 failed, 0 not tested']);
     expect(readdirSync(directory)).toEqual(['Peerster']);
   });
 
-  test('judges a node anew, on other ports, where another program had taken one', async () => {
+  test('conform retries on different ports if another program has taken a port', async () => {
     const other = createServer().listen(0);
     onTestFinished(() => void other.close());
     await once(other, 'listening');
-    const take = vi.spyOn(FreePorts.prototype, 'take');
+    const take = vi.spyOn(PortAllocator.prototype, 'take');
     take
-      .mockResolvedValueOnce(await new FreePorts().take())
+      .mockResolvedValueOnce(await new PortAllocator().take())
       .mockResolvedValueOnce((other.address() as AddressInfo).port);
-    const ended = await runCommand('conform', '--only', 'A1', '--jobs', '1', '--', NODE);
-    expect(ended).toMatchObject({ status: 0, complaints: [] });
+    const result = await runCommand('conform', '--only', 'A1', '--jobs', '1', '--', NODE);
+    expect(result).toMatchObject({ status: 0, errorLines: [] });
   });
 
-  test('a node that does not start has failed: its last lines come first', async () => {
+  test("conform fails and prints the node's last output first if the node does not start", async () => {
     const node = ['sh', '-c', 'echo no such interface; exit 3', '{ui}'];
-    const { status, lines, complaints } = await runCommand(
+    const { status, lines, errorLines } = await runCommand(
       'conform',
       '--only',
       'W1',
@@ -86,7 +91,7 @@ describe('peerster conform', () => {
       ...node,
     );
     expect(status).toBe(1);
-    expect(complaints).toEqual(['peerster conform: the node exited: exit status 3']);
+    expect(errorLines).toEqual(['peerster conform: the node exited: exit status 3']);
     expect(lines.slice(0, 3)).toEqual([
       'FAILED  the node exited: exit status 3; last output:',
       '  no such interface',
@@ -95,7 +100,7 @@ describe('peerster conform', () => {
     expect(lines.join('\n')).toContain('0 passed, 0 failed, 1 not tested');
   });
 
-  test('a node that sends some rumors back to their sender has learned its peers all the same', async () => {
+  test('a node passes P1 (peer discovery) even if it sends some rumors back to their sender', async () => {
     const node = `
       const socket = require('dgram').createSocket('udp4').on('message', (datagram, { port }) => {
         if (datagram[0] !== 0x12) return;
@@ -108,13 +113,13 @@ describe('peerster conform', () => {
       });
       const ports = new Set();
       socket.bind(process.argv[1].split(':')[1])`;
-    const ended = await runCommand('conform', '--only', 'P1', '--', process.execPath, '-e', node, '{gossip}');
-    expect(ended).toMatchObject({ status: 0, complaints: [] });
+    const result = await runCommand('conform', '--only', 'P1', '--', process.execPath, '-e', node, '{gossip}');
+    expect(result).toMatchObject({ status: 0, errorLines: [] });
   });
 
-  test('a node that answers with a wrong next id goes on after bad input: that is not held against it twice', async () => {
-    const answer = "s.send(Buffer.from('1a090a070a03416e6e1001', 'hex'), from.port)";
-    const node = `const s = require('dgram').createSocket('udp4').on('message', (_, from) => ${answer}); s.bind(process.argv[1].split(':')[1])`;
+  test('conform skips B1 and B4 instead of failing them if the node already violates G2', async () => {
+    const response = "s.send(Buffer.from('1a090a070a03416e6e1001', 'hex'), from.port)";
+    const node = `const s = require('dgram').createSocket('udp4').on('message', (_, from) => ${response}); s.bind(process.argv[1].split(':')[1])`;
     const { lines } = await runCommand(
       'conform',
       '--only',
@@ -130,9 +135,9 @@ describe('peerster conform', () => {
     expect(lines.slice(0, 2)).toEqual([`B1       not tested  ${reason}`, `B4       not tested  ${reason}`]);
   });
 
-  test('leaves no node behind when it is killed', requires('linux'), async () => {
+  test('conform leaves no node processes running when it is killed', requires('linux'), async () => {
     const pids = join(directory, 'pids');
-    const judging = programs.start([
+    const conform = programs.start([
       'conform',
       '--client',
       'nobody',
@@ -143,13 +148,13 @@ describe('peerster conform', () => {
       '{ui}',
     ]);
     const started = () => readSafely(pids).split('\n').slice(0, -1).map(Number);
-    while (started().length < 6) await nextTurn();
-    await judging.stop('SIGKILL');
-    while (running(started()).length > 0) await nextTurn();
+    while (started().length < 6) await sleepBriefly();
+    await conform.stop('SIGKILL');
+    while (running(started()).length > 0) await sleepBriefly();
   });
 });
 
-function nextTurn(): Promise<void> {
+function sleepBriefly(): Promise<void> {
   return new Promise((resolve) => setTimeout(resolve, 5));
 }
 

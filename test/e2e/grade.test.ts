@@ -1,3 +1,6 @@
+// Tests `peerster grade`. Most tests check who is responsible for a failure: the submission, which loses points, or the
+// grading machine or configuration, in which case the submission stays ungraded.
+
 import { createHash } from 'node:crypto';
 import { chmodSync, existsSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -15,14 +18,20 @@ import { parseNetworkFile } from '../../src/testbed/scenario/yaml/network-file.j
 import { SupervisorClient } from '../../src/testbed/supervisor/process-handle.js';
 import { PROGRAM } from '../support/build.js';
 import { PEERSTER_AS_EXTERNAL, shellProgram } from '../support/external-program.js';
-import { builtNode, files, type HandIn, hostileNode, withWindowsLines } from '../support/hand-ins.js';
 import { isAvailable, requires } from '../support/requires.js';
+import {
+  files,
+  hostileNode,
+  prebuiltGoNode,
+  type SubmissionWriter,
+  withWindowsLineEndings,
+} from '../support/submissions.js';
 import { newDirectory } from '../support/test-directory.js';
 import { zipDirectory } from '../support/zip-file.js';
 import { TestProcess } from './test-processes.js';
 import { buildGoNode } from './tools.js';
 
-/** Half of the points for a small network, half for requirements that are quickly checked. */
+/** A grading file that awards half of the points for a small network and half for two quickly checked requirements. */
 const GRADING = `
 networks:
   - name: line
@@ -30,54 +39,60 @@ networks:
     network: { nodes: 3, topology: line, workload: { every: 200 ms, messages: 3 }, timeout: 8 s, assert: [inOrder, noneLost] }
 conformance: { points: 8, only: [G2, W5] }
 `;
-const ALL = 16;
+const MAX_POINTS = 16;
 
-/** Submissions at the same time: their networks have three nodes and mostly wait. */
+/** Number of submissions to grade in parallel. Their three-node networks are idle most of the time. */
 const JOBS = 6;
 
-/** Handed in as a zip archive. */
+/** Name of the submission that is packed as a zip archive. */
 const ZIPPED = 'zipped';
 
-/** A hand-in and what becomes of it: its points and the first reason. */
+/** A submission with its expected total points and the expected first reason for a deduction. */
 interface Expected {
-  readonly handIn: HandIn;
+  readonly writeSubmission: SubmissionWriter;
   readonly total: RegExp;
   readonly reason: RegExp;
 }
 
-const ALL_POINTS = new RegExp(`^${ALL}$`);
-const SOME_POINTS = new RegExp(`^(?!${ALL}$)`);
+const ALL_POINTS = new RegExp(`^${MAX_POINTS}$`);
+const SOME_POINTS = new RegExp(`^(?!${MAX_POINTS}$)`);
 
-/** It loses some points: other requirements may be hidden by the one that it breaks. */
+/**
+ * Returns a submission with a mutant. The exact score is not checked, because the violation may prevent other
+ * requirements from being tested.
+ */
 function faulty(goNode: string, mutant: string, requirement: string): Expected {
   return {
-    handIn: builtNode(goNode, `-mutant=${mutant}`),
+    writeSubmission: prebuiltGoNode(goNode, `-mutant=${mutant}`),
     total: SOME_POINTS,
     reason: new RegExp(`^${requirement}\\b`),
   };
 }
 
-/** It never starts. */
-function failing(handIn: HandIn, reason: RegExp): Expected {
-  return { handIn, total: /^0$/, reason };
+/** Returns the expected result for a submission that never starts. */
+function failing(writeSubmission: SubmissionWriter, reason: RegExp): Expected {
+  return { writeSubmission, total: /^0$/, reason };
 }
 
-/** A class by its directories. `make verify CHECK=grading` grades one of 150, with every way to write the node; sandbox-escape.test.ts has more that harm. */
+/**
+ * Returns a small class, keyed by directory name. `make verify CHECK=grading` grades 150 submissions that cover every
+ * variant of the Go node, and sandbox-escape.test.ts covers more hostile programs.
+ */
 function makeClass(goNode: string): Readonly<Record<string, Expected>> {
   return {
     'breaks-a-rule': faulty(goNode, 'fields-in-another-order', 'W5'),
-    [ZIPPED]: { handIn: withWindowsLines(builtNode(goNode)), total: ALL_POINTS, reason: /^$/ },
+    [ZIPPED]: { writeSubmission: withWindowsLineEndings(prebuiltGoNode(goNode)), total: ALL_POINTS, reason: /^$/ },
     'does-not-build': failing(
       files({ 'main.go': 'package main\n\nfunc main() { return "gossipAddr" }\n' }),
       /^cannot build the submission: \.\/main\.go:3/,
     ),
     'only-a-report': failing(files({ 'report.txt': 'It worked yesterday.' }), /^no program found, only report\.txt/),
-    // It starts, and leaves a process behind then.
-    detaches: { handIn: hostileNode(goNode, 'stays'), total: SOME_POINTS, reason: /./ },
+    // This submission starts successfully and then leaves a detached process behind.
+    detaches: { writeSubmission: hostileNode(goNode, 'stays'), total: SOME_POINTS, reason: /./ },
   };
 }
 
-/** The cells of the lines of a CSV file, by the first one. */
+/** Returns the rows of a CSV file, keyed by their first cell. Skips the header. */
 function readCsv(path: string): Readonly<Record<string, readonly string[]>> {
   const [, ...lines] = readFileSync(path, 'utf8').trim().split('\r\n');
   const cells = lines.map((line) =>
@@ -97,7 +112,7 @@ function hashOf(directory: string): string {
   return hash.digest('hex');
 }
 
-/** Command lines of processes in which a text stands. */
+/** Returns the command lines of all other processes that contain `text`. */
 function processesWith(text: string): readonly string[] {
   const pids = readdirSync('/proc').filter((name) => /^\d+$/.test(name) && Number(name) !== process.pid);
   const commands = pids.map((pid) =>
@@ -107,12 +122,12 @@ function processesWith(text: string): readonly string[] {
 }
 
 describe('peerster grade', requires('go', 'sandbox'), () => {
-  test('grades a class of submissions by one command, whatever they do, and leaves nothing behind', async () => {
+  test('grade scores correct, broken and hostile submissions and leaves no files or processes behind', async () => {
     const directory = newDirectory();
     const expected = makeClass(buildGoNode());
-    for (const [path, { handIn }] of Object.entries(expected)) {
+    for (const [path, { writeSubmission }] of Object.entries(expected)) {
       mkdirSync(join(directory, 'class', path), { recursive: true });
-      handIn(join(directory, 'class', path));
+      writeSubmission(join(directory, 'class', path));
     }
     zipDirectory(join(directory, 'class', ZIPPED));
     writeFileSync(join(directory, 'grading.yaml'), GRADING);
@@ -136,7 +151,7 @@ describe('peerster grade', requires('go', 'sandbox'), () => {
       Object.fromEntries(
         Object.entries(expected).map(([name, { total, reason }]) => [
           name,
-          [expect.stringMatching(total), String(ALL), expect.stringMatching(reason)],
+          [expect.stringMatching(total), String(MAX_POINTS), expect.stringMatching(reason)],
         ]),
       ),
     );
@@ -146,7 +161,7 @@ describe('peerster grade', requires('go', 'sandbox'), () => {
   }, 600_000);
 });
 
-test('a failure that many share costs nobody points, also where the command is stopped, and is tried again', async () => {
+test('submissions that share a build failure stay ungraded after an interrupt and are retried on the next run', async () => {
   const directory = newDirectory();
   for (const name of ['ann', 'bob', 'cleo', 'slow'])
     files({ 'main.go': 'package main', [name]: '' })(join(directory, 'class', name));
@@ -174,7 +189,7 @@ test('a failure that many share costs nobody points, also where the command is s
   }
 }, 60_000);
 
-test('runs of a network that have ended stand where a later one does not start', async () => {
+test('the grader keeps the results of completed runs if a later run fails to start', async () => {
   const directory = newDirectory();
   const node = `sh -c 'mkdir ${directory}/started && exec "$@"' sh ${PEERSTER_AS_EXTERNAL.node}`;
   const program = { ...PEERSTER_AS_EXTERNAL, node };
@@ -182,19 +197,19 @@ test('runs of a network that have ended stand where a later one does not start',
   const networks = [{ name: 'one', scenario, seed: 1, runs: 3 }];
   writeWorkerFile(directory, 'job', { networks, conform: undefined, year: undefined, program });
   await runWorker(directory, new AbortController().signal);
-  const { failure, networks: played } = readWorkerFile(directory, 'observed');
-  expect([failure, played]).toMatchObject([undefined, [{ reasons: [expect.any(String)], runs: [{ seed: 1 }] }]]);
+  const { failure, networks: results } = readWorkerFile(directory, 'observed');
+  expect([failure, results]).toMatchObject([undefined, [{ reasons: [expect.any(String)], runs: [{ seed: 1 }] }]]);
 });
 
-/** The result of a program, built and started by its commands. */
+/** Grades a single submission with the given build and start commands, and returns the result. */
 async function gradeProgram(
   changes: Partial<ExternalProgram>,
   outage = { fault: '', until: 0 },
-  handIn: HandIn = () => {},
+  writeSubmission: SubmissionWriter = () => {},
   grading = 'conformance: 1',
 ) {
   const directory = newDirectory();
-  handIn(directory);
+  writeSubmission(directory);
   const supervisor = SupervisorClient.open(PROGRAM);
   onTestFinished(() => supervisor.close());
   const options = {
@@ -208,16 +223,16 @@ async function gradeProgram(
   return gradeSubmission({ submission, fingerprint: '', cachedResult: undefined }, undefined, options);
 }
 
-test('a build that speaks of a full disk has failed by itself where the disk has room', async () => {
+test('a "no space left" build error counts against the submission if the disk has free space', async () => {
   const { failure, isGraderFailure } = await gradeProgram({
     build: ['echo "write main.o: no space left on device"; exit 1'],
   });
   expect([failure, isGraderFailure]).toEqual([expect.stringMatching(/^cannot build/), undefined]);
 });
 
-test('a machine that lacks a tool, or what the trial of a recipe needs, says nothing about a submission', async () => {
-  const lacking = await gradeProgram({ build: ['gocc -o Peerster .'] });
-  expect([lacking.failure, shouldRetry(lacking)]).toEqual([
+test('a missing tool or an unreachable package registry counts as a grader failure', async () => {
+  const missingTool = await gradeProgram({ build: ['gocc -o Peerster .'] });
+  expect([missingTool.failure, shouldRetry(missingTool)]).toEqual([
     expect.stringContaining('gocc is not installed on this machine'),
     true,
   ]);
@@ -232,9 +247,9 @@ test('a machine that lacks a tool, or what the trial of a recipe needs, says not
   expect(await gradeProgram({ fetch, fetchTrial: ['true'] })).not.toHaveProperty('isGraderFailure');
 });
 
-test('a build that lacks what was not to be handed in says nothing about a submission', async () => {
-  const buildFails = (output: string, handIn?: HandIn) =>
-    gradeProgram({ build: [`cat << END\n${output}\nEND\nexit 1`] }, undefined, handIn);
+test('a build that needs a missing system library or tool counts as a grader failure', async () => {
+  const buildFails = (output: string, writeSubmission?: SubmissionWriter) =>
+    gradeProgram({ build: [`cat << END\n${output}\nEND\nexit 1`] }, undefined, writeSubmission);
   const header = 'sound.c:4:11: fatal error: portaudio.h: No such file or directory\n    4 | #include <portaudio.h>';
   for (const output of [
     header,
@@ -258,7 +273,7 @@ test('a build that lacks what was not to be handed in says nothing about a submi
   expect(await buildFails(header.replace('<portaudio.h>', '"portaudio.h"'))).not.toHaveProperty('isGraderFailure');
 });
 
-test("a program that the teacher names is built by the submission's Makefile, and where it is missing nobody but the teacher hears of it", async () => {
+test("the grader builds a configured executable with the submission's Makefile and reports a grader failure if it is missing", async () => {
   const makefile = files({ Makefile: 'send:\n\techo exit > send && chmod +x send\n' });
   const client = './send {text}';
   expect((await gradeProgram({ client }, undefined, makefile)).failure).not.toContain('./send');
@@ -268,7 +283,8 @@ test("a program that the teacher names is built by the submission's Makefile, an
     expect((await gradeProgram({ client: command }, undefined, files({ 'sh/a': '' }))).failure).not.toContain(
       'the configured commands',
     );
-  expect(shouldRetry(await gradeProgram({ client, build: ['exit 124'] }))).toBe(true); // `timeout` ended it
+  // `timeout` exits with status 124.
+  expect(shouldRetry(await gradeProgram({ client, build: ['exit 124'] }))).toBe(true);
   const script = 'python3 client/send.py {text}';
   for (const changes of [{ client }, { client, build: ['true'] }, { client: script }, { build: ['./build.sh'] }]) {
     const result = await gradeProgram(changes, undefined, directory);
@@ -280,35 +296,36 @@ test("a program that the teacher names is built by the submission's Makefile, an
   }
 });
 
-test('where nothing shows how a node is built, or nobody knows which one is meant, it is not the flaw of a student', async () => {
+test('the grader asks for explicit commands instead of deducting points if it cannot determine how to build the node', async () => {
   const source = 'flag("-gossipAddr=");\n';
   const asked =
     'add the commands to a grading file, for example programs: { student: "ann", build: make, node: ./node, client: ./client }';
   const two = files({ 'a.py': 'add("--gossipAddr")', 'b.py': 'add("--gossipAddr")' });
-  for (const [handIn, reason] of [
+  for (const [writeSubmission, reason] of [
     [files({ 'src/node.c': source }), 'cannot determine how to build the node in src/node.c'],
-    [two, 'found more than one Python file with -gossipAddr: a.py, b.py'],
+    [two, 'found more than one Python file that defines -gossipAddr: a.py, b.py'],
   ] as const) {
-    const result = await gradeProgram({ node: '' }, undefined, handIn);
+    const result = await gradeProgram({ node: '' }, undefined, writeSubmission);
     expect([result.failure, result.isGraderFailure, shouldRetry(result)]).toEqual([`${reason}; ${asked}`, true, false]);
   }
 });
 
-test("a teacher's own commands find what was installed for a submission, and what fetches that does not", async () => {
-  const handIn: HandIn = (directory) => {
+test("a submission's installed tools are on the PATH of configured commands, but not of fetch commands", async () => {
+  const writeSubmission: SubmissionWriter = (directory) => {
     files({ 'tools/python4': '#!/bin/sh\n' })(directory);
     chmodSync(join(directory, 'tools/python4'), 0o755);
   };
   const commands = { fetch: ['! command -v python4'], build: ['python4'], node: 'python4 {gossip} {name} {peers}' };
   for (const isSandboxed of isAvailable('sandbox') ? [false, true] : [false]) {
-    const { failure } = await gradeProgram({ bin: 'tools', ...commands, isSandboxed }, undefined, handIn);
-    expect(failure).toMatch(/not caused by the submission: exit status 1$/); // the worker of these tests
+    const { failure } = await gradeProgram({ bin: 'tools', ...commands, isSandboxed }, undefined, writeSubmission);
+    // The worker command in these tests is `false`, so this error means that the build succeeded.
+    expect(failure).toMatch(/not caused by the submission: exit status 1$/);
   }
 });
 
-test('where nothing shows how a client is built, the teacher is asked, and nobody loses points', async () => {
-  const handIn = files({ 'client/client.c': 'flag("-UIPort="); flag("-msg=");\n' });
-  const result = await gradeProgram({}, undefined, handIn, GRADING);
+test('the grader asks for a client command instead of deducting points if it cannot determine how to build the client', async () => {
+  const writeSubmission = files({ 'client/client.c': 'flag("-UIPort="); flag("-msg=");\n' });
+  const result = await gradeProgram({}, undefined, writeSubmission, GRADING);
   const unknown =
     /^cannot determine how to build the client from client\/client\.c; .*programs: \{ student: "ann", client: \.\/client\/client \}/;
   expect([result.failure, result.isGraderFailure, shouldRetry(result)]).toEqual([
@@ -316,82 +333,82 @@ test('where nothing shows how a client is built, the teacher is asked, and nobod
     true,
     false,
   ]);
-  // Requirements are checked with a client of this program, and nodes since 2021 have none.
-  expect((await gradeProgram({}, undefined, handIn)).failure).not.toMatch(unknown);
-  expect((await gradeProgram({ interface: 'http' }, undefined, handIn, GRADING)).failure).not.toMatch(unknown);
+  // No client is needed for conformance checks, which use Peerster's client, or for nodes that use the 2021 protocol.
+  expect((await gradeProgram({}, undefined, writeSubmission)).failure).not.toMatch(unknown);
+  expect((await gradeProgram({ interface: 'http' }, undefined, writeSubmission, GRADING)).failure).not.toMatch(unknown);
 });
 
-test('packages that only run code could install are asked of the teacher, too', async () => {
-  const handIn = files({
+test('a Python requirement that would run code during installation counts as a grader failure', async () => {
+  const writeSubmission = files({
     'main.py': 'add_argument("--UIPort")\nadd_argument("--gossipAddr")\n',
     'requirements.txt': '-e .\n',
   });
-  const result = await gradeProgram({ node: '' }, undefined, handIn);
+  const result = await gradeProgram({ node: '' }, undefined, writeSubmission);
   expect([result.failure, result.isGraderFailure]).toEqual([
     expect.stringMatching(/^requirements\.txt requires -e \., /),
     true,
   ]);
 });
 
-test("a teacher's commands are for the whole submission where their files lie there, and not in the directory of the sources", async () => {
+test("configured commands run in the submission's root directory if their paths are relative to it", async () => {
   const source = {
     'src/node.py':
       '#!/usr/bin/env python3\n# --UIPort --gossipAddr\nadd_argument("--UIPort")\nadd_argument("--gossipAddr")\n',
   };
   const Makefile = 'bin/node:\n\tmkdir bin && echo exit > bin/node && chmod +x bin/node\n';
-  const handIn: HandIn = (directory) => {
+  const writeSubmission: SubmissionWriter = (directory) => {
     files({ ...source, Makefile })(directory);
     chmodSync(join(directory, 'src/node.py'), 0o755);
   };
   for (const node of ['./src/node.py', './bin/node'])
-    expect((await gradeProgram({ node }, undefined, handIn)).failure).not.toContain(
+    expect((await gradeProgram({ node }, undefined, writeSubmission)).failure).not.toContain(
       'the configured commands do not work',
     );
 });
 
+test('the grader builds from source even if the submission includes a stale executable', requires('go'), async () => {
+  const source =
+    'package main\n\nimport "flag"\n\nfunc main() { flag.String("UIPort", "", ""); flag.String("gossipAddr", "", "") }\n';
+  for (const directory of ['', 'src/']) {
+    const writeSubmission = files({ [`${directory}main.go`]: source, Peerster: 'It does not run.' });
+    const { failure, steps } = await gradeProgram({ node: './Peerster' }, undefined, writeSubmission);
+    expect([failure, steps[0]]).toEqual([
+      expect.not.stringContaining('the configured commands'),
+      expect.stringContaining('found a Go node'),
+    ]);
+  }
+});
+
 test(
-  'what is graded is built from the sources, also where an older program lies beside them',
-  requires('go'),
+  "a configured build command can use the submission's Go dependencies inside the sandbox",
+  requires('go', 'sandbox'),
   async () => {
-    const source =
-      'package main\n\nimport "flag"\n\nfunc main() { flag.String("UIPort", "", ""); flag.String("gossipAddr", "", "") }\n';
-    for (const directory of ['', 'src/']) {
-      const handIn = files({ [`${directory}main.go`]: source, Peerster: 'It does not run.' });
-      const { failure, steps } = await gradeProgram({ node: './Peerster' }, undefined, handIn);
-      expect([failure, steps[0]]).toEqual([
-        expect.not.stringContaining('the configured commands'),
-        expect.stringContaining('found a Go node'),
-      ]);
-    }
+    const writeSubmission = files({
+      Makefile: 'all:\n\tcd app && go build -o ../node ./cmd\n',
+      'app/go.mod': 'module app\n\ngo 1.16\n\nrequire example.org/dep v0.0.0\n\nreplace example.org/dep => ./dep\n',
+      'app/cmd/main.go':
+        'package main\n\nimport (\n\t"flag"\n\t_ "example.org/dep"\n)\n\nfunc main() { flag.String("gossipAddr", "", "") }\n',
+      'app/dep/go.mod': 'module example.org/dep\n',
+      'app/dep/dep.go': 'package dep\n',
+    });
+    const build = ['cat app/vendor/modules.txt && make'];
+    for (const client of [undefined, './node {text}'])
+      expect(
+        (await gradeProgram({ build, client, isSandboxed: true }, undefined, writeSubmission)).failure,
+      ).not.toContain('cannot build');
+    // Without a sandbox, the build has network access, so the dependencies are not vendored.
+    expect((await gradeProgram({ build: ['! test -e app/vendor'] }, undefined, writeSubmission)).failure).not.toContain(
+      'cannot build',
+    );
   },
 );
 
-test("a teacher's build in a sandbox has the dependencies of a submission", requires('go', 'sandbox'), async () => {
-  const handIn = files({
-    Makefile: 'all:\n\tcd app && go build -o ../node ./cmd\n',
-    'app/go.mod': 'module app\n\ngo 1.16\n\nrequire example.org/dep v0.0.0\n\nreplace example.org/dep => ./dep\n',
-    'app/cmd/main.go':
-      'package main\n\nimport (\n\t"flag"\n\t_ "example.org/dep"\n)\n\nfunc main() { flag.String("gossipAddr", "", "") }\n',
-    'app/dep/go.mod': 'module example.org/dep\n',
-    'app/dep/dep.go': 'package dep\n',
-  });
-  const build = ['cat app/vendor/modules.txt && make'];
-  for (const client of [undefined, './node {text}'])
-    expect((await gradeProgram({ build, client, isSandboxed: true }, undefined, handIn)).failure).not.toContain(
-      'cannot build',
-    );
-  // Outside it has a network, and may change what it needs.
-  expect((await gradeProgram({ build: ['! test -e app/vendor'] }, undefined, handIn)).failure).not.toContain(
-    'cannot build',
-  );
-});
-
-test('a node of another year of the course is not held to the requirements of this one', async () => {
+test('the grader suggests --profile 2021 instead of failing a node that uses the 2021 protocol', async () => {
   const { failure, isGraderFailure } = await gradeProgram({ interface: 'http', node: './peer', client: undefined });
   expect([failure, isGraderFailure]).toEqual([expect.stringContaining('use --profile 2021 to grade it'), true]);
 });
 
-test('a network that does not answer is waited for once, and not for each submission', async () => {
+test('the grader waits for an unreachable package registry only once, not once per submission', async () => {
   const outage = { fault: '', until: 0 };
   const limits = { ...DEFAULT_PROGRAM_LIMITS, build: 200 };
   const first = await gradeProgram({ fetch: ['sleep 60'], fetchTrial: ['sleep 60'], limits }, outage);

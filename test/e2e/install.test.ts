@@ -1,3 +1,5 @@
+// Tests dependency installation (scripts/build/install.mjs) and `npm pack` against a fake npm registry.
+
 import { execFile, execFileSync, spawn } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { once } from 'node:events';
@@ -9,11 +11,11 @@ import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
 import { ROOT } from '../architecture/sources.js';
 import { makeTestDirectory } from '../support/test-directory.js';
-import { sampleOf, thoroughly } from '../support/thorough.js';
+import { inThoroughMode, sampleUnlessThorough } from '../support/thorough.js';
 
 const { path: directory } = makeTestDirectory();
 
-/** The file that a registry has of a package. */
+/** Returns an npm package tarball with the given manifest and program. */
 function packPackage(manifest: object, program = ''): Buffer {
   mkdirSync(join(directory, 'package'), { recursive: true });
   writeFileSync(join(directory, 'package/package.json'), JSON.stringify(manifest));
@@ -21,12 +23,15 @@ function packPackage(manifest: object, program = ''): Buffer {
   return execFileSync('tar', ['-czf', '-', 'package'], { cwd: directory });
 }
 
-/** A registry that has these answers by path, and notes what it was asked for. `env`: for npm to use it, with an empty cache. */
-async function openRegistry(answers: Readonly<Record<string, Buffer | string>>) {
-  const asked: string[] = [];
+/**
+ * Starts a fake npm registry that serves the given responses by path and records each request. The returned `env` makes
+ * npm use this registry with an empty cache.
+ */
+async function openRegistry(responses: Readonly<Record<string, Buffer | string>>) {
+  const requests: string[] = [];
   const server = createServer(({ url = '' }, response) => {
-    asked.push(url);
-    response.writeHead(url in answers ? 200 : 404).end(answers[url]);
+    requests.push(url);
+    response.writeHead(url in responses ? 200 : 404).end(responses[url]);
   }).listen(0, '127.0.0.1');
   await once(server, 'listening');
   const env = {
@@ -34,45 +39,49 @@ async function openRegistry(answers: Readonly<Record<string, Buffer | string>>) 
     npm_config_registry: `http://127.0.0.1:${(server.address() as AddressInfo).port}/npm/`,
     npm_config_cache: mkdtempSync(join(directory, 'npm-cache-')),
   };
-  return { asked, env, close: () => server.close() };
+  return { asked: requests, env, close: () => server.close() };
 }
 
-/** A project whose script installs one package, listed in a lock file that names no registry. `place`: the directory of that file. */
-function createProject(place: string, name: string, file: Buffer): string {
+/**
+ * Creates a project with the install script and one dependency, whose lock file entry has no registry URL.
+ *
+ * @param lockDirectory Directory of the lock file, relative to the project root.
+ */
+function createProject(lockDirectory: string, name: string, file: Buffer): string {
   const root = mkdtempSync(join(directory, 'project-'));
   mkdirSync(join(root, 'scripts'));
-  mkdirSync(join(root, place), { recursive: true });
+  mkdirSync(join(root, lockDirectory), { recursive: true });
   cpSync(join(ROOT, 'scripts/build/install.mjs'), join(root, 'scripts/build/install.mjs'));
   const project = { name: 'project', version: '1.0.0', dependencies: { [name]: '1.0.0' } };
   const integrity = `sha512-${createHash('sha512').update(file).digest('base64')}`;
   const packages = { '': project, [`node_modules/${name}`]: { version: '1.0.0', integrity } };
-  writeFileSync(join(root, place, 'package.json'), JSON.stringify(project));
+  writeFileSync(join(root, lockDirectory, 'package.json'), JSON.stringify(project));
   writeFileSync(
-    join(root, place, 'package-lock.json'),
+    join(root, lockDirectory, 'package-lock.json'),
     JSON.stringify({ ...project, lockfileVersion: 3, requires: true, packages }),
   );
   return root;
 }
 
-const PLACES = [
+const LOCK_LOCATIONS = [
   ['the project', '', []],
-  ['a directory with a lock file of its own', 'bench', ['bench']],
+  ['a subdirectory with its own lock file', 'bench', ['bench']],
 ] as const;
 
-test.each(sampleOf(PLACES, ([, place]) => place !== ''))(
-  'an install for %s downloads the files of the packages, and no lists of all their versions',
-  async (_, place, args) => {
+test.each(sampleUnlessThorough(LOCK_LOCATIONS, ([, lockDirectory]) => lockDirectory !== ''))(
+  'installing dependencies for %s downloads only tarballs and no package metadata',
+  async (_, lockDirectory, args) => {
     const file = packPackage({ name: '@some/thing', version: '1.0.0' });
-    const { asked, env, close } = await openRegistry({ '/npm/@some/thing/-/thing-1.0.0.tgz': file });
-    const root = createProject(place, '@some/thing', file);
+    const { asked: requests, env, close } = await openRegistry({ '/npm/@some/thing/-/thing-1.0.0.tgz': file });
+    const root = createProject(lockDirectory, '@some/thing', file);
     const install = spawn(process.execPath, [join(root, 'scripts/build/install.mjs'), 'run', ...args], {
       env,
       stdio: 'ignore',
     });
     expect(await once(install, 'exit')).toEqual([0, null]);
     close();
-    expect(asked).toEqual(['/npm/@some/thing/-/thing-1.0.0.tgz']);
-    const installed = join(root, place, 'node_modules/@some/thing/package.json');
+    expect(requests).toEqual(['/npm/@some/thing/-/thing-1.0.0.tgz']);
+    const installed = join(root, lockDirectory, 'node_modules/@some/thing/package.json');
     expect(JSON.parse(readFileSync(installed, 'utf8'))).toMatchObject({ version: '1.0.0' });
     expect(readdirSync(join(root, '.cache'))).toEqual([]);
   },
@@ -82,14 +91,14 @@ interface Lock {
   readonly packages: Readonly<Record<string, { readonly dev?: boolean }>>;
 }
 
-/** A copy of the repository with the packages that the program needs, and no others. */
+/** Copies the repository with only its production dependencies, and returns the path of the copy. */
 function cloneForUsers(): string {
   const clone = mkdtempSync(join(directory, 'clone-'));
   for (const path of ['package.json', 'package-lock.json', 'tsconfig.json', 'src', 'clients', 'scripts'])
     cpSync(join(ROOT, path), join(clone, path), { recursive: true });
   const { packages } = JSON.parse(readFileSync(join(ROOT, 'node_modules/.package-lock.json'), 'utf8')) as Lock;
   const needed = Object.entries(packages).filter(([, { dev }]) => !dev);
-  // No links: npm would look for a compiler where they lead.
+  // Copy the packages instead of symlinking them, because npm would follow the links and find the compiler.
   for (const [path] of needed) cpSync(join(ROOT, path), join(clone, path), { recursive: true });
   writeFileSync(
     join(clone, 'node_modules/.package-lock.json'),
@@ -104,8 +113,8 @@ function typesIn(root: string): readonly string[] {
   return paths.sort().map((path) => `${path}\n${readFileSync(join(types, path), 'utf8')}`);
 }
 
-thoroughly(() =>
-  test('npm pack in a clone that has run the program gets a compiler and no other tool, and packs the same types', async () => {
+inThoroughMode(() =>
+  test('npm pack in a production-only clone downloads only the TypeScript compiler and packs the same type declarations', async () => {
     const { version } = JSON.parse(readFileSync(join(ROOT, 'node_modules/typescript/package.json'), 'utf8')) as {
       readonly version: string;
     };
@@ -114,15 +123,18 @@ thoroughly(() =>
     const { spawnSync } = require('node:child_process');
     process.exitCode = spawnSync(${JSON.stringify(join(ROOT, 'node_modules/.bin/tsc'))}, process.argv.slice(2)).status;`;
     const file = `typescript/-/typescript-${version}.tgz`;
-    const answers: Record<string, Buffer | string> = { [`/npm/${file}`]: packPackage(manifest, compiler) };
-    const { asked, env, close } = await openRegistry(answers);
+    const responses: Record<string, Buffer | string> = { [`/npm/${file}`]: packPackage(manifest, compiler) };
+    const { asked: requests, env, close } = await openRegistry(responses);
     const dist = { tarball: `${env.npm_config_registry}${file}` };
-    answers['/npm/typescript'] = JSON.stringify({ name: 'typescript', versions: { [version]: { ...manifest, dist } } });
+    responses['/npm/typescript'] = JSON.stringify({
+      name: 'typescript',
+      versions: { [version]: { ...manifest, dist } },
+    });
 
     const clone = cloneForUsers();
     await promisify(execFile)('npm', ['pack', '--dry-run'], { cwd: clone, env });
     close();
-    expect(new Set(asked)).toEqual(new Set(['/npm/typescript', `/npm/${file}`]));
+    expect(new Set(requests)).toEqual(new Set(['/npm/typescript', `/npm/${file}`]));
     expect(typesIn(clone)).toEqual(typesIn(ROOT));
   }),
 );

@@ -1,3 +1,5 @@
+// Tests how a node process behaves when it runs out of disk space or memory.
+
 import { spawn } from 'node:child_process';
 import { createSocket, type Socket } from 'node:dgram';
 import { once } from 'node:events';
@@ -7,14 +9,14 @@ import { text } from 'node:stream/consumers';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { type Connection, connect } from '../../clients/typescript/src/connect.js';
 import { freePorts } from '../../scripts/lib/free-ports.mjs';
-import { positionOf } from '../../src/api/messages/resume-token.js';
+import { decodePosition } from '../../src/api/messages/resume-token.js';
 import { rumor } from '../../src/core/protocol/packet.js';
 import type { SendMessageResponse } from '../../src/gen/peerster/v1/node.js';
 import { decode, encode } from '../../src/wire/codec.js';
 import { PROGRAM } from '../support/build.js';
 import { runCommand } from '../support/run-command.js';
 import { directoryForEachTest } from '../support/test-directory.js';
-import { thoroughly } from '../support/thorough.js';
+import { inThoroughMode } from '../support/thorough.js';
 import { TestProcesses } from './test-processes.js';
 
 const programs = new TestProcesses();
@@ -26,29 +28,30 @@ beforeEach(() => {
 });
 afterEach(() => programs.killAll());
 
-/** What SendMessage has answered, by text. */
-type Answers = Map<string, SendMessageResponse>;
+/** SendMessage responses, keyed by message text. */
+type Responses = Map<string, SendMessageResponse>;
 
-/** Sends texts, 16 at a time, until calls fail. */
-async function sendUntilFailure({ node }: Connection, prefix: string, answers: Answers): Promise<void> {
+/** Sends messages from 16 concurrent loops until a call has failed in every loop. */
+async function sendUntilFailure({ node }: Connection, prefix: string, responses: Responses): Promise<void> {
   let sent = 0;
   const send = async (): Promise<void> => {
     for (;;) {
       const text = `${prefix} ${sent++}`;
-      answers.set(text, await node.sendMessage({ text }));
+      responses.set(text, await node.sendMessage({ text }));
     }
   };
   await Promise.allSettled(Array.from({ length: 16 }, send));
 }
 
-test('a node whose disk takes no more ends with status 1, says why, and has kept what it has answered', async () => {
-  // Files of at most 64 blocks of 512 or 1,024 bytes. The signal that would kill the node is ignored, and writing fails instead.
+test('a node with a full disk logs the error, exits with status 1 and keeps every acknowledged message', async () => {
+  // Limit the file size to 64 blocks (of 512 or 1,024 bytes, depending on the shell). Ignore SIGXFSZ so that the write
+  // fails instead of killing the node.
   const limited = `trap '' XFSZ; ulimit -f 64; exec "$0" "$@"`;
   const flags = ['-name=alice', '-UIPort=0', '-gossipAddr=127.0.0.1:0', '-ready', data];
   const node = programs.run('sh', ['-c', limited, process.execPath, PROGRAM, 'node', ...flags]);
   const connection = connect((await node.ready()).uiAddress);
-  const answers: Answers = new Map();
-  await sendUntilFailure(connection, 'x'.repeat(1_000), answers);
+  const responses: Responses = new Map();
+  await sendUntilFailure(connection, 'x'.repeat(1_000), responses);
   expect(await node.exited).toBe(1);
   expect(node.errorLines.at(-1)).toMatch(
     /^peerster node: cannot write the log: .*EFBIG.*no further writes are accepted/,
@@ -61,19 +64,19 @@ test('a node whose disk takes no more ends with status 1, says why, and has kept
     /cannot write the compacted log \(the existing log is unchanged\): EFBIG/,
   );
   expect(existsSync(join(directory, 'data', 'log.new'))).toBe(false);
-  const again = connect((await programs.node(...flags)).is.uiAddress);
+  const again = connect((await programs.node(...flags)).info.uiAddress);
   const { messages } = await again.node.listMessages({ pageSize: 1_000 });
   const texts = new Map(messages.map(({ origin, id, text }) => [`${origin} ${id}`, text]));
-  expect(answers.size).toBeGreaterThan(10);
-  for (const [text, { origin, id }] of answers) expect(texts.get(`${origin} ${id}`)).toBe(text);
+  expect(responses.size).toBeGreaterThan(10);
+  for (const [text, { origin, id }] of responses) expect(texts.get(`${origin} ${id}`)).toBe(text);
   again.close();
 });
 
 const TEXT = 'x'.repeat(60_000);
-/** A fifth more than the heap holds. */
+/** Number of rumors to send. Their total size exceeds the heap limit by about 20%. */
 const RUMORS = 2_500;
 
-/** Sends rumors of 60 kB, each when a Status asks for it; again after a second without one. */
+/** Sends 60 kB rumors one at a time, as each Status requests them. Retransmits after one second without a response. */
 async function flood(socket: Socket, port: number): Promise<void> {
   for (let id = 1; id <= RUMORS; ) {
     const datagram = encode(rumor('flood', id, TEXT), 'course');
@@ -82,38 +85,39 @@ async function flood(socket: Socket, port: number): Promise<void> {
     const again = setInterval(send, 1_000);
     const [bytes] = (await once(socket, 'message')) as [Buffer];
     clearInterval(again);
-    const answer = decode(bytes, 'course');
-    if (typeof answer !== 'string' && answer.kind === 'status')
-      id = answer.want.find(({ identifier }) => identifier === 'flood')?.nextId ?? id;
+    const response = decode(bytes, 'course');
+    if (typeof response !== 'string' && response.kind === 'status')
+      id = response.want.find(({ identifier }) => identifier === 'flood')?.nextId ?? id;
   }
 }
 
-// When the oldest is forgotten: test/core/rumors.test.ts. This takes ten seconds of the processor, most of them to collect garbage.
-thoroughly(() =>
-  test('a node with a heap of 128 MB survives more than that in rumors, says once that it forgets, and goes on serving', {
+// This test takes about 10 s of CPU time, mostly for garbage collection. test/core/rumors.test.ts covers the eviction
+// of old rumors.
+inThoroughMode(() =>
+  test('a node with a 128 MB heap receives 150 MB of rumors, warns once about eviction and keeps serving', {
     timeout: 300_000,
   }, async () => {
     const [ui, gossip] = (await freePorts(2)) as [number, number];
     const flags = [`-UIPort=${ui}`, `-gossipAddr=127.0.0.1:${gossip}`, '-name=small'];
-    // Its lines are as long as the rumors: nobody keeps them here.
+    // Discard stdout, because the node prints the full text of every rumor.
     const node = spawn(process.execPath, ['--max-old-space-size=128', PROGRAM, 'node', ...flags], {
       stdio: ['ignore', 'ignore', 'pipe'],
     });
-    const complaints = text(node.stderr);
+    const stderr = text(node.stderr);
     const socket = createSocket('udp4');
     try {
-      const ended = once(node, 'exit').then(() => Promise.reject(new Error('the node has ended')));
+      const ended = once(node, 'exit').then(() => Promise.reject(new Error('the node exited unexpectedly')));
       await Promise.race([flood(socket, gossip), ended]);
       const { status, lines } = await runCommand('call', 'GetNode', '--address', `127.0.0.1:${ui}`);
       expect(status).toBe(0);
       const { next, oldestOffset } = JSON.parse(lines[0] as string).node as Record<'next' | 'oldestOffset', string>;
-      expect(positionOf(next)).toBe(RUMORS);
+      expect(decodePosition(next)).toBe(RUMORS);
       expect(Number(oldestOffset)).toBeGreaterThan(1);
       ended.catch(() => {});
     } finally {
       node.kill('SIGTERM');
       socket.close();
     }
-    expect((await complaints).match(/the log is full/g)).toHaveLength(1);
+    expect((await stderr).match(/the log is full/g)).toHaveLength(1);
   }),
 );

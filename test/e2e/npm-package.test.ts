@@ -1,3 +1,5 @@
+// Checks the dependencies and the third-party license notices of the published npm package.
+
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -6,19 +8,19 @@ import { ROOT } from '../architecture/sources.js';
 import { newDirectory } from '../support/test-directory.js';
 
 describe('npm pack', () => {
-  test('omits the dependencies that no packed file imports, and leaves package.json unchanged', () => {
+  test('npm pack omits the dependencies that no packed file imports and leaves package.json unchanged', () => {
     const project = newDirectory();
     const { scripts } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8')) as {
       scripts: Record<string, string>;
     };
-    const kept = ['@scope/static', 'dynamic', 'required', 'side-effect', 'types-only', 'winston'];
+    const imported = ['@scope/static', 'dynamic', 'required', 'side-effect', 'types-only', 'winston'];
     const manifest = JSON.stringify({
       name: 'example',
       version: '1.0.0',
       files: ['dist'],
       exports: { '.': { types: './dist/index.d.ts', default: './dist/index.js' }, './package.json': './package.json' },
       scripts: { postpack: scripts['postpack'] },
-      dependencies: Object.fromEntries([...kept, 'bundled', 'internal-types'].map((name) => [name, '1.0.0'])),
+      dependencies: Object.fromEntries([...imported, 'bundled', 'internal-types'].map((name) => [name, '1.0.0'])),
     });
     const files = {
       'package.json': manifest,
@@ -38,7 +40,7 @@ describe('npm pack', () => {
     execFileSync('npm', ['pack', '--pack-destination', destination], { cwd: project, stdio: 'pipe' });
 
     const packed = execFileSync('tar', ['-xzOf', join(destination, 'example-1.0.0.tgz'), 'package/package.json']);
-    expect(Object.keys((JSON.parse(packed.toString()) as { dependencies: object }).dependencies)).toEqual(kept);
+    expect(Object.keys((JSON.parse(packed.toString()) as { dependencies: object }).dependencies)).toEqual(imported);
     expect(readFileSync(join(project, 'package.json'), 'utf8')).toBe(manifest);
   });
 });
@@ -54,18 +56,18 @@ describe('third-party notices', () => {
     ['a transitive dependency of the program', 'logform'],
     ['the web page', 'preact'],
     ['the layout worker of the web page', 'd3-force'],
-  ])('include the license file of a package in %s', (_, name) => {
+  ])('the third-party notices include the license file of a package in %s', (_, name) => {
     expect(readNotice(name)).toContain(readFileSync(join(ROOT, 'node_modules', name, 'LICENSE'), 'utf8').trim());
   });
 
-  test('include the copyright and the standard license texts of a package without a license file', () => {
+  test('the third-party notices include the copyright and standard license texts of a package without a license file', () => {
     const notice = readNotice('@bufbuild/protobuf');
     expect(notice).toMatch(/Copyright .* Buf Technologies/);
     expect(notice).toContain('TERMS AND CONDITIONS FOR USE, REPRODUCTION, AND DISTRIBUTION');
     expect(notice).toContain('Redistribution and use in source and binary forms');
   });
 
-  test('omit packages that are not bundled', () => {
+  test('the third-party notices omit packages that are not bundled', () => {
     expect(readNotice('esbuild')).toBeUndefined();
   });
 });

@@ -1,3 +1,5 @@
+// Tests remote access to nodes and servers with TLS certificates, bearer tokens and scopes.
+
 import { copyFileSync, mkdirSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, describe, expect, test } from 'vitest';
@@ -10,7 +12,7 @@ let directory: string;
 directoryForEachTest((path) => void (directory = path));
 afterEach(() => programs.killAll());
 
-/** Copies the files that a client needs, and returns where they are. */
+/** Copies the CA certificate, client certificate and client key to a new directory, and returns that directory. */
 function copyForClient(server: string): string {
   const copy = join(directory, 'copy');
   mkdirSync(copy);
@@ -18,22 +20,22 @@ function copyForClient(server: string): string {
   return copy;
 }
 
-describe('with the three files that a node names, from another directory', () => {
-  test('each verb calls a node that speaks TLS', async () => {
+describe('TLS with copied client credentials', () => {
+  test('the send, call, client and messages commands connect to a node over TLS', async () => {
     const server = join(directory, 'server');
     const node = await programs.localNode('-name=alice', `-tls=${server}`);
     await node.until(({ stderr }) => stderr.includes('copy ca.pem, client.pem and client-key.pem'));
-    expect(node.is).toMatchObject({ tls: server });
+    expect(node.info).toMatchObject({ tls: server });
     expect(statSync(join(server, 'ca-key.pem')).mode & 0o777).toBe(0o600);
-    const at = ['--address', node.is.uiAddress, '--tls', copyForClient(server)];
+    const at = ['--address', node.info.uiAddress, '--tls', copyForClient(server)];
     expect(await runCommand('send', 'hello', ...at)).toMatchObject({
       lines: ['published as rumor 1 from alice'],
-      complaints: [],
+      errorLines: [],
     });
     expect((await runCommand('call', 'GetVersionVector', ...at)).lines).toEqual([
       '{"versionVector":[{"origin":"alice","lastId":1}]}',
     ]);
-    const [, port] = node.is.uiAddress.split(':');
+    const [, port] = node.info.uiAddress.split(':');
     const client = await runCommandWith(
       { PEERSTER_TLS: join(directory, 'copy') },
       'client',
@@ -41,17 +43,17 @@ describe('with the three files that a node names, from another directory', () =>
       '-msg=by the client',
       '-strict',
     );
-    expect([client.status, client.complaints]).toEqual([0, []]);
+    expect([client.status, client.errorLines]).toEqual([0, []]);
     expect((await runCommand('messages', '--json', ...at)).lines).toHaveLength(2);
   });
 });
 
-test('nobody goes round a server of networks that asks for a token: the nodes it starts answer only through it', async () => {
+test('nodes of a token-protected network server cannot be called directly, only through the server', async () => {
   const tokens = join(directory, 'tokens');
   const server = programs.startLocally('network', 'serve', '--port=0', '--ready', '--token-file', tokens);
   const { address } = (await server.ready()) as unknown as { readonly address: string };
   const run = (...line: string[]) => runCommand(...line, '--address', address, '--token-file', tokens);
-  for (const [engine, refusal] of [
+  for (const [engine, expectedError] of [
     ['processes', /invalid bearer token: not found/],
     ['local', undefined],
   ] as const) {
@@ -65,58 +67,58 @@ test('nobody goes round a server of networks that asks for a token: the nodes it
       readonly nodes: readonly [{ readonly uiAddress?: string }];
     };
     const [{ uiAddress }] = nodes;
-    expect([engine, uiAddress === undefined]).toEqual([engine, refusal === undefined]);
+    expect([engine, uiAddress === undefined]).toEqual([engine, expectedError === undefined]);
     if (uiAddress === undefined) continue;
     const around = await runCommand('send', 'x', '--address', uiAddress, '--token-file', tokens);
-    expect([around.status, around.complaints]).toEqual([1, [expect.stringMatching(refusal as RegExp)]]);
+    expect([around.status, around.errorLines]).toEqual([1, [expect.stringMatching(expectedError as RegExp)]]);
     await run('network', 'delete', engine);
-    expect((await runCommand('send', 'x', '--address', uiAddress)).complaints.join()).toContain('cannot reach a node');
+    expect((await runCommand('send', 'x', '--address', uiAddress)).errorLines.join()).toContain('cannot reach a node');
   }
 });
 
-describe('a refusal says what to do', () => {
-  test('where a port would be open to everybody, with the line to type', async () => {
+describe('TLS error messages', () => {
+  test('a node or server refuses to listen on all interfaces without TLS and prints the corrected command', async () => {
     const node = await runCommand('node', '-UIAddr=0.0.0.0');
-    expect([node.status, node.complaints.join('\n')]).toEqual([
+    expect([node.status, node.errorLines.join('\n')]).toEqual([
       2,
       expect.stringContaining('peerster node -UIAddr=0.0.0.0 -tls=certificates'),
     ]);
     const networks = await runCommand('network', 'serve', '--host=0.0.0.0');
-    expect([networks.status, networks.complaints.join('\n')]).toEqual([
+    expect([networks.status, networks.errorLines.join('\n')]).toEqual([
       2,
       expect.stringContaining('peerster network serve --host=0.0.0.0 --tls=certificates'),
     ]);
   });
 
-  test('where one end speaks TLS and the other does not, and where the server is another one', async () => {
+  test('commands explain a TLS mismatch, an untrusted server certificate and a missing CA file', async () => {
     const [plain, secure, other] = await Promise.all([
       programs.localNode(),
       programs.localNode(`-tls=${join(directory, 'secure')}`),
       programs.localNode(`-tls=${join(directory, 'other')}`),
     ]);
-    for (const [address, tls, complaint] of [
-      [secure.is.uiAddress, undefined, /this port requires TLS.*--tls DIR/],
-      [plain.is.uiAddress, join(directory, 'secure'), /the server does not use TLS; start it with -tls=DIR/],
-      [other.is.uiAddress, join(directory, 'secure'), /the server's certificate is not signed by the CA in ca.pem/],
-      [secure.is.uiAddress, directory, /ca.pem does not exist; copy ca.pem, client.pem and client-key.pem/],
+    for (const [address, tls, error] of [
+      [secure.info.uiAddress, undefined, /this port requires TLS.*--tls DIR/],
+      [plain.info.uiAddress, join(directory, 'secure'), /the server does not use TLS; start it with -tls=DIR/],
+      [other.info.uiAddress, join(directory, 'secure'), /the server's certificate is not signed by the CA in ca.pem/],
+      [secure.info.uiAddress, directory, /ca.pem does not exist; copy ca.pem, client.pem and client-key.pem/],
     ] as const)
-      for (const verb of [
+      for (const command of [
         ['send', 'x'],
         ['call', 'GetNode'],
         ['network', 'list'],
       ]) {
-        const { status, complaints } = await runCommand(
-          ...verb,
+        const { status, errorLines } = await runCommand(
+          ...command,
           '--address',
           address,
           ...(tls === undefined ? [] : ['--tls', tls]),
         );
-        expect([verb, status, complaints]).toEqual([verb, 1, [expect.stringMatching(complaint)]]);
+        expect([command, status, errorLines]).toEqual([command, 1, [expect.stringMatching(error)]]);
       }
   });
 });
 
-test('a teacher gives out a directory that only lets look, and a token that can be taken back', async () => {
+test('a read-scoped client certificate can list peers but not send messages, and an admin token can send messages', async () => {
   const [server, tokens] = [join(directory, 'server'), join(directory, 'tokens')];
   const node = await programs.localNode(`-tls=${server}`, `-token-file=${tokens}`);
   const made = await runCommand(
@@ -133,9 +135,9 @@ test('a teacher gives out a directory that only lets look, and a token that can 
     0,
     [expect.stringContaining(`wrote a certificate for bob to ${join(directory, 'bob')} (scope read, valid until `)],
   ]);
-  const at = ['--address', node.is.uiAddress];
+  const at = ['--address', node.info.uiAddress];
   expect((await runCommand('peers', '--json', ...at, '--tls', join(directory, 'bob'))).status).toBe(0);
-  expect((await runCommand('send', 'x', ...at, '--tls', join(directory, 'bob'))).complaints).toEqual([
+  expect((await runCommand('send', 'x', ...at, '--tls', join(directory, 'bob'))).errorLines).toEqual([
     'peerster send: SendMessage requires the write scope, but the caller has the read scope',
   ]);
   expect(readFileSync(tokens, 'utf8')).toMatch(/^admin [0-9a-f]{64}$/m);

@@ -1,3 +1,5 @@
+// Tests `peerster network run --sandbox` with a network in which one node is a fork bomb.
+
 import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -5,14 +7,14 @@ import { afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { ROOT } from '../architecture/sources.js';
 import { descendantsOf, running } from '../support/process-tree.js';
 import { requires } from '../support/requires.js';
-import { thoroughly } from '../support/thorough.js';
+import { inThoroughMode } from '../support/thorough.js';
 import { type TestProcess, TestProcesses } from './test-processes.js';
 import { buildGoNode } from './tools.js';
 
 describe('network run --sandbox', requires('sandbox', 'go'), () => {
   const programs = new TestProcesses();
   const directory = mkdtempSync(join(tmpdir(), 'sandbox-'));
-  /** Where the program puts what it needs for a while. */
+  /** The TMPDIR of the program under test. */
   const temporary = join(directory, 'temporary');
   const file = join(directory, 'network.yaml');
 
@@ -36,21 +38,21 @@ end: 4 s
   const start = (...flags: string[]) =>
     programs.start(['network', 'run', file, '--sandbox', ...flags], { TMPDIR: temporary });
 
-  /** The most processes that a run has had at any time. */
-  async function mostProcesses({ child, exited }: TestProcess): Promise<number> {
-    let most = 0;
-    const counting = setInterval(() => (most = Math.max(most, descendantsOf(child.pid as number).length)), 100);
+  /** Waits for a process to exit and returns its peak number of descendants, sampled every 100 ms. */
+  async function measurePeakProcesses({ child, exited }: TestProcess): Promise<number> {
+    let peak = 0;
+    const counting = setInterval(() => (peak = Math.max(peak, descendantsOf(child.pid as number).length)), 100);
     await exited;
     clearInterval(counting);
-    return most;
+    return peak;
   }
 
-  // The limit alone: sandbox-escape.test.ts.
-  thoroughly(() =>
-    test('a node that forks without end fails with the limit that it exceeded, correct nodes are not accused, and nothing is left', async () => {
-      const before = descendantsOf(process.pid); // of other tests, which share this process
+  // sandbox-escape.test.ts covers the process limit in isolation.
+  inThoroughMode(() =>
+    test('a fork bomb fails with the process limit, causes no violations for correct nodes and leaves nothing behind', async () => {
+      const before = descendantsOf(process.pid); // Other tests in this worker may have child processes.
       const run = start('--json', '-');
-      expect(await mostProcesses(run)).toBeLessThan(60 + 50);
+      expect(await measurePeakProcesses(run)).toBeLessThan(60 + 50);
       expect(await run.exited).toBe(1);
       const [{ result }] = JSON.parse(run.stdout).runs;
       expect(result.failures[0]).toMatch(/^n1 exited: exceeded the limit of 60 processes and threads/);
@@ -62,7 +64,7 @@ end: 4 s
     }),
   );
 
-  test('nothing runs on after a SIGKILL, and no file is left', async () => {
+  test('killing a sandboxed run with SIGKILL leaves no processes or temporary files behind', async () => {
     const run = start();
     let nodes: readonly number[] = [];
     await expect.poll(() => (nodes = descendantsOf(run.child.pid as number)).length).toBeGreaterThan(10);

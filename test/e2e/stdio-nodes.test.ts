@@ -1,3 +1,6 @@
+// Tests stdio nodes in the emulated engine: determinism, comparison of runs, shrinking and error reporting. Also runs
+// the example nodes in the documentation.
+
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import { PeersterError } from '../../src/core/protocol/errors.js';
@@ -29,16 +32,16 @@ import { requires } from '../support/requires.js';
 
 const NODE = `node ${ROOT}test/fixtures/stdio-node/node.mjs`;
 
-/** Four nodes that must bring every text to one another. */
-const FAIR = `
+/** A fault-free ring of four nodes that must deliver every message. */
+const RING = `
 nodes: 4
 topology: ring
 workload: { from: [n1, n2], every: 400 ms, messages: 3 }
 assert: [inOrder, noneLost]
 `;
 
-/** The same with links that lose a fifth, a cut, a crash and a pause. */
-const HARD = `${FAIR}
+/** The four-node ring with 20% packet loss, a partition, a crash and a pause. */
+const FAULTY_RING = `${RING}
 links: { delay: 5-30 ms, loss: 20% }
 timeline:
   - { at: 300 ms, partition: [[n1, n2], '*'], for: 1 s }
@@ -53,15 +56,15 @@ const SEEDS = { runs: 2, digest: true };
 const withPrograms = (text: string, node: string, more = ''): string =>
   `${text}\nprograms: { interface: stdio, node: '${node}'${more} }\n`;
 
-async function play(
+async function runNetwork(
   text: string,
   options: Partial<Parameters<typeof runAll>[1]> = {},
 ): Promise<readonly ScenarioRun[]> {
   return (await runAll(parseNetworkFile(text, 'file'), { engine: 'emulated', seed: 1, runs: 1, ...options })).runs;
 }
 
-async function playOnce(text: string, options: Partial<Parameters<typeof runAll>[1]> = {}): Promise<ScenarioRun> {
-  return (await play(text, options))[0] as ScenarioRun;
+async function runOnce(text: string, options: Partial<Parameters<typeof runAll>[1]> = {}): Promise<ScenarioRun> {
+  return (await runNetwork(text, options))[0] as ScenarioRun;
 }
 
 const shrinkOnce = (scenario: Scenario) =>
@@ -73,45 +76,46 @@ const shrinkOnce = (scenario: Scenario) =>
     onTrial: () => {},
   });
 
-describe('programs that answer over stdio', () => {
-  test('bring every text through losses, a cut, a crash and a pause, the same way each time, in new processes and in old ones', async () => {
+describe('stdio nodes', () => {
+  test('stdio nodes deliver every message despite faults, with the same digests in new and reused processes', async () => {
     const [first, again] = [
-      await play(withPrograms(HARD, NODE), SEEDS),
-      await play(withPrograms(HARD, `${NODE} --reusable`), SEEDS),
+      await runNetwork(withPrograms(FAULTY_RING, NODE), SEEDS),
+      await runNetwork(withPrograms(FAULTY_RING, `${NODE} --reusable`), SEEDS),
     ];
     expect(first.map(({ result }) => result.reasons)).toEqual([[], []]);
     expect(again.map(({ digest }) => digest)).toEqual(first.map(({ digest }) => digest));
     expect(first[0]?.digest).not.toBe(first[1]?.digest);
   });
 
-  test('begin anew in a network whose other nodes have disks', async () => {
-    const { result } = await playOnce(withPrograms(`${HARD}storage: true\n`, NODE));
+  test('stdio nodes restart successfully in a network that has storage enabled', async () => {
+    const { result } = await runOnce(withPrograms(`${FAULTY_RING}storage: true\n`, NODE));
     expect(result.reasons).toEqual([]);
   });
 
-  // More mistakes: test/simulation/flawed-nodes.test.ts.
-  test('break the same requirement as on sockets with the same mistake', async () => {
+  // test/simulation/faulty-nodes.test.ts covers more bugs.
+  test('a buggy stdio node violates the same requirement as a socket node with the same bug', async () => {
     const network = 'nodes: 2\ntopology: line\nworkload: { from: n1, once: 0 }\nend: 300 ms';
-    const { result } = await playOnce(withPrograms(network, `${NODE} --fault ids-start-at-0`));
+    const { result } = await runOnce(withPrograms(network, `${NODE} --fault ids-start-at-0`));
     expect(result.outcome).toBe('FAIL');
     expect(result.violations.map(({ requirement }) => requirement)).toContain(GO_MUTANTS['ids-start-at-0']);
   });
 
-  test('are compared run by run: the first difference is what the mistake leaves out', async () => {
+  test('diffRuns reports the missing Status as the first difference for a node that does not acknowledge rumors', async () => {
     const network =
       'nodes: 3\ntopology: ring\nlinks: { delay: 5-30 ms }\nworkload: { every: 100 ms, messages: 2 }\nend: 2 s';
     const run = (node: string) => ({ scenario: parseNetworkFile(withPrograms(network, node), 'file'), seed: 1 });
     const { signal } = new AbortController();
     const { differences } = await diffRuns([run(NODE), run(`${NODE} --fault no-acknowledgment`)], { signal });
     const [{ before, after }] = differences as [NodeDifference];
-    expect(before.slice(-2)).toMatchObject([{ kind: 'got' }, { kind: 'sent' }]); // a rumor, which goes on to another node
+    // The node receives a rumor and forwards it.
+    expect(before.slice(-2)).toMatchObject([{ kind: 'got' }, { kind: 'sent' }]);
     expect(describeEntry(after[0][0] as TraceEntry)).toMatch(/^sends status \{ want/);
     expect(after[1][0]?.at).toBeGreaterThan(after[0][0]?.at ?? 0);
   });
 
-  test('are found out when they throw dice of their own', async () => {
+  test('a repeated run detects a stdio node that uses unseeded randomness', async () => {
     const { result } = (
-      await play(withPrograms(FAIR, `${NODE} --fault own-dice`), { runs: 2, sameSeed: true })
+      await runNetwork(withPrograms(RING, `${NODE} --fault own-dice`), { runs: 2, sameSeed: true })
     )[1] as ScenarioRun;
     expect(result.outcome).toBe('FAIL');
     expect(result.failures[0]).toMatch(
@@ -119,10 +123,10 @@ describe('programs that answer over stdio', () => {
     );
   });
 
-  test('are shrunk to the first wrong answer, beside which stands that of a correct node', async () => {
+  test("shrinking ends at a stdio node's first wrong response and shows the correct response next to it", async () => {
     const scenario = parseNetworkFile(
       withPrograms(
-        `${FAIR.replace('messages: 3', 'messages: 20')}end: 20 s\nlinks: { loss: 20% }`,
+        `${RING.replace('messages: 3', 'messages: 20')}end: 20 s\nlinks: { loss: 20% }`,
         `${NODE} --reusable --fault no-acknowledgment`,
       ),
       'file',
@@ -149,14 +153,14 @@ describe('programs that answer over stdio', () => {
     expect(runs[0]?.digest).toBe(runs[1]?.digest);
   });
 
-  test('are shrunk as far as the search came until the user ended it', async () => {
-    const scenario = parseNetworkFile(withPrograms(FAIR, `${NODE} --reusable --fault ids-start-at-0`), 'file');
+  test('an aborted shrink returns the smallest scenario found so far', async () => {
+    const scenario = parseNetworkFile(withPrograms(RING, `${NODE} --reusable --fault ids-start-at-0`), 'file');
     const stop = new AbortController();
     const options = { seed: 1, invariants: false, timeoutMs: 60_000, signal: stop.signal, onTrial: () => stop.abort() };
     expect(await shrink(scenario, options)).toMatchObject({ trialCount: 1, isDone: false, counterexample: undefined });
   });
 
-  test('are not accused where the network is to blame', async () => {
+  test('shrinking attributes a failure to the link fault that caused it, not to the stdio node', async () => {
     const cut =
       'nodes: 4\ntopology: ring\nworkload: { from: n1, once: 0 }\ntimeline: [{ at: 0, linkFailure: all, for: 3 s }]';
     const scenario = parseNetworkFile(
@@ -168,7 +172,7 @@ describe('programs that answer over stdio', () => {
     expect(failurePoint?.reason).toContain('link failure started');
   });
 
-  test('are not compared with a node that spreads rumors when they are in simple mode', async () => {
+  test('stdio nodes in simple mode are not compared with the rumor mongering reference node', async () => {
     const network =
       'nodes: 2\ntopology: line\nstrategy: simple\ntimeline: { at: 0, publish: { from: n1, text: a } }\ntimeout: 1 s';
     const scenario = parseNetworkFile(withPrograms(network, `${NODE} --fault ids-start-at-0`), 'file');
@@ -178,8 +182,8 @@ describe('programs that answer over stdio', () => {
     expect(await counterexample).toBeUndefined();
   });
 
-  test('are not shrunk when they throw dice of their own: the first turn that differs is shown', async () => {
-    const scenario = parseNetworkFile(withPrograms(FAIR, `${NODE} --fault own-dice`), 'file');
+  test('shrinking rejects a nondeterministic stdio node and shows the first step that differs', async () => {
+    const scenario = parseNetworkFile(withPrograms(RING, `${NODE} --fault own-dice`), 'file');
     await expect(shrinkOnce(scenario)).rejects.toThrow(
       /^n\d+ is not deterministic: .* Derive all randomness from the seed/,
     );
@@ -192,7 +196,7 @@ describe('programs that answer over stdio', () => {
     ],
     ['end', /^n1 exited: exit status 3/],
     ['hang', /^n1 did not finish its step within 1 s; it must write \{"done":true\}/],
-  ])('fail their run when they %s', async (text, reason) => {
+  ])('the run fails with a descriptive error if a stdio node misbehaves (%s)', async (text, reason) => {
     const file = parseNetworkFile(
       withPrograms(
         `nodes: 2\ntopology: line\ntimeline: [{ at: 100 ms, publish: { from: n1, text: ${text} } }]\ntimeout: 2 s`,
@@ -208,63 +212,63 @@ describe('programs that answer over stdio', () => {
     expect(runs[0]?.result).toMatchObject({ outcome: 'FAIL', failures: [expect.stringMatching(reason)] });
   });
 
-  test('that never answer can be stopped while they are waited for', async () => {
-    const silent = withPrograms(FAIR, 'node -e "setInterval(() => {}, 1000)" --');
-    await expect(play(silent, { signal: AbortSignal.timeout(300) })).rejects.toThrow('due to timeout');
+  test('a run can be aborted while it waits for an unresponsive stdio node', async () => {
+    const silent = withPrograms(RING, 'node -e "setInterval(() => {}, 1000)" --');
+    await expect(runNetwork(silent, { signal: AbortSignal.timeout(300) })).rejects.toThrow('due to timeout');
   });
 
-  test('are not started any more when the first one has failed', async () => {
-    const asked: string[] = [];
-    const answer = (event: ProgramEvent): never => {
-      asked.push(event.event === 'start' ? event.name : '');
-      throw new PeersterError('PROGRAM_FAILED', 'it did not end its turn');
+  test('the engine starts no more stdio nodes after the first one fails', async () => {
+    const started: string[] = [];
+    const respond = (event: ProgramEvent): never => {
+      started.push(event.event === 'start' ? event.name : '');
+      throw new PeersterError('PROGRAM_FAILED', 'the step did not finish');
     };
-    const opening = openNetwork(parseNetworkFile(withPrograms(FAIR, 'cat'), 'file'), {
-      programStarter: fakePrograms(answer),
+    const opening = openNetwork(parseNetworkFile(withPrograms(RING, 'cat'), 'file'), {
+      programStarter: fakePrograms(respond),
     });
-    await expect(opening).rejects.toThrow('it did not end its turn');
-    expect(asked).toEqual(['n1']);
+    await expect(opening).rejects.toThrow('the step did not finish');
+    expect(started).toEqual(['n1']);
   });
 
-  test('that cannot be started are reported with what the system says', async () => {
-    await expect(play(withPrograms(FAIR, 'no-such-program'))).rejects.toThrow(
+  test("the error for a stdio node that cannot be started includes the shell's message", async () => {
+    await expect(runNetwork(withPrograms(RING, 'no-such-program'))).rejects.toThrow(
       /^n1 exited: .* 127; last output:\n.*no-such-program/s,
     );
   });
 });
 
-/** The first piece of code in a language on a page. */
-function pieceOf(page: string, language: string): string {
-  const [, piece = ''] =
+/** Returns the first code block in the given language from a page in docs/. */
+function readCodeBlock(page: string, language: string): string {
+  const [, block = ''] =
     new RegExp(`^\`\`\`${language}\\n(.*?)^\`\`\``, 'ms').exec(readFileSync(`${ROOT}docs/${page}`, 'utf8')) ?? [];
-  return piece;
+  return block;
 }
 
 /** Returns the command for the Python code block on a page that implements a stdio node. */
-function nodeOf(page: string): string {
+function exampleNodeCommand(page: string): string {
   const { text: program = '' } =
     piecesIn('python').find((piece) => piece.page === `docs/${page}` && piece.text.includes('sys.stdin')) ?? {};
   return `python3 -c "import base64; exec(base64.b64decode(\\"${Buffer.from(program).toString('base64')}\\"))"`;
 }
 
-describe('the complete node', requires('python'), () => {
-  test('of docs/reference/stdio-protocol.md passes where nothing is lost', async () => {
-    const { result } = await playOnce(
-      withPrograms(`${FAIR}links: { delay: 5-30 ms }`, nodeOf('reference/stdio-protocol.md')),
+describe('example nodes in the documentation', requires('python'), () => {
+  test('the node in docs/reference/stdio-protocol.md passes in a network without packet loss', async () => {
+    const { result } = await runOnce(
+      withPrograms(`${RING}links: { delay: 5-30 ms }`, exampleNodeCommand('reference/stdio-protocol.md')),
     );
     expect(result.reasons).toEqual([]);
   });
 
-  test('of docs/reference/stdio-protocol.md loses a text in the network of that page first with the seed that it names', async () => {
-    const network = pieceOf('reference/stdio-protocol.md', 'yaml').replace(/^programs: .*$/m, '');
-    const runs = await play(withPrograms(network, nodeOf('reference/stdio-protocol.md')), { runs: 3 });
+  test('the node in docs/reference/stdio-protocol.md first loses a message with seed 3, as that page says', async () => {
+    const network = readCodeBlock('reference/stdio-protocol.md', 'yaml').replace(/^programs: .*$/m, '');
+    const runs = await runNetwork(withPrograms(network, exampleNodeCommand('reference/stdio-protocol.md')), { runs: 3 });
     expect(runs.map(({ result }) => result.outcome)).toEqual(['PASS', 'PASS', 'FAIL']);
   });
 
-  test('of docs/guides/external-nodes.md is known by its lines: what it holds, who brought it, and what a cut has kept from it', async () => {
-    const network = `${FAIR}links: { delay: 10 ms }\ntimeline: { at: 300 ms, partition: [n4, '*'], for: 200 ms }\ntimeout: 3 s`;
-    const { result, report } = await playOnce(
-      withPrograms(network, nodeOf('guides/external-nodes.md'), ", deliveryPattern: '^HAVE (.*)'"),
+  test('deliveryPattern tracks the deliveries, hop counts and lost messages of the node in docs/guides/external-nodes.md', async () => {
+    const network = `${RING}links: { delay: 10 ms }\ntimeline: { at: 300 ms, partition: [n4, '*'], for: 200 ms }\ntimeout: 3 s`;
+    const { result, report } = await runOnce(
+      withPrograms(network, exampleNodeCommand('guides/external-nodes.md'), ", deliveryPattern: '^HAVE (.*)'"),
     );
     expect(result).toMatchObject({ outcome: 'FAIL', remark: 'using a custom protocol', violations: [] });
     expect(result.reasons).toEqual([
@@ -273,11 +277,11 @@ describe('the complete node', requires('python'), () => {
     expect(report).toMatchObject({ rumors: 6, maxHops: 2 });
   });
 
-  test('of docs/guides/external-nodes.md is not compared with one of another protocol when its network is shrunk', async () => {
+  test('shrinking does not compare the custom-protocol node in docs/guides/external-nodes.md with the reference node', async () => {
     const cut =
       'nodes: 2\ntopology: line\nworkload: { from: n1, once: 0 }\ntimeline: { at: 0, linkFailure: all }\ntimeout: 1 s\nassert: noneLost';
     const scenario = parseNetworkFile(
-      withPrograms(cut, nodeOf('guides/external-nodes.md'), ", deliveryPattern: '^HAVE (.*)'"),
+      withPrograms(cut, exampleNodeCommand('guides/external-nodes.md'), ", deliveryPattern: '^HAVE (.*)'"),
       'file',
     );
     const { counterexample, failurePoint } = (await shrinkOnce(scenario)) as ShrinkResult;

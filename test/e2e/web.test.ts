@@ -1,3 +1,5 @@
+// Tests, without a browser, how nodes and network servers serve the web UI and the JSON API over HTTP.
+
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, describe, expect, test } from 'vitest';
@@ -19,29 +21,29 @@ function call(url: string, method: string, request = {}): Promise<Response> {
   });
 }
 
-test('nodes with one GUIPort all start, and all but one warn that they have no page', async () => {
+test('nodes that share a GUIPort all start, and all but one warn that they cannot serve the web UI', async () => {
   const [guiPort] = await freePorts(1);
   const nodes = await Promise.all(Array.from({ length: 3 }, () => programs.localNode(`-GUIPort=${guiPort}`)));
-  const pages = nodes.flatMap(({ is }) => is.webUrl ?? []);
+  const pages = nodes.flatMap(({ info }) => info.webUrl ?? []);
   expect(pages).toEqual([`http://127.0.0.1:${guiPort}`]);
   const warning = `cannot serve the web UI on GUIPort ${guiPort}: the port is in use`;
   for (const node of nodes)
-    if (node.is.webUrl === undefined) await node.until(({ stderr }) => stderr.includes(warning));
+    if (node.info.webUrl === undefined) await node.until(({ stderr }) => stderr.includes(warning));
   expect(await (await call(pages[0] as string, 'NodeService/GetNode')).json()).toMatchObject({
     node: { name: expect.stringMatching(/^node-/) },
   });
   for (const node of nodes) expect(await node.stop()).toBe(0);
 });
 
-test('a GUIPort that is the UIPort has the page, the API as JSON, and gRPC', async () => {
+test('a node serves the web UI, the JSON API and gRPC on one port if GUIPort equals UIPort', async () => {
   const [port] = await freePorts(1);
-  const { is } = await programs.localNode(`-UIPort=${port}`, `-GUIPort=${port}`, '-name=ann');
-  expect(is).toMatchObject({ uiAddress: `127.0.0.1:${port}`, webUrl: `http://127.0.0.1:${port}` });
-  expect((await call(is.webUrl as string, 'NodeService/SendMessage', { text: 'over HTTP' })).status).toBe(200);
-  expect((await runCommand('messages', '--address', is.uiAddress)).lines.join()).toContain('over HTTP');
+  const { info } = await programs.localNode(`-UIPort=${port}`, `-GUIPort=${port}`, '-name=ann');
+  expect(info).toMatchObject({ uiAddress: `127.0.0.1:${port}`, webUrl: `http://127.0.0.1:${port}` });
+  expect((await call(info.webUrl as string, 'NodeService/SendMessage', { text: 'over HTTP' })).status).toBe(200);
+  expect((await runCommand('messages', '--address', info.uiAddress)).lines.join()).toContain('over HTTP');
 });
 
-test('network serve has its page on the port of its API, and names it', async () => {
+test('network serve hosts the web UI on its API port and prints the URL', async () => {
   const server = programs.startLocally('network', 'serve', '--port', '0');
   await server.until(({ stdout }) => stdout.includes('grpcurl'));
   const [, address, url] = /API at (\S+) and the web UI at (http:\S+)\n/.exec(server.stdout) ?? [];
@@ -51,7 +53,7 @@ test('network serve has its page on the port of its API, and names it', async ()
   expect(ready.webUrl).toMatch(/^http:\/\/127\.0\.0\.1:\d+$/);
 });
 
-test('network up names the page of its network from the beginning, and SIGTERM ends it with 0 in the middle of its demo', async () => {
+test("network up prints the web UI's URL at startup and exits with status 0 on SIGTERM during the demo", async () => {
   const demo = programs.start(['network', 'up', '--port', '0', '--plain', '--nodes', '3', '--engine', 'emulated']);
   await demo.until(({ stdout }) => /to watch and inject faults: http\S+\n/.test(stdout));
   const [url] = /http:\S+/.exec(demo.stdout) as RegExpExecArray;
@@ -70,16 +72,18 @@ describe('docs/reference/api.md', requires('curl'), () => {
     return { status: await program.exited, stdout: program.stdout };
   };
 
-  test('shows calls and files with curl as they work', async () => {
-    const { is } = await programs.localNode('-GUIPort=0', '-name=alice');
-    const script = `${calls}${files}`.replaceAll('http://127.0.0.1:10000', is.webUrl as string).replace('-m 5', '-m 1');
+  test('the curl examples in docs/api.md send a message and transfer a file', async () => {
+    const { info } = await programs.localNode('-GUIPort=0', '-name=alice');
+    const script = `${calls}${files}`
+      .replaceAll('http://127.0.0.1:10000', info.webUrl as string)
+      .replace('-m 5', '-m 1');
     const { stdout, status } = await run(script);
     expect([status, stdout]).toEqual([0, expect.stringContaining('"subscribed"')]);
     expect(stdout.match(/"text":"hello"/g)).toHaveLength(2);
     expect(readFileSync(join(directory, 'copy.txt'), 'utf8')).toBe('what I know\n');
   });
 
-  test('shows how a network is cut and healed with curl', async () => {
+  test('the curl examples in docs/api.md partition and heal a network', async () => {
     const { webUrl: address } = await programs.startLocally('network', 'serve', '--port', '0', '--ready').ready();
     const script = (network as string)
       .replace(/^peerster network serve.*$/m, '')

@@ -1,21 +1,23 @@
+// Checks that networks that mix node implementations, wire formats and strategies converge after network faults.
+
 import { describe, expect, test } from 'vitest';
 import { BUILT_IN_STRATEGIES } from '../../src/core/dissemination/built-in-strategies.js';
 import { Random } from '../../src/core/protocol/random.js';
 import { cut } from '../support/cut.js';
 import { GoNode } from '../support/go-node.js';
 import { MemoryNetwork, type MemoryNode } from '../support/memory-network.js';
-import { replay, seeds } from '../support/seeds.js';
-import { sampleOf } from '../support/thorough.js';
+import { replayHint, seeds } from '../support/seeds.js';
+import { sampleUnlessThorough } from '../support/thorough.js';
 
-/** `tree`: an extended node that spreads by trees. */
+/** A node implementation. `tree` is a Peerster node with extensions that uses the `tree` strategy. */
 type Kind = 'extended' | 'tree' | 'plain' | 'course' | 'reference';
 
 const NODES = 10;
 const ROUNDS = 6;
-const IDEAL_CONDITIONS = { loss: 0, duplication: 0, delay: { least: 1, most: 5 } };
-const BAD_CONDITIONS = { loss: 0.3, duplication: 0.1, delay: { least: 1, most: 60 } };
+const IDEAL_CONDITIONS = { loss: 0, duplication: 0, delay: { min: 1, max: 5 } };
+const BAD_CONDITIONS = { loss: 0.3, duplication: 0.1, delay: { min: 1, max: 60 } };
 
-/** Which kinds of nodes a network is made of, in turn. */
+/** The combinations to test. Each list is assigned to the nodes round-robin. */
 const MIXTURES: readonly (readonly Kind[])[] = [
   ['extended'],
   ['plain'],
@@ -37,7 +39,10 @@ interface MixedNode {
   readonly publish: (text: string) => void;
 }
 
-/** `routes`: reference nodes send route rumors. Course nodes keep those as messages, and then refuse the text that takes the id. */
+/**
+ * Adds a node of the given kind. `routes` enables route rumors on Go nodes. It must be false if the network has course
+ * nodes, because they store a reference node's route rumor and then reject the message that reuses its ID.
+ */
 function addNode(network: MemoryNetwork, kind: Kind, index: number, routes: boolean): MixedNode {
   const name = `n${index}`;
   const peers = [(index + 1) % NODES, (index * 3 + 1) % NODES].filter((peer) => peer !== index);
@@ -62,11 +67,14 @@ function addNode(network: MemoryNetwork, kind: Kind, index: number, routes: bool
   return { texts: () => node.texts(), publish: (text) => void node.publish(text) };
 }
 
-/** Everybody talks in a storm with a cut in the middle of it; then it is calm. */
-function play(
+/**
+ * Makes every node publish under packet loss, duplication, reordering and a partition, then heals the network and waits
+ * for convergence.
+ */
+function simulate(
   seed: number,
   kinds: readonly Kind[],
-): { readonly members: readonly MixedNode[]; readonly whole: boolean } {
+): { readonly members: readonly MixedNode[]; readonly hasConverged: boolean } {
   const network = new MemoryNetwork(seed, BAD_CONDITIONS);
   const routes = kinds.includes('reference') && !kinds.includes('course');
   const members = Array.from({ length: NODES }, (_, index) =>
@@ -84,27 +92,30 @@ function play(
   }
   heal();
   network.conditions = IDEAL_CONDITIONS;
-  const whole = network.runUntil(() => members.every((member) => member.texts().length >= NODES * ROUNDS), 30_000);
+  const hasConverged = network.runUntil(
+    () => members.every((member) => member.texts().length >= NODES * ROUNDS),
+    30_000,
+  );
   network.run(2_000);
-  return { members, whole };
+  return { members, hasConverged };
 }
 
-const WANTED = Array.from({ length: NODES }, (_, origin) =>
+const EXPECTED = Array.from({ length: NODES }, (_, origin) =>
   Array.from({ length: ROUNDS }, (_each, round) => `${origin} ${round}`),
 );
 
 function byOrigin(texts: readonly string[]): readonly string[][] {
-  return WANTED.map((_, origin) => texts.filter((text) => text.startsWith(`${origin} `)));
+  return EXPECTED.map((_, origin) => texts.filter((text) => text.startsWith(`${origin} `)));
 }
 
-describe.each(sampleOf(MIXTURES, ({ length }) => length > 2).map((kinds) => ({ kinds })))(
-  'ten nodes, $kinds',
+describe.each(sampleUnlessThorough(MIXTURES, ({ length }) => length > 2).map((kinds) => ({ kinds })))(
+  'a ten-node network of $kinds',
   ({ kinds }) => {
-    test('hold everything once and in order after loss, duplication, reordering and a cut', () => {
+    test('every node delivers each message once and in order after packet loss, duplication, reordering and a partition', () => {
       for (const seed of seeds(1)) {
-        const { members, whole } = play(seed, kinds);
-        expect(whole, replay(seed)).toBe(true);
-        for (const { texts } of members) expect(byOrigin(texts()), replay(seed)).toEqual(WANTED);
+        const { members, hasConverged } = simulate(seed, kinds);
+        expect(hasConverged, replayHint(seed)).toBe(true);
+        for (const { texts } of members) expect(byOrigin(texts()), replayHint(seed)).toEqual(EXPECTED);
       }
     });
   },

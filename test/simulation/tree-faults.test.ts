@@ -1,3 +1,5 @@
+// Checks how quickly the `tree` strategy recovers from partitions and crashes.
+
 import { describe, expect, test } from 'vitest';
 import { BUILT_IN_STRATEGIES } from '../../src/core/dissemination/built-in-strategies.js';
 import { Random } from '../../src/core/protocol/random.js';
@@ -5,32 +7,41 @@ import { settings } from '../../src/core/protocol/settings.js';
 import { ConvergenceTarget, makeConvergenceCheck } from '../../src/testbed/engines/convergence.js';
 import { EmulatedEngine } from '../../src/testbed/engines/emulated/emulated-engine.js';
 import { ActiveFaults } from '../../src/testbed/scenario/faults/active-faults.js';
-import { replay, seeds } from '../support/seeds.js';
+import { replayHint, seeds } from '../support/seeds.js';
 import { seededLinks } from '../support/spread.js';
 
 const NODES = 25;
-const DELAY = 100;
-/** Ms: one period of anti-entropy at its longest; then the way of a Status, of a request, and of the texts through the network. */
-const PATIENCE = 1_100 + 8 * DELAY;
+const LINK_DELAY_MS = 100;
+/**
+ * Maximum allowed delivery latency, in milliseconds: one anti-entropy interval with maximum jitter, plus the link
+ * delays for a Status, a request, and the rumor's path through the network.
+ */
+const MAX_LATENCY_MS = 1_100 + 8 * LINK_DELAY_MS;
 
-/** 25 nodes with four neighbors each, links of 100 ms and 20 texts a second, whose invariants are checked after every turn. */
+/**
+ * A 4-regular graph of 25 nodes with 100 ms links that publishes 20 messages per second. Invariants are checked after
+ * every step.
+ */
 class FaultyNetwork {
-  /** The longest that a node had to wait for a text, from when both were there and no link was cut: ms. */
-  longestWait = 0;
+  /**
+   * The maximum delivery latency so far, in milliseconds. Time before the receiver's last restart or before a partition
+   * healed is excluded.
+   */
+  maxLatency = 0;
   readonly faults: ActiveFaults;
   readonly network: EmulatedEngine;
   private readonly random: Random;
   private readonly texts: ConvergenceTarget;
   private readonly publishedAt = new Map<string, number>();
   private readonly upSince = new Array<number>(NODES).fill(0);
-  private isCut = false;
+  private isPartitioned = false;
   private healedAt = 0;
 
   constructor(seed: number) {
     this.random = new Random(seed).fork('events');
     const names = Array.from({ length: NODES }, (_, at) => `n${at}`);
     this.faults = new ActiveFaults(this.random.fork('faults'), names, [
-      { on: { links: 'all' }, fault: { kind: 'delay', distribution: 'constant', ms: DELAY } },
+      { on: { links: 'all' }, fault: { kind: 'delay', distribution: 'constant', ms: LINK_DELAY_MS } },
     ]);
     this.network = EmulatedEngine.open({
       seed,
@@ -47,7 +58,7 @@ class FaultyNetwork {
     });
   }
 
-  /** Lets time pass in which nodes publish. */
+  /** Advances time by `ms` while a random node publishes a message every 50 ms. */
   async run(ms: number): Promise<void> {
     for (let passed = 0; passed < ms; passed += 50) {
       const node = this.random.below(NODES);
@@ -57,18 +68,18 @@ class FaultyNetwork {
     }
   }
 
-  /** Cuts half of the nodes off. */
+  /** Partitions the network into two random halves for `ms` milliseconds. */
   async partition(ms: number): Promise<void> {
     const half = this.network.names.filter(() => this.random.chance(0.5));
     this.faults.add({ on: { links: 'across', groups: [half, ['*']] }, fault: { kind: 'linkFailure' } });
-    this.isCut = true;
+    this.isPartitioned = true;
     await this.run(ms);
-    this.isCut = false;
+    this.isPartitioned = false;
     this.faults.healAll();
     this.healedAt = this.network.time.now;
   }
 
-  /** A tenth of the nodes crash, and come back after a while, every other one without its memory. */
+  /** Crashes about 10% of the nodes and restarts them after `ms` milliseconds. Every second node loses its state. */
   async crashSome(ms: number): Promise<void> {
     const first = this.random.below(NODES);
     const crashed = Array.from({ length: Math.round(NODES / 10) }, (_, at) => (first + 7 * at) % NODES);
@@ -80,7 +91,7 @@ class FaultyNetwork {
     }
   }
 
-  /** Whether all nodes hold the same in the end. */
+  /** Waits up to 20 s for convergence, closes the network, and returns whether it converged. */
   async converges(): Promise<boolean> {
     const hasConverged = await this.network.time.until(makeConvergenceCheck(this.network, this.texts), 20_000);
     await this.network.close();
@@ -90,28 +101,34 @@ class FaultyNetwork {
   private onAccepted(at: number, node: number, text: string, from: number): void {
     if (from < 0) return void this.publishedAt.set(text, at);
     const since = Math.max(this.publishedAt.get(text) ?? at, this.upSince[node] as number, this.healedAt);
-    if (!this.isCut) this.longestWait = Math.max(this.longestWait, at - since);
+    if (!this.isPartitioned) this.maxLatency = Math.max(this.maxLatency, at - since);
   }
 }
 
-describe('on trees no text waits for more than one period of anti-entropy', () => {
-  test.each(seeds(1))('when a partition heals (seed %i)', async (seed) => {
-    const network = new FaultyNetwork(seed);
-    await network.run(3_000);
-    await network.partition(4_000);
-    await network.run(3_000);
-    expect(await network.converges(), replay(seed)).toBe(true);
-    expect(network.longestWait, replay(seed)).toBeLessThanOrEqual(PATIENCE);
-  });
+describe('tree strategy under faults', () => {
+  test.each(seeds(1))(
+    'the tree strategy delivers pending messages within about one anti-entropy interval after a partition heals (seed %i)',
+    async (seed) => {
+      const network = new FaultyNetwork(seed);
+      await network.run(3_000);
+      await network.partition(4_000);
+      await network.run(3_000);
+      expect(await network.converges(), replayHint(seed)).toBe(true);
+      expect(network.maxLatency, replayHint(seed)).toBeLessThanOrEqual(MAX_LATENCY_MS);
+    },
+  );
 
-  test.each(seeds(1))('while a tenth of the nodes crash and come back (seed %i)', async (seed) => {
-    const network = new FaultyNetwork(seed);
-    await network.run(3_000);
-    for (let round = 0; round < 3; round++) {
-      await network.crashSome(2_000);
-      await network.run(1_000);
-    }
-    expect(await network.converges(), replay(seed)).toBe(true);
-    expect(network.longestWait, replay(seed)).toBeLessThanOrEqual(PATIENCE);
-  });
+  test.each(seeds(1))(
+    'the tree strategy delivers messages within about one anti-entropy interval while a tenth of the nodes crash and restart (seed %i)',
+    async (seed) => {
+      const network = new FaultyNetwork(seed);
+      await network.run(3_000);
+      for (let round = 0; round < 3; round++) {
+        await network.crashSome(2_000);
+        await network.run(1_000);
+      }
+      expect(await network.converges(), replayHint(seed)).toBe(true);
+      expect(network.maxLatency, replayHint(seed)).toBeLessThanOrEqual(MAX_LATENCY_MS);
+    },
+  );
 });

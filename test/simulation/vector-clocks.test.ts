@@ -1,16 +1,18 @@
+// Checks the vector clock log for ShiViz against a happened-before relation that the test computes independently.
+
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test, vi } from 'vitest';
 import { Digest } from '../../src/testbed/engines/digest.js';
 import { isDescribed, ShiVizLog } from '../../src/testbed/recording/capture/shiviz-log.js';
 import { parseNetworkFile } from '../../src/testbed/scenario/yaml/network-file.js';
-import { playOnce } from '../support/scenarios.js';
+import { runScenarioOnce } from '../support/scenarios.js';
 import { makeTestDirectory } from '../support/test-directory.js';
 
 const { path: directory } = makeTestDirectory();
 
-/** Links that lose, copy, damage and reorder datagrams, and a node that crashes. */
-const ROUGH = `
+/** A network with packet loss, duplication, corruption, reordering and a node crash. */
+const FAULTY_NETWORK = `
 nodes: [ann, b b, 100%, dan, eve]
 topology: ring
 links: { delay: 1-80 ms, loss: 10%, duplication: 20%, corruption: 10% }
@@ -28,7 +30,10 @@ interface LoggedEvent {
   readonly clock: Readonly<Record<string, number>>;
 }
 
-/** Reads a log as ShiViz does: by the expressions of the first two lines, or by its default one for a text that is pasted. */
+/**
+ * Parses a log as ShiViz does, using the regular expressions in its first two lines. `expression` overrides the event
+ * pattern, for example with ShiViz's default pattern for pasted logs.
+ */
 function readLog(text: string, expression?: string): Record<string, readonly LoggedEvent[]> {
   const [first = '', second = '', ...lines] = text.split('\n');
   const parts = lines.join('\n').split(new RegExp(second.replace('(?<trace>.*)', '(.*)'), 'm'));
@@ -48,8 +53,9 @@ function readLog(text: string, expression?: string): Record<string, readonly Log
 }
 
 /**
- * The events of a run, each with those that directly come before it: the last one of its node, and the one that sent the datagram. Which datagram arrives
- * follows from when each was to arrive, not from what the log goes by.
+ * Records the events of a run with their direct causes: the previous event at the same node and, for an arrival, the
+ * send event. Arrivals are matched to sends by their scheduled arrival time, independently of the method that the log
+ * uses.
  */
 class Causality {
   readonly events: { readonly node: number; readonly causes: number[] }[] = [];
@@ -60,7 +66,7 @@ class Causality {
     this.add(from);
   }
 
-  /** The datagram that was sent last, or one more copy of it, is on its way. */
+  /** Records that the most recently sent datagram, or a duplicate of it, is in flight. */
   transit(at: number, from: number, to: number, delay: number): void {
     const key = `${from} ${to} ${at + delay}`;
     this.inFlight.set(key, [...(this.inFlight.get(key) ?? []), this.events.length - 1]);
@@ -86,7 +92,7 @@ class Causality {
     this.events.push({ node, causes });
   }
 
-  /** By event, all that happened before it. */
+  /** Returns, for each event, the set of all events that happened before it. */
   history(): readonly ReadonlySet<number>[] {
     const before: Set<number>[] = [];
     for (const { causes } of this.events)
@@ -95,14 +101,17 @@ class Causality {
   }
 }
 
-describe('the log with vector clocks', () => {
-  test('says exactly which event of a rough run happened before which', async () => {
+describe('vector clock log', () => {
+  test('the logged vector clocks match the happened-before relation of a run with faults', async () => {
     const [path, causality] = [join(directory, 'rough.log'), new Causality()];
     const log = new ShiVizLog(path);
     const digest = new Digest();
     vi.spyOn(digest, 'packet').mockImplementation((at, from, to, delay) => causality.transit(at, from, to, delay));
     const observers = [log.observerOf('rough'), () => causality];
-    await playOnce(parseNetworkFile(ROUGH, 'rough'), { observers, audit: { invariants: false, digest } });
+    await runScenarioOnce(parseNetworkFile(FAULTY_NETWORK, 'rough'), {
+      observers,
+      audit: { invariants: false, digest },
+    });
     log.close();
     const { rough = [] } = readLog(readFileSync(path, 'utf8'));
     expect(rough.length).toBeGreaterThan(200);
@@ -118,11 +127,14 @@ describe('the log with vector clocks', () => {
     expect(wrong).toEqual([]);
   });
 
-  test('has several runs, of which each begins to count at 1, as ShiViz asks for', async () => {
+  test("the log restarts each node's clock at 1 for every run, as ShiViz requires", async () => {
     const path = join(directory, 'two.log');
     const log = new ShiVizLog(path);
     for (const seed of [1, 2])
-      await playOnce(parseNetworkFile(ROUGH, 'rough'), { seed, observers: [log.observerOf(`seed ${seed}`)] });
+      await runScenarioOnce(parseNetworkFile(FAULTY_NETWORK, 'rough'), {
+        seed,
+        observers: [log.observerOf(`seed ${seed}`)],
+      });
     log.close();
     const text = readFileSync(path, 'utf8');
     const runs = readLog(text);

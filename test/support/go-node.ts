@@ -1,3 +1,5 @@
+// An in-memory model of the Go nodes that students write in the EPFL course (CS-438), for interoperability tests.
+
 import { LIMITS } from '../../src/core/protocol/limits.js';
 import {
   type Packet,
@@ -16,9 +18,12 @@ interface GoNodeOptions {
   readonly name: string;
   readonly index: number;
   readonly peers?: readonly number[];
-  /** Writes field 2 into each Status, acknowledges route rumors by it, and does not keep them. */
+  /**
+   * Whether to imitate the course's reference node, which writes field 2 in every Status, uses that field to
+   * acknowledge route rumors, and does not store route rumors.
+   */
   readonly reference?: boolean;
-  /** Ms between its route rumors; 0, and unless told: none. */
+  /** Interval between route rumors, in milliseconds. The default, 0, disables route rumors. */
   readonly routeEvery?: number;
 }
 
@@ -28,8 +33,9 @@ interface RumorInFlight {
 }
 
 /**
- * A node as the Go programs are, by the letter of protocol.md §2 and no more: each rumor is one datagram, each is answered by the
- * whole vector, a Status by the first missing rumor. It knows no extension and paces nothing.
+ * A minimal node that implements only the basic gossip protocol, with no extensions or rate limits. The node sends each
+ * rumor in its own datagram, acknowledges a rumor with its full version vector, and responds to a Status with the first
+ * missing rumor.
  */
 export class GoNode {
   readonly address: MemoryPeer;
@@ -48,7 +54,7 @@ export class GoNode {
     this.peers = (options.peers ?? []).map((index) => network.peer(index));
     this.random = new Random(network.seed, options.index + 1).fork('go');
     network.attach(this.address, (bytes, from) => this.receive(bytes, from));
-    this.repeat(1_000, () => this.sendStatus(this.drawPeer(undefined)));
+    this.repeat(1_000, () => this.sendStatus(this.pickPeer(undefined)));
     if (options.routeEvery) this.repeat(options.routeEvery, () => this.sendRouteRumors());
   }
 
@@ -59,10 +65,10 @@ export class GoNode {
   publish(text: string): void {
     const next = rumor(this.options.name, this.nextId(this.options.name), text);
     this.storeRumor(next);
-    this.monger(next, this.drawPeer(undefined));
+    this.monger(next, this.pickPeer(undefined));
   }
 
-  /** Puts what others said into its store, as if it had been there when they said it. */
+  /** Stores rumors without sending any packets, as if the node had received them earlier. */
   preload(...rumors: readonly Rumor[]): void {
     for (const one of rumors) this.storeRumor(one);
   }
@@ -84,7 +90,7 @@ export class GoNode {
     const isNew = one.id === this.nextId(one.origin);
     if (isNew) this.storeRumor(one);
     this.sendStatus(from);
-    if (isNew) this.monger(one, this.drawPeer(from));
+    if (isNew) this.monger(one, this.pickPeer(from));
   }
 
   private receiveStatus(received: Status, from: MemoryPeer): void {
@@ -97,7 +103,7 @@ export class GoNode {
     const missing = this.firstMissing(nextIds);
     if (missing !== undefined) this.monger(missing, from);
     else if (received.want.some(({ identifier, nextId }) => nextId > this.nextId(identifier))) this.sendStatus(from);
-    else for (const one of acknowledged) this.tossCoin(one);
+    else for (const one of acknowledged) this.flipCoin(one);
   }
 
   private firstMissing(nextIds: ReadonlyMap<string, number>): Rumor | undefined {
@@ -108,8 +114,8 @@ export class GoNode {
     return undefined;
   }
 
-  private tossCoin({ rumor: one, to }: RumorInFlight): void {
-    if (this.random.chance(0.5)) this.monger(one, this.drawPeer(to));
+  private flipCoin({ rumor: one, to }: RumorInFlight): void {
+    if (this.random.chance(0.5)) this.monger(one, this.pickPeer(to));
   }
 
   private monger(one: Rumor, to: MemoryPeer | undefined): void {
@@ -120,7 +126,7 @@ export class GoNode {
     this.network.queue.put(this.network.now + 1_000, () => {
       if (!this.inFlight.includes(entry)) return;
       this.inFlight = this.inFlight.filter((other) => other !== entry);
-      this.tossCoin(entry);
+      this.flipCoin(entry);
     });
   }
 
@@ -130,7 +136,7 @@ export class GoNode {
     this.send(status(wants, undefined, 0, this.options.reference ? '' : undefined), to);
   }
 
-  /** Carries the next id and does not use it up. */
+  /** Sends a route rumor to every peer. The rumor carries the next ID but does not consume it. */
   private sendRouteRumors(): void {
     for (const peer of this.peers) this.send(rumor(this.options.name, this.nextId(this.options.name), ''), peer);
   }
@@ -142,7 +148,7 @@ export class GoNode {
     if (one.text !== '') this.texts.push(one.text);
   }
 
-  private drawPeer(except: MemoryPeer | undefined): MemoryPeer | undefined {
+  private pickPeer(except: MemoryPeer | undefined): MemoryPeer | undefined {
     const others = this.peers.filter((peer) => peer !== except);
     return others[this.random.below(Math.max(1, others.length))];
   }

@@ -1,3 +1,5 @@
+// Simulates broadcasts with the tree strategy and measures their latency and redundancy.
+
 import { BUILT_IN_STRATEGIES } from '../../src/core/dissemination/built-in-strategies.js';
 import type { NodeEvent } from '../../src/core/protocol/events.js';
 import { Random } from '../../src/core/protocol/random.js';
@@ -9,66 +11,70 @@ import { openSimulator, type Simulator } from './simulator.js';
 
 export interface SpreadOptions {
   readonly links: Links;
-  /** Of every link: ms, and a probability. */
+  /** One-way delay of every link, in milliseconds. */
   readonly delay: number;
+  /** Packet loss probability of every link. Defaults to 0. */
   readonly loss?: number;
-  /** Texts, and ms between them. */
-  readonly texts: number;
+  /** Number of messages to publish. */
+  readonly messages: number;
+  /** Interval between messages, in milliseconds. */
   readonly every: number;
-  /** The node that publishes a text, by the number of the text; a random one without this. */
+  /**
+   * Returns the node that publishes the message with the given index. By default, a random node publishes each message.
+   */
   readonly senderOf?: (text: number) => number;
   readonly seed: number;
 }
 
-/** How one text spread. */
-export interface TextSpread {
-  /** Which rumor of its origin: 1 for the first. */
+/** Delivery statistics of one message. */
+export interface MessageSpread {
+  /** Rumor ID of the message, starting at 1 for each origin. */
   readonly number: number;
-  /** Ms until the last node had it; Infinity where one never did. */
+  /** Time until the last node received the message, in milliseconds, or Infinity if some node never received it. */
   readonly ms: number;
-  /** The least that the links allow. */
-  readonly leastMs: number;
-  /** Copies that arrived, over the nodes that needed one. */
+  /** Lowest latency that the topology and the link delay allow, in milliseconds. */
+  readonly optimalMs: number;
+  /** Average number of copies that each node other than the origin received. */
   readonly copies: number;
 }
 
 export interface Spread {
-  readonly texts: readonly TextSpread[];
-  /** Datagrams per delivery in the second half of the run. */
+  readonly messages: readonly MessageSpread[];
+  /** Number of datagrams per delivery in the second half of the run. */
   readonly datagrams: number;
 }
 
 interface Tracked {
   readonly at: number;
   readonly number: number;
-  readonly leastMs: number;
-  lacking: number;
+  readonly optimalMs: number;
+  undelivered: number;
   lastAt: number;
   copies: number;
 }
 
-/** A topology, as `--topology`; of a random one the seed decides. */
+/** Builds a topology from a `--topology` value. The seed determines the links of random topologies. */
 export function seededLinks(topology: string, nodes: number, seed: number): Links {
   return makeLinks(topology, nodes, new Random(seed).fork('graph'));
 }
 
-/** Plays texts that spread along trees, in virtual time. */
-export function playTexts(options: SpreadOptions): Spread {
-  const { links, texts, every, seed } = options;
+/** Publishes messages in an emulated network that uses the tree strategy, and returns delivery statistics. */
+export function simulateBroadcasts(options: SpreadOptions): Spread {
+  const { links, messages, every, seed } = options;
   const tracked = new Map<string, Tracked>();
   const simulator = openNodes(options, tracked);
   const random = new Random(seed).fork('senders');
   const senderOf = options.senderOf ?? (() => random.below(links.nodes));
   simulator.run(3_000);
   let before = 0;
-  for (let text = 0; text < texts; text++) {
-    if (text === texts / 2) before = countDatagrams(simulator);
+  for (let text = 0; text < messages; text++) {
+    if (text === messages / 2) before = countDatagrams(simulator);
     publish(simulator, options, senderOf(text), tracked);
     simulator.run(every);
   }
-  const datagrams = (countDatagrams(simulator) - before) / ((texts / 2) * (links.nodes - 1));
+  const datagrams = (countDatagrams(simulator) - before) / ((messages / 2) * (links.nodes - 1));
   simulator.run(30_000);
-  return { texts: Array.from(tracked.values(), (each) => summarize(each, links.nodes)), datagrams };
+  return { messages: Array.from(tracked.values(), (each) => summarize(each, links.nodes)), datagrams };
 }
 
 function openNodes({ links, seed, delay, loss = 0 }: SpreadOptions, tracked: ReadonlyMap<string, Tracked>): Simulator {
@@ -95,12 +101,12 @@ function publish(
 ): void {
   const { name } = simulator.node(node);
   const id = simulator.node(node).nextId(name);
-  const leastMs = delay * Math.max(...distances(links, node));
+  const optimalMs = delay * Math.max(...distances(links, node));
   tracked.set(`${name} ${id}`, {
     at: simulator.now,
     number: id,
-    leastMs,
-    lacking: links.nodes - 1,
+    optimalMs,
+    undelivered: links.nodes - 1,
     lastAt: 0,
     copies: 0,
   });
@@ -110,32 +116,37 @@ function publish(
 function onEvent(tracked: ReadonlyMap<string, Tracked>, event: NodeEvent, now: number): void {
   if (event.kind !== 'rumor' && event.kind !== 'released') return;
   const text = tracked.get(`${event.rumor.origin} ${event.rumor.id}`);
-  if (text === undefined) return; // a route rumor
+  if (text === undefined) return; // Route rumors are not tracked.
   if (event.kind === 'rumor') text.copies++;
   if (event.kind === 'rumor' && !event.isNew) return;
-  text.lacking--;
+  text.undelivered--;
   text.lastAt = now;
 }
 
-function summarize({ at, number, leastMs, lacking, lastAt, copies }: Tracked, nodes: number): TextSpread {
-  return { number, leastMs, ms: lacking === 0 ? lastAt - at : Number.POSITIVE_INFINITY, copies: copies / (nodes - 1) };
+function summarize({ at, number, optimalMs, undelivered, lastAt, copies }: Tracked, nodes: number): MessageSpread {
+  return {
+    number,
+    optimalMs,
+    ms: undelivered === 0 ? lastAt - at : Number.POSITIVE_INFINITY,
+    copies: copies / (nodes - 1),
+  };
 }
 
 function countDatagrams({ counters }: Simulator): number {
   return Object.values(counters.byKind).reduce((sum, { packetsOut }) => sum + packetsOut, 0);
 }
 
-/** By how many times the last nodes had texts later than the links demand. */
-export function lateness(texts: readonly TextSpread[]): readonly number[] {
-  return texts.map(({ ms, leastMs }) => ms / leastMs);
+/** Returns the latency stretch of each message: its actual latency divided by the lowest possible latency. */
+export function latencyStretch(messages: readonly MessageSpread[]): readonly number[] {
+  return messages.map(({ ms, optimalMs }) => ms / optimalMs);
 }
 
-/** Copies per delivery. */
-export function copiesOf(texts: readonly TextSpread[]): number {
-  return texts.reduce((sum, { copies }) => sum + copies, 0) / texts.length;
+/** Returns the average number of copies received per delivery. */
+export function copiesPerDelivery(messages: readonly MessageSpread[]): number {
+  return messages.reduce((sum, { copies }) => sum + copies, 0) / messages.length;
 }
 
-/** The value below which this share lies. */
-export function quantile(values: readonly number[], share: number): number {
-  return values.toSorted((x, y) => x - y)[Math.min(values.length - 1, Math.floor(share * values.length))] as number;
+/** Returns the quantile of `values` for a fraction between 0 and 1. */
+export function quantile(values: readonly number[], fraction: number): number {
+  return values.toSorted((x, y) => x - y)[Math.min(values.length - 1, Math.floor(fraction * values.length))] as number;
 }

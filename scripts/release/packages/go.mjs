@@ -1,43 +1,43 @@
-// The Go modules, as others get them: from a clone, or from the tags of a release.
+// Packages the Go modules for a release and tests that they can be fetched with `go get`.
 import { cpSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { must } from '../../check/run.mjs';
-import { exampleOf, tryInEmptyDirectory } from './new-user.mjs';
+import { runOrThrow } from '../../check/run.mjs';
+import { readExample, runInEmptyDirectory } from './new-user.mjs';
 
-/** Where the modules say that they come from. */
+/** Import path prefix of the Go modules. */
 const REPOSITORY = 'github.com/peerster/peerster';
-/** Their directories, with which their tags begin. */
+/** Directories of the Go modules, which are also the prefixes of their release tags. */
 export const GO_MODULES = ['clients/go', 'clients/go/gossipnode'];
 const README = 'clients/go/README.md';
 
-/** Puts what is here now into a directory for GOPROXY, as `go` fetches it from the tags of a release. */
+/** Writes the modules in the working tree to `directory` in GOPROXY layout, as if fetched from the release tags. */
 export async function packGo(directory, version) {
-  const aside = mkdtempSync(join(tmpdir(), 'peerster-module-'));
+  const tempDirectory = mkdtempSync(join(tmpdir(), 'peerster-module-'));
   try {
     const env = {
-      GOMODCACHE: join(aside, 'modules'),
+      GOMODCACHE: join(tempDirectory, 'modules'),
       GOFLAGS: '-modcacherw',
       GOPRIVATE: `${REPOSITORY}/*`,
       GIT_CONFIG_COUNT: '1',
-      GIT_CONFIG_KEY_0: `url.${await makeRepository(join(aside, 'repository'), version)}.insteadOf`,
+      GIT_CONFIG_KEY_0: `url.${await makeRepository(join(tempDirectory, 'repository'), version)}.insteadOf`,
       GIT_CONFIG_VALUE_0: `https://${REPOSITORY}`,
     };
-    await must('go', ['mod', 'download', ...released(version)], { cwd: aside, env });
-    cpSync(join(aside, 'modules/cache/download', REPOSITORY), join(directory, REPOSITORY), {
+    await runOrThrow('go', ['mod', 'download', ...released(version)], { cwd: tempDirectory, env });
+    cpSync(join(tempDirectory, 'modules/cache/download', REPOSITORY), join(directory, REPOSITORY), {
       recursive: true,
       filter: (path) => !path.endsWith('.lock'),
     });
   } finally {
-    rmSync(aside, { recursive: true, force: true });
+    rmSync(tempDirectory, { recursive: true, force: true });
   }
 }
 
-/** Makes a repository of the modules as they are now, with the tags of a release. Resolves to its path. */
+/** Commits the modules in the working tree to a new Git repository and adds the release tags. Resolves to `path`. */
 async function makeRepository(path, version) {
   const env = { GIT_DIR: path, GIT_WORK_TREE: process.cwd() };
   const git = (...argv) =>
-    must('git', ['-c', 'user.name=release', '-c', 'user.email=release@localhost', ...argv], { env });
+    runOrThrow('git', ['-c', 'user.name=release', '-c', 'user.email=release@localhost', ...argv], { env });
   await git('init', '--quiet');
   await git('add', 'LICENSE', ...GO_MODULES);
   await git('commit', '--quiet', '--message', version);
@@ -45,18 +45,20 @@ async function makeRepository(path, version) {
   return path;
 }
 
-/** Gets the modules from such a directory into an empty module, and runs the example of the README. Resolves to outcomes. */
-export async function tryGoRelease(directory, version, env) {
+/**
+ * Fetches the modules that `packGo` wrote into an empty module, and runs the README example. Resolves to the outcomes.
+ */
+export async function testGoRelease(directory, version, env) {
   const cache = mkdtempSync(join(tmpdir(), 'peerster-modules-'));
-  const [known, proxy] = (await must('go', ['env', 'GOMODCACHE', 'GOPROXY'])).trim().split('\n');
+  const [known, proxy] = (await runOrThrow('go', ['env', 'GOMODCACHE', 'GOPROXY'])).trim().split('\n');
   const sources = {
     GOPROXY: `file://${directory},file://${known}/cache/download,${proxy}`,
     GONOSUMDB: `${REPOSITORY}/*`,
-    GOMODCACHE: cache, // the user's own would keep this release, whatever is published later
+    GOMODCACHE: cache, // The user's cache would keep this trial version even after the real one is published.
     GOFLAGS: '-modcacherw',
   };
   try {
-    return await tryGo('go: the released module in an empty one', `go get ${released(version).join(' ')}\ngo test`, {
+    return await testGoExample('go: the released modules install', `go get ${released(version).join(' ')}\ngo test`, {
       ...env,
       ...sources,
     });
@@ -65,9 +67,9 @@ export async function tryGoRelease(directory, version, env) {
   }
 }
 
-function tryGo(name, commands, env) {
-  const files = { 'ring_test.go': exampleOf(README, 'go') };
-  return tryInEmptyDirectory(`${name}, and the example of its README`, `go mod init ring\n${commands}`, { files, env });
+function testGoExample(name, commands, env) {
+  const files = { 'ring_test.go': readExample(README, 'go') };
+  return runInEmptyDirectory(`${name} and the README example runs`, `go mod init ring\n${commands}`, { files, env });
 }
 
 function released(version) {

@@ -1,32 +1,35 @@
-// The Python package.
+// Builds and tests the Python package.
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { must } from '../../check/run.mjs';
-import { exampleOf, tryInEmptyDirectory } from './new-user.mjs';
+import { runOrThrow } from '../../check/run.mjs';
+import { readExample, runInEmptyDirectory } from './new-user.mjs';
 
 const SOURCES = 'clients/python';
 
-/** Makes the source distribution and, from that, the wheel. `bin`: the programs of an environment with hatchling. Resolves to the path of the wheel. */
+/**
+ * Builds the source distribution, builds the wheel from it, and resolves to the wheel's path. `bin` is the bin
+ * directory of a virtual environment that has hatchling.
+ */
 export async function packPython(directory, bin) {
   const find = (ending) => {
     const file = readdirSync(directory).find((name) => name.endsWith(ending));
     if (file === undefined) throw new Error(`the Python build wrote no ${ending} file to ${directory}`);
     return file;
   };
-  await must(join(bin, 'python'), ['-m', 'hatchling', 'build', '-t', 'sdist', '-d', directory], { cwd: SOURCES });
+  await runOrThrow(join(bin, 'python'), ['-m', 'hatchling', 'build', '-t', 'sdist', '-d', directory], { cwd: SOURCES });
   const offline = ['--quiet', '--disable-pip-version-check', '--no-deps', '--no-build-isolation'];
-  await must(join(bin, 'pip'), ['wheel', ...offline, '--wheel-dir', directory, join(directory, find('.tar.gz'))]);
+  await runOrThrow(join(bin, 'pip'), ['wheel', ...offline, '--wheel-dir', directory, join(directory, find('.tar.gz'))]);
   return join(directory, find('.whl'));
 }
 
-/** Installs the wheel in an empty environment, and runs the example of the README. Resolves to outcomes. */
-export function tryPython(wheel, env) {
+/** Installs the wheel in a new virtual environment and runs the README example. Resolves to the outcomes. */
+export function testWheel(wheel, env) {
   const commands = `
     python3 -m venv env
     env/bin/pip install --quiet --disable-pip-version-check --no-compile '${wheel}'
     env/bin/python example.py`;
-  const files = { 'example.py': exampleOf(join(SOURCES, 'README.md'), 'python') };
-  return tryInEmptyDirectory('python: the wheel in an empty environment, and the example of its README', commands, {
+  const files = { 'example.py': readExample(join(SOURCES, 'README.md'), 'python') };
+  return runInEmptyDirectory('python: the wheel installs and the README example runs', commands, {
     files,
     env,
   });

@@ -1,6 +1,7 @@
-// Shows the pages on clusters with the programs themselves: Slurm, the schemas of Kubernetes, podman and Compose.
+// Tests the cluster examples and `peerster network render` with real tools: Slurm, the Kubernetes schemas, podman and
+// Compose. Requires a build, and root access to install missing tools.
 //
-//   node scripts/verify/cluster/main.mjs [WORD …]   needs a build, and root to install what is missing; with words only the statements that contain one
+//   node scripts/verify/cluster/main.mjs [TEST_NAME_SUBSTRING]...
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -8,17 +9,17 @@ import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { conclude } from '../../check/outcomes.mjs';
+import { runFunctionCheck } from '../../check/function-check.mjs';
+import { printSummary } from '../../check/outcomes.mjs';
 import { runWithRetry } from '../../check/retry.mjs';
-import { must } from '../../check/run.mjs';
-import { showStatement } from '../../check/statement.mjs';
+import { runOrThrow } from '../../check/run.mjs';
 import { requireKnownNames } from '../../lib/arguments.mjs';
 import { buildNodeImage, preparePodman } from '../containers/podman.mjs';
 import { validateManifests } from './kubernetes-schemas.mjs';
 import { withSlurm } from './slurm.mjs';
 
 const TEN_NODES = 'scripts/verify/cluster/ten-nodes.yaml';
-/** Names that DNS does not allow, groups of one and of several nodes, and disks. */
+/** A network with invalid DNS names, persistent storage, and both single-node and multi-node groups. */
 const MIXED_NODES = `
 nodes: [n1, n2, n3, n4, Ann, "Bob $1", ann]
 topology: ring
@@ -30,17 +31,18 @@ const directory = mkdtempSync(join(tmpdir(), 'peerster-cluster-'));
 const programs = join(directory, 'bin');
 const env = { PATH: `${programs}:${process.env.PATH}` };
 
-const STATEMENTS = {
-  'Slurm plays the shards of a sweep, and they merge to one table': async () => {
+const CHECKS = {
+  'Slurm runs the shards of a sweep, which merge into one table': async () => {
     for (const name of ['networks', 'scale']) cpSync(`examples/${name}`, join(directory, name), { recursive: true });
     const cwd = join(directory, 'scale');
-    await withSlurm((slurm) => must('sbatch', ['--wait', 'slurm.sh'], { cwd, env: { ...env, ...slurm } }));
-    await must('peerster', ['network', 'sweep', 'merge', 'results'], { cwd, env });
+    await withSlurm((slurm) => runOrThrow('sbatch', ['--wait', 'slurm.sh'], { cwd, env: { ...env, ...slurm } }));
+    await runOrThrow('peerster', ['network', 'sweep', 'merge', 'results'], { cwd, env });
     const rows = readFileSync(join(cwd, 'results/runs.csv'), 'utf8').trimEnd().split('\n').length - 1;
     assert.equal(rows, 9 * SWEEP_RUNS);
   },
-  "Kubernetes' schemas allow the Indexed Job of a sweep": () => validateManifests(['examples/scale/kubernetes.yaml']),
-  "Kubernetes' schemas allow what network files are rendered to, strictly": async () => {
+  'the Indexed Job for sweeps conforms to the Kubernetes schemas': () =>
+    validateManifests(['examples/scale/kubernetes.yaml']),
+  'rendered manifests conform to the Kubernetes schemas': async () => {
     writeFileSync(join(directory, 'mixed.yaml'), MIXED_NODES);
     const examples = ['broadcast', 'cars', 'churn', 'fire', 'partition'].map((name) =>
       resolve(`examples/networks/${name}.yaml`),
@@ -49,23 +51,25 @@ const STATEMENTS = {
     for (const file of [...examples, join(directory, 'mixed.yaml')])
       for (const options of [[], ['--insecure'], ['--tls', join(directory, 'certificates')]]) {
         const to = join(directory, `rendered-${manifests.length}`);
-        await must('peerster', ['network', 'render', 'kubernetes', file, '--output-dir', to, ...options], { env });
+        await runOrThrow('peerster', ['network', 'render', 'kubernetes', file, '--output-dir', to, ...options], {
+          env,
+        });
         manifests.push(join(to, 'kubernetes.yaml'));
       }
     await validateManifests(manifests);
   },
-  'podman kube play starts ten nodes, and a network file with a cut passes on them': () => playOnContainers('podman'),
-  'Compose starts them, too': () => playOnContainers('compose'),
+  'ten nodes started by podman kube play pass a partition scenario': () => runOnContainers('podman'),
+  'ten nodes started by Compose pass a partition scenario': () => runOnContainers('compose'),
 };
 
-/** In place of the thousand of the example. */
+/** Runs per parameter combination. Overrides the 1,000 runs of the example. */
 const SWEEP_RUNS = 10;
 
-/** What the pages call on the PATH: this build, which sweeps less, and podman in place of Docker. */
+/** Shell scripts that are put on the PATH: `peerster` runs this build with shorter sweeps, and `docker` runs podman. */
 const PROGRAMS = {
   peerster: `case "$2 $3" in "sweep merge") ;; sweep*) set -- "$@" --runs ${SWEEP_RUNS} ;; esac
 exec node '${resolve('dist/peerster.cjs')}' "$@"`,
-  // podman-compose can neither wait nor copy, and leaves volumes without a name and the network.
+  // podman-compose supports neither `up --wait` nor `cp`, and its `down` leaves anonymous volumes and the network.
   docker: `shift
 project=$(basename "$PWD")
 case "$1" in
@@ -76,26 +80,29 @@ esac
 podman-compose "$@" && { [ "$1" != down ] || podman network rm --force "\${project}_default"; }`,
 };
 
-/** Renders ten nodes, and types what that prints: they are started, the file is played, they are removed. */
-async function playOnContainers(platform) {
+/** Renders a ten-node network and runs the printed commands, which start the nodes, run the scenario and clean up. */
+async function runOnContainers(platform) {
   await preparePodman();
   await buildNodeImage();
   const to = join(directory, platform);
   const argv = ['network', 'render', platform, resolve(TEN_NODES), '--output-dir', to, '--image', 'localhost/peerster'];
-  const commands = (await must('peerster', argv, { env })).trimEnd().split('\n');
+  const commands = (await runOrThrow('peerster', argv, { env })).trimEnd().split('\n');
   const [run, remove] = commands.splice(-2);
   try {
-    await must('sh', ['-ec', commands.join('\n')], { env });
+    await runOrThrow('sh', ['-ec', commands.join('\n')], { env });
     for (const [, port] of readFileSync(join(to, 'nodes.yaml'), 'utf8').matchAll(/127\.0\.0\.1:(\d+)/g))
       await awaitPort(port);
-    const report = await must('sh', ['-c', run], { env, cwd: to });
+    const report = await runOrThrow('sh', ['-c', run], { env, cwd: to });
     assert.match(report, /10 nodes, regular:4, attached[^]*outcome {2}PASS/);
   } finally {
-    await must('sh', ['-c', remove], { env, cwd: to });
+    await runOrThrow('sh', ['-c', remove], { env, cwd: to });
   }
 }
 
-/** A run waits twelve seconds for nodes that are starting. Ten at once may take longer on a busy machine. */
+/**
+ * Waits up to two minutes for a TCP port to open. `network run` waits only 12 seconds, which may be too short when ten
+ * containers start on a busy machine.
+ */
 async function awaitPort(port) {
   for (let tries = 240; tries > 0; tries--) {
     const socket = connect({ port, host: '127.0.0.1' });
@@ -107,17 +114,17 @@ async function awaitPort(port) {
     if (isOpen) return;
     await sleep(500);
   }
-  throw new Error(`after two minutes no node answers at port ${port}`);
+  throw new Error(`no node accepted a connection on port ${port} within two minutes`);
 }
 
-const words = process.argv.slice(2);
+const filters = process.argv.slice(2);
 process.once('exit', () => rmSync(directory, { recursive: true, force: true }));
-requireKnownNames('TEST_NAME_SUBSTRING', words, Object.keys(STATEMENTS), { matchSubstring: true });
+requireKnownNames('TEST_NAME_SUBSTRING', filters, Object.keys(CHECKS), { matchSubstring: true });
 mkdirSync(programs);
 for (const [name, text] of Object.entries(PROGRAMS))
   writeFileSync(join(programs, name), `#!/bin/sh\n${text}\n`, { mode: 0o755 });
 const outcomes = [];
-for (const [name, show] of Object.entries(STATEMENTS))
-  if (words.length === 0 || words.some((word) => name.includes(word)))
-    outcomes.push(...(await runWithRetry(async () => [await showStatement(name, show)])));
-process.exitCode = conclude(outcomes).status;
+for (const [name, body] of Object.entries(CHECKS))
+  if (filters.length === 0 || filters.some((filter) => name.includes(filter)))
+    outcomes.push(...(await runWithRetry(async () => [await runFunctionCheck(name, body)])));
+process.exitCode = printSummary(outcomes).status;

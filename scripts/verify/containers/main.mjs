@@ -1,7 +1,7 @@
-// Shows what examples/containers/ promises in containers of podman: the image, three nodes of the compose file, one that is killed, and one whose volume is
-// lost and restored from a backup.
+// Tests examples/containers with podman: the image, the three nodes of the Compose file, recovery from a crash, and
+// restoring a lost volume from a backup. Requires a build and root access.
 //
-//   node scripts/verify/containers/main.mjs [BASE]   needs a build, and root; without BASE the image is built on the Node of this machine
+//   node scripts/verify/containers/main.mjs [BASE_IMAGE]   the default base image contains this machine's Node.js
 import assert from 'node:assert/strict';
 import { spawn, spawnSync } from 'node:child_process';
 import { chownSync, mkdtempSync, rmSync } from 'node:fs';
@@ -9,42 +9,42 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { conclude } from '../../check/outcomes.mjs';
-import { must, run } from '../../check/run.mjs';
-import { showStatement } from '../../check/statement.mjs';
+import { runFunctionCheck } from '../../check/function-check.mjs';
+import { printSummary } from '../../check/outcomes.mjs';
+import { run, runOrThrow } from '../../check/run.mjs';
 import { installMissing } from './install.mjs';
 import { buildNodeImage, preparePodman } from './podman.mjs';
 
-/** The nodes of the compose file, with the ports of this machine that lead to their APIs and metrics. */
+/** The nodes of the Compose file, with the host addresses of their APIs and metrics. */
 const ALICE = { container: 'peerster_alice_1', address: '127.0.0.1:10000', metrics: 'http://127.0.0.1:9100' };
 const BOB = { container: 'peerster_bob_1', address: '127.0.0.1:10001', metrics: 'http://127.0.0.1:9101' };
 const CAROL = { container: 'peerster_carol_1', address: '127.0.0.1:10002', metrics: 'http://127.0.0.1:9102' };
 const NODES = [ALICE, BOB, CAROL];
 
-/** Where the files of a client are copied to. */
+/** Directory that receives a copy of the client's TLS files. */
 const tls = mkdtempSync(join(tmpdir(), 'peerster-tls-'));
 const backups = mkdtempSync(join(tmpdir(), 'peerster-backups-'));
 chownSync(backups, 65_534, 65_534);
-const podman = (...argv) => must('podman', argv);
+const podman = (...argv) => runOrThrow('podman', argv);
 const compose = (...argv) =>
-  must('podman-compose', ['--project-name', 'peerster', '--file', 'examples/containers/compose.yaml', ...argv]);
+  runOrThrow('podman-compose', ['--project-name', 'peerster', '--file', 'examples/containers/compose.yaml', ...argv]);
 const inspect = async ({ container }, format) => (await podman('inspect', '--format', format, container)).trim();
-/** A command of this machine for a node in a container. */
-const accessTo = ({ address }) => ({ PEERSTER_ADDRESS: address, PEERSTER_TLS: tls });
-const peerster = (node, ...argv) => must('node', ['dist/peerster.cjs', ...argv], { env: accessTo(node) });
-/** A command of the image beside the node whose data is in a volume. */
-const besideNode = (volume, ...argv) =>
+/** Returns the environment variables that connect a `peerster` command on the host to a container's node. */
+const clientEnv = ({ address }) => ({ PEERSTER_ADDRESS: address, PEERSTER_TLS: tls });
+const peerster = (node, ...argv) => runOrThrow('node', ['dist/peerster.cjs', ...argv], { env: clientEnv(node) });
+/** Runs a `peerster` command in a temporary container that mounts a node's data volume and the backups. */
+const runWithVolume = (volume, ...argv) =>
   podman('run', '--rm', `--volume=${volume}:/data`, `--volume=${backups}:/backups`, 'localhost/peerster', ...argv);
 
-const STATEMENTS = {
+const CHECKS = {
   'the health check of each node succeeds': async () => {
     for (const node of NODES) await awaitHealth(node);
   },
-  'a node runs as nobody, and all that it prints is JSON': async () => {
+  'a node runs as the user "nobody" and prints only JSON': async () => {
     assert.equal(await podman('exec', ALICE.container, 'node', '-p', 'process.getuid()'), '65534\n');
     for (const line of (await podman('logs', ALICE.container)).trim().split('\n')) JSON.parse(line);
   },
-  'what one node sends arrives at the third, by commands outside that have the three files of a client': async () => {
+  'a message sent from the host with a client certificate reaches the third node': async () => {
     for (const file of ['ca.pem', 'client.pem', 'client-key.pem'])
       await podman('cp', `${ALICE.container}:/data/tls/${file}`, tls);
     await peerster(ALICE, 'send', 'hello');
@@ -55,19 +55,19 @@ const STATEMENTS = {
       JSON.stringify({ versionVector: [{ origin: 'alice', lastId: 1 }], timeout: '30s' }),
     );
   },
-  'without these files nobody gets in': async () => {
-    await assert.rejects(must('node', ['dist/peerster.cjs', 'send', '--address', ALICE.address, 'hello']));
+  'a node rejects clients without a certificate': async () => {
+    await assert.rejects(runOrThrow('node', ['dist/peerster.cjs', 'send', '--address', ALICE.address, 'hello']));
   },
-  'promtool has nothing to say against the metrics': async () => {
+  'promtool reports no problems with the metrics': async () => {
     const input = await (await fetch(`${ALICE.metrics}/metrics`)).text();
     const { status, stdout, stderr } = spawnSync('promtool', ['check', 'metrics'], { input, encoding: 'utf8' });
-    assert.deepEqual({ status, said: stdout + stderr }, { status: 0, said: '' });
+    assert.deepEqual({ status, output: stdout + stderr }, { status: 0, output: '' });
   },
-  'a node whose volume is lost is restored from a backup, and a reader goes on without a gap': async () => {
-    const reader = follow(ALICE);
+  'a watcher misses no messages when a lost volume is restored from a backup': async () => {
+    const reader = watchMessages(ALICE);
     await peerster(ALICE, 'send', 'before the backup');
-    await besideNode('peerster_alice', 'log', 'backup', '/data', '/backups/monday');
-    await must('sha256sum', ['--check', 'SHA256SUMS'], { cwd: join(backups, 'monday') });
+    await runWithVolume('peerster_alice', 'log', 'backup', '/data', '/backups/monday');
+    await runOrThrow('sha256sum', ['--check', 'SHA256SUMS'], { cwd: join(backups, 'monday') });
     await peerster(ALICE, 'send', 'after the backup');
     await peerster(
       CAROL,
@@ -77,24 +77,24 @@ const STATEMENTS = {
     );
     await podman('rm', '--force', '--time=0', ALICE.container);
     await podman('volume', 'rm', 'peerster_alice');
-    await besideNode('peerster_alice', 'log', 'restore', '/backups/monday', '/data');
+    await runWithVolume('peerster_alice', 'log', 'restore', '/backups/monday', '/data');
     await compose('up', '--detach', '--no-build', 'alice');
     await awaitHealth(ALICE);
-    assert.match(await peerster(ALICE, 'send', 'after the loss'), /rumor 4 of alice/);
+    assert.match(await peerster(ALICE, 'send', 'after the loss'), /rumor 4 from alice/);
     await reader.until('after the loss');
     assert.deepEqual([...reader.texts], ['hello', 'before the backup', 'after the backup', 'after the loss']);
   },
-  'nodes end by themselves within a second of SIGTERM': async () => {
-    await podman('stop', '--time=1', BOB.container, CAROL.container); // then podman would kill them
+  'nodes exit cleanly within a second of SIGTERM': async () => {
+    await podman('stop', '--time=1', BOB.container, CAROL.container); // podman sends SIGKILL after one second.
     for (const node of [BOB, CAROL]) assert.equal(await inspect(node, '{{.State.ExitCode}}'), '0');
   },
-  'a node that is killed starts again with its log, and nobody is left to hear it from': async () => {
+  'a killed node recovers its log from disk while its peers are down': async () => {
     const pid = await inspect(ALICE, '{{.State.Pid}}');
     process.kill(Number(pid), 'SIGKILL');
     while ([pid, '0'].includes(await inspect(ALICE, '{{.State.Pid}}'))) await sleep(100);
     await awaitHealth(ALICE);
     assert.match(await peerster(ALICE, 'messages'), /hello/);
-    assert.match(await peerster(ALICE, 'send', 'again'), /rumor 5 of alice/);
+    assert.match(await peerster(ALICE, 'send', 'again'), /rumor 5 from alice/);
   },
 };
 
@@ -108,20 +108,25 @@ try {
 await buildNodeImage(process.argv[2]);
 try {
   await compose('up', '--detach', '--no-build');
-  process.exitCode = conclude(await showStatements()).status;
+  process.exitCode = printSummary(await runChecks()).status;
 } finally {
-  await podman('rm', '--force', '--time=0', ...NODES.map(({ container }) => container)); // podman-compose fails on one that is starting again
+  // podman-compose cannot remove a container that is restarting.
+  await podman('rm', '--force', '--time=0', ...NODES.map(({ container }) => container));
   await compose('down', '--volumes');
-  await podman('network', 'rm', '--force', 'peerster_default'); // it leaves this one
-  await run('podman', ['volume', 'rm', 'peerster_alice']); // and the volume that the restore has made: the next run would find its messages
+  await podman('network', 'rm', '--force', 'peerster_default'); // podman-compose does not remove the network.
+  // The restore created this volume. If it remained, the next run would find old messages.
+  await run('podman', ['volume', 'rm', 'peerster_alice']);
   for (const directory of [tls, backups]) rmSync(directory, { recursive: true });
 }
 
-/** Shows one after the other, up to the first that does not hold: each continues where the last one ended. Resolves to outcomes. */
-async function showStatements() {
+/**
+ * Runs the checks in order and resolves to the outcomes. Stops at the first failure, because each check depends on the
+ * state that the previous check left.
+ */
+async function runChecks() {
   const outcomes = [];
-  for (const [name, show] of Object.entries(STATEMENTS)) {
-    const outcome = await showStatement(name, show);
+  for (const [name, body] of Object.entries(CHECKS)) {
+    const outcome = await runFunctionCheck(name, body);
     outcomes.push(outcome);
     if (outcome.status === 'passed') continue;
     for (const { container } of NODES) console.log(`${container}:\n${await podman('logs', '--tail=20', container)}`);
@@ -130,13 +135,13 @@ async function showStatements() {
   return outcomes;
 }
 
-/** Reads the messages of a node from the first one on, across all that happens to it. */
-function follow(node) {
+/** Watches a node's messages from the beginning, reconnecting across restarts. */
+function watchMessages(node) {
   const reader = spawn('node', ['dist/peerster.cjs', 'watch', '--from-beginning', '--json'], {
-    env: { ...process.env, ...accessTo(node) },
+    env: { ...process.env, ...clientEnv(node) },
     stdio: ['ignore', 'pipe', 'ignore'],
   });
-  const texts = new Set(); // after a restore some come twice
+  const texts = new Set(); // A set, because some messages are delivered again after a restore.
   createInterface({ input: reader.stdout }).on('line', (line) => texts.add(JSON.parse(line).text));
   const until = async (text) => {
     for (let tries = 60; tries > 0 && !texts.has(text); tries--) await sleep(500);
@@ -145,11 +150,14 @@ function follow(node) {
   return { texts, until };
 }
 
-/** Podman runs health checks by systemd's timers, which not every machine has: here they run when they are asked for. */
+/**
+ * Runs the container's health check until it passes. Podman schedules health checks with systemd timers, which are not
+ * available on every machine.
+ */
 async function awaitHealth({ container }) {
   for (let tries = 60; tries > 0; tries--) {
     if ((await run('podman', ['healthcheck', 'run', container])).status === 0) return;
     await sleep(500);
   }
-  throw new Error(`${container} is not healthy after half a minute`);
+  throw new Error(`${container} did not become healthy within 30 s`);
 }

@@ -1,6 +1,8 @@
-// Grades a made-up class as a teacher does: from one archive as Moodle packs it to the worksheet that Moodle reads, with the grading that holds without a file.
-// The submissions are copies of a node of test/fixtures, written in correct ways and forms, or with a fault planted: half of those in Go, a fifth of those of the course
-// since 2021. The run is stopped once and continued. No correct one may lose a point, and each other one must. Shows how long it took.
+// Grades a synthetic class end to end, from a Moodle archive to a Moodle worksheet, with the default grading file.
+//
+// The submissions are copies of a node in test/fixtures, either correct or with an injected bug. Half of the
+// submissions are faulty for the 2018 profile, and a fifth for the 2021 profile. Grading is interrupted once and then
+// resumed. The check passes if exactly the correct submissions receive full points.
 //
 //   node scripts/verify/grading/main.mjs [--students=60] [--profile=2018] [--jobs=N]
 //   node scripts/verify/grading/main.mjs --students=10 --profile=2021
@@ -12,7 +14,7 @@ import { parseArgs } from 'node:util';
 import { zipSync } from 'fflate';
 import { requirePositiveInteger } from '../../lib/arguments.mjs';
 import { readGoNodeVariants } from '../go-node-variants.mjs';
-import { FORMS } from './submission-layouts.mjs';
+import { LAYOUTS } from './submission-layouts.mjs';
 
 const root = fileURLToPath(new URL('../../..', import.meta.url));
 const SOURCES = `${root}test/fixtures/go-node`;
@@ -26,68 +28,70 @@ const { values } = parseArgs({
 });
 requirePositiveInteger('--students', values.students);
 
-/** What a network or `peerster conform` shows at every try, and the course has asked for. */
-const JUDGED = ['G1', 'G2', 'G3', 'G5', 'G10', 'G13', 'G14', 'A1', 'W5'];
+/** Requirements of the EPFL course whose violations a network run or `peerster conform` detects reliably. */
+const DETECTABLE_REQUIREMENTS = ['G1', 'G2', 'G3', 'G5', 'G10', 'G13', 'G14', 'A1', 'W5'];
 
-const WAYS = ['', ...readGoNodeVariants()];
+const VARIANTS = ['', ...readGoNodeVariants()];
 const FAULTS = [
   ...readFileSync(`${root}test/fixtures/mutants.ts`, 'utf8').matchAll(/^ {2}'([a-z0-9-]+)': '([A-Z]\d+)',$/gm),
-].flatMap(([, name, requirement]) => (JUDGED.includes(requirement) ? [name] : []));
+].flatMap(([, name, requirement]) => (DETECTABLE_REQUIREMENTS.includes(requirement) ? [name] : []));
 
-/** Minutes after which the grading is stopped, to be continued. */
-const STOPPED_AFTER = 4;
+/** Time after which the first grading run is interrupted. */
+const INTERRUPT_AFTER_MINUTES = 4;
 
-/** The sources in a form, with a way or a fault as the default of their flag. */
-function submissionFiles({ way = '', fault = '', form = 'plain' }) {
+/** Returns the Go node's source files in the given layout, with `variant` or `fault` enabled by default. */
+function submissionFiles({ variant = '', fault = '', layout = 'plain' }) {
   const read = (name) => readFileSync(join(SOURCES, name), 'utf8');
   const files = readdirSync(SOURCES, { recursive: true, withFileTypes: true })
     .filter((entry) => entry.isFile() && entry.name !== 'go.mod')
     .map(({ parentPath, name }) => join(parentPath, name).slice(SOURCES.length + 1));
   const main = read('main.go')
     .replace('os.Getenv("GO_NODE_MUTANT")', `os.Getenv("GO_NODE_MUTANT")+"${fault}"`)
-    .replace('&variant, "variant", ""', `&variant, "variant", "${way}"`);
-  const formed = FORMS[form](Object.fromEntries(files.map((name) => [name, name === 'main.go' ? main : read(name)])));
-  return Object.fromEntries(Object.entries(formed).map(([name, text]) => [name, Buffer.from(text)]));
+    .replace('&variant, "variant", ""', `&variant, "variant", "${variant}"`);
+  const arranged = LAYOUTS[layout](
+    Object.fromEntries(files.map((name) => [name, name === 'main.go' ? main : read(name)])),
+  );
+  return Object.fromEntries(Object.entries(arranged).map(([name, text]) => [name, Buffer.from(text)]));
 }
 
 /** @typedef {[name: string, files: Record<string, Buffer>]} Submission */
 
 /**
- * Returns a Go submission. Correct (`right …`) and faulty (`wrong …`) submissions alternate.
+ * Returns a Go submission. Correct and faulty submissions alternate, and the name starts with which one it is.
  *
  * @returns {Submission}
  */
-function handInOfGo(student) {
-  const turn = student >> 1;
-  const [way, fault, form] = [WAYS, FAULTS, Object.keys(FORMS)].map((all) => all[turn % all.length]);
+function createGoSubmission(student) {
+  const index = student >> 1;
+  const [variant, fault, layout] = [VARIANTS, FAULTS, Object.keys(LAYOUTS)].map((all) => all[index % all.length]);
   return student % 2 === 0
-    ? [`right ${[way, form].filter(Boolean).join(' ')}`, submissionFiles({ way, form })]
-    : [`wrong ${fault}`, submissionFiles({ fault })];
+    ? [`correct ${[variant, layout].filter(Boolean).join(' ')}`, submissionFiles({ variant, layout })]
+    : [`faulty ${fault}`, submissionFiles({ fault })];
 }
 
 /**
- * Returns a submission for the EPFL course since 2021. Every fifth submission is faulty (`wrong …`).
+ * Returns a submission for the EPFL course since 2021. Every fifth submission is faulty.
  *
  * @returns {Submission}
  */
-function handInSince2021(student) {
+function create2021Submission(student) {
   const source = readFileSync(`${root}test/fixtures/json-node/main.mjs`, 'utf8');
-  const faults = [...source.matchAll(/([a-z-]+): a r/g)].map(([, name]) => name);
+  const faults = ['counts-twice', 'answers-once'];
   const fault = student % 5 === 3 ? faults[Math.floor(student / 5) % faults.length] : '';
   const path = ['main.mjs', 'peer/main.mjs', 'node/src/index.mjs'][student % 3];
   return [
-    fault ? `wrong ${fault}` : `right ${path}`,
+    fault ? `faulty ${fault}` : `correct ${path}`,
     { [path]: Buffer.from(source.replace("FAULT = ''", `FAULT = '${fault}'`)) },
   ];
 }
 
-/** Each in the directory that Moodle names after its participant. */
+/** Writes class.zip, with each submission in a directory that follows Moodle's naming scheme. */
 function writeClass() {
   rmSync(CLASS, { recursive: true, force: true });
   mkdirSync(CLASS, { recursive: true });
-  const handIn = values.profile === '2021' ? handInSince2021 : handInOfGo;
+  const createSubmission = values.profile === '2021' ? create2021Submission : createGoSubmission;
   const submissions = Array.from({ length: Number(values.students) }, (_, student) => {
-    const [name, files] = handIn(student);
+    const [name, files] = createSubmission(student);
     return [
       `${name.replaceAll('/', ' ')} ${student}_${1_000 + student}_assignsubmission_file_`,
       { 'Peerster.zip': zipSync({ Peerster: files }) },
@@ -96,7 +100,7 @@ function writeClass() {
   writeFileSync(`${CLASS}/class.zip`, zipSync(Object.fromEntries(submissions)));
 }
 
-/** Resolves with the exit status. `minutes`: after these it is stopped as by Ctrl-C. */
+/** Runs `peerster grade` and resolves to its exit status. If `minutes` is given, SIGINT is sent after that time. */
 function grade(minutes) {
   const jobs = values.jobs === undefined ? [] : ['--jobs', values.jobs];
   const argv = [`${root}dist/peerster.cjs`, 'grade', 'class.zip', '--profile', values.profile, ...jobs];
@@ -105,7 +109,7 @@ function grade(minutes) {
   return new Promise((resolve) => grading.on('exit', (status) => (clearTimeout(timer), resolve(status))));
 }
 
-/** The rows of the worksheet for Moodle, with the most points that a student has. */
+/** Returns the rows of the Moodle worksheet as objects keyed by column name. */
 function readGrades() {
   const [head, ...lines] = readFileSync(`${CLASS}/grades/moodle/grades.csv`, 'utf8').trim().split(/\r?\n/);
   const columns = head.replace('\uFEFF', '').split(',');
@@ -114,14 +118,16 @@ function readGrades() {
 
 writeClass();
 const startedAt = performance.now();
-const stopped = await grade(STOPPED_AFTER);
+const stopped = await grade(INTERRUPT_AFTER_MINUTES);
 const status = await grade();
 const minutes = (performance.now() - startedAt) / 60_000;
 const grades = readGrades();
-const hasAll = (row) => Number(row.Grade) === 100;
-const unjust = grades.filter((row) => row.Grade === '' || row['Full name'].startsWith('right') !== hasAll(row));
-console.log(
-  `${grades.length} submissions in ${minutes.toFixed(1)} minutes, status ${stopped} and ${status}; ${grades.filter(hasAll).length} have all points; ${unjust.length} unjust grades`,
+const hasFullPoints = (row) => Number(row.Grade) === 100;
+const incorrect = grades.filter(
+  (row) => row.Grade === '' || row['Full name'].startsWith('correct') !== hasFullPoints(row),
 );
-for (const row of unjust) console.log(Object.values(row).join(' '));
-process.exitCode = unjust.length === 0 && grades.length === Number(values.students) ? 0 : 1;
+console.log(
+  `${grades.length} submissions in ${minutes.toFixed(1)} minutes, exit statuses ${stopped} and ${status}; ${grades.filter(hasFullPoints).length} received full points; ${incorrect.length} incorrect grades`,
+);
+for (const row of incorrect) console.log(Object.values(row).join(' '));
+process.exitCode = incorrect.length === 0 && grades.length === Number(values.students) ? 0 : 1;

@@ -1,14 +1,16 @@
-// Forms of the Go node in test/fixtures that differ as public submissions do, and behave the same: where files lie, how flags are defined, what is built, and in which
-// language the client is. By name, each makes other files of these, which are texts by their paths.
+// Project layouts for the Go node in test/fixtures, modeled on public student submissions. They differ in directory
+// structure, flag definitions, build setup and client language, but the node behaves the same in all of them.
+//
+// Each layout is a function that transforms a map from file paths to file contents.
 const MODULE = 'module example.org/Peerster\n\ngo 1.21\n';
 
-/** The files with other paths: `node` and `client` are their directories. */
-function moved(files, node, client) {
+/** Moves the node's files to the directory `node` and the client's files to the directory `client`. */
+function moveFiles(files, node, client) {
   const pathOf = (path) => (path.startsWith('client/') ? path.replace('client', client) : `${node}/${path}`);
   return Object.fromEntries(Object.entries(files).map(([path, text]) => [pathOf(path), text]));
 }
 
-/** Flags with names of their own, read by a set. */
+/** Defines the flags with a `flag.FlagSet`, and one flag name with a constant. */
 function withFlagSet(files) {
   const main = files['main.go']
     .replace('\t"flag"\n', '')
@@ -29,7 +31,7 @@ var flags = flag.NewFlagSet(os.Args[0], flag.ExitOnError)
   return { ...files, 'main.go': main, 'flags.go': flags };
 }
 
-/** A client that is always at the same port, and stays there for a moment. */
+/** Makes the client bind a fixed port and hold it for 300 ms. */
 function withClientPort(files) {
   const dial = `to, err := net.ResolveUDPAddr("udp4", "127.0.0.1:"+port)
 	if err != nil {
@@ -41,7 +43,7 @@ function withClientPort(files) {
   return { ...files, 'client/main.go': client.replace('\t"os"\n', '\t"os"\n\t"time"\n') };
 }
 
-const BESIDE_ITSELF = `package main
+const CREATE_DIRECTORY_SOURCE = `package main
 
 import (
 	"os"
@@ -60,7 +62,7 @@ func init() {
 }
 `;
 
-const WEB_PAGE = `package main
+const WEB_SERVER_SOURCE = `package main
 
 import (
 	"log"
@@ -102,13 +104,17 @@ clean:
 
 const codec = 'github.com/dedis/protobuf';
 
-export const FORMS = {
+export const LAYOUTS = {
   plain: (files) => files,
-  'in directories of directories': (files) =>
-    moved(files, 'homework 1/Peerster-master', 'homework 1/Peerster-master/client'),
-  'with commands': (files) => ({ ...moved(files, 'cmd/peerster', 'cmd/client'), 'go.mod': MODULE }),
-  'with a set of flags': withFlagSet,
-  'of two modules': (files) => ({ ...files, 'go.mod': MODULE, 'client/go.mod': MODULE.replace('Peerster', 'client') }),
+  'in nested directories': (files) =>
+    moveFiles(files, 'homework 1/Peerster-master', 'homework 1/Peerster-master/client'),
+  'with a cmd directory': (files) => ({ ...moveFiles(files, 'cmd/peerster', 'cmd/client'), 'go.mod': MODULE }),
+  'with a FlagSet': withFlagSet,
+  'with two modules': (files) => ({
+    ...files,
+    'go.mod': MODULE,
+    'client/go.mod': MODULE.replace('Peerster', 'client'),
+  }),
   vendored: (files) => ({
     ...files,
     'go.mod': `${MODULE}\nrequire ${codec} v1.0.11\n`,
@@ -117,19 +123,19 @@ export const FORMS = {
     [`vendor/${codec}/codec.go`]: 'package protobuf\n\nconst Name = "codec"\n',
   }),
   'with a Makefile': (files) => ({ ...files, 'go.mod': MODULE, Makefile: MAKEFILE }),
-  'from Windows': (files) =>
+  'with CRLF line endings': (files) =>
     Object.fromEntries(Object.entries(files).map(([path, text]) => [path, text.replaceAll('\n', '\r\n')])),
-  'with a client in Python': ({ 'client/main.go': _go, ...files }) => ({
+  'with a Python client': ({ 'client/main.go': _go, ...files }) => ({
     ...files,
     'go.mod': MODULE,
     'client/client.py': PYTHON_CLIENT,
   }),
-  'with packages of GOPATH': (files) => ({
+  'with GOPATH packages': (files) => ({
     ...files,
     'about/about.go': 'package about\n\nconst Name = "Ann"\n',
     'about.go': 'package main\n\nimport "github.com/ann/Peerster/about"\n\nvar _ = about.Name\n',
   }),
-  'with files beside itself': (files) => ({ ...files, 'beside.go': BESIDE_ITSELF }),
-  'with a port for its client': withClientPort,
-  'with a port for its page': (files) => ({ ...files, 'web.go': WEB_PAGE }),
+  'with files next to the executable': (files) => ({ ...files, 'directories.go': CREATE_DIRECTORY_SOURCE }),
+  'with a fixed client port': withClientPort,
+  'with a fixed web port': (files) => ({ ...files, 'web.go': WEB_SERVER_SOURCE }),
 };

@@ -1,31 +1,34 @@
-// Runs files of tests with a mutant, or without any: in TypeScript, Python or Go. Nothing on disk is changed.
+// Runs TypeScript, Python or Go test files, with or without a mutant. The source files are never modified.
 //
-// Each resolves to outcomes `{ file, test, status, seconds }`. With a mutant it stops at the first failure, and what runs for ever fails. Throws where
-// the tests could not be run: a mutant that does not compile was caught by nobody.
+// Each runner resolves to outcomes of the form `{ file, test, status, seconds }`. With a mutant, the run stops at the
+// first failure, and a timeout counts as a failure. A runner throws if the tests cannot run, so a mutant that does not
+// compile is not counted as caught.
 import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join, relative, resolve } from 'node:path';
-import { mutated } from '../../../test/mutants/plant.mjs';
+import { applyMutant } from '../../../test/mutants/apply.mjs';
 import { run } from '../../check/run.mjs';
 import { readGoOutcomes } from '../../clients/go.mjs';
 import { readJunit } from '../../clients/junit.mjs';
-import { makeEnvironment, PYTEST } from '../../clients/python.mjs';
+import { ensureVirtualEnv, PYTEST_OPTIONS } from '../../clients/python.mjs';
 
-/** For the tests of one mutant. */
-const LIMIT_S = 240;
-/** With which `timeout` ends where it was over. */
-const OUT_OF_TIME = 124;
+/** Maximum duration of one test run with a mutant. */
+const TIMEOUT_SECONDS = 240;
+/** Exit status of the `timeout` command if the time limit expires. */
+const TIMEOUT_EXIT_STATUS = 124;
 
-const programHere = () => ({ PEERSTER_PROGRAM: resolve('dist/peerster.cjs') });
+const programEnv = () => ({ PEERSTER_PROGRAM: resolve('dist/peerster.cjs') });
 
-const runLimited = (argv, mutant, options) =>
-  mutant === undefined ? run(argv[0], argv.slice(1), options) : run('timeout', [`${LIMIT_S}`, ...argv], options);
+const runWithTimeout = (argv, mutant, options) =>
+  mutant === undefined
+    ? run(argv[0], argv.slice(1), options)
+    : run('timeout', [`${TIMEOUT_SECONDS}`, ...argv], options);
 
-/** Adds a failure where the time was over before one test had failed. */
-function withLimit(outcomes, { status, said }, [file]) {
+/** Adds a failure if the run timed out before any test failed. Throws if the runner failed for another reason. */
+function addTimeoutFailure(outcomes, { status, output }, [file]) {
   if (status === 0 || outcomes.some((one) => one.status === 'failed')) return outcomes;
-  if (status !== OUT_OF_TIME)
-    throw new Error(`the tests could not be run (status ${status}): ${said.trim().slice(-1_000)}`);
-  return [...outcomes, { file, test: 'the time limit', status: 'failed', seconds: LIMIT_S }];
+  if (status !== TIMEOUT_EXIT_STATUS)
+    throw new Error(`the tests could not be run (status ${status}): ${output.trim().slice(-1_000)}`);
+  return [...outcomes, { file, test: 'timeout', status: 'failed', seconds: TIMEOUT_SECONDS }];
 }
 
 async function runTypescript(files, mutant) {
@@ -41,7 +44,7 @@ async function runTypescript(files, mutant) {
     '--no-file-parallelism',
   ];
   const env = mutant === undefined ? {} : { PEERSTER_MUTANT: mutant.name };
-  const ended = await runLimited(
+  const result = await runWithTimeout(
     ['node_modules/.bin/vitest', 'run', ...options, ...(mutant ? ['--bail=1'] : []), ...files],
     mutant,
     {
@@ -58,36 +61,36 @@ async function runTypescript(files, mutant) {
       seconds: (one.duration ?? 0) / 1000,
     })),
   );
-  return withLimit(outcomes, ended, files);
+  return addTimeoutFailure(outcomes, result, files);
 }
 
-/** With a mutant, in a copy of the package that Python finds before the installed one. */
+/** Runs pytest. A mutant is applied to a copy of the package, which PYTHONPATH puts ahead of the installed package. */
 async function runPython(files, mutant) {
-  const bin = await makeEnvironment();
+  const bin = await ensureVirtualEnv();
   const directory = resolve(`.cache/mutant-${mutant?.name ?? 'none'}`);
-  const env = programHere();
+  const env = programEnv();
   mkdirSync(directory, { recursive: true });
   if (mutant !== undefined) {
     cpSync('clients/python/src', directory, { recursive: true });
     writeFileSync(
       resolve(directory, relative('clients/python/src', mutant.file)),
-      mutated(mutant, readFileSync(mutant.file, 'utf8')),
+      applyMutant(mutant, readFileSync(mutant.file, 'utf8')),
     );
     env.PYTHONPATH = directory;
   }
   const report = resolve(directory, 'report.xml');
-  const options = [...PYTEST, `--junit-xml=${report}`, ...(mutant ? ['-x'] : [])];
+  const options = [...PYTEST_OPTIONS, `--junit-xml=${report}`, ...(mutant ? ['-x'] : [])];
   const paths = files.map((file) => relative('clients/python', file));
-  const ended = await runLimited([`${bin}/pytest`, ...options, ...paths], mutant, { cwd: 'clients/python', env });
+  const result = await runWithTimeout([`${bin}/pytest`, ...options, ...paths], mutant, { cwd: 'clients/python', env });
   const outcomes = readJunit(report).map(({ name, status, seconds }) => {
     const [path, test] = name.split('::');
     return { file: `clients/python/${path}`, test, status, seconds };
   });
   rmSync(directory, { recursive: true });
-  return withLimit(outcomes, ended, files);
+  return addTimeoutFailure(outcomes, result, files);
 }
 
-/** The library for nodes is a module of its own, and Go tests one module at a time. */
+/** The Go modules, most specific path first. `go test` runs in one module at a time. */
 const GO_MODULES = ['clients/go/gossipnode', 'clients/go'];
 const moduleOf = (file) => GO_MODULES.find((directory) => file.startsWith(`${directory}/`));
 
@@ -100,12 +103,12 @@ async function runGo(files, mutant) {
   return outcomes;
 }
 
-/** Go tests whole packages: these are the ones of the files. */
+/** Runs all tests in the packages that contain `files`. A mutant is applied with Go's -overlay flag. */
 async function runModule(module, files, mutant) {
   const overlay = resolve(`.cache/mutant-${mutant?.name ?? 'none'}`);
   const Replace = {};
   if (mutant !== undefined) {
-    writeFileSync(`${overlay}.go`, mutated(mutant, readFileSync(mutant.file, 'utf8')));
+    writeFileSync(`${overlay}.go`, applyMutant(mutant, readFileSync(mutant.file, 'utf8')));
     Replace[resolve(mutant.file)] = `${overlay}.go`;
   }
   writeFileSync(`${overlay}.json`, JSON.stringify({ Replace }));
@@ -119,18 +122,18 @@ async function runModule(module, files, mutant) {
     ...(mutant ? ['-failfast'] : []),
     ...packages,
   ];
-  const ended = await runLimited(argv, mutant, { cwd: module, env: programHere() });
-  for (const ending of ['go', 'json']) rmSync(`${overlay}.${ending}`, { force: true });
+  const result = await runWithTimeout(argv, mutant, { cwd: module, env: programEnv() });
+  for (const extension of ['go', 'json']) rmSync(`${overlay}.${extension}`, { force: true });
   const directories = [...new Set(files.map(dirname))];
   const sources = directories
     .flatMap((directory) => readdirSync(directory).map((name) => join(directory, name)))
     .filter((path) => path.endsWith('_test.go'));
   const fileOf = (test) => sources.find((path) => readFileSync(path, 'utf8').includes(`func ${test}(`));
-  const outcomes = readGoOutcomes(module, ended.out).map((one) => ({ ...one, file: fileOf(one.test) }));
-  return withLimit(outcomes, ended, files);
+  const outcomes = readGoOutcomes(module, result.stdout).map((one) => ({ ...one, file: fileOf(one.test) }));
+  return addTimeoutFailure(outcomes, result, files);
 }
 
-/** What runs tests on a mutant of a file, or files of tests by themselves. */
+/** Returns the test runner for the language of a source file or test file. */
 export function runnerOf(file) {
   return { py: runPython, go: runGo }[file.split('.').at(-1)] ?? runTypescript;
 }

@@ -1,3 +1,9 @@
+// Authentication and authorization of API calls, for both gRPC and HTTP/1.1.
+//
+// A caller authenticates with a client certificate, a bearer token, or both. Each credential carries a scope, which
+// must include the scope that the method requires (see method-scopes.ts). Long-running calls are checked again every
+// second, so that they end when a token is revoked or a certificate expires.
+
 import type { X509Certificate } from 'node:crypto';
 import type { EventEmitter } from 'node:events';
 import type { IncomingMessage, ServerResponse } from 'node:http';
@@ -5,75 +11,78 @@ import type { Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
 import { PeersterError } from '../../core/protocol/errors.js';
 import { decodePercent } from '../call-context.js';
-import { subjectOf } from '../tls/certificate-directory.js';
-import { neededScope } from './method-scopes.js';
-import { type AccessScope, includesScope, isScope, missingScope, SCOPE_KEY } from './scope.js';
+import { getSubjectField } from '../tls/certificate-directory.js';
+import { getRequiredScope } from './method-scopes.js';
+import { type AccessScope, includesScope, isScope, missingScopeError, SCOPE_METADATA_KEY } from './scope.js';
 import type { TokenFile } from './token-file.js';
 
-/** A call before anything of it is read but its headers. */
+/** A call whose headers have been received but whose body has not been read yet. */
 interface IncomingCall {
-  /** `/package.Service/Method`. */
+  /** Method path, in the form `/package.Service/Method`. */
   readonly path: string;
-  /** Identifies the connection: the same object for all its calls. */
+  /** Object that identifies the connection. All calls on a connection share the same object. */
   readonly connection: object;
   readonly socket: Socket;
-  /** The header of this name. */
+  /** Value of the `authorization` header. */
   readonly authorization: string | undefined;
-  /** Emits `close` once the call is over. */
-  readonly answer: EventEmitter;
-  /** Breaks the call off. Called again while it is not over. */
+  /** Response stream, which emits `close` when the call ends. */
+  readonly response: EventEmitter;
+  /** Terminates the call with an error. Invoked again at every check until the call has closed. */
   end(reason: PeersterError): void;
 }
 
-/** ms after which it is looked again whether a running call is still allowed. */
-const CHECK_INTERVAL = 1_000;
+/** Interval between authorization checks of active calls, in milliseconds. */
+const RECHECK_INTERVAL_MS = 1_000;
 
-const NO_TOKEN = "missing bearer token; send a token from the server's -token-file";
-const UNKNOWN_TOKEN = "invalid bearer token: not found in the server's -token-file";
+const MISSING_TOKEN_MESSAGE = "missing bearer token; send one of the tokens listed in the server's -token-file";
+const INVALID_TOKEN_MESSAGE = "invalid bearer token: not found in the server's -token-file";
 
-/** Decides who may call what: by certificates where a port speaks TLS, and by tokens where there is a file of them. */
+/** Authorizes calls by client certificate if the port uses TLS, and by bearer token if there is a token file. */
 export class AccessControl {
-  /** Called for each call that is refused. */
-  onRefused: (path: string, code: PeersterError['code']) => void = () => {};
-  /** By connection; a sentence where it has no caller that counts. */
+  /** Callback for every call that `authorize` rejects. */
+  onRejected: (path: string, code: PeersterError['code']) => void = () => {};
+  /** Cached result of certificate verification for each connection: the caller, or an error message. */
   private readonly callers = new WeakMap<object, Caller | string>();
-  /** Calls that end when their caller may not make them any more. */
-  private readonly running = new Set<IncomingCall>();
-  private checking: NodeJS.Timeout | undefined;
+  /** Calls in progress, which are terminated if their credentials become invalid. */
+  private readonly activeCalls = new Set<IncomingCall>();
+  private recheckTimer: NodeJS.Timeout | undefined;
 
   constructor(
-    readonly speaksTls: boolean,
+    readonly usesTls: boolean,
     private readonly tokens: TokenFile | undefined,
   ) {}
 
   /**
-   * The scope of the caller; undefined for a method that is for everybody. Throws UNAUTHENTICATED and MISSING_SCOPE. A watch ends once its caller may
-   * not call it any more: a token was taken back, or a certificate has expired.
+   * Authorizes a call, and keeps checking the call until it ends. The call is terminated if its token is revoked or its
+   * certificate expires.
+   *
+   * @returns The caller's scope, or undefined if the method is public.
+   * @throws PeersterError with the code UNAUTHENTICATED or MISSING_SCOPE.
    */
-  admit(call: IncomingCall): AccessScope | undefined {
+  authorize(call: IncomingCall): AccessScope | undefined {
     try {
       const scope = this.check(call);
-      if (scope !== undefined) this.keepChecking(call);
+      if (scope !== undefined) this.trackCall(call);
       return scope;
     } catch (error) {
-      this.onRefused(call.path, (error as PeersterError).code);
+      this.onRejected(call.path, (error as PeersterError).code);
       throw error;
     }
   }
 
-  /** One timer for all calls, which most do not live to see. */
-  private keepChecking(call: IncomingCall): void {
-    this.running.add(call);
-    call.answer.once('close', () => this.running.delete(call));
-    this.checking ??= setInterval(() => this.checkRunning(), CHECK_INTERVAL).unref();
+  /** Registers a call for periodic checks. All calls share one timer because most end before the first check. */
+  private trackCall(call: IncomingCall): void {
+    this.activeCalls.add(call);
+    call.response.once('close', () => this.activeCalls.delete(call));
+    this.recheckTimer ??= setInterval(() => this.recheckActiveCalls(), RECHECK_INTERVAL_MS).unref();
   }
 
-  private checkRunning(): void {
-    if (this.running.size === 0) {
-      clearInterval(this.checking);
-      this.checking = undefined;
+  private recheckActiveCalls(): void {
+    if (this.activeCalls.size === 0) {
+      clearInterval(this.recheckTimer);
+      this.recheckTimer = undefined;
     }
-    for (const call of this.running) {
+    for (const call of this.activeCalls) {
       try {
         this.check(call);
       } catch (error) {
@@ -83,68 +92,69 @@ export class AccessControl {
   }
 
   private check(call: IncomingCall): AccessScope | undefined {
-    const needed = neededScope(call.path);
-    if (needed === 'public') return undefined;
-    const scope = this.identify(call);
+    const required = getRequiredScope(call.path);
+    if (required === 'public') return undefined;
+    const scope = this.authenticate(call);
     const method = call.path.slice(call.path.lastIndexOf('/') + 1);
-    if (needed === undefined)
+    if (required === undefined)
       throw new PeersterError(
         'MISSING_SCOPE',
         `cannot authorize ${method}: the method is unknown or has no scope assigned`,
       );
-    if (!includesScope(scope, needed)) throw missingScope(method, needed, scope);
+    if (!includesScope(scope, required)) throw missingScopeError(method, required, scope);
     return scope;
   }
 
   /**
-   * All that is valid counts: a browser sends an old token beside its certificate. A token that came in plain text to a port with TLS is lost, and
-   * does not count.
+   * Returns the highest scope among the caller's valid credentials. An invalid credential does not override a valid
+   * one, because a browser may send a stale token cookie along with its certificate. A token that is sent in plaintext
+   * to a TLS port is treated as compromised and ignored.
    */
-  private identify({ connection, socket, authorization }: IncomingCall): AccessScope {
-    const tokens = authorization === undefined || (this.speaksTls && !isEncrypted(socket)) ? undefined : this.tokens;
-    const ofToken = tokens?.find((authorization as string).replace(/^Bearer +/i, ''));
-    const ofCertificate = this.speaksTls ? this.checkCertificate(connection, socket) : { problem: NO_TOKEN };
-    if ('problem' in ofCertificate) {
-      if (ofToken === undefined)
-        throw new PeersterError('UNAUTHENTICATED', tokens === undefined ? ofCertificate.problem : UNKNOWN_TOKEN);
-      return ofToken;
+  private authenticate({ connection, socket, authorization }: IncomingCall): AccessScope {
+    const tokens = authorization === undefined || (this.usesTls && !isEncrypted(socket)) ? undefined : this.tokens;
+    const tokenScope = tokens?.find((authorization as string).replace(/^Bearer +/i, ''));
+    const certificate = this.usesTls ? this.checkCertificate(connection, socket) : { problem: MISSING_TOKEN_MESSAGE };
+    if ('problem' in certificate) {
+      if (tokenScope === undefined)
+        throw new PeersterError('UNAUTHENTICATED', tokens === undefined ? certificate.problem : INVALID_TOKEN_MESSAGE);
+      return tokenScope;
     }
-    return ofToken !== undefined && includesScope(ofToken, ofCertificate.scope) ? ofToken : ofCertificate.scope;
+    return tokenScope !== undefined && includesScope(tokenScope, certificate.scope) ? tokenScope : certificate.scope;
   }
 
   private checkCertificate(connection: object, socket: Socket): Pick<Caller, 'scope'> | { readonly problem: string } {
     const caller = this.callers.get(connection) ?? identifyCaller(socket);
     this.callers.set(connection, caller);
     if (typeof caller === 'string') return { problem: caller };
-    return caller.expiresAt < Date.now() ? { problem: expiredCertificate(caller.expiresAt) } : caller;
+    return caller.expiresAt < Date.now() ? { problem: describeExpiry(caller.expiresAt) } : caller;
   }
 }
 
-/** A client whose certificate the server accepts. */
+/** A client whose certificate has been verified. */
 interface Caller {
   readonly scope: AccessScope;
-  /** When the certificate expires, ms since 1970. */
+  /** Expiration time of the certificate, in milliseconds since the Unix epoch. */
   readonly expiresAt: number;
 }
 
-const THREE_FILES = "ca.pem, client.pem and client-key.pem from the server's -tls directory";
+const CLIENT_FILES_HINT = "ca.pem, client.pem and client-key.pem from the server's -tls directory";
 
-const PLAIN_TEXT = `this port requires TLS, but the request was sent in plaintext; connect with ${THREE_FILES} (peerster --tls DIR)`;
-const NO_CERTIFICATE = `missing client certificate; connect with ${THREE_FILES} (peerster --tls DIR)`;
+const PLAINTEXT_MESSAGE = `this port requires TLS, but the request was sent in plaintext; connect with ${CLIENT_FILES_HINT} (peerster --tls DIR)`;
+const MISSING_CERTIFICATE_MESSAGE = `missing client certificate; connect with ${CLIENT_FILES_HINT} (peerster --tls DIR)`;
 
-/** The client of a connection, as its certificate says; where there is none that counts, the reason as a sentence. */
+/** Returns the caller that the client certificate identifies, or an error message if there is no valid certificate. */
 function identifyCaller(socket: Socket | TLSSocket): Caller | string {
-  if (!isEncrypted(socket)) return PLAIN_TEXT;
+  if (!isEncrypted(socket)) return PLAINTEXT_MESSAGE;
   const certificate = socket.getPeerX509Certificate();
-  if (certificate === undefined) return NO_CERTIFICATE;
-  const [name, scope] = [subjectOf(certificate, 'CN'), subjectOf(certificate, 'OU')];
-  if (!socket.authorized) return describeProblem(String(socket.authorizationError), name, certificate);
+  if (certificate === undefined) return MISSING_CERTIFICATE_MESSAGE;
+  const [name, scope] = [getSubjectField(certificate, 'CN'), getSubjectField(certificate, 'OU')];
+  if (!socket.authorized) return describeVerifyError(String(socket.authorizationError), name, certificate);
   if (!isScope(scope))
     return `the certificate for ${name} has no scope: its subject must include OU=read, OU=write or OU=admin`;
   return { scope, expiresAt: Date.parse(certificate.validTo) };
 }
 
-function expiredCertificate(expiresAt: number): string {
+function describeExpiry(expiresAt: number): string {
   const date = new Date(expiresAt).toISOString().slice(0, 10);
   return `the client certificate expired on ${date}; issue a new one with "peerster tls client"`;
 }
@@ -153,37 +163,41 @@ export function isEncrypted(socket: Socket | TLSSocket): socket is TLSSocket {
   return 'encrypted' in socket && socket.encrypted;
 }
 
-/** `code`: OpenSSL's. */
-function describeProblem(code: string, name: string, { validFrom, validTo }: X509Certificate): string {
-  if (code === 'CERT_HAS_EXPIRED') return expiredCertificate(Date.parse(validTo));
+/** Converts an OpenSSL certificate verification error code to a message for the client. */
+function describeVerifyError(code: string, name: string, { validFrom, validTo }: X509Certificate): string {
+  if (code === 'CERT_HAS_EXPIRED') return describeExpiry(Date.parse(validTo));
   if (code === 'CERT_NOT_YET_VALID')
     return `the certificate for ${name} is not valid until ${validFrom}; check the clocks on the client and the server`;
   if (code === 'INVALID_PURPOSE')
     return `the certificate for ${name} is not a client certificate; use client.pem and client-key.pem`;
-  return `the certificate for ${name} was not issued by this server's certificate authority (${code}); use ${THREE_FILES}`;
+  return `the certificate for ${name} was not issued by this server's certificate authority (${code}); use ${CLIENT_FILES_HINT}`;
 }
 
 /**
- * Checks that a request may call the method of this path, and notes the scope of its caller in it. `end`: ends the call; it is called again while it is
- * not over. Throws UNAUTHENTICATED and MISSING_SCOPE.
+ * Authorizes an HTTP request for the method at `path`, and stores the caller's scope in the request headers. If the
+ * credentials later become invalid, `end` is called repeatedly until the response closes.
+ *
+ * @throws PeersterError with the code UNAUTHENTICATED or MISSING_SCOPE.
  */
-export function admitRequest(
+export function authorizeRequest(
   { socket, headers }: IncomingMessage,
   response: ServerResponse,
   access: AccessControl,
   { path, end }: { readonly path: string; readonly end: (reason: PeersterError) => void },
 ): void {
   const authorization = headers.authorization ?? readCookie(headers.cookie ?? '', socket);
-  delete headers[SCOPE_KEY]; // what the caller wrote there
-  const scope = access.admit({ path, connection: socket, socket, authorization, answer: response, end });
-  if (scope !== undefined) headers[SCOPE_KEY] = scope;
+  delete headers[SCOPE_METADATA_KEY]; // Never trust a scope that the client supplied.
+  const scope = access.authorize({ path, connection: socket, socket, authorization, response: response, end });
+  if (scope !== undefined) headers[SCOPE_METADATA_KEY] = scope;
 }
 
 /**
- * Answers `/?token=TOKEN`, by which people open the page: browsers send the token from then on by themselves, and no script can read it. Returns
- * false for any other request.
+ * Handles the web UI's login link, `/?token=TOKEN`, by storing the token in a cookie and redirecting to the page. The
+ * cookie is HttpOnly, so scripts cannot read the token.
+ *
+ * @returns False if the URL has no token, in which case no response is sent.
  */
-export function acceptToken({ url = '', socket }: IncomingMessage, response: ServerResponse): boolean {
+export function handleTokenLogin({ url = '', socket }: IncomingMessage, response: ServerResponse): boolean {
   const token = new URLSearchParams(url.split('?', 2)[1]).get('token');
   if (token === null) return false;
   const cookie = `${cookieName(socket)}=${encodeURIComponent(token)}; Path=/; HttpOnly; SameSite=Strict${isEncrypted(socket) ? '; Secure' : ''}`;
@@ -197,7 +211,7 @@ function readCookie(cookies: string, socket: Socket): string | undefined {
   return cookie === undefined ? undefined : decodePercent(cookie.slice(prefix.length));
 }
 
-/** Cookies are of a host, and each node on it has a port. */
+/** Returns the name of the token cookie. The name includes the port because all ports of a host share cookies. */
 function cookieName({ localPort }: Socket): string {
   return `peerster-token-${localPort}`;
 }

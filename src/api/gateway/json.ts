@@ -1,3 +1,6 @@
+// Parses requests in the proto3 JSON format. If the protobuf library rejects a request, this file checks the request
+// against the schema to produce an error that names the field and the expected value.
+
 import {
   createFileRegistry,
   type DescField,
@@ -13,13 +16,18 @@ import { FileDescriptorSetSchema } from '@bufbuild/protobuf/wkt';
 import { invalidRequest } from '../../core/protocol/errors.js';
 import { DESCRIPTOR_SET } from '../../gen/descriptors.js';
 
-/** All services and messages of the API. They take longer to read than a call, so there is one for all servers of a process. */
-export const REGISTRY = createFileRegistry(fromBinary(FileDescriptorSetSchema, Buffer.from(DESCRIPTOR_SET, 'base64')));
+/** Descriptors of all API services and messages. They are slow to parse, so all servers in a process share them. */
+export const API_REGISTRY = createFileRegistry(
+  fromBinary(FileDescriptorSetSchema, Buffer.from(DESCRIPTOR_SET, 'base64')),
+);
 
-/** Reads a request in proto3 JSON. Throws INVALID_REQUEST, which names the mistake and, unlike the library's errors, what would be right. */
-export function readRequest(type: DescMessage, text: string): Message {
+/**
+ * Parses a request in the proto3 JSON format. Throws INVALID_REQUEST with a message that, unlike the library's errors,
+ * lists the valid fields or values.
+ */
+export function parseJsonRequest(type: DescMessage, text: string): Message {
   try {
-    return fromJsonString(type, text, { registry: REGISTRY });
+    return fromJsonString(type, text, { registry: API_REGISTRY });
   } catch (error) {
     checkMessage(type, parse(type, text), '');
     throw invalidRequest((error as Error).message);
@@ -34,12 +42,15 @@ function parse(type: DescMessage, text: string): JsonValue {
   }
 }
 
-/** Throws for the first mistake. `path`: the position in the request, as `origins[0].`; empty at the top. */
+/**
+ * Throws INVALID_REQUEST for the first invalid field of a message. `path` is the location of the message in the
+ * request, for example `versionVector[0].`, and is empty at the top level.
+ */
 function checkMessage(type: DescMessage, json: JsonValue, path: string): void {
   const claimed = new Map<object, string>();
   for (const [key, value] of Object.entries(asObject(json, path, type.name))) {
     if (value === null) continue;
-    const field = fieldOf(type, key, path);
+    const field = findField(type, key, path);
     checkExclusive(claimed, field, key, path);
     checkField(field, value, `${path}${key}`);
   }
@@ -47,11 +58,11 @@ function checkMessage(type: DescMessage, json: JsonValue, path: string): void {
 
 function asObject(json: JsonValue, path: string, name: string): Readonly<Record<string, JsonValue>> {
   if (typeof json === 'object' && json !== null && !Array.isArray(json)) return json;
-  return refuseValue(path, json, `a JSON object (${name})`);
+  return rejectValue(path, json, `a JSON object (${name})`);
 }
 
-/** Both spellings are right: `requestId` and `request_id`. */
-function fieldOf(type: DescMessage, key: string, path: string): DescField {
+/** Looks up a field by its JSON name (`requestId`) or its proto name (`request_id`). */
+function findField(type: DescMessage, key: string, path: string): DescField {
   const field = type.fields.find(({ name, jsonName }) => key === name || key === jsonName);
   if (field !== undefined) return field;
   const known =
@@ -61,7 +72,7 @@ function fieldOf(type: DescMessage, key: string, path: string): DescField {
   throw invalidRequest(`${formatPath(path)}unknown field "${key}" in ${type.name}; ${known}`);
 }
 
-/** A field stands once, and of the fields of a oneof one. */
+/** Throws if a field is set twice, or if more than one field of a oneof is set. */
 function checkExclusive(claimed: Map<object, string>, field: DescField, key: string, path: string): void {
   const slot = field.oneof ?? field;
   const other = claimed.get(slot);
@@ -72,7 +83,7 @@ function checkExclusive(claimed: Map<object, string>, field: DescField, key: str
 
 function checkField(field: DescField, json: JsonValue, path: string): void {
   if (field.fieldKind === 'list') {
-    if (!Array.isArray(json)) refuseValue(path, json, 'a JSON array');
+    if (!Array.isArray(json)) rejectValue(path, json, 'a JSON array');
     json.forEach((item, at) => checkValue(field, item, `${path}[${at}]`, [item]));
   } else if (field.fieldKind === 'map') {
     for (const [key, value] of Object.entries(asObject(json, path, 'map')))
@@ -80,12 +91,16 @@ function checkField(field: DescField, json: JsonValue, path: string): void {
   } else checkValue(field, json, path, json);
 }
 
-/** `whole`: the value as the field has it, in a list or a map of its own where the field is one. */
-function checkValue(field: DescField, json: JsonValue, path: string, whole: JsonValue): void {
+/**
+ * Checks a single value of a field. For a repeated or map field, `wrapped` is the value inside a one-element list or
+ * map. Otherwise, `wrapped` is the value itself.
+ */
+function checkValue(field: DescField, json: JsonValue, path: string, wrapped: JsonValue): void {
   const { message, enum: enumeration } = field;
-  if (message !== undefined && !TIMES.has(message.typeName)) return checkMessage(message, json, `${path}.`);
-  if (isReadable(field, whole)) return;
-  if (enumeration === undefined) refuseValue(path, json, describeType(field));
+  if (message !== undefined && !STRING_TYPE_EXAMPLES.has(message.typeName))
+    return checkMessage(message, json, `${path}.`);
+  if (isReadable(field, wrapped)) return;
+  if (enumeration === undefined) rejectValue(path, json, describeType(field));
   const names = enumeration.values.map(({ name }) => name).join(', ');
   throw invalidRequest(
     `${formatPath(path)}unknown ${enumeration.name} value ${JSON.stringify(json)}; valid values: ${names}`,
@@ -101,26 +116,26 @@ function isReadable({ parent, jsonName }: DescField, json: JsonValue): boolean {
   }
 }
 
-function refuseValue(path: string, json: JsonValue, expected: string): never {
+function rejectValue(path: string, json: JsonValue, expected: string): never {
   const shown = JSON.stringify(json);
   throw invalidRequest(
     `${formatPath(path)}invalid value ${shown.length > 40 ? `${shown.slice(0, 40)}…` : shown}: must be ${expected}`,
   );
 }
 
-/** `origins[0]: ` for `origins[0].`. */
+/** Formats a field path as the prefix of an error message, for example `filter.` as `filter: `. */
 function formatPath(path: string): string {
   return path === '' ? '' : `${path.replace(/\.$/, '')}: `;
 }
 
-/** The types of messages whose JSON form is a string, with an example. */
-const TIMES: ReadonlyMap<string, string> = new Map([
+/** Example values for the well-known message types that JSON represents as strings. */
+const STRING_TYPE_EXAMPLES: ReadonlyMap<string, string> = new Map([
   ['google.protobuf.Timestamp', '2026-11-02T10:11:12.131Z'],
   ['google.protobuf.Duration', '1.5s'],
 ]);
 
-/** What the API has of protobuf's types, for error messages. */
-const SCALARS: Readonly<Partial<Record<ScalarType, string>>> = {
+/** Descriptions of the protobuf scalar types that the API uses, for error messages. */
+const SCALAR_DESCRIPTIONS: Readonly<Partial<Record<ScalarType, string>>> = {
   [ScalarType.STRING]: 'a string',
   [ScalarType.BOOL]: 'true or false',
   [ScalarType.BYTES]: 'a base64-encoded string',
@@ -131,6 +146,6 @@ const SCALARS: Readonly<Partial<Record<ScalarType, string>>> = {
 };
 
 function describeType({ message, scalar }: DescField): string {
-  if (message !== undefined) return `a string such as "${TIMES.get(message.typeName)}"`;
-  return SCALARS[scalar as ScalarType] ?? 'a number';
+  if (message !== undefined) return `a string such as "${STRING_TYPE_EXAMPLES.get(message.typeName)}"`;
+  return SCALAR_DESCRIPTIONS[scalar as ScalarType] ?? 'a number';
 }

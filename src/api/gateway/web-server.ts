@@ -1,5 +1,5 @@
-// The HTTP/1.1 side of a port: the page, and the API for browsers and `curl`. Who may come in is decided here: pages of other sites, names that lead
-// here by a trick, and requests that never end are refused.
+// The HTTP/1.1 server, which serves the web UI and exposes the API to browsers and `curl`. The server rejects
+// cross-origin API requests, unknown host names (to prevent DNS rebinding) and requests that stall.
 import { readFileSync } from 'node:fs';
 import { createServer, type IncomingMessage, type RequestListener, type Server, type ServerResponse } from 'node:http';
 import { createServer as createTcpServer, isIP, type Socket, type Server as TcpServer } from 'node:net';
@@ -9,53 +9,56 @@ import { setTimeout } from 'node:timers/promises';
 import { gzipSync } from 'node:zlib';
 import { formatAddress } from '../../core/protocol/address.js';
 import { isLoopback, isUnspecified } from '../../node/udp/addresses/address.js';
-import { type AccessControl, acceptToken, isEncrypted } from '../access/access-control.js';
-import type { Method } from '../method.js';
+import { type AccessControl, handleTokenLogin, isEncrypted } from '../access/access-control.js';
+import type { RpcMethod } from '../rpc-method.js';
 import { openPort } from '../server/bind.js';
-import { GRACE, type ListeningServer, PING_AFTER } from '../server/listen.js';
+import { KEEPALIVE_INTERVAL_MS, type ListeningServer, SHUTDOWN_GRACE_MS } from '../server/listen.js';
 import { SharedPort } from '../server/shared-port.js';
-import { type HttpHandler, refuse } from './http-handler.js';
+import { type HttpHandler, rejectRequest } from './http-handler.js';
 
 interface WebOptions {
-  /** The page: an HTML file. */
+  /** Path of the web UI's HTML file. */
   readonly page: string;
-  /** The port of the gRPC server, or another; 0: any free one. */
+  /** TCP port to listen on, which may be the gRPC server's port. 0 selects a free port. */
   readonly port: number;
-  /** Where else browsers find the page, as `https://lab.example.org`: what stands in front of this server. */
+  /** Additional origins under which a reverse proxy publishes the web UI, for example `https://lab.example.org`. */
   readonly origins?: readonly string[] | undefined;
 }
 
 export interface WebServer {
-  /** Of the page, for a browser on this machine. */
+  /** URL at which a browser on this machine can open the web UI. */
   readonly url: string;
-  /** Lets calls end, and resolves once every connection is gone, within 0.2 s. */
+  /** Gives open requests a short grace period, then closes all connections. Resolves within 0.2 s. */
   close(): Promise<void>;
 }
 
-/** ms in which more of a request must come. */
-const SILENCE_LIMIT = 30_000;
+/** Maximum time to wait for more data from an incomplete request, in milliseconds. */
+const IDLE_TIMEOUT_MS = 30_000;
 
 /**
- * Serves the page, the API as JSON and files over HTTP/1.1, on the port of a gRPC server or beside it. Rejects where another port cannot be bound.
- * Where this version of Node.js cannot share a port, it takes a free one.
+ * Serves the web UI, the JSON API and file transfers over HTTP/1.1, either on the gRPC server's port or on a separate
+ * port. If this version of Node.js cannot share the gRPC port, a free port is used instead. Rejects if a separate port
+ * cannot be bound.
  */
 export async function serveWeb(grpc: ListeningServer, { page, port, origins = [] }: WebOptions): Promise<WebServer> {
-  const answer = createWebHandler(grpc, page, new Callers(origins, !isLoopback(grpc.host)));
-  const http = createServer({ requestTimeout: 0 }, answer); // an upload may take long
-  requireProgress(http, SILENCE_LIMIT);
+  const handler = createWebHandler(grpc, page, new OriginPolicy(origins, !isLoopback(grpc.host)));
+  // Disable the overall request timeout, because uploads can take a long time.
+  const http = createServer({ requestTimeout: 0 }, handler);
+  enforceIdleTimeout(http, IDLE_TIMEOUT_MS);
   grpc.connections.watchHttp(http);
-  http.on('connection', (socket: Socket) => socket.setNoDelay(true).setKeepAlive(true, PING_AFTER));
-  const whenAnswered = trackResponses(http);
+  http.on('connection', (socket: Socket) => socket.setNoDelay(true).setKeepAlive(true, KEEPALIVE_INTERVAL_MS));
+  const waitForResponses = trackResponses(http);
   const isShared = port === grpc.port && grpc.listeners.length > 0;
   const sharedPort = grpc.sharedPort ?? (isShared ? new SharedPort(grpc) : undefined);
   sharedPort?.serveHttp(http);
-  const own = isShared ? undefined : listenerFor(http, grpc.sharedPort);
-  const bound = own === undefined ? port : await openPort(own, grpc.host, port === grpc.port ? 0 : port);
+  const separateListener = isShared ? undefined : listenerFor(http, grpc.sharedPort);
+  const bound =
+    separateListener === undefined ? port : await openPort(separateListener, grpc.host, port === grpc.port ? 0 : port);
   const close = async (): Promise<void> => {
     http.close();
-    own?.close();
+    separateListener?.close();
     sharedPort?.close();
-    await Promise.race([whenAnswered(), setTimeout(GRACE, undefined, { ref: false })]);
+    await Promise.race([waitForResponses(), setTimeout(SHUTDOWN_GRACE_MS, undefined, { ref: false })]);
     http.closeAllConnections();
   };
   return {
@@ -64,7 +67,10 @@ export async function serveWeb(grpc: ListeningServer, { page, port, origins = []
   };
 }
 
-/** What listens on another port than that of gRPC: the HTTP server itself, or one whose connections are encrypted as they are there. */
+/**
+ * Returns the listener for a separate HTTP port. If the gRPC port has access control, connections pass through
+ * `sharedPort` so that they get the same TLS handling. Otherwise, the HTTP server listens directly.
+ */
 function listenerFor(http: Server, sharedPort: SharedPort | undefined): TcpServer {
   if (sharedPort === undefined) return http;
   const listener = createTcpServer();
@@ -72,7 +78,7 @@ function listenerFor(http: Server, sharedPort: SharedPort | undefined): TcpServe
   return listener;
 }
 
-/** Returns the way to wait until each request that has come is answered. */
+/** Tracks open responses, and returns a function that waits for the currently open responses to finish. */
 function trackResponses(http: Server): () => Promise<unknown> {
   const open = new Set<Promise<void>>();
   http.on('request', (_, response) => {
@@ -82,38 +88,40 @@ function trackResponses(http: Server): () => Promise<unknown> {
   return () => Promise.all(open);
 }
 
-/** Where a browser on this machine finds a server of this host. */
+/** Replaces a wildcard address with the loopback address, which a local browser can connect to. */
 function toLoopback(host: string): string {
   if (!isUnspecified(host)) return host;
   return host === '::' ? '::1' : '127.0.0.1';
 }
 
-/** The page in one file, beside the page: a strategy of a reader's own runs in the browser, by the engine that is in there. */
-const PLAYGROUND = 'playground.html';
+/** File name of the playground, which is stored next to the web UI and runs custom strategies in the browser. */
+const PLAYGROUND_FILE = 'playground.html';
 
-/** Answers every request of the web server: the page at `/`, the page in one file at its name, the API everywhere else. */
+/** Creates the top-level handler, which serves the web UI at `/`, the playground, and the API on all other paths. */
 function createWebHandler(
   { methods, port, access: secured }: ListeningServer,
   page: string,
-  callers: Callers,
+  policy: OriginPolicy,
 ): RequestListener {
   const access = secured?.control;
   const services = [String(port), ...new Set(methods.map(({ path }) => path.split('/')[1] as string))];
   const pages = new Map([
     ['', createPageHandler(page, services)],
-    [PLAYGROUND, createPageHandler(join(dirname(page), PLAYGROUND), services)],
+    [PLAYGROUND_FILE, createPageHandler(join(dirname(page), PLAYGROUND_FILE), services)],
   ]);
-  const answerApi = createLazyApiHandler(methods, access);
-  const speaksTls = access?.speaksTls === true;
+  const handleApi = createLazyApiHandler(methods, access);
+  const usesTls = access?.usesTls === true;
   return (request, response) => {
-    const answerPage = pages.get((request.url ?? '').replace(/^\/|\?.*$/g, ''));
-    const isPage = answerPage !== undefined;
-    const foreignHost = speaksTls ? undefined : callers.hostProblem(request); // a certificate shows that the browser is where it wants to be
-    const problem = foreignHost ?? (isPage ? undefined : callers.originProblem(request)); // links of other pages may lead to this one
-    if (problem !== undefined) refuse(response, 403, problem);
-    else if (!isPage) answerApi(request, response);
-    else if (speaksTls && !isEncrypted(request.socket)) redirectToTls(request, response);
-    else if (access === undefined || !acceptToken(request, response)) answerPage(request, response);
+    const handlePage = pages.get((request.url ?? '').replace(/^\/|\?.*$/g, ''));
+    const isPage = handlePage !== undefined;
+    // With TLS, the server certificate already prevents DNS rebinding.
+    const hostProblem = usesTls ? undefined : policy.checkHost(request);
+    // Pages skip the origin check because other sites may link to them.
+    const problem = hostProblem ?? (isPage ? undefined : policy.checkOrigin(request));
+    if (problem !== undefined) rejectRequest(response, 403, problem);
+    else if (!isPage) handleApi(request, response);
+    else if (usesTls && !isEncrypted(request.socket)) redirectToTls(request, response);
+    else if (access === undefined || !handleTokenLogin(request, response)) handlePage(request, response);
   };
 }
 
@@ -121,72 +129,78 @@ function redirectToTls(
   { headers, socket: { localAddress = '', localPort = 0 } }: IncomingMessage,
   response: ServerResponse,
 ): void {
-  const host = headers.host ?? formatAddress({ host: localAddress, port: localPort }); // HTTP/1.0 needs none
-  refuse(response.setHeader('location', `https://${host}/`), 308, `this port requires TLS; use https://${host}/`);
+  // HTTP/1.0 requests may omit the Host header.
+  const host = headers.host ?? formatAddress({ host: localAddress, port: localPort });
+  rejectRequest(
+    response.setHeader('location', `https://${host}/`),
+    308,
+    `this port requires TLS; use https://${host}/`,
+  );
 }
 
-/** Its libraries are loaded with the first call, so that a node that nobody looks at starts as quickly as ever. */
-function createLazyApiHandler(methods: readonly Method[], access: AccessControl | undefined): RequestListener {
+/** Creates an API handler that loads the Connect library on the first request, so that startup stays fast. */
+function createLazyApiHandler(methods: readonly RpcMethod[], access: AccessControl | undefined): RequestListener {
   let loaded: Promise<HttpHandler> | undefined;
   const load = async (): Promise<HttpHandler> => (await import('./api-handler.js')).createApiHandler(methods, access);
   return (request, response) => {
     loaded ??= load();
-    void loaded.then((answer) => answer(request, response)).catch(() => response.destroy());
+    void loaded.then((handler) => handler(request, response)).catch(() => response.destroy());
   };
 }
 
 /**
- * Closes connections on which nothing has come for `limit` ms although the client is to send something. A request may take as long as it wants while
- * it makes progress, and so may its answer.
+ * Closes connections on which the client has sent nothing for `timeoutMs` while a request is expected or incomplete.
+ * There is no limit on the total duration of a request that makes progress, or on the duration of a response.
  */
-export function requireProgress(http: Server, limit: number): void {
-  http.setTimeout(limit);
+export function enforceIdleTimeout(http: Server, timeoutMs: number): void {
+  http.setTimeout(timeoutMs);
   http.on('request', (request, response) => {
-    request.on('timeout', () => onSilence(request, response, limit));
-    response.on('timeout', () => {}); // without a listener its connection would be closed
+    request.on('timeout', () => onIdleTimeout(request, response, timeoutMs));
+    response.on('timeout', () => {}); // Without a listener, Node.js would close the connection of a slow response.
   });
 }
 
-function onSilence(request: IncomingMessage, response: ServerResponse, limit: number): void {
-  if (request.readableLength > 0) return void request.socket.setTimeout(limit); // it is the server that has not read on
+function onIdleTimeout(request: IncomingMessage, response: ServerResponse, timeoutMs: number): void {
+  // Unread data means that the server is slow, not the client, so restart the timer.
+  if (request.readableLength > 0) return void request.socket.setTimeout(timeoutMs);
   if (response.headersSent) return void response.destroy();
-  refuse(
+  rejectRequest(
     response.setHeader('connection', 'close'),
     408,
-    `timed out after ${limit / 1_000} s waiting for the rest of the request; send the request again`,
+    `timed out after ${timeoutMs / 1_000} s waiting for the rest of the request; send the request again`,
   );
 }
 
-/** No name server of the Internet can make such a name lead somewhere. */
+/** Matches single-label names and `.local` names, which public DNS servers cannot resolve. */
 const LOCAL_NAME = /^[^.]+$|\.local$/;
 
-/** By which names browsers may call this server, and from which pages. */
-class Callers {
+/** Decides which Host and Origin headers the web server accepts. */
+class OriginPolicy {
   private readonly origins: ReadonlySet<string | undefined>;
   private readonly hosts: ReadonlySet<string | undefined>;
 
-  /** `isOpen`: other machines reach it, also by names that are known in their network alone. */
+  /** If `isExposed` is true, other machines can reach the server, so local network names are also accepted. */
   constructor(
     origins: readonly string[],
-    private readonly isOpen: boolean,
+    private readonly isExposed: boolean,
   ) {
     this.origins = new Set(origins.map((each) => parseUrl(each)?.origin));
     this.hosts = new Set(origins.map((each) => parseUrl(each)?.hostname));
   }
 
   /**
-   * Why a request is refused for its Host header; undefined: it is not. A foreign name may be made to lead to this machine (DNS rebinding), and then
-   * its pages are of the same origin.
+   * Returns an error message if the Host header is not allowed, or undefined otherwise. This prevents DNS rebinding, in
+   * which an attacker's domain resolves to this machine so that the attacker's pages pass the same-origin check.
    */
-  hostProblem({ headers: { host = '' } }: IncomingMessage): string | undefined {
+  checkHost({ headers: { host = '' } }: IncomingMessage): string | undefined {
     const name = parseUrl(`http://${host}`)?.hostname;
-    if (name !== undefined && ((this.isOpen && LOCAL_NAME.test(name)) || isOwnHost(name) || this.hosts.has(name)))
+    if (name !== undefined && ((this.isExposed && LOCAL_NAME.test(name)) || isOwnHost(name) || this.hosts.has(name)))
       return undefined;
     return `host "${host}" is not allowed; use this machine's IP address, localhost or ${hostname()}, or start the server with --public-url (see docs/guides/secure-api.md)`;
   }
 
-  /** Why a request is refused for where it comes from; undefined: it is not. Pages of other origins must not use the API of this machine. */
-  originProblem({ headers, socket }: IncomingMessage): string | undefined {
+  /** Returns an error message if the request comes from a page of a disallowed origin, or undefined otherwise. */
+  checkOrigin({ headers, socket }: IncomingMessage): string | undefined {
     const { origin } = headers;
     const scheme = isEncrypted(socket) ? 'https' : 'http';
     const isSame =
@@ -202,7 +216,7 @@ function parseUrl(text: string): URL | undefined {
   return URL.canParse(text) ? new URL(text) : undefined;
 }
 
-/** Whether a name is an address, or one that only this machine has. */
+/** Reports whether a host name is an IP address, a localhost name or this machine's name. */
 function isOwnHost(name: string): boolean {
   return (
     isIP(name.replace(/^\[(.*)\]$/, '$1')) !== 0 ||
@@ -212,20 +226,29 @@ function isOwnHost(name: string): boolean {
   );
 }
 
-/** Where the page finds the gRPC port and the services of its server: it asks for nothing that is not there. */
-const SERVICES = /(?<=<meta name="services" content=")/;
+/**
+ * Matches the position in the HTML at which the server inserts its gRPC port and service names. The web UI calls only
+ * the services that are listed there.
+ */
+const SERVICES_PLACEHOLDER = /(?<=<meta name="services" content=")/;
 
 /**
- * Answers with the page, which is read with the first request. What scripts may do is said in its markup. `services`: the gRPC port, and the names of those that
- * it can call.
+ * Creates a handler that serves an HTML file, which is read on the first request. The file defines its own content
+ * security policy.
+ *
+ * @param services The gRPC port, followed by the names of the available services.
  */
 function createPageHandler(file: string, services: readonly string[]): RequestListener {
   let page: Page | undefined;
   return (request, response) => {
     page ??= loadPage(file, services);
-    if (page === undefined) return refuse(response, 404, 'the web UI has not been built; run "make build"');
+    if (page === undefined) return rejectRequest(response, 404, 'the web UI has not been built; run "make build"');
     if (request.method !== 'GET' && request.method !== 'HEAD')
-      return refuse(response.setHeader('allow', 'GET, HEAD'), 405, 'method not allowed; use GET to load the web UI');
+      return rejectRequest(
+        response.setHeader('allow', 'GET, HEAD'),
+        405,
+        'method not allowed; use GET to load the web UI',
+      );
     sendPage(page, request, response);
   };
 }
@@ -235,10 +258,10 @@ interface Page {
   readonly compressed: Buffer;
 }
 
-/** Undefined where there is none. */
+/** Reads and compresses an HTML file. Returns undefined if the file cannot be read. */
 function loadPage(file: string, services: readonly string[]): Page | undefined {
   try {
-    const html = Buffer.from(readFileSync(file, 'utf8').replace(SERVICES, services.join(' ')));
+    const html = Buffer.from(readFileSync(file, 'utf8').replace(SERVICES_PLACEHOLDER, services.join(' ')));
     return { html, compressed: gzipSync(html) };
   } catch {
     return undefined;

@@ -1,13 +1,15 @@
+// NodeService handlers for peers and routes.
+
 import { toTimestamp } from '../../../clients/typescript/src/durations.js';
 import type { PeerInfo } from '../../core/node.js';
 import { formatAddress } from '../../core/protocol/address.js';
 import { PeersterError } from '../../core/protocol/errors.js';
 import { type Peer, PeerDialect } from '../../gen/peerster/v1/node.js';
-import { pageOf } from '../messages/pages.js';
-import type { NodeMethod, ReadonlyServiceContext, ServiceContext } from '../service-context.js';
+import { paginate } from '../messages/pages.js';
+import type { NodeHandler, ReadonlyServiceContext, ServiceContext } from '../service-context.js';
 
-/** Throws INVALID_ADDRESS, also for the node's own, and TOO_MANY_PEERS. */
-export const addPeer: NodeMethod<'addPeer'> = async (context, { address }) => {
+/** Adds a configured peer. Throws TOO_MANY_PEERS, or INVALID_ADDRESS if the address is invalid or the node's own. */
+export const addPeer: NodeHandler<'addPeer'> = async (context, { address }) => {
   const peer = await context.control.resolve(address);
   const added = context.control.command((node) => node.addPeer(peer));
   if (added === undefined)
@@ -16,30 +18,30 @@ export const addPeer: NodeMethod<'addPeer'> = async (context, { address }) => {
   return { peer: toPeer(context, added) };
 };
 
-/** Without effect where it is no peer: who got no answer may ask again. Throws INVALID_ADDRESS. */
-export const removePeer: NodeMethod<'removePeer'> = async (context, { address }) => {
+/** Removes a peer. An unknown peer is ignored, so the call is safe to retry. Throws INVALID_ADDRESS. */
+export const removePeer: NodeHandler<'removePeer'> = async (context, { address }) => {
   const peer = await context.control.resolve(address);
   context.control.command((node) => node.removePeer(peer));
   await savePeers(context);
   return {};
 };
 
-/** A peer that a user has added or removed is so after a crash, too. */
+/** Persists the peer list, so that the change survives a crash. */
 async function savePeers({ control: { storage } }: ServiceContext): Promise<void> {
   storage?.recordPeers();
   await storage?.saved();
 }
 
-export const listPeers: NodeMethod<'listPeers', ReadonlyServiceContext> = (context, request) => {
+export const listPeers: NodeHandler<'listPeers', ReadonlyServiceContext> = (context, request) => {
   const { control } = context;
   const peers = control.query((node) => node.listPeers());
-  const { page, nextPageToken } = pageOf(peers, request, `peers of ${control.info.name}`);
+  const { page, nextPageToken } = paginate(peers, request, `peers of ${control.info.name}`);
   return { peers: page.map((info) => toPeer(context, info)), nextPageToken };
 };
 
-export const listRoutes: NodeMethod<'listRoutes', ReadonlyServiceContext> = ({ control }, request) => {
+export const listRoutes: NodeHandler<'listRoutes', ReadonlyServiceContext> = ({ control }, request) => {
   const routes = control.query((node) => node.routes.list());
-  const { page, nextPageToken } = pageOf(routes, request, `routes of ${control.info.name}`);
+  const { page, nextPageToken } = paginate(routes, request, `routes of ${control.info.name}`);
   return {
     routes: page.map(({ destination, nextHop, id }) => ({ destination, nextHop: formatAddress(nextHop), rumorId: id })),
     nextPageToken,
@@ -61,8 +63,8 @@ function toDialect(dialect: PeerInfo['dialect'], capabilities: number): PeerDial
   return dialect === 'course' ? PeerDialect.PEER_DIALECT_COURSE : PeerDialect.PEER_DIALECT_REFERENCE;
 }
 
-/** Throws INVALID_STATE in simple mode, and CLOSED. */
-export const announceRoute: NodeMethod<'announceRoute'> = async ({ control }, _, { signal }) => {
+/** Publishes a route rumor. Throws INVALID_STATE in simple mode, and CLOSED if the node closes. */
+export const announceRoute: NodeHandler<'announceRoute'> = async ({ control }, _, { signal }) => {
   await control.ready(signal);
   control.command((node) => {
     if (node.simple)

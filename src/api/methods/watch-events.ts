@@ -1,15 +1,17 @@
+// The WatchEvents handler. Unlike messages, events are not stored in a log, so each watcher has its own bounded queue.
+
 import type { NodeEvent } from '../../core/protocol/events.js';
 import { LIMITS } from '../../core/protocol/limits.js';
 import type { WatchEventsResponse } from '../../gen/peerster/v1/node.js';
-import { toEvent, toEventKinds } from '../messages/event-messages.js';
-import type { NodeMethod, ReadonlyServiceContext } from '../service-context.js';
+import { toEventKinds, toTraceEvent } from '../messages/event-messages.js';
+import type { NodeHandler, ReadonlyServiceContext } from '../service-context.js';
 
 interface QueuedEvent {
   readonly event: NodeEvent;
   readonly at: number;
 }
 
-/** The events that a watcher has not read yet. Bounded: those that do not fit are only counted. */
+/** A bounded queue of events that a watcher has not read yet. Events that do not fit are dropped and counted. */
 export class WatchQueue {
   private events: QueuedEvent[] = [];
   private bytes = 0;
@@ -26,10 +28,10 @@ export class WatchQueue {
       return;
     }
     this.events.push({ event, at });
-    this.bytes += bytesOf(event);
+    this.bytes += estimateEventBytes(event);
   }
 
-  /** The queued events, and how many were missed after them. Empties the queue. */
+  /** Empties the queue. Returns the queued events and the number of later events that were dropped. */
   take(): { events: readonly QueuedEvent[]; missed: number } {
     const taken = { events: this.events, missed: this.missed };
     this.events = [];
@@ -38,8 +40,8 @@ export class WatchQueue {
   }
 }
 
-/** About the bytes that an event keeps in memory beside itself. */
-function bytesOf(event: NodeEvent): number {
+/** Estimates the memory that an event's payload retains, in bytes. */
+function estimateEventBytes(event: NodeEvent): number {
   if ('rumor' in event) return event.rumor.text.length + (event.rumor.raw?.length ?? 0);
   if (event.kind === 'status') return event.status.want.length * WANT_BYTES;
   if (event.kind === 'simple') return event.message.contents.length;
@@ -47,12 +49,12 @@ function bytesOf(event: NodeEvent): number {
   return event.kind === 'found' ? event.match.chunks.length * CHUNK_NUMBER_BYTES : 0;
 }
 
-/** Of an entry of a vector with its name. */
+/** Estimated size of a version vector entry, including the origin's name, in bytes. */
 const WANT_BYTES = 64;
 const CHUNK_NUMBER_BYTES = 8;
 
-/** Ends with the call; throws CLOSED when the node closes and INVALID_REQUEST for an unknown kind. */
-export const watchEvents: NodeMethod<'watchEvents', ReadonlyServiceContext> = async function* (
+/** Streams events until the call ends. Throws CLOSED when the node closes, and INVALID_REQUEST for an unknown kind. */
+export const watchEvents: NodeHandler<'watchEvents', ReadonlyServiceContext> = async function* (
   context,
   request,
   { signal },
@@ -81,6 +83,6 @@ export const watchEvents: NodeMethod<'watchEvents', ReadonlyServiceContext> = as
 
 function* drainQueue(queue: WatchQueue): Generator<WatchEventsResponse> {
   const { events, missed } = queue.take();
-  for (const { event, at } of events) yield { payload: { $case: 'event', value: toEvent(event, at) } };
+  for (const { event, at } of events) yield { payload: { $case: 'event', value: toTraceEvent(event, at) } };
   if (missed > 0) yield { payload: { $case: 'missedEventCount', value: BigInt(missed) } };
 }

@@ -3,43 +3,52 @@ import { setImmediate } from 'node:timers/promises';
 import type { NodeControl } from '../../node/control/node-control.js';
 import { MetricRegistry } from '../../node/metrics/metric-registry.js';
 import { addNodeMetrics, addProcessMetrics } from '../../node/metrics/node-metrics.js';
-import type { CallObserver } from '../method.js';
+import type { CallObserver } from '../rpc-method.js';
 import { CallMetrics } from './call-metrics.js';
-import { type Health, type MetricsAddress, type MetricsServer, serveMetrics } from './metrics-server.js';
+import { type HealthChecks, type MetricsAddress, type MetricsServer, serveMetrics } from './metrics-server.js';
 
-/** The metrics of a node and the observer that counts the calls of its API. */
+/** A node's metrics server, with the observer that records the node's API calls. */
 export interface NodeMetricsServer extends MetricsServer {
   readonly calls: CallObserver;
 }
 
-/** Serves the metrics and the health of a node. `standsStill`: whether somebody lets it stand still on purpose. Throws INVALID_ADDRESS where it cannot bind. */
+/**
+ * Serves a node's metrics and health probes. `isPaused` reports whether the node has been paused deliberately. Throws
+ * INVALID_ADDRESS if the port cannot be bound.
+ */
 export async function serveNodeMetrics(
   control: NodeControl,
   address: MetricsAddress,
-  standsStill?: () => boolean,
+  isPaused?: () => boolean,
 ): Promise<NodeMetricsServer> {
   const metrics = new MetricRegistry();
   addNodeMetrics(metrics, control);
   addProcessMetrics(metrics);
   const calls = new CallMetrics(metrics);
-  return { ...(await serveMetrics(address, metrics, healthOfNode(control, standsStill))), calls };
+  return { ...(await serveMetrics(address, metrics, createNodeHealthChecks(control, isPaused))), calls };
 }
 
-/** Ms by which a timer of the node may be late. A machine that is too busy for that is no reason to start the node again. */
-const LATE = 30_000;
+/**
+ * Timer delay after which a node counts as stalled, in milliseconds. The threshold is high so that a busy machine does
+ * not cause a restart.
+ */
+const STALL_THRESHOLD_MS = 30_000;
 
 /**
- * The health of a node. It is alive while it takes its turns: an event loop that stands still answers nothing at all, and timers that are long
- * overdue show that the node stands still in a loop that goes on. It is ready once it may issue ids of its own. `standsStill`: whether somebody lets
- * it stand still on purpose.
+ * Creates the health checks of a node.
+ *
+ * The liveness check fails if the node's timers are long overdue although the event loop is running, unless `isPaused`
+ * reports a deliberate pause. If the event loop itself is blocked, the probe gets no response at all. The readiness
+ * check passes once the node can assign rumor IDs.
  */
-export function healthOfNode(control: NodeControl, standsStill = (): boolean => false): Health {
+export function createNodeHealthChecks(control: NodeControl, isPaused = (): boolean => false): HealthChecks {
   return {
     async livenessProblem() {
-      await setImmediate(); // after the turn in which a suspended process goes on
+      // Yield to the event loop, so that a process that was just resumed can run its overdue timers first.
+      await setImmediate();
       await setImmediate();
       const overdue = control.clock.now() - control.query(({ nextDeadline }) => nextDeadline);
-      return overdue > LATE && !control.closing.aborted && !standsStill()
+      return overdue > STALL_THRESHOLD_MS && !control.closing.aborted && !isPaused()
         ? `the node has been stalled for ${Math.round(overdue / 1_000)} s`
         : undefined;
     },
@@ -48,7 +57,7 @@ export function healthOfNode(control: NodeControl, standsStill = (): boolean => 
       const isReady = control.query(({ isSettled }) => isSettled);
       return isReady
         ? undefined
-        : 'the node cannot publish yet: waiting for a peer to report which rumor IDs this node has already used';
+        : 'the node cannot publish until a peer reports which rumor IDs the node has already used';
     },
   };
 }

@@ -1,3 +1,5 @@
+// Validates listen addresses, binds ports, and explains failures in terms of the command's flags.
+
 import { once } from 'node:events';
 import type { AddressInfo, Server } from 'node:net';
 import { formatAddress } from '../../core/protocol/address.js';
@@ -6,17 +8,19 @@ import { isLoopback } from '../../node/udp/addresses/address.js';
 import type { AccessOptions } from '../access/port-access.js';
 
 export interface BindOptions extends AccessOptions {
-  /** An address of this machine, or `localhost`. */
+  /** An IP address of this machine, or `localhost`. */
   readonly host: string;
-  /** 0: any free one. */
+  /** TCP port. 0 selects a free port. */
   readonly port: number;
-  /** Allows an address that others can reach without encryption. */
+  /** Whether to allow a non-loopback address without TLS. */
   readonly insecure: boolean;
-  /** Names for error messages; by default those of a node's UIPort. */
+  /** Port and flag names for error messages. The default is `UI_PORT_LABELS`. */
   readonly labels?: PortLabels;
 }
 
-/** What error messages call the port, and the command and the flags that open it. */
+/**
+ * The names by which error messages refer to a port, to the command that opens the port, and to the command's flags.
+ */
 export interface PortLabels {
   readonly port: string;
   readonly command: string;
@@ -26,7 +30,7 @@ export interface PortLabels {
   readonly insecureFlag: string;
 }
 
-export const UI_PORT: PortLabels = {
+export const UI_PORT_LABELS: PortLabels = {
   port: 'UIPort',
   command: 'peerster node',
   hostFlag: '-UIAddr',
@@ -35,10 +39,19 @@ export const UI_PORT: PortLabels = {
   insecureFlag: '-insecure',
 };
 
-/** The address to bind to, in its plain form. Throws INVALID_ADDRESS for one that others can reach without encryption, unless that is allowed. */
-export function checkBindHost({ host, insecure, tls, tokenFile, labels = UI_PORT }: Omit<BindOptions, 'port'>): string {
-  const plain = host === 'localhost' ? '127.0.0.1' : host.replace(/^\[(.*)\]$/, '$1');
-  if (insecure || tls !== undefined || isLoopback(plain)) return plain;
+/**
+ * Returns the host to bind to, with `localhost` resolved and IPv6 brackets removed. Throws INVALID_ADDRESS for a
+ * non-loopback address unless TLS or `insecure` is set.
+ */
+export function checkBindHost({
+  host,
+  insecure,
+  tls,
+  tokenFile,
+  labels = UI_PORT_LABELS,
+}: Omit<BindOptions, 'port'>): string {
+  const normalized = host === 'localhost' ? '127.0.0.1' : host.replace(/^\[(.*)\]$/, '$1');
+  if (insecure || tls !== undefined || isLoopback(normalized)) return normalized;
   const { port, command, hostFlag, tlsFlag, insecureFlag } = labels;
   const danger =
     tokenFile === undefined
@@ -46,28 +59,41 @@ export function checkBindHost({ host, insecure, tls, tokenFile, labels = UI_PORT
       : 'anyone on the network path could read the tokens';
   throw new PeersterError(
     'INVALID_ADDRESS',
-    `refusing to expose the ${port} on ${host} without TLS: ${danger}. Run "${command} ${hostFlag}=${host} ${tlsFlag}=certificates" with your other options (the directory is created if missing), or use ${insecureFlag} in a test environment`,
+    `refusing to expose the ${port} on ${host} without TLS: ${danger}. To enable TLS, run "${command} ${hostFlag}=${host} ${tlsFlag}=certificates" with your other options. The certificates directory is created if it is missing. In a test environment, you can use ${insecureFlag} instead`,
   );
 }
 
-/** Why the gRPC library cannot bind: of the system's error it passes on the text alone, and none where it has found no address. */
-export function toBindError({ message }: Error, { port, labels = UI_PORT }: BindOptions, host: string): PeersterError {
-  const reason = reasonOf({ code: /\bE[A-Z]{4,}\b/.exec(message)?.[0] ?? 'ENOTFOUND', message }, labels.portFlag);
+/**
+ * Converts a bind failure of the gRPC library to an INVALID_ADDRESS error. The library includes the system error code
+ * only in its message, and omits the code if the host could not be resolved.
+ */
+export function toBindError(
+  { message }: Error,
+  { port, labels = UI_PORT_LABELS }: BindOptions,
+  host: string,
+): PeersterError {
+  const reason = describeBindError(
+    { code: /\bE[A-Z]{4,}\b/.exec(message)?.[0] ?? 'ENOTFOUND', message },
+    labels.portFlag,
+  );
   return new PeersterError(
     'INVALID_ADDRESS',
     `cannot serve the ${labels.port} on ${formatAddress({ host, port })}: ${reason}`,
   );
 }
 
-/** Lets a server listen on a port that nobody else has, 0 for any free one. Returns the port. Rejects with the system's error: see `reasonOf`. */
+/**
+ * Binds a server exclusively to a port, where 0 selects a free port, and returns the bound port. Rejects with the
+ * system error, which `describeBindError` can explain.
+ */
 export async function openPort(server: Server, host: string, port: number): Promise<number> {
   server.listen({ host, port, exclusive: true });
   await once(server, 'listening');
   return (server.address() as AddressInfo).port;
 }
 
-/** Why a port cannot be bound. `portFlag`: the flag that chooses another. */
-export function reasonOf(error: unknown, portFlag: string): string {
+/** Explains why a port could not be bound. `portFlag` is the flag with which the user can choose another port. */
+export function describeBindError(error: unknown, portFlag: string): string {
   const { code, message } = error as NodeJS.ErrnoException;
   if (code === 'EADDRINUSE')
     return `the port is in use; choose a different port with ${portFlag} (0 selects a free port)`;
@@ -76,8 +102,8 @@ export function reasonOf(error: unknown, portFlag: string): string {
   return message;
 }
 
-/** The origins of pages: `https://lab.example.org` of anything below it. Throws INVALID_SETTING for what is no address of a page. */
-export function readOrigins(urls: readonly string[]): string[] {
+/** Returns the origin of each URL, such as `https://lab.example.org`. Throws INVALID_SETTING for a non-HTTP URL. */
+export function parseOrigins(urls: readonly string[]): string[] {
   return urls.map((url) => {
     if (!/^https?:/.test(url) || !URL.canParse(url))
       throw invalidSetting(`invalid URL "${url}": must be an HTTP or HTTPS URL, for example https://lab.example.org`);

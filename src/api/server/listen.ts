@@ -1,3 +1,5 @@
+// The gRPC server. Binds a port, serves a list of RPC methods, and applies connection limits and access control.
+
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import type { Http2Session, ServerHttp2Stream } from 'node:http2';
 import type { AddressInfo, Server } from 'node:net';
@@ -15,39 +17,49 @@ import type { ErrorCode } from '../../core/protocol/errors.js';
 import { LIMITS } from '../../core/protocol/limits.js';
 import { processMemory } from '../../node/process-memory.js';
 import type { PortAccess } from '../access/port-access.js';
-import { DEADLINE_KEY } from '../call-context.js';
-import { type AnswerOptions, answered, type CallObserver, type Method, type RequestBytes, single } from '../method.js';
+import { DEADLINE_METADATA_KEY } from '../call-context.js';
+import {
+  type CallObserver,
+  type InstrumentationOptions,
+  instrumentMethod,
+  type RequestBytes,
+  type RpcMethod,
+  readUnaryResponse,
+} from '../rpc-method.js';
 import { closedError } from '../status.js';
-import { STATUS } from '../status-codes.js';
+import { GRPC_STATUS_CODES } from '../status-codes.js';
 import { type BindOptions, checkBindHost, toBindError } from './bind.js';
 import { ConnectionLimit } from './connection-limit.js';
 import type { SharedPort } from './shared-port.js';
 
-interface ListenOptions extends BindOptions, AnswerOptions {
-  /** Aborted when the server begins to close: by its own `close`, or by the node that it serves. */
-  readonly ending: AbortController;
+interface ListenOptions extends BindOptions, InstrumentationOptions {
+  /** Controller that is aborted when the server or its node starts to close. */
+  readonly shutdown: AbortController;
 }
 
 export interface GrpcServer {
-  /** `ip:port`, with the real port. */
+  /** The bound address, as `ip:port`. */
   readonly address: string;
-  /** Ends open streams with UNAVAILABLE, refuses new calls, and resolves once every connection is gone, within 0.2 s. */
+  /** Fails open streams with UNAVAILABLE, rejects new calls and closes all connections. Resolves within 0.2 s. */
   close(): Promise<void>;
 }
 
-/** Milliseconds for calls to end by themselves, before they are cut off. */
-export const GRACE = 150;
-/** Milliseconds of silence after which a connection is tested: else the watch of a caller whose machine has failed would stay open for ever. */
-export const PING_AFTER = 60_000;
+/** Time that open calls have to finish during shutdown before they are terminated, in milliseconds. */
+export const SHUTDOWN_GRACE_MS = 150;
+/**
+ * Idle time after which a connection is probed, in milliseconds. Without keepalives, the watches of a client whose
+ * machine has failed would stay open forever.
+ */
+export const KEEPALIVE_INTERVAL_MS = 60_000;
 
 /**
- * Limits of one connection. A caller whose machine has failed, or who reads nothing at all, does not answer the pings; one that has had no call
- * for ten minutes is asked to connect again when it needs to. Answers that nobody reads may take a sixteenth of the memory, at most 64 MB,
- * before further calls are refused.
+ * Returns the per-connection limits of the gRPC server. Keepalive pings detect clients that have failed or stopped
+ * reading. A connection without calls is closed after ten minutes. If unread responses exceed 64 MB or one sixteenth of
+ * the available memory, further calls on the connection are refused.
  */
 function connectionLimits(): ChannelOptions {
   return {
-    'grpc.keepalive_time_ms': PING_AFTER,
+    'grpc.keepalive_time_ms': KEEPALIVE_INTERVAL_MS,
     'grpc.keepalive_timeout_ms': 20_000,
     'grpc.max_connection_idle_ms': 600_000,
     'grpc.max_concurrent_streams': LIMITS.callsPerConnection,
@@ -55,31 +67,33 @@ function connectionLimits(): ChannelOptions {
   };
 }
 
-/** A gRPC server whose methods and port can be used in other ways, too. */
+/** A gRPC server that exposes its methods and listeners, so that the web server can share them. */
 export interface ListeningServer extends GrpcServer, BoundPort {
   readonly host: string;
-  readonly methods: readonly Method[];
-  /** Those of the gRPC server. */
+  readonly methods: readonly RpcMethod[];
+  /** The limit on the number of open connections. */
   readonly connections: ConnectionLimit;
-  /** Undefined where everybody may call everything. */
+  /** The port's access control, or undefined if the server does not authenticate clients. */
   readonly access: PortAccess | undefined;
-  /** Undefined where the gRPC server has the port for itself. */
+  /** The dispatcher that access control installed on the port, or undefined if there is no access control. */
   readonly sharedPort: SharedPort | undefined;
 }
 
 /**
- * A gRPC server with these methods. Throws INVALID_ADDRESS where it cannot or must not bind, and INVALID_SETTING for certificates and
- * tokens that cannot be used.
+ * Starts a gRPC server with the given methods. Throws INVALID_ADDRESS if the address cannot be bound or is not allowed,
+ * and INVALID_SETTING if the certificates or the token file are unusable.
  */
-export async function listen(options: ListenOptions, handled: readonly Method[]): Promise<ListeningServer> {
-  const { port: wanted, ending, calls } = options;
+export async function listen(options: ListenOptions, handled: readonly RpcMethod[]): Promise<ListeningServer> {
+  const { port: requestedPort, shutdown, calls } = options;
   const host = checkBindHost(options);
   const access = await openAccess(options);
   const server = createServer({ interceptors: [confirmStreamEnds, passDeadline], ...connectionLimits() });
-  const methods = handled.map((method) => answered(method, options));
+  const methods = handled.map((method) => instrumentMethod(method, options));
   for (const method of methods)
-    server.add({ call: inBytes(method) }, { call: method.responseStream ? method.call : respondOnce(method) } as never);
-  const bound = await findListeners(() => bindQuietly(server, formatAddress({ host, port: wanted }))).catch(
+    server.add({ call: toRawDefinition(method) }, {
+      call: method.responseStream ? method.call : toUnaryHandler(method),
+    } as never);
+  const bound = await findListeners(() => bindQuietly(server, formatAddress({ host, port: requestedPort }))).catch(
     (error: Error) => {
       throw toBindError(error, options, host);
     },
@@ -87,7 +101,7 @@ export async function listen(options: ListenOptions, handled: readonly Method[])
   const connections = new ConnectionLimit(LIMITS.apiConnections);
   for (const listener of bound.listeners) connections.watchGrpc(listener);
   const sharedPort = access?.protect({ ...bound, connections });
-  if (access !== undefined && calls !== undefined) access.control.onRefused = observeRefusals(methods, calls);
+  if (access !== undefined && calls !== undefined) access.control.onRejected = observeRejections(methods, calls);
   let closing: Promise<void> | undefined;
   return {
     ...bound,
@@ -97,31 +111,34 @@ export async function listen(options: ListenOptions, handled: readonly Method[])
     access,
     sharedPort,
     address: formatAddress({ host, port: bound.port }),
-    close: () => (closing ??= close(server, ending)),
+    close: () => (closing ??= close(server, shutdown)),
   };
 }
 
-/** Ports that are being opened. */
-let binding = 0;
+/** Number of `bindQuietly` calls in progress. */
+let pendingBinds = 0;
 
-/** The library writes a line of its own where it cannot bind. To test the port first would open it twice, and clients may be waiting for it. */
+/**
+ * Binds the server with gRPC logging disabled, because the library logs its own error if binding fails. Testing the
+ * port beforehand would open it twice, which would mislead clients that are waiting for the port.
+ */
 async function bindQuietly(server: GrpcListener, address: string): Promise<number> {
-  const usual = process.env['GRPC_NODE_VERBOSITY'] ?? process.env['GRPC_VERBOSITY'] ?? 'ERROR';
-  if (binding++ === 0) setLogVerbosity(logVerbosity.NONE);
+  const verbosity = process.env['GRPC_NODE_VERBOSITY'] ?? process.env['GRPC_VERBOSITY'] ?? 'ERROR';
+  if (pendingBinds++ === 0) setLogVerbosity(logVerbosity.NONE);
   try {
     return await server.listen(address);
   } finally {
-    if (--binding === 0)
-      setLogVerbosity(logVerbosity[usual.toUpperCase() as keyof typeof logVerbosity] ?? logVerbosity.ERROR);
+    if (--pendingBinds === 0)
+      setLogVerbosity(logVerbosity[verbosity.toUpperCase() as keyof typeof logVerbosity] ?? logVerbosity.ERROR);
   }
 }
 
-/** A method as the gRPC library has it: its messages stay as they are. */
-function inBytes({
+/** Returns a gRPC method definition whose serializers pass bytes through unchanged. */
+function toRawDefinition({
   path,
   requestStream,
   responseStream,
-}: Method): MethodDefinition<Uint8Array, Uint8Array, Uint8Array, Uint8Array> {
+}: RpcMethod): MethodDefinition<Uint8Array, Uint8Array, Uint8Array, Uint8Array> {
   const keep = (bytes: Uint8Array): Uint8Array => bytes;
   const codec = {
     requestSerialize: keep,
@@ -132,57 +149,64 @@ function inBytes({
   return { path, requestStream, responseStream, ...codec, options: {} };
 }
 
-/** The gRPC library wants the response itself of a method that has only one. */
-function respondOnce({ call }: Method) {
-  return (requests: RequestBytes, context: CallContext): Promise<Uint8Array> => single(call(requests, context));
+/** Adapts a method with a single response to the gRPC library, which expects a promise instead of a stream. */
+function toUnaryHandler({ call }: RpcMethod) {
+  return (requests: RequestBytes, context: CallContext): Promise<Uint8Array> =>
+    readUnaryResponse(call(requests, context));
 }
 
-/** Counts the calls that are refused before a method sees them. Those of unknown methods are nobody's: strangers could make up any number. */
-function observeRefusals(methods: readonly Method[], calls: CallObserver): (path: string, code: ErrorCode) => void {
+/**
+ * Returns a callback that records calls rejected by access control. Unknown methods are not recorded, because
+ * unauthenticated clients could otherwise create unlimited metric labels.
+ */
+function observeRejections(
+  methods: readonly RpcMethod[],
+  calls: CallObserver,
+): (path: string, code: ErrorCode) => void {
   return (path, code) => {
     const method = methods.find((each) => each.path === path);
-    if (method !== undefined) calls.begin(method)(STATUS[code]);
+    if (method !== undefined) calls.begin(method)(GRPC_STATUS_CODES[code]);
   };
 }
 
-/** What asks for certificates and tokens is loaded only where there are any. */
+/** Loads the access control code, but only if TLS or tokens are configured. */
 async function openAccess(options: ListenOptions): Promise<PortAccess | undefined> {
   if (options.tls === undefined && options.tokenFile === undefined) return undefined;
   const { openPortAccess } = await import('../access/port-access.js');
   return openPortAccess(options);
 }
 
-async function close(server: GrpcListener, ending: AbortController): Promise<void> {
-  ending.abort(closedError());
-  await Promise.race([server.shutdown(), setTimeout(GRACE, undefined, { ref: false })]);
+async function close(server: GrpcListener, shutdown: AbortController): Promise<void> {
+  shutdown.abort(closedError());
+  await Promise.race([server.shutdown(), setTimeout(SHUTDOWN_GRACE_MS, undefined, { ref: false })]);
   server.forceShutdown();
 }
 
-/** Node.js reports here each server that begins to listen, from 20.16 and 22.3 on. */
-const LISTENING = 'tracing:net.server.listen:asyncStart';
+/** Diagnostics channel on which Node.js reports each server that starts listening (since 20.16 and 22.3). */
+const LISTEN_CHANNEL = 'tracing:net.server.listen:asyncStart';
 
-/** A port, and the servers that listen there: one for each address of the host. */
+/** A bound port and its listeners, one for each address of the host. */
 interface BoundPort {
   readonly port: number;
-  /** Empty where this version of Node.js does not report them. */
+  /** The listening servers. Empty if this version of Node.js does not report them. */
   readonly listeners: readonly Server[];
 }
 
-/** Calls what binds a port and returns that with its servers, which the gRPC libraries keep to themselves. */
+/** Calls `bind` and returns the port together with its listeners, which the gRPC libraries do not expose. */
 async function findListeners(bind: () => Promise<number>): Promise<BoundPort> {
   const servers: Server[] = [];
-  const note = (message: unknown): void => void servers.push((message as { readonly server: Server }).server);
-  subscribe(LISTENING, note);
+  const onListen = (message: unknown): void => void servers.push((message as { readonly server: Server }).server);
+  subscribe(LISTEN_CHANNEL, onListen);
   try {
     const port = await bind();
-    // Others may have begun to listen meanwhile.
+    // Filter by port, because unrelated servers may have started listening at the same time.
     return { port, listeners: servers.filter((server) => (server.address() as AddressInfo | null)?.port === port) };
   } finally {
-    unsubscribe(LISTENING, note);
+    unsubscribe(LISTEN_CHANNEL, onListen);
   }
 }
 
-/** Hands the deadline of a call to its handler: nice-grpc's context has none. Calls without one do not pay for it. */
+/** Copies the deadline of a call, if it has one, into the metadata, because nice-grpc's context omits deadlines. */
 const passDeadline: ServerInterceptor = (_method, call) => {
   const deadline = Number(call.getDeadline());
   if (deadline === Number.POSITIVE_INFINITY) return call as ServerInterceptingCall;
@@ -190,7 +214,7 @@ const passDeadline: ServerInterceptor = (_method, call) => {
     start: (next) =>
       next({
         onReceiveMetadata: (metadata, pass) => {
-          metadata.set(DEADLINE_KEY, String(deadline));
+          metadata.set(DEADLINE_METADATA_KEY, String(deadline));
           pass(metadata);
         },
       }),
@@ -198,11 +222,12 @@ const passDeadline: ServerInterceptor = (_method, call) => {
 };
 
 /**
- * Hands on the end of a stream of requests only where the client has ended it in order. A connection that breaks ends its streams too; and some
- * clients, grpc-js among them, cancel a call by ending its stream and resetting it right afterward.
+ * Reports the end of a request stream only if the client closed the stream cleanly. A broken connection also ends its
+ * streams, and some clients, including grpc-js, cancel a call by ending the stream and resetting it immediately
+ * afterward. The gRPC library reports all of these cases as a normal end.
  *
- * HTTP/2 keeps the order of what a client sends, so two round trips show it: the client answers the first ping after the step in which it ended the
- * stream, together with the reset at the latest, and the second one after that. The library itself shows only the end.
+ * HTTP/2 preserves the order of frames, so two ping round trips distinguish the cases. The client acknowledges the
+ * first ping no earlier than it sends any reset, so the reset arrives before the second acknowledgment.
  */
 const confirmStreamEnds: ServerInterceptor = (method, call) => {
   if (!method.requestStream || method.responseStream) return call as ServerInterceptingCall;
@@ -212,7 +237,7 @@ const confirmStreamEnds: ServerInterceptor = (method, call) => {
   });
 };
 
-/** Calls `pass` unless the stream is canceled: then the library tells that. */
+/** Calls `pass` after two round trips, unless the stream has been reset. The library reports a reset by itself. */
 function confirmEnd(stream: ServerHttp2Stream, pass: () => void): void {
   const { session } = stream;
   if (stream.closed || session === undefined) return;
@@ -223,26 +248,26 @@ function confirmEnd(stream: ServerHttp2Stream, pass: () => void): void {
 
 const roundTrips = new WeakMap<Http2Session, RoundTrips>();
 
-/** The pings of a connection, one at a time: it allows few. */
+/** Sends one ping at a time on an HTTP/2 session, because a session allows only a few outstanding pings. */
 class RoundTrips {
   private waiting: (() => void)[] = [];
   private isPinging = false;
 
   constructor(private readonly session: Http2Session) {}
 
-  /** Calls `act` after a round trip that begins now or later; never where the connection breaks. */
-  after(act: () => void): void {
-    this.waiting.push(act);
+  /** Calls `callback` after a round trip that starts now or later. If the connection fails, the call never happens. */
+  after(callback: () => void): void {
+    this.waiting.push(callback);
     if (!this.isPinging) this.ping();
   }
 
   private ping(): void {
     if (this.session.destroyed) return;
-    const acts = this.waiting.splice(0);
+    const callbacks = this.waiting.splice(0);
     this.isPinging = true;
     this.session.ping((error) => {
       this.isPinging = false;
-      if (error === null) for (const act of acts) act();
+      if (error === null) for (const callback of callbacks) callback();
       if (this.waiting.length > 0 && !this.isPinging) this.ping();
     });
   }

@@ -1,19 +1,21 @@
+// gRPC server reflection, which lets tools such as grpcurl discover the API.
+
 import { DESCRIPTOR_SET } from '../../gen/descriptors.js';
 import { HealthDefinition } from '../../gen/grpc/health/v1/health.js';
-import { type Method, mapStream } from '../method.js';
+import { mapStream, type RpcMethod } from '../rpc-method.js';
 
-/** The two versions have the same messages; older tools know v1alpha only. */
+/** Versions of the reflection protocol. Both use the same messages, but older tools support only v1alpha. */
 const VERSIONS = ['v1', 'v1alpha'];
 
-type Answer = Method['call'];
+type ReflectionHandler = RpcMethod['call'];
 
-/** The reflection service, which lists `services`, health and itself. */
-export function reflectionMethods(services: readonly string[]): Method[] {
+/** Creates the reflection methods, which list `services`, the health service and the reflection service itself. */
+export function createReflectionMethods(services: readonly string[]): RpcMethod[] {
   const reflection = VERSIONS.map((version) => `grpc.reflection.${version}.ServerReflection`);
   const all = [...services, HealthDefinition.fullName, ...reflection];
-  let loaded: Promise<Answer> | undefined;
-  // The library and its messages are loaded only when a client asks.
-  const call: Answer = async function* (requests, context) {
+  let loaded: Promise<ReflectionHandler> | undefined;
+  // Load the reflection library and the descriptors on the first call, to keep startup fast.
+  const call: ReflectionHandler = async function* (requests, context) {
     loaded ??= load(all);
     yield* (await loaded)(requests, context);
   };
@@ -25,7 +27,7 @@ export function reflectionMethods(services: readonly string[]): Method[] {
   }));
 }
 
-async function load(services: string[]): Promise<Answer> {
+async function load(services: string[]): Promise<ReflectionHandler> {
   const { ServerReflection, ServerReflectionService } = await import('nice-grpc-server-reflection');
   const { requestDeserialize, responseSerialize } = ServerReflectionService.serverReflectionInfo;
   const service = ServerReflection(Buffer.from(DESCRIPTOR_SET, 'base64'), services);

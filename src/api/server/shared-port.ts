@@ -1,32 +1,37 @@
+// Serves gRPC and HTTP/1.1, with or without TLS, on one TCP port. The first bytes of a plaintext connection select the
+// protocol. On a TLS connection, ALPN selects the protocol.
+
 import type { Server as HttpServer } from 'node:http';
 import type { Server, Socket } from 'node:net';
 import type { Server as SecureServer, TLSSocket } from 'node:tls';
 import type { ConnectionLimit } from './connection-limit.js';
 
-/** The first characters of every HTTP/2 connection, and so of every gRPC client's: no method of HTTP/1.1 begins like this. */
-const HTTP2 = 'PRI';
-/** The first byte of every TLS connection. */
-const TLS = '\x16';
-/** ms for a new connection to show its protocol. */
-const SILENCE_LIMIT = 10_000;
+/**
+ * Start of the HTTP/2 connection preface, which every gRPC client sends. No HTTP/1.1 method starts with these bytes.
+ */
+const HTTP2_PREFIX = 'PRI';
+/** First byte of every TLS connection, the content type of a handshake record. */
+const TLS_PREFIX = '\x16';
+/** Maximum time to wait for the first bytes of a new connection, in milliseconds. */
+const DETECTION_TIMEOUT_MS = 10_000;
 
 type Accept = (this: Server, socket: Socket) => void;
 
 export interface SharedPortOptions {
-  /** The servers of a gRPC port, one for each of its addresses. */
+  /** The gRPC server's listeners, one for each bound address. */
   readonly listeners: readonly Server[];
   readonly connections: ConnectionLimit;
-  /** Encrypts the connections of clients that begin with TLS. */
+  /** TLS server for connections that start with a TLS handshake. Undefined if TLS is disabled. */
   readonly secure?: SecureServer | undefined;
 }
 
-/** The port of a gRPC server on which an HTTP/1.1 server may answer, too, and both over TLS: the first bytes of each connection decide. */
+/** Takes over the listeners of a gRPC server, and dispatches each connection to the gRPC, HTTP/1.1 or TLS server. */
 export class SharedPort {
   private http: HttpServer | undefined;
   private readonly acceptGrpc: (socket: Socket) => void;
-  /** Connections that have not shown their protocol yet. */
+  /** Connections whose protocol has not been detected yet. */
   private readonly undecided = new Set<Socket>();
-  /** Those of them that agree on a key, by the addresses of both ends. */
+  /** Raw sockets that were passed to the TLS server, keyed by their local and remote addresses. */
   private readonly handshakes = new Map<string, Socket>();
 
   constructor(private readonly options: SharedPortOptions) {
@@ -40,22 +45,22 @@ export class SharedPort {
     options.secure?.on('secureConnection', (socket) => this.onSecured(socket));
   }
 
-  get speaksHttp(): boolean {
+  get servesHttp(): boolean {
     return this.http !== undefined;
   }
 
-  /** From now on connections that do not speak HTTP/2 are for this server. */
+  /** Dispatches all future connections that do not use HTTP/2 to `http`. */
   serveHttp(http: HttpServer): void {
-    http.emit('listening'); // only then does it keep track of its connections and their time limits
+    http.emit('listening'); // An HTTP server tracks connections and enforces their timeouts only after this event.
     this.http = http;
   }
 
-  /** Takes the connections of another server, too. */
+  /** Dispatches the connections of an additional listener in the same way. */
   share(listener: Server): void {
     listener.on('connection', (socket: Socket) => this.accept(socket));
   }
 
-  /** Closes the connections that no server has yet. */
+  /** Closes the connections that have not been dispatched to a server yet. */
   close(): void {
     for (const socket of this.undecided) socket.destroy();
   }
@@ -64,10 +69,11 @@ export class SharedPort {
     this.undecided.add(socket);
     this.options.connections.add(socket);
     socket.once('close', () => this.undecided.delete(socket));
-    readStart(socket, (start) => {
-      if (start.startsWith(TLS) && this.options.secure !== undefined) return this.secure(socket, this.options.secure);
+    peekPrefix(socket, (start) => {
+      if (start.startsWith(TLS_PREFIX) && this.options.secure !== undefined)
+        return this.secure(socket, this.options.secure);
       this.decide(socket);
-      this.handOver(socket, start === HTTP2);
+      this.dispatch(socket, start === HTTP2_PREFIX);
     });
   }
 
@@ -76,43 +82,46 @@ export class SharedPort {
     this.options.connections.remove(socket);
   }
 
-  private handOver(socket: Socket, isHttp2: boolean): void {
+  private dispatch(socket: Socket, isHttp2: boolean): void {
     if (isHttp2 || this.http === undefined) this.acceptGrpc(socket);
     else this.http.emit('connection', socket);
   }
 
   private secure(socket: Socket, server: SecureServer): void {
-    const ends = endsOf(socket);
+    const ends = connectionKey(socket);
     this.handshakes.set(ends, socket);
     socket.once('close', () => this.handshakes.delete(ends));
     server.emit('connection', socket);
   }
 
   private onSecured(socket: TLSSocket): void {
-    const raw = this.handshakes.get(endsOf(socket));
+    const raw = this.handshakes.get(connectionKey(socket));
     if (raw !== undefined) this.decide(raw);
-    this.handOver(socket, socket.alpnProtocol === 'h2');
+    this.dispatch(socket, socket.alpnProtocol === 'h2');
   }
 }
 
-/** The addresses and ports of both ends, which identify an open connection. */
-function endsOf({ remoteAddress, remotePort, localAddress, localPort }: Socket): string {
+/** Returns a key that identifies an open connection by its local and remote addresses and ports. */
+function connectionKey({ remoteAddress, remotePort, localAddress, localPort }: Socket): string {
   return `${remoteAddress} ${remotePort} ${localAddress} ${localPort}`;
 }
 
-/** Calls `decide` with the first characters once they show the protocol; they can be read again. A connection that stays silent or breaks is closed. */
-function readStart(socket: Socket, decide: (start: string) => void): void {
+/**
+ * Calls `onPrefix` with the first bytes of a connection, as soon as they identify the protocol. The bytes are pushed
+ * back onto the socket. The connection is closed on a timeout or an error.
+ */
+function peekPrefix(socket: Socket, onPrefix: (start: string) => void): void {
   const close = (): void => void socket.destroy();
-  socket.setTimeout(SILENCE_LIMIT, close);
+  socket.setTimeout(DETECTION_TIMEOUT_MS, close);
   socket.on('error', close);
   let start = Buffer.alloc(0);
   const read = (): void => {
     start = Buffer.concat([start, (socket.read() as Buffer | null) ?? Buffer.alloc(0)]);
-    const text = start.toString('latin1', 0, HTTP2.length);
-    if (text !== HTTP2 && HTTP2.startsWith(text)) return void socket.once('readable', read);
+    const text = start.toString('latin1', 0, HTTP2_PREFIX.length);
+    if (text !== HTTP2_PREFIX && HTTP2_PREFIX.startsWith(text)) return void socket.once('readable', read);
     socket.unshift(start);
     socket.setTimeout(0).off('timeout', close).off('error', close);
-    decide(text);
+    onPrefix(text);
   };
   socket.once('readable', read);
 }

@@ -6,8 +6,8 @@
 import { createHash } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import { join, relative, resolve } from 'node:path';
+import { ensureCertificates } from '../../api/tls/certificate-authority.js';
 import { CertificateDirectory } from '../../api/tls/certificate-directory.js';
-import { completeDirectory } from '../../api/tls/complete-directory.js';
 import { ensureDirectory } from '../../node/storage/ensure-directory.js';
 import { replaceFile } from '../../node/storage/partial-files.js';
 import { type PodAccess, renderKubernetes } from '../../testbed/deploy/kubernetes.js';
@@ -108,7 +108,7 @@ async function preparePodAccess({
   if (insecure === true) return { kind: 'insecure' };
   if (tls === undefined) return { kind: 'forwarded', firstPort: port };
   const directory = new CertificateDirectory(tls);
-  await completeDirectory(directory);
+  await ensureCertificates(directory);
   const { ca, cert, key } = directory.readServer();
   return {
     kind: 'tls',
@@ -133,7 +133,7 @@ function writeFiles(directory: string, files: Readonly<Record<string, string>>, 
     const other = paths.find(({ path }) => existsSync(path) && !isRenderedFrom(source, readFileSync(path, 'utf8')));
     if (other !== undefined)
       throw new UsageError(
-        `${other.path} already exists and was modified or not generated from ${describeInput(from.file)}; delete it or choose a different --output-dir`,
+        `${other.path} already exists and is not an unmodified file generated from ${describeInput(from.file)}; delete it or choose a different --output-dir`,
       );
     ensureDirectory(directory);
     for (const { path, text } of paths) replaceFile(path, text);

@@ -5,7 +5,7 @@ import { Argument, Option } from 'commander';
 import { fromTimestamp } from '../../../clients/typescript/src/durations.js';
 import { PeersterError } from '../../../clients/typescript/src/errors.js';
 import type { Node } from '../../../clients/typescript/src/node.js';
-import { toEnum, toWord } from '../../api/messages/enums.js';
+import { enumToString, stringToEnum } from '../../api/messages/enums.js';
 import { escapeName } from '../../core/protocol/names.js';
 import {
   type MessageFilter,
@@ -83,7 +83,11 @@ const KIND_OPTION = new Option('--kind <kind>', 'show only messages of this kind
 ]);
 
 function readFilter({ origin = '', conversation = '', kind }: FilterFlags): MessageFilter {
-  return { origin, conversation, kind: toEnum(MessageKind, kind ?? (conversation === '' ? 'unspecified' : 'private')) };
+  return {
+    origin,
+    conversation,
+    kind: stringToEnum(MessageKind, kind ?? (conversation === '' ? 'unspecified' : 'private')),
+  };
 }
 
 function messageCells(message: NodeMessage, { kind }: MessageFilter): string[] {
@@ -175,7 +179,7 @@ async function sendMessage(argument: string, flags: SendFlags, io: Io): Promise<
  */
 function rethrowWithRetryHint(error: unknown, requestId: string | undefined): never {
   if (!(error instanceof PeersterError) || error.reason !== 'TIMED_OUT' || requestId === undefined) throw error;
-  const without = error.metadata['id'] === '0' ? '' : '; otherwise the message will be published again';
+  const without = error.metadata['id'] === '0' ? '' : '. A retry without this ID publishes the message again';
   throw new ExplainedError(
     error.metadata['commandLine'] ?? error.message,
     `To keep waiting, retry with --request-id ${requestId}${without}.`,
@@ -279,7 +283,7 @@ async function removePeer(peer: string, { json, ...to }: NodeClientFlags, io: Io
 }
 
 function peerCells({ address, configured, lastHeardTime, dialect }: Peer): string[] {
-  const shownDialect = dialect === PeerDialect.PEER_DIALECT_UNSPECIFIED ? '-' : toWord(PeerDialect, dialect);
+  const shownDialect = dialect === PeerDialect.PEER_DIALECT_UNSPECIFIED ? '-' : enumToString(PeerDialect, dialect);
   return [address, configured ? 'configured' : 'discovered', formatAge(lastHeardTime), shownDialect];
 }
 
@@ -290,7 +294,7 @@ function formatAge(time: Peer['lastHeardTime']): string {
 }
 
 const NO_ROUTES_HINT =
-  'no routes yet; routes are learned from rumors, so publish a message on another node or start that node with -rtimer=SECONDS';
+  'no routes yet; to learn a route to another node, publish a message on that node or start it with -rtimer=SECONDS';
 const ROUTES_EXAMPLES = ['peerster routes', 'peerster routes --address 127.0.0.1:10001 --json'];
 
 /** The `peerster routes` command. */

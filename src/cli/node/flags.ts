@@ -4,7 +4,7 @@ import { createHash, randomBytes } from 'node:crypto';
 import { hostname, networkInterfaces } from 'node:os';
 import { resolve } from 'node:path';
 import { type MetricsAddress, parseMetricsAddress } from '../../api/metrics/metrics-server.js';
-import { type BindOptions, readOrigins } from '../../api/server/bind.js';
+import { type BindOptions, parseOrigins } from '../../api/server/bind.js';
 import { checkStrategyName, isStrategyName } from '../../core/dissemination/built-in-strategies.js';
 import { SETTING_NAMES, validateStrategySettings } from '../../core/protocol/settings.js';
 import { DURATION_UNITS, parseQuantity, SIZE_UNITS, type Units } from '../../core/units.js';
@@ -23,7 +23,7 @@ export const NODE_FLAG_GROUPS: FlagGroups = {
       name: 'name',
       placeholder: 'NAME',
       description:
-        'node name, used as the origin of its messages (default: node-PORT-HASH, derived from the machine and gossip address; random if the gossip port is 0)',
+        'name of the node, used as the origin of its messages (default: node-PORT-HASH, or a random name if the gossip port is 0)',
     },
     {
       name: 'gossipAddr',
@@ -171,7 +171,7 @@ export const NODE_FLAG_GROUPS: FlagGroups = {
       name: 'sign-key',
       placeholder: 'FILE',
       description:
-        'private signing key, created if missing (default: sign-key.pem in the data directory, or a new key on each start without -data)',
+        'private signing key file, created if missing (default: sign-key.pem in the data directory, or a temporary key if -data is not set)',
     },
     {
       name: 'trusted-keys',
@@ -326,7 +326,7 @@ export function parseNodeArguments(values: FlagValues): NodeArguments {
     ui: parseUi(values),
     guiPort: parseOptionalNumber('GUIPort', values, 65_535),
     origins: withUsageErrors(() =>
-      readOrigins((values.get('public-url') ?? '').split(',').filter((origin) => origin !== '')),
+      parseOrigins((values.get('public-url') ?? '').split(',').filter((origin) => origin !== '')),
     ),
     strategy: parseStrategy(values),
     verbose: values.isEnabled('v'),

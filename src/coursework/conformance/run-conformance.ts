@@ -7,7 +7,7 @@
 
 import { setTimeout } from 'node:timers/promises';
 import { formatCount } from '../../core/format.js';
-import { MOST_STARTS } from '../../testbed/external/build/external-programs.js';
+import { MAX_START_ATTEMPTS } from '../../testbed/external/build/external-programs.js';
 import { decode, encode } from '../../wire/codec.js';
 import { describeDatagram } from '../../wire/explain-text.js';
 import {
@@ -184,7 +184,7 @@ function computeRequirementResult(
       requirement,
       state: 'warning',
       description,
-      note: 'not met, but not required by the course; use --strict to treat this as a failure',
+      note: 'the node does not meet this requirement, but the course does not require it; use --strict to treat this as a failure',
       evidence,
     };
   if (results.some((result) => wasInterruptedByFailure(requirement, result)))
@@ -219,7 +219,7 @@ function passedPassively(requirement: Requirement, results: readonly CheckResult
 }
 
 const REQUIRES_SOCKETS_NOTE =
-  'this check requires sockets; use --client to specify the client command of a node that supports them';
+  'this check requires sockets; if the node supports sockets, specify its client command with --client';
 
 /**
  * Returns the reason why a requirement was not tested. A passive requirement can take its reason from any check,
@@ -270,7 +270,8 @@ function createAttemptRunner(
     for (let start = 1; ; start++) {
       const harness = await factory.open(check.setup ?? {}, seed);
       const attempt = await runCheck(check, harness);
-      if (start === MOST_STARTS || attempt.failures.length === 0 || !(await harness.hasPortConflict())) return attempt;
+      if (start === MAX_START_ATTEMPTS || attempt.failures.length === 0 || !(await harness.hasPortConflict()))
+        return attempt;
     }
   };
 }

@@ -7,7 +7,7 @@
 import { dirname } from 'node:path';
 import { formatPercent } from '../../core/format.js';
 import { formatSeconds } from '../../testbed/checker/format.js';
-import { type EvidenceItem, evidenceItems, type Violation } from '../../testbed/checker/result.js';
+import { type EvidenceItem, listEvidence, type Violation } from '../../testbed/checker/result.js';
 import type { ScenarioRun } from '../../testbed/report/results.js';
 import { findFailedAssertions } from '../../testbed/runner/run-all.js';
 import type { ScenarioRunner } from '../../testbed/runner/scenario-runner.js';
@@ -253,8 +253,9 @@ export function formatWaiverNotice(stats: readonly RequirementStats[]): string |
   const names = stats.flatMap(({ requirement, isWaived }) => (isWaived ? requirement : []));
   if (names.length === 0) return undefined;
   return (
-    `Most of the class failed ${names.join(', ')}, so no points were deducted. To deduct points, add ` +
-    `"required: [${names.join(', ')}]" to the grading file. If this was not part of the assignment, add "requirements: { ${names.map((name) => `${name}: 0`).join(', ')} }".`
+    `Most of the class failed ${names.join(', ')}, so no points were deducted. ` +
+    `To deduct points, add "required: [${names.join(', ')}]" to the grading file. ` +
+    `If this was not part of the assignment, add "requirements: { ${names.map((name) => `${name}: 0`).join(', ')} }".`
   );
 }
 
@@ -345,7 +346,7 @@ function getRequirementFailures(
       };
     const command =
       first === undefined ? conformCommand(grading, requirement) : networkCommand(grading, first.network, first.seed);
-    return { ...problem, evidence: first === undefined ? [] : evidenceItems(first.violation), command };
+    return { ...problem, evidence: first === undefined ? [] : listEvidence(first.violation), command };
   });
   return [...problems, ...getUntestedFailures(grading, requirements)];
 }

@@ -1,4 +1,8 @@
-// Why a rumor is missing at a node: who holds it, and what is in its way from there, as values and as sentences.
+// Finds the rumors that nodes are missing and explains why they have not been delivered.
+//
+// `findMissing` lists the missing rumors. `ObstacleFinder` searches the topology, starting from the nodes that have a
+// rumor, for obstacles such as failed links, packet loss and stopped nodes. `formatObstacle` describes an obstacle for
+// the user.
 
 import { formatPercent } from '../../core/format.js';
 import { type ConvergenceTarget, isRunning } from '../engines/convergence.js';
@@ -8,7 +12,9 @@ import type { ActiveFault } from '../scenario/faults/active-faults.js';
 import { lossRateOf } from '../scenario/faults/fault.js';
 import { formatNames } from '../scenario/node-patterns.js';
 
-/** A rumor that a node does not hold and another one does, or several of one origin: `first` to `last`. */
+/**
+ * A range of rumors from one origin, with IDs `first` to `last` inclusive, that `node` is missing and another node has.
+ */
 export interface MissingRumor {
   readonly node: number;
   readonly origin: string;
@@ -16,38 +22,42 @@ export interface MissingRumor {
   readonly last: number;
 }
 
-/** The first entries, the number of all, and the number of those at running nodes. */
+/**
+ * A truncated list of missing rumor ranges, with the total number of ranges and the number at nodes that are not down.
+ */
 interface MissingSummary {
   readonly missing: readonly MissingRumor[];
   readonly total: number;
-  readonly ofLiving: number;
+  readonly totalAtLiveNodes: number;
 }
 
-/** What shows who holds what: the vectors of the nodes, or, where rumors count in any order, the record of their arrivals. */
+/**
+ * The sources of delivery state: the nodes' version vectors and, if rumors count in any order, the recorded arrivals.
+ */
 interface ObservedNetwork {
   readonly engine: Engine;
   readonly recorder: Recorder;
 }
 
-/** Finds the texts that running nodes hold and others lack. `most`: entries to list. */
+/** Finds the rumors that a running node has and other nodes are missing. Lists at most `maxEntries` ranges. */
 export function findMissing(
   network: ObservedNetwork & { readonly convergenceTarget: ConvergenceTarget },
-  most: number,
+  maxEntries: number,
 ): MissingSummary {
   const { engine, recorder, convergenceTarget } = network;
   const missingAt = recorder.countsArrivals ? findInAnyOrder(network) : findInOrder(engine, convergenceTarget);
   const missing: MissingRumor[] = [];
-  let [total, ofLiving] = [0, 0];
+  let [total, totalAtLiveNodes] = [0, 0];
   for (let node = 0; node < engine.names.length; node++) {
     const state = engine.state(node);
     if (state === 'removed') continue;
     for (const each of missingAt(node)) {
       total++;
-      if (state !== 'down') ofLiving++;
-      if (missing.length < most) missing.push(each);
+      if (state !== 'down') totalAtLiveNodes++;
+      if (missing.length < maxEntries) missing.push(each);
     }
   }
-  return { missing, total, ofLiving };
+  return { missing, total, totalAtLiveNodes };
 }
 
 type MissingAt = (node: number) => Iterable<MissingRumor>;
@@ -62,15 +72,15 @@ function findInOrder(engine: Engine, texts: ConvergenceTarget): MissingAt {
   };
 }
 
-/** Of the recorded rumors that a running node holds. */
+/** Finds missing rumors from the recorded arrivals. Considers only rumors that at least one running node has. */
 function findInAnyOrder({ engine, recorder }: ObservedNetwork): MissingAt {
   const running = [...engine.names.keys()].filter((node) => isRunning(engine, node));
-  const held = recorder.deliveryTable.rumors
+  const available = recorder.deliveryTable.rumors
     .filter((rumor) => running.some((node) => rumor.isStoredAt(node)))
     .sort((a, b) => (a.origin === b.origin ? a.id - b.id : a.origin < b.origin ? -1 : 1));
   return (node) => {
     const missing: MissingRumor[] = [];
-    for (const rumor of held) {
+    for (const rumor of available) {
       const { origin, id } = rumor;
       const last = missing.at(-1);
       if (rumor.isStoredAt(node)) continue;
@@ -81,22 +91,25 @@ function findInAnyOrder({ engine, recorder }: ObservedNetwork): MissingAt {
   };
 }
 
-export function holds({ engine, recorder }: ObservedNetwork, node: number, origin: string, id: number): boolean {
+export function hasRumor({ engine, recorder }: ObservedNetwork, node: number, origin: string, id: number): boolean {
   return engine.nextId(node, origin) > id || (recorder.countsArrivals && recorder.hasRumor(node, origin, id));
 }
 
-/** The last id of an origin up to which a running node holds all; 0: none. */
-export function lastHeld(engine: Engine, origin: string): number {
+/** Returns the highest ID up to which any running node has every rumor from `origin`, or 0 if there is no such ID. */
+export function highestStoredId(engine: Engine, origin: string): number {
   let last = 0;
   for (let node = 0; node < engine.names.length; node++)
     if (isRunning(engine, node)) last = Math.max(last, engine.nextId(node, origin) - 1);
   return last;
 }
 
-/** Why a node does not hold a rumor yet. Nodes are numbers; `from` is on the side of the holders. */
+/**
+ * A reason why a rumor has not reached a node yet. Nodes are identified by index. In `link-failure` and `waiting`,
+ * `from` is the node closer to the rumor.
+ */
 export type Obstacle =
   | { readonly kind: 'node-down' | 'node-paused' | 'no-replica' }
-  /** `silent`: neighbors of the part that is cut off, which are down or paused. */
+  /** `silent` lists the down or paused nodes that border the unreachable part of the network. */
   | { readonly kind: 'no-path'; readonly silent: readonly number[] }
   | { readonly kind: 'link-failure'; readonly from: number; readonly to: number; readonly faults: readonly string[] }
   | {
@@ -106,14 +119,20 @@ export type Obstacle =
       readonly faults: readonly string[];
       readonly share: number;
     }
-  /** `due`: ms until the next anti-entropy of the holder or the node; Infinity: it is off; undefined: not known. */
+  /**
+   * `due` is the time until either node's next anti-entropy round, in milliseconds. It is Infinity if anti-entropy is
+   * disabled, and undefined if the time is unknown.
+   */
   | { readonly kind: 'waiting'; readonly from: number; readonly to: number; readonly due: number | undefined }
   | { readonly kind: 'in-flight'; readonly hops: number };
 
-/** Most obstacles reported for a missing rumor. */
-const MOST_OBSTACLES = 10;
+/** Maximum number of obstacles reported for a missing rumor. */
+const MAX_OBSTACLES = 10;
 
-/** Finds the obstacles in a network as it is now. Holders and distances are cached by rumor. */
+/**
+ * Finds delivery obstacles in the current state of a network. Replicas and hop distances are cached per rumor, so
+ * create a new instance after the network changes.
+ */
 export class ObstacleFinder {
   private readonly engine: Engine;
   private readonly cache = new Map<string, { readonly holders: readonly number[]; readonly hops: HopDistances }>();
@@ -125,26 +144,28 @@ export class ObstacleFinder {
     this.engine = network.engine;
   }
 
-  /** The nodes that are up and hold the first rumor that is missing. */
+  /** Returns the nodes that are up and have the first rumor of the missing range. */
   holders(missing: MissingRumor): readonly number[] {
-    return this.spreadOf(missing).holders;
+    return this.locate(missing).holders;
   }
 
   find(missing: MissingRumor): readonly Obstacle[] {
     const state = this.engine.state(missing.node);
     if (state === 'down') return [{ kind: 'node-down' }];
     if (state === 'paused') return [{ kind: 'node-paused' }];
-    const { holders, hops } = this.spreadOf(missing);
+    const { holders, hops } = this.locate(missing);
     if (holders.length === 0) return [{ kind: 'no-replica' }];
     const distance = hops.byNode[missing.node] as number;
     if (distance < 0)
-      return hops.isComplete ? this.cutsAround(missing.node) : this.cutsBeside(missing.node, hops.byNode);
-    if (distance === 1) return this.obstaclesBeside(missing.node, hops.byNode);
-    const onItsWay: Obstacle = { kind: 'in-flight', hops: distance };
-    return [onItsWay, ...this.lossesBeside(missing.node, hops.byNode)].slice(0, MOST_OBSTACLES);
+      return hops.isComplete
+        ? this.findBoundaryFailures(missing.node)
+        : this.findAdjacentFailures(missing.node, hops.byNode);
+    if (distance === 1) return this.findAdjacentObstacles(missing.node, hops.byNode);
+    const inFlight: Obstacle = { kind: 'in-flight', hops: distance };
+    return [inFlight, ...this.findLossyLinks(missing.node, hops.byNode)].slice(0, MAX_OBSTACLES);
   }
 
-  private spreadOf({ origin, first }: MissingRumor): {
+  private locate({ origin, first }: MissingRumor): {
     readonly holders: readonly number[];
     readonly hops: HopDistances;
   } {
@@ -153,22 +174,22 @@ export class ObstacleFinder {
     if (known !== undefined) return known;
     const { engine } = this;
     const holders = [...engine.names.keys()].filter(
-      (node) => engine.state(node) === 'up' && holds(this.network, node, origin, first),
+      (node) => engine.state(node) === 'up' && hasRumor(this.network, node, origin, first),
     );
-    const found = { holders, hops: hopsFrom(engine, holders, (from, to) => !this.isCut(from, to)) };
+    const found = { holders, hops: hopsFrom(engine, holders, (from, to) => !this.isLinkDown(from, to)) };
     this.cache.set(key, found);
     return found;
   }
 
-  /** The cuts around the part of the network from which a rumor could still come. */
-  private cutsAround(node: number): readonly Obstacle[] {
+  /** Returns the failed links that lead into the set of nodes from which `node` is still reachable. */
+  private findBoundaryFailures(node: number): readonly Obstacle[] {
     const { engine } = this;
-    const { byNode: reachable } = hopsFrom(engine, [node], (to, from) => !this.isCut(from, to));
-    const cuts: Obstacle[] = [];
+    const { byNode: reachable } = hopsFrom(engine, [node], (to, from) => !this.isLinkDown(from, to));
+    const failures: Obstacle[] = [];
     const silent = new Set<number>();
     for (
-      let inside = 0, remaining = MOST_LINKS_WALKED;
-      inside < reachable.length && cuts.length < MOST_OBSTACLES && remaining > 0;
+      let inside = 0, remaining = MAX_LINKS_VISITED;
+      inside < reachable.length && failures.length < MAX_OBSTACLES && remaining > 0;
       inside++
     ) {
       if (reachable[inside] === -1) continue;
@@ -176,8 +197,8 @@ export class ObstacleFinder {
       for (const outside of engine.neighbors(inside)) {
         if (reachable[outside] !== -1) continue;
         if (engine.state(outside) !== 'up') silent.add(outside);
-        else if (cuts.length < MOST_OBSTACLES)
-          cuts.push({
+        else if (failures.length < MAX_OBSTACLES)
+          failures.push({
             kind: 'link-failure',
             from: outside,
             to: inside,
@@ -185,34 +206,40 @@ export class ObstacleFinder {
           });
       }
     }
-    return cuts.length > 0 ? cuts : [{ kind: 'no-path', silent: [...silent].slice(0, MOST_OBSTACLES) }];
+    return failures.length > 0 ? failures : [{ kind: 'no-path', silent: [...silent].slice(0, MAX_OBSTACLES) }];
   }
 
-  /** The cuts between the node and neighbors that hold the rumor: for networks with too many links to examine all. */
-  private cutsBeside(node: number, hops: Int32Array): readonly Obstacle[] {
-    const cuts: Obstacle[] = [];
+  /**
+   * Returns the failed links to `node` from neighbors that have the rumor. Used if the network has too many links to
+   * search completely.
+   */
+  private findAdjacentFailures(node: number, hops: Int32Array): readonly Obstacle[] {
+    const failures: Obstacle[] = [];
     for (const from of this.engine.neighbors(node)) {
-      if (hops[from] !== 0 || !this.isCut(from, node)) continue;
+      if (hops[from] !== 0 || !this.isLinkDown(from, node)) continue;
       if (
-        cuts.push({ kind: 'link-failure', from, to: node, faults: this.lossBetween(from, node).faults }) ===
-        MOST_OBSTACLES
+        failures.push({ kind: 'link-failure', from, to: node, faults: this.lossBetween(from, node).faults }) ===
+        MAX_OBSTACLES
       )
         break;
     }
-    return cuts.length > 0 ? cuts : this.obstaclesBeside(node, hops);
+    return failures.length > 0 ? failures : this.findAdjacentObstacles(node, hops);
   }
 
-  /** The obstacles where a neighbor holds the rumor. */
-  private obstaclesBeside(node: number, hops: Int32Array): readonly Obstacle[] {
+  /** Returns the obstacles for a node whose direct neighbor has the rumor. */
+  private findAdjacentObstacles(node: number, hops: Int32Array): readonly Obstacle[] {
     const near = [...this.engine.neighbors(node)].filter((other) => hops[other] === 0);
     const waiting = near.map(
       (from): Obstacle => ({ kind: 'waiting', from, to: node, due: this.nextAntiEntropy(from, node) }),
     );
-    return [...this.lossesBeside(node, hops), ...waiting].slice(0, MOST_OBSTACLES);
+    return [...this.findLossyLinks(node, hops), ...waiting].slice(0, MAX_OBSTACLES);
   }
 
-  /** The links that lose the rumor, or the Status that asks for it. */
-  private lossesBeside(node: number, hops: Int32Array): Obstacle[] {
+  /**
+   * Returns the node's lossy links in both directions, because they can drop either the rumor or the Status requesting
+   * it.
+   */
+  private findLossyLinks(node: number, hops: Int32Array): Obstacle[] {
     const lossy: Obstacle[] = [];
     for (const from of this.engine.neighbors(node)) {
       if ((hops[from] ?? -1) < 0) continue;
@@ -225,7 +252,7 @@ export class ObstacleFinder {
     return lossy;
   }
 
-  private isCut(from: number, to: number): boolean {
+  private isLinkDown(from: number, to: number): boolean {
     return this.lossBetween(from, to).share >= 1;
   }
 
@@ -243,10 +270,10 @@ export class ObstacleFinder {
   }
 }
 
-/** Which faults concern datagrams from one node to another. */
+/** Returns the active faults that affect datagrams from one node to another. */
 type FaultsBetween = (from: number, to: number) => readonly ActiveFault[];
 
-/** The share of datagrams that are lost between two nodes, and the faults that cause it. */
+/** The fraction of datagrams lost between two nodes, and the IDs of the responsible faults. */
 interface LinkLoss {
   readonly share: number;
   readonly faults: readonly string[];
@@ -254,19 +281,28 @@ interface LinkLoss {
 
 function linkLoss(faults: readonly ActiveFault[]): LinkLoss {
   const shares = faults.map(({ id, fault }) => ({ id, share: lossRateOf(fault) })).filter(({ share }) => share > 0);
-  return { share: 1 - shares.reduce((kept, { share }) => kept * (1 - share), 1), faults: shares.map(({ id }) => id) };
+  return {
+    share: 1 - shares.reduce((delivered, { share }) => delivered * (1 - share), 1),
+    faults: shares.map(({ id }) => id),
+  };
 }
 
-/** Most links examined: a complete graph has as many as nodes times nodes. */
-const MOST_LINKS_WALKED = 5_000_000;
+/** Maximum number of links examined in one search. The number of links in a complete graph grows quadratically. */
+const MAX_LINKS_VISITED = 5_000_000;
 
-/** Hops to each node; −1: not reached. `isComplete`: all links were examined. */
+/**
+ * The hop count to each node, or -1 if the node was not reached. `isComplete` is false if the search hit the link
+ * limit.
+ */
 interface HopDistances {
   readonly byNode: Int32Array;
   readonly isComplete: boolean;
 }
 
-/** The hops from the nearest start to each node, over nodes that are up and links that are open. */
+/**
+ * Computes each node's hop count from the nearest of `starts`, by breadth-first search over open links and nodes that
+ * are up.
+ */
 function hopsFrom(
   engine: Engine,
   starts: readonly number[],
@@ -279,7 +315,7 @@ function hopsFrom(
   for (let read = 0, walked = 0; read < queue.length && queue.length < up; read++) {
     const node = queue[read] as number;
     for (const next of engine.neighbors(node)) {
-      if (++walked > MOST_LINKS_WALKED) return { byNode: hops, isComplete: false };
+      if (++walked > MAX_LINKS_VISITED) return { byNode: hops, isComplete: false };
       if (hops[next] !== -1 || engine.state(next) !== 'up' || !isOpen(node, next)) continue;
       hops[next] = (hops[node] as number) + 1;
       queue.push(next);
@@ -303,7 +339,7 @@ export function formatObstacle(obstacle: Obstacle, nameOf: NameOf): string {
     case 'no-replica':
       return 'no running node has the rumor';
     case 'no-path':
-      return formatNoWay(obstacle.silent.map(nameOf));
+      return formatNoPath(obstacle.silent.map(nameOf));
     case 'link-failure':
       return `the link from ${nameOf(obstacle.from)} to ${nameOf(obstacle.to)} is down${formatFaults(obstacle.faults)}`;
     case 'packet-loss':
@@ -319,7 +355,7 @@ export function formatObstacle(obstacle: Obstacle, nameOf: NameOf): string {
   }
 }
 
-function formatNoWay(silent: readonly string[]): string {
+function formatNoPath(silent: readonly string[]): string {
   if (silent.length === 0) return 'there is no path from any node that has the rumor';
   return `every path goes through nodes that are down or paused: ${formatNames(silent)}`;
 }

@@ -1,4 +1,8 @@
-// Starts programs of others as nodes on sockets: their ports, their process, their client, and the wait until they answer.
+// Launches external programs as nodes for the `processes` engine: allocates ports, starts the process and waits until
+// the node is ready.
+//
+// This file also implements `ExternalInstance`, which controls a node through its command-line client. See http-node.ts
+// and maelstrom.ts for the other interfaces.
 
 import { setTimeout } from 'node:timers/promises';
 import { PeersterError } from '../../core/protocol/errors.js';
@@ -15,15 +19,21 @@ import {
 } from '../scenario/programs/commands.js';
 import { courseOf, type ExternalProgram } from '../scenario/programs/external-program.js';
 import { programFailed, type SupervisorClient } from '../supervisor/process-handle.js';
-import { areFree, ExternalPrograms, isPortOpen, MOST_STARTS, surroundingsOf } from './build/external-programs.js';
+import {
+  arePortsFree,
+  ExternalPrograms,
+  isPortOpen,
+  launchOptionsFor,
+  MAX_START_ATTEMPTS,
+} from './build/external-programs.js';
 import { HttpInstance } from './http-node.js';
 import { launchMaelstrom } from './maelstrom.js';
 import { SupervisedInstance } from './supervised-instance.js';
 
 const HOST = '127.0.0.1';
 
-/** ms between two checks whether the ports of a node are open. */
-const POLL_INTERVAL = 25;
+/** Interval between checks of whether a node has opened its ports, in milliseconds. */
+const POLL_INTERVAL_MS = 25;
 
 /** Creates the launcher with which the `processes` engine starts external nodes. */
 export function createLauncher(supervisor: SupervisorClient): ExternalNodeLauncher {
@@ -31,7 +41,12 @@ export function createLauncher(supervisor: SupervisorClient): ExternalNodeLaunch
   return { launch: (init, program) => launchExternalNode(init, program, programs), close: () => programs.close() };
 }
 
-/** Starts an external node. Resolves once it is ready. Throws PROGRAM_FAILED, INVALID_REQUEST, UNSUPPORTED; nothing is left of it then. */
+/**
+ * Starts an external node and resolves when it is ready. Retries with new ports if another program took the chosen
+ * ones.
+ *
+ * @throws PROGRAM_FAILED, INVALID_REQUEST or UNSUPPORTED. The node's process is killed first.
+ */
 async function launchExternalNode(
   init: NodeInit,
   given: ExternalProgram,
@@ -39,18 +54,18 @@ async function launchExternalNode(
 ): Promise<SupervisedInstance> {
   const program = programs.withRecipe(given);
   if (program.interface === 'maelstrom')
-    return launchMaelstrom(init, await placeOf(init, program, programs), program, programs);
+    return launchMaelstrom(init, await prepareEnvironment(init, program, programs), program, programs);
   for (let start = 1; ; start++) {
     const ports = [await programs.freePorts.take(), await programs.freePorts.take()] as const;
     try {
       return await launchOnce(init, program, programs, ports);
     } catch (error) {
-      if (start === MOST_STARTS || (await areFree(ports))) throw error;
+      if (start === MAX_START_ATTEMPTS || (await arePortsFree(ports))) throw error;
     }
   }
 }
 
-async function placeOf(
+async function prepareEnvironment(
   init: NodeInit,
   program: ExternalProgram,
   programs: ExternalPrograms,
@@ -71,16 +86,16 @@ async function launchOnce(
   [gossip, ui]: readonly [number, number],
 ): Promise<SupervisedInstance> {
   const { supervisor } = programs;
-  const facts = { ...(await placeOf(init, program, programs)), gossipAddress: `${HOST}:${gossip}` };
+  const environment = { ...(await prepareEnvironment(init, program, programs)), gossipAddress: `${HOST}:${gossip}` };
   const isHttp = program.interface === 'http';
   const instance = isHttp
-    ? new HttpInstance(init, facts, `${HOST}:${ui}`)
-    : new ExternalInstance(init, facts, program, supervisor, ui);
+    ? new HttpInstance(init, environment, `${HOST}:${ui}`)
+    : new ExternalInstance(init, environment, program, supervisor, ui);
   const reports = program.deliveryPattern === undefined ? 'known' : 'all';
   const process = supervisor.launch(
     {
       argv: argvOf(init, program, gossip, ui),
-      ...surroundingsOf(program, facts.directory),
+      ...launchOptionsFor(program, environment.directory),
       readyPattern: program.readyPattern,
       ...(!isHttp && { reportsLines: reports }),
     },
@@ -90,7 +105,7 @@ async function launchOnce(
   const { readyPattern, limits } = program;
   const wait = async (signal: AbortSignal): Promise<void> => {
     await (readyPattern === undefined ? waitForPorts(init.name, ports, signal) : process.ready);
-    if (instance instanceof HttpInstance) await instance.begin();
+    if (instance instanceof HttpInstance) await instance.initialize();
   };
   return instance.start(process, limits.start, wait, () =>
     readyPattern === undefined
@@ -128,32 +143,38 @@ async function waitForPorts(name: string, [gossip, ui]: readonly number[], signa
     if (isGossipOpen === undefined)
       throw new PeersterError(
         'UNSUPPORTED',
-        `cannot detect open ports on this system; set a ready pattern for the program of ${name}`,
+        `cannot detect open ports on this system; set a ready pattern so that the testbed can detect when ${name} has started`,
       );
     if (isGossipOpen && (ui === undefined || (await isPortOpen(ui, 'any')))) return;
-    await setTimeout(POLL_INTERVAL, undefined, { signal });
+    await setTimeout(POLL_INTERVAL_MS, undefined, { signal });
   }
 }
 
-/** Bytes of output of one call of a client. */
-const MOST_OUTPUT = 2 ** 20;
+/** Maximum output of one client invocation, in bytes. */
+const MAX_CLIENT_OUTPUT_BYTES = 2 ** 20;
 
-/** ms until the exit of a node is reported at the latest. */
-const EXIT_GRACE = 200;
+/** Time to wait after a client failure for a report that the node has exited, in milliseconds. */
+const EXIT_GRACE_MS = 200;
 
-/** An external node that speaks Peerster's protocol. It is driven by its client. Its state is inferred from its traffic and its printed lines. */
+/**
+ * An external node that uses Peerster's protocol and is controlled through its command-line client. Its state is
+ * inferred from its traffic and its output.
+ */
 class ExternalInstance extends SupervisedInstance {
-  /** Of its client. */
+  /** The client's command template, or undefined if the program has no client. */
   private readonly template: CommandTemplate | undefined;
 
   constructor(
     init: NodeInit,
-    facts: ExternalNodeEnvironment & Pick<ExternalNodeInit, 'gossipAddress'>,
+    environment: ExternalNodeEnvironment & Pick<ExternalNodeInit, 'gossipAddress'>,
     private readonly program: ExternalProgram,
     private readonly supervisor: SupervisorClient,
     private readonly uiPort: number,
   ) {
-    super(init, { ...facts, inferredState: init.traffic.inferState(init.node, facts.record, program.deliveryPattern) });
+    super(init, {
+      ...environment,
+      inferredState: init.traffic.inferState(init.node, environment.record, program.deliveryPattern),
+    });
     this.template = program.client === undefined ? undefined : parseClientCommand(program.client);
   }
 
@@ -164,26 +185,32 @@ class ExternalInstance extends SupervisedInstance {
   async callClient(call: ClientCall): Promise<void> {
     const { program, directory, name } = this;
     const argv = this.argumentsOf(call);
-    const surroundings = surroundingsOf(program, directory);
-    const limits = { ...surroundings.limits, output: MOST_OUTPUT };
-    const exit = await this.supervisor.runClient({ argv, ...surroundings, limits }, program.limits.client);
-    if (exit.status !== 0) throw programFailed(`the client of ${name} (${argv[0]}) failed`, exit);
+    const launchOptions = launchOptionsFor(program, directory);
+    const limits = { ...launchOptions.limits, output: MAX_CLIENT_OUTPUT_BYTES };
+    const exit = await this.supervisor.runClient({ argv, ...launchOptions, limits }, program.limits.client);
+    if (exit.status !== 0) throw programFailed(`the client for ${name} (${argv[0]}) failed`, exit);
   }
 
-  /** A course node has no command for this, but it learns every sender. */
+  /**
+   * Course nodes have no command to add a peer, so this sends a packet from the peer's address for the node to
+   * discover.
+   */
   async addPeer(address: string): Promise<void> {
     this.init.links.greet?.(this.init.node, parseAddress(address, 'peer'));
   }
 
-  /** A course node has no command for this: it goes on sending to a closed port. */
+  /** Does nothing, because course nodes have no command to remove a peer. The node keeps sending to a closed port. */
   async removePeer(): Promise<void> {}
 
-  /** If the client fails because the node has ended, that is the error. */
+  /**
+   * Publishes a message through the client. If the client fails because the node has exited, throws the node's error
+   * instead.
+   */
   protected override async submit(text: string): Promise<void> {
     try {
       await Promise.race([this.callClient({ text }), this.ended]);
     } catch (error) {
-      await Promise.race([this.process?.exited, setTimeout(EXIT_GRACE)]);
+      await Promise.race([this.process?.exited, setTimeout(EXIT_GRACE_MS)]);
       this.ending.throwIfAborted();
       throw error;
     }
@@ -202,13 +229,13 @@ class ExternalInstance extends SupervisedInstance {
     if (template === undefined)
       throw new PeersterError(
         'UNSUPPORTED',
-        `the program of ${name} has no client command; add one, for example ./client/client -UIPort={ui} -msg={text}`,
+        `no client command is configured for ${name}; add one, for example ./client/client -UIPort={ui} -msg={text}`,
       );
     for (const [placeholder, value] of Object.entries(call)) {
       if (value !== undefined && !template.has(placeholder))
         throw new PeersterError(
           'UNSUPPORTED',
-          `the client command of ${name} has no {${placeholder}} placeholder; add the placeholder to the command`,
+          `the client command for ${name} has no {${placeholder}} placeholder; add the placeholder to the command`,
         );
     }
     return template.expand({ ...call, ui: String(uiPort), name });

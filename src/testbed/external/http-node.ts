@@ -1,4 +1,7 @@
-// Nodes of the course since 2021: they are controlled over HTTP, and list every message that they have processed. So nothing is inferred of what they hold.
+// Controls nodes written for the EPFL course (CS-438) since 2021, which expose an HTTP API.
+//
+// These nodes list every message that they have processed, so the testbed polls that list instead of inferring their
+// state from traffic. The traffic is used only to determine when, and from which neighbor, a message arrived.
 import { setTimeout } from 'node:timers/promises';
 import { PeersterError } from '../../core/protocol/errors.js';
 import type { Rumor } from '../../core/protocol/packet.js';
@@ -11,62 +14,73 @@ import type { ClientCall, ClientPlaceholder } from '../scenario/programs/command
 import { programFailed } from '../supervisor/process-handle.js';
 import { SupervisedInstance } from './supervised-instance.js';
 
-/** ms between two requests for what a node has processed, and how many times as long as the last answer took: the list grows all the time. */
-const READ_INTERVAL = 100;
-const READ_SHARE = 10;
+/** Minimum interval between polls of a node's processed messages, in milliseconds. */
+const MIN_POLL_INTERVAL_MS = 100;
+/**
+ * The poll interval is at least this multiple of the previous poll's duration, because the message list keeps growing.
+ */
+const POLL_INTERVAL_FACTOR = 10;
 
-/** ms. */
-const LATE_END = 200;
+/** Delay between the last byte of an upload and the end of the request body, in milliseconds. */
+const UPLOAD_EOF_DELAY_MS = 200;
 
-/** ms that a node waits for answers to a search, the nodes that it asks, and ms that each step of a download may take: it repeats what is lost by itself. */
-const SEARCH_TIME = 4_000;
-const MOST_ASKED = 1_000;
-const DOWNLOAD_TIME = 600_000;
+/** Time that a node waits for search replies, in milliseconds. */
+const SEARCH_TIMEOUT_MS = 4_000;
+/** Search budget, which limits the number of nodes that a search reaches. */
+const SEARCH_BUDGET = 1_000;
+/**
+ * Timeout for each step of a download, in milliseconds. It is long because the node retransmits lost packets itself.
+ */
+const DOWNLOAD_TIMEOUT_MS = 600_000;
 
-/** One instance of such a node. */
+/** One instance of an external node that is controlled over HTTP. */
 export class HttpInstance extends SupervisedInstance {
-  /** Texts go to the node one after another, so that each has the id by which it is known here. */
-  private lastText: Promise<unknown> = Promise.resolve();
+  /**
+   * The tail of the publish queue. Messages are published sequentially so that the node's IDs match the testbed's IDs.
+   */
+  private publishQueue: Promise<unknown> = Promise.resolve();
 
-  /** `httpAddress`: of the node. */
+  /** @param httpAddress The `host:port` address of the node's HTTP API. */
   constructor(
     init: NodeInit,
-    facts: Pick<ExternalNodeInit, 'directory' | 'clientTimeout' | 'record' | 'gossipAddress'>,
+    environment: Pick<ExternalNodeInit, 'directory' | 'clientTimeout' | 'record' | 'gossipAddress'>,
     private readonly httpAddress: string,
-    private readonly texts = init.traffic.trackSelfReported(
+    private readonly processed = init.traffic.trackSelfReported(
       init.node,
-      facts.record,
-      (holder) => new ProcessedTexts(holder),
+      environment.record,
+      (holder) => new ProcessedMessages(holder),
     ),
   ) {
-    super(init, { ...facts, inferredState: texts });
+    super(init, { ...environment, inferredState: processed });
   }
 
-  /** To be called once its ports are open: says who its neighbors are. */
-  async begin(): Promise<void> {
+  /** Configures the node's peers and starts polling. Call this method after the node has opened its ports. */
+  async initialize(): Promise<void> {
     if (this.init.peers.length > 0) await this.post('/messaging/peers', this.init.peers);
-    this.texts.table.watchFiles((content, name) => void this.download(content, name).catch(() => {})); // it lacks it then
-    void this.readUntilEnd();
+    // Download errors are ignored here, because the file is later reported as undelivered.
+    this.processed.table.watchFiles((content, name) => void this.download(content, name).catch(() => {}));
+    void this.pollUntilStopped();
   }
 
   override publish(text: string): Promise<number> {
     validateMessageText(text);
-    return this.takeTurn(() => this.broadcast(text));
+    return this.enqueuePublish(() => this.broadcast(text));
   }
 
   publishFile(content: string): Promise<number> {
-    return this.takeTurn(async () => {
+    return this.enqueuePublish(async () => {
       const { time } = this.init;
-      const name = `file-${this.texts.table.size + 1}.txt`;
-      const { given, id } = this.texts.publish(content, time.now, `${this.name}/${name}`); // it waits for no other one
+      const name = `file-${this.processed.table.size + 1}.txt`;
+      // Give each file its own origin so that its delivery does not wait for earlier files.
+      const { given, id } = this.processed.publish(content, time.now, `${this.name}/${name}`);
       const metahash = await this.call('/datasharing/upload', {
         method: 'POST',
-        body: withLateEnd(given),
+        body: withDelayedEof(given),
         duplex: 'half',
       });
       await this.post('/datasharing/naming', [name, metahash]);
-      this.texts.addHeld(given, time.now);
-      this.texts.table.addFile(given, name);
+      this.processed.addDelivered(given, time.now);
+      this.processed.table.addFile(given, name);
       return id;
     });
   }
@@ -79,7 +93,7 @@ export class HttpInstance extends SupervisedInstance {
     if (text === undefined || dest === undefined || Object.values(others).some((value) => value !== undefined))
       throw new PeersterError(
         'UNSUPPORTED',
-        `${this.name} is controlled over HTTP, and the testbed supports only text messages for such nodes`,
+        `${this.name} uses the HTTP interface, for which the testbed supports only text messages`,
       );
     const address = this.init.addressOf(dest);
     if (address === undefined) throw new PeersterError('UNKNOWN_NODE', `unknown node "${dest}"`);
@@ -95,62 +109,69 @@ export class HttpInstance extends SupervisedInstance {
   }
 
   private async broadcast(text: string): Promise<number> {
-    const { given, id } = this.texts.publish(text, this.init.time.now);
+    const { given, id } = this.processed.publish(text, this.init.time.now);
     await this.post('/messaging/broadcast', toChat(given));
     await this.read();
     return id;
   }
 
-  private takeTurn(publish: () => Promise<number>): Promise<number> {
-    const published = this.lastText.then(publish);
-    this.lastText = published.catch(() => {});
+  private enqueuePublish(publish: () => Promise<number>): Promise<number> {
+    const published = this.publishQueue.then(publish);
+    this.publishQueue = published.catch(() => {});
     return published;
   }
 
-  private async readUntilEnd(): Promise<void> {
+  private async pollUntilStopped(): Promise<void> {
     while (!this.ending.aborted) {
       const began = performance.now();
-      await this.read().catch(() => {}); // it is paused, or ends
-      await setTimeout(Math.max(READ_INTERVAL, READ_SHARE * (performance.now() - began)), undefined, { ref: false });
+      await this.read().catch(() => {}); // Polls fail while the node is paused or exiting.
+      await setTimeout(Math.max(MIN_POLL_INTERVAL_MS, POLL_INTERVAL_FACTOR * (performance.now() - began)), undefined, {
+        ref: false,
+      });
     }
   }
 
   private async read(): Promise<void> {
-    const answer = await this.call('/registry/messages');
-    const messages = parseMessages(answer);
-    const why = `the response to /registry/messages is not a list of messages: ${answer.slice(0, 100)}`;
+    const response = await this.call('/registry/messages');
+    const messages = parseMessages(response);
+    const why = `the response to /registry/messages is not a list of messages: ${response.slice(0, 100)}`;
     if (messages === undefined) throw programFailed(this.name, { reason: why, lines: await this.printed() });
-    this.texts.addProcessed(messages, this.init.time.now);
+    this.processed.addProcessed(messages, this.init.time.now);
   }
 
-  /** Searches a file until it is found, and asks for it once. */
+  /** Searches for a file until it is found, then makes one attempt to download it. */
   private async download(content: MessageKey, name: string): Promise<void> {
-    if (this.texts.holds(content)) return;
-    const search = { Pattern: `^${name}$`, Budget: MOST_ASKED, Timeout: `${SEARCH_TIME}ms` };
-    while (!(await this.post('/datasharing/searchAll', search, DOWNLOAD_TIME)).includes(name))
+    if (this.processed.has(content)) return;
+    const search = { Pattern: `^${name}$`, Budget: SEARCH_BUDGET, Timeout: `${SEARCH_TIMEOUT_MS}ms` };
+    while (!(await this.post('/datasharing/searchAll', search, DOWNLOAD_TIMEOUT_MS)).includes(name))
       this.ending.throwIfAborted();
-    const metahash = await this.call(`/datasharing/naming?name=${name}`, {}, DOWNLOAD_TIME);
-    const downloaded = await this.call(`/datasharing/download?key=${metahash}`, {}, DOWNLOAD_TIME);
-    if (downloaded === content) this.texts.addHeld(content, this.init.time.now);
+    const metahash = await this.call(`/datasharing/naming?name=${name}`, {}, DOWNLOAD_TIMEOUT_MS);
+    const downloaded = await this.call(`/datasharing/download?key=${metahash}`, {}, DOWNLOAD_TIMEOUT_MS);
+    if (downloaded === content) this.processed.addDelivered(content, this.init.time.now);
   }
 
   private post(path: string, body: unknown, timeout?: number): Promise<string> {
     return this.call(path, { method: 'POST', body: JSON.stringify(body) }, timeout);
   }
 
-  /** The answer to a request. Throws PROGRAM_FAILED where there is none in time, or the node refuses it, and CLOSED where it has ended. */
+  /**
+   * Sends an HTTP request to the node and returns the response body.
+   *
+   * @throws PROGRAM_FAILED if the request fails or times out, or CLOSED if the node has stopped.
+   */
   private async call(path: string, request: RequestInit = {}, timeout = this.clientTimeout): Promise<string> {
     const signal = AbortSignal.any([this.ending, AbortSignal.timeout(timeout)]);
     try {
-      const answer = await fetch(`http://${this.httpAddress}${path}`, { ...request, signal });
-      const text = await answer.text();
-      if (answer.ok) return text;
-      throw new Error(`request to ${path} failed with status ${answer.status}: ${text.trim()}`);
+      const response = await fetch(`http://${this.httpAddress}${path}`, { ...request, signal });
+      const text = await response.text();
+      if (response.ok) return text;
+      throw new Error(`request to ${path} failed with status ${response.status}: ${text.trim()}`);
     } catch (error) {
       this.ending.throwIfAborted();
       const isLate = signal.aborted;
       const lines = await this.printed();
-      const { message, cause } = error as Error; // only a closed connection has a cause, as where Go prints that the handler has panicked
+      // Only connection errors have a `cause`. Go closes the connection and logs a message when an HTTP handler panics.
+      const { message, cause } = error as Error;
       const panics = lines.flatMap(({ text }) => /http: (panic) serving \S+(: .*)/.exec(text)?.slice(1).join('') ?? []);
       const unanswered = `no response to ${path}`;
       const reason = cause === undefined ? message : `${unanswered}: ${panics.at(-1) ?? (cause as Error).message}`;
@@ -160,16 +181,19 @@ export class HttpInstance extends SupervisedInstance {
   }
 }
 
-/** The end comes after all bytes: many nodes drop what they read together with it, and the tests of the course do not show that. */
-async function* withLateEnd(content: string): AsyncGenerator<Uint8Array> {
+/**
+ * Streams the content and delays the end of the stream. Many submissions discard the bytes that they read together with
+ * EOF, a bug that the course's own tests do not detect.
+ */
+async function* withDelayedEof(content: string): AsyncGenerator<Uint8Array> {
   yield Buffer.from(content);
-  await setTimeout(LATE_END);
+  await setTimeout(UPLOAD_EOF_DELAY_MS);
 }
 
-/** Undefined for anything but a list of messages. */
-function parseMessages(answer: string): readonly JsonMessage[] | undefined {
+/** Parses a JSON array of messages. Returns undefined if the response has any other form. */
+function parseMessages(response: string): readonly JsonMessage[] | undefined {
   try {
-    const messages = (JSON.parse(answer) ?? []) as readonly JsonMessage[];
+    const messages = (JSON.parse(response) ?? []) as readonly JsonMessage[];
     return messages.every(({ Type }) => typeof Type === 'string') ? messages : undefined;
   } catch {
     return undefined;
@@ -180,22 +204,28 @@ function toChat(text: string): JsonMessage {
   return { Type: 'chat', Payload: { Message: text } };
 }
 
-/** The texts that one instance of such a node has processed. One that it has processed twice is reported twice. */
-class ProcessedTexts extends SelfReportedState {
-  /** Messages of its list that were read. */
-  private read = 0;
-  /** The last id of each origin that came in its turn. */
+/**
+ * Tracks the messages that one instance of an HTTP node has processed. A message that is processed twice is reported
+ * twice.
+ */
+class ProcessedMessages extends SelfReportedState {
+  /** Number of entries in the node's message list that have already been examined. */
+  private readCount = 0;
+  /** The last sequence number that arrived in order, by origin. */
   private readonly lastIds = new Map<string, number>();
 
   get table(): MessageTable {
     return this.context.table;
   }
 
-  holds(text: MessageKey): boolean {
+  has(text: MessageKey): boolean {
     return this.reported.has(text);
   }
 
-  /** A text is published at the node. The same text has a number behind it the next time, so that the two can be told apart. */
+  /**
+   * Registers a message published at this node, and returns its ID and the text to submit. A repeated text gets a
+   * numeric suffix to make it unique.
+   */
   publish(text: string, at: number, origin = this.context.name): { readonly given: string; readonly id: number } {
     const { table } = this.context;
     const given = table.find(text) === undefined ? text : `${text} #${table.size + 1}`;
@@ -203,9 +233,12 @@ class ProcessedTexts extends SelfReportedState {
     return { given, id: table.add(origin, given, given).id };
   }
 
-  /** A node takes the texts of an origin in their order, but may process them side by side: one that is early is reported after those before it. */
-  addHeld(text: MessageKey, now: number): void {
-    if (this.reported.has(text)) return this.accept(text, now); // once more
+  /**
+   * Records that the node has processed a message. Nodes accept an origin's messages in order but may process them
+   * concurrently, so an early message is reported only after its predecessors.
+   */
+  addDelivered(text: MessageKey, now: number): void {
+    if (this.reported.has(text)) return this.accept(text, now); // Report the duplicate delivery.
     const { table } = this.context;
     const { origin } = table.find(text) as Rumor;
     const first = this.nextId(origin);
@@ -218,7 +251,8 @@ class ProcessedTexts extends SelfReportedState {
     const packet = parseJsonPacket(bytes);
     for (const { Origin, Sequence, Msg } of packet === undefined ? [] : extractJsonRumors(packet)) {
       const text = Msg.Payload?.Message;
-      const isNext = Sequence === (this.lastIds.get(Origin) ?? 0) + 1; // nodes drop what is early, and get it again
+      // Nodes drop out-of-order rumors and receive them again later, so prefer the in-order arrival.
+      const isNext = Sequence === (this.lastIds.get(Origin) ?? 0) + 1;
       if (isNext) this.lastIds.set(Origin, Sequence);
       const known = this.arrivals.get(text as string);
       if (typeof text === 'string' && (known === undefined || (isNext && known.from >= 0)))
@@ -226,13 +260,15 @@ class ProcessedTexts extends SelfReportedState {
     }
   }
 
-  /** `messages`: all that it has processed since its start. */
+  /**
+   * Records the new entries in `messages`, the complete list of messages that the node has processed since it started.
+   */
   addProcessed(messages: readonly JsonMessage[], now: number): void {
-    for (const { Type, Payload } of messages.slice(this.read)) {
+    for (const { Type, Payload } of messages.slice(this.readCount)) {
       const text = Payload?.Message;
       if (Type !== 'chat' || typeof text !== 'string' || this.context.table.find(text) === undefined) continue;
-      this.addHeld(text, now);
+      this.addDelivered(text, now);
     }
-    this.read = Math.max(this.read, messages.length);
+    this.readCount = Math.max(this.readCount, messages.length);
   }
 }

@@ -1,5 +1,8 @@
-// Programs written for Maelstrom: messages go through their standard input and output, by named pipes. What stands here takes the place of Maelstrom:
-// it passes their messages on as datagrams, and is the client that broadcasts numbers and reads them back.
+// Runs programs written for the broadcast workload of Maelstrom (https://github.com/jepsen-io/maelstrom).
+//
+// Such a program exchanges JSON messages on standard input and output, which are connected to named pipes.
+// `MaelstromInstance` takes the place of Maelstrom. It forwards messages between nodes as UDP datagrams, and acts as
+// the client that broadcasts numbers and reads them back. `BroadcastSet` tracks the numbers that a node has stored.
 import { constants, openSync } from 'node:fs';
 import { Socket } from 'node:net';
 import { join } from 'node:path';
@@ -19,24 +22,28 @@ import { parseMessagesCommand } from '../scenario/programs/commands.js';
 import type { ExternalProgram } from '../scenario/programs/external-program.js';
 import { makePipes, type ProcessHandle, programFailed } from '../supervisor/process-handle.js';
 import { LineSplitter } from '../supervisor/supervised-process.js';
-import { type ExternalPrograms, surroundingsOf } from './build/external-programs.js';
+import { type ExternalPrograms, launchOptionsFor } from './build/external-programs.js';
 import { SupervisedInstance } from './supervised-instance.js';
 
-/** Starts a node that speaks Maelstrom's protocol. Resolves once it is ready. Throws PROGRAM_FAILED, INVALID_REQUEST; nothing is left of it then. */
+/**
+ * Starts a node that uses Maelstrom's protocol, and resolves when it is ready.
+ *
+ * @throws PROGRAM_FAILED or INVALID_REQUEST. The node's process is killed first.
+ */
 export async function launchMaelstrom(
   init: NodeInit,
-  place: ExternalNodeEnvironment,
+  environment: ExternalNodeEnvironment,
   program: ExternalProgram,
   programs: ExternalPrograms,
 ): Promise<SupervisedInstance> {
   const directory = await programs.createDirectory();
   const pipes = { input: join(directory, 'input'), output: join(directory, 'output') };
-  await makePipes(Object.values(pipes)); // its lines need not go through its supervisor
+  await makePipes(Object.values(pipes)); // Named pipes let the messages bypass the supervisor process.
   const [input, output] = [openPipe(pipes.input, 'writable'), openPipe(pipes.output, 'readable')];
-  const instance = new MaelstromInstance(init, place, (line) => input.write(`${line}\n`));
+  const instance = new MaelstromInstance(init, environment, (line) => input.write(`${line}\n`));
   const argv = parseMessagesCommand(program.node);
-  const process = programs.supervisor.launch({ argv, ...surroundingsOf(program, place.directory), pipes });
-  const splitter = new LineSplitter(LONGEST_LINE);
+  const process = programs.supervisor.launch({ argv, ...launchOptionsFor(program, environment.directory), pipes });
+  const splitter = new LineSplitter(MAX_LINE_CHARS);
   output.setEncoding('utf8').on('data', (chunk: string) => {
     for (const line of splitter.read(chunk)) receiveLine(line, instance, process);
   });
@@ -44,23 +51,26 @@ export async function launchMaelstrom(
     for (const socket of [input, output]) socket.destroy();
     instance.socket.close();
   });
-  const describeMissing = () => `no reply to ${instance.unanswered}`;
-  await instance.start(process, program.limits.start, () => instance.begin(), describeMissing);
-  void instance.readUntilEnd();
+  const describeMissing = () => `no reply to ${instance.pendingTypes}`;
+  await instance.start(process, program.limits.start, () => instance.initialize(), describeMissing);
+  void instance.pollUntilStopped();
   return instance;
 }
 
-/** UTF-16 units of the longest line: an answer with a million texts. */
-const LONGEST_LINE = 8 * 2 ** 20;
+/** Maximum line length, in UTF-16 code units. This is enough for a `read` reply with a million messages. */
+const MAX_LINE_CHARS = 8 * 2 ** 20;
 
-/** Opened for both directions, a pipe neither waits for its other end nor fails when that is closed. */
+/**
+ * Opens a named pipe in read-write mode, so that it neither waits for the other end nor fails when the other end
+ * closes.
+ */
 function openPipe(path: string, use: 'readable' | 'writable'): Socket {
   const fd = openSync(path, constants.O_RDWR | constants.O_NONBLOCK);
   const socket = new Socket({ fd, readable: use === 'readable', writable: use === 'writable' });
-  return socket.on('error', () => {}); // the process has ended, which its supervisor reports
+  return socket.on('error', () => {}); // Errors mean that the process has exited, which the supervisor reports.
 }
 
-/** A line that is wrong ends the node, as Maelstrom ends a test. */
+/** Handles one output line. An invalid line kills the node, just as it would abort a Maelstrom test. */
 function receiveLine(line: string, instance: MaelstromInstance, process: ProcessHandle): void {
   try {
     instance.receive(line);
@@ -70,64 +80,67 @@ function receiveLine(line: string, instance: MaelstromInstance, process: Process
   }
 }
 
-/** ms between two requests for what a node holds. */
-const READ_INTERVAL = 100;
+/** Interval between `read` requests, in milliseconds. */
+const READ_INTERVAL_MS = 100;
 
-/** The name of the client, as Maelstrom names its own. */
-const CLIENT = 'c1';
+/** The testbed's client ID, following Maelstrom's naming convention. */
+const CLIENT_ID = 'c1';
 
 /**
- * An external node that speaks Maelstrom's protocol. It is driven as by Maelstrom itself in its broadcast workload: a client sends requests, whose answers
- * show what the node holds. Its messages to others are carried by a socket, a datagram each, so the links of the network apply to them.
+ * An external node that uses Maelstrom's protocol. As in Maelstrom's broadcast workload, a client sends requests, and
+ * the replies reveal which messages the node has. Each message to another node is sent as one UDP datagram, so link
+ * faults apply to it.
  */
 export class MaelstromInstance extends SupervisedInstance {
   private readonly pending = new Map<
     unknown,
-    { readonly type: string; readonly onAnswer: (answer: MessageBody) => void }
+    { readonly type: string; readonly onReply: (reply: MessageBody) => void }
   >();
   private lastId = 0;
-  /** Names of all nodes that were ever linked with it: it may not know yet that one no longer is. */
+  /**
+   * Names of all current and former neighbors. The node may send to a former neighbor before it learns of the change.
+   */
   private readonly linked: Set<string>;
 
-  /** `write`: writes a line to the node. */
+  /** @param write Writes a line to the node's standard input. */
   constructor(
     init: NodeInit,
-    place: ExternalNodeEnvironment,
+    environment: ExternalNodeEnvironment,
     private readonly write: (line: string) => void,
-    private readonly texts = init.traffic.trackSelfReported(
+    private readonly broadcasts = init.traffic.trackSelfReported(
       init.node,
-      place.record,
+      environment.record,
       (holder) => new BroadcastSet(holder),
     ),
     readonly socket = UdpSocket.open({ host: '127.0.0.1', port: 0, family: 4 }, () => {}),
   ) {
-    super(init, { ...place, inferredState: texts, gossipAddress: formatAddress(socket.address) });
+    super(init, { ...environment, inferredState: broadcasts, gossipAddress: formatAddress(socket.address) });
     this.linked = new Set(this.neighborsOf(init.node));
     socket.receive((bytes, host, port) => {
-      const message = unseal(bytes);
+      const message = verifyChecksum(bytes);
       if (message !== undefined && init.network.nodeOf({ host, port }) !== undefined) write(message);
     });
   }
 
-  /** Resolves once the node has answered everything that the workload asks for. */
-  async begin(): Promise<void> {
+  /** Sends the `init`, `topology` and `read` requests, and resolves when the node has replied to all three. */
+  async initialize(): Promise<void> {
     await this.request({ type: 'init', node_id: this.name, node_ids: this.init.network.names });
     await this.sendTopology();
     await this.read();
   }
 
-  /** Resolves with the id of a text once the node has acknowledged it. */
+  /** Broadcasts a message and resolves with its ID when the node has acknowledged it. */
   override async publish(text: string): Promise<number> {
     validateMessageText(text);
     const late = timeoutSignal(this.clientTimeout);
     const isLate = new Promise<undefined>((resolve) =>
       late.addEventListener('abort', () => resolve(undefined), { once: true }),
     );
-    const { number, id } = this.texts.publish(text, this.now);
-    const isTaken = this.request({ type: 'broadcast', message: number }, () =>
-      this.texts.addAcknowledged(number, this.now),
+    const { number, id } = this.broadcasts.publish(text, this.now);
+    const acknowledged = this.request({ type: 'broadcast', message: number }, () =>
+      this.broadcasts.addAcknowledged(number, this.now),
     );
-    if ((await Promise.race([isTaken.then(() => id), this.ended, isLate])) !== undefined) return id;
+    if ((await Promise.race([acknowledged.then(() => id), this.ended, isLate])) !== undefined) return id;
     const why = `timed out after ${this.clientTimeout / 1_000} s waiting for the node to acknowledge a "broadcast" request`;
     throw programFailed(this.name, { reason: why, lines: await this.printed(), timedOut: true });
   }
@@ -152,36 +165,40 @@ export class MaelstromInstance extends SupervisedInstance {
     void this.sendTopology();
   }
 
-  /** Asks the node what it holds. */
+  /** Sends a `read` request and records the messages in the reply. */
   read(): Promise<void> {
     const askedAt = this.now;
     return this.request({ type: 'read' }, ({ messages }) => {
-      // Go writes an empty list as null.
+      // Go encodes a nil slice as null.
       if (!Array.isArray(messages ?? []))
         throw new MessageError('a "read" reply whose "messages" field is not an array');
-      this.texts.addAnswer((messages ?? []) as readonly unknown[], askedAt, this.now);
+      this.broadcasts.addReadReply((messages ?? []) as readonly unknown[], askedAt, this.now);
     });
   }
 
-  /** Asks the node again and again what it holds. */
-  async readUntilEnd(): Promise<void> {
+  /** Sends `read` requests periodically until the node stops. */
+  async pollUntilStopped(): Promise<void> {
     try {
-      for await (const _ of setInterval(READ_INTERVAL, undefined, { signal: this.ending })) await this.read();
+      for await (const _ of setInterval(READ_INTERVAL_MS, undefined, { signal: this.ending })) await this.read();
     } catch {
-      // The node has ended.
+      // The node has stopped.
     }
   }
 
-  /** Handles a line that the node wrote. Throws MessageError. */
+  /**
+   * Handles a line that the node wrote to standard output.
+   *
+   * @throws MessageError if the line violates the protocol.
+   */
   receive(line: string): void {
     const { dest, body } = parseMessage(line);
-    if (dest === CLIENT) this.receiveAnswer(body);
+    if (dest === CLIENT_ID) this.receiveReply(body);
     else if (dest === this.name) this.write(line);
     else this.send(line, dest);
   }
 
-  /** The requests that have no answer yet, in words. */
-  get unanswered(): string {
+  /** The types of the pending requests, formatted for an error message. */
+  get pendingTypes(): string {
     return [...this.pending.values()].map(({ type }) => `"${type}"`).join(', ');
   }
 
@@ -189,7 +206,7 @@ export class MaelstromInstance extends SupervisedInstance {
     return this.init.time.now;
   }
 
-  /** Sends the node the neighbors of all nodes. */
+  /** Sends the node a `topology` request that lists the neighbors of every node. */
   private sendTopology(): Promise<void> {
     const { network } = this.init;
     const topology = network.names.map((name, node) => [name, this.neighborsOf(node)]);
@@ -201,15 +218,19 @@ export class MaelstromInstance extends SupervisedInstance {
     return [...network.neighbors(node)].map((neighbor) => network.names[neighbor] as string);
   }
 
-  /** Sends a message to a node. One to a former neighbor is lost. Throws MessageError where it can reach nobody. */
+  /**
+   * Sends a message to another node. Messages to former neighbors are dropped.
+   *
+   * @throws MessageError if the destination has never been a neighbor or the message does not fit in a datagram.
+   */
   private send(message: string, to: string): void {
     const node = this.init.network.find(to);
     if (node === undefined) throw new MessageError(`a message to unknown node "${to}"`);
     if (!this.linked.has(to)) {
-      const advice = 'a node that chooses its own neighbors requires "topology: complete"';
+      const advice = 'set "topology: complete" if nodes choose their own neighbors';
       throw new MessageError(`a message to "${to}", which is not its neighbor; ${advice}`);
     }
-    const bytes = seal(message);
+    const bytes = addChecksum(message);
     if (bytes.length > LIMITS.datagramBytes)
       throw new MessageError(
         `a message of ${bytes.length} bytes to "${to}", which exceeds the datagram limit of ${LIMITS.datagramBytes} bytes`,
@@ -218,19 +239,21 @@ export class MaelstromInstance extends SupervisedInstance {
     if (address !== undefined) this.socket.send(bytes, new UdpPeer(address.host, address.port, address.host, false));
   }
 
-  /** Resolves once the answer has come. `onAnswer`: called with it; may throw MessageError. */
+  /**
+   * Sends a request and resolves when the node replies. `onReply` receives the reply body and may throw MessageError.
+   */
   private request(
     body: MessageBody & { readonly type: string },
-    onAnswer: (answer: MessageBody) => void = () => {},
+    onReply: (reply: MessageBody) => void = () => {},
   ): Promise<void> {
     const id = ++this.lastId;
     return new Promise((resolve) => {
-      this.pending.set(id, { type: body.type, onAnswer: (answer) => resolve(onAnswer(answer)) });
-      this.write(JSON.stringify({ src: CLIENT, dest: this.name, body: { ...body, msg_id: id } }));
+      this.pending.set(id, { type: body.type, onReply: (reply) => resolve(onReply(reply)) });
+      this.write(JSON.stringify({ src: CLIENT_ID, dest: this.name, body: { ...body, msg_id: id } }));
     });
   }
 
-  private receiveAnswer(body: MessageBody): void {
+  private receiveReply(body: MessageBody): void {
     const { type, in_reply_to: id } = body;
     const request = this.pending.get(id);
     if (request === undefined)
@@ -239,11 +262,14 @@ export class MaelstromInstance extends SupervisedInstance {
     if (type !== `${request.type}_ok`)
       throw new MessageError(`a reply to "${request.type}" whose type is not "${request.type}_ok"`);
     this.pending.delete(id);
-    request.onAnswer(body);
+    request.onReply(body);
   }
 }
 
-/** What a message says. Between nodes it is free; requests of clients and their answers have a type. */
+/**
+ * The body of a Maelstrom message. Client requests and their replies have a `type`. Messages between nodes may contain
+ * any fields.
+ */
 interface MessageBody {
   readonly type?: unknown;
   readonly msg_id?: unknown;
@@ -251,18 +277,18 @@ interface MessageBody {
   readonly [field: string]: unknown;
 }
 
-/** A message of Maelstrom's protocol: a JSON object on a line. */
+/** A Maelstrom message, which is encoded as one JSON object per line. */
 interface MaelstromMessage {
-  /** Names of nodes, or of a client. */
+  /** The ID of the sending node or client. */
   readonly src: string;
   readonly dest: string;
   readonly body: MessageBody;
 }
 
-/** What is wrong with a line of a node, in words that follow "it wrote". */
+/** A protocol error in a node's output. The message completes the sentence "the process wrote ...". */
 class MessageError extends Error {}
 
-/** Throws MessageError. */
+/** Parses an output line, and throws MessageError if it is not a valid Maelstrom message. */
 function parseMessage(line: string): MaelstromMessage {
   const message = parseJson(line);
   if (!isObject(message)) throw new MessageError('a line that is not a JSON object');
@@ -285,21 +311,33 @@ function isObject(value: unknown): value is Readonly<Record<string, unknown>> {
   return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
-/** The first number that is broadcast in the place of a text: many nodes take nothing else. Six digits are hardly ever anything else in a message. */
+/**
+ * The first number to broadcast. Numbers replace the message texts because many nodes accept only integers. Six-digit
+ * numbers are unlikely to be confused with other values in a message.
+ */
 const FIRST_NUMBER = 100_000;
 
-/** ms after its acknowledgment from which a node must have a text in every answer: it may store what it has acknowledged a moment later. */
-const STORING_TIME = 1_000;
+/**
+ * Time after an acknowledgment from which every `read` reply must include the message, in milliseconds. A node may
+ * store a message shortly after acknowledging it.
+ */
+const STORE_GRACE_MS = 1_000;
 
 /**
- * The texts that one instance of a node holds, each as a number. Its answers to `read` prove it. The time of an acceptance is that of the first
- * message with the number, so it does not depend on how often the node is asked.
+ * Tracks the broadcast numbers that one instance of a node has stored, as shown by its `read` replies. The delivery
+ * time is the arrival time of the first message that contained the number, so it does not depend on the polling
+ * interval.
  */
 export class BroadcastSet extends SelfReportedState {
-  /** Of each number that the node has acknowledged or shown: when every answer must have it. */
+  /**
+   * For each number that the node has acknowledged or returned, the time from which every `read` reply must include it.
+   */
   private readonly dueTimes = new Map<number, number>();
 
-  /** The node is given a text to publish. Returns the number in its place, and its id. Two texts have two numbers, also if they are equal. */
+  /**
+   * Registers a message published at this node, and returns its ID and the number that represents it. Every message
+   * gets a new number, even if its text is a duplicate.
+   */
   publish(text: string, at: number): { readonly number: number; readonly id: number } {
     const { table, name } = this.context;
     const number = FIRST_NUMBER + table.size;
@@ -314,48 +352,56 @@ export class BroadcastSet extends SelfReportedState {
         this.arrivals.set(number, { from, at });
   }
 
-  /** The node has acknowledged a text that it was given. */
+  /** Records that the node has acknowledged a `broadcast` request. */
   addAcknowledged(number: number, now: number): void {
-    this.hold(number, now, now + STORING_TIME);
+    this.markStored(number, now, now + STORE_GRACE_MS);
   }
 
-  /** The node has answered a `read` of `askedAt`. Throws MessageError. */
-  addAnswer(messages: readonly unknown[], askedAt: number, now: number): void {
-    const answer = new Set(messages);
-    if (answer.size < messages.length) throw new MessageError('a "read" reply that contains a duplicate message');
-    for (const number of answer) this.show(number, now);
+  /**
+   * Records the reply to a `read` request that was sent at `askedAt`.
+   *
+   * @throws MessageError if the reply contains a duplicate or unknown number, or omits a number that the node must
+   *   have.
+   */
+  addReadReply(messages: readonly unknown[], askedAt: number, now: number): void {
+    const reply = new Set(messages);
+    if (reply.size < messages.length) throw new MessageError('a "read" reply that contains a duplicate message');
+    for (const number of reply) this.addReturned(number, now);
     for (const [number, due] of this.dueTimes) {
-      if (due > askedAt || answer.has(number)) continue;
+      if (due > askedAt || reply.has(number)) continue;
       throw new MessageError(
-        `a "read" reply that omits message ${number}, which it had already ${this.reported.has(number) ? 'returned' : 'acknowledged'}`,
+        `a "read" reply that omits message ${number}, which the node had already ${this.reported.has(number) ? 'returned' : 'acknowledged'}`,
       );
     }
   }
 
-  private show(number: unknown, now: number): void {
+  private addReturned(number: unknown, now: number): void {
     if (this.reported.has(number)) return;
     if (this.context.table.find(number) === undefined)
       throw new MessageError(`a "read" reply that contains ${JSON.stringify(number)}, which was never broadcast`);
     this.reported.add(number);
-    this.hold(number as number, now, now);
+    this.markStored(number as number, now, now);
   }
 
-  private hold(number: number, now: number, due: number): void {
+  private markStored(number: number, now: number, due: number): void {
     const known = this.dueTimes.get(number);
     this.dueTimes.set(number, Math.min(due, known ?? due));
     if (known === undefined) this.accept(number, now);
   }
 }
 
-/** A message with a last byte that makes the exclusive or of all bytes 0: no longer so if a link has flipped a bit. */
-function seal(message: string): Uint8Array {
+/** Appends a checksum byte that makes the XOR of all bytes zero, so that a flipped bit can be detected. */
+function addChecksum(message: string): Uint8Array {
   const bytes = Buffer.from(`${message}\0`);
   bytes[bytes.length - 1] = exclusiveOr(bytes);
   return bytes;
 }
 
-/** Undefined for a damaged message: Maelstrom's nodes count on a network that damages none. */
-function unseal(bytes: Uint8Array): string | undefined {
+/**
+ * Verifies and removes the checksum. Returns undefined for a corrupted message, because Maelstrom nodes assume that the
+ * network never corrupts messages.
+ */
+function verifyChecksum(bytes: Uint8Array): string | undefined {
   return exclusiveOr(bytes) === 0 ? Buffer.from(bytes.subarray(0, -1)).toString() : undefined;
 }
 

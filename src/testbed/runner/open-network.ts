@@ -151,7 +151,7 @@ export async function withProgramPool<T>(
   const { ProgramPool } = await import('../external/stdio/program-pool.js');
   const pool = new ProgramPool();
   try {
-    pool.shareProcessor();
+    pool.pinToOneCpu();
     return await use(pool);
   } finally {
     await pool.close();
@@ -245,9 +245,9 @@ async function createObservers(
   const { ackTimeout, antiEntropy } = settings(scenario.settings);
   const checks = {
     course: courseOfNetwork(scenario.programs),
-    mongers: areCourseStrategies,
+    usesMongering: areCourseStrategies,
     // The tree strategy repairs gaps on its own schedule instead of responding to each Status.
-    repairs: areCourseStrategies || (!isTree && antiEntropy > 0),
+    usesStatusExchange: areCourseStrategies || (!isTree && antiEntropy > 0),
     isVirtual: scenario.engine === 'emulated',
     strict: new Set(scenario.assertions.flatMap((each) => (each.kind === 'conforms' ? [each.requirement] : []))),
   };
@@ -306,7 +306,7 @@ function checkSimpleModeLinks(links: Links): void {
   for (let start = 0; start < links.nodes; start++)
     if (parents[start] === UNVISITED && hasCycleAndBranch(links, start, parents))
       throw invalidRequest(
-        'in simple mode, messages would multiply and circulate forever in this topology; use a ring, line, star or tree topology, or the tree or mongering strategy',
+        'cannot use simple mode with this topology because messages would multiply forever. Use a ring, line, star or tree topology, or switch to the tree or mongering strategy',
       );
 }
 

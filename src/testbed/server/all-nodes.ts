@@ -1,5 +1,8 @@
-// All nodes of a network as one, `peerster-node: *`: whatever any of them accepts comes in one stream. It follows the nodes across their crashes and restarts,
-// takes in those that join, and its `resume_token` has that of every node, so that a reader goes on after a restart of its own.
+// The pseudo-node `peerster-node: *`, which merges the messages that all nodes of a network accept into one stream.
+//
+// The watch opens one WatchRumors stream per node, reopens it after a crash or restart, and includes nodes that join
+// later. Messages that a restarted node delivers again are deduplicated. The resume token combines the tokens of all
+// nodes, so a client can resume after its own restart.
 import { setTimeout } from 'node:timers/promises';
 import type { CallContext } from 'nice-grpc-common';
 import { fromTimestamp } from '../../../clients/typescript/src/durations.js';
@@ -8,103 +11,108 @@ import { toMilliseconds } from '../../api/messages/durations.js';
 import { toVersionVectorEntry } from '../../api/messages/event-messages.js';
 import { matchesFilter, toEntryFilter } from '../../api/messages/log-messages.js';
 import { decodeResumeToken } from '../../api/messages/resume-token.js';
-import { clientOf, type Handlers, type Method, methodsOf } from '../../api/method.js';
 import type { NodeRoute } from '../../api/node-route.js';
-import { STATUS } from '../../api/status-codes.js';
+import { bindService, createServiceClient, type RpcMethod, type ServiceHandlers } from '../../api/rpc-method.js';
+import { GRPC_STATUS_CODES } from '../../api/status-codes.js';
 import { invalidRequest, PeersterError } from '../../core/protocol/errors.js';
 import * as api from '../../gen/peerster/v1/node.js';
 import { Waiter } from '../../node/control/change-notifier.js';
 import { SYSTEM_CLOCK } from '../../node/udp/system-clock.js';
 import type { Engine } from '../engines/engine.js';
-import type { Epochs } from './epochs.js';
+import type { EpochTracker } from './epochs.js';
 
 const { fullName, methods } = api.NodeServiceDefinition;
 const { watchRumors, listMessages, getVersionVector } = methods;
 const SERVICE = { fullName, methods: { watchRumors, listMessages, getVersionVector } };
 
-/** ms until a node that is up but ended its stream is asked again. */
-const PAUSE = 50;
-/** ms after which a watch begins without the nodes that have not answered: their processes may hang. */
-const PATIENCE = 1_000;
-/** Bytes of `resume_token` in one response: it grows with the number of nodes, and each message has one. */
-const NEXT_BYTES = 1_000_000;
+/** Delay before reopening the stream of a node that is still up, in milliseconds. */
+const RETRY_DELAY_MS = 50;
+/** Maximum time to wait for all nodes before confirming a watch, in milliseconds. A node's process may hang. */
+const START_TIMEOUT_MS = 1_000;
+/** Budget for resume tokens per response, in bytes. Every message has a token, which grows with the number of nodes. */
+const MAX_TOKEN_BYTES_PER_RESPONSE = 1_000_000;
 
-/** A network as far as this needs it. */
-interface NodesOfNetwork {
+/** The parts of a `HostedNetwork` that the merged watch uses. */
+interface WatchedNetwork {
   readonly engine: Engine;
   readonly nodeRoutes: { to(node: number): NodeRoute };
-  readonly epochs: Epochs;
-  /** Aborted when it begins to close. */
+  readonly epochs: EpochTracker;
+  /** Signal that is aborted when the network starts to close. */
   readonly closing: AbortSignal;
-  /** Throws CLOSED then. */
+  /** Throws CLOSED if the network is closing. */
   checkOpen(): void;
 }
 
-/** The methods that all nodes have together. ListMessages only waits for what the stream will bring. */
-export function allNodesMethods(served: NodesOfNetwork): Method[] {
-  const handlers: Handlers<typeof SERVICE> = {
-    watchRumors: (request, call) => new AllNodesWatch(served, request, call).responses(),
-    listMessages: (request, call) => awaitMessage(served, request, call),
-    getVersionVector: () => ({ versionVector: [] }), // the stream leaves out by itself what a restarted node tells again
+/** Creates the methods of the pseudo-node. ListMessages returns no messages; it only waits until there are some. */
+export function createAllNodesMethods(hosted: WatchedNetwork): RpcMethod[] {
+  const handlers: ServiceHandlers<typeof SERVICE> = {
+    watchRumors: (request, call) => new AllNodesWatch(hosted, request, call).responses(),
+    listMessages: (request, call) => awaitMessage(hosted, request, call),
+    // Clients need no version vector, because the merged watch already removes duplicates after a restart.
+    getVersionVector: () => ({ versionVector: [] }),
   };
-  return methodsOf(SERVICE, handlers);
+  return bindService(SERVICE, handlers);
 }
 
-/** Throws INVALID_REQUEST for a method that only one node has. */
+/** Throws INVALID_REQUEST if the method at `path` requires a single node. */
 export function checkAllNodesMethod(path: string): void {
   const names: readonly string[] = Object.values(SERVICE.methods).map(({ name }) => name);
   const name = path.slice(path.lastIndexOf('/') + 1);
   if (!names.includes(name))
-    throw invalidRequest(
-      `${name} requires a single node; specify a node name instead of *, which supports only ${watchRumors.name}`,
-    );
+    throw invalidRequest(`${name} requires a single node; specify a node name (only ${watchRumors.name} accepts "*")`);
 }
 
-/** For a reader that has nothing yet. */
-const BEGINNING = '*{}';
+/** The combined resume token of a client that has not read anything yet. */
+const INITIAL_TOKEN = '*{}';
 
 /**
- * The `resume_token` of each node, by its name, and all of them as one text: their JSON. Of a node that was not up when a watch from now on began it has the time, too,
- * as `next@ms`, since 1970: what the node had accepted until then is not new.
+ * The resume tokens of all nodes, by node name. The combined token is `*` followed by a JSON object.
+ *
+ * If a node was unavailable when a watch of new messages started, its entry has the form `TOKEN@TIME`, with the time in
+ * milliseconds since the Unix epoch. Messages that the node accepted before that time are not new.
  */
 class ResumeTokens {
   private readonly byNode = new Map<string, string>();
-  /** The part of each node in the JSON. Every message has all of them, and only one has changed since the message before. */
+  /** Cached JSON fragment of each node. Every message needs all fragments, but only one changes per message. */
   private readonly parts = new Map<string, string>();
-  private written: string | undefined;
+  private cachedText: string | undefined;
 
   constructor(entries: readonly (readonly [node: string, text: string])[] = []) {
     for (const [node, text] of entries) this.write(node, text);
   }
 
   get text(): string {
-    return (this.written ??= `*{${[...this.parts.values()].join()}}`);
+    return (this.cachedText ??= `*{${[...this.parts.values()].join()}}`);
   }
 
-  /** Undefined for a node that is to be read from its beginning. */
+  /** Returns the resume token of a node, or undefined if there is none yet. */
   get(node: string): string | undefined {
     return this.byNode.get(node)?.split('@')[0] || undefined;
   }
 
-  /** Negative for what is old; 0 where virtual time has stood still since, and it may be either. */
+  /**
+   * Returns how long after the node was marked absent a message was accepted, in milliseconds, or Infinity if the node
+   * was never absent. A negative result means that the message is old. Zero is ambiguous, because virtual time may not
+   * have advanced.
+   */
   ageOf(node: string, acceptedAt: number): number {
     return acceptedAt - Number(this.absentAt(node) ?? Number.NEGATIVE_INFINITY);
   }
 
-  noteAbsent(node: string, at: number): void {
+  markAbsent(node: string, at: number): void {
     this.write(node, `${this.get(node) ?? ''}@${at}`);
   }
 
-  set(node: string, next: string): void {
+  set(node: string, token: string): void {
     const absentAt = this.absentAt(node);
-    this.write(node, absentAt === undefined ? next : `${next}@${absentAt}`);
+    this.write(node, absentAt === undefined ? token : `${token}@${absentAt}`);
   }
 
-  /** For a node that is gone: else this would grow with all that there ever were. */
+  /** Deletes the entry of a removed node, so that the token does not grow without bound. */
   remove(node: string): void {
     this.byNode.delete(node);
     this.parts.delete(node);
-    this.written = undefined;
+    this.cachedText = undefined;
   }
 
   private absentAt(node: string): string | undefined {
@@ -115,124 +123,130 @@ class ResumeTokens {
     if (this.byNode.get(node) === text) return;
     this.byNode.set(node, text);
     this.parts.set(node, `${JSON.stringify(node)}:"${text}"`);
-    this.written = undefined;
+    this.cachedText = undefined;
   }
 }
 
-/** What `ResumeTokens` has of a node. */
-const ONE_TOKEN = /^([\w~]{17})?(@\d{1,15}(\.\d+)?)?$/;
+/** Matches the entry of one node: an optional resume token, followed by an optional `@TIME`. */
+const ENTRY_PATTERN = /^([\w~]{17})?(@\d{1,15}(\.\d+)?)?$/;
 
-/** `isKnown`: whether there is a node of this name. */
-function readNexts(text: string, isKnown: (node: string) => boolean): ResumeTokens {
+/** Parses a combined resume token, and drops the entries of nodes for which `isKnown` returns false. */
+function parseResumeTokens(text: string, isKnown: (node: string) => boolean): ResumeTokens {
   if (text === '') return new ResumeTokens();
   try {
     const entries = text.startsWith('*{')
       ? Object.entries(JSON.parse(text.slice(1)) as Record<string, string>)
       : undefined;
-    if (entries?.every(([, next]) => ONE_TOKEN.test(next)) === true)
+    if (entries?.every(([, token]) => ENTRY_PATTERN.test(token)) === true)
       return new ResumeTokens(entries.filter(([name]) => isKnown(name)));
   } catch {
-    // refused below
+    // Malformed JSON is reported below.
   }
   throw invalidRequest(
-    'invalid resume_token: must be a token returned by a watch of all nodes; omit it to watch new messages, or set from_beginning to start at the oldest message',
+    'invalid resume_token: the token was not returned by a watch of all nodes. Omit it to watch new messages, or set from_beginning to start at the oldest message',
   );
 }
 
-/** A response of a node that waits for its turn. */
-interface Arrival {
+/** A response from one node, queued for the merged stream. */
+interface QueuedResponse {
   readonly node: string;
   readonly response: api.WatchRumorsResponse;
-  /** Lets the node's stream go on. */
-  readonly taken: () => void;
+  /** Signals that the response has been consumed, which lets the node's stream continue. */
+  readonly onConsumed: () => void;
 }
 
 class AllNodesWatch {
   private readonly tokens: ResumeTokens;
   private readonly seen = new Map<string, Deduplicator>();
-  /** Last ids by origin, of the nodes that were down when the watch began. */
+  /** Version vectors of the nodes that were unavailable when the watch started, by node name. */
   private readonly absentVectors = new Map<string, ReadonlyMap<string, number>>();
-  /** Whether a node has lost the log that `resume_token` is of: its messages come again. */
+  /** Whether some node no longer has the log that the resume token refers to, so that its messages may repeat. */
   private hasRestarted = false;
   private readonly followed = new Set<number>();
-  private readonly arrivals: Arrival[] = [];
+  private readonly queue: QueuedResponse[] = [];
   private readonly waiter = new Waiter();
-  /** What ends the watch. */
+  /** The error that terminates the watch, if any. */
   private failure: Error | undefined;
-  /** Whether nodes that are followed from now on are read from their beginning. */
+  /** Whether new streams start at the beginning of the log for nodes without a resume token. */
   private isFromBeginning: boolean;
-  /** They end the streams of the nodes with this one, however its reader leaves. With one signal for all, to listen to it takes ever longer. */
-  private readonly endings = new Set<AbortController>();
+  /**
+   * Controllers that end the per-node streams when the merged stream ends. Each stream has its own controller because
+   * adding a listener to a shared signal takes time proportional to the number of listeners.
+   */
+  private readonly streamControllers = new Set<AbortController>();
   private hasEnded = false;
-  /** Nodes whose first response is awaited before the watch stands. */
+  /** Nodes whose first response must arrive before the subscription is confirmed. */
   private readonly starting = new Set<number>();
 
   constructor(
-    private readonly served: NodesOfNetwork,
+    private readonly hosted: WatchedNetwork,
     private readonly request: api.WatchRumorsRequest,
     private readonly call: CallContext,
   ) {
-    this.tokens = readNexts(request.resumeToken, (name) => served.engine.find(name) !== undefined);
+    this.tokens = parseResumeTokens(request.resumeToken, (name) => hosted.engine.find(name) !== undefined);
     this.isFromBeginning = request.fromBeginning || request.resumeToken !== '';
   }
 
   async *responses(): AsyncGenerator<api.WatchRumorsResponse> {
     const { signal } = this.call;
-    const { engine, closing } = this.served;
+    const { engine, closing } = this.hosted;
     const wake = (): void => this.waiter.wake();
     for (const each of [signal, closing]) each.addEventListener('abort', wake, { once: true });
     const stop = engine.observe({ onNodeChange: (_, node) => this.follow(node) });
     try {
       engine.names.forEach((_, node) => this.follow(node, true));
       engine.names.forEach(
-        (_, node) => !this.followed.has(node) && engine.state(node) !== 'removed' && this.noteAbsent(node),
+        (_, node) => !this.followed.has(node) && engine.state(node) !== 'removed' && this.markAbsent(node),
       );
       await this.awaitStart();
-      this.checkFailure(); // a wrong request
+      this.checkFailure(); // Report an invalid request before confirming the subscription.
       this.isFromBeginning = true;
       yield {
         event: { $case: 'subscribed', value: { logReset: this.hasRestarted, virtualTime: engine.time.isVirtual } },
         resumeToken: this.tokens.text,
       };
       for (; !signal.aborted; await this.waiter.wait()) {
-        this.served.checkOpen();
+        this.hosted.checkOpen();
         this.checkFailure();
-        for (let arrival = this.arrivals.shift(); arrival !== undefined; arrival = this.arrivals.shift()) {
+        for (let arrival = this.queue.shift(); arrival !== undefined; arrival = this.queue.shift()) {
           yield* this.read(arrival);
-          arrival.taken();
+          arrival.onConsumed();
         }
       }
     } finally {
       stop();
       this.hasEnded = true;
-      for (const ending of this.endings) ending.abort();
+      for (const controller of this.streamControllers) controller.abort();
       for (const each of [signal, closing]) each.removeEventListener('abort', wake);
-      for (const { taken } of this.arrivals.splice(0)) taken();
+      for (const { onConsumed: taken } of this.queue.splice(0)) taken();
     }
   }
 
-  /** Until the nodes that are up have answered. Who goes on somewhere need not wait for all: there is something to read. */
+  /**
+   * Waits until every running node has responded, or until the timeout. A watch that resumes or starts from the
+   * beginning proceeds as soon as any response is queued.
+   */
   private async awaitStart(): Promise<void> {
-    let isOver = false;
-    const callOff = SYSTEM_CLOCK.after(PATIENCE, () => {
-      isOver = true;
+    let hasTimedOut = false;
+    const cancelTimer = SYSTEM_CLOCK.after(START_TIMEOUT_MS, () => {
+      hasTimedOut = true;
       this.waiter.wake();
     });
-    const isReady = (): boolean => this.starting.size === 0 || (this.isFromBeginning && this.arrivals.length > 0);
-    while (!isReady() && !isOver && !this.call.signal.aborted) await this.waiter.wait();
-    callOff();
-    for (const node of this.starting) this.noteAbsent(node);
+    const isReady = (): boolean => this.starting.size === 0 || (this.isFromBeginning && this.queue.length > 0);
+    while (!isReady() && !hasTimedOut && !this.call.signal.aborted) await this.waiter.wait();
+    cancelTimer();
+    for (const node of this.starting) this.markAbsent(node);
   }
 
   private checkFailure(): void {
     if (this.failure !== undefined) throw this.failure;
   }
 
-  /** Every message with a `resume_token` that covers all nodes. */
-  private *read({ node, response: { event, resumeToken } }: Arrival): Generator<api.WatchRumorsResponse> {
+  /** Converts a node's response to merged responses, in which every message carries the combined resume token. */
+  private *read({ node, response: { event, resumeToken } }: QueuedResponse): Generator<api.WatchRumorsResponse> {
     const messages = event?.$case === 'batch' ? event.value.messages : [];
-    const fresh = messages.filter((message) => this.isNewAt(node, message) && this.seenOf(node).add(message));
-    const size = Math.max(1, Math.floor(NEXT_BYTES / this.tokens.text.length));
+    const fresh = messages.filter((message) => this.isNewAt(node, message) && this.deduplicatorFor(node).add(message));
+    const size = Math.max(1, Math.floor(MAX_TOKEN_BYTES_PER_RESPONSE / this.tokens.text.length));
     for (let at = 0; at < fresh.length; at += size) {
       const part = fresh.slice(at, at + size).map((message) => {
         this.tokens.set(node, message.resumeToken);
@@ -241,69 +255,72 @@ class AllNodesWatch {
       yield { event: { $case: 'batch', value: { messages: part } }, resumeToken: this.tokens.text };
     }
     this.tokens.set(node, resumeToken);
-    // Who waits for a message that was left out learns that it has been looked at: an emulated network stands still until then.
+    // Report progress past skipped messages. Otherwise, a client that waits with the old token would keep an emulated
+    // network from advancing.
     if (event?.$case === 'progress' || fresh.length < messages.length)
       yield { event: { $case: 'progress', value: {} }, resumeToken: this.tokens.text };
   }
 
-  /** Whether a node that was down when the watch began has accepted a message since then. */
+  /** Reports whether a node accepted a message after the watch marked it absent. Always true if it was never absent. */
   private isNewAt(node: string, { acceptTime, origin, id }: api.NodeMessage): boolean {
     const age = this.tokens.ageOf(node, fromTimestamp(acceptTime));
     return age === 0 ? id === 0 || id > (this.absentVectors.get(node)?.get(origin) ?? 0) : age > 0;
   }
 
-  /** What a node holds. */
-  private statusOf(node: number): api.VersionVectorEntry[] {
-    const { engine, epochs } = this.served;
+  /** Returns a node's version vector, with epochs. */
+  private versionVectorOf(node: number): api.VersionVectorEntry[] {
+    const { engine, epochs } = this.hosted;
     const origins = engine.vector(node).map(toVersionVectorEntry);
-    return origins.map((each) => ({ ...each, epoch: epochs.of(each.origin, each.lastId) }));
+    return origins.map((each) => ({ ...each, epoch: epochs.epochOf(each.origin, each.lastId) }));
   }
 
-  private noteAbsent(node: number): void {
-    const { engine } = this.served;
+  private markAbsent(node: number): void {
+    const { engine } = this.hosted;
     const name = engine.names[node] as string;
-    if (!this.isFromBeginning) this.tokens.noteAbsent(name, engine.time.toWall(engine.time.now));
-    else if (this.tokens.get(name) !== undefined || !this.hasBeenDown(node)) return; // its reader has something of it, or is to get what it has accepted since
-    const held = this.statusOf(node);
-    this.absentVectors.set(name, new Map(held.map(({ origin, lastId }) => [origin, lastId])));
-    const seen = this.seenOf(name);
-    seen.markSeen(held);
-    seen.startNewLog(); // it may come back without its memory, and get everything again
+    if (!this.isFromBeginning) this.tokens.markAbsent(name, engine.time.toWall(engine.time.now));
+    // The client either has a token for this node, or must still receive what the node accepted since the watch
+    // started.
+    else if (this.tokens.get(name) !== undefined || !this.hasBeenDown(node)) return;
+    const versionVector = this.versionVectorOf(node);
+    this.absentVectors.set(name, new Map(versionVector.map(({ origin, lastId }) => [origin, lastId])));
+    const seen = this.deduplicatorFor(name);
+    seen.markSeen(versionVector);
+    seen.startNewLog(); // The node may restart without its state and receive every rumor again.
   }
 
-  /** Whether a node is down, and has been since the watch first began. */
+  /** Reports whether a node is down and has been down since the watch originally started. */
   private hasBeenDown(node: number): boolean {
-    const { engine, epochs } = this.served;
+    const { engine, epochs } = this.hosted;
     const name = engine.names[node] as string;
     return engine.state(node) === 'down' && this.tokens.ageOf(name, engine.time.toWall(epochs.downSince(name))) <= 0;
   }
 
-  private seenOf(node: string): Deduplicator {
+  private deduplicatorFor(node: string): Deduplicator {
     const seen = this.seen.get(node) ?? new Deduplicator();
     this.seen.set(node, seen);
     return seen;
   }
 
-  /** Reads a node's own stream for as long as it lasts, and again once it is back. */
+  /** Starts reading a node's stream if the node is up, and reopens the stream whenever it ends. */
   private follow(node: number, isStarting = false): void {
-    const { engine } = this.served;
+    const { engine } = this.hosted;
     if (!this.followed.has(node) && engine.state(node) === 'removed') this.forget(engine.names[node] as string);
     if (this.followed.has(node) || engine.state(node) !== 'up') return;
     this.followed.add(node);
     if (isStarting) this.starting.add(node);
-    const ending = new AbortController();
-    this.endings.add(ending);
-    void this.readNode(node, ending.signal)
+    const controller = new AbortController();
+    this.streamControllers.add(controller);
+    void this.readNode(node, controller.signal)
       .catch((error: unknown) => {
-        if (!isCut(error)) this.failure = error as Error;
+        if (!isNodeStopped(error)) this.failure = error as Error;
       })
       .then(async () => {
-        this.endings.delete(ending);
+        this.streamControllers.delete(controller);
         this.starting.delete(node);
         this.waiter.wake();
-        if (engine.state(node) === 'up' && !this.hasEnded) await setTimeout(PAUSE);
+        if (engine.state(node) === 'up' && !this.hasEnded) await setTimeout(RETRY_DELAY_MS);
         this.followed.delete(node);
-        if (!this.hasEnded && !this.served.closing.aborted && this.failure === undefined) this.follow(node);
+        if (!this.hasEnded && !this.hosted.closing.aborted && this.failure === undefined) this.follow(node);
       });
   }
 
@@ -314,107 +331,117 @@ class AllNodesWatch {
   }
 
   private async readNode(node: number, signal: AbortSignal): Promise<void> {
-    const { engine, nodeRoutes } = this.served;
+    const { engine, nodeRoutes } = this.hosted;
     const name = engine.names[node] as string;
-    const next = this.tokens.get(name) ?? '';
-    const start = { resumeToken: next, fromBeginning: next === '' && this.isFromBeginning };
-    if (!start.fromBeginning && next === '') this.seenOf(name).markSeen(this.statusOf(node));
-    const callNode: Parameters<typeof clientOf>[1] = (path, bytes) =>
+    const token = this.tokens.get(name) ?? '';
+    const start = { resumeToken: token, fromBeginning: token === '' && this.isFromBeginning };
+    if (!start.fromBeginning && token === '') this.deduplicatorFor(name).markSeen(this.versionVectorOf(node));
+    const callNode: Parameters<typeof createServiceClient>[1] = (path, bytes) =>
       nodeRoutes.to(node).call(path, bytes, { ...this.call, signal });
-    const client = clientOf(SERVICE, callNode) as api.NodeServiceClient;
+    const client = createServiceClient(SERVICE, callNode) as api.NodeServiceClient;
     for await (const response of client.watchRumors({ ...this.request, ...start })) {
       const isLate = this.isFromBeginning && !start.fromBeginning && this.tokens.get(name) === undefined;
-      if (signal.aborted || isLate) return; // what it accepted since the watch began would be left out: it is asked again
-      await this.note(node, name, response);
+      // A stream that subscribed late would skip messages accepted since the watch started, so return and reopen it.
+      if (signal.aborted || isLate) return;
+      await this.enqueue(node, name, response);
     }
   }
 
-  /** Resolves once the reader has taken it. */
-  private async note(node: number, name: string, response: api.WatchRumorsResponse): Promise<void> {
+  /** Queues a node's response for the merged stream. Except for a subscription, resolves once it has been consumed. */
+  private async enqueue(node: number, name: string, response: api.WatchRumorsResponse): Promise<void> {
     if (response.event?.$case === 'subscribed') {
-      if (response.event.value.logReset) this.seenOf(name).startNewLog();
+      if (response.event.value.logReset) this.deduplicatorFor(name).startNewLog();
       this.hasRestarted ||= response.event.value.logReset;
       this.tokens.set(name, response.resumeToken);
-      // Who waits for messages of its earlier log goes on by the `resume_token` of this one.
+      // Send progress, so that a client that waits with a token from the node's previous log receives the new token.
       const progress = { event: { $case: 'progress', value: {} }, resumeToken: response.resumeToken } as const;
-      if (!this.starting.delete(node)) this.arrivals.push({ node: name, response: progress, taken: () => {} });
+      if (!this.starting.delete(node)) this.queue.push({ node: name, response: progress, onConsumed: () => {} });
       return this.waiter.wake();
     }
     await new Promise<void>((taken) => {
-      this.arrivals.push({ node: name, response, taken });
+      this.queue.push({ node: name, response, onConsumed: taken });
       this.waiter.wake();
     });
   }
 }
 
-/** Whether a node's stream has ended because the node did. */
-function isCut(error: unknown): boolean {
-  const code = error instanceof PeersterError ? STATUS[error.code] : (error as { readonly code?: unknown }).code;
-  return code === STATUS.CLOSED || (error instanceof PeersterError && error.code === 'INVALID_STATE');
+/** Reports whether a stream failed because its node stopped. */
+function isNodeStopped(error: unknown): boolean {
+  const code =
+    error instanceof PeersterError ? GRPC_STATUS_CODES[error.code] : (error as { readonly code?: unknown }).code;
+  return code === GRPC_STATUS_CODES.CLOSED || (error instanceof PeersterError && error.code === 'INVALID_STATE');
 }
 
-/** Returns once some node has a message after `page_token`: then there is another page. An emulated network runs until then, and no further. */
+/**
+ * Waits until some node has a message after `page_token`, and signals this with a nonempty `next_page_token`. An
+ * emulated network advances only up to that message.
+ */
 async function awaitMessage(
-  served: NodesOfNetwork,
+  hosted: WatchedNetwork,
   request: api.ListMessagesRequest,
   call: CallContext,
 ): Promise<api.ListMessagesResponse> {
-  const { engine } = served;
+  const { engine } = hosted;
   if (request.waitTimeout === undefined)
     throw invalidRequest('cannot list the messages of all nodes; watch them from the beginning instead');
   const limit = toMilliseconds(request.waitTimeout, 'wait_timeout');
-  const isThere = engine.time.isVirtual
-    ? await engine.time.until(makeCheck(engine, request), limit, AbortSignal.any([call.signal, served.closing]))
-    : await hasArrival(served, request, call, limit);
-  const resumeToken = request.pageToken === '' ? BEGINNING : request.pageToken;
-  return { messages: [], nextPageToken: isThere ? resumeToken : '', resumeToken };
+  const hasMessage = engine.time.isVirtual
+    ? await engine.time.until(makeUnreadCheck(engine, request), limit, AbortSignal.any([call.signal, hosted.closing]))
+    : await awaitBatch(hosted, request, call, limit);
+  const resumeToken = request.pageToken === '' ? INITIAL_TOKEN : request.pageToken;
+  return { messages: [], nextPageToken: hasMessage ? resumeToken : '', resumeToken };
 }
 
-/** Whether a node in this process has a message that its reader has not. After the first look only what has grown is looked at. */
-function makeCheck(engine: Engine, { pageToken, filter }: api.ListMessagesRequest): () => boolean {
-  const tokens = readNexts(pageToken, (name) => engine.find(name) !== undefined);
+/**
+ * Returns a predicate that reports whether an in-process node has a message that the client has not read. Each
+ * evaluation scans only the entries that were added since the previous one.
+ */
+function makeUnreadCheck(engine: Engine, { pageToken, filter }: api.ListMessagesRequest): () => boolean {
+  const tokens = parseResumeTokens(pageToken, (name) => engine.find(name) !== undefined);
   const wanted = toEntryFilter(filter);
-  const looked: number[] = [];
+  const scanned: number[] = [];
   const hasMore = (): boolean =>
     engine.names.some((name, node) => {
       const control = engine.state(node) === 'up' ? engine.control(node) : undefined;
       const log = engine.externalNode?.(node)?.record.log ?? control?.query((core) => core.log);
-      if (log === undefined || looked[node] === log.end) return false;
-      const next = tokens.get(name);
+      if (log === undefined || scanned[node] === log.end) return false;
+      const token = tokens.get(name);
       const incarnation = control?.info.incarnation ?? engine.externalNode?.(node)?.incarnationId ?? '';
       const start =
-        next === undefined ? { number: log.oldest, logReset: false } : decodeResumeToken(next, log, incarnation);
-      if (start.logReset) return true; // the stream still has what the node held before, or shows that it has another log
-      const from = looked[node] ?? start.number;
-      looked[node] = log.end;
+        token === undefined ? { position: log.oldest, logReset: false } : decodeResumeToken(token, log, incarnation);
+      // The stream has either messages from the previous log or a new token to deliver.
+      if (start.logReset) return true;
+      const from = scanned[node] ?? start.position;
+      scanned[node] = log.end;
       for (let position = Math.max(from, log.oldest); position < log.end; position++)
         if (matchesFilter(log.at(position), wanted) && tokens.ageOf(name, engine.time.toWall(log.at(position).at)) >= 0)
           return true;
       return false;
     });
-  let isThere = false;
-  return () => (isThere ||= hasMore()); // it may be asked again, and what was found counts as looked at then
+  let hasMessage = false;
+  // Remember a positive result, because later evaluations skip the entries that were already scanned.
+  return () => (hasMessage ||= hasMore());
 }
 
-async function hasArrival(
-  served: NodesOfNetwork,
+async function awaitBatch(
+  hosted: WatchedNetwork,
   { pageToken, filter }: api.ListMessagesRequest,
   call: CallContext,
   limit: number,
 ): Promise<boolean> {
-  const ending = new AbortController();
-  const callOff = SYSTEM_CLOCK.after(limit, () => ending.abort());
-  const signal = AbortSignal.any([call.signal, ending.signal]);
+  const controller = new AbortController();
+  const cancelTimer = SYSTEM_CLOCK.after(limit, () => controller.abort());
+  const signal = AbortSignal.any([call.signal, controller.signal]);
   const request = api.WatchRumorsRequest.fromPartial({
     resumeToken: pageToken,
     fromBeginning: pageToken === '',
     filter,
   });
   try {
-    for await (const { event } of new AllNodesWatch(served, request, { ...call, signal }).responses())
+    for await (const { event } of new AllNodesWatch(hosted, request, { ...call, signal }).responses())
       if (event?.$case === 'batch') return true;
     return false;
   } finally {
-    callOff();
+    cancelTimer();
   }
 }

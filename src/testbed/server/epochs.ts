@@ -1,6 +1,10 @@
+// Epoch tracking for a network. If every node that stored an origin's latest rumors loses its state, the origin reuses
+// their IDs for different messages. Nodes cannot detect this, but the server observes all nodes and starts a new epoch.
+// Clients use the epoch to distinguish the new messages from the ones that they have already seen.
+
 import type { CallContext } from 'nice-grpc-common';
-import type { RequestBytes } from '../../api/method.js';
 import type { NodeRoute } from '../../api/node-route.js';
+import type { RequestBytes } from '../../api/rpc-method.js';
 import {
   GetVersionVectorResponse,
   ListMessagesResponse,
@@ -12,74 +16,80 @@ import type { NodeStateChange } from '../engines/network-observer.js';
 import type { GrpcProxy } from './grpc-proxy.js';
 
 interface OriginEpochs {
-  /** The id of its last text. */
+  /** ID of the origin's latest message. */
   last: number;
-  /** The first id of each of its epochs. */
+  /** The first ID of each of the origin's epochs. */
   readonly starts: number[];
-  /** When it published its last text, or crashed after that. What its disk has kept is reported again, with the times that it has there, and is no new text. */
+  /**
+   * Time of the origin's latest publication or crash. Messages that are restored from disk are reported again with
+   * their original timestamps, so comparing against this time distinguishes them from new messages.
+   */
   latestAt: number;
 }
 
-/** The highest number in this process, of networks with real sockets: several may follow one another within a second. */
-let highest = 0;
+/** Highest epoch of any real-time network in this process. Several networks may be created within one second. */
+let highestEpoch = 0;
 
-/** Ms by which the clocks of two processes may disagree on when a text was published. */
-const TOLERANCE = 5;
+/** Maximum expected difference between the clocks of two processes, in milliseconds. */
+const CLOCK_TOLERANCE_MS = 5;
 
-/**
- * Which epoch the ids of an origin belong to. If all nodes that knew its last texts have lost their memory, it gives out their ids again, for other texts:
- * another epoch begins there. With it a watch knows these from what its reader has seen.
- */
-export class Epochs {
+/** Assigns an epoch to each rumor ID of each origin, and starts a new epoch when an origin reuses an ID. */
+export class EpochTracker {
   private readonly byOrigin = new Map<string, OriginEpochs>();
   /**
-   * Seconds since 1970 for a network with real sockets, since one of the same name may follow: later epochs have higher numbers. One that comes back with its
-   * logs has its old one. In virtual time all is the same in each run.
+   * The initial epoch. A real-time network uses the Unix time in seconds, so that a later network with the same name
+   * has higher epochs. A network that is restored with its logs continues from its saved epoch. An emulated network
+   * starts at 1, to stay deterministic.
    */
   first: number;
-  /** Epochs that the origin with the most has begun after its first one. */
-  private later = 0;
+  /** Highest number of additional epochs that any origin has started. */
+  private extraEpochs = 0;
 
   /**
-   * Nodes of which others have an id that is not known from themselves: they have lost their memory, and are cut off, or it is that of a route rumor. They
-   * are waited for once.
+   * Origins for which waiting for an epoch has timed out, with the rumor ID that was awaited. This happens if the
+   * origin has lost its state and is partitioned, or if the ID belongs to a route rumor. Later calls do not wait again.
    */
   readonly isolated = new Map<string, number>();
 
-  /** `hasStorage`: whether nodes keep their logs. */
+  /** `hasStorage` is true if the nodes persist their logs. */
   constructor(
     private readonly engine: Engine,
     private readonly hasStorage: boolean,
   ) {
-    this.first = engine.time.isVirtual ? 1 : (highest = Math.max(Math.floor(Date.now() / 1_000), highest + 1));
+    this.first = engine.time.isVirtual
+      ? 1
+      : (highestEpoch = Math.max(Math.floor(Date.now() / 1_000), highestEpoch + 1));
     engine.observe({
-      // A SimpleMessage has no id.
+      // Ignore messages without an ID, such as simple messages.
       onAccepted: (at, node, origin, id, from) =>
-        void (id > 0 && from < 0 && engine.names[node] === origin && this.note(at, origin, id)),
+        void (id > 0 && from < 0 && engine.names[node] === origin && this.recordPublication(at, origin, id)),
       onNodeChange: (at, node, change) => this.onNodeChange(at, engine.names[node] as string, change),
     });
   }
 
-  /** The highest number so far. */
+  /** The highest epoch so far. */
   get last(): number {
-    return this.first + this.later;
+    return this.first + this.extraEpochs;
   }
 
-  readonly of = (origin: string, id: number): number =>
+  /** Returns the epoch of a rumor. */
+  readonly epochOf = (origin: string, id: number): number =>
     this.first + Math.max(0, this.byOrigin.get(origin)?.starts.findLastIndex((start) => start <= id) ?? 0);
 
-  /** When a node that is down now has crashed: ms of the network's time. */
+  /** Returns the time at which a node that is currently down crashed, in milliseconds of network time. */
   downSince(name: string): number {
     return this.originOf(name).latestAt;
   }
 
-  private note(at: number, name: string, id: number): void {
+  private recordPublication(at: number, name: string, id: number): void {
     const origin = this.originOf(name);
     const isLater =
-      this.hasStorage || !this.engine.time.isVirtual ? at > origin.latestAt + TOLERANCE : at >= origin.latestAt;
+      this.hasStorage || !this.engine.time.isVirtual
+        ? at > origin.latestAt + CLOCK_TOLERANCE_MS
+        : at >= origin.latestAt;
     if (id <= origin.last && !isLater) return;
-    if (id <= origin.last) this.later = Math.max(this.later, origin.starts.push(id) - 1);
-    if (!this.engine.time.isVirtual) highest = Math.max(highest, this.last);
+    if (id <= origin.last) this.extraEpochs = Math.max(this.extraEpochs, origin.starts.push(id) - 1);
+    if (!this.engine.time.isVirtual) highestEpoch = Math.max(highestEpoch, this.last);
     origin.last = id;
     origin.latestAt = Math.max(at, origin.latestAt);
   }
@@ -95,17 +105,17 @@ export class Epochs {
   }
 }
 
-/** ms until the epoch of a text is taken for known. */
-const PATIENCE = 1_000;
+/** Maximum time to wait for the engine to observe a rumor at its origin, in milliseconds. */
+const EPOCH_TIMEOUT_MS = 1_000;
 
-/** The route to a node in a process of its own, which does not know the epochs of its network: its answers get them here. */
+/** A route to a node in another process. Nodes do not know about epochs, so the route adds them to responses. */
 export class RemoteNodeRoute implements NodeRoute {
   private proxy: GrpcProxy | undefined;
 
-  /** `address`: ip:port of the node's UIPort. */
+  /** `address` is the node's API address, as `ip:port`. */
   constructor(
     private readonly engine: Engine,
-    private readonly epochs: Epochs,
+    private readonly epochs: EpochTracker,
     private readonly node: number,
     private readonly address: string,
   ) {}
@@ -120,35 +130,39 @@ export class RemoteNodeRoute implements NodeRoute {
     for await (const bytes of responses) {
       if (path.endsWith('/ListMessages')) {
         const response = ListMessagesResponse.decode(bytes);
-        await this.number(response.messages, context);
+        await this.assignEpochs(response.messages, context);
         yield ListMessagesResponse.encode(response).finish();
       } else if (path.endsWith('/GetVersionVector')) {
         const response = GetVersionVectorResponse.decode(bytes);
         await this.awaitEpochs(new Map(response.versionVector.map(({ origin, lastId }) => [origin, lastId])), context);
-        for (const each of response.versionVector) each.epoch = this.epochs.of(each.origin, each.lastId);
+        for (const each of response.versionVector) each.epoch = this.epochs.epochOf(each.origin, each.lastId);
         yield GetVersionVectorResponse.encode(response).finish();
       } else {
         const response = WatchRumorsResponse.decode(bytes);
-        if (response.event?.$case === 'batch') await this.number(response.event.value.messages, context);
+        if (response.event?.$case === 'batch') await this.assignEpochs(response.event.value.messages, context);
         yield WatchRumorsResponse.encode(response).finish();
       }
     }
   }
 
-  /** Throws where its credentials cannot be read: the next call tries again. */
+  /** Creates the proxy on first use. Throws if the credentials cannot be read, in which case the next call retries. */
   private async connect(): Promise<GrpcProxy> {
-    const { GrpcProxy } = await import('./grpc-proxy.js'); // emulated networks do without gRPC
+    // Load gRPC lazily, because emulated networks do not need it.
+    const { GrpcProxy } = await import('./grpc-proxy.js');
     const { engine, node, address } = this;
     return (this.proxy ??= new GrpcProxy(address, engine.names[node] as string, engine.credentialsOf?.(node)));
   }
 
-  private async number(messages: readonly NodeMessage[], context: CallContext): Promise<void> {
+  private async assignEpochs(messages: readonly NodeMessage[], context: CallContext): Promise<void> {
     const rumors = messages.filter(({ id }) => id > 0);
     await this.awaitEpochs(new Map(rumors.map(({ origin, id }) => [origin, id])), context);
-    for (const message of rumors) message.epoch = this.epochs.of(message.origin, message.id);
+    for (const message of rumors) message.epoch = this.epochs.epochOf(message.origin, message.id);
   }
 
-  /** What a process has published is known by another stream than its answers: its epoch is known only then. `lastIds`: by origin. */
+  /**
+   * Waits until the epochs of the given rumors are known. The engine learns of publications on a separate stream, which
+   * may lag behind the response. `lastIds` maps each origin to its highest rumor ID.
+   */
   private async awaitEpochs(lastIds: ReadonlyMap<string, number>, { signal }: CallContext): Promise<void> {
     await Promise.all([...lastIds].map(([origin, id]) => this.awaitEpoch(origin, id, signal)));
   }
@@ -157,11 +171,11 @@ export class RemoteNodeRoute implements NodeRoute {
     const { engine } = this;
     const { isolated } = this.epochs;
     const node = engine.find(origin);
-    const knows = (last: number): boolean =>
+    const isObserved = (last: number): boolean =>
       node === undefined || engine.state(node) !== 'up' || engine.nextId(node, origin) > last;
-    if (knows(isolated.get(origin) ?? 0)) isolated.delete(origin);
-    if (isolated.has(origin) || knows(id)) return;
-    const isInTime = await engine.time.until(() => knows(id), PATIENCE, signal).catch(() => false);
+    if (isObserved(isolated.get(origin) ?? 0)) isolated.delete(origin);
+    if (isolated.has(origin) || isObserved(id)) return;
+    const isInTime = await engine.time.until(() => isObserved(id), EPOCH_TIMEOUT_MS, signal).catch(() => false);
     if (!isInTime && !signal.aborted) isolated.set(origin, id);
   }
 }

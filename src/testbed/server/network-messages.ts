@@ -1,9 +1,10 @@
-// Networks, faults and timelines as messages of the API, in both directions. Fields and names come from the definitions in src/testbed/scenario.
+// Converts networks, faults and timelines to and from API messages. Field and action names come from the definitions in
+// src/testbed/scenario.
 
 import { toDuration, toTimestamp } from '../../../clients/typescript/src/durations.js';
 import { apiError } from '../../api/api-error.js';
 import { toMilliseconds } from '../../api/messages/durations.js';
-import { toEnum } from '../../api/messages/enums.js';
+import { stringToEnum } from '../../api/messages/enums.js';
 import { checkStrategyName, isStrategyName } from '../../core/dissemination/built-in-strategies.js';
 import { invalidRequest, PeersterError } from '../../core/protocol/errors.js';
 import type { Random } from '../../core/protocol/random.js';
@@ -24,16 +25,16 @@ import { durationProblem, type LinkFault } from '../scenario/faults/fault.js';
 import type { KindDefinition, KindField } from '../scenario/kinds.js';
 import { hasPercentages, type NodePatterns } from '../scenario/node-patterns.js';
 import { ACTION_KINDS, type TimelineAction, type TimelineEntry } from '../scenario/timeline/timeline-entry.js';
-import { NO_PROGRAMS, type ProgramPolicy } from './program-messages.js';
+import type { HostedNetwork, TimedFault, TimelineCommand } from './hosted-network.js';
+import { DEFAULT_PROGRAM_POLICY, type ProgramPolicy } from './program-messages.js';
 import { readNodePatterns } from './select-nodes.js';
-import type { ServedNetwork, TimedFault, TimelineCommand } from './served-network.js';
 
-export function toNetworkMessage(served: ServedNetwork): api.Network {
-  const { name, engine, network, createdAt, faults } = served;
+export function toNetworkMessage(hosted: HostedNetwork): api.Network {
+  const { name, engine, network, createdAt, faults } = hosted;
   const census = countNetwork(engine);
   return {
     name,
-    engine: toEnum(api.NetworkEngine, engine.kind),
+    engine: stringToEnum(api.NetworkEngine, engine.kind),
     seed: BigInt(engine.seed),
     time: toDuration(engine.time.now),
     createTime: toTimestamp(createdAt),
@@ -44,21 +45,21 @@ export function toNetworkMessage(served: ServedNetwork): api.Network {
     scheduledActionCount: network.timeline.pending,
     speed: engine.time.speed,
     failure: network.failure?.message ?? '',
-    strategy: served.strategy,
+    strategy: hosted.strategy,
   };
 }
 
-export function toNodeMessage(engine: Engine, node: number): api.NetworkNode {
+export function toNetworkNodeMessage(engine: Engine, node: number): api.NetworkNode {
   return {
     name: engine.names[node] as string,
-    state: toEnum(api.NodeState, engine.state(node)),
+    state: stringToEnum(api.NodeState, engine.state(node)),
     gossipAddress: engine.gossipAddress(node) ?? '',
     uiAddress: engine.uiAddress(node) ?? '',
     linkCount: engine.state(node) === 'removed' ? 0 : engine.neighbors(node).size,
   };
 }
 
-/** The links of a node to nodes with a higher number, so that each link is listed once. */
+/** Returns a node's links to nodes with a higher index, so that each link is listed once. */
 export function toLinkMessages(engine: Engine, node: number): api.NetworkLink[] {
   const others = [...engine.neighbors(node)].filter((other) => other > node).sort((a, b) => a - b);
   return others.map((other) => ({ a: engine.names[node] as string, b: engine.names[other] as string }));
@@ -78,7 +79,7 @@ export function readAttachedMessage({
   return { name, api: apiAddress, gossip: gossipAddress, tls: tls || undefined, tokenFile: tokenFile || undefined };
 }
 
-/** The fault of a message, whose values are checked when it is added. Throws INVALID_REQUEST and UNKNOWN_NODE. */
+/** Converts a Fault message. Its values are validated when it is added. Throws INVALID_REQUEST or UNKNOWN_NODE. */
 export function readFault(
   engine: Engine,
   message: api.Fault,
@@ -89,11 +90,11 @@ export function readFault(
   const on = readLinkSelection(message.selection, (selection) => readNames(engine, selection, random));
   return {
     fault: message.id === '' ? { on, fault } : { id: message.id, on, fault },
-    duration: message.duration && readLastingMs(message.duration),
+    duration: message.duration && readFaultDuration(message.duration),
   };
 }
 
-/** The faults that all links have from the beginning. Throws INVALID_REQUEST. */
+/** Converts link settings to the base faults that apply to all links from the start. Throws INVALID_REQUEST. */
 export function readLinkSettings({ delay, loss = 0 }: Partial<api.LinkSettings> = {}): LinkFault[] {
   const kinds: api.Fault['kind'][] = [];
   if (delay !== undefined) kinds.push({ $case: 'delay', value: delay });
@@ -101,14 +102,17 @@ export function readLinkSettings({ delay, loss = 0 }: Partial<api.LinkSettings> 
   return kinds.map((kind) => ({ on: { links: 'all' }, fault: readFaultKind(kind) }));
 }
 
-function readLastingMs(duration: Duration): number {
+function readFaultDuration(duration: Duration): number {
   const ms = readWholeMs(duration, 'duration');
   const problem = durationProblem(ms);
   if (problem !== undefined) throw invalidRequest(problem);
   return ms;
 }
 
-/** The timeline of a request. Names are checked when it is played. Throws INVALID_REQUEST with the number of the entry. */
+/**
+ * Converts the entries of a timeline. Node names are validated when the timeline is scheduled. Throws INVALID_REQUEST
+ * with the number of the invalid entry.
+ */
 export function readTimeline(engine: Engine, entries: readonly api.TimelineEntry[], random: Random): TimelineEntry[] {
   return readEach(entries, ({ at, action }) => ({
     at: readWholeMs(at, 'at'),
@@ -116,7 +120,7 @@ export function readTimeline(engine: Engine, entries: readonly api.TimelineEntry
   }));
 }
 
-/** The same for the commands of a replay, whose times are exact. */
+/** Converts the entries of a replay. Unlike a timeline, a replay can have fractional times and `settle` actions. */
 export function readReplay(engine: Engine, entries: readonly api.TimelineEntry[], random: Random): TimedCommand[] {
   return readEach(entries, ({ at, action }) => ({
     at: at === undefined ? 0 : toMilliseconds(at, 'at'),
@@ -143,7 +147,7 @@ function readAction(engine: Engine, command: api.TimelineEntry['action'], random
   if (command.$case === 'settle')
     throw invalidRequest('the settle action is allowed only in a replay; set defer_validation to run a replay');
   if (command.$case === 'fault') {
-    const { fault, duration } = readFault(engine, command.value, random, readLaterPatterns);
+    const { fault, duration } = readFault(engine, command.value, random, readDeferredPatterns);
     return duration === undefined ? { do: 'fault', fault } : { do: 'fault', fault, duration };
   }
   if (command.$case === 'add') checkNewNode(command.value);
@@ -156,8 +160,8 @@ function readAction(engine: Engine, command: api.TimelineEntry['action'], random
   return { do: command.$case, ...Object.fromEntries(entries) } as TimelineAction;
 }
 
-/** The reverse of `readAction`. */
-export function toCommand(action: TimelineAction): TimelineCommand {
+/** Converts a timeline action to its API form. This is the inverse of `readAction`. */
+export function toTimelineCommand(action: TimelineAction): TimelineCommand {
   const select = (names: NodePatterns): api.NodeSelection => ({ names: [...names], all: false, count: 0 });
   switch (action.do) {
     case 'fault':
@@ -169,7 +173,7 @@ export function toCommand(action: TimelineAction): TimelineCommand {
     case 'restart':
       return {
         $case: 'restart',
-        value: { nodes: select(action.nodes), memory: toEnum(api.NodeMemory, action.memory) },
+        value: { nodes: select(action.nodes), memory: stringToEnum(api.NodeMemory, action.memory) },
       };
     case 'link':
     case 'unlink':
@@ -184,8 +188,11 @@ export function toCommand(action: TimelineAction): TimelineCommand {
   }
 }
 
-/** A fault of a timeline may be on nodes that are added before it is due: names that are unknown now stay as they are written. */
-function readLaterPatterns(engine: Engine, selection: api.NodeSelection | undefined, random: Random): NodePatterns {
+/**
+ * Reads a node selection but leaves unknown names unresolved, because a timeline may add those nodes before the fault
+ * starts.
+ */
+function readDeferredPatterns(engine: Engine, selection: api.NodeSelection | undefined, random: Random): NodePatterns {
   try {
     return readNodePatterns(engine, selection, random);
   } catch (error) {
@@ -194,7 +201,7 @@ function readLaterPatterns(engine: Engine, selection: api.NodeSelection | undefi
     const { names } = selection;
     return names.length === 1
       ? names
-      : names.flatMap((name) => readLaterPatterns(engine, { ...selection, names: [name] }, random));
+      : names.flatMap((name) => readDeferredPatterns(engine, { ...selection, names: [name] }, random));
   }
 }
 
@@ -203,11 +210,11 @@ function checkNewNode({ name, program }: api.NewNode): void {
   if (program !== undefined)
     throw apiError(
       'UNSUPPORTED',
-      (say) => `a node added by a timeline cannot have its own program; use ${say('AddNodes')} instead`,
+      (term) => `a node added by a timeline cannot have its own program; use ${term('AddNodes')} instead`,
     );
 }
 
-/** What stands otherwise in messages, by its unit. */
+/** Converters for action fields whose API form differs from their scenario form, keyed by the field's unit. */
 const READERS: Partial<Record<KindField['unit'], (value: never) => unknown>> = {
   nodes: readUnresolvedPatterns,
   ends: ({ a, b }: api.NetworkLink) => [a, b],
@@ -216,7 +223,7 @@ const READERS: Partial<Record<KindField['unit'], (value: never) => unknown>> = {
   strategy: (value: string) => readStrategy(value),
 };
 
-/** Names and patterns as they are written: they are resolved when the entry is checked. */
+/** Returns names and patterns without resolving them. They are resolved when the timeline entry is validated. */
 function readUnresolvedPatterns(selection: api.NodeSelection | readonly string[] | undefined): NodePatterns {
   if (selection === undefined) return [];
   if (!('names' in selection)) return selection;
@@ -228,15 +235,18 @@ function readUnresolvedPatterns(selection: api.NodeSelection | readonly string[]
 }
 
 /**
- * The dissemination strategy of a request; undefined where it chooses none. Throws INVALID_REQUEST, and UNSUPPORTED for a strategy of the user's own where the policy does
- * not allow it.
+ * Returns the dissemination strategy of a request, or undefined if the request does not set one. Throws INVALID_REQUEST
+ * for an invalid name, and UNSUPPORTED for a custom strategy that the policy does not allow.
  */
-export function readStrategy(text: string, policy: ProgramPolicy = NO_PROGRAMS): string | undefined {
-  return text === '' ? undefined : checkServedStrategy(checkStrategyName(text), policy);
+export function readStrategy(text: string, policy: ProgramPolicy = DEFAULT_PROGRAM_POLICY): string | undefined {
+  return text === '' ? undefined : checkStrategyAllowed(checkStrategyName(text), policy);
 }
 
-/** Returns the name of a strategy that a server may run. Throws UNSUPPORTED for others, and MISSING_SCOPE for callers whose strategies it does not run. */
-export function checkServedStrategy(name: string, { allowsStrategies = false, checkCaller }: ProgramPolicy): string {
+/**
+ * Returns `name` if the strategy may run. For a custom strategy, throws UNSUPPORTED if the server does not allow custom
+ * strategies, and MISSING_SCOPE if the caller lacks the admin scope.
+ */
+export function checkStrategyAllowed(name: string, { allowsStrategies = false, checkCaller }: ProgramPolicy): string {
   if (isStrategyName(name)) return name;
   if (allowsStrategies) {
     checkCaller?.('running a custom strategy');
@@ -244,13 +254,13 @@ export function checkServedStrategy(name: string, { allowsStrategies = false, ch
   }
   throw new PeersterError(
     'UNSUPPORTED',
-    `cannot run custom strategy ${name}: the server runs custom strategies only for a whole network and only if started with --allow-strategies; alternatively, run a network file with "peerster network run"`,
+    `cannot run custom strategy ${name}: custom strategies must apply to the whole network and require a server started with --allow-strategies. Alternatively, run a network file with "peerster network run"`,
   );
 }
 
 export function toResultMessage({ outcome, reasons, violations, checkCounts, machine }: Result): api.RunResult {
   return {
-    outcome: toEnum(api.Outcome, outcome),
+    outcome: stringToEnum(api.Outcome, outcome),
     reasons: [...reasons],
     violations: violations.map(toViolationMessage),
     checkCounts: Object.fromEntries(

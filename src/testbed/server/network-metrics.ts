@@ -1,26 +1,26 @@
-// What a server of networks shows to Prometheus: its networks, their nodes and their traffic.
+// Prometheus metrics of the network server, which cover its networks, their nodes and their traffic.
 
-import type { CallObserver } from '../../api/method.js';
 import { CallMetrics } from '../../api/metrics/call-metrics.js';
 import { type MetricsAddress, type MetricsServer, serveMetrics } from '../../api/metrics/metrics-server.js';
+import type { CallObserver } from '../../api/rpc-method.js';
 import { MetricRegistry, type Sample } from '../../node/metrics/metric-registry.js';
 import { addProcessMetrics } from '../../node/metrics/node-metrics.js';
 import { countNetwork } from '../engines/engine.js';
 import { ENGINE_KINDS, type EngineKind } from '../scenario/scenario-node.js';
-import type { ServedNetwork } from './served-network.js';
+import type { HostedNetwork } from './hosted-network.js';
 
-/** What a network has done since it began. */
-interface Progress {
-  /** Seconds of its time. */
+/** Cumulative counters of a network. */
+interface NetworkCounters {
+  /** Elapsed network time, in seconds. */
   readonly seconds: number;
   readonly datagrams: number;
   readonly lost: number;
   readonly deliveries: number;
 }
 
-const NOTHING: Progress = { seconds: 0, datagrams: 0, lost: 0, deliveries: 0 };
+const ZERO_COUNTERS: NetworkCounters = { seconds: 0, datagrams: 0, lost: 0, deliveries: 0 };
 
-/** The metrics that only grow: the name, what it counts, and its part of the progress. */
+/** The name, help text and source field of each counter metric. */
 const COUNTERS = [
   [
     'network_time_seconds_total',
@@ -37,13 +37,13 @@ const COUNTERS = [
 ] as const;
 
 /**
- * The metrics of all networks of a server together, by engine. No network or node has a series of its own: tests make thousands of networks, and
- * one of them may have a million nodes. GetReport has the numbers of one network.
+ * Metrics for all networks of a server, aggregated by engine. There are no per-network or per-node series, because
+ * tests create thousands of networks and a network can have a million nodes. Use GetReport for a single network.
  */
 class NetworkMetrics {
-  /** The networks that have not ended, with their progress when it was last read. */
-  private readonly networks = new Map<ServedNetwork, Progress>();
-  private readonly totals = new Map<EngineKind, Progress>(ENGINE_KINDS.map((kind) => [kind, NOTHING]));
+  /** The open networks, with their counter values at the last reading. */
+  private readonly networks = new Map<HostedNetwork, NetworkCounters>();
+  private readonly totals = new Map<EngineKind, NetworkCounters>(ENGINE_KINDS.map((kind) => [kind, ZERO_COUNTERS]));
 
   constructor(metrics: MetricRegistry) {
     const describe = (name: string, help: string, ...labelNames: string[]) => ({
@@ -66,19 +66,19 @@ class NetworkMetrics {
     metrics.gauge(describe('network_links', 'Number of links in all networks.'), () =>
       this.sum(({ engine }) => countNetwork(engine).links),
     );
-    for (const [name, help, part] of COUNTERS) metrics.counter(describe(name, help), () => this.count(part));
+    for (const [name, help, field] of COUNTERS) metrics.counter(describe(name, help), () => this.count(field));
   }
 
-  /** Counts a new network until it ends. */
-  readonly add = (network: ServedNetwork): void => {
-    this.networks.set(network, NOTHING);
+  /** Includes a new network in the metrics until the network closes. */
+  readonly add = (network: HostedNetwork): void => {
+    this.networks.set(network, ZERO_COUNTERS);
     network.closing.addEventListener('abort', () => {
       this.read(network);
       this.networks.delete(network);
     });
   };
 
-  private sum(valueOf: (network: ServedNetwork) => number, labels: Sample['labels'] = {}): readonly Sample[] {
+  private sum(valueOf: (network: HostedNetwork) => number, labels: Sample['labels'] = {}): readonly Sample[] {
     const all = [...this.networks.keys()];
     return ENGINE_KINDS.map((kind) => ({
       labels: { engine: kind, ...labels },
@@ -86,17 +86,17 @@ class NetworkMetrics {
     }));
   }
 
-  private count(part: keyof Progress): readonly Sample[] {
+  private count(field: keyof NetworkCounters): readonly Sample[] {
     for (const network of this.networks.keys()) this.read(network);
-    return [...this.totals].map(([engine, progress]) => ({ labels: { engine }, value: progress[part] }));
+    return [...this.totals].map(([engine, progress]) => ({ labels: { engine }, value: progress[field] }));
   }
 
-  /** Adds what a network has done since it was last read. Its recording may have begun anew meanwhile, at 0. */
-  private read(network: ServedNetwork): void {
-    const [before, now] = [this.networks.get(network) ?? NOTHING, progressOf(network)];
-    const total = this.totals.get(network.engine.kind) ?? NOTHING;
-    const grow = (part: keyof Progress): number =>
-      total[part] + now[part] - (now[part] < before[part] ? 0 : before[part]);
+  /** Adds a network's growth since the last reading to the totals. A decrease means that its recorder was reset. */
+  private read(network: HostedNetwork): void {
+    const [before, now] = [this.networks.get(network) ?? ZERO_COUNTERS, readCounters(network)];
+    const total = this.totals.get(network.engine.kind) ?? ZERO_COUNTERS;
+    const grow = (field: keyof NetworkCounters): number =>
+      total[field] + now[field] - (now[field] < before[field] ? 0 : before[field]);
     this.networks.set(network, now);
     this.totals.set(network.engine.kind, {
       seconds: grow('seconds'),
@@ -107,28 +107,34 @@ class NetworkMetrics {
   }
 }
 
-function progressOf({ engine, network: { recorder } }: ServedNetwork): Progress {
+function readCounters({ engine, network: { recorder } }: HostedNetwork): NetworkCounters {
   const { load, deliveries } = recorder;
   const datagrams = load.traffic().reduce((sum, { packets }) => sum + packets, 0);
   return { seconds: engine.time.now / 1_000, datagrams, lost: load.lost, deliveries };
 }
 
-/** The metrics of a server of networks, and what counts for them. */
+/** The metrics server of a network server, with the hooks that feed its metrics. */
 export interface NetworkMetricsServer extends MetricsServer {
   readonly calls: CallObserver;
-  /** To be called with each new network. */
-  readonly onNetwork: (network: ServedNetwork) => void;
+  /** Callback to invoke for each new network. */
+  readonly onNetwork: (network: HostedNetwork) => void;
 }
 
-/** Serves the metrics and the health of a server of networks, which is ready until `ending` is aborted. Throws INVALID_ADDRESS. */
-export async function serveNetworkMetrics(address: MetricsAddress, ending: AbortSignal): Promise<NetworkMetricsServer> {
+/**
+ * Serves the metrics and health probes of a network server, which is ready until `shutdownSignal` is aborted. Throws
+ * INVALID_ADDRESS if the port cannot be bound.
+ */
+export async function serveNetworkMetrics(
+  address: MetricsAddress,
+  shutdownSignal: AbortSignal,
+): Promise<NetworkMetricsServer> {
   const metrics = new MetricRegistry();
   const networks = new NetworkMetrics(metrics);
   addProcessMetrics(metrics);
   const calls = new CallMetrics(metrics);
   const server = await serveMetrics(address, metrics, {
-    livenessProblem: () => Promise.resolve(undefined), // an event loop that stands still does not answer
-    readinessProblem: () => (ending.aborted ? 'the server is shutting down' : undefined),
+    livenessProblem: () => Promise.resolve(undefined), // Responding at all proves that the event loop is running.
+    readinessProblem: () => (shutdownSignal.aborted ? 'the server is shutting down' : undefined),
   });
   return { ...server, calls, onNetwork: networks.add };
 }

@@ -1,3 +1,6 @@
+// Resolves the NodeSelection of a request to node indexes. A selection consists of names, ranges (`n1..n5`) and glob
+// patterns, and may request a random sample.
+
 import { invalidRequest, PeersterError } from '../../core/protocol/errors.js';
 import { findEquivalentName } from '../../core/protocol/names.js';
 import type { Random } from '../../core/protocol/random.js';
@@ -6,44 +9,53 @@ import type { NodeSelection } from '../../gen/peerster/v1alpha/network.js';
 import type { Engine } from '../engines/engine.js';
 import { formatNames, isGlob, matchesGlob, type NodePatterns } from '../scenario/node-patterns.js';
 
-/** Most names compared with a misspelled one. */
+/** Maximum number of node names to consider when suggesting a correction for a misspelled name. */
 const MAX_NAMES_COMPARED = 10_000;
 
-/** Ranges and patterns in one selection: each is compared with every node. */
-const MOST_RANGES = 100;
+/** Maximum number of ranges and patterns in one selection. Each requires a scan of all nodes. */
+const MAX_RANGES = 100;
 
-/** The number of a node that is not gone, also where its name is typed in another spelling of the same letters. Throws UNKNOWN_NODE with a suggestion. */
-export function nodeNumber(engine: Engine, name: string): number {
+/**
+ * Returns the index of a node, accepting any Unicode normalization form of its name. Throws UNKNOWN_NODE if the node
+ * does not exist or has been removed.
+ */
+export function resolveNodeIndex(engine: Engine, name: string): number {
   const node = engine.find(name) ?? engine.find(findEquivalentName(name, engine.names) ?? name);
   if (node !== undefined && engine.state(node) !== 'removed') return node;
   if (node !== undefined) throw new PeersterError('UNKNOWN_NODE', `${name} has been removed from the network`);
-  const near = suggestSpelling(name, engine.names.slice(0, MAX_NAMES_COMPARED));
-  const advice = near === undefined ? describeNames(engine) : `did you mean "${near}"?`;
+  const suggestion = suggestSpelling(name, engine.names.slice(0, MAX_NAMES_COMPARED));
+  const advice = suggestion === undefined ? describeAvailableNodes(engine) : `did you mean "${suggestion}"?`;
   throw new PeersterError('UNKNOWN_NODE', `unknown node "${name}"; ${advice}`);
 }
 
-/** The names that a call may give, in words: the first ones, and how many more there are. */
-export function describeNames(engine: Engine): string {
+/** Lists the first few node names and the number of remaining nodes, for use in an error message. */
+export function describeAvailableNodes(engine: Engine): string {
   const present = engine.names.filter((_, node) => engine.state(node) !== 'removed');
   return present.length === 0 ? 'this network has no nodes yet' : `available nodes: ${formatNames(present)}`;
 }
 
-/** The numbers of the nodes selected, each once, in their order. Throws UNKNOWN_NODE; INVALID_REQUEST where nothing is selected. */
+/**
+ * Returns the indexes of the selected nodes, sorted and without duplicates. Throws UNKNOWN_NODE, or INVALID_REQUEST if
+ * the selection is empty or invalid.
+ */
 export function selectNodes(engine: Engine, selection: NodeSelection | undefined, random: Random): number[] {
   if (selection === undefined || (selection.names.length === 0 && !selection.all))
     throw invalidRequest('no nodes selected; specify node names or select all nodes');
   const ranges = selection.names.filter((name) => isGlob(name) || name.includes('..')).length;
-  if (ranges > MOST_RANGES)
+  if (ranges > MAX_RANGES)
     throw invalidRequest(
-      `too many ranges and patterns: got ${ranges}, but the limit is ${MOST_RANGES}; list the nodes by name or split the request`,
+      `too many ranges and patterns: got ${ranges}, but the limit is ${MAX_RANGES}; list the nodes by name or split the request`,
     );
   const found = selection.all
     ? presentNodes(engine)
     : [...new Set(selection.names.flatMap((name) => resolveName(engine, name)))];
-  return drawNodes(found.sort(byNumber), selection.count, random);
+  return sampleNodes(found.sort(byNumber), selection.count, random);
 }
 
-/** Patterns stay patterns, so that they include nodes that join later; everything else becomes the names of today's nodes. */
+/**
+ * Converts a selection to node patterns. Globs are preserved so that they also match nodes that join later. A selection
+ * with ranges or a count is resolved to the names of the current nodes.
+ */
 export function readNodePatterns(engine: Engine, selection: NodeSelection | undefined, random: Random): NodePatterns {
   const nodes = selectNodes(engine, selection, random);
   if (selection !== undefined && selection.count === 0) {
@@ -57,12 +69,12 @@ function presentNodes(engine: Engine): number[] {
   return [...engine.names.keys()].filter((node) => engine.state(node) !== 'removed');
 }
 
-/** The nodes for a name, a range or a pattern. */
+/** Returns the nodes that match a name, a range or a glob pattern. */
 function resolveName(engine: Engine, text: string): number[] {
-  if (engine.find(text) !== undefined) return [nodeNumber(engine, text)];
+  if (engine.find(text) !== undefined) return [resolveNodeIndex(engine, text)];
   const range = /^(.+)\.\.(.+)$/.exec(text);
   if (range !== null) return nodesInRange(engine, range[1] as string, range[2] as string);
-  if (!isGlob(text)) return [nodeNumber(engine, text)];
+  if (!isGlob(text)) return [resolveNodeIndex(engine, text)];
   const found = presentNodes(engine).filter((node) =>
     matchesGlob(text.normalize(), (engine.names[node] as string).normalize()),
   );
@@ -71,14 +83,17 @@ function resolveName(engine: Engine, text: string): number[] {
 }
 
 function nodesInRange(engine: Engine, first: string, last: string): number[] {
-  const [from, to] = [nodeNumber(engine, first), nodeNumber(engine, last)];
+  const [from, to] = [resolveNodeIndex(engine, first), resolveNodeIndex(engine, last)];
   if (from > to)
     throw invalidRequest(`invalid range "${first}..${last}": the nodes are in reverse order; use ${last}..${first}`);
   return presentNodes(engine).filter((node) => node >= from && node <= to);
 }
 
-/** So many of these nodes, in their order; 0: all. Throws INVALID_REQUEST where there are not so many. */
-export function drawNodes(from: readonly number[], count: number, random: Random): number[] {
+/**
+ * Returns a sorted random sample of `count` nodes, or all nodes if `count` is 0. Throws INVALID_REQUEST if there are
+ * too few nodes.
+ */
+export function sampleNodes(from: readonly number[], count: number, random: Random): number[] {
   if (count > from.length) throw invalidRequest(`invalid count ${count}: the selection has only ${from.length} nodes`);
   const nodes = [...from];
   if (count === 0) return nodes;

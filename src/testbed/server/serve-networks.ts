@@ -1,54 +1,57 @@
+// The entry point of the network server (`peerster network serve`). Restores saved networks, then serves the API, the
+// web UI and metrics.
+
 import { setMaxListeners } from 'node:events';
 import type { CallContext } from 'nice-grpc-common';
 import type { PortAccess } from '../../api/access/port-access.js';
-import { SCOPE_KEY } from '../../api/access/scope.js';
+import { SCOPE_METADATA_KEY } from '../../api/access/scope.js';
 import { createCallContext } from '../../api/call-context.js';
 import { serveWeb } from '../../api/gateway/web-server.js';
 import type { MetricsAddress } from '../../api/metrics/metrics-server.js';
 import type { BindOptions, PortLabels } from '../../api/server/bind.js';
 import { type GrpcServer, type ListeningServer, listen } from '../../api/server/listen.js';
-import { reflectionMethods } from '../../api/server/reflection.js';
-import type { OnInternalError } from '../../api/status.js';
+import { createReflectionMethods } from '../../api/server/reflection.js';
+import type { InternalErrorHandler } from '../../api/status.js';
 import { CreateNetworkRequest } from '../../gen/peerster/v1alpha/network.js';
 import type { ScenarioRunner } from '../runner/scenario-runner.js';
 import { ENGINE_KINDS } from '../scenario/scenario-node.js';
-import { keepNetwork, restoreNetwork } from './kept-networks.js';
+import { HostedNetwork } from './hosted-network.js';
 import { createNetwork } from './methods/create-network.js';
-import { NetworkDirectory, takeNetworkDirectory } from './network-directory.js';
+import { lockDataDirectory, NetworkDirectory } from './network-directory.js';
 import type { NetworkMetricsServer } from './network-metrics.js';
-import { apiOf, networkService, SERVICES } from './network-service.js';
-import { Networks } from './networks.js';
+import { NetworkRegistry } from './network-registry.js';
+import { createNetworkApi, createNetworkService, NETWORK_SERVER_SERVICES } from './network-service.js';
+import { persistNetwork, restoreNetwork } from './persistence.js';
 import type { ProgramPolicy } from './program-messages.js';
-import { ServedNetwork } from './served-network.js';
 
 interface ServeNetworksOptions extends BindOptions {
-  /** Called with unexpected errors of methods, for which the caller gets INTERNAL. */
-  readonly onInternalError?: OnInternalError;
-  /** The external programs that nodes may run. */
+  /** Callback for unexpected exceptions in handlers. The client receives the status INTERNAL. */
+  readonly onInternalError?: InternalErrorHandler;
+  /** Policy for external programs and custom strategies. */
   readonly programs?: ProgramPolicy;
-  /** A directory from which networks with real sockets come back, and in which they are kept. Unset: all end with the server. */
+  /** Directory in which `local` and `processes` networks are persisted. If unset, all networks end with the server. */
   readonly dataDirectory?: string | undefined;
-  /** A network that exists from the start. */
+  /** A running network to host from the start, and its name. */
   readonly network?: readonly [name: string, network: ScenarioRunner];
-  /** The web page, an HTML file, to be served on the same port with the API for browsers; without it the port speaks gRPC only. */
+  /** Path of the web UI's HTML file. If set, the port also serves the web UI and the HTTP gateway. */
   readonly page?: string;
-  /** See WebOptions. */
+  /** Additional origins under which a reverse proxy publishes the web UI. */
   readonly origins?: readonly string[] | undefined;
-  /** Where Prometheus and probes ask; undefined: nowhere. */
+  /** Address for Prometheus metrics and health probes. If unset, they are not served. */
   readonly metrics?: MetricsAddress | undefined;
 }
 
 export interface NetworkServer extends GrpcServer {
-  /** `http://ip:port`; undefined without a page. */
+  /** URL of the web UI, or undefined if the web UI is not served. */
   readonly pageUrl: string | undefined;
-  /** `http://ip:port/metrics`; undefined where there are none. */
+  /** URL of the metrics endpoint, or undefined if metrics are not served. */
   readonly metricsUrl: string | undefined;
-  /** Undefined where everybody may call everything. */
+  /** The port's access control, or undefined if the server does not authenticate clients. */
   readonly access: PortAccess | undefined;
 }
 
-/** The names of the port and its flags. */
-export const NETWORK_PORT: PortLabels = {
+/** Names of the network server's port and flags, for error messages. */
+export const NETWORK_PORT_LABELS: PortLabels = {
   port: 'network port',
   command: 'peerster network serve',
   hostFlag: '--host',
@@ -58,29 +61,29 @@ export const NETWORK_PORT: PortLabels = {
 };
 
 /**
- * Serves NetworkService and the API of every node of every network, with health and reflection. Closing the server closes the networks. Throws
- * INVALID_ADDRESS where it cannot or must not bind.
+ * Starts a server with NetworkService, the API of every node, the health service and reflection. Closing the server
+ * closes its networks. Throws INVALID_ADDRESS if the address cannot be bound or is not allowed.
  */
 export async function serveNetworks(options: ServeNetworksOptions): Promise<NetworkServer> {
-  const ending = new AbortController();
-  setMaxListeners(0, ending.signal); // each call that waits may listen
-  const metrics = await serveMetrics(options.metrics, ending.signal);
-  const networks = new Networks(options.programs, ENGINE_KINDS, metrics?.onNetwork, options.dataDirectory);
+  const shutdown = new AbortController();
+  setMaxListeners(0, shutdown.signal); // Every waiting call may add a listener, so disable the listener limit.
+  const metrics = await serveMetrics(options.metrics, shutdown.signal);
+  const networks = new NetworkRegistry(options.programs, ENGINE_KINDS, metrics?.onNetwork, options.dataDirectory);
   const { network, dataDirectory } = options;
-  let giveBack = (): void => {};
+  let unlock = (): void => {};
   const end = async (): Promise<void> => {
     await networks.close();
     await metrics?.close();
-    giveBack();
+    unlock();
   };
-  const methods = [...apiOf(networks, ending.signal), ...reflectionMethods(SERVICES)];
-  const listening = { labels: NETWORK_PORT, ...options, ending, calls: metrics?.calls };
+  const methods = [...createNetworkApi(networks, shutdown.signal), ...createReflectionMethods(NETWORK_SERVER_SERVICES)];
+  const listening = { labels: NETWORK_PORT_LABELS, ...options, shutdown, calls: metrics?.calls };
   const open = async (): Promise<ListeningServer> => {
-    if (dataDirectory !== undefined) giveBack = await takeNetworkDirectory(dataDirectory);
-    await restoreNetworks(networks, options, ending.signal);
+    if (dataDirectory !== undefined) unlock = await lockDataDirectory(dataDirectory);
+    await restoreNetworks(networks, options, shutdown.signal);
     if (network !== undefined)
-      await networks.add(network[0], (name) => Promise.resolve(new ServedNetwork(name, network[1])));
-    return listen(listening, methods); // whoever finds the port open finds them, and the page
+      await networks.add(network[0], (name) => Promise.resolve(new HostedNetwork(name, network[1])));
+    return listen(listening, methods); // Open the port last, so that the first client already finds all networks.
   };
   const server = await open().catch(async (error: unknown) => {
     await end();
@@ -97,47 +100,51 @@ export async function serveNetworks(options: ServeNetworksOptions): Promise<Netw
   return { address: server.address, pageUrl: web?.url, metricsUrl: metrics?.url, access: server.access, close };
 }
 
-/** Its libraries are loaded only for who wants metrics. */
+/** Starts the metrics server if an address is given. The Prometheus library is loaded only in that case. */
 async function serveMetrics(
   address: MetricsAddress | undefined,
-  ending: AbortSignal,
+  shutdownSignal: AbortSignal,
 ): Promise<NetworkMetricsServer | undefined> {
   if (address === undefined) return undefined;
   const { serveNetworkMetrics } = await import('./network-metrics.js');
-  return serveNetworkMetrics(address, ending);
+  return serveNetworkMetrics(address, shutdownSignal);
 }
 
-/** Where it throws, nothing is left of the network but its directory. */
+/** Restores one network. On failure, the network is closed but its directory is preserved. */
 async function restoreFrom(
   directory: NetworkDirectory,
-  networks: Networks,
-  service: ReturnType<typeof networkService>,
+  networks: NetworkRegistry,
+  service: ReturnType<typeof createNetworkService>,
   call: CallContext,
 ): Promise<void> {
   const saved = directory.read();
-  const served = await createNetwork(networks, CreateNetworkRequest.fromJSON(saved.request), call, directory);
+  const hosted = await createNetwork(networks, CreateNetworkRequest.fromJSON(saved.request), call, directory);
   try {
-    await restoreNetwork(served, saved, service, call);
-    keepNetwork(served, directory);
+    await restoreNetwork(hosted, saved, service, call);
+    persistNetwork(hosted, directory);
   } catch (error) {
-    served.directory = undefined;
-    await networks.remove(served.name);
+    hosted.directory = undefined;
+    await networks.remove(hosted.name);
     throw error;
   }
 }
 
-/** Brings back the networks that an earlier server had. One that fails stays as it is in its directory, and the server's user is told why. */
-async function restoreNetworks(networks: Networks, options: ServeNetworksOptions, signal: AbortSignal): Promise<void> {
-  const { dataDirectory, tls, tokenFile, onAdvice = () => {} } = options;
+/** Restores all saved networks. A failure is reported through `onNotice` and leaves that directory untouched. */
+async function restoreNetworks(
+  networks: NetworkRegistry,
+  options: ServeNetworksOptions,
+  signal: AbortSignal,
+): Promise<void> {
+  const { dataDirectory, tls, tokenFile, onNotice = () => {} } = options;
   if (dataDirectory === undefined) return;
-  const asksWhoCalls = tls !== undefined || tokenFile !== undefined;
-  const call = createCallContext({ headers: asksWhoCalls ? [[SCOPE_KEY, 'admin']] : [], signal });
-  const service = networkService(networks);
+  const hasAuthentication = tls !== undefined || tokenFile !== undefined;
+  const call = createCallContext({ headers: hasAuthentication ? [[SCOPE_METADATA_KEY, 'admin']] : [], signal });
+  const service = createNetworkService(networks);
   for (const directory of NetworkDirectory.all(dataDirectory))
     try {
       await restoreFrom(directory, networks, service, call);
     } catch (error) {
-      networks.lost.set(directory.path, (error as Error).message);
-      onAdvice(`cannot restore the network in ${directory.path}: ${(error as Error).message}`);
+      networks.restoreErrors.set(directory.path, (error as Error).message);
+      onNotice(`cannot restore the network in ${directory.path}: ${(error as Error).message}`);
     }
 }

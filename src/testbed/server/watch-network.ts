@@ -1,10 +1,11 @@
-// The stream of what happens in a network: chosen by the reader, in order, and summed up where there is more than anybody reads.
+// The WatchNetwork handler. It streams either the individual events that match a filter, in order, or per-interval
+// totals for networks that produce more events than a client can read.
 import { setImmediate } from 'node:timers/promises';
 import { toDuration } from '../../../clients/typescript/src/durations.js';
 import { apiError } from '../../api/api-error.js';
 import { toMilliseconds } from '../../api/messages/durations.js';
 import { toEventKinds } from '../../api/messages/event-messages.js';
-import { encodeResumeToken, readResumeToken, type StartPosition } from '../../api/messages/resume-token.js';
+import { encodeResumeToken, resolveResumeToken, type StartPosition } from '../../api/messages/resume-token.js';
 import { invalidRequest } from '../../core/protocol/errors.js';
 import type { EventKind } from '../../core/protocol/events.js';
 import * as api from '../../gen/peerster/v1alpha/network.js';
@@ -12,76 +13,77 @@ import { Waiter } from '../../node/control/change-notifier.js';
 import { countNetwork, type Engine } from '../engines/engine.js';
 import { NO_NODE } from '../recording/recorder.js';
 import { DROP } from '../scenario/links/link-rule.js';
-import type { HistoryEntry } from './history.js';
-import { nodeNumber } from './select-nodes.js';
-import type { NetworkMethod, ServedNetwork } from './served-network.js';
+import type { HostedNetwork, NetworkHandler } from './hosted-network.js';
+import type { NetworkEventEntry } from './network-event-log.js';
+import { resolveNodeIndex } from './select-nodes.js';
 
-/** Most events in one response, and most events scanned before other calls get their turn. */
+/** Maximum number of events in one response. */
 const MAX_EVENTS_PER_RESPONSE = 128;
+/** Maximum number of events to scan before yielding to other calls. */
 const MAX_EVENTS_SCANNED = 8_192;
 
-/** Ends with the call; throws CLOSED when the network is deleted. */
-export const watchNetwork: NetworkMethod<'watchNetwork'> = async function* (served, request, { signal }) {
-  const filter = readEventFilter(served.engine, request.filter);
+/** Streams events or aggregates until the call ends. Throws CLOSED when the network is deleted. */
+export const watchNetwork: NetworkHandler<'watchNetwork'> = async function* (hosted, request, { signal }) {
+  const filter = readEventFilter(hosted.engine, request.filter);
   const interval = readInterval(request);
   const waiter = new Waiter();
   const wake = (): void => waiter.wake();
-  for (const ending of [signal, served.closing]) ending.addEventListener('abort', wake, { once: true });
+  for (const source of [signal, hosted.closing]) source.addEventListener('abort', wake, { once: true });
   try {
-    if (interval === undefined) yield* streamEvents(served, request, filter, waiter, signal);
-    else yield* streamAggregates(served, filter, interval, waiter, signal);
+    if (interval === undefined) yield* streamEvents(hosted, request, filter, waiter, signal);
+    else yield* streamAggregates(hosted, filter, interval, waiter, signal);
   } finally {
-    for (const ending of [signal, served.closing]) ending.removeEventListener('abort', wake);
+    for (const source of [signal, hosted.closing]) source.removeEventListener('abort', wake);
   }
 };
 
 function readInterval({ aggregateInterval, resumeToken, fromBeginning }: api.WatchNetworkRequest): number | undefined {
   if (aggregateInterval === undefined) return undefined;
   const interval = Math.floor(toMilliseconds(aggregateInterval, 'aggregate_interval'));
-  if (interval < 1) throw apiError('INVALID_REQUEST', (say) => `${say('aggregate_interval')} must be at least 1 ms`);
+  if (interval < 1) throw apiError('INVALID_REQUEST', (term) => `${term('aggregate_interval')} must be at least 1 ms`);
   if (resumeToken !== '' || fromBeginning)
     throw apiError(
       'INVALID_REQUEST',
-      (say) =>
-        `${say('aggregate_interval')} cannot be combined with ${say('resume_token or from_beginning')}, because aggregation starts at the current time`,
+      (term) =>
+        `${term('aggregate_interval')} cannot be combined with ${term('resume_token or from_beginning')}, because aggregation starts at the current time`,
     );
   return interval;
 }
 
 async function* streamEvents(
-  served: ServedNetwork,
+  hosted: HostedNetwork,
   request: api.WatchNetworkRequest,
   filter: EventFilter,
   waiter: Waiter,
   signal: AbortSignal,
 ): AsyncGenerator<api.WatchNetworkResponse> {
-  const { history, incarnation } = served;
-  const { number: first, logReset } = readStart(served, request);
-  history.start([...filter.tracedKinds]);
+  const { eventLog, incarnation } = hosted;
+  const { position: first, logReset } = readStart(hosted, request);
+  eventLog.start([...filter.tracedKinds]);
   let position = first;
-  const present = history.end;
-  let isInPast = request.fromBeginning;
+  const backlogEnd = eventLog.end;
+  let isCatchingUp = request.fromBeginning;
   const response = (event: api.WatchNetworkResponse['event']): api.WatchNetworkResponse => ({
     event,
-    resumeToken: encodeResumeToken(history, incarnation, position),
+    resumeToken: encodeResumeToken(eventLog, incarnation, position),
   });
-  const stopListening = history.listen(() => waiter.wake());
+  const stopListening = eventLog.listen(() => waiter.wake());
   try {
-    yield response({ $case: 'subscribed', value: { logReset, virtualTime: served.engine.time.isVirtual } });
+    yield response({ $case: 'subscribed', value: { logReset, virtualTime: hosted.engine.time.isVirtual } });
     while (!signal.aborted) {
-      served.checkOpen();
-      const missed = history.oldest - position;
+      hosted.checkOpen();
+      const missed = eventLog.oldest - position;
       if (missed > 0) {
-        position = history.oldest;
+        position = eventLog.oldest;
         yield response({ $case: 'missedEventCount', value: BigInt(missed) });
       }
-      const batch = readEvents(served, position, filter);
+      const batch = readEvents(hosted, position, filter);
       position = batch.position;
       if (batch.events.length > 0) yield response({ $case: 'batch', value: { events: batch.events } });
-      else if (position < history.end) await setImmediate();
-      else if (!isInPast) await waiter.wait();
-      if (!isInPast || position < present) continue;
-      isInPast = false;
+      else if (position < eventLog.end) await setImmediate();
+      else if (!isCatchingUp) await waiter.wait();
+      if (!isCatchingUp || position < backlogEnd) continue;
+      isCatchingUp = false;
       yield response({ $case: 'batch', value: { events: [] } });
     }
   } finally {
@@ -90,32 +92,32 @@ async function* streamEvents(
 }
 
 function readStart(
-  { history, incarnation }: ServedNetwork,
+  { eventLog, incarnation }: HostedNetwork,
   { resumeToken, fromBeginning }: api.WatchNetworkRequest,
 ): StartPosition {
-  if (resumeToken !== '') return readResumeToken(resumeToken, history, incarnation);
-  return { number: fromBeginning ? history.oldest : history.end, logReset: false };
+  if (resumeToken !== '') return resolveResumeToken(resumeToken, eventLog, incarnation);
+  return { position: fromBeginning ? eventLog.oldest : eventLog.end, logReset: false };
 }
 
 function readEvents(
-  { history }: ServedNetwork,
+  { eventLog }: HostedNetwork,
   start: number,
   filter: EventFilter,
 ): { events: api.NetworkEvent[]; position: number } {
   const events: api.NetworkEvent[] = [];
   let position = start;
   for (
-    const last = Math.min(history.end, start + MAX_EVENTS_SCANNED);
+    const last = Math.min(eventLog.end, start + MAX_EVENTS_SCANNED);
     position < last && events.length < MAX_EVENTS_PER_RESPONSE;
     position++
   ) {
-    const entry = history.at(position);
+    const entry = eventLog.at(position);
     const { at, node } = entry;
     if (filter.matches(entry))
       events.push({
         offset: BigInt(position + 1),
         time: toDuration(at),
-        node: history.nameOf(node),
+        node: eventLog.nameOf(node),
         payload: entry.payload(),
       });
   }
@@ -123,22 +125,22 @@ function readEvents(
 }
 
 async function* streamAggregates(
-  served: ServedNetwork,
+  hosted: HostedNetwork,
   filter: EventFilter,
   interval: number,
   waiter: Waiter,
   signal: AbortSignal,
 ): AsyncGenerator<api.WatchNetworkResponse> {
-  const aggregator = new Aggregator(served.engine, filter.nodes, interval, () => waiter.wake());
-  const resumeToken = encodeResumeToken(served.history, served.incarnation, served.history.end);
+  const aggregator = new Aggregator(hosted.engine, filter.nodes, interval, () => waiter.wake());
+  const resumeToken = encodeResumeToken(hosted.eventLog, hosted.incarnation, hosted.eventLog.end);
   try {
     yield {
-      event: { $case: 'subscribed', value: { logReset: false, virtualTime: served.engine.time.isVirtual } },
+      event: { $case: 'subscribed', value: { logReset: false, virtualTime: hosted.engine.time.isVirtual } },
       resumeToken,
     };
     while (!signal.aborted) {
-      served.checkOpen();
-      const { sums: finished, missed } = aggregator.take();
+      hosted.checkOpen();
+      const { aggregates: finished, missed } = aggregator.take();
       for (const value of finished) yield { event: { $case: 'aggregate', value }, resumeToken };
       if (missed > 0) yield { event: { $case: 'missedEventCount', value: BigInt(missed) }, resumeToken };
       await waiter.wait();
@@ -148,10 +150,10 @@ async function* streamAggregates(
   }
 }
 
-/** Most sums that wait for a slow reader; more are counted as missed. */
-const MAX_FINISHED = 1_024;
+/** Maximum number of aggregates to buffer for a slow client. Further aggregates are dropped and counted. */
+const MAX_BUFFERED_AGGREGATES = 1_024;
 
-/** Sums what happens in intervals of a network's time. Those in which nothing happens are left out. */
+/** Aggregates events over fixed intervals of network time. Intervals without events are skipped. */
 class Aggregator {
   private current: IntervalTotals | undefined;
   private upNodeCount: number;
@@ -161,7 +163,11 @@ class Aggregator {
   private readonly startedAt: number;
   private readonly stopObserving: () => void;
 
-  /** `nodes`: only at these, empty: all. `interval`: ms. `onFinished` must only take note. */
+  /**
+   * @param nodes Indexes of the nodes whose events are counted. An empty set selects all nodes.
+   * @param interval Length of an interval, in milliseconds.
+   * @param onFinished Callback for each completed interval. It runs inside the engine and must not change the network.
+   */
   constructor(
     private readonly engine: Engine,
     private readonly nodes: ReadonlySet<number>,
@@ -181,9 +187,9 @@ class Aggregator {
     });
   }
 
-  /** Removes and returns the finished sums, and the number of later ones that were dropped. */
-  take(): { readonly sums: readonly api.NetworkAggregate[]; readonly missed: number } {
-    const taken = { sums: this.finished, missed: this.missed };
+  /** Removes and returns the completed aggregates, together with the number of later aggregates that were dropped. */
+  take(): { readonly aggregates: readonly api.NetworkAggregate[]; readonly missed: number } {
+    const taken = { aggregates: this.finished, missed: this.missed };
     this.finished = [];
     this.missed = 0;
     return taken;
@@ -204,7 +210,7 @@ class Aggregator {
     if (totals !== undefined) totals.changes++;
   }
 
-  /** The sums of the interval with `at`, if one of these nodes is selected. */
+  /** Returns the totals of the interval that contains `at`, or undefined if neither node is selected. */
   private totalsAt(at: number, node: number, otherNode = node): IntervalTotals | undefined {
     if (this.nodes.size > 0 && !this.nodes.has(node) && !this.nodes.has(otherNode)) return undefined;
     if (this.current === undefined || at >= this.current.end) this.startInterval(at);
@@ -221,14 +227,14 @@ class Aggregator {
   private finishInterval(): void {
     this.cancelTimer?.();
     if (this.current === undefined) return;
-    if (this.finished.length < MAX_FINISHED) this.finished.push(this.current.toMessage(this.upNodeCount));
+    if (this.finished.length < MAX_BUFFERED_AGGREGATES) this.finished.push(this.current.toMessage(this.upNodeCount));
     else this.missed++;
     this.current = undefined;
     this.onFinished();
   }
 }
 
-/** The sums of one interval of a network's time. */
+/** Event counts for one interval of network time. */
 class IntervalTotals {
   published = 0;
   deliveries = 0;
@@ -236,7 +242,7 @@ class IntervalTotals {
   lost = 0;
   private readonly byKind = new Map<string, { packets: number; bytes: number }>();
 
-  /** ms of the network's time. */
+  /** The bounds of the interval are in milliseconds of network time. */
   constructor(
     readonly begin: number,
     readonly end: number,
@@ -271,21 +277,21 @@ class IntervalTotals {
 
 const KINDS = Object.values(api.NetworkEventKind).filter((kind) => Number(kind) > 0) as readonly api.NetworkEventKind[];
 
-/** The events that a call selects. */
+/** A parsed NetworkEventFilter. */
 interface EventFilter {
   readonly tracedKinds: ReadonlySet<EventKind>;
-  /** Numbers; empty: all. */
+  /** Indexes of the selected nodes. An empty set selects all nodes. */
   readonly nodes: ReadonlySet<number>;
-  matches(entry: HistoryEntry): boolean;
+  matches(entry: NetworkEventEntry): boolean;
 }
 
-/** Throws UNKNOWN_NODE, and INVALID_REQUEST for kinds that do not exist or contradict one another. */
+/** Parses an event filter. Throws UNKNOWN_NODE, or INVALID_REQUEST for unknown or inconsistent event kinds. */
 export function readEventFilter(engine: Engine, filter: api.NetworkEventFilter | undefined): EventFilter {
-  const nodes = new Set(filter?.nodes.map((name) => nodeNumber(engine, name)));
+  const nodes = new Set(filter?.nodes.map((name) => resolveNodeIndex(engine, name)));
   const traced = new Set(filter === undefined || filter.traceKinds.length === 0 ? [] : toEventKinds(filter.traceKinds));
   const kinds = readKinds(filter?.kinds ?? [], traced.size > 0);
   const origin = filter?.origin ?? '';
-  const matches = (entry: HistoryEntry): boolean =>
+  const matches = (entry: NetworkEventEntry): boolean =>
     kinds.has(entry.kind) &&
     (entry.event === undefined || traced.has(entry.event.kind)) &&
     (nodes.size === 0 || [entry.node, entry.other].some((node) => node !== undefined && nodes.has(node))) &&
@@ -300,12 +306,12 @@ function readKinds(requested: readonly api.NetworkEventKind[], isTraced: boolean
   if (unknown !== undefined) throw invalidRequest(`invalid filter.kinds value ${unknown}: must be a NetworkEventKind`);
   if (requested.includes(trace) !== isTraced)
     throw invalidRequest(
-      'watching traces requires both NETWORK_EVENT_KIND_TRACE in filter.kinds (or an empty filter.kinds) and at least one kind in filter.trace_kinds',
+      'to watch traces, set filter.trace_kinds and either include NETWORK_EVENT_KIND_TRACE in filter.kinds or leave filter.kinds empty',
     );
   return new Set(requested);
 }
 
-function originOf({ origin, event }: HistoryEntry): string | undefined {
+function originOf({ origin, event }: NetworkEventEntry): string | undefined {
   if (event === undefined) return origin;
   return 'rumor' in event
     ? event.rumor.origin

@@ -5,26 +5,26 @@ import { errorDetailsClientMiddleware } from 'nice-grpc-error-details';
 import { onTestFinished } from 'vitest';
 import { toGrpcCredentials } from '../../../clients/typescript/src/credentials.js';
 import type { AccessScope } from '../../../src/api/access/scope.js';
-import type { ServeOptions } from '../../../src/api/serve-node.js';
+import type { ServeNodeOptions } from '../../../src/api/serve-node.js';
+import { createClientDirectory } from '../../../src/api/tls/certificate-authority.js';
 import { CertificateDirectory } from '../../../src/api/tls/certificate-directory.js';
-import { issueClient } from '../../../src/api/tls/complete-directory.js';
 import { NodeServiceDefinition } from '../../../src/gen/peerster/v1/node.js';
 import { newDirectory } from '../../support/test-directory.js';
 import { FakeControl } from '../fake-control.js';
 import { type NodeClient, startTestServer, type TestServer } from '../test-server.js';
 
-/** A server that speaks TLS, and its directory of certificates. */
+/** Starts a test server with TLS, and returns the server with its certificate directory. */
 export async function startSecureServer(
-  options: Partial<ServeOptions> = {},
+  options: Partial<ServeNodeOptions> = {},
 ): Promise<TestServer & { readonly directory: string }> {
   const directory = newDirectory();
   return { ...(await startTestServer(new FakeControl(), { tls: directory, ...options })), directory };
 }
 
-/** The directory of a client of this scope, made by a server's authority. */
+/** Creates a client directory with a certificate of the given scope, issued by the CA in the directory `server`. */
 export async function makeClientDirectory(server: string, scope: AccessScope, days = 1): Promise<string> {
   const directory = newDirectory();
-  await issueClient(new CertificateDirectory(server), new CertificateDirectory(directory), {
+  await createClientDirectory(new CertificateDirectory(server), new CertificateDirectory(directory), {
     name: 'alice',
     scope,
     days,
@@ -32,26 +32,26 @@ export async function makeClientDirectory(server: string, scope: AccessScope, da
   return directory;
 }
 
-/** The path of a new file of tokens. */
+/** Writes a temporary token file and returns its path. */
 export function makeTokenFile(text: string): string {
   const path = join(newDirectory(), 'tokens');
   writeFileSync(path, text);
   return path;
 }
 
-/** A client with what a directory and a token show. `more`: other metadata of its calls. */
+/** Creates a client that authenticates with a certificate directory and a token, and sends `extraMetadata`. */
 export function connectWith(
   address: string,
   tls: string,
   token = '',
-  more: Readonly<Record<string, string>> = {},
+  extraMetadata: Readonly<Record<string, string>> = {},
 ): NodeClient {
   const { channel: credentials, options, metadata } = toGrpcCredentials({ tls, token });
   const channel = createChannel(address, credentials, options);
   onTestFinished(() => channel.close());
   return createClientFactory()
     .use((call, callOptions) =>
-      call.next(call.request as never, { ...callOptions, metadata: Metadata({ ...metadata, ...more }) }),
+      call.next(call.request as never, { ...callOptions, metadata: Metadata({ ...metadata, ...extraMetadata }) }),
     )
     .use(errorDetailsClientMiddleware)
     .create(NodeServiceDefinition, channel);

@@ -14,8 +14,8 @@ function start(name: string, options: Partial<EmbeddedNodeOptions> = {}): Promis
   return startNode(name, { ...options, directories });
 }
 
-/** Two nodes that know the way to one another. */
-async function pair(settings: EmbeddedNodeOptions['settings'] = {}): Promise<[EmbeddedNode, EmbeddedNode]> {
+/** Starts two nodes and waits until each has a route to the other. */
+async function startPair(settings: EmbeddedNodeOptions['settings'] = {}): Promise<[EmbeddedNode, EmbeddedNode]> {
   const a = await start('A', { settings });
   const b = await start('B', { peers: [a.gossipAddress] });
   await Promise.all([a.send('here'), b.send('there')]);
@@ -23,21 +23,21 @@ async function pair(settings: EmbeddedNodeOptions['settings'] = {}): Promise<[Em
   return [a, b];
 }
 
-/** Reads a download to its end: what it told, and what it returned. */
-async function followed(
+/** Reads a download to its end, and returns its progress reports and the resulting file. */
+async function readDownload(
   download: AsyncGenerator<DownloadProgress, FileSummary>,
-): Promise<{ told: DownloadProgress[]; file: FileSummary }> {
-  const told: DownloadProgress[] = [];
+): Promise<{ reports: DownloadProgress[]; file: FileSummary }> {
+  const reports: DownloadProgress[] = [];
   for (;;) {
     const { done, value } = await download.next();
-    if (done === true) return { told, file: value };
-    told.push(value);
+    if (done === true) return { reports, file: value };
+    reports.push(value);
   }
 }
 
-describe('the files of a node in the library', () => {
-  test('are shared, listed, downloaded with their progress, and read', async () => {
-    const [a, b] = await pair();
+describe('EmbeddedNode.files', () => {
+  test('a shared file can be listed, downloaded with progress reports, and read', async () => {
+    const [a, b] = await startPair();
     const bytes = seededBytes(100 * 8_192 + 1);
     mkdirSync(join(directory, 'shared'));
     writeFileSync(join(directory, 'shared', 'film'), bytes);
@@ -51,9 +51,9 @@ describe('the files of a node in the library', () => {
     });
     expect(a.files.list()).toEqual([film]);
 
-    const { told, file } = await followed(b.files.download(film.metahash, { as: 'copy', from: 'A' }));
+    const { reports, file } = await readDownload(b.files.download(film.metahash, { as: 'copy', from: 'A' }));
     expect(file).toEqual({ ...film, name: 'copy' });
-    expect(told.at(-1)).toMatchObject({
+    expect(reports.at(-1)).toMatchObject({
       storedChunkCount: 101,
       chunkCount: 101,
       receivedBytes: bytes.length,
@@ -65,12 +65,12 @@ describe('the files of a node in the library', () => {
     expect(Buffer.compare(Buffer.concat(pieces), bytes)).toBe(0);
   });
 
-  test('are found by a search, and got from whoever has them', async () => {
-    const [a, b] = await pair();
+  test('a download without sources uses the nodes that a search found', async () => {
+    const [a, b] = await startPair();
     await a.files.shareBytes('a film', seededBytes(5));
     for await (const { metahash, node } of b.search(['film'], { budget: 4 })) {
       expect(node).toBe('A');
-      expect((await followed(b.files.download(metahash, { as: 'copy' }))).file).toMatchObject({
+      expect((await readDownload(b.files.download(metahash, { as: 'copy' }))).file).toMatchObject({
         name: 'copy',
         size: 5,
       });
@@ -79,39 +79,39 @@ describe('the files of a node in the library', () => {
     expect(readFileSync(join(directory, 'B', 'copy'))).toHaveLength(5);
   });
 
-  test('go on being downloaded when nobody follows, until they are canceled, and tell why they are not there', async () => {
-    const [a, b] = await pair({ uploadRate: 10 });
+  test('a download outlives its reader and fails with DOWNLOAD_CANCELED when it is canceled', async () => {
+    const [a, b] = await startPair({ uploadRate: 10 });
     const { metahash } = await a.files.shareBytes('film', seededBytes(200 * 8_192));
     const caller = new AbortController();
     const follower = b.files.download(metahash, { from: 'A', signal: caller.signal });
     await follower.next();
     caller.abort(new Error('enough'));
-    await expect(followed(follower)).rejects.toThrow('enough');
-    const again = followed(b.files.download(metahash, { from: ['A'] }));
+    await expect(readDownload(follower)).rejects.toThrow('enough');
+    const again = readDownload(b.files.download(metahash, { from: ['A'] }));
     b.files.cancel(metahash);
     await expect(again).rejects.toMatchObject({ reason: 'DOWNLOAD_CANCELED' });
     expect(() => b.files.cancel(metahash)).toThrow(expect.objectContaining({ reason: 'UNKNOWN_FILE' }));
     expect(() => b.files.read(metahash)).toThrow(expect.objectContaining({ reason: 'INVALID_STATE' }));
   });
 
-  test('are kept from one run to the next in a data directory', async () => {
+  test('downloaded chunks persist in the data directory across a restart', async () => {
     const data = join(directory, 'data');
-    const [a] = await pair();
+    const [a] = await startPair();
     const { metahash } = await a.files.shareBytes('film', seededBytes(40 * 8_192));
     const first = await start('C', { peers: [a.gossipAddress], directories: { data } });
     await first.awaitRumors({ A: 1 });
     await first.send('this way');
     await a.awaitRumors({ C: 1 });
-    await followed(first.files.download(metahash, { as: 'film', from: 'A' }));
+    await readDownload(first.files.download(metahash, { as: 'film', from: 'A' }));
     await first.close();
     const second = await start('C', { directories: { data } });
     expect(second.files.list()).toEqual([]);
-    expect((await followed(second.files.download(metahash, { as: 'film', from: 'nobody' }))).file).toMatchObject({
+    expect((await readDownload(second.files.download(metahash, { as: 'film', from: 'nobody' }))).file).toMatchObject({
       size: 40 * 8_192,
     });
   });
 
-  test('are given to others by the next run with the same data directory, before anybody asks it for its files', async () => {
+  test('a restarted node serves its stored chunks before any local call accesses its files', async () => {
     const directories = { data: join(directory, 'data') };
     const first = await start('A', { directories });
     const { metahash } = await first.files.shareBytes('film', seededBytes(40 * 8_192));
@@ -120,12 +120,12 @@ describe('the files of a node in the library', () => {
     const second = await start('A', { directories, peers: [b.gossipAddress] });
     await Promise.all([second.send('here again'), b.send('there')]);
     await Promise.all([second.awaitRumors({ B: 1 }), b.awaitRumors({ A: 1 })]);
-    expect((await followed(b.files.download(metahash, { as: 'film', from: 'A' }))).file).toMatchObject({
+    expect((await readDownload(b.files.download(metahash, { as: 'film', from: 'A' }))).file).toMatchObject({
       size: 40 * 8_192,
     });
   });
 
-  test('are found by a path in another spelling of the same letters, where just one has them; the exact one wins', async () => {
+  test('share accepts a path in another Unicode normalization form, but prefers an exact match', async () => {
     const node = await start('A');
     mkdirSync(join(directory, 'shared', 'e\u0301te\u0301'), { recursive: true });
     writeFileSync(join(directory, 'shared', 'e\u0301te\u0301', 'Rene\u0301'), 'NFD');
@@ -134,7 +134,7 @@ describe('the files of a node in the library', () => {
     expect(await node.files.share('e\u0301te\u0301/Ren\u00e9')).toMatchObject({ size: 4 });
   });
 
-  test('refuse what cannot be', async () => {
+  test('the file methods reject a missing file, an empty file, a missing source and an invalid metahash', async () => {
     const node = await start('A');
     await expect(node.files.share('nothing')).rejects.toMatchObject({ reason: 'UNKNOWN_FILE' });
     await expect(node.files.shareBytes('empty', new Uint8Array(0))).rejects.toMatchObject({ reason: 'INVALID_FILE' });

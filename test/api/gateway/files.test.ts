@@ -6,7 +6,7 @@ import type { UdpNode } from '../../../src/node/udp/udp-node.js';
 import { isEqual, seededBytes } from '../../support/bytes.js';
 import { newDirectory } from '../../support/test-directory.js';
 import { startUdpNode } from '../embedded-node/test-nodes.js';
-import { ask, startWebServer } from './test-web-server.js';
+import { sendRequest, startWebServer } from './test-web-server.js';
 
 let node: UdpNode;
 beforeEach(async () => {
@@ -17,22 +17,22 @@ beforeEach(async () => {
 });
 
 const put = (url: string, name: string, body: string | Uint8Array) =>
-  ask(`${url}/files/${name}`, { method: 'PUT', body });
+  sendRequest(`${url}/files/${name}`, { method: 'PUT', body });
 
-test('a file is shared by PUT and comes back by GET, byte for byte', async () => {
+test('GET returns the exact bytes of a file that was shared with PUT', async () => {
   const { client, web } = await startWebServer(node);
   const bytes = seededBytes(5_000_001);
   const { status, text } = await put(web.url, 'film', bytes);
   const { file } = JSON.parse(text) as { file: { name: string; metahash: string; size: string } };
   expect([status, file]).toMatchObject([200, { name: 'film', sizeBytes: '5000001' }]);
   expect((await client.listFiles({})).files).toMatchObject([{ name: 'film', metahash: file.metahash }]);
-  const answer = await ask(`${web.url}/files/${file.metahash.toUpperCase()}`);
+  const answer = await sendRequest(`${web.url}/files/${file.metahash.toUpperCase()}`);
   expect(isEqual(answer.body, bytes)).toBe(true);
   expect(answer.headers).toMatchObject({
     'content-length': '5000001',
     'content-disposition': "attachment; filename*=UTF-8''film",
   });
-  const head = await ask(`${web.url}/files/${file.metahash}/other`, { method: 'HEAD' });
+  const head = await sendRequest(`${web.url}/files/${file.metahash}/other`, { method: 'HEAD' });
   expect([head.headers['content-length'], head.body.length]).toEqual(['5000001', 0]);
   expect(head.headers['content-disposition']).toBe("attachment; filename*=UTF-8''other");
 });
@@ -44,12 +44,12 @@ test.each([
   ['%F0%9F%A6%8E%20%C3%BC', '🦎 ü'],
   ['50%25', '50%'],
   ['a/b', 'b'],
-])('the name %s is taken as %s, and sent back as text', async (path, name) => {
+])('uploading to the path %s shares the file as %s, and downloads escape the name', async (path, name) => {
   const { client, web } = await startWebServer(node);
   expect((await put(web.url, path, 'x')).status).toBe(200);
   const [file] = (await client.listFiles({})).files;
   expect(file?.name).toBe(name);
-  const { headers, text } = await ask(`${web.url}/files/${file?.metahash}`);
+  const { headers, text } = await sendRequest(`${web.url}/files/${file?.metahash}`);
   expect([text, headers['content-type'], headers['x-content-type-options']]).toEqual([
     'x',
     'application/octet-stream',
@@ -60,8 +60,8 @@ test.each([
   expect(decodeURIComponent(sent)).toBe(name);
 });
 
-test('what cannot be shared or read is refused with a reason, also while a large file comes', async () => {
-  const { client, web, faults } = await startWebServer(node);
+test('the gateway explains rejected uploads and downloads, even while a large body is being sent', async () => {
+  const { client, web, internalErrors } = await startWebServer(node);
   for (const [path, body] of [
     ['..', seededBytes(3_000_000)],
     ['', seededBytes(3_000_000)],
@@ -72,20 +72,20 @@ test('what cannot be shared or read is refused with a reason, also while a large
       { status: 400, text: expect.stringContaining('"reason":"INVALID_FILE"') },
     ]);
   expect(await put(web.url, '%zz', 'x')).toMatchObject({ status: 400, text: expect.stringContaining('use %25') });
-  expect(await ask(`${web.url}/files/none`)).toMatchObject({
+  expect(await sendRequest(`${web.url}/files/none`)).toMatchObject({
     status: 404,
     text: expect.stringContaining('"reason":"UNKNOWN_FILE"'),
   });
-  expect(await ask(`${web.url}/files/x`, { method: 'DELETE' })).toMatchObject({
+  expect(await sendRequest(`${web.url}/files/x`, { method: 'DELETE' })).toMatchObject({
     status: 405,
     headers: { allow: 'GET, HEAD, PUT' },
   });
   expect((await client.listFiles({})).files).toEqual([]);
-  expect(faults).toEqual([]);
+  expect(internalErrors).toEqual([]);
 });
 
-test('an upload that breaks off shares nothing, and is no fault', async () => {
-  const { client, server, web, faults } = await startWebServer(node);
+test('an aborted upload shares nothing and causes no internal error', async () => {
+  const { client, server, web, internalErrors } = await startWebServer(node);
   for (const framing of ['Content-Length: 100\r\n\r\nhalf', 'Transfer-Encoding: chunked\r\n\r\n4\r\nhalf\r\n'])
     for (const end of ['destroy', 'end'] as const) {
       const socket = connect(server.port, '127.0.0.1');
@@ -97,5 +97,5 @@ test('an upload that breaks off shares nothing, and is no fault', async () => {
     }
   expect((await put(web.url, 'whole', 'x')).status).toBe(200);
   expect((await client.listFiles({})).files.map(({ name }) => name)).toEqual(['whole']);
-  expect(faults).toEqual([]);
+  expect(internalErrors).toEqual([]);
 });

@@ -11,7 +11,7 @@ interface TestWebServer<Control extends NodeControl> extends TestServer<Control>
   readonly web: WebServer;
 }
 
-/** A server of a node with a web server on the same port, or on another one. Closed at the end of the test. */
+/** Starts a test server and a web server, by default on the same port. Both close when the test ends. */
 export async function startWebServer<Control extends NodeControl = FakeControl>(
   control?: Control,
   {
@@ -26,22 +26,22 @@ export async function startWebServer<Control extends NodeControl = FakeControl>(
   return { ...node, web };
 }
 
-interface Answer {
+interface HttpResponse {
   readonly status: number;
   readonly headers: IncomingHttpHeaders;
   readonly body: Buffer;
   readonly text: string;
 }
 
-/** Sends a request with just these headers, unlike `fetch`. */
-export function ask(
+/** Sends an HTTP request. Unlike `fetch`, this function allows any header and does not normalize the path. */
+export function sendRequest(
   url: string,
   {
     method = 'GET',
     headers = {},
     body,
   }: { readonly method?: string; readonly headers?: OutgoingHttpHeaders; readonly body?: string | Uint8Array } = {},
-): Promise<Answer> {
+): Promise<HttpResponse> {
   return new Promise((resolve, reject) => {
     const request = httpRequest(
       url,
@@ -58,25 +58,25 @@ export function ask(
   });
 }
 
-/** Calls a method of NodeService with JSON. */
+/** Calls a NodeService method with a JSON request. */
 export function call(
   url: string,
   method: string,
   request: object = {},
   headers: OutgoingHttpHeaders = {},
-): Promise<Answer> {
-  return ask(`${url}/peerster.v1.NodeService/${method}`, {
+): Promise<HttpResponse> {
+  return sendRequest(`${url}/peerster.v1.NodeService/${method}`, {
     method: 'POST',
     headers: { 'content-type': 'application/json', ...headers },
     body: JSON.stringify(request),
   });
 }
 
-/** Sends bytes on a connection, piece by piece, and returns everything that came until the server closed it. */
-export async function talk(url: string, ...pieces: readonly (string | Uint8Array)[]): Promise<string> {
+/** Writes each piece separately to a new TCP connection, and returns all data received until the server closes it. */
+export async function exchangeRaw(url: string, ...pieces: readonly (string | Uint8Array)[]): Promise<string> {
   const { hostname, port } = new URL(url);
   const socket = connect({ host: hostname, port: Number(port), noDelay: true });
-  const answer = text(socket);
+  const received = text(socket);
   for (const piece of pieces) await new Promise((resolve) => socket.write(piece, () => setImmediate(resolve)));
-  return answer;
+  return received;
 }

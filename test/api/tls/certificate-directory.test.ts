@@ -5,14 +5,14 @@ import { type AddressInfo, connect } from 'node:net';
 import { join } from 'node:path';
 import { createSecureContext } from 'node:tls';
 import { beforeEach, expect, test } from 'vitest';
-import { CertificateDirectory } from '../../../src/api/tls/certificate-directory.js';
 import {
-  completeDirectory,
-  hostsOf,
-  isForHost,
-  ownHosts,
-  renewServer,
-} from '../../../src/api/tls/complete-directory.js';
+  coversHost,
+  ensureCertificates,
+  listCertificateHosts,
+  listLocalHosts,
+  renewServerCertificate,
+} from '../../../src/api/tls/certificate-authority.js';
+import { CertificateDirectory } from '../../../src/api/tls/certificate-directory.js';
 import { createSecureServer } from '../../../src/api/tls/secure-server.js';
 import { newDirectory } from '../../support/test-directory.js';
 
@@ -22,8 +22,8 @@ beforeEach(() => void (directory = new CertificateDirectory(newDirectory())));
 const certificateOf = (file: 'ca.pem' | 'server.pem' | 'client.pem'): X509Certificate =>
   new X509Certificate(directory.read(file));
 
-test('nodes that make one directory at the same moment end up with certificates that fit together', async () => {
-  await Promise.all(Array.from({ length: 8 }, () => completeDirectory(new CertificateDirectory(directory.path))));
+test('concurrent initialization of one directory produces a consistent set of certificates', async () => {
+  await Promise.all(Array.from({ length: 8 }, () => ensureCertificates(new CertificateDirectory(directory.path))));
   expect(readdirSync(directory.path).sort()).toEqual([
     'ca-key.pem',
     'ca.pem',
@@ -36,43 +36,45 @@ test('nodes that make one directory at the same moment end up with certificates 
   for (const name of ['server', 'client'] as const) {
     const certificate = certificateOf(`${name}.pem`);
     expect(certificate.checkIssued(authority) && certificate.verify(authority.publicKey)).toBe(true);
-    createSecureContext({ cert: directory.read(`${name}.pem`), key: directory.read(`${name}-key.pem`) }); // it throws for another's key
+    // This throws if the key does not match the certificate.
+    createSecureContext({ cert: directory.read(`${name}.pem`), key: directory.read(`${name}-key.pem`) });
   }
   for (const file of readdirSync(directory.path)) expect(statSync(join(directory.path, file)).mode & 0o077).toBe(0);
 });
 
-test('a second start changes nothing, and one in the last month renews the certificate for the same key', async () => {
-  expect(await completeDirectory(directory)).toBe(true);
+test('the server certificate is renewed, with the same key, only when it expires within 30 days', async () => {
+  expect(await ensureCertificates(directory)).toBe(true);
   const first = directory.read('server.pem');
-  expect(await completeDirectory(directory)).toBe(false);
+  expect(await ensureCertificates(directory)).toBe(false);
   expect(directory.read('server.pem')).toBe(first);
-  await renewServer(directory, 29, ['node1.example.org']);
-  await completeDirectory(directory);
+  await renewServerCertificate(directory, 29, ['node1.example.org']);
+  await ensureCertificates(directory);
   const renewed = certificateOf('server.pem');
   expect(Date.parse(renewed.validTo) - Date.now()).toBeGreaterThan(700 * 86_400_000);
   expect(renewed.publicKey.equals(new X509Certificate(first).publicKey)).toBe(true);
-  expect([...ownHosts(), 'node1.example.org'].filter((host) => !isForHost(renewed, host))).toEqual([]);
-  expect(new Set(hostsOf(renewed)).size).toBe(hostsOf(renewed).length);
+  expect([...listLocalHosts(), 'node1.example.org'].filter((host) => !coversHost(renewed, host))).toEqual([]);
+  expect(new Set(listCertificateHosts(renewed)).size).toBe(listCertificateHosts(renewed).length);
 });
 
-test('the copy of a client serves nobody, and a directory without its authority is not made anew', async () => {
-  await completeDirectory(directory);
+test("initialization rejects a client's directory and a directory that has lost ca.pem", async () => {
+  await ensureCertificates(directory);
   for (const file of ['ca-key.pem', 'server.pem', 'server-key.pem']) rmSync(join(directory.path, file));
-  await expect(completeDirectory(directory)).rejects.toThrow('a server requires server.pem and server-key.pem');
+  await expect(ensureCertificates(directory)).rejects.toThrow('a server requires server.pem and server-key.pem');
   rmSync(join(directory.path, 'ca.pem'));
-  await expect(completeDirectory(directory)).rejects.toThrow('found client.pem but no ca.pem');
+  await expect(ensureCertificates(directory)).rejects.toThrow('found client.pem but no ca.pem');
 });
 
-test('a file that is no certificate is named', async () => {
-  await completeDirectory(directory);
+test('the error for an invalid ca.pem names the directory', async () => {
+  await ensureCertificates(directory);
   writeFileSync(join(directory.path, 'ca.pem'), 'x');
-  await expect(completeDirectory(directory)).rejects.toThrow(directory.path);
+  await expect(ensureCertificates(directory)).rejects.toThrow(directory.path);
 });
 
-test('a server starts with no file that would let in strangers or nobody', async () => {
-  await completeDirectory(directory);
+test('the server rejects empty certificate files, and renewal rejects a mismatched CA key', async () => {
+  await ensureCertificates(directory);
   const authority = directory.read('ca-key.pem');
-  rmSync(join(directory.path, 'ca-key.pem')); // nothing is made or renewed: the files are the user's own
+  // Without the CA key, the directory resembles one with user-supplied certificates.
+  rmSync(join(directory.path, 'ca-key.pem'));
   for (const file of ['ca.pem', 'server.pem', 'server-key.pem'] as const) {
     const text = directory.read(file);
     directory.replace(file, '');
@@ -81,18 +83,19 @@ test('a server starts with no file that would let in strangers or nobody', async
   }
   createSecureServer(directory, () => true);
   directory.create('ca-key.pem', directory.read('server-key.pem'));
-  await expect(renewServer(directory)).rejects.toThrow('does not match ca.pem');
+  await expect(renewServerCertificate(directory)).rejects.toThrow('does not match ca.pem');
   directory.replace('ca-key.pem', authority);
-  await renewServer(directory);
+  await renewServerCertificate(directory);
 });
 
-test('a connection that never agrees on a key is closed', async () => {
-  await completeDirectory(directory);
+test('the TLS server closes a connection that never completes the handshake', async () => {
+  await ensureCertificates(directory);
   const server = createSecureServer(directory, () => true, 10).listen(0, '127.0.0.1');
   await once(server, 'listening');
   const socket = connect((server.address() as AddressInfo).port, '127.0.0.1');
-  socket.write(Buffer.from([0x16, 3, 1, 2, 0, 1])); // the beginning of a ClientHello
-  socket.on('error', () => {}); // on a busy machine the server may close before it has read this
+  socket.write(Buffer.from([0x16, 3, 1, 2, 0, 1])); // Send only the start of a ClientHello.
+  // On a busy machine, the server may close the connection before reading the data, which causes a reset.
+  socket.on('error', () => {});
   await new Promise((resolve) => socket.resume().once('close', resolve));
   server.close();
 });

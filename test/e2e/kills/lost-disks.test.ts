@@ -1,3 +1,5 @@
+// Checks that `min_replicas` protects acknowledged messages when the publishing node loses its data directory.
+
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
@@ -8,10 +10,10 @@ import type { SendMessageResponse } from '../../../src/gen/peerster/v1/node.js';
 import { makeTestDirectory } from '../../support/test-directory.js';
 import { TestProcesses } from '../test-processes.js';
 
-/** How many disks are lost: `make verify CHECK=crash-recovery` asks for 200. */
+/** Number of times that the data directory is deleted. `make verify CHECK=crash-recovery` uses 200. */
 const DISKS = 2 * Number(process.env['PEERSTER_KILLS'] || 2);
 
-/** Texts that wait for their copies at the same time. */
+/** Number of concurrent SendMessage calls that wait for replication. */
 const IN_FLIGHT = 4;
 
 const programs = new TestProcesses();
@@ -20,31 +22,31 @@ afterAll(() => programs.killAll());
 
 const toLine = ({ id, text }: { readonly id: number; readonly text: string }): string => `${id} ${text}`;
 
-test('a text with two copies is not lost with the disk of the node that has answered', async () => {
+test("a message sent with min_replicas=2 survives the loss of the publishing node's disk", async () => {
   const [port] = await freePorts(1);
   const bob = await programs.node('-name=bob');
-  const carol = await programs.node('-name=carol', `-peers=${bob.is.gossipAddress}`);
+  const carol = await programs.node('-name=carol', `-peers=${bob.info.gossipAddress}`);
   const data = join(directory, 'alice');
   const flags = [
     '-name=alice',
     `-gossipAddr=127.0.0.1:${port}`,
-    `-peers=${bob.is.gossipAddress},${carol.is.gossipAddress}`,
+    `-peers=${bob.info.gossipAddress},${carol.info.gossipAddress}`,
     `-data=${data}`,
   ];
-  const answers = new Map<string, SendMessageResponse>();
+  const responses = new Map<string, SendMessageResponse>();
   const publish = async ({ node }: Connection, text: string): Promise<void> => {
-    answers.set(text, await node.sendMessage({ text, minReplicas: 2 }));
+    responses.set(text, await node.sendMessage({ text, minReplicas: 2 }));
   };
 
   for (let disk = 0; disk < DISKS; ) {
     const alice = await programs.node(...flags);
-    const client = connect(alice.is.uiAddress);
+    const client = connect(alice.info.uiAddress);
     const sending = Array.from({ length: IN_FLIGHT }, (_, at) => publish(client, `text ${disk}.${at}`));
-    const isAnswered = await Promise.any(sending).then(
+    const isAcknowledged = await Promise.any(sending).then(
       () => true,
-      () => false, // it was not reached: the machine is busy
+      () => false, // All calls can fail on a busy machine. Try again in that case.
     );
-    if (isAnswered) disk++;
+    if (isAcknowledged) disk++;
     await alice.stop('SIGKILL');
     rmSync(data, { recursive: true });
     await Promise.allSettled(sending);
@@ -52,14 +54,16 @@ test('a text with two copies is not lost with the disk of the node that has answ
   }
 
   const alice = await programs.node(...flags);
-  const lastId = Math.max(...Array.from(answers.values(), ({ id }) => id));
-  for (const { is } of [alice, bob, carol]) {
-    await using node = Node.connect(is.uiAddress);
+  const lastId = Math.max(...Array.from(responses.values(), ({ id }) => id));
+  for (const { info } of [alice, bob, carol]) {
+    await using node = Node.connect(info.uiAddress);
     await node.awaitRumors({ alice: lastId }, { timeout: 60_000 });
-    const held = new Set<string>();
-    for await (const message of node.messages()) held.add(toLine(message));
-    expect([...answers].map(([text, { id }]) => toLine({ id, text })).filter((line) => !held.has(line))).toEqual([]);
+    const stored = new Set<string>();
+    for await (const message of node.messages()) stored.add(toLine(message));
+    expect([...responses].map(([text, { id }]) => toLine({ id, text })).filter((line) => !stored.has(line))).toEqual(
+      [],
+    );
   }
-  expect(answers.size).toBeGreaterThanOrEqual(DISKS);
-  console.log(`${DISKS} disks lost, ${answers.size} answers, none of them lost`);
+  expect(responses.size).toBeGreaterThanOrEqual(DISKS);
+  console.log(`${DISKS} disks lost, ${responses.size} messages acknowledged, none lost`);
 });

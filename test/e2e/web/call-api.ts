@@ -1,16 +1,16 @@
-/** Calls the API of the server of a page with JSON, as curl does. Resolves to its answer, or rejects with its reason. */
-export async function callApi<Answer = unknown>(
+/** Calls an API method with JSON over HTTP and returns the response. Throws if the server returns an error. */
+export async function callApi<Result = unknown>(
   url: string,
   method: string,
   request: object,
   headers: Readonly<Record<string, string>> = {},
-): Promise<Answer> {
+): Promise<Result> {
   const response = await fetch(`${url}peerster.${method.startsWith('Node') ? 'v1' : 'v1alpha'}.${method}`, {
     method: 'POST',
-    // A server closes connections that are idle: a busy machine would reuse one at that very moment.
+    // Disable keep-alive, because a slow client could reuse an idle connection just as the server closes it.
     headers: { 'content-type': 'application/json', connection: 'close', ...headers },
     body: JSON.stringify(request),
   });
   if (!response.ok) throw new Error(`${method}: ${await response.text()}`);
-  return (await response.json()) as Answer;
+  return (await response.json()) as Result;
 }

@@ -4,9 +4,9 @@ import { renderClassPage } from '../../../src/coursework/grader/pages.js';
 import { conformance, grading, submission } from '../../coursework/grader/submissions.js';
 import { test } from './browser.js';
 
-/** Shares of points with several decimals: 7 requirements share 10 points. */
+/** Seven requirements share 10 points, so the scores have several decimal places. */
 const GRADING = grading('conformance: { points: 10, only: [G1, G2, G3, G4, G5, G6, G7] }');
-const KEPT = {
+const ALL_PASSED = {
   G1: 'passed',
   G2: 'passed',
   G3: 'passed',
@@ -16,14 +16,12 @@ const KEPT = {
   G7: 'passed',
 } as const;
 const GRADED = gradeClass(GRADING, [
-  submission('Ann', { conformance: conformance(KEPT), seconds: 100.25 }),
-  submission('Bob', { conformance: conformance({ ...KEPT, G5: 'failed' }), seconds: 100.5 }),
-  submission('Carl', { conformance: conformance({ ...KEPT, G5: 'failed', G2: 'failed' }), seconds: 9 }),
+  submission('Ann', { conformance: conformance(ALL_PASSED), seconds: 100.25 }),
+  submission('Bob', { conformance: conformance({ ...ALL_PASSED, G5: 'failed' }), seconds: 100.5 }),
+  submission('Carl', { conformance: conformance({ ...ALL_PASSED, G5: 'failed', G2: 'failed' }), seconds: 9 }),
 ]);
 
-test('the table of a class is sorted by the numbers of a column, and shows only who breaks a requirement', async ({
-  page,
-}) => {
+test('the class table sorts columns numerically and filters students by violated requirement', async ({ page }) => {
   await page.setContent(renderClassPage(GRADED, (name) => `${name}.html`));
   const shown = () => page.locator('.class tbody tr:visible td:first-child').allTextContents();
   await page.getByRole('button', { name: 'time' }).click();

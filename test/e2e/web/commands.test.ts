@@ -1,15 +1,17 @@
+// Browser tests for creating, changing, replaying and deleting networks in the web UI.
+
 import type { Page } from 'playwright-core';
 import { expect } from 'vitest';
-import { thoroughly } from '../../support/thorough.js';
+import { inThoroughMode } from '../../support/thorough.js';
 import { test } from './browser.js';
 import { callApi } from './call-api.js';
 
-/** What the page says of the last command. */
-function effect(page: Page): Promise<string | null> {
+/** Returns the caption that describes the effect of the most recent command. */
+function readCaption(page: Page): Promise<string | null> {
   return page.locator('.caption').textContent();
 }
 
-/** Creates a network by its file in the page. */
+/** Creates a network by entering a network file in the web UI. */
 async function createFromFile(page: Page, url: string, text: string): Promise<void> {
   await page.goto(`${url}#networks`);
   await page.getByRole('textbox', { name: 'Network file contents' }).fill(text);
@@ -18,7 +20,7 @@ async function createFromFile(page: Page, url: string, text: string): Promise<vo
 
 const RING = 'nodes: 6\ntopology: ring\nlinks: { delay: 10-30 ms }\n';
 
-test('nodes and links are found without the picture; each command says what comes of it, and is given once by a double click', async ({
+test('the Nodes panel controls nodes and links, describes the effect of each command and treats a double click as one click', async ({
   server,
   page,
 }) => {
@@ -28,33 +30,35 @@ test('nodes and links are found without the picture; each command says what come
   await page.getByRole('button', { name: 'Link to n4' }).click();
   await page.getByRole('button', { name: 'Cut', exact: true }).click();
   await expect
-    .poll(() => effect(page))
+    .poll(() => readCaption(page))
     .toContain('n3 and n4 can no longer reach each other directly. Messages now travel via n2, n1, n6 and n5.');
 
   await nodes.getByRole('button', { name: 'n6', exact: true }).click();
   await page.getByRole('button', { name: 'Crash' }).click();
-  await expect.poll(() => effect(page)).toContain('n6 crashed. There is no path from n4 and n5 to the other nodes');
+  await expect
+    .poll(() => readCaption(page))
+    .toContain('n6 crashed. There is no path from n4 and n5 to the other nodes');
   await nodes.getByRole('searchbox').fill('crashed');
   await expect
     .poll(() => nodes.getByRole('row').allTextContents())
     .toEqual([expect.stringContaining('Node'), expect.stringContaining('n6')]);
 
   await page.getByRole('button', { name: 'Restart without state' }).click();
-  await expect.poll(() => effect(page)).toContain('Restarted n6 without state');
+  await expect.poll(() => readCaption(page)).toContain('Restarted n6 without state');
   const faults = page.getByRole('region', { name: 'Faults' });
   await faults.getByRole('button', { name: 'Heal' }).click();
   await faults.getByText('No active faults.').waitFor();
 
-  // A double click is one press, and never presses what appears under the pointer.
+  // The second click of a double click is ignored, even if a different button has appeared under the pointer.
   await nodes.getByRole('button', { name: 'Add', exact: true }).dblclick();
-  await expect.poll(() => effect(page)).toContain('Added n7');
+  await expect.poll(() => readCaption(page)).toContain('Added n7');
   await nodes.getByRole('searchbox').fill('');
   await nodes.getByRole('button', { name: 'n3', exact: true }).click();
   await page.getByRole('button', { name: 'Crash', exact: true }).dblclick();
   await page.getByRole('button', { name: 'Restart', exact: true }).waitFor();
 });
 
-test('a network comes from a graph or from a file, whose mistakes lead to their place, and is deleted after a question', async ({
+test('the web UI creates networks from CSV or YAML, links errors to their line and asks for confirmation before deleting', async ({
   server,
   pages,
   page,
@@ -74,7 +78,8 @@ test('a network comes from a graph or from a file, whose mistakes lead to their 
   await question.getByRole('button', { name: 'Delete' }).click();
   await page.getByText('No networks yet.').waitFor();
   await callApi(server.url, 'NetworkService/CreateNetwork', { name: 'net1' });
-  await page.getByRole('link', { name: 'net1' }).waitFor(); // though one of this name was deleted
+  // The new network appears even though a network with this name was deleted.
+  await page.getByRole('link', { name: 'net1' }).waitFor();
 
   pages.expected.push(/status of 400/);
   await createFromFile(page, server.url, `${RING}lnks: 3\n`);
@@ -85,14 +90,14 @@ test('a network comes from a graph or from a file, whose mistakes lead to their 
   await page.getByRole('region', { name: 'Messages' }).waitFor();
 });
 
-// playground.test.ts follows the link of a run that failed; test/web/replay.test.ts has links of which a part is missing.
-thoroughly(() =>
-  test('a link replays the same run, and says so where a part of it is missing', async ({ server, page }) => {
+// playground.test.ts covers the replay link of a failed run, and test/web/replay.test.ts covers truncated links.
+inThoroughMode(() =>
+  test('a replay link reproduces the run, and a truncated link shows an error', async ({ server, page }) => {
     await createFromFile(page, server.url, RING);
     await page.getByRole('textbox', { name: /^Message from/ }).fill('hello');
     await page.getByRole('button', { name: 'Send' }).click();
     await page.getByRole('button', { name: 'Partition the network' }).click();
-    await expect.poll(() => effect(page)).toContain('can no longer reach');
+    await expect.poll(() => readCaption(page)).toContain('can no longer reach');
     await page.getByText('Report', { exact: true }).click();
     await page.getByRole('button', { name: 'Create link' }).click();
     const address = await page.getByRole('textbox', { name: 'Link to this run' }).inputValue();
@@ -101,7 +106,7 @@ thoroughly(() =>
     await page.getByRole('alert').getByText('copy the entire URL').waitFor();
     await page.goto(address);
     await page.getByRole('button', { name: 'Start replay' }).click();
-    await expect.poll(() => effect(page)).toContain('The replay matches the original run');
+    await expect.poll(() => readCaption(page)).toContain('The replay matches the original run');
     await page.getByRole('button', { name: /^n1 1 hello/ }).waitFor();
     await page.getByRole('region', { name: 'Faults' }).getByRole('button', { name: 'Heal' }).waitFor();
   }),

@@ -1,3 +1,5 @@
+// A fake network server that generates events at a constant rate, for benchmarks of the web UI.
+
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { createServer } from 'node:http';
@@ -20,25 +22,27 @@ type Event = MessageInitShape<typeof NetworkEventSchema>;
 
 export interface Load {
   readonly nodes: number;
-  /** Datagrams a second. */
+  /** Number of datagrams per second. */
   readonly rate: number;
-  /** ms that each is under way. */
+  /** Transit time of each datagram, in milliseconds. */
   readonly delay: number;
-  /** ms that the network is old when the page opens. */
+  /** Age of the network when the server starts, in milliseconds. */
   readonly age: number;
 }
 
-/** ms between responses of a watch. */
-const PERIOD = 20;
-/** Each node is linked with the next so many. */
-const REACH = 4;
-/** Datagrams between two rumors, and between two arrivals of one. */
+/** Interval between WatchNetwork responses, in milliseconds. */
+const WATCH_INTERVAL_MS = 20;
+/** Number of following nodes in the ring that each node is linked to. */
+const LINKS_PER_NODE = 4;
+/** Number of events between two new rumors, and between two deliveries of the same rumor. */
 const SPACING = { rumor: 500, arrival: 5 };
 const KINDS = ['rumor', 'status', 'status', 'private', 'data_reply'];
 
 /**
- * Serves the page with a network in which the same happens all the time: so many datagrams, rumors and crashes a second. It costs next to nothing, so that
- * what is measured is the page. `page`: the HTML file.
+ * Serves the web UI with a fake network that produces datagrams and rumors at a constant rate. The server uses almost
+ * no CPU time, so it does not distort measurements of the page.
+ *
+ * @param page Path of the web UI's HTML file.
  */
 export async function serveSteadyNetwork(page: string, load: Load): Promise<{ readonly url: string; close(): void }> {
   const network = new SteadyNetwork(load);
@@ -67,7 +71,7 @@ class SteadyNetwork {
 
   constructor(private readonly load: Load) {
     this.startedAt = performance.now() - load.age;
-    this.links = Array.from({ length: load.nodes * REACH }, (_, link) => ({
+    this.links = Array.from({ length: load.nodes * LINKS_PER_NODE }, (_, link) => ({
       a: this.nameOf(link),
       b: this.nameOf(link + 1 + Math.floor(link / load.nodes)),
     }));
@@ -75,8 +79,8 @@ class SteadyNetwork {
 
   route(router: ConnectRouter): void {
     router.service(NetworkService, {
-      listNetworks: () => ({ networks: [this.about] }),
-      getNetwork: () => ({ network: this.about, nodes: this.nodes, links: [...this.links] }),
+      listNetworks: () => ({ networks: [this.info] }),
+      getNetwork: () => ({ network: this.info, nodes: this.nodes, links: [...this.links] }),
       listNodes: () => ({ nodes: this.nodes }),
       listRumors: ({ pageSize }) => ({ rumors: this.newestRumors(pageSize) }),
       getRumor: () => ({}),
@@ -86,7 +90,7 @@ class SteadyNetwork {
     router.service(NodeService, { listMessages: () => ({}) });
   }
 
-  /** The number of events until now. */
+  /** Number of events that have occurred so far. */
   private get end(): number {
     return Math.floor((this.time * this.load.rate) / 1_000);
   }
@@ -95,7 +99,7 @@ class SteadyNetwork {
     return performance.now() - this.startedAt;
   }
 
-  private get about() {
+  private get info() {
     const { nodes } = this.load;
     return {
       name: 'steady',
@@ -111,9 +115,9 @@ class SteadyNetwork {
     return Array.from({ length: this.load.nodes }, (_, node) => ({ name: this.nameOf(node), state: NodeState.UP }));
   }
 
-  private newestRumors(most: number) {
+  private newestRumors(limit: number) {
     const newest = Math.floor(this.end / SPACING.rumor);
-    return Array.from({ length: Math.min(newest, most) }, (_, age) => ({
+    return Array.from({ length: Math.min(newest, limit) }, (_, age) => ({
       origin: 'n1',
       id: newest - age,
       text: `message ${newest - age}`,
@@ -133,14 +137,17 @@ class SteadyNetwork {
       position += count;
       if (count > 0) yield { event: { case: 'batch' as const, value: { events } }, resumeToken: next() };
       if (present !== undefined && position >= present) {
-        present = undefined; // the past is over
+        present = undefined; // The watch has caught up with the present.
         yield { event: { case: 'batch' as const, value: {} }, resumeToken: next() };
       }
-      if (count < 128) await sleep(PERIOD);
+      if (count < 128) await sleep(WATCH_INTERVAL_MS);
     }
   }
 
-  /** Most events are datagrams; rumors arrive at one node after the other. */
+  /**
+   * Returns the event with the given index. Most events are datagrams, and the rest deliver a rumor to each node in
+   * turn.
+   */
   private eventAt(number: number): Event {
     const { nodes, rate, delay } = this.load;
     const common = { offset: BigInt(number + 1), time: toDuration((number * 1_000) / rate) };
@@ -153,7 +160,7 @@ class SteadyNetwork {
         payload: { case: 'accepted', value: { origin: 'n1', id, sender: node === 0 ? '' : this.nameOf(node - 1) } },
       };
     const from = (number * 7_919) % nodes;
-    const [to, kind] = [this.nameOf(from + 1 + (number % REACH)), KINDS[number % KINDS.length] as string];
+    const [to, kind] = [this.nameOf(from + 1 + (number % LINKS_PER_NODE)), KINDS[number % KINDS.length] as string];
     return {
       ...common,
       node: this.nameOf(from),

@@ -1,3 +1,5 @@
+// Browser tests for the editor in which users write and run custom dissemination strategies.
+
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import type { Page } from 'playwright-core';
@@ -11,14 +13,14 @@ const FLOOD = `export default (node) => ({
   },
 });`;
 
-/** Plays a strategy, and waits for a heading of its result. */
-async function play(page: Page, strategy: string, result: string): Promise<void> {
+/** Runs a strategy in the editor and waits for the heading of the expected result. */
+async function runStrategy(page: Page, strategy: string, result: string): Promise<void> {
   await page.getByRole('textbox', { name: 'Strategy code' }).fill(strategy);
   await page.getByRole('button', { name: 'Run' }).click();
   await page.getByRole('heading', { name: result }).waitFor();
 }
 
-test('from the first page of a server, four actions lead to the result of an own strategy; its link shows the strategy, and does not play it', async ({
+test('a user can run a custom strategy in four steps from the start page, and its link loads the code without running it', async ({
   server,
   pages,
 }) => {
@@ -26,7 +28,7 @@ test('from the first page of a server, four actions lead to the result of an own
   await page.goto(server.url);
   await page.getByRole('button', { name: 'Tools' }).click();
   await page.getByRole('link', { name: 'Write your own strategy', exact: true }).click();
-  await play(page, FLOOD, 'Goal reached');
+  await runStrategy(page, FLOOD, 'Goal reached');
   expect(
     await page
       .getByRole('row', { name: /^yours/ })
@@ -44,21 +46,21 @@ test('from the first page of a server, four actions lead to the result of an own
   await page.getByRole('heading', { name: 'Goal not reached' }).waitFor();
 });
 
-test('a mistake is shown at its line, be it one of writing or of running, and a strategy that does not return is ended', async ({
+test('the strategy editor shows the line of a syntax or runtime error and stops an infinite loop', async ({
   server,
   page,
 }) => {
   await page.goto(`${server.url}playground.html#strategy`);
-  await play(page, FLOOD.replace('peer of', 'peer off'), 'Error on line 3');
+  await runStrategy(page, FLOOD.replace('peer of', 'peer off'), 'Error on line 3');
   await page.getByText('SyntaxError').waitFor();
   await page.getByText('Remove any imports and type annotations').waitFor();
-  await play(page, FLOOD.replace('node.peers', 'node.friends'), 'Error on line 3');
+  await runStrategy(page, FLOOD.replace('node.peers', 'node.friends'), 'Error on line 3');
   await page.getByText('TypeError: node.friends is not iterable').waitFor();
-  await play(page, FLOOD.replace('for (const', 'for (;;); for (const'), 'The strategy failed to run');
-  await expect.poll(() => page.workers().length).toBe(1); // the emulator of the page
+  await runStrategy(page, FLOOD.replace('for (const', 'for (;;); for (const'), 'The strategy failed to run');
+  await expect.poll(() => page.workers().length).toBe(1); // Only the playground's emulator worker remains.
 });
 
-test('a strategy that is changed while it plays stays as it is written, without an answer to what it was', async ({
+test('editing a running strategy cancels the run, keeps the edit and shows no stale result', async ({
   server,
   page,
 }) => {
@@ -72,8 +74,13 @@ test('a strategy that is changed while it plays stays as it is written, without 
   expect([await field.inputValue(), await page.locator('section').textContent()]).toEqual(['for (;;);x', '']);
 });
 
-/** Tries everything by which a script reaches something outside of itself. `own`: the server of the page; `other`: another one. */
-const reachOut = (own: string, other: string): string => `for (const attempt of [
+/**
+ * Returns a script that tries various ways to communicate outside its sandbox.
+ *
+ * @param own URL of the server that hosts the page.
+ * @param other URL of an unrelated server.
+ */
+const escapeScript = (own: string, other: string): string => `for (const attempt of [
   () => fetch('${own}peerster.v1alpha.NetworkService/DeleteNetwork', { method: 'POST', headers: { 'content-type': 'application/json' }, body: '{}' }),
   () => fetch('${other}', { mode: 'no-cors' }),
   () => new WebSocket('${other.replace('http', 'ws')}'),
@@ -86,7 +93,11 @@ const reachOut = (own: string, other: string): string => `for (const attempt of 
   () => indexedDB.open('strategy'),
 ]) try { Promise.resolve(attempt()).catch(() => {}); } catch {}`;
 
-test('a strategy reaches neither the network nor the API nor the page', async ({ server, page, pages }) => {
+test('a custom strategy in the browser cannot access the network, the API or the page', async ({
+  server,
+  page,
+  pages,
+}) => {
   const reached: string[] = [];
   const other = createServer((_, response) => void (reached.push('another server'), response.end()));
   await new Promise<void>((resolve) => other.listen(0, '127.0.0.1', resolve));
@@ -97,9 +108,9 @@ test('a strategy reaches neither the network nor the API nor the page', async ({
   await page.evaluate(
     `for (const each of [window, new BroadcastChannel('strategy')]) each.addEventListener('message', ({ data }) => note(data))`,
   );
-  const attempt = reachOut(server.url, `http://127.0.0.1:${(other.address() as AddressInfo).port}/`);
+  const attempt = escapeScript(server.url, `http://127.0.0.1:${(other.address() as AddressInfo).port}/`);
   const lateToo = FLOOD.replace('({', "{ if (node.name === 'n1') reachOut(); return {").replace('});', '}};');
-  await play(page, `${attempt}\n${lateToo}\nfunction reachOut() { ${attempt} }`, 'Goal reached');
+  await runStrategy(page, `${attempt}\n${lateToo}\nfunction reachOut() { ${attempt} }`, 'Goal reached');
   const { networks } = await callApi<{ networks: { name: string }[] }>(server.url, 'NetworkService/ListNetworks', {});
   expect([networks.map(({ name }) => name), reached, await page.evaluate(() => indexedDB.databases())]).toEqual([
     ['kept'],
@@ -107,7 +118,7 @@ test('a strategy reaches neither the network nor the API nor the page', async ({
     [],
   ]);
 
-  await page.evaluate(attempt); // the page itself gets that far
+  await page.evaluate(attempt); // Control case: the same script succeeds outside the sandbox.
   await expect.poll(() => callApi(server.url, 'NetworkService/ListNetworks', {})).toEqual({});
   await expect.poll(() => reached).toContain('the page');
   other.close();

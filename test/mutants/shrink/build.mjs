@@ -1,4 +1,5 @@
-// Bundles the proofs. A fault is planted into the core of a bundle, or into a copy of a stdio node: nothing else on disk changes.
+// Builds the programs for `make verify CHECK=shrinking`. Each mutant is applied to a bundle of the core or to a
+// temporary copy of a stdio node, so the source files are never modified.
 import { execFileSync } from 'node:child_process';
 import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
@@ -6,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { build } from 'esbuild';
-import { mutated } from '../plant.mjs';
+import { applyMutant } from '../apply.mjs';
 
 const root = fileURLToPath(new URL('../../..', import.meta.url));
 
@@ -40,15 +41,15 @@ async function load(entry, name, plugins = []) {
  */
 export function loadWith(fault) {
   /** @type {import('esbuild').Plugin} */
-  const plant = {
+  const plugin = {
     name: 'plant-fault',
     setup: (bundler) =>
       bundler.onLoad({ filter: new RegExp(`${fault.file.replaceAll('.', String.raw`\.`)}$`) }, ({ path }) => ({
-        contents: mutated(fault, readFileSync(path, 'utf8')),
+        contents: applyMutant(fault, readFileSync(path, 'utf8')),
         loader: 'ts',
       })),
   };
-  return load('prove', fault.name.replaceAll(/\W+/g, '-'), [plant]);
+  return load('prove', fault.name.replaceAll(/\W+/g, '-'), [plugin]);
 }
 
 /** @returns {Promise<typeof import('./prove-node.js')>} */
@@ -65,7 +66,7 @@ export async function withNode(fault, use) {
   const directory = mkdtempSync(join(tmpdir(), 'peerster-fault-'));
   const source = readFileSync(root + fault.file, 'utf8');
   try {
-    const faulty = buildNode(join(directory, 'faulty'), fault.file, mutated(fault, source));
+    const faulty = buildNode(join(directory, 'faulty'), fault.file, applyMutant(fault, source));
     const correct = buildNode(join(directory, 'correct'), fault.file, source);
     return await use(faulty, correct);
   } finally {

@@ -1,17 +1,21 @@
+// Evaluates shrinking on a buggy stdio node: finds a failing run, shrinks it and validates the minimal reproduction.
+
 import { runAll } from '../../../src/testbed/runner/run-all.js';
 import { type Counterexample, renderCounterexample } from '../../../src/testbed/runner/shrink/counterexample.js';
 import { shrink, sizeOf } from '../../../src/testbed/runner/shrink/shrink.js';
 import { parseNetworkFile } from '../../../src/testbed/scenario/yaml/network-file.js';
 import { formatNetworkFile } from '../../../src/testbed/scenario/yaml/write/network-file.js';
 
-/** Seeds that are tried until one fails. */
-const MOST_SEEDS = 3;
-/** ms. */
-const LONGEST_SEARCH = 60_000;
-/** Of each smallest case. */
+/** Maximum number of seeds to try when searching for a failing run. */
+const MAX_SEEDS = 3;
+/** Time limit for shrinking, in milliseconds. */
+const SHRINK_TIMEOUT_MS = 60_000;
+/** Number of times that each minimal reproduction is replayed. */
 const REPLAYS = 4;
 
-/** Six nodes with losses, a partition and a crash: correct ones bring everything everywhere. */
+/**
+ * A six-node network with packet loss, a partition and a crash. Correct nodes deliver every message in this network.
+ */
 const NETWORK = `
 nodes: 6
 topology: regular:3
@@ -25,36 +29,42 @@ end: 20 s
 assert: [inOrder, noneLost]
 `;
 
-/** What became of a fault in a stdio node. */
+/** Result of shrinking a failure that a mutant of a stdio node causes. */
 export interface NodeProof {
   readonly seed: number;
   readonly nodes: number;
-  /** Faults, crashes and what else happens to the network. */
+  /** Number of timeline actions, such as faults and crashes, in the minimal scenario. */
   readonly steps: number;
   readonly messages: number;
   readonly played: number;
   readonly seconds: number;
   readonly failure: string;
   readonly story: Counterexample | undefined;
-  /** Of the story, an SVG. */
+  /** SVG diagram of the counterexample. */
   readonly picture: string | undefined;
   readonly file: string;
   readonly areReplaysEqual: boolean;
-  /** Whether the node without the fault keeps what the new file asserts. */
-  readonly isKeptByCorrectNodes: boolean;
+  /** Whether the minimal scenario passes with the unmodified node. */
+  readonly passesWithoutMutant: boolean;
 }
 
-/** Shrinks a network of nodes with a fault. `correct`: the command of the same node without it. Undefined: no seed showed the fault. */
+/**
+ * Finds and shrinks a failing run of a buggy stdio node.
+ *
+ * @param faulty Command that starts the buggy node.
+ * @param correct Command that starts the same node without the bug.
+ * @returns The result, or undefined if no seed exposed the bug.
+ */
 export async function proveNode(faulty: string, correct: string): Promise<NodeProof | undefined> {
   const scenarioOf = (file: string) => parseNetworkFile(file, 'proof.yaml');
   const scenario = scenarioOf(`${NETWORK}programs: { interface: stdio, node: '${faulty}' }`);
   const signal = new AbortController().signal;
-  for (let seed = 1; seed <= MOST_SEEDS; seed++) {
+  for (let seed = 1; seed <= MAX_SEEDS; seed++) {
     const startedAt = performance.now();
     const found = await shrink(scenario, {
       seed,
       invariants: false,
-      timeoutMs: LONGEST_SEARCH,
+      timeoutMs: SHRINK_TIMEOUT_MS,
       signal,
       onTrial: () => {},
     });
@@ -62,10 +72,10 @@ export async function proveNode(faulty: string, correct: string): Promise<NodePr
     const seconds = (performance.now() - startedAt) / 1_000;
     const { smallest, trialCount: played, counterexample: story } = found;
     const file = formatNetworkFile(smallest.scenario);
-    const play = async (text: string, runs: number) =>
+    const runFile = async (text: string, runs: number) =>
       (await runAll(scenarioOf(text), { engine: 'emulated', seed, runs, sameSeed: true, digest: true })).runs;
-    const replays = await play(file, REPLAYS);
-    const [kept] = await play(file.replace(faulty, correct), 1);
+    const replays = await runFile(file, REPLAYS);
+    const [correctRun] = await runFile(file.replace(faulty, correct), 1);
     const { nodes, steps, messages } = sizeOf(smallest.scenario);
     return {
       ...{
@@ -83,7 +93,7 @@ export async function proveNode(faulty: string, correct: string): Promise<NodePr
       areReplaysEqual: replays.every(
         ({ digest, result }) => digest === replays[0]?.digest && result.outcome === 'FAIL',
       ),
-      isKeptByCorrectNodes: kept?.result.outcome === 'PASS',
+      passesWithoutMutant: correctRun?.result.outcome === 'PASS',
     };
   }
   return undefined;

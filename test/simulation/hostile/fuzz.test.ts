@@ -2,15 +2,18 @@ import { expect, test } from 'vitest';
 import { fromHex } from '../../../src/core/hashing/hash.js';
 import { IP_UDP_HEADER_BYTES } from '../../../src/core/protocol/limits.js';
 import type { MemoryNode } from '../../support/memory-network.js';
-import { replay, seeds } from '../../support/seeds.js';
+import { replayHint, seeds } from '../../support/seeds.js';
 import { AttackScenario } from './attack-scenario.js';
-import { answerChallenge, PACKET_KINDS, PacketFuzzer, STRANGER_KINDS } from './packet-fuzzer.js';
+import { PACKET_KINDS, PacketFuzzer, respondToChallenge, UNVALIDATED_PEER_KINDS } from './packet-fuzzer.js';
 
-/** Each sends about one datagram, so that none pays for what another draws; but for the insiders, which show that they are at their addresses. */
-const [SENDERS, INSIDERS, DATAGRAMS] = [600, 4, 1_200];
+/**
+ * Most senders send about one datagram, so that the amplification budget from one datagram cannot hide the replies to
+ * another. The first `VALIDATED_SENDERS` senders answer address challenges.
+ */
+const [SENDERS, VALIDATED_SENDERS, DATAGRAMS] = [600, 4, 1_200];
 
 test.each(seeds(1))(
-  'valid and nearly valid packets of every kind change no honest text, and draw little from strangers (seed %d)',
+  'fuzzed packets of every kind do not corrupt honest messages or exceed the amplification limit (seed %d)',
   (seed) => {
     const scenario = new AttackScenario({ seed, size: 3, signatures: 1 });
     const { network, nodes } = scenario;
@@ -19,22 +22,33 @@ test.each(seeds(1))(
     const names = nodes.map(({ node }) => node.name);
     const fuzzer = new PacketFuzzer(seed, names, block, network.signatures.open('fuzzer').signatures);
     const senders = Array.from({ length: SENDERS }, (_, at) => {
-      const sender = { address: network.peer(scenario.attackerIndex(at)), isInsider: at < INSIDERS, sent: 0, drawn: 0 };
+      const sender = {
+        address: network.peer(scenario.attackerIndex(at)),
+        isValidated: at < VALIDATED_SENDERS,
+        sent: 0,
+        received: 0,
+      };
       network.attach(sender.address, (bytes, from) => {
-        sender.drawn += bytes.length + IP_UDP_HEADER_BYTES;
-        const answer = sender.isInsider ? answerChallenge(bytes) : undefined;
-        if (answer !== undefined) network.send(answer, sender.address, from);
+        sender.received += bytes.length + IP_UDP_HEADER_BYTES;
+        const response = sender.isValidated ? respondToChallenge(bytes) : undefined;
+        if (response !== undefined) network.send(response, sender.address, from);
       });
       return sender;
     });
     scenario.runWhile(DATAGRAMS, 2_000, (time) => {
-      const sender = fuzzer.one(time % 2 === 0 ? senders.slice(0, INSIDERS) : senders.slice(INSIDERS));
-      const bytes = fuzzer.next(fuzzer.one(sender.isInsider ? PACKET_KINDS : STRANGER_KINDS), !sender.isInsider);
+      const sender = fuzzer.pick(
+        time % 2 === 0 ? senders.slice(0, VALIDATED_SENDERS) : senders.slice(VALIDATED_SENDERS),
+      );
+      const bytes = fuzzer.next(
+        fuzzer.pick(sender.isValidated ? PACKET_KINDS : UNVALIDATED_PEER_KINDS),
+        !sender.isValidated,
+      );
       sender.sent += bytes.length + IP_UDP_HEADER_BYTES;
-      network.send(bytes, sender.address, fuzzer.one(nodes).address);
+      network.send(bytes, sender.address, fuzzer.pick(nodes).address);
     });
     scenario.expectAllDelivered();
     scenario.expectBounded();
-    for (const { sent, drawn } of senders.slice(INSIDERS)) expect(drawn, replay(seed)).toBeLessThanOrEqual(3 * sent);
+    for (const { sent, received } of senders.slice(VALIDATED_SENDERS))
+      expect(received, replayHint(seed)).toBeLessThanOrEqual(3 * sent);
   },
 );

@@ -1,3 +1,6 @@
+// Tests the Maelstrom adapter without external processes. The tests act as the node's program by exchanging lines with
+// `MaelstromInstance`.
+
 import { afterEach, describe, expect, test } from 'vitest';
 import type { Peer } from '../../../src/core/protocol/peer.js';
 import { ExternalNodeRecord } from '../../../src/testbed/engines/external-node.js';
@@ -8,14 +11,14 @@ import { BroadcastSet, MaelstromInstance } from '../../../src/testbed/external/m
 const NAMES = ['n1', 'n2', 'n3'];
 const open: MaelstromInstance[] = [];
 
-let isCut = false;
+let isLinkDown = false;
 
 afterEach(() => {
   open.splice(0).forEach(({ socket }) => socket.close());
-  isCut = false;
+  isLinkDown = false;
 });
 
-/** One of a line of three nodes. `written`: the lines that its program got. */
+/** Creates one instance in a line of three nodes. `written` collects the lines sent to its program. */
 async function instanceOf(name: string) {
   const written: string[] = [];
   const accepted: string[] = [];
@@ -25,7 +28,7 @@ async function instanceOf(name: string) {
     neighbors: (node: number) => new Set([[1], [0, 2], [1]][node]),
     nodeOf: ({ port }: Peer) => open.findIndex(({ socket }) => socket.address.port === port),
   };
-  const links = { addressOf: (node: number) => (isCut ? undefined : open[node]?.socket.address) };
+  const links = { addressOf: (node: number) => (isLinkDown ? undefined : open[node]?.socket.address) };
   const init = { name, node: NAMES.indexOf(name), peers: [], network, links, time: { now: 0 } } as unknown as NodeInit;
   const texts = new BroadcastSet({
     table: new MessageTable(),
@@ -33,23 +36,23 @@ async function instanceOf(name: string) {
     name,
     onAccepted: ({ origin, id, text }) => accepted.push(`${id} of ${origin}: ${text}`),
   });
-  const place = { directory: '', clientTimeout: 1_000, record: new ExternalNodeRecord(false, []) };
-  const instance = new MaelstromInstance(init, place, (line) => written.push(line), texts);
+  const environment = { directory: '', clientTimeout: 1_000, record: new ExternalNodeRecord(false, []) };
+  const instance = new MaelstromInstance(init, environment, (line) => written.push(line), texts);
   open.push(instance);
   return { instance, written, accepted };
 }
 
-/** n1 and n2, which are neighbors. */
+/** Creates instances for the neighbors n1 and n2. */
 async function pair() {
   return { n1: await instanceOf('n1'), n2: await instanceOf('n2') };
 }
 
-const answer = (body: object) => JSON.stringify({ src: 'n1', dest: 'c1', body });
+const reply = (body: object) => JSON.stringify({ src: 'n1', dest: 'c1', body });
 
-describe('a node by Maelstrom’s protocol', () => {
-  test('is told its name, the nodes and the topology, and asked what it holds', async () => {
+describe('MaelstromInstance', () => {
+  test('sends init, topology and read requests to a Maelstrom node at startup', async () => {
     const { instance, written } = await instanceOf('n1');
-    const started = instance.begin();
+    const started = instance.initialize();
     const bodies = [
       { type: 'init', msg_id: 1, node_id: 'n1', node_ids: NAMES },
       { type: 'topology', msg_id: 2, topology: { n1: ['n2'], n2: ['n1', 'n3'], n3: ['n2'] } },
@@ -57,23 +60,24 @@ describe('a node by Maelstrom’s protocol', () => {
     ];
     for (const body of bodies) {
       await expect.poll(() => JSON.parse(written.at(-1) ?? '{}')).toEqual({ src: 'c1', dest: 'n1', body });
-      expect(instance.unanswered).toBe(`"${body.type}"`);
-      instance.receive(answer({ type: `${body.type}_ok`, in_reply_to: body.msg_id, messages: null })); // as Go writes an empty list
+      expect(instance.pendingTypes).toBe(`"${body.type}"`);
+      // Go encodes a nil slice as null.
+      instance.receive(reply({ type: `${body.type}_ok`, in_reply_to: body.msg_id, messages: null }));
     }
     await started;
   });
 
-  test('gets a number for each text', async () => {
+  test('publishes a message as a Maelstrom broadcast request with a number', async () => {
     const { instance, written, accepted } = await instanceOf('n1');
     const published = instance.publish('hello');
     const { body } = JSON.parse(written[0] as string) as { body: { message: unknown } };
     expect(body).toEqual({ type: 'broadcast', msg_id: 1, message: expect.any(Number) as number });
-    instance.receive(answer({ type: 'broadcast_ok', in_reply_to: 1 }));
+    instance.receive(reply({ type: 'broadcast_ok', in_reply_to: 1 }));
     expect(await published).toBe(1);
     expect(accepted).toEqual(['1 of n1: hello']);
   });
 
-  test('reaches its neighbors and itself, with the bytes that it wrote', async () => {
+  test("forwards a node's messages unchanged to its neighbors and to the node itself", async () => {
     const { n1, n2 } = await pair();
     const message = (dest: string) => `{"src": "n1",  "dest": "${dest}", "body": {"text": "é\\u2028"}}`;
     n1.instance.receive(message('n2'));
@@ -82,9 +86,9 @@ describe('a node by Maelstrom’s protocol', () => {
     expect(n1.written).toEqual([message('n1')]);
   });
 
-  test('loses what it sends to a former neighbor', async () => {
+  test('silently drops a message to a former neighbor', async () => {
     const { n1 } = await pair();
-    isCut = true;
+    isLinkDown = true;
     expect(() => n1.instance.receive('{"src":"n1","dest":"n2","body":{}}')).not.toThrow();
   });
 });
@@ -101,14 +105,14 @@ test.each([
     `{"src":"n1","dest":"n2","body":{"long":"${'x'.repeat(65_507)}"}}`,
     'a message of 65551 bytes to "n2", which exceeds the datagram limit of 65507 bytes',
   ],
-  [answer({ type: 'read_ok', in_reply_to: 7 }), 'an unexpected reply'],
-  [answer({ type: 'error', in_reply_to: 1, code: 10 }), 'an error reply to "read"'],
-  [answer({ type: 'ok', in_reply_to: 1 }), 'a reply to "read" whose type is not "read_ok"'],
+  [reply({ type: 'read_ok', in_reply_to: 7 }), 'an unexpected reply'],
+  [reply({ type: 'error', in_reply_to: 1, code: 10 }), 'an error reply to "read"'],
+  [reply({ type: 'ok', in_reply_to: 1 }), 'a reply to "read" whose type is not "read_ok"'],
   [
-    answer({ type: 'read_ok', in_reply_to: 1, messages: 'all' }),
+    reply({ type: 'read_ok', in_reply_to: 1, messages: 'all' }),
     'a "read" reply whose "messages" field is not an array',
   ],
-])('a wrong line is explained: %.60s', async (line, explanation) => {
+])('MaelstromInstance rejects an invalid output line with an explanation: %.60s', async (line, explanation) => {
   const { n1 } = await pair();
   void n1.instance.read();
   expect(() => n1.instance.receive(line)).toThrow(explanation);
@@ -116,7 +120,10 @@ test.each([
 
 const [N2, N3] = [2, 3];
 
-/** The set of n1 in a network that has published these texts, those of n1 at 10 ms, and what it reports: `id of origin at time from node`. */
+/**
+ * Creates the BroadcastSet of n1 after the given `[origin, text]` pairs were published at 10 ms. `accepted` collects
+ * the deliveries that the set reports.
+ */
 function setOf(...texts: readonly (readonly [string, string])[]) {
   const accepted: string[] = [];
   const holder: SelfReportContext = {
@@ -133,65 +140,65 @@ function setOf(...texts: readonly (readonly [string, string])[]) {
   return { set, numbers, accepted };
 }
 
-describe('what a Maelstrom node holds', () => {
-  test('is proved by its answers, and dated by the first message that brought the number', () => {
+describe('BroadcastSet', () => {
+  test('reports a delivery only after a read reply, with the arrival time of the first datagram that contained the number', () => {
     const { set, numbers, accepted } = setOf(['n2', 'a'], ['n3', 'b']);
     set.addDatagram(Buffer.from(`{"body":{"seen":{"${numbers[1]}":true}}}`), N3, 100);
     set.addDatagram(Buffer.from(`{"body":{"messages":[${numbers.join(',')}]}}`), N2, 200);
     expect(accepted).toEqual([]);
-    set.addAnswer([numbers[1]], 250, 260);
-    set.addAnswer(numbers, 350, 360);
+    set.addReadReply([numbers[1]], 250, 260);
+    set.addReadReply(numbers, 350, 360);
     expect(accepted).toEqual(['1 of n3 "b" at 100 from 3', '1 of n2 "a" at 200 from 2']);
   });
 
-  test('came with the last message, if none has shown its number', () => {
+  test('attributes a delivery to the most recent sender if no datagram contained the number', () => {
     const { set, numbers, accepted } = setOf(['n2', 'a']);
     set.addDatagram(Buffer.from('{"body":{"compressed":"eJwz"}}'), N2, 100);
-    set.addAnswer(numbers, 150, 160);
+    set.addReadReply(numbers, 150, 160);
     expect(accepted).toEqual(['1 of n2 "a" at 160 from 2']);
   });
 
-  test('is its own from the moment in which it was given it, whatever shows it first', () => {
+  test("reports a node's own message once, at its publication time, regardless of how the message is first confirmed", () => {
     const { set, numbers, accepted } = setOf(['n1', 'a'], ['n1', 'b']);
     const [a, b] = numbers as [number, number];
     set.addDatagram(Buffer.from(`{"body":{"message":${a}}}`), N2, 20);
-    set.addAnswer([a], 30, 40);
+    set.addReadReply([a], 30, 40);
     set.addAcknowledged(a, 50);
     set.addAcknowledged(b, 70);
     expect(accepted).toEqual(['1 of n1 "a" at 10 from itself', '2 of n1 "b" at 10 from itself']);
   });
 
-  test('may have gaps: the next id of an origin is the first that it lacks', () => {
+  test("returns the lowest missing ID as the next ID if an origin's messages have gaps", () => {
     const { set, numbers } = setOf(['n2', 'a'], ['n2', 'b'], ['n2', 'c']);
-    set.addAnswer([numbers[0], numbers[2]], 0, 0);
+    set.addReadReply([numbers[0], numbers[2]], 0, 0);
     expect([set.nextId('n2'), set.nextId('n3')]).toEqual([2, 1]);
-    set.addAnswer(numbers, 0, 0);
+    set.addReadReply(numbers, 0, 0);
     expect(set.vector()).toMatchObject([{ identifier: 'n2', nextId: 4 }]);
   });
 });
 
-describe('an answer to read is wrong', () => {
-  test('if it lacks what an earlier one had', () => {
+describe('BroadcastSet validation of read replies', () => {
+  test('rejects a read reply that omits a previously returned message', () => {
     const { set, numbers } = setOf(['n2', 'a']);
-    set.addAnswer(numbers, 0, 10);
-    expect(() => set.addAnswer([], 5, 20)).not.toThrow(); // it was asked before
-    expect(() => set.addAnswer([], 20, 30)).toThrow(
-      `a "read" reply that omits message ${numbers[0]}, which it had already returned`,
+    set.addReadReply(numbers, 0, 10);
+    expect(() => set.addReadReply([], 5, 20)).not.toThrow(); // This request was sent before the first reply arrived.
+    expect(() => set.addReadReply([], 20, 30)).toThrow(
+      `a "read" reply that omits message ${numbers[0]}, which the node had already returned`,
     );
   });
 
-  test('if it lacks what the node has acknowledged a second ago', () => {
+  test('rejects a read reply that omits a message acknowledged at least one second earlier', () => {
     const { set, numbers } = setOf(['n1', 'a']);
     set.addAcknowledged(numbers[0] as number, 100);
-    expect(() => set.addAnswer([], 1_099, 1_100)).not.toThrow();
-    expect(() => set.addAnswer([], 1_100, 1_101)).toThrow('which it had already acknowledged');
+    expect(() => set.addReadReply([], 1_099, 1_100)).not.toThrow();
+    expect(() => set.addReadReply([], 1_100, 1_101)).toThrow('which the node had already acknowledged');
   });
 
-  test('if it has something twice, or that nobody has broadcast', () => {
+  test('rejects a read reply that contains a duplicate or a value that was never broadcast', () => {
     const { set, numbers } = setOf(['n2', 'a']);
     const [number] = numbers as [number];
-    expect(() => set.addAnswer([number, number], 0, 0)).toThrow('that contains a duplicate message');
-    expect(() => set.addAnswer([number + 1], 0, 0)).toThrow(`contains ${number + 1}, which was never broadcast`);
-    expect(() => set.addAnswer([String(number)], 0, 0)).toThrow(`contains "${number}", which was never broadcast`);
+    expect(() => set.addReadReply([number, number], 0, 0)).toThrow('that contains a duplicate message');
+    expect(() => set.addReadReply([number + 1], 0, 0)).toThrow(`contains ${number + 1}, which was never broadcast`);
+    expect(() => set.addReadReply([String(number)], 0, 0)).toThrow(`contains "${number}", which was never broadcast`);
   });
 });

@@ -14,16 +14,16 @@ import { callError, collect, messagesOf, stepReader } from '../../api/test-serve
 import { isEqual, seededBytes } from '../../support/bytes.js';
 import { startTestServer, type TestServer } from './test-server.js';
 
-/** Nodes with UIPorts of their own that are reached by these alone, as those of other processes are. */
-async function remote(more: (engine: Engine) => Partial<Engine> = () => ({})): Promise<TestServer> {
+/** Starts a server that reaches its nodes only through their UIPorts, as if they ran in other processes. */
+async function startRemoteNodes(overrides: (engine: Engine) => Partial<Engine> = () => ({})): Promise<TestServer> {
   const nodes = ['n1', 'n2'].map((name) => ({ name }));
   const network = await openNetwork({ ...EMPTY_SCENARIO, engine: 'local', seed: 3, nodes, topology: [['n1', 'n2']] });
-  Object.assign(network.engine, { control: () => undefined, ...more(network.engine) });
+  Object.assign(network.engine, { control: () => undefined, ...overrides(network.engine) });
   return startTestServer({ network: ['remote', network], page: 'none' });
 }
 
-test('calls, streams and errors of a node elsewhere come through as they are', async () => {
-  const { node, faults } = await remote();
+test('the proxy forwards calls, streams and errors of a remote node unchanged', async () => {
+  const { node, internalErrors } = await startRemoteNodes();
   const watch = stepReader(node('n2').watchRumors({}));
   expect((await watch.next()).event?.$case).toBe('subscribed');
   expect(await node('n1').sendMessage({ text: 'hello' })).toMatchObject({ origin: 'n1', id: 1 });
@@ -35,19 +35,19 @@ test('calls, streams and errors of a node elsewhere come through as they are', a
     metadata: { missing: '[{"origin":"nobody","firstId":1,"lastId":3}]', missingOriginCount: '1' },
   });
   expect(await callError(node('n1').sendMessage({ text: '' }))).toMatchObject({ reason: 'INVALID_TEXT' });
-  expect(faults).toEqual([]);
+  expect(internalErrors).toEqual([]);
 });
 
-test('a node whose certificates could not be read is reached once they can', async () => {
+test("the proxy retries loading a node's credentials after a failure", async () => {
   const credentials = { tls: '/nowhere' };
-  const { node } = await remote(() => ({ credentialsOf: () => credentials }));
+  const { node } = await startRemoteNodes(() => ({ credentialsOf: () => credentials }));
   await expect(node('n1').getNode({})).rejects.toThrow('INTERNAL');
   credentials.tls = '';
   expect(await node('n1').getNode({})).toMatchObject({ node: { name: 'n1' } });
 });
 
-test('what comes over HTTP reaches a node elsewhere, and its errors come back whole', async () => {
-  const { address, node, faults } = await remote();
+test('HTTP calls and file transfers reach a remote node and preserve its error details', async () => {
+  const { address, node, internalErrors } = await startRemoteNodes();
   const call = (text: string) =>
     fetch(`http://${address}/peerster.v1.NodeService/SendMessage`, {
       method: 'POST',
@@ -65,11 +65,11 @@ test('what comes over HTTP reaches a node elsewhere, and its errors come back wh
   const [film] = (await node('n1').listFiles({})).files;
   const copy = await (await fetch(`http://${address}/files/${film?.metahash}?node=n1`)).arrayBuffer();
   expect(isEqual(new Uint8Array(copy), seededBytes(300_000))).toBe(true);
-  expect(faults).toEqual([]);
+  expect(internalErrors).toEqual([]);
 });
 
-test('deadlines reach the node: it answers just before them, with what is missing', async () => {
-  const { address } = await remote();
+test('the proxy forwards deadlines, so a remote node reports missing rumors before the deadline', async () => {
+  const { address } = await startRemoteNodes();
   const raw = new Client(address, credentials.createInsecure());
   const metadata = new RawMetadata();
   metadata.set('peerster-node', 'n2');
@@ -89,22 +89,22 @@ test('deadlines reach the node: it answers just before them, with what is missin
   expect(error?.metadata.get('grpc-status-details-bin')).toHaveLength(1);
 });
 
-test('a caller who is gone in the middle of a file has shared nothing', async () => {
-  const { address, node } = await remote();
+test('a remote node shares nothing if the client disconnects during an upload', async () => {
+  const { address, node } = await startRemoteNodes();
   for (let attempt = 0; attempt < 4; attempt++)
     await shareAndDisconnect(address, 'half', seededBytes(4), { 'peerster-node': 'n1' });
   expect((await node('n1').listFiles({})).files).toEqual([]);
 });
 
-test('an upload that its caller cancels shares nothing', async () => {
-  const { node } = await remote();
+test('a remote node shares nothing if the client cancels an upload', async () => {
+  const { node } = await startRemoteNodes();
   for (let attempt = 0; attempt < 5; attempt++) {
     const leaving = new AbortController();
     async function* requests() {
       yield { content: { $case: 'name' as const, value: 'half' } };
       for (let piece = 0; piece < 3; piece++)
         yield { content: { $case: 'data' as const, value: new Uint8Array(50_000).fill(piece) } };
-      await new Promise((resolve) => setTimeout(resolve, 10)); // the node has read it all
+      await new Promise((resolve) => setTimeout(resolve, 10)); // Give the node time to read all data.
       leaving.abort();
     }
     await expect(node('n1').shareFile(requests(), { signal: leaving.signal })).rejects.toThrow('aborted');
@@ -112,8 +112,8 @@ test('an upload that its caller cancels shares nothing', async () => {
   expect((await node('n1').listFiles({})).files).toEqual([]);
 });
 
-test('health comes from the node, and a node that stops ends its streams with CLOSED', async () => {
-  const { networks, node, channel } = await remote();
+test('the proxy forwards health checks, and fails streams with CLOSED when the node crashes', async () => {
+  const { networks, node, channel } = await startRemoteNodes();
   const health = createClient(HealthDefinition, channel);
   expect(
     await health.check({ service: 'peerster.v1.NodeService' }, { metadata: Metadata({ 'peerster-node': 'n2' }) }),
@@ -128,22 +128,25 @@ test('health comes from the node, and a node that stops ends its streams with CL
   expect(await node('n2').getNode({})).toMatchObject({ node: { name: 'n2' } });
 });
 
-test('what has just been handed to a node elsewhere is awaited, though its process has not told of it yet', async () => {
-  let isTold = false;
-  const { node, networks } = await remote((engine) => {
+test('AwaitConverged includes a message that a remote node published but the engine has not observed yet', async () => {
+  let isReported = false;
+  const { node, networks } = await startRemoteNodes((engine) => {
     const [vector, nextId] = [engine.vector.bind(engine), engine.nextId.bind(engine)];
-    return { vector: (at) => (isTold ? vector(at) : []), nextId: (at, origin) => (isTold ? nextId(at, origin) : 1) };
+    return {
+      vector: (at) => (isReported ? vector(at) : []),
+      nextId: (at, origin) => (isReported ? nextId(at, origin) : 1),
+    };
   });
   await node('n1').sendMessage({ text: 'hello' });
   const waiting = networks.awaitConverged({ timeout: toDuration(20_000) });
   await node('n2').awaitRumors({ versionVector: [{ origin: 'n1', lastId: 1 }] });
-  isTold = true;
+  isReported = true;
   await node('n2').sendMessage({ text: 'told' });
   expect((await waiting).versionVector).toContainEqual({ origin: 'n1', lastId: 1 });
 });
 
-test('a node elsewhere does not know its epochs: ids that come again after all have lost their memory show another one', async () => {
-  const { node, networks } = await remote();
+test('messages from a remote node get a new epoch when IDs are reused after all nodes lose their state', async () => {
+  const { node, networks } = await startRemoteNodes();
   const epochs = async (): Promise<unknown[]> => {
     await node('n1').sendMessage({ text: 'a' });
     await networks.awaitConverged({});

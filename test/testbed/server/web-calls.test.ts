@@ -23,19 +23,19 @@ import {
 } from '@connectrpc/connect-node';
 import { expect, test } from 'vitest';
 import { DESCRIPTOR_SET } from '../../../src/gen/descriptors.js';
-import { sampleOf } from '../../support/thorough.js';
+import { sampleUnlessThorough } from '../../support/thorough.js';
 import { networkRequest, startTestServer, type TestServer } from './test-server.js';
 
 const REGISTRY: Registry = createFileRegistry(
   fromBinary(FileDescriptorSetSchema, Buffer.from(DESCRIPTOR_SET, 'base64')),
 );
 
-/** Services of the API, by their descriptors. */
+/** Descriptors of Peerster's own services. */
 const SERVICES = [...REGISTRY].filter(
   (type): type is DescService => type.kind === 'service' && type.typeName.startsWith('peerster.'),
 );
 
-/** A call of any method: its request as JSON, and the node that it is for. */
+/** A call to an arbitrary method, with its JSON request and its target node. */
 interface AnyCall {
   readonly address: string;
   readonly method: DescMethod;
@@ -43,12 +43,12 @@ interface AnyCall {
   readonly node: string;
 }
 
-/** What a call came to: the first response, or its error. */
+/** The result of a call: its first response, or its error. */
 type CallOutcome =
   | { readonly response: JsonValue }
   | { readonly code: string; readonly reason: string | undefined; readonly message: string };
 
-/** The ways to call a method. */
+/** Functions that make a call, by protocol. */
 const CALLERS: Readonly<Record<'gRPC' | 'curl' | 'Connect' | 'gRPC-Web', (call: AnyCall) => Promise<CallOutcome>>> = {
   gRPC: callByGrpc,
   curl: callByCurl,
@@ -58,7 +58,7 @@ const CALLERS: Readonly<Record<'gRPC' | 'curl' | 'Connect' | 'gRPC-Web', (call: 
     callByClient(call, createGrpcWebTransport({ baseUrl: `http://${call.address}`, httpVersion: '1.1' })),
 };
 
-/** As `curl --json REQUEST http://…` does. A stream has a line for each response. */
+/** Makes a call as `curl --json REQUEST URL` would. A streaming response has one line per message. */
 async function callByCurl({ address, method, request, node }: AnyCall): Promise<CallOutcome> {
   const headers = { 'content-type': 'application/json', 'peerster-node': node };
   const url = `http://${address}/${method.parent.typeName}/${method.name}`;
@@ -122,12 +122,17 @@ async function first<Item>(items: AsyncIterable<Item>): Promise<Item> {
   throw new Error('the stream was empty');
 }
 
-/** All methods of a server but those with a stream of requests, which browsers cannot send. Only nodes that others attach to have an AttachmentService. */
+/**
+ * The methods that browsers can call on a network server. This excludes client-streaming methods, and
+ * AttachmentService, which only standalone nodes provide.
+ */
 const METHODS = SERVICES.filter(({ name }) => name !== 'AttachmentService')
   .flatMap(({ methods }) => methods)
   .filter(({ methodKind }) => methodKind === 'unary' || methodKind === 'server_streaming');
 
-/** Values for the fields of requests, by name. A request that needs more fails, and its errors are compared. */
+/**
+ * Sample values for request fields, by field name. If a request needs other fields, its errors are compared instead.
+ */
 const VALUES: Readonly<Record<string, JsonValue>> = {
   network: 'net1',
   node: 'n1',
@@ -137,7 +142,7 @@ const VALUES: Readonly<Record<string, JsonValue>> = {
   nodes: { names: ['n2'] },
   links: [{ a: 'n1', b: 'n2' }],
   topology: { name: 'ring', nodes: 3 },
-  vector: { nodes: { names: ['n3'] }, versionVector: [{ origin: 'n1', lastId: 1 }] },
+  delivered: { nodes: { names: ['n3'] }, versionVector: [{ origin: 'n1', lastId: 1 }] },
 };
 
 function requestOf({ input }: DescMethod): JsonObject {
@@ -148,22 +153,22 @@ function requestOf({ input }: DescMethod): JsonObject {
   );
 }
 
-/** In place of all that the server has. */
-async function renewNetwork({ networks, node }: TestServer): Promise<void> {
+/** Replaces all networks on the server with one new, converged network. */
+async function resetNetwork({ networks, node }: TestServer): Promise<void> {
   for (const { name } of (await networks.listNetworks({})).networks) await networks.deleteNetwork({ network: name });
   await networks.createNetwork(networkRequest('ring', 3, { name: 'net1' }));
   await node('n1').sendMessage({ text: 'hello' });
   await networks.awaitConverged({});
 }
 
-/** What each method answers, by its name. After one that may change the network, the next one finds a new one. */
+/** Calls every method and returns the outcomes by name. The network is reset after each call that may change it. */
 async function callAll(server: TestServer, caller: keyof typeof CALLERS): Promise<Record<string, CallOutcome>> {
   const { address } = server;
   const outcomes: Record<string, CallOutcome> = {};
   let isUnchanged = false;
   for (const method of METHODS) {
-    if (!isUnchanged) await renewNetwork(server);
-    outcomes[method.name] = withoutChance(
+    if (!isUnchanged) await resetNetwork(server);
+    outcomes[method.name] = maskRandomValues(
       await CALLERS[caller]({ address, method, node: 'n1', request: requestOf(method) }),
     );
     isUnchanged =
@@ -172,8 +177,8 @@ async function callAll(server: TestServer, caller: keyof typeof CALLERS): Promis
   return outcomes;
 }
 
-/** Without what differs between two runs: random ids, seeds and the time of day. */
-function withoutChance(outcome: CallOutcome): CallOutcome {
+/** Masks the values that differ between runs: random IDs, seeds, epochs and wall-clock times. */
+function maskRandomValues(outcome: CallOutcome): CallOutcome {
   const text = JSON.stringify(outcome, (key, value: unknown) =>
     ['createTime', 'seed', 'epoch'].includes(key) ? 'any' : value,
   );
@@ -182,17 +187,19 @@ function withoutChance(outcome: CallOutcome): CallOutcome {
   ) as CallOutcome;
 }
 
-const OTHERS = sampleOf(['curl', 'Connect'] as const, (caller) => caller === 'curl');
+const OTHERS = sampleUnlessThorough(['curl', 'Connect'] as const, (caller) => caller === 'curl');
 
-test(`every method answers ${OTHERS.join(' and ')} as it answers gRPC`, { timeout: 60_000 }, async () => {
+test(`every method returns the same result over ${OTHERS.join(' and ')} as over gRPC`, {
+  timeout: 60_000,
+}, async () => {
   const server = await startTestServer({ page: 'none' });
   const expected = await callAll(server, 'gRPC');
   expect(Object.values(expected).filter((outcome) => 'response' in outcome).length).toBeGreaterThan(METHODS.length / 2);
   for (const caller of OTHERS) expect(await callAll(server, caller)).toEqual(expected);
 });
 
-test('gRPC-Web works, too', async () => {
-  const { address, faults } = await startTestServer({ page: 'none' });
+test('gRPC-Web calls return the same responses and errors as gRPC calls', async () => {
+  const { address, internalErrors } = await startTestServer({ page: 'none' });
   const [listNetworks, watchNetwork] = ['ListNetworks', 'WatchNetwork'].map((name) =>
     METHODS.find((method) => method.name === name),
   );
@@ -200,5 +207,5 @@ test('gRPC-Web works, too', async () => {
   expect(await CALLERS['gRPC-Web']({ ...call, method: listNetworks as DescMethod })).toEqual({ response: {} });
   const refused = { ...call, method: watchNetwork as DescMethod };
   expect(await CALLERS['gRPC-Web'](refused)).toEqual(await CALLERS.gRPC(refused));
-  expect(faults).toEqual([]);
+  expect(internalErrors).toEqual([]);
 });

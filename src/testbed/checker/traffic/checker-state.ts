@@ -1,38 +1,46 @@
-// What all checks of the traffic share: the nodes with what each has sent, received and shown to hold, and what was found, each requirement once for
-// each node, however often it was broken.
+// State and interfaces shared by all traffic checks.
+//
+// `CheckerState` models each node from its traffic: its neighbors, its uptime, and the rumors and Status packets that
+// it has sent and received. Each `TrafficCheck` stores its own state in a `RecordTable`, which is reset when a node or
+// link changes. `Violations` stores the first violation of each requirement by each node, and counts repetitions.
 import type { Packet, Rumor, Status } from '../../../core/protocol/packet.js';
 import type { Settings } from '../../../core/protocol/settings.js';
 import type { ObservedDatagram } from '../../engines/network-observer.js';
 import type { TrafficRequirement } from '../../scenario/traffic-requirements.js';
 
-/** The settings that checks hold a node to: ms, hops, probabilities. */
+/** The node settings that the checks depend on. Durations are in milliseconds. */
 export type CheckedSettings = Pick<
   Settings,
   'ackTimeout' | 'antiEntropy' | 'antiEntropyJitter' | 'hopLimit' | 'coin'
 > & {
-  /** False in simple mode. */
+  /** Whether the node runs the gossip protocol. False in simple mode. */
   readonly gossips: boolean;
 };
 
-/** Names and settings of nodes. Read once for each node, when it has sent or got something. */
+/** Provides node names and settings. The checker looks them up on first use and caches them. */
 export interface NodeDirectory {
   nameOf(node: number): string;
   settingsOf(node: number): CheckedSettings;
-  /** Requirements that are broken with the first time that is seen. Else most of them are only if it is seen again and again. */
+  /**
+   * Requirements for which a single occurrence is a violation. Most other requirements must be breached repeatedly
+   * before a violation is reported.
+   */
   readonly strict?: ReadonlySet<string> | undefined;
 }
 
-/** A datagram with one of its packets. */
-export interface Seen<P extends Packet = Packet> extends ObservedDatagram {
+/** A decoded packet together with the datagram that carried it. */
+export interface ObservedPacket<P extends Packet = Packet> extends ObservedDatagram {
   readonly packet: P;
 }
 
-/** A node as its traffic shows it. */
+/** The checker's model of a node, inferred from the node's traffic. */
 class CheckedNode {
   readonly neighbors = new Set<number>();
-  /** Of its present instance. */
+  /** The traffic history since the node last lost its state. */
   history = new NodeHistory();
-  /** ms since which it has been up without a break; undefined: it is down. */
+  /**
+   * Time since which the node has been up continuously, in milliseconds, or undefined if the node is down or paused.
+   */
   upSince: number | undefined = 0;
   private knownName: string | undefined;
   private knownSettings: CheckedSettings | undefined;
@@ -50,15 +58,15 @@ class CheckedNode {
     return (this.knownSettings ??= this.directory.settingsOf(this.number));
   }
 
-  /** The ms for which it has been up without a break; −1: it is down. */
+  /** Returns how long the node has been up continuously, in milliseconds, or -1 if the node is down or paused. */
   upFor(now: number): number {
     return this.upSince === undefined ? -1 : now - this.upSince;
   }
 }
 
-/** What all checks share: the nodes, and the violations found. */
+/** The state shared by all traffic checks: the node models and the detected violations. */
 export class CheckerState {
-  /** By number. */
+  /** The node models, by node index. */
   readonly nodes = new Map<number, CheckedNode>();
 
   constructor(
@@ -76,8 +84,8 @@ export class CheckerState {
     return node;
   }
 
-  /** A new instance of a node begins. */
-  forget(node: number): void {
+  /** Discards the history of a node that has restarted without its state. */
+  clearHistory(node: number): void {
     this.node(node).history = new NodeHistory();
   }
 
@@ -89,95 +97,106 @@ export class CheckerState {
       const { neighbors, history } = this.node(one);
       if (isUp) neighbors.add(other);
       else neighbors.delete(other);
-      history.forget(other);
+      history.clearNeighborVector(other);
     }
   }
 }
 
-/** More nodes than a network has. */
-const MOST_NODES = 2 ** 24;
+/** Upper bound on node indexes, used to pack two indexes into one map key. */
+const MAX_NODES = 2 ** 24;
 
-/** The records of one traffic check: one for each node, or for each node and neighbor. */
+/** Stores the state of one traffic check, with one record per node or one record per pair of node and neighbor. */
 export class RecordTable<T> {
-  /** By one number for two: a Map finds it faster than a text. */
+  /** The key packs both node indexes into one number, because numeric Map keys are faster than strings. */
   private readonly records = new Map<number, T>();
 
   /**
-   * `disturb`: what a record loses when the node, its neighbor or their link changes; `stall`: when the machine stood still. By default it is deleted, and
-   * both are the same.
+   * @param onChange Updates a record when its node, its neighbor or one of their links changes. By default, the record
+   *   is deleted.
+   * @param onStall Updates a record after the machine has stalled. Defaults to `onChange`.
    */
   constructor(
-    private readonly disturb?: (record: T) => void,
-    private readonly stall = disturb,
+    private readonly onChange?: (record: T) => void,
+    private readonly onStall = onChange,
   ) {}
 
   find(node: number, neighbor = node): T | undefined {
-    return this.records.get(node * MOST_NODES + neighbor);
+    return this.records.get(node * MAX_NODES + neighbor);
   }
 
-  /** The record, which is created if there is none. */
+  /** Returns the record, creating it if it does not exist. */
   ensure(create: () => T, node: number, neighbor = node): T {
     return this.find(node, neighbor) ?? this.set(create(), node, neighbor);
   }
 
   set(record: T, node: number, neighbor = node): T {
-    this.records.set(node * MOST_NODES + neighbor, record);
+    this.records.set(node * MAX_NODES + neighbor, record);
     return record;
   }
 
   delete(node: number, neighbor = node): void {
-    this.records.delete(node * MOST_NODES + neighbor);
+    this.records.delete(node * MAX_NODES + neighbor);
   }
 
   *[Symbol.iterator](): Generator<readonly [record: T, node: number, neighbor: number]> {
-    for (const [key, record] of this.records) yield [record, Math.floor(key / MOST_NODES), key % MOST_NODES];
+    for (const [key, record] of this.records) yield [record, Math.floor(key / MAX_NODES), key % MAX_NODES];
   }
 
   /**
-   * Something was done to a node or to its links: it owes nothing any more. `isReborn`: a new instance of it begins, of which nothing is known. No
-   * `changed` node: the machine stood still, and none owes anything.
+   * Discards pending expectations after a change to a node or its links, or after the machine has stalled.
+   *
+   * @param changed Index of the affected node. If undefined, the machine has stalled and all records are affected.
+   * @param hasLostState Whether the node restarted without its state. If so, its records are always deleted.
    */
-  reset(changed?: number, isReborn = false): void {
-    const change = changed === undefined ? this.stall : this.disturb;
+  reset(changed?: number, hasLostState = false): void {
+    const change = changed === undefined ? this.onStall : this.onChange;
     for (const [record, node, neighbor] of this) {
       if (changed !== undefined && changed !== node && changed !== neighbor) continue;
-      if (change === undefined || (isReborn && changed === node)) this.delete(node, neighbor);
+      if (change === undefined || (hasLostState && changed === node)) this.delete(node, neighbor);
       else change(record);
     }
   }
 }
 
-/** For records that outlast every change but a new instance. */
-export const KEEP = (): void => {};
+/** No-op `RecordTable` callback for records that remain valid until the node loses its state. */
+export const KEEP_RECORD = (): void => {};
 
-/** A rumor that came to a node. */
+/** A rumor that a node has received. */
 interface ReceivedRumor {
   readonly first: ObservedDatagram;
   readonly rumor: Rumor;
-  /** Rumors with the same id and another text. */
+  /** Other received rumors with the same origin and ID but a different text. */
   others: readonly Rumor[];
 }
 
-/** Rumors remembered of one node; beyond them no check that depends on them is made. */
-const MOST_RUMORS = 200_000;
+/**
+ * Maximum number of received rumors tracked per node. Beyond this limit, checks that need the full history are skipped.
+ */
+const MAX_TRACKED_RUMORS = 200_000;
 
-/** A Status without `route`, range or list that is shorter than this is no part of a larger one. */
-const WHOLE_STATUS_BYTES = 7_000;
+/**
+ * A Status with the scope `all` is assumed to contain the full version vector only if its datagram is shorter than
+ * this. A longer one may be a fragment of a larger vector.
+ */
+const MAX_FULL_STATUS_BYTES = 7_000;
 
-/** The rumors and Statuses that one instance of a node received and sent. */
+/** The rumors and Status packets that a node has sent and received since it last lost its state. */
 class NodeHistory {
-  /** More came than is remembered, or a damaged datagram came, whose effect on the node is unknown. */
+  /**
+   * Whether the history is unreliable, because the node received either too many rumors to track or a corrupted
+   * datagram with an unknown effect.
+   */
   isIncomplete = false;
-  /** By origin, the highest next id in the node's own Statuses. */
+  /** The highest next ID that the node has reported in its own Status packets, by origin. */
   readonly announced = new Map<string, number>();
-  /** By neighbor and origin: the next id in the last Status that came. */
+  /** The version vector that each neighbor last reported to this node, as next IDs by origin. */
   private readonly neighborVectors = new Map<number, Map<string, number>>();
-  /** Ids of own rumors sent with a text. */
-  private readonly ownTexts = new Set<number>();
-  /** By origin and id. */
+  /** IDs of the rumors with a nonempty text that this node has originated and sent. */
+  private readonly ownMessageIds = new Set<number>();
+  /** The received rumors, keyed by ID and origin. */
   private readonly received = new Map<string, ReceivedRumor>();
 
-  /** The rumor, if it ever came to the node. */
+  /** Returns the rumor with this origin and ID, or undefined if the node has not received it. */
   find(origin: string, id: number): ReceivedRumor | undefined {
     return this.received.get(`${id} ${origin}`);
   }
@@ -186,24 +205,27 @@ class NodeHistory {
     return this.announced.get(origin) ?? 1;
   }
 
-  /** The next id of an origin in the last Status of a neighbor; undefined: the neighbor has sent none. */
+  /**
+   * Returns the next ID that a neighbor last reported for an origin, or undefined if the neighbor has never reported
+   * one.
+   */
   nextIdAt(neighbor: number, origin: string): number | undefined {
     return this.neighborVectors.get(neighbor)?.get(origin);
   }
 
   addOwnRumor({ id, text }: Rumor): void {
-    if (text !== '') this.ownTexts.add(id);
+    if (text !== '') this.ownMessageIds.add(id);
   }
 
-  /** Whether it is known that a rumor which it may hold has a text. */
+  /** Whether the rumor is known to have a nonempty text, which means that it is not a route rumor. */
   hasText(origin: string, id: number, isOwn: boolean): boolean {
-    return isOwn ? this.ownTexts.has(id) : (this.find(origin, id)?.rumor.text ?? '') !== '';
+    return isOwn ? this.ownMessageIds.has(id) : (this.find(origin, id)?.rumor.text ?? '') !== '';
   }
 
   addReceived(rumor: Rumor, first: ObservedDatagram): void {
     const known = this.find(rumor.origin, rumor.id);
     if (known === undefined) {
-      if (this.received.size >= MOST_RUMORS) this.isIncomplete = true;
+      if (this.received.size >= MAX_TRACKED_RUMORS) this.isIncomplete = true;
       else this.received.set(`${rumor.id} ${rumor.origin}`, { first, rumor, others: [] });
     } else if (known.rumor.text !== rumor.text && known.others.length < 4) known.others = [...known.others, rumor];
   }
@@ -211,7 +233,7 @@ class NodeHistory {
   addNeighborStatus(status: Status, { from, bytes }: ObservedDatagram): void {
     const vector = this.neighborVectors.get(from) ?? new Map<string, number>();
     this.neighborVectors.set(from, vector);
-    if (status.scope.kind === 'all' && bytes.length < WHOLE_STATUS_BYTES)
+    if (status.scope.kind === 'all' && bytes.length < MAX_FULL_STATUS_BYTES)
       for (const origin of vector.keys()) vector.set(origin, 1);
     for (const { identifier, nextId } of status.want) vector.set(identifier, nextId);
   }
@@ -221,61 +243,70 @@ class NodeHistory {
       if (nextId > this.announcedNextId(identifier)) this.announced.set(identifier, nextId);
   }
 
-  /** Drops the vector of a neighbor whose link changed: it may be old when the link is back. */
-  forget(neighbor: number): void {
+  /**
+   * Discards a neighbor's version vector after a link change, because the vector may be stale when the link is
+   * restored.
+   */
+  clearNeighborVector(neighbor: number): void {
     this.neighborVectors.delete(neighbor);
   }
 }
 
-/** The next id of an origin in a Status; undefined: the Status does not show it reliably. */
+/**
+ * Returns the next ID that a Status reports for an origin. An omitted origin has next ID 1 if the Status contains the
+ * full version vector. Otherwise, its next ID is unknown and the result is undefined.
+ */
 export function reliableNextId({ want, scope }: Status, origin: string, bytes: Uint8Array): number | undefined {
   const entry = want.find(({ identifier }) => identifier === origin);
   if (entry !== undefined) return entry.nextId;
-  return scope.kind === 'all' && bytes.length < WHOLE_STATUS_BYTES ? 1 : undefined;
+  return scope.kind === 'all' && bytes.length < MAX_FULL_STATUS_BYTES ? 1 : undefined;
 }
 
-/** A check that works with what all of them share. */
-export abstract class CheckOfState {
+/** Base class that gives a check access to the shared checker state. */
+export abstract class BaseTrafficCheck {
   constructor(protected readonly state: CheckerState) {}
 }
 
-/** A check of some requirements against traffic. It never reports a node that keeps them: what traffic does not prove, it lets pass. */
+/**
+ * Checks traffic against one or more requirements. A check must never report a correct node, so it accepts any behavior
+ * that the traffic does not prove wrong.
+ */
 export interface TrafficCheck {
   readonly records?: Pick<RecordTable<unknown>, 'reset'>;
-  /** A node sent a packet. The node's history has it already. */
-  sent?(seen: Seen): void;
-  /** A packet was handed to a node's socket. */
-  arrived?(seen: Seen): void;
-  /** The time is `now`, and everything that was sent before has been seen. */
+  /** Called when a node sends a packet, after the packet has been added to the node's history. */
+  sent?(seen: ObservedPacket): void;
+  /** Called when a packet is delivered to a node's socket. */
+  arrived?(seen: ObservedPacket): void;
+  /** Checks deadlines. All packets sent before `now` have already been observed. */
   tick?(now: number): void;
 }
 
-/** A requirement that a node has broken. Times are ms of the network's time. */
+/** A violation as detected by the traffic checker. Times are in milliseconds of network time. */
 export interface DetectedViolation {
   readonly requirement: TrafficRequirement;
-  /** The node's number. */
+  /** Index of the node that violated the requirement. */
   readonly node: number;
   readonly at: number;
-  /** What the node did, as text. */
+  /** What the node did wrong, as a phrase that follows the node's name in a sentence. */
   readonly description: string;
   readonly evidence: readonly ObservedDatagram[];
-  /** How often it was seen. */
+  /** Number of times that the violation was observed. */
   count: number;
 }
 
-/** Datagrams shown for one violation. */
-const MOST_EVIDENCE = 8;
+/** Maximum number of evidence datagrams stored per violation. The most recent datagrams are retained. */
+const MAX_EVIDENCE_DATAGRAMS = 8;
 
-/** The violations found: the first one for each requirement and node. */
+/** Collects the first violation of each requirement by each node, and counts repetitions. */
 export class Violations {
-  /** The requirements that could have been broken, and how often each was not. */
+  /** Number of successful checks for each requirement that has been checked at least once. */
   readonly checked = new Map<TrafficRequirement, number>();
   private readonly found = new Map<string, DetectedViolation>();
 
-  /** `onViolation`: called with each violation as it is found. */
+  /** @param onViolation Called the first time that a node violates a requirement. */
   constructor(private readonly onViolation: (violation: DetectedViolation) => void = () => {}) {}
 
-  countKept(requirement: TrafficRequirement, times = 1): void {
+  countPassed(requirement: TrafficRequirement, times = 1): void {
     this.checked.set(requirement, (this.checked.get(requirement) ?? 0) + times);
   }
 
@@ -286,16 +317,25 @@ export class Violations {
     description: string,
     evidence: readonly ObservedDatagram[],
   ): void {
-    this.countKept(requirement, 0);
+    this.countPassed(requirement, 0);
     const key = `${requirement} ${node}`;
     const known = this.found.get(key);
     if (known !== undefined) return void known.count++;
-    const violation = { requirement, node, at, description, evidence: evidence.slice(-MOST_EVIDENCE), count: 1 };
+    const violation = {
+      requirement,
+      node,
+      at,
+      description,
+      evidence: evidence.slice(-MAX_EVIDENCE_DATAGRAMS),
+      count: 1,
+    };
     this.found.set(key, violation);
     this.onViolation(violation);
   }
 
-  /** By time, and those of one ms by requirement. */
+  /**
+   * All violations in chronological order. Ties are broken by the order in which the requirements were first checked.
+   */
   get all(): readonly DetectedViolation[] {
     const order = [...this.checked.keys()];
     return [...this.found.values()].toSorted(

@@ -1,5 +1,7 @@
-// The programs of a network in virtual time. They take turns while time stands still, all on one processor: to wake a program on another one takes
-// longer than its turn.
+// Builds, starts and reuses the processes of stdio nodes.
+//
+// Stdio programs run one step at a time while virtual time is paused. The pool can pin them to the same CPU as the
+// emulator, because waking a process on another CPU takes longer than a typical step.
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -10,38 +12,45 @@ import { parseStdioCommand } from '../../scenario/programs/commands.js';
 import type { ExternalProgram } from '../../scenario/programs/external-program.js';
 import { makePipesSync } from '../../supervisor/process-handle.js';
 import type { ProcessPipePaths } from '../../supervisor/protocol.js';
-import { ExternalPrograms, surroundingsOf } from '../build/external-programs.js';
+import { ExternalPrograms, launchOptionsFor } from '../build/external-programs.js';
 import { StdioPipes, StdioProcess } from './stdio-process.js';
-import { TurnWatchdog } from './turn-watcher.js';
+import { StepWatchdog } from './step-watchdog.js';
 
-/** Pairs of pipes that are made at a time. */
-const PIPES_AT_ONCE = 32;
+/** Number of input and output pipe pairs created in one batch. */
+const PIPE_BATCH_SIZE = 32;
 
-/** What the order of a Python set depends on. */
+/** Environment variables that make programs deterministic. PYTHONHASHSEED fixes the iteration order of Python sets. */
 const ENVIRONMENT = ['PYTHONHASHSEED=0'];
 
-/** The programs of emulated networks: builds them once, starts them, and keeps the processes that can be used again. */
+/** Builds each stdio program once, starts its processes, and retains reusable processes for later nodes. */
 export class ProgramPool implements ProgramStarter {
   private readonly programs = new ExternalPrograms();
   private readonly pipesDirectory = mkdtempSync(join(tmpdir(), 'peerster-stdio-'));
-  private readonly watchdog = new TurnWatchdog(this.pipesDirectory);
+  private readonly watchdog = new StepWatchdog(this.pipesDirectory);
   private readonly directories = new Map<ExternalProgram, string>();
-  /** Processes without a node. */
+  /** Running processes that are not assigned to a node, by program. */
   private readonly idle = new Map<ExternalProgram, StdioProcess[]>();
   private readonly open = new Set<StdioPipes>();
   private started = 0;
-  private processor: SharedProcessor | undefined;
+  private pinnedCpu: PinnedCpu | undefined;
 
   constructor() {
     this.programs.supervisor.removeAtExit(this.pipesDirectory);
   }
 
-  /** Has all programs that are started from now on, and this thread, on one processor until `close`: for a process that does nothing else meanwhile. */
-  shareProcessor(): void {
-    this.processor = SharedProcessor.choose();
+  /**
+   * Pins this thread and all subsequently started programs to one CPU until `close` is called. Use this method only if
+   * the process has no other work to do.
+   */
+  pinToOneCpu(): void {
+    this.pinnedCpu = PinnedCpu.choose();
   }
 
-  /** Builds a program if that is not done yet, and has so many processes ready: they start side by side. Throws PROGRAM_FAILED, INVALID_REQUEST. */
+  /**
+   * Builds a program if necessary, and launches processes concurrently until at least `nodes` of them are idle.
+   *
+   * @throws PROGRAM_FAILED if the build fails, or INVALID_REQUEST if the program's directory is unusable.
+   */
   async prepare(program: ExternalProgram, nodes: number): Promise<void> {
     const prepared = this.programs.withRecipe(program);
     const directory = (await this.programs.build(prepared)) ?? (await this.programs.directoryOf(0, prepared));
@@ -51,21 +60,24 @@ export class ProgramPool implements ProgramStarter {
     while (idle.length < nodes) idle.push(this.launch(program));
   }
 
-  /** The directory in which a prepared program starts. */
+  /** Returns the working directory of a program that `prepare` has built. */
   directoryOf(program: ExternalProgram): string {
     return this.directories.get(program) as string;
   }
 
-  /** Returns at once; that it could not be started is known from its first answer. */
+  /**
+   * Returns an idle or newly launched process without waiting. A failure to start is reported by the process's first
+   * step.
+   */
   start(program: ExternalProgram): ProgramProcess {
     return this.idle.get(program)?.shift() ?? this.launch(program);
   }
 
-  /** Kills every process that is left, and resolves once all are gone. */
+  /** Kills all remaining processes and resolves when they have exited. */
   async close(): Promise<void> {
     for (const pipes of this.open) pipes.close();
     this.open.clear();
-    this.processor?.release();
+    this.pinnedCpu?.release();
     await Promise.all([this.programs.close(), this.watchdog.close()]);
   }
 
@@ -75,18 +87,18 @@ export class ProgramPool implements ProgramStarter {
     const number = this.started++;
     const paths = this.pathsOf(number);
     const argv = [
-      ...(this.processor?.prefix ?? []),
+      ...(this.pinnedCpu?.prefix ?? []),
       '/usr/bin/env',
       ...ENVIRONMENT,
       ...parseStdioCommand(this.programs.withRecipe(program).node),
     ];
-    const surroundings = surroundingsOf(program, this.directoryOf(program));
+    const launchOptions = launchOptionsFor(program, this.directoryOf(program));
     const pidFile = join(this.pipesDirectory, `${number}.pid`);
     const pipes = new StdioPipes(paths);
     open.add(pipes);
     const handle = this.programs.supervisor.launch({
       argv,
-      ...surroundings,
+      ...launchOptions,
       pipes: { ...paths, reportsEnd: true, pidFile },
     });
     const process = new StdioProcess(pipes, watchdog, number, limits, (isReusable) => {
@@ -97,54 +109,60 @@ export class ProgramPool implements ProgramStarter {
     return process;
   }
 
-  /** The pipes of a process. Throws UNSUPPORTED where the system has none. */
+  /**
+   * Returns the pipe paths for a process, creating the pipes in batches. Throws UNSUPPORTED if the system has no named
+   * pipes.
+   */
   private pathsOf(number: number): ProcessPipePaths {
     const pathsAt = (at: number) => ({
       input: join(this.pipesDirectory, `${at}.in`),
       output: join(this.pipesDirectory, `${at}.out`),
     });
-    if (number % PIPES_AT_ONCE === 0)
-      makePipesSync(Array.from({ length: PIPES_AT_ONCE }, (_, more) => Object.values(pathsAt(number + more))).flat());
+    if (number % PIPE_BATCH_SIZE === 0)
+      makePipesSync(Array.from({ length: PIPE_BATCH_SIZE }, (_, more) => Object.values(pathsAt(number + more))).flat());
     return pathsAt(number);
   }
 }
 
 /**
- * The one processor on which this thread and its programs run while they take turns. Where each has its own, every turn begins only after the
- * system has woken the program on the other one: measured with a node in Go on two cores, 2,500 turns a second in place of 11,000.
+ * Pins this thread and the stdio programs to one CPU. On separate CPUs, every step must wait for the scheduler to wake
+ * the other CPU. With a Go node on two cores, pinning raised the rate from 2,500 to 11,000 steps per second.
  */
-class SharedProcessor {
+class PinnedCpu {
   private constructor(
     private readonly number: string,
     private readonly allowed: string,
   ) {}
 
-  /** Takes the one on which the system lets this thread run now, which it has chosen by their load. Undefined where processes may not choose. */
-  static choose(): SharedProcessor | undefined {
+  /**
+   * Pins this thread to the CPU that it is running on, which the scheduler selected by load. Returns undefined if the
+   * system does not support CPU affinity.
+   */
+  static choose(): PinnedCpu | undefined {
     const [, allowed] = /^Cpus_allowed_list:\s+(\S+)/m.exec(readProcFile('/proc/self/status')) ?? [];
     const number = readProcFile('/proc/self/stat')
       .replace(/^.*\) /s, '')
       .split(' ')[PROCESSOR_FIELD];
     if (allowed === undefined || number === undefined) return undefined;
-    return setProcessors(number) ? new SharedProcessor(number, allowed) : undefined;
+    return setCpuAffinity(number) ? new PinnedCpu(number, allowed) : undefined;
   }
 
-  /** What a command begins with that is to run there. */
+  /** The command prefix that runs a program on the chosen CPU. */
   get prefix(): readonly string[] {
     return ['taskset', '-c', this.number];
   }
 
-  /** This thread may run everywhere again, and so may the processes that it starts. */
+  /** Restores the original CPU affinity of this thread, which processes started later inherit. */
   release(): void {
-    setProcessors(this.allowed);
+    setCpuAffinity(this.allowed);
   }
 }
 
-/** Of those in /proc/self/stat that follow the name of the program. */
+/** Index of the `processor` field in /proc/self/stat, counted from the first field after the command name. */
 const PROCESSOR_FIELD = 36;
 
-/** Where this thread may run. Returns false where that cannot be set. */
-function setProcessors(list: string): boolean {
+/** Sets this thread's CPU affinity to a `taskset` CPU list. Returns false on failure. */
+function setCpuAffinity(list: string): boolean {
   try {
     execFileSync('taskset', ['-cp', list, String(process.pid)], { stdio: 'ignore' });
     return true;

@@ -1,6 +1,9 @@
+// The CreateNetwork handler. Converts a request to a `Scenario`, checks it against the server's policy, starts the
+// engine, and registers the resulting network.
+
 import type { CallContext } from 'nice-grpc';
 import { hasAccessControl } from '../../../api/access/scope.js';
-import { toWord } from '../../../api/messages/enums.js';
+import { enumToString } from '../../../api/messages/enums.js';
 import { isStrategyName } from '../../../core/dissemination/built-in-strategies.js';
 import { invalidRequest, invalidSetting, PeersterError } from '../../../core/protocol/errors.js';
 import { CreateNetworkRequest, NetworkEngine } from '../../../gen/peerster/v1alpha/network.js';
@@ -29,51 +32,59 @@ import { parseGraphmlIncrementally } from '../../scenario/topology/formats/graph
 import type { NamedGraph } from '../../scenario/topology/formats/named-graph.js';
 import type { Incremental } from '../../scenario/topology/incremental.js';
 import { parseNetworkFileIncrementally } from '../../scenario/yaml/network-file.js';
-import { keepNetwork, returningFaults, saveNetwork, withSavedLinks } from '../kept-networks.js';
+import { HostedNetwork } from '../hosted-network.js';
 import { NetworkDirectory } from '../network-directory.js';
-import { checkServedStrategy, readAttachedMessage, readLinkSettings, readStrategy } from '../network-messages.js';
-import type { Networks } from '../networks.js';
+import { checkStrategyAllowed, readAttachedMessage, readLinkSettings, readStrategy } from '../network-messages.js';
+import type { NetworkRegistry } from '../network-registry.js';
+import { createRestoreFaults, persistNetwork, saveNetwork, withSavedLinks } from '../persistence.js';
 import {
   checkDirectory,
   checkProgramsAllowed,
   checkSandboxAvailable,
   type ProgramPolicy,
-  policyFor,
+  policyForCall,
   readProgram,
 } from '../program-messages.js';
-import type { ScenarioWithFiles } from '../sent-strategies.js';
-import { ServedNetwork } from '../served-network.js';
+import type { ScenarioWithFiles } from '../uploaded-strategies.js';
 import { addNodes, readScenarioNode } from './commands.js';
 
 /**
- * Creates a network and adds it to the others. If it throws or the caller leaves, nothing is left. Throws NAME_IN_USE, INVALID_SETTING,
- * INVALID_REQUEST, UNKNOWN_NODE, UNSUPPORTED, MISSING_SCOPE. `restored`: where a network is kept that comes back; what it had planned does not begin again.
+ * Creates and registers a network. If creation fails or the call is canceled, all resources are released.
+ *
+ * @param restored The directory of a network that is being restored. Its timeline and workload are not started again.
+ * @throws PeersterError with the code NAME_IN_USE, INVALID_SETTING, INVALID_REQUEST, UNKNOWN_NODE, UNSUPPORTED or
+ *   MISSING_SCOPE.
  */
 export function createNetwork(
-  networks: Networks,
+  networks: NetworkRegistry,
   request: CreateNetworkRequest,
   call: CallContext,
   restored?: NetworkDirectory,
-): Promise<ServedNetwork> {
+): Promise<HostedNetwork> {
   return networks.add(request.name, async (name, deleted) => {
     const signal = AbortSignal.any([call.signal, deleted]);
-    const policy = policyFor(call, networks.programs);
+    const policy = policyForCall(call, networks.programs);
     const scenario = await runInSlices(readScenario(request, name, policy), { signal });
     networks.checkEngine(scenario.engine);
     await checkSandboxAvailable([...scenario.programs, ...scenario.nodes].map(({ program }) => program));
-    const directory = restored ?? directoryFor(networks, scenario);
-    let served: ServedNetwork | undefined;
+    const directory = restored ?? createDirectory(networks, scenario);
+    let hosted: HostedNetwork | undefined;
     try {
       const saved = restored?.read();
       const opened = saved === undefined ? scenario : withSavedLinks(scenario, saved);
-      const initialFaults = saved === undefined ? [] : returningFaults(scenario, saved);
-      served = await openServed(networks, request, { scenario: opened, directory, initialFaults }, { ...call, signal });
-      await begin(served, policy, signal, restored === undefined);
-      if (restored === undefined && directory !== undefined) keepNetwork(served, directory);
-      saveNetwork(served);
-      return served;
+      const initialFaults = saved === undefined ? [] : createRestoreFaults(scenario, saved);
+      hosted = await openHostedNetwork(
+        networks,
+        request,
+        { scenario: opened, directory, initialFaults },
+        { ...call, signal },
+      );
+      await startNetwork(hosted, policy, signal, restored === undefined);
+      if (restored === undefined && directory !== undefined) persistNetwork(hosted, directory);
+      saveNetwork(hosted);
+      return hosted;
     } catch (error) {
-      await served?.close();
+      await hosted?.close();
       if (restored === undefined) directory?.remove();
       throw error;
     }
@@ -81,18 +92,18 @@ export function createNetwork(
 }
 
 interface RequestedNetwork {
-  /** That of the request, with the links that the nodes had where the network comes back. */
+  /** The requested scenario. For a restored network, the topology is replaced by the saved links. */
   readonly scenario: Scenario;
   readonly directory: NetworkDirectory | undefined;
   readonly initialFaults: readonly LinkFault[];
 }
 
-async function openServed(
-  networks: Networks,
+async function openHostedNetwork(
+  networks: NetworkRegistry,
   request: CreateNetworkRequest,
   { scenario: requested, directory, initialFaults }: RequestedNetwork,
   call: CallContext,
-): Promise<ServedNetwork> {
+): Promise<HostedNetwork> {
   const digest = request.digest && requested.engine === 'emulated' ? new Digest() : undefined;
   const audit = digest === undefined ? undefined : { digest, invariants: false };
   const { scenario, remove } = await receiveStrategies(requested, request);
@@ -109,70 +120,75 @@ async function openServed(
     throw error;
   });
   const { programs } = networks;
-  const served = new ServedNetwork(scenario.name, network, {
+  const hosted = new HostedNetwork(scenario.name, network, {
     strategy: strategyOf(requested),
     programs,
     digest,
     request,
   });
-  served.closing.addEventListener('abort', remove);
-  return served;
+  hosted.closing.addEventListener('abort', remove);
+  return hosted;
 }
 
-/** Adds the nodes without links, and begins with what is planned, after the warm-up, if that is wanted. */
-async function begin(
-  served: ServedNetwork,
+/**
+ * Adds the requested nodes that are not in the topology. For a new network, also schedules the timeline and workload.
+ */
+async function startNetwork(
+  hosted: HostedNetwork,
   policy: ProgramPolicy,
   signal: AbortSignal,
-  hasPlan: boolean,
+  isNew: boolean,
 ): Promise<void> {
-  const { network, commands, request } = served;
+  const { network, commands, request } = hosted;
   signal.throwIfAborted();
-  await addUnlinkedNodes(served, request as CreateNetworkRequest, policy, hasPlan);
+  await addUnlinkedNodes(hosted, request as CreateNetworkRequest, policy, isNew);
   signal.throwIfAborted();
   commands.begin(request as CreateNetworkRequest);
-  if (hasPlan) network.startSchedule(network.scenario.warmUp);
+  if (isNew) network.startSchedule(network.scenario.warmUp);
 }
 
-/** Where a new network is kept beyond its server; undefined: nowhere. */
-function directoryFor({ dataDirectory }: Networks, { name, engine }: Scenario): NetworkDirectory | undefined {
+/** Creates the directory in which a new network is persisted. Returns undefined if the network is not persistent. */
+function createDirectory({ dataDirectory }: NetworkRegistry, { name, engine }: Scenario): NetworkDirectory | undefined {
   if (dataDirectory === undefined) return undefined;
   return engine === 'local' || engine === 'processes' ? NetworkDirectory.create(dataDirectory, name) : undefined;
 }
 
-/** The network of a request that may open one, and whether it was there already. Throws what `createNetwork` throws. */
-export async function openOrCreate(
-  networks: Networks,
+/** Creates a network, or returns the existing one if `open_existing` is set. Throws the errors of `createNetwork`. */
+export async function openOrCreateNetwork(
+  networks: NetworkRegistry,
   request: CreateNetworkRequest,
   call: CallContext,
-): Promise<{ readonly served: ServedNetwork; readonly existed: boolean }> {
+): Promise<{ readonly hosted: HostedNetwork; readonly existed: boolean }> {
   const existing = await findExisting(networks, request);
-  if (existing !== undefined) return { served: existing, existed: true };
+  if (existing !== undefined) return { hosted: existing, existed: true };
   try {
-    return { served: await createNetwork(networks, request, call), existed: false };
+    return { hosted: await createNetwork(networks, request, call), existed: false };
   } catch (error) {
     const taken =
       error instanceof PeersterError && error.code === 'NAME_IN_USE'
         ? await findExisting(networks, request)
         : undefined;
     if (taken === undefined) throw error;
-    return { served: taken, existed: true }; // another caller was quicker
+    return { hosted: taken, existed: true }; // A concurrent call created the network first.
   }
 }
 
 /**
- * The network that is there already, for a request that may open one. Throws NAME_IN_USE where it was made with other values than the request has, but for
- * those that it leaves out.
+ * Returns the existing network if the request sets `open_existing`. Throws NAME_IN_USE if a field that the request sets
+ * differs from the request that created the network.
  */
-async function findExisting(networks: Networks, request: CreateNetworkRequest): Promise<ServedNetwork | undefined> {
+async function findExisting(
+  networks: NetworkRegistry,
+  request: CreateNetworkRequest,
+): Promise<HostedNetwork | undefined> {
   if (!request.openExisting) return undefined;
   if (request.name === '') throw invalidRequest('a name is required to open an existing network');
-  const found = await networks.findLater(request.name);
+  const found = await networks.findWhenReady(request.name);
   if (found?.request === undefined) return found;
-  const made = CreateNetworkRequest.toJSON(found.request) as Record<string, unknown>;
-  const asked = CreateNetworkRequest.toJSON({ ...request, openExisting: false }) as Record<string, unknown>;
-  const other = Object.keys(asked).filter(
-    (field) => ![toSortedJson(made[field]), '{}'].includes(toSortedJson(asked[field])),
+  const original = CreateNetworkRequest.toJSON(found.request) as Record<string, unknown>;
+  const requested = CreateNetworkRequest.toJSON({ ...request, openExisting: false }) as Record<string, unknown>;
+  const other = Object.keys(requested).filter(
+    (field) => ![toSortedJson(original[field]), '{}'].includes(toSortedJson(requested[field])),
   );
   if (other.length === 0) return found;
   throw new PeersterError(
@@ -181,16 +197,20 @@ async function findExisting(networks: Networks, request: CreateNetworkRequest): 
   );
 }
 
-/** For who opened a network and got a new one: that it is empty, as after a slip in the name; and what of it is not kept. */
-export function notesOnOpening(
+/**
+ * Returns warnings for CreateNetwork: that `open_existing` created an empty network, which suggests a misspelled name,
+ * and that the network or its messages will not survive a server restart.
+ */
+export function describeCreationWarnings(
   { openExisting }: CreateNetworkRequest,
-  { name, directory, hasStorage, engine }: ServedNetwork,
+  { name, directory, hasStorage, engine }: HostedNetwork,
   existed: boolean,
 ): string[] {
   const isEmpty = openExisting && !existed && engine.names.length === 0;
   const empty = isEmpty ? [`network "${name}" did not exist, so an empty network was created`] : [];
-  const expectsMore = openExisting || (hasStorage && !engine.time.isVirtual); // an emulated one has data to test disks that fail
-  if (!expectsMore || hasStorage === (directory !== undefined)) return empty;
+  // An emulated network uses storage only to simulate disk faults, so storage does not imply persistence there.
+  const expectsPersistence = openExisting || (hasStorage && !engine.time.isVirtual);
+  if (!expectsPersistence || hasStorage === (directory !== undefined)) return empty;
   if (directory !== undefined)
     return [
       ...empty,
@@ -202,11 +222,11 @@ export function notesOnOpening(
   ];
 }
 
-/** Makes the caller's own strategies files of this machine, where there are any. What writes them is loaded only then. */
+/** Writes the custom strategies in a request to local files, if there are any. The code for this is loaded lazily. */
 async function receiveStrategies(scenario: Scenario, { files }: CreateNetworkRequest): Promise<ScenarioWithFiles> {
   if (strategiesOf(scenario).every(isStrategyName)) return { scenario, remove: () => {} };
-  const { writeSentStrategies } = await import('../sent-strategies.js');
-  return writeSentStrategies(scenario, files);
+  const { writeUploadedStrategies } = await import('../uploaded-strategies.js');
+  return writeUploadedStrategies(scenario, files);
 }
 
 function* readScenario(request: CreateNetworkRequest, name: string, policy: ProgramPolicy): Incremental<Scenario> {
@@ -232,7 +252,7 @@ function* readScenario(request: CreateNetworkRequest, name: string, policy: Prog
   };
 }
 
-/** Where the nodes are that run already. Throws MISSING_SCOPE for a caller who may not say where this server is to connect to. */
+/** Returns the nodes to attach to. Throws MISSING_SCOPE if a caller without the admin scope supplies addresses. */
 function readAttached({ attached }: CreateNetworkRequest, policy: ProgramPolicy): readonly AttachedNode[] {
   if (attached.length === 0) return policy.attached ?? [];
   policy.checkCaller?.('attaching nodes');
@@ -244,7 +264,10 @@ function defaultEngine(program: ExternalProgram | undefined, attached: readonly 
   return attached.length > 0 ? 'attached' : 'emulated';
 }
 
-/** The programs of single nodes, assigned to none: a network in virtual time takes no program in later that it has not begun with. */
+/**
+ * Lists the programs of individual nodes without assigning them, because an emulated network can later run only the
+ * programs that it prepared at startup.
+ */
 function programsToPrepare(
   { nodes }: CreateNetworkRequest,
   engine: EngineKind,
@@ -254,7 +277,7 @@ function programsToPrepare(
   return nodes.flatMap(({ program }) => readProgram(program, policy) ?? []).map((program) => ({ nodes: [], program }));
 }
 
-/** Assigns the program, if there is one, to all nodes. Throws UNSUPPORTED. */
+/** Assigns the program, if there is one, to all nodes. Throws UNSUPPORTED if the engine cannot run the program. */
 function programChoices(engine: EngineKind, program: ExternalProgram | undefined): ProgramAssignment[] {
   if (program === undefined) return [];
   checkEngine(program, engine);
@@ -286,7 +309,7 @@ function* scenarioFromFile(
     );
   const scenario = yield* parseNetworkFileIncrementally(text, 'file', (path) => readSentFile(request, path));
   const strategy = readStrategy(request.strategy, policy) ?? scenario.strategy;
-  for (const each of strategiesOf({ ...scenario, strategy })) checkServedStrategy(each, policy);
+  for (const each of strategiesOf({ ...scenario, strategy })) checkStrategyAllowed(each, policy);
   if (scenario.programs.length > 0) checkProgramsAllowed(policy);
   if (scenario.pcap !== undefined)
     throw new PeersterError(
@@ -310,7 +333,7 @@ function* scenarioFromFile(
   };
 }
 
-/** A file that the network file names. Throws where the request does not have it. */
+/** Returns the contents of a file that the network file refers to. Throws if the request does not include the file. */
 function readSentFile({ files }: CreateNetworkRequest, path: string): string {
   const bytes = Object.hasOwn(files, path) ? files[path] : undefined;
   if (bytes === undefined)
@@ -319,7 +342,7 @@ function readSentFile({ files }: CreateNetworkRequest, path: string): string {
 }
 
 function readEngine(requested: NetworkEngine): EngineKind | undefined {
-  const kind = toWord(NetworkEngine, requested);
+  const kind = enumToString(NetworkEngine, requested);
   if (kind === '')
     throw invalidRequest(`invalid engine ${requested}: must be 1 (emulated), 2 (local), 3 (processes) or 4 (attached)`);
   return kind === 'unspecified' ? undefined : (kind as EngineKind);
@@ -346,7 +369,9 @@ function* readGraph(
     return { nodes: scenarioNodesFor(request, all, policy), topology: name, describedLinks: [], notes: [] };
   }
   if (names.length > 0)
-    throw invalidRequest('names requires a topology; links and nodes already include the node names');
+    throw invalidRequest(
+      '"names" can be used only with "topology"; "links" and "nodes" already specify the node names',
+    );
   const notes: string[] = [];
   const { names: all, links, described = [] } = yield* readNamedGraph(shape, (note) => notes.push(note));
   checkSize(engine, all.length);
@@ -371,19 +396,19 @@ function scenarioNodesFor(
   });
 }
 
-/** Adds the nodes of the request that are not in the graph. `isNew`: a network that comes back gets their links last. */
+/** Adds the requested nodes that are not in the topology. If `isNew` is false, the restore adds their links later. */
 async function addUnlinkedNodes(
-  served: ServedNetwork,
+  hosted: HostedNetwork,
   { nodes }: CreateNetworkRequest,
   policy: ProgramPolicy,
   isNew: boolean,
 ): Promise<void> {
-  const extras = nodes.filter(({ name }) => name === '' || served.engine.find(name) === undefined);
+  const extras = nodes.filter(({ name }) => name === '' || hosted.engine.find(name) === undefined);
   const added = isNew ? extras : extras.map((node) => ({ ...node, neighbors: [] }));
-  if (added.length > 0) await addNodes(served, added, policy);
+  if (added.length > 0) await addNodes(hosted, added, policy);
 }
 
-/** Throws INVALID_SETTING for more nodes than the engine can have. */
+/** Throws INVALID_SETTING if the number of nodes exceeds the engine's limit. */
 function checkSize(engine: EngineKind, nodes: number): void {
   const problem = nodeCountProblem(engine, nodes);
   if (problem !== undefined) throw invalidSetting(problem);

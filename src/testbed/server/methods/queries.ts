@@ -1,50 +1,56 @@
-// The methods that only read: nodes, links, lines, rumors, the report and the replay of a network.
+// Read-only NetworkService handlers for nodes, links, output lines, rumors, reports and replays.
 
 import { toDuration } from '../../../../clients/typescript/src/durations.js';
-import { toEnum } from '../../../api/messages/enums.js';
+import { stringToEnum } from '../../../api/messages/enums.js';
 import {
-  type PageBounds,
+  decodePageToken,
+  encodePageToken,
   type PageRequest,
-  pageSizeOf,
-  readPageToken,
-  writePageToken,
+  type PageSizeLimits,
+  resolvePageSize,
 } from '../../../api/messages/pages.js';
 import * as api from '../../../gen/peerster/v1alpha/network.js';
 import { VERSION } from '../../../version.js';
 import type { Engine } from '../../engines/engine.js';
 import type { NetworkReport } from '../../recording/network-report.js';
 import { NO_NODE, type RumorRecord } from '../../recording/recorder.js';
-import { isNotable, nameNeighbor } from '../kept-lines.js';
-import { toLinkMessages, toNodeMessage, toResultMessage } from '../network-messages.js';
-import { nodeNumber } from '../select-nodes.js';
-import type { NetworkMethod, ServedNetwork } from '../served-network.js';
+import type { HostedNetwork, NetworkHandler } from '../hosted-network.js';
+import { toLinkMessages, toNetworkNodeMessage, toResultMessage } from '../network-messages.js';
+import { isNotableLine, replaceSenderAddress } from '../output-line-store.js';
+import { resolveNodeIndex } from '../select-nodes.js';
 
-/** A page of the nodes that are not gone. Throws INVALID_REQUEST. */
-export function listNodes({ engine, name }: ServedNetwork, request: PageRequest): api.ListNodesResponse {
-  const { nodes, nextPageToken } = pageOfNodes(engine, request, pageSizeOf(request), `nodes of ${name}`);
-  return { nodes: nodes.map((node) => toNodeMessage(engine, node)), nextPageToken };
+/** Returns a page of the nodes that have not been removed. Throws INVALID_REQUEST for a bad page size or token. */
+export function listNodes({ engine, name }: HostedNetwork, request: PageRequest): api.ListNodesResponse {
+  const { nodes, nextPageToken } = pageOfNodes(engine, request, resolvePageSize(request), `nodes of ${name}`);
+  return { nodes: nodes.map((node) => toNetworkNodeMessage(engine, node)), nextPageToken };
 }
 
-/** A page of `size` of the nodes that are not gone, by their numbers, which they keep. The token has the number of the next one. */
+/**
+ * Returns the indexes of up to `size` nodes that have not been removed. The page token contains the next index, which
+ * is stable because indexes are never reused.
+ */
 function pageOfNodes(
   engine: Engine,
   request: PageRequest,
   size: number,
-  what: string,
+  listKey: string,
 ): { readonly nodes: number[]; readonly nextPageToken: string } {
   const nodes: number[] = [];
-  let [node = 0] = readPageToken(request, what);
+  let [node = 0] = decodePageToken(request, listKey);
   for (; node < engine.names.length && nodes.length < size; node++)
     if (engine.state(node) !== 'removed') nodes.push(node);
-  return { nodes, nextPageToken: node < engine.names.length ? writePageToken(what, node) : '' };
+  return { nodes, nextPageToken: node < engine.names.length ? encodePageToken(listKey, node) : '' };
 }
 
-/** A page of the links, each listed at its lower node. The token has that node and the number of its links already listed. */
-export function listLinks({ engine, name }: ServedNetwork, request: PageRequest): api.ListLinksResponse {
-  const size = pageSizeOf(request);
+/**
+ * Returns a page of links, each listed under its lower node index. The page token contains that index and the number of
+ * the node's links that were already returned.
+ */
+export function listLinks({ engine, name }: HostedNetwork, request: PageRequest): api.ListLinksResponse {
+  const size = resolvePageSize(request);
   const links: api.NetworkLink[] = [];
-  const what = `links of ${name}`;
-  const [first = 0, skipped = 0] = readPageToken(request, what);
+  const listKey = `links of ${name}`;
+  const [first = 0, skipped = 0] = decodePageToken(request, listKey);
   for (let node = first; node < engine.names.length; node++) {
     if (engine.state(node) === 'removed') continue;
     const all = toLinkMessages(engine, node);
@@ -52,54 +58,59 @@ export function listLinks({ engine, name }: ServedNetwork, request: PageRequest)
     const page = all.slice(from, from + size - links.length);
     for (const link of page) links.push(link);
     if (from + page.length < all.length)
-      return { links, nextPageToken: writePageToken(what, node, from + page.length) };
+      return { links, nextPageToken: encodePageToken(listKey, node, from + page.length) };
   }
   return { links, nextPageToken: '' };
 }
 
-/** Throws UNKNOWN_NODE, INVALID_STATE. */
-export const listOutputLines: NetworkMethod<'listOutputLines'> = async (
+/** Returns a node's recent output lines. Throws UNKNOWN_NODE, or INVALID_STATE if the network does not store lines. */
+export const listOutputLines: NetworkHandler<'listOutputLines'> = async (
   { engine, lines },
   { node: name, limit, notable },
 ) => {
-  const node = nodeNumber(engine, name);
-  const all = (await engine.printed(node))?.map(({ text }) => text) ?? lines.of(node, notable);
-  const chosen = notable ? all.filter(isNotable).map((line) => nameNeighbor(line, engine)) : all;
+  const node = resolveNodeIndex(engine, name);
+  const all = (await engine.printed(node))?.map(({ text }) => text) ?? lines.linesOf(node, notable);
+  const chosen = notable ? all.filter(isNotableLine).map((line) => replaceSenderAddress(line, engine)) : all;
   return { lines: limit === 0 ? [...chosen] : chosen.slice(-limit) };
 };
 
-const PAGE: PageBounds = { fallback: 100, most: 1_000 };
-const NODE_PAGE: PageBounds = { fallback: 10_000, most: 10_000 };
-/** Messages of a node that are searched for the text of a rumor. */
-const MOST_SEARCHED = 10_000;
+const RUMOR_PAGE_LIMITS: PageSizeLimits = { defaultSize: 100, maxSize: 1_000 };
+const NODE_PAGE_LIMITS: PageSizeLimits = { defaultSize: 10_000, maxSize: 10_000 };
+/** Maximum number of log entries to scan for the text of a rumor. */
+const MAX_SCANNED_ENTRIES = 10_000;
 
-/** A page of the rumors, newest first. The token has the number of rumors that are left, counted from the first. Throws INVALID_REQUEST. */
-export const listRumors: NetworkMethod<'listRumors'> = ({ engine, name, network }, request) => {
+/**
+ * Returns a page of rumors, newest first. The page token contains the number of older rumors that remain, so new rumors
+ * do not shift the pages. Throws INVALID_REQUEST for a bad page size or token.
+ */
+export const listRumors: NetworkHandler<'listRumors'> = ({ engine, name, network }, request) => {
   const { published } = network.recorder.deliveryTable;
-  const what = `rumors of ${name}`;
-  const [end = published.length] = readPageToken(request, what);
-  const begin = Math.max(0, end - pageSizeOf(request, PAGE));
+  const listKey = `rumors of ${name}`;
+  const [end = published.length] = decodePageToken(request, listKey);
+  const begin = Math.max(0, end - resolvePageSize(request, RUMOR_PAGE_LIMITS));
   const rumors = published.slice(begin, end).toReversed();
   return {
     rumors: rumors.map((rumor) => toMessage(engine, rumor)),
-    nextPageToken: begin === 0 ? '' : writePageToken(what, begin),
+    nextPageToken: begin === 0 ? '' : encodePageToken(listKey, begin),
   };
 };
 
-/** How a rumor spread, to a page of the nodes. Throws INVALID_REQUEST, also for an unknown rumor. */
-export const getRumor: NetworkMethod<'getRumor'> = ({ engine, name, network }, request) => {
+/**
+ * Returns how a rumor reached each node in a page of nodes. Throws INVALID_REQUEST for an unknown rumor or bad page.
+ */
+export const getRumor: NetworkHandler<'getRumor'> = ({ engine, name, network }, request) => {
   const rumor = network.recorder.deliveryTable.get(request.origin, request.id);
-  const what = `nodes of ${name} with rumor ${request.id} of ${request.origin}`;
-  const { nodes, nextPageToken } = pageOfNodes(engine, request, pageSizeOf(request, NODE_PAGE), what);
+  const listKey = `nodes of ${name} with rumor ${request.id} of ${request.origin}`;
+  const { nodes, nextPageToken } = pageOfNodes(engine, request, resolvePageSize(request, NODE_PAGE_LIMITS), listKey);
   const [hops, earliest] = [rumor.hops(), network.earliestArrivals(rumor)];
   const arrivals = nodes.map((node): api.RumorArrival => {
-    const isHeld = rumor.isStoredAt(node);
+    const isStored = rumor.isStoredAt(node);
     const earliestAt = earliest[node] ?? Number.POSITIVE_INFINITY;
     return {
       node: engine.names[node] as string,
-      sender: isHeld ? (engine.names[rumor.deliveredBy(node)] ?? '') : '',
-      time: isHeld ? toDuration(rumor.acceptedAt(node)) : undefined,
-      hopCount: hops[node] || 0, // also where it is not known
+      sender: isStored ? (engine.names[rumor.deliveredBy(node)] ?? '') : '',
+      time: isStored ? toDuration(rumor.acceptedAt(node)) : undefined,
+      hopCount: hops[node] || 0, // An unknown hop count is reported as 0.
       earliestTime: Number.isFinite(earliestAt) ? toDuration(earliestAt) : undefined,
     };
   });
@@ -109,25 +120,28 @@ export const getRumor: NetworkMethod<'getRumor'> = ({ engine, name, network }, r
 function toMessage(engine: Engine, rumor: RumorRecord): api.NetworkRumor {
   const { origin, id, source, publishedAt } = rumor;
   const publishTime = source === NO_NODE ? undefined : toDuration(publishedAt);
-  let holders = 0;
+  let replicaCount = 0;
   for (let node = 0; node < engine.names.length; node++)
-    if (rumor.isStoredAt(node) && engine.state(node) === 'up') holders++;
+    if (rumor.isStoredAt(node) && engine.state(node) === 'up') replicaCount++;
   return {
     origin,
     id,
     node: engine.names[source] ?? '',
     text: textOf(engine, rumor),
     publishTime,
-    replicaCount: holders,
+    replicaCount,
   };
 }
 
-/** Empty where the source is down, is a process, or has forgotten the text. */
+/**
+ * Returns the text of a rumor from its publisher's log. The result is empty if the publisher is not up, runs in another
+ * process, or no longer has the rumor among its recent entries.
+ */
 function textOf(engine: Engine, { origin, id, source }: RumorRecord): string {
   if (source === NO_NODE || engine.state(source) !== 'up') return '';
   return (
     engine.control(source)?.query(({ log }) => {
-      for (let position = log.end - 1; position >= Math.max(log.oldest, log.end - MOST_SEARCHED); position--) {
+      for (let position = log.end - 1; position >= Math.max(log.oldest, log.end - MAX_SCANNED_ENTRIES); position--) {
         const entry = log.at(position);
         if (entry.id === id && entry.origin === origin && entry.kind === 'rumor') return entry.text;
       }
@@ -136,8 +150,8 @@ function textOf(engine: Engine, { origin, id, source }: RumorRecord): string {
   );
 }
 
-/** The report of a network, as a message and as JSON. */
-export const getReport: NetworkMethod<'getReport'> = async ({ network, digest }, { failures }) => {
+/** Evaluates a network, and returns the report both as a protobuf message and as JSON. */
+export const getReport: NetworkHandler<'getReport'> = async ({ network, digest }, { failures }) => {
   const { report, result } = await network.evaluate(failures);
   return {
     report: toReportMessage(report),
@@ -152,7 +166,7 @@ function toReportMessage(report: NetworkReport): api.NetworkReport {
   return {
     version: VERSION,
     seed: BigInt(report.seed),
-    engine: toEnum(api.NetworkEngine, report.engine),
+    engine: stringToEnum(api.NetworkEngine, report.engine),
     time: toDuration(report.durationMs),
     upNodeCount: report.nodes,
     rumorCount: BigInt(report.rumors),
@@ -181,8 +195,11 @@ function toReportMessage(report: NetworkReport): api.NetworkReport {
   };
 }
 
-/** What makes the run of a network so far. Throws UNSUPPORTED and INVALID_STATE where there is no replay. */
-export const getReplay: NetworkMethod<'getReplay'> = ({ engine, commands: history, digest }) => {
+/**
+ * Returns the request and commands that reproduce the run so far. Throws UNSUPPORTED or INVALID_STATE if the network
+ * cannot be replayed.
+ */
+export const getReplay: NetworkHandler<'getReplay'> = ({ engine, commands: history, digest }) => {
   const { request, commands } = history.read();
   return {
     replay: {

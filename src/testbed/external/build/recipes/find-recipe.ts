@@ -1,4 +1,7 @@
-// How a handed-in program is built and started, as its files show it. Each language is asked in turn; here are those with a compiler or a Makefile.
+// Detects how to build and start a submission by inspecting its files.
+//
+// `findRecipe` tries each language in turn. This file contains the recipes for Rust, Java, Make, CMake, build scripts
+// and prebuilt executables. See go-recipe.ts and script-recipes.ts for the other languages.
 import { PeersterError } from '../../../../core/protocol/errors.js';
 import { formatShellWord, splitShellWords } from '../../../scenario/programs/commands.js';
 import {
@@ -10,8 +13,8 @@ import {
   isNode,
   nodeCommand,
 } from './course-programs.js';
-import { findGoRecipe, startInside } from './go-recipe.js';
-import { convertLineEnds, noRecipe, OUTPUT, type Purpose, type Recipe } from './recipe.js';
+import { createStartScript, findGoRecipe } from './go-recipe.js';
+import { convertLineEndings, noRecipeError, OUTPUT_DIRECTORY, type Recipe, type RecipeOptions } from './recipe.js';
 import { findJavaScriptRecipe, findPythonRecipe, installForPython, isTest } from './script-recipes.js';
 import {
   commonDirectory,
@@ -27,7 +30,10 @@ import {
   sourcesIn,
 } from './source-tree.js';
 
-/** By language; the first one with a node wins. A web page in JavaScript belongs to many nodes, so that comes late. */
+/**
+ * The recipe finders in priority order. The first one that finds a node wins. JavaScript comes late because nodes in
+ * other languages often include a web UI.
+ */
 const FINDERS = [
   findGoRecipe,
   findRustRecipe,
@@ -39,51 +45,63 @@ const FINDERS = [
   findExecutableRecipe,
 ] as const;
 
-/** The recipe for what was handed in. Throws PROGRAM_FAILED where none fits, with what to do. */
-export function findRecipe(tree: SourceTree, purpose: Purpose = {}): Recipe {
+/**
+ * Returns the recipe for a submission.
+ *
+ * @throws PROGRAM_FAILED if no recipe matches.
+ */
+export function findRecipe(tree: SourceTree, options: RecipeOptions = {}): Recipe {
   for (const find of FINDERS) {
-    const recipe = find(tree, purpose);
+    const recipe = find(tree, options);
     if (recipe === undefined) continue;
-    const found = isForWhole(tree, recipe, purpose) ? widen(recipe, '') : recipe;
-    return found.client === undefined && purpose.client === undefined ? withOtherClient(tree, found, purpose) : found;
+    const found = needsTopLevel(tree, recipe, options) ? moveToCommonDirectory(recipe, '') : recipe;
+    return found.client === undefined && options.client === undefined ? withOtherClient(tree, found, options) : found;
   }
   if (tree.paths.length === 0) throw new PeersterError('PROGRAM_FAILED', 'the directory contains no files');
   if (tree.paths.some((path) => path.endsWith('.go')))
-    throw noRecipe('cannot find a main package that defines -gossipAddr');
+    throw noRecipeError('cannot find a main package that defines -gossipAddr');
   const node = tree.paths.find((path) => !isTest(path) && isNode(tree.read(path)));
-  throw noRecipe(
+  throw noRecipeError(
     node === undefined
       ? 'cannot find a program that defines -gossipAddr'
       : `cannot determine how to build the node in ${node}`,
   );
 }
 
-/** Whether the files of known commands, or the Makefile that may build them, lie outside of its directory. Where they name the node that it builds, they are for that. */
-function isForWhole({ paths }: SourceTree, recipe: Recipe, known: Purpose): boolean {
-  const wordsOf = ({ node = '', client = '' }: Purpose): readonly string[] => splitShellWords(`${node} ${client}`);
+/**
+ * Whether user-specified commands must run at the top of the submission, because the files that they name, or a
+ * Makefile that could build those files, are outside the recipe's directory. Returns false if the commands name a
+ * program that the recipe builds.
+ */
+function needsTopLevel({ paths }: SourceTree, recipe: Recipe, known: RecipeOptions): boolean {
+  const wordsOf = ({ node = '', client = '' }: RecipeOptions): readonly string[] =>
+    splitShellWords(`${node} ${client}`);
   const words = wordsOf(known);
   const isBuilt = wordsOf(known.node ? { node: recipe.node } : recipe).some(
     (word) => word.startsWith('./') && words.includes(word),
   );
-  const isThere = (path: string): boolean => paths.some((each) => isInside(each, path));
+  const exists = (path: string): boolean => paths.some((each) => isInside(each, path));
   const files = ['Makefile', ...words].map((word) => joinPath(...word.split('/')));
   return (
-    words.length > 0 && !isBuilt && files.some((path) => isThere(path) && !isThere(joinPath(recipe.directory, path)))
+    words.length > 0 && !isBuilt && files.some((path) => exists(path) && !exists(joinPath(recipe.directory, path)))
   );
 }
 
-/** The same program in a directory that has this one, too. Its nodes start where they did. */
-function widen(recipe: Recipe, other: string): Recipe {
+/**
+ * Moves a recipe up to the common ancestor of its own directory and `other`. The build commands and the nodes still run
+ * in the original directory.
+ */
+function moveToCommonDirectory(recipe: Recipe, other: string): Recipe {
   const directory = commonDirectory([recipe.directory, other]);
   const home = pathFrom(directory, recipe.directory);
   if (home === '') return recipe;
   const inside = (command: string): string => `cd ${formatShellWord(home)} && ${command}`;
   const files = Object.entries(recipe.files ?? {}).map(([name, text]) => [joinPath(home, name), text] as const);
-  const start = `${OUTPUT}/start`;
+  const start = `${OUTPUT_DIRECTORY}/start`;
   return {
     ...recipe,
     directory,
-    files: { ...Object.fromEntries(files), [start]: startInside(home) },
+    files: { ...Object.fromEntries(files), [start]: createStartScript(home) },
     fetch: (recipe.fetch ?? []).map(inside),
     bin: recipe.bin && joinPath(home, recipe.bin),
     build: recipe.build.map(inside),
@@ -91,18 +109,21 @@ function widen(recipe: Recipe, other: string): Recipe {
   };
 }
 
-/** The recipe with a client in another language than the node, if there is one: a script, or else what a Makefile builds. */
-function withOtherClient(tree: SourceTree, narrow: Recipe, purpose: Purpose): Recipe {
+/**
+ * Adds a client written in a different language than the node, if there is one. Prefers a script to a client built with
+ * Make.
+ */
+function withOtherClient(tree: SourceTree, narrow: Recipe, options: RecipeOptions): Recipe {
   const files = sourcesIn(tree, (path) => /\.(?:py|[cm]?js)$|^[^.]+$/.test(nameOf(path)) && !isTest(path));
   const scripts = files.filter(
     ({ path, text }) => (nameOf(path).includes('.') || /^#!.*python/.test(text)) && isClient(text),
   );
   const script = scripts.find(({ path }) => isInside(path, narrow.directory)) ?? scripts[0];
-  if (script === undefined) return withMadeClient(tree, narrow);
-  const recipe = widen(narrow, directoryOf(script.path));
+  if (script === undefined) return withMakefileClient(tree, narrow);
+  const recipe = moveToCommonDirectory(narrow, directoryOf(script.path));
   const isPython = !/\.[cm]?js$/.test(script.path);
   const own = isPython
-    ? installForPython(tree, [script], purpose)
+    ? installForPython(tree, [script], options)
     : { python: 'node', steps: [], fetch: [], fetchTrial: [] };
   return {
     ...recipe,
@@ -114,8 +135,11 @@ function withOtherClient(tree: SourceTree, narrow: Recipe, purpose: Purpose): Re
   };
 }
 
-/** Its Makefile may build the node, too, from dependencies that are elsewhere here: nothing but the client has to come out of it. */
-function withMadeClient(tree: SourceTree, narrow: Recipe): Recipe {
+/**
+ * Adds a C or C++ client that a Makefile builds. Errors from `make` are ignored as long as it produces the client,
+ * because the Makefile may also try to build the node with dependencies that are stored elsewhere.
+ */
+function withMakefileClient(tree: SourceTree, narrow: Recipe): Recipe {
   const source = sourcesIn(tree, (path) => /\.(?:c|cc|cpp|cxx)$/.test(path)).find(({ text }) => isClient(text));
   const makefiles = sourcesIn(tree, (path) => MAKEFILE.test(nameOf(path)));
   const built = makefiles.flatMap(({ path, text }) =>
@@ -125,7 +149,7 @@ function withMadeClient(tree: SourceTree, narrow: Recipe): Recipe {
     ({ program }) => /client/i.test(nameOf(program)) && !tree.paths.some((path) => path.startsWith(`${program}/`)),
   );
   if (source === undefined || client === undefined) return narrow;
-  const recipe = widen(narrow, directoryOf(client.path));
+  const recipe = moveToCommonDirectory(narrow, directoryOf(client.path));
   const program = formatShellWord(`./${pathFrom(recipe.directory, client.program)}`);
   const makefile = pathFrom(recipe.directory, client.path);
   return {
@@ -133,23 +157,27 @@ function withMadeClient(tree: SourceTree, narrow: Recipe): Recipe {
     steps: [...recipe.steps, `built the client with make, using ${client.path}`],
     trial: [...(recipe.trial ?? []), 'cc --version'],
     build: [
-      `${convertLineEnds(makefile)}; make -i -C ${formatShellWord(`./${directoryOf(makefile)}`)}; test -x ${program}`,
+      `${convertLineEndings(makefile)}; make -i -C ${formatShellWord(`./${directoryOf(makefile)}`)}; test -x ${program}`,
       ...recipe.build,
     ],
     client: `${program} ${clientFlags(source.text)}`,
   };
 }
 
-/** The first bytes of programs, as Latin-1. */
-const SCRIPT = '#!';
-const LINUX = '\u007fELF';
-const OTHER_SYSTEMS = {
+/** Magic numbers at the start of executable files, decoded as Latin-1. */
+const SCRIPT_MAGIC = '#!';
+const ELF_MAGIC = '\u007fELF';
+const FOREIGN_MAGIC = {
   MZ: 'Windows',
   '\u00cf\u00fa\u00ed\u00fe': 'macOS',
   '\u00ca\u00fe\u00ba\u00be': 'macOS',
 } as const;
 
-/** The recipe for a node that was handed in built, or as a script; undefined where there is none. Throws PROGRAM_FAILED. */
+/**
+ * Returns the recipe for a node submitted as a binary or an executable script, or undefined if there is none.
+ *
+ * @throws PROGRAM_FAILED if the binary was built for another operating system.
+ */
 function findExecutableRecipe(tree: SourceTree): Recipe | undefined {
   const files = sourcesIn(tree, (path) => /^[^.]+(?:\.(?:exe|sh))?$/.test(nameOf(path)));
   const candidates = files.toSorted((a, b) => depthOf(a.path) - depthOf(b.path));
@@ -157,7 +185,7 @@ function findExecutableRecipe(tree: SourceTree): Recipe | undefined {
     ({ path, text }) => isProgram(text) && (text.includes('gossipAddr') || /^peerster$/i.test(nameOf(path))),
   );
   if (node === undefined) return undefined;
-  const [, system] = Object.entries(OTHER_SYSTEMS).find(([start]) => node.text.startsWith(start)) ?? [];
+  const [, system] = Object.entries(FOREIGN_MAGIC).find(([start]) => node.text.startsWith(start)) ?? [];
   if (system !== undefined)
     throw new PeersterError(
       'PROGRAM_FAILED',
@@ -171,36 +199,49 @@ function findExecutableRecipe(tree: SourceTree): Recipe | undefined {
       (nameOf(path) === 'client' || (text.includes('UIPort') && !text.includes('gossipAddr'))),
   );
   const programs = [node, ...(client === undefined ? [] : [client])];
-  const scripts = programs.filter(({ text }) => text.startsWith(SCRIPT)).map(({ path }) => pathFrom(directory, path));
+  const scripts = programs
+    .filter(({ text }) => text.startsWith(SCRIPT_MAGIC))
+    .map(({ path }) => pathFrom(directory, path));
   const found = programs.map(({ path }) => formatShellWord(pathFrom(directory, path)));
   return {
     directory,
     steps: [`used ${found.join(' and ')} as submitted, because the node's source code was not found`],
-    build: [...(scripts.length > 0 ? [convertLineEnds(...scripts)] : []), `chmod +x ${found.join(' ')}`],
+    build: [...(scripts.length > 0 ? [convertLineEndings(...scripts)] : []), `chmod +x ${found.join(' ')}`],
     ...nodeCommand(`./${found[0]}`, [{ text: '"UIPort"' }]),
     client: client === undefined ? undefined : `./${found[1]} ${clientFlags('')}`,
   };
 }
 
 function isProgram(text: string): boolean {
-  return [SCRIPT, LINUX, ...Object.keys(OTHER_SYSTEMS)].some((start) => text.startsWith(start));
+  return [SCRIPT_MAGIC, ELF_MAGIC, ...Object.keys(FOREIGN_MAGIC)].some((start) => text.startsWith(start));
 }
 
 const MAKEFILE = /^(?:GNUm|[Mm])akefile$/;
 
-/** Targets that are no programs. */
-const NO_PROGRAM = /^(?:all|build|clean|default|install|test|run|help|format|lint|\..*|.*[.%$=|].*)$/;
+/** Matches Make targets that do not name a program. */
+const NON_PROGRAM_TARGET = /^(?:all|build|clean|default|install|test|run|help|format|lint|\..*|.*[.%$=|].*)$/;
 
-/** The recipe for a node with a Makefile; undefined where there is none. Throws PROGRAM_FAILED. */
+/**
+ * Returns the recipe for a node with a Makefile, or undefined if there is none.
+ *
+ * @throws PROGRAM_FAILED if it is unclear which target is the node.
+ */
 function findMakeRecipe(tree: SourceTree): Recipe | undefined {
   const [makefile] = tree.paths
     .filter((path) => MAKEFILE.test(nameOf(path)))
     .toSorted((a, b) => depthOf(a) - depthOf(b));
-  return makefile === undefined ? undefined : recipeForBuilt(tree, makefile, programsOf(tree.read(makefile)), 'make');
+  return makefile === undefined
+    ? undefined
+    : createBuildToolRecipe(tree, makefile, programsOf(tree.read(makefile)), 'make');
 }
 
-/** The recipe for a node among the programs that a command builds, as a file says; undefined where no source is of one. Throws PROGRAM_FAILED. */
-function recipeForBuilt(
+/**
+ * Returns the recipe for a node that is among the `programs` that `command` builds from the build file `file`. Returns
+ * undefined if no source file defines the node flags.
+ *
+ * @throws PROGRAM_FAILED if it is unclear which program is the node.
+ */
+function createBuildToolRecipe(
   tree: SourceTree,
   file: string,
   programs: readonly string[],
@@ -214,29 +255,38 @@ function recipeForBuilt(
   const others = programs.filter((name) => name !== client);
   const node =
     others.find((name) => /peerster|gossip|node/i.test(name)) ?? (others.length === 1 ? others[0] : undefined);
-  if (node === undefined) throw noRecipe(`cannot determine from ${file} which program is the node`);
+  if (node === undefined) throw noRecipeError(`cannot determine which program in ${file} is the node`);
   const make = (name: string): string => `test -x ${formatShellWord(name)} || make ${formatShellWord(name)}`;
   return {
     directory,
     steps: [
       `built ${node}${client === undefined ? '' : ` and ${client}`} with ${command.split(' ')[0]}, using ${file}`,
     ],
-    // The first target of a Makefile may be another one, as a help. A client that cannot be built so is no reason to have no node.
-    build: [convertLineEnds(nameOf(file)), command, `${client === undefined ? '' : `${make(client)}; `}${make(node)}`],
+    // Build the programs by name if they are still missing, because the default target may only print help, for
+    // example. A failure to build the client is ignored.
+    build: [
+      convertLineEndings(nameOf(file)),
+      command,
+      `${client === undefined ? '' : `${make(client)}; `}${make(node)}`,
+    ],
     ...nodeCommand(`./${formatShellWord(node)}`, sources),
     client:
       client && `./${formatShellWord(client)} ${clientFlags(sources.find(({ text }) => isClient(text))?.text ?? '')}`,
   };
 }
 
-/** The files that a Makefile links, by `-o`, its targets, and what these need: a pattern rule may build that. */
+/**
+ * Returns the programs that a Makefile may build: the outputs named by `-o`, the targets, and their prerequisites,
+ * which a pattern rule may build.
+ */
 function programsOf(makefile: string): string[] {
   const lines = makefile.replaceAll('\\\n', ' ');
   const variables = new Map<string, string>();
   const fill = (part: string): string =>
     part.replaceAll(/\$[({](\w+)[)}]/g, (all, name: string) => variables.get(name) ?? all);
+  // Limit the length, because nested variables can expand exponentially.
   for (const [, name = '', value = ''] of lines.matchAll(/^(\w+)\s*[:?]?=\s*(.*?)\s*$/gm))
-    variables.set(name, fill(value).slice(0, 10_000)); // or a few lines would make endless texts
+    variables.set(name, fill(value).slice(0, 10_000));
   const text = fill(lines);
   const linked = [...text.matchAll(/^\t(?:cd\s+(\S+)\s*&&)?.*\s-o\s*(\S+)/gm)].map(([, directory = '', name = '']) =>
     joinPath(directory, name),
@@ -245,42 +295,52 @@ function programsOf(makefile: string): string[] {
     names.join(' ').trim().split(/\s+/),
   );
   return [...new Set([...linked, ...targets].map((name) => name.replace(/^\.\//, '')))].filter(
-    (name) => !NO_PROGRAM.test(name),
+    (name) => !NON_PROGRAM_TARGET.test(name),
   );
 }
 
-/** The recipe for a node that CMake or a script builds; undefined where there is none. Its programs are taken from wherever they are put. Throws PROGRAM_FAILED. */
+/**
+ * Returns the recipe for a node built with CMake or build.sh, or undefined if there is none. The recipe links all newly
+ * built executables into the directory `built`, regardless of where the build puts them.
+ *
+ * @throws PROGRAM_FAILED if it is unclear which program is the node.
+ */
 function findScriptRecipe(tree: SourceTree): Recipe | undefined {
   const scripts = sourcesIn(tree, (path) => /^(?:CMakeLists\.txt|build\.sh)$/.test(nameOf(path)));
   const [script, ...others] = scripts.toSorted((a, b) => depthOf(a.path) - depthOf(b.path));
   if (script === undefined) return undefined;
-  const texts = [script.text, ...others.map(({ text }) => script.text + text)]; // the outermost may leave it to others to name programs
+  // The outermost build file may delegate the definition of programs to nested files.
+  const texts = [script.text, ...others.map(({ text }) => script.text + text)];
   const programs = texts.map(programsOfScript).find((names) => names.length > 0);
   const name = nameOf(script.path);
-  const build = name === 'build.sh' ? 'bash build.sh' : `cmake -B ${OUTPUT} . && cmake --build ${OUTPUT}`;
+  const build =
+    name === 'build.sh' ? 'bash build.sh' : `cmake -B ${OUTPUT_DIRECTORY} . && cmake --build ${OUTPUT_DIRECTORY}`;
   const take = `mkdir -p built && find . -type f -perm -u+x -newer ${name} -exec ln -f {} built ';'`;
-  return programs && recipeForBuilt(tree, script.path, programs, `${build} && ${take}`);
+  return programs && createBuildToolRecipe(tree, script.path, programs, `${build} && ${take}`);
 }
 
-/** The programs that a script links, or CMake: neither objects, nor what `set -o` names. */
+/**
+ * Returns the executables that a shell script or CMake file builds. Ignores object files and the arguments of `set -o`.
+ */
 function programsOfScript(text: string): string[] {
-  const [, project = 'Project'] = [...text.matchAll(/\bproject\s*\(\s*"?([\w-]+)/g)].at(-1) ?? []; // as CMake calls it without one
+  // "Project" is CMake's default project name.
+  const [, project = 'Project'] = [...text.matchAll(/\bproject\s*\(\s*"?([\w-]+)/g)].at(-1) ?? [];
   const filled = text.replaceAll(/\$\{PROJECT_NAME\}/g, project).replaceAll(/\bset\s+-[^;&|\n]*/g, '');
   const linked = filled.matchAll(/(?:\s-o\s*(?:\S*[/"'])?|\badd_executable\s*\(\s*"?)([\w.-]+)/g);
   const names = [...new Set([...linked].map(([, name]) => name as string))];
-  return names.filter((name) => !NO_PROGRAM.test(name)).map((name) => `built/${name}`);
+  return names.filter((name) => !NON_PROGRAM_TARGET.test(name)).map((name) => `built/${name}`);
 }
 
-/** A program of a Cargo package. */
+/** A binary target of a Cargo package. */
 interface Binary {
   readonly name: string;
   readonly text: string;
 }
 
-/** What cargo and rustup would run or read before the program is built. */
+/** Configuration files that could make cargo or rustup run submitted code while fetching dependencies. */
 const TOOL_SETTINGS = '.cargo rust-toolchain rust-toolchain.toml';
 
-/** The recipe for a node in Rust; undefined where there is none. Throws PROGRAM_FAILED. */
+/** Returns the recipe for a Rust node, or undefined if there is none. */
 function findRustRecipe(tree: SourceTree): Recipe | undefined {
   const manifests = tree.paths
     .filter((path) => nameOf(path) === 'Cargo.toml')
@@ -304,19 +364,22 @@ function findRustRecipe(tree: SourceTree): Recipe | undefined {
       ...(hasDependencies ? ['fetched the crates listed in Cargo.toml'] : []),
     ],
     fetch: hasDependencies
-      ? [`rm -rf ${TOOL_SETTINGS} && mkdir .cargo && cargo vendor ${OUTPUT}/crates > .cargo/config.toml`]
+      ? [`rm -rf ${TOOL_SETTINGS} && mkdir .cargo && cargo vendor ${OUTPUT_DIRECTORY}/crates > .cargo/config.toml`]
       : [],
     fetchTrial: ['cargo init --quiet --vcs none --name trial && cargo add --quiet cfg-if && cargo fetch --quiet'],
     build: [
-      `cargo build --release --offline --target-dir ${OUTPUT}/target ${programs.map(({ name }) => `--bin ${name}`).join(' ')}`,
-      `mv ${programs.map(({ name }) => `${OUTPUT}/target/release/${name}`).join(' ')} ${OUTPUT} && rm -r ${OUTPUT}/target`,
+      `cargo build --release --offline --target-dir ${OUTPUT_DIRECTORY}/target ${programs.map(({ name }) => `--bin ${name}`).join(' ')}`,
+      `mv ${programs.map(({ name }) => `${OUTPUT_DIRECTORY}/target/release/${name}`).join(' ')} ${OUTPUT_DIRECTORY} && rm -r ${OUTPUT_DIRECTORY}/target`,
     ],
-    ...nodeCommand(`${OUTPUT}/${formatShellWord(node.name)}`, [node, ...sources], '--'),
-    client: client === undefined ? undefined : `${OUTPUT}/${client.name} ${clientFlags(client.text, '--')}`,
+    ...nodeCommand(`${OUTPUT_DIRECTORY}/${formatShellWord(node.name)}`, [node, ...sources], '--'),
+    client: client === undefined ? undefined : `${OUTPUT_DIRECTORY}/${client.name} ${clientFlags(client.text, '--')}`,
   };
 }
 
-/** Those that Cargo finds by itself, `src/main.rs` and `src/bin`, and those that the manifest names. */
+/**
+ * Returns a package's binaries: those declared in its manifest, and those that Cargo discovers in `src/main.rs` and
+ * `src/bin`.
+ */
 function binariesOf(tree: SourceTree, manifest: string): Binary[] {
   const directory = directoryOf(manifest);
   const text = tree.read(manifest);
@@ -334,7 +397,7 @@ function binariesOf(tree: SourceTree, manifest: string): Binary[] {
   });
 }
 
-/** The node where another file than its main one reads the flags. */
+/** Returns the only binary that is not a client, for projects that define the node flags outside the main file. */
 function onlyBinary(sources: readonly Source[], binaries: readonly Binary[]): Binary | undefined {
   const [only, ...others] = binaries.filter(({ text }) => !isClient(text));
   return others.length === 0 && sources.some(({ text }) => isNode(text)) ? only : undefined;
@@ -346,30 +409,32 @@ function valueIn(text: string, key: string): string | undefined {
 
 const RESOURCES = 'src/main/resources';
 
-/** The file that lists the sources, since their paths may be too many for a command. */
-const SOURCES = `${OUTPUT}/sources.txt`;
+/** Argument file that lists the Java sources for javac, because the paths might not fit on a command line. */
+const SOURCES = `${OUTPUT_DIRECTORY}/sources.txt`;
 
 /**
- * The recipe for a node in Java; undefined where there is none. The sources are compiled without Maven and Gradle: both would run code of the
- * project, and plugins, before anything can be fetched. Throws PROGRAM_FAILED.
+ * Returns the recipe for a Java node, or undefined if there is none. The recipe calls javac directly, because Maven and
+ * Gradle run project code and plugins before they fetch dependencies.
+ *
+ * @throws PROGRAM_FAILED if the main class is ambiguous or required libraries were not submitted.
  */
 function findJavaRecipe(tree: SourceTree): Recipe | undefined {
   const all = sourcesIn(tree, (path) => path.endsWith('.java'));
-  const started = all.filter(({ text }) => /\bvoid\s+main\s*\(/.test(text));
-  const node = findNode(started, all, 'main class');
+  const mainClasses = all.filter(({ text }) => /\bvoid\s+main\s*\(/.test(text));
+  const node = findNode(mainClasses, all, 'main class');
   if (node === undefined) return undefined;
   const directory = projectDirectory(tree, node);
   const sources = all.filter(({ path }) => isInside(path, directory) && !`/${path}`.includes('/src/test/'));
-  const client = chooseOutermost(started, 'client class', (each) => sources.includes(each) && isClient(each.text));
+  const client = chooseOutermost(mainClasses, 'client class', (each) => sources.includes(each) && isClient(each.text));
   const jars = tree.paths.filter(
     (path) => path.endsWith('.jar') && isInside(path, directory) && !/(?:^|\/)(?:\.mvn|gradle)\//.test(path),
   );
   const libraries = jars.map((path) => pathFrom(directory, path));
-  const missing = libraries.length > 0 ? [] : importsOfOthers(sources);
-  if (missing.length > 0) throw noRecipe(formatMissing(missing));
+  const missing = libraries.length > 0 ? [] : findThirdPartyImports(sources);
+  if (missing.length > 0) throw noRecipeError(formatMissing(missing));
   const start = ({ path, text }: Source): string => {
     const name = [packageOf(text), nameOf(path).replace(/\.java$/, '')].filter((part) => part !== '').join('.');
-    return `java -cp ${formatShellWord([`${OUTPUT}/classes`, ...libraries].join(':'))} ${name}`;
+    return `java -cp ${formatShellWord([`${OUTPUT_DIRECTORY}/classes`, ...libraries].join(':'))} ${name}`;
   };
   return {
     directory,
@@ -379,9 +444,9 @@ function findJavaRecipe(tree: SourceTree): Recipe | undefined {
     ],
     files: { [SOURCES]: sources.map(({ path }) => `"${pathFrom(directory, path)}"\n`).join('') },
     build: [
-      `javac -encoding UTF-8 -d ${OUTPUT}/classes ${libraries.length === 0 ? '' : `-cp "${libraries.join(':')}" `}@${SOURCES}`,
+      `javac -encoding UTF-8 -d ${OUTPUT_DIRECTORY}/classes ${libraries.length === 0 ? '' : `-cp "${libraries.join(':')}" `}@${SOURCES}`,
       ...(tree.paths.some((path) => isInside(pathFrom(directory, path), RESOURCES))
-        ? [`cp -r ${RESOURCES}/. ${OUTPUT}/classes`]
+        ? [`cp -r ${RESOURCES}/. ${OUTPUT_DIRECTORY}/classes`]
         : []),
     ],
     ...nodeCommand(start(node), [node, ...sources]),
@@ -389,7 +454,10 @@ function findJavaRecipe(tree: SourceTree): Recipe | undefined {
   };
 }
 
-/** The directory of the build file around the sources, or that in which the packages begin. */
+/**
+ * Returns the directory of the nearest Maven or Gradle build file, or else the project root implied by the package
+ * name.
+ */
 function projectDirectory(tree: SourceTree, { path, text }: Source): string {
   const project = findDirectoryWith(['pom.xml', 'build.gradle', 'build.gradle.kts'], tree, path);
   if (project !== undefined) return project;
@@ -402,8 +470,8 @@ function packageOf(text: string): string {
   return /^[ \t]*package\s+([\w.]+)\s*;/m.exec(text)?.[1] ?? '';
 }
 
-/** The imports that are neither of Java itself nor of these sources. */
-function importsOfOthers(sources: readonly Source[]): string[] {
+/** Returns the imports that belong neither to the JDK nor to the given sources. */
+function findThirdPartyImports(sources: readonly Source[]): string[] {
   const own = new Set(sources.map(({ text }) => packageOf(text)));
   const imports = sources.flatMap(({ text }) =>
     [...text.matchAll(/^[ \t]*import\s+(?:static\s+)?([\w.]+)/gm)].map(([, name]) => name as string),
@@ -414,5 +482,5 @@ function importsOfOthers(sources: readonly Source[]): string[] {
 
 function formatMissing(missing: readonly string[]): string {
   const shown = missing.slice(0, 3).join(', ');
-  return `the Java sources import ${shown}, but Maven and Gradle cannot fetch libraries without running the project's code; copy the JAR files to lib, for example with "mvn dependency:copy-dependencies -DoutputDirectory=lib"`;
+  return `the Java sources import ${shown}, which cannot be fetched safely because Maven and Gradle run the project's code. Copy the JAR files to the lib directory, for example with "mvn dependency:copy-dependencies -DoutputDirectory=lib"`;
 }

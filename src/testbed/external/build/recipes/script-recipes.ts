@@ -1,4 +1,5 @@
-// Nodes in Python, JavaScript and TypeScript: which file is started, and which packages it needs. None of these may run code while they are installed.
+// Detects the entry point and the dependencies of nodes written in Python, JavaScript and TypeScript. Dependencies are
+// installed with network access, so their installation must not run any code from the submission or from the packages.
 import { PeersterError } from '../../../../core/protocol/errors.js';
 import { formatShellWord } from '../../../scenario/programs/commands.js';
 import {
@@ -10,7 +11,7 @@ import {
   nodeCommand,
   usesGossipnode,
 } from './course-programs.js';
-import { noRecipe, OUTPUT, type Purpose, type Recipe } from './recipe.js';
+import { noRecipeError, OUTPUT_DIRECTORY, type Recipe, type RecipeOptions } from './recipe.js';
 import {
   directoryOf,
   findDirectoryWith,
@@ -23,19 +24,26 @@ import {
   sourcesIn,
 } from './source-tree.js';
 
-/** The name of a package on its index, perhaps with extras, versions and a condition; neither an option of pip nor an address or a directory. */
+/**
+ * Matches a pip requirement that names a package in an index, with optional extras, version specifiers and markers.
+ * Does not match pip options, URLs or local paths.
+ */
 const REQUIREMENT = /^[A-Za-z0-9][\w.-]*\s*(?:\[[\w\s,.-]*\])?\s*(?:\(?[<>=!~][^;@/]*)?(?:;[^@]*)?$/;
 
-/** Where projects in Python say what they need. */
-const LISTS = ['requirements.txt', 'pyproject.toml'];
+/** Files in which Python projects declare their dependencies. */
+const DEPENDENCY_FILES = ['requirements.txt', 'pyproject.toml'];
 
-/** The recipe for a node in Python; undefined where there is none. Throws PROGRAM_FAILED. */
-export function findPythonRecipe(tree: SourceTree, purpose: Purpose): Recipe | undefined {
+/**
+ * Returns the recipe for a Python node, or undefined if there is none.
+ *
+ * @throws PROGRAM_FAILED if the entry point is ambiguous or a requirement cannot be installed safely.
+ */
+export function findPythonRecipe(tree: SourceTree, options: RecipeOptions): Recipe | undefined {
   const scripts = sourcesIn(
     tree,
     (path) => path.endsWith('.py') && nameOf(directoryOf(path)) !== 'gossipnode' && !isTest(path),
   );
-  const node = findScript(scripts, isNode, 'Python file with -gossipAddr');
+  const node = findScript(scripts, isNode, 'Python file that defines -gossipAddr');
   if (node === undefined) return undefined;
   const client = findScript(scripts, isClient, 'Python client file') ?? (usesGossipnode(node.text) ? node : undefined);
   const directory = projectDirectory(tree, node.path);
@@ -43,7 +51,7 @@ export function findPythonRecipe(tree: SourceTree, purpose: Purpose): Recipe | u
   const { python, steps, ...packages } = installForPython(
     tree,
     inside === undefined ? [node] : [node, inside],
-    purpose,
+    options,
   );
   const start = (source: Source): string => startCommand(tree, python, source, directory);
   return {
@@ -57,12 +65,21 @@ export function findPythonRecipe(tree: SourceTree, purpose: Purpose): Recipe | u
 }
 
 /**
- * The program that runs these scripts, and how it gets the packages that their projects list. `-I`: otherwise Python would take a `pip.py` of the directory for pip. Wheels
- * run no code when they are installed. Of others only the owner of this machine can install them, so the last command ends with 127. Throws PROGRAM_FAILED.
+ * Returns the Python interpreter for the scripts and the commands that install their dependencies.
+ *
+ * The commands use `-I` so that Python does not run a submitted `pip.py`. They install only wheels, because installing
+ * a wheel runs no code. Other packages must be installed by the machine's owner, so a failed installation exits with
+ * status 127, like a missing command.
+ *
+ * @throws PROGRAM_FAILED if a requirement cannot be installed safely and `allowMissingPackages` is not set.
  */
-export function installForPython(tree: SourceTree, scripts: readonly Source[], { mayLackPackages = false }: Purpose) {
+export function installForPython(
+  tree: SourceTree,
+  scripts: readonly Source[],
+  { allowMissingPackages = false }: RecipeOptions,
+) {
   const files = scripts.flatMap(({ path }) => {
-    const lists = LISTS.map((name) => joinPath(findDirectoryWith(LISTS, tree, path) ?? '', name));
+    const lists = DEPENDENCY_FILES.map((name) => joinPath(findDirectoryWith(DEPENDENCY_FILES, tree, path) ?? '', name));
     return lists.find((file) => tree.paths.includes(file)) ?? [];
   });
   const source = [...new Set(files)].join(' or ');
@@ -70,17 +87,17 @@ export function installForPython(tree: SourceTree, scripts: readonly Source[], {
     ...new Set(files.flatMap((file) => (file.endsWith('.txt') ? linesOf : dependenciesIn)(tree.read(file)))),
   ];
   const packages = lines.filter((line) => REQUIREMENT.test(line));
-  const refused = lines.filter((line) => !packages.includes(line)).join(', ');
-  const reason = `${source} requires ${refused}, which pip cannot install without running the package's build code`;
-  if (refused !== '' && !mayLackPackages) throw noRecipe(reason);
-  const lacking = refused === '' ? [] : [`${reason}; it is available only if it is already installed on this machine`];
-  if (packages.length === 0) return { python: 'python3', steps: lacking, fetch: [], fetchTrial: [] };
-  const [directory, log] = [`${OUTPUT}/python`, `${OUTPUT}/pip.log`];
+  const rejected = lines.filter((line) => !packages.includes(line)).join(', ');
+  const reason = `${source} requires ${rejected}, which pip cannot install without running the package's build code`;
+  if (rejected !== '' && !allowMissingPackages) throw noRecipeError(reason);
+  const warnings = rejected === '' ? [] : [`${reason}; the package must already be installed on this machine`];
+  if (packages.length === 0) return { python: 'python3', steps: warnings, fetch: [], fetchTrial: [] };
+  const [directory, log] = [`${OUTPUT_DIRECTORY}/python`, `${OUTPUT_DIRECTORY}/pip.log`];
   const hint = 'if the package has no wheel, install it on this machine with python3 -m pip install';
   return {
     python: `${directory}/bin/python`,
     bin: `${directory}/bin`,
-    steps: [`installed wheels for the packages listed in ${source}: ${packages.join(', ')}`, ...lacking],
+    steps: [`installed wheels for the packages listed in ${source}: ${packages.join(', ')}`, ...warnings],
     fetch: [
       `python3 -I -m venv --clear --without-pip --system-site-packages ${directory}`,
       `python3 -I -m pip -q --disable-pip-version-check --python ${directory}/bin/python install --only-binary :all: ${packages.map(formatShellWord).join(' ')} 2> ${log} || { echo "$(tail -n 1 ${log}): ${hint}"; exit 127; }`,
@@ -89,19 +106,23 @@ export function installForPython(tree: SourceTree, scripts: readonly Source[], {
   };
 }
 
-/** Of the files with the flags, the one that is made to be started. */
+/**
+ * Finds the entry point of a Python program. Prefers a file that defines the flags and has a main guard, then a file
+ * that imports the flag definitions, then any file that defines the flags.
+ */
 function findScript(scripts: readonly Source[], hasFlags: (text: string) => boolean, what: string): Source | undefined {
   const found = scripts.filter(({ text }) => hasFlags(text));
-  const started = found.filter(({ path, text }) => /__name__\s*==/.test(text) || nameOf(path) === '__main__.py');
+  const withMainGuard = found.filter(({ path, text }) => /__name__\s*==/.test(text) || nameOf(path) === '__main__.py');
   const users = scripts.filter(
     ({ text }) => !isNode(text) && !isClient(text) && found.some(({ path }) => imports(text, path)),
   );
-  const candidates = [started, users, found].find((some) => some.length > 0) ?? [];
-  const last = candidates.filter(({ path }) => !candidates.some(({ text }) => imports(text, path))); // as the chapters of the guide build on one another
+  const candidates = [withMainGuard, users, found].find((some) => some.length > 0) ?? [];
+  // Prefer a file that no other candidate imports, because each chapter of the tutorial imports the previous one.
+  const last = candidates.filter(({ path }) => !candidates.some(({ text }) => imports(text, path)));
   return chooseOutermost(last.length > 0 ? last : candidates, what);
 }
 
-/** Whether a file has only tests by its path, in any language: they start nodes, and are none. */
+/** Whether a path names a test file in any language. Tests often mention node flags but are not nodes. */
 export function isTest(path: string): boolean {
   return /(?:^|\/)(?:tests?\/|test_[^/]*\.py$)|_test\.(?:py|go)$|\.(?:test|spec)\.\w+$/.test(path);
 }
@@ -110,7 +131,10 @@ function imports(text: string, path: string): boolean {
   return filesImported(text).some((file) => `/${path}`.endsWith(`/${file.replace(/^\/+/, '')}`));
 }
 
-/** The files that a text may import, as `gossip/wire.py` or `gossip/__init__.py`. Those relative to its own begin with `/`. */
+/**
+ * Returns the files that Python source code may import, for example `gossip/wire.py` or `gossip/__init__.py`. The paths
+ * of relative imports start with `/`.
+ */
 function filesImported(text: string): readonly string[] {
   const modules = [...text.matchAll(/^[ \t]*(?:from\s+([\w.]+)\s+)?import\s+([^#\n]*)/gm)].flatMap(
     ([, from, names = '']) => {
@@ -121,13 +145,16 @@ function filesImported(text: string): readonly string[] {
   return modules.map((module) => module.replaceAll('.', '/')).flatMap((path) => [`${path}.py`, `${path}/__init__.py`]);
 }
 
-/** The directory with the requirements, unless the file is imported from one around it. */
+/** Returns the directory of the requirements file if it contains the import root, and the import root otherwise. */
 function projectDirectory(tree: SourceTree, path: string): string {
-  const [home, project] = [importDirectory(tree, path), findDirectoryWith(LISTS, tree, path)];
+  const [home, project] = [importDirectory(tree, path), findDirectoryWith(DEPENDENCY_FILES, tree, path)];
   return project !== undefined && isInside(home, project) ? project : home;
 }
 
-/** The directory from which the imports of a file lead to others, as `src`: around its package, or in that if nothing there is imported relative to the file. */
+/**
+ * Returns the import root, the directory from which a file's imports resolve, for example `src`. The root is outside
+ * the file's package, unless the file uses no relative imports and its imports resolve only inside the package.
+ */
 function importDirectory(tree: SourceTree, path: string): string {
   const files = filesImported(tree.read(path));
   let whole = path;
@@ -141,7 +168,10 @@ function importDirectory(tree: SourceTree, path: string): string {
   );
 }
 
-/** A file of a package is started as a module: only so may it import the others relative to itself. */
+/**
+ * Returns the command that runs a Python file. A file inside a package is run with `-m` so that its relative imports
+ * work.
+ */
 function startCommand(tree: SourceTree, python: string, { path }: Source, directory: string): string {
   const home = importDirectory(tree, path);
   if (home === directoryOf(path) || !isInside(home, directory))
@@ -157,7 +187,7 @@ function linesOf(text: string): string[] {
   return bare.map((line) => line.trim()).filter((line) => line !== '');
 }
 
-/** The list `dependencies` of the table `[project]`. */
+/** Returns the `dependencies` list from the `[project]` table of a pyproject.toml file. */
 function dependenciesIn(text: string): string[] {
   const project = /^\[project\]\s*$([^]*?)(?=^\[|(?![^]))/m.exec(text)?.[1] ?? '';
   const list = /^dependencies\s*=\s*\[((?:"[^"]*"|'[^']*'|#.*$|[^\]"'#])*)\]/m.exec(project)?.[1] ?? '';
@@ -166,21 +196,27 @@ function dependenciesIn(text: string): string[] {
   );
 }
 
-/** What counts here of a package.json. */
+/** The fields of package.json that the recipe uses. */
 interface Manifest {
   readonly scripts?: Readonly<Record<string, string>>;
   readonly dependencies?: Readonly<Record<string, string>>;
   readonly devDependencies?: Readonly<Record<string, string>>;
 }
 
-/** Sources of a program; not what is bundled for browsers. */
-const SOURCE = /\.[cm]?[jt]s$/;
-const NOT_STARTED = /\.(?:d\.ts|min\.js)$/;
+/** Matches JavaScript and TypeScript files. */
+const SOURCE_FILE = /\.[cm]?[jt]s$/;
+/** Matches type declarations and minified bundles, which cannot be entry points. */
+const NON_ENTRY_FILE = /\.(?:d\.ts|min\.js)$/;
 
-/** The recipe for a node in JavaScript or TypeScript; undefined where there is none. Throws PROGRAM_FAILED. */
+/**
+ * Returns the recipe for a JavaScript or TypeScript node, or undefined if there is none.
+ *
+ * @throws PROGRAM_FAILED if the entry point is ambiguous, package.json is invalid, or there is no way to compile
+ *   TypeScript.
+ */
 export function findJavaScriptRecipe(tree: SourceTree): Recipe | undefined {
-  const sources = sourcesIn(tree, (path) => SOURCE.test(path) && !NOT_STARTED.test(path) && !isTest(path));
-  const node = chooseOutermost(sources, 'file with -gossipAddr', ({ text }) => isNode(text));
+  const sources = sourcesIn(tree, (path) => SOURCE_FILE.test(path) && !NON_ENTRY_FILE.test(path) && !isTest(path));
+  const node = chooseOutermost(sources, 'file that defines -gossipAddr', ({ text }) => isNode(text));
   if (node === undefined) return undefined;
   const directory = findDirectoryWith(['package.json'], tree, node.path) ?? directoryOf(node.path);
   const client = chooseOutermost(
@@ -222,7 +258,9 @@ function readManifest(tree: SourceTree, directory: string): Manifest {
   }
 }
 
-/** Without its .npmrc, which may name programs for npm to run. */
+/**
+ * Returns the command that installs npm packages. It first deletes .npmrc, which could make npm run submitted programs.
+ */
 function fetchCommand(tree: SourceTree, directory: string): string {
   const isLocked = ['package-lock.json', 'npm-shrinkwrap.json'].some((name) =>
     tree.paths.includes(joinPath(directory, name)),
@@ -234,10 +272,13 @@ function buildCommands({ scripts = {}, devDependencies, dependencies }: Manifest
   if (scripts['build'] !== undefined) return ['npm run build'];
   if (!isTyped) return [];
   if ({ ...dependencies, ...devDependencies }['typescript'] !== undefined) return ['node_modules/.bin/tsc'];
-  throw noRecipe('package.json has neither a "build" script nor a dependency on typescript');
+  throw noRecipeError('package.json has neither a "build" script nor a dependency on typescript');
 }
 
-/** Where the compiler puts a file: by `outDir` and `rootDir` of tsconfig.json, or beside it. */
+/**
+ * Returns the path of a file's compiled output, based on `outDir` and `rootDir` in tsconfig.json. Without `outDir`, the
+ * output is next to the source file.
+ */
 function compiledPath(tree: SourceTree, directory: string, path: string): string {
   const compiled = path.replace(/\.([cm]?)ts$/, '.$1js');
   if (compiled === path) return path;

@@ -1,0 +1,453 @@
+// `HostedNetwork`, the server's state for one running network, and its three helpers: `NodeRoutes` connects API calls
+// to nodes, `TimedFaults` heals faults when their duration expires, and `CommandHistory` records commands for replays.
+
+import { randomUUID } from 'node:crypto';
+import { setMaxListeners } from 'node:events';
+import type { CallContext } from 'nice-grpc';
+import { apiError } from '../../api/api-error.js';
+import { createNodeMethods, LocalNodeRoute, type NodeRoute } from '../../api/node-route.js';
+import { createNodeService, type PublishListener } from '../../api/node-service.js';
+import type { ServiceHandlers } from '../../api/rpc-method.js';
+import { ServiceContext } from '../../api/service-context.js';
+import { PeersterError } from '../../core/protocol/errors.js';
+import { Random } from '../../core/protocol/random.js';
+import { type Settings, settings } from '../../core/protocol/settings.js';
+import type { SendMessageRequest, SendMessageResponse } from '../../gen/peerster/v1/node.js';
+import type {
+  CreateNetworkRequest,
+  NetworkServiceDefinition,
+  NewNode,
+  TimelineEntry,
+} from '../../gen/peerster/v1alpha/network.js';
+import type { NodeControl } from '../../node/control/node-control.js';
+import { VERSION } from '../../version.js';
+import type { Digest } from '../engines/digest.js';
+import type { Engine } from '../engines/engine.js';
+import type { ExternalNode } from '../engines/external-node.js';
+import type { Time } from '../engines/time.js';
+import type { ScenarioRunner } from '../runner/scenario-runner.js';
+import type { ActiveFault, ActiveFaults } from '../scenario/faults/active-faults.js';
+import { checkFault, type LinkFault } from '../scenario/faults/fault.js';
+import { strategyOf } from '../scenario/strategy.js';
+import { createAllNodesMethods } from './all-nodes.js';
+import { EpochTracker, RemoteNodeRoute } from './epochs.js';
+import { createExternalNodeControl, createExternalNodeService } from './external-node-service.js';
+import type { NetworkDirectory } from './network-directory.js';
+import { NetworkEventLog } from './network-event-log.js';
+import { OutputLineStore } from './output-line-store.js';
+import { DEFAULT_PROGRAM_POLICY, type ProgramPolicy } from './program-messages.js';
+
+interface HostedNetworkOptions {
+  /** The default dissemination strategy, as written in the request. Defaults to the scenario's strategy. */
+  readonly strategy?: string;
+  /** Policy for the external programs of nodes that are added later. */
+  readonly programs?: ProgramPolicy;
+  /** Digest of the run, if one was requested. */
+  readonly digest?: Digest | undefined;
+  /** The request that created the network, or undefined if it was started from the command line. */
+  readonly request?: CreateNetworkRequest | undefined;
+}
+
+type NetworkHandlers = ServiceHandlers<typeof NetworkServiceDefinition>;
+
+/** The handler of a NetworkService method, which receives the requested network as its first argument. */
+export type NetworkHandler<Name extends keyof NetworkHandlers> = (
+  hosted: HostedNetwork,
+  ...call: Parameters<NetworkHandlers[Name]>
+) => ReturnType<NetworkHandlers[Name]>;
+
+/** A running network, together with the state that the server maintains for it. */
+export class HostedNetwork {
+  /** Identifier of this network's event log, which is part of every WatchNetwork resume token. */
+  readonly incarnation = randomUUID();
+  /** Wall-clock creation time, in milliseconds since the Unix epoch. */
+  readonly createdAt = Date.now();
+  /** Time of the last call that named this network, from `performance.now()`. */
+  lastCallAt = performance.now();
+  readonly eventLog: NetworkEventLog;
+  readonly faults: TimedFaults;
+  readonly nodeRoutes: NodeRoutes;
+  readonly epochs: EpochTracker;
+  readonly lines: OutputLineStore;
+  readonly programs: ProgramPolicy;
+  readonly digest: Digest | undefined;
+  /** The dissemination strategy of nodes that do not specify their own. */
+  readonly strategy: string;
+  readonly commands: CommandHistory;
+  readonly request: CreateNetworkRequest | undefined;
+  /** The requests of nodes that were added by a command, by node name. */
+  readonly added = new Map<string, NewNode>();
+  /** Names of nodes that were removed before a server restart. They stay reserved because their rumors may remain. */
+  readonly formerNames = new Set<string>();
+  /** The directory in which the network is persisted, or undefined if the network is not persistent. */
+  directory: NetworkDirectory | undefined;
+  /** Source of randomness for requests that select random nodes. */
+  readonly random: Random;
+  readonly engine: Engine;
+  private readonly closeController = new AbortController();
+  /** Signal that is aborted when the network starts to close. */
+  readonly closing: AbortSignal = this.closeController.signal;
+  private lastCommand: Promise<unknown> = Promise.resolve();
+  private closed: Promise<void> | undefined;
+  private allNodesRoute: NodeRoute | undefined;
+
+  constructor(
+    readonly name: string,
+    readonly network: ScenarioRunner,
+    { strategy, programs = DEFAULT_PROGRAM_POLICY, digest, request }: HostedNetworkOptions = {},
+  ) {
+    this.programs = programs;
+    this.strategy = strategy ?? strategyOf(network.scenario);
+    this.digest = digest;
+    this.request = request;
+    const { engine, faults } = network;
+    this.engine = engine;
+    this.eventLog = new NetworkEventLog(engine);
+    this.commands = new CommandHistory(engine.time);
+    this.faults = new TimedFaults(engine, faults, (id) => this.commands.add({ $case: 'heal', value: { ids: [id] } }));
+    faults.onChange((id, isActive) => this.eventLog.recordFault(engine.time.now, id, isActive));
+    this.epochs = new EpochTracker(engine, this.hasStorage);
+    this.nodeRoutes = new NodeRoutes(engine, this.commands, this.epochs);
+    this.lines = new OutputLineStore(engine, request?.maxOutputLines ?? 0);
+    this.random = new Random(engine.seed).fork('requests');
+    // Every waiting call may add a listener, so disable the listener limit.
+    setMaxListeners(0, this.closeController.signal);
+  }
+
+  /** The route to the pseudo-node `*`, which represents all nodes. */
+  get allNodes(): NodeRoute {
+    return (this.allNodesRoute ??= new LocalNodeRoute(this.closing, () => createAllNodesMethods(this)));
+  }
+
+  /** Whether the nodes persist their logs. */
+  get hasStorage(): boolean {
+    return this.network.scenario.storage !== undefined;
+  }
+
+  /** The network-wide settings, which individual nodes may override. */
+  get settings(): Settings {
+    return settings(this.network.scenario.settings);
+  }
+
+  /** Throws CLOSED once the network is closing. */
+  checkOpen(): void {
+    if (this.closing.aborted) throw this.closing.reason as Error;
+  }
+
+  /** Runs a command after all earlier commands have finished. Throws CLOSED if the network is closing by then. */
+  runExclusively<T>(command: () => T | Promise<T>): Promise<T> {
+    const result = this.lastCommand.then(() => {
+      this.checkOpen();
+      return command();
+    });
+    this.lastCommand = result.catch(() => {});
+    return result;
+  }
+
+  close(): Promise<void> {
+    this.closed ??= this.closeAll();
+    return this.closed;
+  }
+
+  private async closeAll(): Promise<void> {
+    this.closeController.abort(new PeersterError('CLOSED', `network "${this.name}" is shutting down`));
+    this.eventLog.stop();
+    this.lines.stop();
+    this.faults.close();
+    this.nodeRoutes.close();
+    await this.network.close();
+  }
+}
+
+/** The routes to the nodes of one network. Each route is created on first use. */
+class NodeRoutes {
+  /** Routes by node index. `location` is the node's in-process object, or its `ip:port`. */
+  private readonly byNode = new Map<number, { readonly location: object | string; readonly route: NodeRoute }>();
+  private readonly stopObserving: () => void;
+
+  constructor(
+    private readonly engine: Engine,
+    private readonly commands: CommandHistory,
+    private readonly epochs: EpochTracker,
+  ) {
+    // End a node's calls when the node stops, as would happen if it were a separate process.
+    this.stopObserving = engine.observe({
+      onNodeChange: (_at, node, change) =>
+        change === 'crashed' || change === 'removed' ? this.closeRoute(node) : undefined,
+    });
+  }
+
+  /** Returns the route to a node. Throws CLOSED if the node is down or paused, which makes watching clients retry. */
+  to(node: number): NodeRoute {
+    const { engine } = this;
+    const name = engine.names[node] as string;
+    const state = engine.state(node);
+    if (state === 'paused')
+      throw apiError('CLOSED', (term) => `${name} is paused; use ${term('ResumeNodes')} to resume it`);
+    const external = engine.externalNode?.(node);
+    if (state !== 'up')
+      throw apiError('CLOSED', (term) => `${name} is down; use ${term('RestartNodes')} to restart it`);
+    const location = external ?? engine.control(node) ?? engine.uiAddress(node);
+    if (location === undefined) throw new PeersterError('CLOSED', `${name} is not reachable yet; try again`);
+    const existing = this.byNode.get(node);
+    if (existing?.location === location) return existing.route;
+    existing?.route.close();
+    const route =
+      external === undefined
+        ? this.createRoute(location as NodeControl | string, node)
+        : this.createExternalRoute(external);
+    this.byNode.set(node, { location, route });
+    return route;
+  }
+
+  close(): void {
+    this.stopObserving();
+    for (const node of [...this.byNode.keys()]) this.closeRoute(node);
+  }
+
+  private createRoute(location: NodeControl | string, node: number): NodeRoute {
+    if (typeof location === 'string') return new RemoteNodeRoute(this.engine, this.epochs, node, location);
+    return this.createLocalRoute(location.info.name, location.closing, (shutdownSignal, onPublish) =>
+      createNodeService(new ServiceContext(location, VERSION, shutdownSignal, this.epochs.epochOf), onPublish),
+    );
+  }
+
+  /** Creates a route that emulates the API of an external node from its client program and observed behavior. */
+  private createExternalRoute(node: ExternalNode): NodeRoute {
+    const control = createExternalNodeControl(this.engine, node);
+    return this.createLocalRoute(node.name, node.ending, (shutdownSignal, onPublish) =>
+      createExternalNodeService(
+        node,
+        new ServiceContext(control, VERSION, shutdownSignal, this.epochs.epochOf),
+        onPublish,
+      ),
+    );
+  }
+
+  private createLocalRoute(
+    name: string,
+    closing: AbortSignal,
+    create: (shutdownSignal: AbortSignal, onPublish: PublishListener) => NodeService,
+  ): NodeRoute {
+    return new LocalNodeRoute(closing, (shutdownSignal) =>
+      createNodeMethods(
+        recordCommands(name, this.commands, (onPublish) => create(shutdownSignal, onPublish)),
+        shutdownSignal,
+      ),
+    );
+  }
+
+  private closeRoute(node: number): void {
+    this.byNode.get(node)?.route.close();
+    this.byNode.delete(node);
+  }
+}
+
+/** A fault and its duration in milliseconds. Without a duration, the fault is active until it is healed. */
+export interface TimedFault {
+  readonly fault: LinkFault;
+  readonly duration: number | undefined;
+}
+
+/** The faults that are added and healed while a network runs. Base faults from the link settings are excluded. */
+class TimedFaults {
+  /** Expiration time, in milliseconds of network time, and cancel function for each fault that has a duration. */
+  private readonly expiries = new Map<string, { readonly at: number; readonly cancel: () => void }>();
+
+  constructor(
+    private readonly engine: Engine,
+    private readonly faults: ActiveFaults,
+    /** Callback that receives the ID of each fault that expires. */
+    private readonly onExpiry: (id: string) => void,
+  ) {
+    // Cancel the expiration on any change, because a timeline may heal a fault and then reuse its ID.
+    faults.onChange((id) => this.cancelExpiry(id));
+  }
+
+  list(): readonly ActiveFault[] {
+    return this.faults.list().filter(({ isBase }) => !isBase);
+  }
+
+  /** Returns the time until a fault expires, in milliseconds, or undefined if the fault has no duration. */
+  remainingMs(id: string): number | undefined {
+    const expiry = this.expiries.get(id);
+    return expiry && Math.max(0, expiry.at - this.engine.time.now);
+  }
+
+  /** Adds either all faults or none, and returns their IDs. Throws the errors of `ActiveFaults.add`. */
+  add(faults: readonly TimedFault[]): string[] {
+    // Validate all faults first, so that a rejected request does not consume generated IDs.
+    for (const { fault } of faults) checkFault(fault);
+    const ids: string[] = [];
+    try {
+      for (const { fault } of faults) ids.push(this.faults.add(fault));
+    } catch (error) {
+      for (const id of ids) this.faults.remove(id);
+      throw error;
+    }
+    faults.forEach(({ duration }, at) => this.scheduleExpiry(ids[at] as string, duration));
+    return ids;
+  }
+
+  /**
+   * Heals the requested faults, or all faults if the list is empty, and returns the IDs of those that were still
+   * active. Throws UNKNOWN_FAULT, without healing anything, if an ID is neither active nor ended.
+   */
+  heal(requested: readonly string[]): string[] {
+    const active = this.list().map(({ id }) => id);
+    const unknown = requested.find((id) => !active.includes(id) && !this.faults.hasEnded(id));
+    if (unknown !== undefined)
+      throw apiError(
+        'UNKNOWN_FAULT',
+        (term) => `unknown fault "${unknown}"; use ${term('ListFaults')} to list the active faults`,
+      );
+    const ids = requested.length === 0 ? active : active.filter((id) => requested.includes(id));
+    for (const id of ids) this.faults.remove(id);
+    return ids;
+  }
+
+  close(): void {
+    for (const expiry of this.expiries.values()) expiry.cancel();
+    this.expiries.clear();
+  }
+
+  private scheduleExpiry(id: string, duration: number | undefined): void {
+    if (duration === undefined) return;
+    const { time } = this.engine;
+    const at = time.now + duration;
+    this.expiries.set(id, { at, cancel: time.at(at, () => this.expire(id), 'as command') });
+  }
+
+  private expire(id: string): void {
+    this.faults.remove(id);
+    this.onExpiry(id);
+  }
+
+  private cancelExpiry(id: string): void {
+    this.expiries.get(id)?.cancel();
+    this.expiries.delete(id);
+  }
+}
+
+/** Maximum number of commands in a replay. A harness may send millions, which would be too many to share as a link. */
+const MAX_COMMANDS = 10_000;
+/** Maximum number of descriptions of omitted commands. */
+const MAX_OMITTED = 100;
+
+export type TimelineCommand = NonNullable<TimelineEntry['action']>;
+
+interface RecordedCommand {
+  /** Time of the command, in milliseconds of network time. */
+  readonly at: number;
+  /** Number of simulator rounds that had already run at that time (see `Time.rounds`). */
+  readonly rounds: number;
+  readonly command: TimelineCommand;
+}
+
+const SETTLE: TimelineCommand = { $case: 'settle', value: true };
+
+/** Records the commands that an emulated network has received, from which GetReplay builds a replay. */
+class CommandHistory {
+  private request: CreateNetworkRequest | undefined;
+  private readonly commands: RecordedCommand[] = [];
+  private readonly omittedCommands = new Set<string>();
+
+  constructor(private readonly time: Time) {}
+
+  /** Descriptions of the operations that a replay cannot reproduce. */
+  get omitted(): readonly string[] {
+    return [...this.omittedCommands];
+  }
+
+  /** Starts recording for the network that `request` created, and discards the commands issued during creation. */
+  begin(request: CreateNetworkRequest): void {
+    this.request = request;
+    this.commands.length = 0;
+  }
+
+  /** Records a command at the current network time. */
+  add(command: TimelineCommand): void {
+    const { now: at, rounds, isVirtual, isInterrupted } = this.time;
+    if (isInterrupted === true)
+      this.omit(`the exact timing of a "${command.$case}" command (it is replayed at the end of the same millisecond)`);
+    if (isVirtual && this.commands.length <= MAX_COMMANDS) this.commands.push({ at, rounds, command });
+  }
+
+  omit(command: string): void {
+    if (this.omittedCommands.size < MAX_OMITTED) this.omittedCommands.add(command);
+  }
+
+  /**
+   * Returns the original request and the commands in execution order. Throws UNSUPPORTED or INVALID_STATE if the
+   * network cannot be replayed.
+   */
+  read(): { readonly request: CreateNetworkRequest; readonly commands: readonly RecordedCommand[] } {
+    const { request, commands, time } = this;
+    if (!time.isVirtual)
+      throw new PeersterError(
+        'UNSUPPORTED',
+        'only emulated networks can be replayed, because networks on real sockets are not deterministic',
+      );
+    if (request === undefined)
+      throw apiError(
+        'INVALID_STATE',
+        (term) =>
+          `cannot replay a network that was started from the command line; create the network with ${term('CreateNetwork')} instead`,
+      );
+    if (commands.length > MAX_COMMANDS)
+      throw new PeersterError(
+        'INVALID_STATE',
+        `cannot replay this network: it has received more than ${MAX_COMMANDS} commands`,
+      );
+    return { request, commands: this.withSettleCommands() };
+  }
+
+  /** Returns the commands, with a `settle` command for each simulator round that ran without advancing the clock. */
+  private withSettleCommands(): RecordedCommand[] {
+    const { now, rounds } = this.time;
+    let last = { at: 0, rounds: 0 };
+    return [...this.commands, { at: now, rounds, command: undefined }].flatMap(({ command, ...moment }) => {
+      const settling = Array.from({ length: moment.rounds - (moment.at === last.at ? last.rounds : 0) }, () => SETTLE);
+      last = moment;
+      return [...settling, ...(command === undefined ? [] : [command])].map((each) => ({ ...moment, command: each }));
+    });
+  }
+}
+
+type NodeService = ReturnType<typeof createNodeService>;
+
+/** NodeService methods that a replay cannot reproduce. */
+const UNREPLAYABLE_METHODS = [
+  'announceRoute',
+  'addPeer',
+  'removePeer',
+  'searchFiles',
+  'shareFile',
+  'downloadFile',
+  'shutdown',
+] as const satisfies (keyof NodeService)[];
+
+/** Creates a node's service, wrapped so that its commands are recorded for a replay. */
+function recordCommands(
+  node: string,
+  history: CommandHistory,
+  createService: (onPublish: PublishListener) => NodeService,
+): NodeService {
+  const service = createService(({ text, destination, minReplicas }) => {
+    if (destination !== '') history.omit(`a private message from ${node}`);
+    else if (minReplicas <= 1) history.add({ $case: 'publish', value: { node, text } });
+  });
+  const sendMessage = (request: SendMessageRequest, call: CallContext): Promise<SendMessageResponse> => {
+    // Replication exchanges extra packets, even before the message is published, and a replay would not send them.
+    if (request.minReplicas > 1) history.omit(`a message with min_replicas from ${node}`);
+    return service.sendMessage(request, call) as Promise<SendMessageResponse>;
+  };
+  return { ...service, sendMessage, ...Object.fromEntries(UNREPLAYABLE_METHODS.map((name) => [name, omitted(name)])) };
+
+  function omitted(name: (typeof UNREPLAYABLE_METHODS)[number]) {
+    return (request: never, call: CallContext): unknown => {
+      history.omit(`a call to ${name} on ${node}`);
+      return service[name](request, call);
+    };
+  }
+}

@@ -1,0 +1,207 @@
+// The registry of a server's networks. A network is pending while it is being created, then open, then deleting. Its
+// name is reserved in all three states.
+
+import { apiError } from '../../api/api-error.js';
+import { PeersterError } from '../../core/protocol/errors.js';
+import { validateName } from '../../core/protocol/node-name.js';
+import { suggestSpelling } from '../../core/protocol/spelling.js';
+import { formatNames } from '../scenario/node-patterns.js';
+import type { EngineKind } from '../scenario/scenario-node.js';
+import type { HostedNetwork } from './hosted-network.js';
+import { NetworkDirectory } from './network-directory.js';
+import { DEFAULT_PROGRAM_POLICY, type ProgramPolicy } from './program-messages.js';
+
+/** Time without a call after which a temporary network is deleted, in milliseconds. */
+const TEMPORARY_IDLE_TIMEOUT_MS = 120_000;
+
+/** A network that is being created. */
+interface PendingNetwork {
+  readonly abortController: AbortController;
+  /** Resolves when the network has been created, or when a failed creation has been cleaned up. */
+  readonly settled: Promise<unknown>;
+}
+
+/** The networks of one server, by name. */
+export class NetworkRegistry {
+  private readonly byName = new Map<string, HostedNetwork>();
+  /** Networks that are being created, by name. */
+  private readonly pending = new Map<string, PendingNetwork>();
+  /** Networks that are being deleted. Their names become available when the deletion completes. */
+  private readonly deleting = new Map<string, Promise<void>>();
+  /** Error messages of saved networks that could not be restored, by directory path. */
+  readonly restoreErrors = new Map<string, string>();
+  private isClosed = false;
+
+  /**
+   * @param programs Policy for external programs and custom strategies.
+   * @param engines Engines that are available. A browser supports only the emulated engine.
+   * @param onAdded Callback for each new network.
+   * @param dataDirectory Directory in which networks on the `local` and `processes` engines are persisted.
+   */
+  constructor(
+    readonly programs: ProgramPolicy = DEFAULT_PROGRAM_POLICY,
+    private readonly engines: readonly EngineKind[] = ['emulated'],
+    private readonly onAdded: (network: HostedNetwork) => void = () => {},
+    readonly dataDirectory?: string | undefined,
+  ) {}
+
+  /** All networks except temporary ones, which can be found only by name. */
+  get listed(): readonly HostedNetwork[] {
+    return [...this.byName.values()].filter(({ request }) => request?.temporary !== true);
+  }
+
+  /**
+   * Returns the named network. An empty name selects the only listed network. Throws UNKNOWN_NETWORK, INVALID_REQUEST,
+   * CLOSED, or INVALID_STATE if the network is still being created.
+   */
+  find(name: string): HostedNetwork {
+    const [first, second] = this.listed;
+    if (name === '' && first !== undefined && second === undefined) return first;
+    if (name === '' && first !== undefined)
+      throw apiError(
+        'INVALID_REQUEST',
+        (term) => `the server has several networks (${this.formatNames()}); ${term('specify one in the request')}`,
+      );
+    const found = this.byName.get(name);
+    if (found === undefined) throw this.unknownNetwork(name);
+    found.lastCallAt = performance.now();
+    return found;
+  }
+
+  /** Returns the named network after any pending creation has finished, or undefined if there is no such network. */
+  async findWhenReady(name: string): Promise<HostedNetwork | undefined> {
+    await this.pending.get(name)?.settled;
+    return this.byName.get(name);
+  }
+
+  /**
+   * Registers the network that `create` returns, under the requested name or a generated one. The signal passed to
+   * `create` is aborted if the network is deleted during creation. Throws NAME_IN_USE, INVALID_NAME or CLOSED.
+   */
+  async add(
+    requestedName: string,
+    create: (name: string, signal: AbortSignal) => Promise<HostedNetwork>,
+  ): Promise<HostedNetwork> {
+    const deletion = this.deleting.get(requestedName);
+    // Errors of the deletion are reported to the caller that requested it.
+    if (deletion !== undefined) await deletion.catch(() => {});
+    if (this.isClosed) throw this.unknownNetwork(requestedName);
+    const name = requestedName === '' ? this.freeName() : this.checkNew(requestedName);
+    const abortController = new AbortController();
+    const creation = create(name, abortController.signal);
+    this.pending.set(name, { abortController, settled: Promise.allSettled([creation]) });
+    try {
+      const hosted = await creation;
+      this.byName.set(name, hosted);
+      if (hosted.request?.temporary === true) this.deleteWhenIdle(hosted);
+      this.onAdded(hosted);
+      return hosted;
+    } finally {
+      this.pending.delete(name);
+    }
+  }
+
+  /** Throws UNSUPPORTED if the engine is not available in this environment. */
+  checkEngine(engine: EngineKind): void {
+    if (this.engines.includes(engine)) return;
+    throw new PeersterError(
+      'UNSUPPORTED',
+      `the "${engine}" engine requires a server; use the "emulated" engine or run "peerster network serve"`,
+    );
+  }
+
+  /** Deletes a network and its directory, or cancels its creation. Throws UNKNOWN_NETWORK or INVALID_REQUEST. */
+  async remove(name: string): Promise<void> {
+    const pendingNetwork = this.pending.get(name);
+    if (pendingNetwork === undefined) {
+      const hosted = this.find(name);
+      const ended = this.end(hosted).then(() => hosted.directory?.remove());
+      this.deleting.set(hosted.name, ended);
+      return ended.finally(() => this.deleting.delete(hosted.name));
+    }
+    pendingNetwork.abortController.abort(
+      new PeersterError('CLOSED', `network "${name}" was deleted while it was being created`),
+    );
+    await pendingNetwork.settled;
+  }
+
+  /** Closes all networks, and prevents new ones from being added. */
+  async close(): Promise<void> {
+    this.isClosed = true;
+    await Promise.all([
+      ...[...this.pending.keys()].map((name) => this.remove(name)),
+      ...[...this.byName.values()].map((hosted) => this.end(hosted)),
+    ]);
+  }
+
+  private deleteWhenIdle(hosted: HostedNetwork): void {
+    const checkIdle = (): void =>
+      void (performance.now() - hosted.lastCallAt >= TEMPORARY_IDLE_TIMEOUT_MS && this.remove(hosted.name));
+    const timer = setInterval(checkIdle, TEMPORARY_IDLE_TIMEOUT_MS / 10);
+    hosted.closing.addEventListener('abort', () => clearInterval(timer), { once: true });
+  }
+
+  private async end(hosted: HostedNetwork): Promise<void> {
+    this.byName.delete(hosted.name);
+    await hosted.close();
+  }
+
+  private checkNew(name: string): string {
+    validateName(name, 'network'); // Network names appear in output lines, so they follow the same rules as node names.
+    if (this.isTaken(name))
+      throw new PeersterError(
+        'NAME_IN_USE',
+        `network "${name}" already exists; choose another name or delete the network first`,
+      );
+    const restoreError = this.describeRestoreError(name);
+    // A new network with this name would hide the one that could not be restored.
+    if (restoreError !== undefined) throw new PeersterError('NAME_IN_USE', `${restoreError}, or choose another name`);
+    return name;
+  }
+
+  private freeName(): string {
+    for (let number = 1; ; number++) {
+      const name = `net${number}`;
+      // Skip the names of saved networks that could not be restored.
+      const isSaved = this.dataDirectory !== undefined && NetworkDirectory.find(this.dataDirectory, name) !== undefined;
+      if (!isSaved && !this.isTaken(name)) return name;
+    }
+  }
+
+  /** Returns an error message if a saved network with this name could not be restored, or undefined otherwise. */
+  private describeRestoreError(name: string): string | undefined {
+    const directory = this.dataDirectory === undefined ? undefined : NetworkDirectory.find(this.dataDirectory, name);
+    const reason = directory && this.restoreErrors.get(directory.path);
+    if (reason === undefined) return undefined;
+    return `cannot restore network "${name}": ${reason}. Its messages are in ${directory?.path}; fix the problem and restart the server`;
+  }
+
+  private isTaken(name: string): boolean {
+    return this.byName.has(name) || this.pending.has(name) || this.deleting.has(name);
+  }
+
+  private unknownNetwork(name: string): PeersterError {
+    if (this.isClosed) return new PeersterError('CLOSED', 'all networks have been closed');
+    if (this.pending.has(name))
+      return apiError(
+        'INVALID_STATE',
+        (term) => `network "${name}" is still being created; wait for ${term('CreateNetwork')} to finish`,
+      );
+    const restoreError = this.describeRestoreError(name);
+    if (restoreError !== undefined) return new PeersterError('UNKNOWN_NETWORK', restoreError);
+    if (this.listed.length === 0)
+      return apiError('UNKNOWN_NETWORK', (term) => `no network exists yet; create one with ${term('CreateNetwork')}`);
+    const suggestion = suggestSpelling(
+      name,
+      this.listed.map((hosted) => hosted.name),
+    );
+    return new PeersterError(
+      'UNKNOWN_NETWORK',
+      `unknown network "${name}"; ${suggestion === undefined ? `available networks: ${this.formatNames()}` : `did you mean "${suggestion}"?`}`,
+    );
+  }
+
+  private formatNames(): string {
+    return formatNames(this.listed.map(({ name }) => name));
+  }
+}

@@ -1,0 +1,198 @@
+// Checks that the traffic checker detects protocol violations. Each case injects one bug into a node of a five-node
+// ring. The checker must report the expected requirement and must not report any other node.
+
+import { describe, expect, test } from 'vitest';
+import { type Packet, type Rumor, rumor, status, want } from '../../src/core/protocol/packet.js';
+import { encode } from '../../src/wire/codec.js';
+import { GoNode } from '../support/go-node.js';
+import { MemoryNetwork } from '../support/memory-network.js';
+import { attachChecker, formatViolations } from '../testbed/checker/traffic/attach-checker.js';
+import { type InjectedBug, injectBug } from '../testbed/checker/traffic/inject-bug.js';
+
+const SIZE = 5;
+const FAULTY_NODE = 1;
+const NAME = `n${FAULTY_NODE}`;
+
+interface BugContext {
+  readonly network: MemoryNetwork;
+  /** The time at which the faulty node last received a rumor, by sender. */
+  readonly lastRumor: Map<number, number>;
+}
+
+const isRumorOf = (packet: Packet, own: boolean): packet is Rumor =>
+  packet.kind === 'rumor' && (packet.origin === NAME) === own;
+const fields = (packet: Packet) => (packet.kind === 'status' ? packet.want : []);
+
+/** Makes the node reply to every Status with a Status that makes no progress. */
+function replyToEveryStatus({ network }: BugContext): InjectedBug {
+  return {
+    ignores: (packet, from) => {
+      if (packet.kind === 'status')
+        network.send(encode(status(packet.want), 'course'), network.peer(FAULTY_NODE), from);
+      return false;
+    },
+  };
+}
+
+function encodeReversed({ origin, id, text }: Rumor): Uint8Array {
+  const [name, words] = [new TextEncoder().encode(origin), new TextEncoder().encode(text)];
+  const fields = [26, words.length, ...words, 16, id, 10, name.length, ...name];
+  return Uint8Array.of(18, fields.length, ...fields);
+}
+
+/** The injected bugs, each with the requirement that it violates. */
+const BUGS: readonly (readonly [requirement: string, flaw: string, make: (context: BugContext) => InjectedBug])[] = [
+  [
+    'W2',
+    'sends two messages in one datagram',
+    () => ({ replace: (packet) => (packet.kind === 'status' ? [Uint8Array.of(26, 0, 26, 0)] : [packet]) }),
+  ],
+  [
+    'W12',
+    'sends truncated datagrams',
+    () => ({ replace: (packet) => (packet.kind === 'status' ? [Uint8Array.of(26, 9)] : [packet]) }),
+  ],
+  [
+    'G1',
+    'starts its rumor IDs at 2',
+    () => ({
+      replace: (packet) => [
+        isRumorOf(packet, true)
+          ? rumor(packet.origin, packet.id + 1, packet.text)
+          : packet.kind === 'status'
+            ? status(
+                fields(packet).map(({ identifier, nextId }) =>
+                  want(identifier, identifier === NAME ? nextId + 1 : nextId),
+                ),
+              )
+            : packet,
+      ],
+    }),
+  ],
+  [
+    'G1',
+    'starts its rumor IDs at 0',
+    () => ({
+      replace: (packet) => [isRumorOf(packet, true) ? rumor(packet.origin, packet.id - 1, packet.text) : packet],
+    }),
+  ],
+  [
+    'G2',
+    'reports one more rumor than it has',
+    () => ({
+      replace: (packet) => [
+        packet.kind === 'status'
+          ? status(fields(packet).map(({ identifier, nextId }) => want(identifier, nextId + 1)))
+          : packet,
+      ],
+    }),
+  ],
+  [
+    'G3',
+    'never stores rumors from other origins',
+    () => ({
+      replace: (packet) => {
+        if (packet.kind === 'status') return [status(fields(packet).filter(({ identifier }) => identifier === NAME))];
+        return isRumorOf(packet, false) ? [] : [packet];
+      },
+    }),
+  ],
+  ['G3', 'never forwards rumors', () => ({ replace: (packet) => (isRumorOf(packet, false) ? [] : [packet]) })],
+  [
+    'G5',
+    'never acknowledges rumors',
+    ({ network, lastRumor }) => ({
+      replace: (packet, to) =>
+        packet.kind === 'status' && network.now - (lastRumor.get(to.index) ?? -1_000) < 100 ? [] : [packet],
+    }),
+  ],
+  [
+    'G10',
+    'withholds its own rumors after the third',
+    () => ({ replace: (packet) => (isRumorOf(packet, true) && packet.id > 3 ? [] : [packet]) }),
+  ],
+  [
+    'I6',
+    'changes the text of forwarded rumors',
+    () => ({
+      replace: (packet) => [isRumorOf(packet, false) ? rumor(packet.origin, packet.id, `${packet.text}!`) : packet],
+    }),
+  ],
+  [
+    'R6',
+    'forwards rumors that it never received',
+    () => ({
+      replace: (packet) => (isRumorOf(packet, true) ? [packet, rumor('n3', 50 + packet.id, 'invented')] : [packet]),
+    }),
+  ],
+  [
+    'A1',
+    'never runs anti-entropy',
+    ({ network, lastRumor }) => ({
+      replace: (packet, to) =>
+        packet.kind === 'status' && network.now - (lastRumor.get(to.index) ?? -1_000) > 100 ? [] : [packet],
+    }),
+  ],
+  [
+    'G3',
+    'forwards new rumors only to their sender',
+    ({ lastRumor, network }) => ({
+      replace: (packet, to) => (isRumorOf(packet, false) && lastRumor.get(to.index) !== network.now ? [] : [packet]),
+    }),
+  ],
+  ['G14', 'replies to every Status', replyToEveryStatus],
+  [
+    'W5',
+    'encodes the text of a rumor before its ID',
+    () => ({
+      replace: (packet) => [packet.kind === 'rumor' && packet.text.length < 20 ? encodeReversed(packet) : packet],
+    }),
+  ],
+];
+
+/**
+ * Number of rounds by requirement, if not the default. G1 bugs make the Go node model flood the network, so fewer
+ * rounds suffice. G3 and G5 violations take longer to detect.
+ */
+const ROUNDS: Readonly<Record<string, number>> = { G1: 5, G3: 40, G5: 40 };
+
+function runWithBug(make: ((context: BugContext) => InjectedBug) | undefined, rounds: number) {
+  const network = new MemoryNetwork(1, { loss: 0.1 });
+  const checker = attachChecker(network);
+  const lastRumor = new Map<number, number>();
+  const recordRumor: InjectedBug['ignores'] = (packet, from) => {
+    if (packet.kind === 'rumor') lastRumor.set(from.index, network.now);
+    return false;
+  };
+  if (make !== undefined) injectBug(network, FAULTY_NODE, { ignores: recordRumor, ...make({ network, lastRumor }) });
+  const ring = (index: number) => [(index + 1) % SIZE, (index + SIZE - 1) % SIZE];
+  const nodes = Array.from({ length: SIZE }, (_, index) => {
+    const options = { name: `n${index}`, index, peers: ring(index) };
+    return index === FAULTY_NODE ? new GoNode(network, options) : network.spawn(options);
+  });
+  for (let index = 0; index < SIZE; index++) checker.onLinkChange(0, index, (index + 1) % SIZE, true);
+  for (let round = 0; round < rounds; round++) {
+    nodes[round % SIZE]?.publish(`round ${round}`);
+    network.run(500);
+  }
+  network.run(12_000);
+  return checker.violations;
+}
+
+describe('TrafficChecker with one faulty node', () => {
+  test.each(BUGS)('reports %s, and blames only the faulty node, if a node %s', (requirement, _description, make) => {
+    const { all: violations } = runWithBug(make, ROUNDS[requirement] ?? 20);
+    const shown = formatViolations(violations).join('\n');
+    const found = violations.find((violation) => violation.requirement === requirement);
+    const ofOthers = violations.filter(({ node }) => node !== FAULTY_NODE);
+    expect(found, shown).toBeDefined();
+    expect(ofOthers, shown).toEqual([]);
+    expect(found?.evidence.length).toBeGreaterThan(0);
+  });
+
+  test('reports no violations if no bug is injected', () => {
+    const { all: violations, checked: seen } = runWithBug(undefined, 20);
+    expect(formatViolations(violations)).toEqual([]);
+    expect([...seen.keys()]).toEqual(expect.arrayContaining(['G1', 'G2', 'G3', 'G5', 'G10', 'R6', 'I6', 'A1']));
+  });
+});

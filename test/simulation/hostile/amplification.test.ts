@@ -1,0 +1,200 @@
+// Checks the amplification limit for unvalidated peers (RFC 9000, section 8): how much traffic each kind of packet from
+// a spoofed address can cause, and how much the limit delays a legitimate node that joins.
+
+import { describe, expect, test } from 'vitest';
+import { CHUNK_BYTES } from '../../../src/core/files/blocks.js';
+import { fromHex } from '../../../src/core/hashing/hash.js';
+import {
+  ALL_ORIGINS,
+  Capability,
+  dataReply,
+  dataRequest,
+  fingerprintStatus,
+  LISTED_ORIGINS,
+  type Packet,
+  privateMessage,
+  rumor,
+  searchReply,
+  searchRequest,
+  simple,
+  status,
+  want,
+} from '../../../src/core/protocol/packet.js';
+import { type Bundle, bundle, encode } from '../../../src/wire/codec.js';
+import { GoNode } from '../../support/go-node.js';
+import { MemoryNetwork, type MemoryNode } from '../../support/memory-network.js';
+import { datagramsOut, ring } from '../../support/ring.js';
+
+const DATAGRAMS = 50;
+const TEXT = 'x'.repeat(1_000);
+
+interface Attack {
+  readonly what: string;
+  /** Returns the attack's packet number `time`. `file` is the metahash of a file that the target shares. */
+  readonly packet: (time: number, file: Uint8Array) => Packet | Bundle;
+  /** Whether each packet requests a block. The requested block is exempt from the amplification limit. */
+  readonly asksForBlock?: boolean;
+  /**
+   * Maximum number of datagrams sent to other peers per attack datagram. Rumors are forwarded, and are sent again if a
+   * peer does not acknowledge them.
+   */
+  readonly toOthers: number;
+}
+
+/** Every kind of packet that an attacker can send, each constructed to cause as much traffic as possible. */
+const ATTACKS: readonly Attack[] = [
+  { what: 'an empty Status', packet: () => status([]), toOthers: 1 },
+  {
+    what: 'an empty Status that announces bundle support',
+    packet: () => status([], ALL_ORIGINS, Capability.bundles),
+    toOthers: 1,
+  },
+  {
+    what: 'a Status that is ahead',
+    packet: (time) => status([want('claimed', time + 2)], LISTED_ORIGINS),
+    toOthers: 0,
+  },
+  {
+    what: 'a mismatched fingerprint',
+    packet: (time) =>
+      fingerprintStatus({ salt: time, ranges: [{ after: '', upTo: undefined, fingerprint: 1 }] }, Capability.bundles),
+    toOthers: 0,
+  },
+  { what: 'a new rumor', packet: (time) => rumor('stranger', time + 2, 'x'), toOthers: 2 },
+  { what: 'an old rumor', packet: () => rumor('stranger', 1, 'x'), toOthers: 0 },
+  { what: 'an out-of-order rumor', packet: (time) => rumor('gap', time + 2, 'x'), toOthers: 0 },
+  {
+    what: 'a bundle of fifty old rumors',
+    packet: () => bundle(Array.from({ length: 50 }, () => rumor('stranger', 1, 'x'))),
+    toOthers: 0,
+  },
+  { what: 'a simple message', packet: () => simple('stranger', '10.0.0.9:1', 'x'), toOthers: 0 },
+  {
+    what: 'a private message to the target',
+    packet: (time) => privateMessage('stranger', time + 1, 'x', 'target', 10),
+    toOthers: 0,
+  },
+  {
+    what: 'a private message routed back to the attacker',
+    packet: (time) => privateMessage('friend', time + 1, 'x', 'stranger', 10),
+    toOthers: 0,
+  },
+  {
+    what: "a long private message to the attacker with the target's name as origin",
+    packet: (time) => privateMessage('target', time + 1, TEXT.repeat(8), 'stranger', 10),
+    toOthers: 0,
+  },
+  {
+    what: 'a private message to another node',
+    packet: (time) => privateMessage('stranger', time + 1, 'x', 'friend', 10),
+    toOthers: 1,
+  },
+  {
+    what: 'a data request',
+    packet: (_, file) => dataRequest('stranger', 'target', 10, file, Array<Uint8Array>(31).fill(file), 7),
+    asksForBlock: true,
+    toOthers: 0,
+  },
+  {
+    what: 'a data request with a spoofed origin',
+    packet: (_, file) => dataRequest('friend', 'target', 10, file),
+    toOthers: 0,
+  },
+  {
+    what: 'a data reply',
+    packet: (_, file) => dataReply('stranger', 'target', 10, file, new Uint8Array(9)),
+    toOthers: 0,
+  },
+  { what: 'a search request', packet: (time) => searchRequest('stranger', 2 ** 40, ['*', `${time}`]), toOthers: 1 },
+  {
+    what: 'a search request with a spoofed origin',
+    packet: (time) => searchRequest('friend', 2 ** 40, ['*', `${time}`]),
+    toOthers: 0,
+  },
+  { what: 'a search reply', packet: () => searchReply('stranger', 'target', 10, []), toOthers: 0 },
+];
+
+/** Combined size of the IPv4 and UDP headers, in bytes. */
+const HEADER_BYTES = 28;
+
+/** A node with one honest peer and many rumors and files, attacked from an address that never replies. */
+class Target {
+  readonly network = new MemoryNetwork(1);
+  readonly node: MemoryNode;
+  readonly file: Uint8Array;
+  /** Number of bytes that the attacker has sent, including headers. */
+  sent = 0;
+  /** Number of bytes that the attacker has received, including headers. */
+  received = 0;
+  private receivedDatagrams = 0;
+  private readonly attacker = this.network.peer(9);
+
+  constructor() {
+    const settings = { antiEntropy: 0, idRecoveryTimeout: 0 };
+    this.node = this.network.spawn({ name: 'target', index: 0, peers: [1], settings });
+    const honestPeer = this.network.spawn({ name: 'friend', index: 1, peers: [0], settings });
+    for (let at = 0; at < 100; at++) honestPeer.publish(TEXT);
+    for (let at = 0; at < 100; at++) this.node.publish(TEXT);
+    this.file = fromHex(this.node.share('shared', new Uint8Array(9_000).fill(1))) as Uint8Array;
+    for (let at = 0; at < 100; at++) this.node.share(`file ${at}`, Uint8Array.of(at));
+    this.network.run(10_000);
+    this.network.attach(this.attacker, ({ length }) => {
+      this.receivedDatagrams++;
+      this.received += length + HEADER_BYTES;
+    });
+    this.send(rumor('stranger', 1, 'x')); // This gives the target a route to the attacker.
+    this.network.run(10_000);
+  }
+
+  send(packet: Packet | Bundle): void {
+    const datagram = encode(packet, 'course');
+    this.sent += datagram.length + HEADER_BYTES;
+    this.network.send(datagram, this.attacker, this.node.address);
+  }
+
+  /** Sends the attack's datagrams and returns the number of datagrams that the target sent to other peers. */
+  runAttack({ packet }: Attack): number {
+    const before = datagramsOut(this.node) - this.receivedDatagrams;
+    for (let time = 0; time < DATAGRAMS; time++) {
+      this.send(packet(time, this.file));
+      this.network.run(20);
+    }
+    this.network.run(60_000);
+    return datagramsOut(this.node) - this.receivedDatagrams - before;
+  }
+}
+
+describe('amplification limit for an address that never replies', () => {
+  test.each(ATTACKS)('$what causes at most 3x amplification and few datagrams to other peers', (attack) => {
+    const target = new Target();
+    const toOthers = target.runAttack(attack);
+    const blocks = attack.asksForBlock ? DATAGRAMS * (CHUNK_BYTES + 100) : 0;
+    expect(target.received).toBeLessThanOrEqual(3 * target.sent + blocks);
+    expect(toOthers).toBeLessThanOrEqual(attack.toOthers * DATAGRAMS);
+  });
+});
+
+describe('a Go node that joins as an unvalidated peer', () => {
+  /** Returns the time that a new Go node needs to receive all messages, in milliseconds. A round trip takes 100 ms. */
+  function timeToJoin(length: number, amplificationLimit: number): number {
+    const network = new MemoryNetwork(1, { delay: { min: 50, max: 50 } });
+    const nodes = ring(network, 3, { amplificationLimit });
+    for (let at = 0; at < 10; at++) for (const node of nodes) node.publish('x'.repeat(length) + at);
+    network.run(5_000);
+    const start = network.now;
+    const joiner = new GoNode(network, { name: 'joiner', index: 20, peers: [0] });
+    expect(network.runUntil(() => joiner.texts.length === 30, 10_000)).toBe(true);
+    return network.now - start;
+  }
+
+  test.each([
+    { length: 10, roundTrips: 1 },
+    { length: 100, roundTrips: 2 },
+    { length: 1_000, roundTrips: 5 },
+  ])(
+    'the amplification limit delays a joining node by at most $roundTrips round trips with $length-character messages',
+    ({ length, roundTrips }) => {
+      expect(timeToJoin(length, 3) - timeToJoin(length, 0)).toBeLessThanOrEqual(roundTrips * 100);
+    },
+  );
+});
