@@ -1,6 +1,11 @@
 // Options for the local search. VitePress sends these functions to the browser as source text, so each one must be
 // self-contained.
 
+/** Splits a text into words, but keeps identifiers such as `add_peer` whole. */
+function tokenize(text) {
+  return text.match(/[\p{L}\p{N}_]+/gu) ?? [];
+}
+
 /** Drops the filler words of a question and strips common suffixes, so that "partitions" matches "partitioned". */
 function processTerm(term) {
   const word = term.toLowerCase();
@@ -21,7 +26,7 @@ export const search = {
   options: {
     detailedView: true,
     miniSearch: {
-      options: { processTerm },
+      options: { tokenize, processTerm },
       searchOptions: {
         boostDocument,
         prefix: (term) => term.length > 2,
