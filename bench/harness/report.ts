@@ -1,4 +1,4 @@
-// Writes benchmark results to bench-results/latest.json and docs/benchmarks.md.
+// Writes benchmark results to bench-results/latest.json and docs/studies/benchmarks.md.
 
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { cpus, totalmem } from 'node:os';
@@ -36,7 +36,7 @@ export function writeJson(sections: readonly Section[]): string {
   return path;
 }
 
-/** Replaces the tables of these measurements in docs/benchmarks.md. The tables of other measurements are kept. */
+/** Replaces the tables of these measurements in docs/studies/benchmarks.md. The tables of other measurements are kept. */
 export function writeDocs(sections: readonly Section[]): void {
   const text = readFileSync(DOCS_PATH, 'utf8');
   const [begin, end] = [text.indexOf(BEGIN) + BEGIN.length, text.indexOf(END)];

@@ -1,4 +1,4 @@
-// Formats benchmark results for the terminal and for docs/benchmarks.md.
+// Formats benchmark results for the terminal and for docs/studies/benchmarks.md.
 
 import { formatNumber } from '../../src/core/format.js';
 import type { RowResult } from './results.js';

@@ -55,7 +55,7 @@ peerster network sweep docs/studies/dissemination.yaml --vary strategy=mongering
   --vary loss=0,20% --vary topology=torus:8,regular:4,preferential:2 --runs 30 --output-dir results
 \`\`\`
 
-See [scale.md](../scale.md) for more about sweeps. To start your own study, copy the network file.
+See the [sweep guide](../guides/sweeps.md) for details. To start your own study, copy the network file.
 `;
 }
 

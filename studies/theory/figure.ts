@@ -1,4 +1,4 @@
-// Draws the figure of docs/theory.md.
+// Draws the figure of docs/studies/theory.md.
 import * as Plot from '@observablehq/plot';
 import { composeFigure, legendMarks } from '../../src/testbed/report/charts/figure.js';
 import { renderChart } from '../../src/testbed/report/charts/plot.js';

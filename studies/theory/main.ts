@@ -1,4 +1,4 @@
-// Implements `make figures FIGURE=theory`: compares rumor mongering with Demers et al. 1987, writes docs/theory.md and
+// Implements `make figures FIGURE=theory`: compares rumor mongering with Demers et al. 1987, writes docs/studies/theory.md and
 // its figure, and fails if the results for the default coin are out of tolerance.
 
 import { mkdirSync, writeFileSync } from 'node:fs';

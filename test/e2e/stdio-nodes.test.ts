@@ -27,7 +27,7 @@ import { formatNetworkFile } from '../../src/testbed/scenario/yaml/write/network
 import { ROOT } from '../architecture/sources.js';
 import { GO_MUTANTS } from '../fixtures/mutants.js';
 import { fakePrograms } from '../support/fake-programs.js';
-import { piecesIn } from '../support/pieces.js';
+import { codeBlocksIn } from '../support/code-blocks.js';
 import { requires } from '../support/requires.js';
 
 const NODE = `node ${ROOT}test/fixtures/stdio-node/node.mjs`;
@@ -247,7 +247,7 @@ function readCodeBlock(page: string, language: string): string {
 /** Returns the command for the Python code block on a page that implements a stdio node. */
 function exampleNodeCommand(page: string): string {
   const { text: program = '' } =
-    piecesIn('python').find((piece) => piece.page === `docs/${page}` && piece.text.includes('sys.stdin')) ?? {};
+    codeBlocksIn('python').find((block) => block.page === `docs/${page}` && block.text.includes('sys.stdin')) ?? {};
   return `python3 -c "import base64; exec(base64.b64decode(\\"${Buffer.from(program).toString('base64')}\\"))"`;
 }
 

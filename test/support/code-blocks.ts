@@ -20,15 +20,15 @@ const PAGES = ['README.md', ...['docs', 'clients'].flatMap(pagesBelow)];
 export function codeBlocksIn(language: string): readonly CodeBlock[] {
   return PAGES.flatMap((page) => {
     const text = readFileSync(join(ROOT, page), 'utf8');
-    const pieces = [...text.matchAll(new RegExp(`(?<! -->\\n)^\`\`\`${language}\\n(.*?)^\`\`\``, 'gms'))].map(
+    const blocks = [...text.matchAll(new RegExp(`(?<! -->\\n)^\`\`\`${language}\\n(.*?)^\`\`\``, 'gms'))].map(
       ({ 1: block = '', index }) => {
         const line = text.slice(0, index).split('\n').length;
         return { name: `${page.replace('.md', '').replaceAll('/', '-')}-${line}`, page, text: block };
       },
     );
     // The blocks of a harness tutorial are parts of one file.
-    if (!page.startsWith('docs/getting-started/harness-') || language === 'sh') return pieces;
-    return pieces.slice(0, 1).map((first) => ({ ...first, text: pieces.map((piece) => piece.text).join('\n') }));
+    if (!page.startsWith('docs/getting-started/harness-') || language === 'sh') return blocks;
+    return blocks.slice(0, 1).map((first) => ({ ...first, text: blocks.map((block) => block.text).join('\n') }));
   });
 }
 

@@ -17,7 +17,7 @@ from types import CodeType
 import pytest
 
 ROOT = Path(__file__).parents[3]
-PAGES = [ROOT / "README.md", *sorted(ROOT.glob("docs/*.md")), *sorted(ROOT.glob("clients/*/README.md"))]
+PAGES = [ROOT / "README.md", *sorted(ROOT.glob("docs/*/*.md")), *sorted(ROOT.glob("clients/*/README.md"))]
 CODE_BLOCK = re.compile(r"(?<! -->\n)^```python\n(.*?)^```", re.M | re.S)
 
 
