@@ -75,7 +75,7 @@ const FALSE_VALUES = new Set(['0', 'f', 'F', 'false', 'FALSE', 'False']);
  * later flags to be ignored.
  *
  * @throws UsageError if a flag is unknown or its value is missing or invalid.
- * @throws HelpRequested if the arguments ask for help.
+ * @throws HelpRequestedError if the arguments ask for help.
  */
 export function parseFlags(
   flags: readonly Flag[],

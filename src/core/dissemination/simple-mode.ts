@@ -17,7 +17,10 @@ export class SimpleMode {
     private readonly address: string,
   ) {}
 
-  /** Sends a message to all neighbors and returns its position in the log. */
+  /**
+   * Sends a message to all configured peers and to at most `LIMITS.simpleModeDiscoveredPeers` discovered peers. Returns
+   * the message's position in the log.
+   */
   publish(text: string): number {
     const message = simple(this.context.name, this.address, text);
     // Append to the log first, so that `DurabilityGate` delays the packets until the message is durable.

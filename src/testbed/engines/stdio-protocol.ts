@@ -27,7 +27,7 @@ export interface ProgramResponse {
 export interface ProgramProcess {
   /**
    * Sends the start event on the first call, then waits briefly. Returns whether the program has begun to respond;
-   * `answer` reads the response.
+   * `respond` reads the response.
    */
   begin(event: StartEvent): boolean;
   /**

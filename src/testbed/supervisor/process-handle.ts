@@ -313,8 +313,8 @@ function lastLines(lines: ExitSummary['lines']): ExitSummary['lines'] {
 const LAST_OUTPUT_LABEL = '; last output:';
 
 /**
- * Splits a message from `programFailed` or `nodeEnded` into its summary and its output lines. Use the result only for
- * display.
+ * Splits a message from `programFailed` or `nodeExitedError` into its summary and its output lines. Use the result
+ * only for display.
  */
 export function splitFailure(message: string): { readonly title: string; readonly lines: readonly string[] } {
   const [title = '', ...lines] = message.split('\n');

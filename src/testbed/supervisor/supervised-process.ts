@@ -235,7 +235,7 @@ function explainStartFailure({ argv, directory = '.' }: LaunchOptions): string |
   }
 }
 
-/** Maximum size of a file that `explainStart` inspects as a script. */
+/** Maximum size of a file that `explainStartFailure` inspects as a script. */
 const MAX_SCRIPT_BYTES = 1_000_000;
 
 /** The command and the options to pass to `spawn`. */
