@@ -16,7 +16,7 @@ from peerster import faults
 
 def scenario(network: peerster.Network, timeout: float) -> list[str]:
     """Runs the test and returns a description of each failure."""
-    network.add_fault(faults.loss(0.2), faults.with_duration(2, faults.partition("n1..n5")))
+    network.add_faults(faults.loss(0.2), faults.with_duration(2, faults.partition("n1..n5")))
     texts = network.send_from_all()
     network.await_converged(timeout)
     return network.check_delivery(texts)

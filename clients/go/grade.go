@@ -8,8 +8,8 @@ import (
 	pb "github.com/peerster/peerster/clients/go/peersterv1alpha"
 )
 
-// GradeResult is the result of [Grade]. See docs/outcomes.md for how the outcome is determined.
-type GradeResult struct {
+// RunResult is the outcome of a run (docs/outcomes.md), as returned by [Grade] and [Network.Result].
+type RunResult struct {
 	// Outcome is OutcomePass, OutcomeFail or OutcomeInvalid.
 	Outcome pb.Outcome
 	// Reasons explains an outcome other than OutcomePass, with one line per reason.
@@ -22,13 +22,12 @@ type GradeResult struct {
 
 var exitCodes = map[pb.Outcome]int{OutcomePass: 0, OutcomeFail: 1, OutcomeInvalid: 3}
 
-// NewGradeResult converts a result of [Network.Result] to a GradeResult.
-func NewGradeResult(result *pb.RunResult) *GradeResult {
-	return &GradeResult{Outcome: result.Outcome, Reasons: result.Reasons, ExitCode: exitCodes[result.Outcome], Result: result}
+func newRunResult(result *pb.RunResult) *RunResult {
+	return &RunResult{Outcome: result.Outcome, Reasons: result.Reasons, ExitCode: exitCodes[result.Outcome], Result: result}
 }
 
 // String returns "PASS", "FAIL" or "INVALID", followed by one line per reason.
-func (r *GradeResult) String() string {
+func (r *RunResult) String() string {
 	outcome := strings.TrimPrefix(r.Outcome.String(), "OUTCOME_")
 	return strings.Join(append([]string{outcome}, r.Reasons...), "\n")
 }
@@ -41,10 +40,10 @@ type GradeFunc func(ctx context.Context, network *Network) ([]string, error)
 //
 // A program that fails to build or start counts as a failure, and so does an error from run for which
 // [Error.IsNodeFailure] is true. Grade returns any other error.
-func Grade(ctx context.Context, request *pb.CreateNetworkRequest, run GradeFunc) (*GradeResult, error) {
+func Grade(ctx context.Context, request *pb.CreateNetworkRequest, run GradeFunc) (*RunResult, error) {
 	network, err := StartNetwork(ctx, request)
 	if ReasonOf(err) == "PROGRAM_FAILED" {
-		return NewGradeResult(&pb.RunResult{Outcome: OutcomeFail, Reasons: []string{err.Error()}}), nil
+		return newRunResult(&pb.RunResult{Outcome: OutcomeFail, Reasons: []string{err.Error()}}), nil
 	}
 	if err != nil {
 		return nil, err
@@ -57,9 +56,5 @@ func Grade(ctx context.Context, request *pb.CreateNetworkRequest, run GradeFunc)
 	if err != nil {
 		return nil, err
 	}
-	result, err := network.Result(ctx, failures...)
-	if err != nil {
-		return nil, err
-	}
-	return NewGradeResult(result), nil
+	return network.Result(ctx, failures...)
 }

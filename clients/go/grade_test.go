@@ -11,7 +11,7 @@ import (
 	pb "github.com/peerster/peerster/clients/go/peersterv1alpha"
 )
 
-func grade(t *testing.T, request *pb.CreateNetworkRequest, run peerster.GradeFunc) *peerster.GradeResult {
+func grade(t *testing.T, request *pb.CreateNetworkRequest, run peerster.GradeFunc) *peerster.RunResult {
 	t.Helper()
 	result, err := peerster.Grade(context.Background(), request, run)
 	if err != nil {
@@ -55,7 +55,7 @@ func TestGradeRunsStdioNodeInVirtualTime(t *testing.T) {
 	request.Program = peerster.Submission("../../test/fixtures/stdio-node")
 	request.Program.Node, request.Program.ProgramInterface = "node node.mjs", pb.ProgramInterface_PROGRAM_INTERFACE_STDIO
 	result := grade(t, request, func(ctx context.Context, network *peerster.Network) ([]string, error) {
-		described, err := network.Describe(ctx)
+		described, err := network.Info(ctx)
 		if err != nil || described.Network.Engine != pb.NetworkEngine_NETWORK_ENGINE_EMULATED {
 			t.Error(described, err)
 		}
@@ -93,10 +93,11 @@ func TestCheckDeliveryReportsMissingAndUnexpectedMessages(t *testing.T) {
 	}
 }
 
-func TestHealAfterRemovesFault(t *testing.T) {
+func TestWithDurationRemovesFault(t *testing.T) {
 	t.Parallel()
 	ctx, network := context.Background(), createNetwork(t, peerster.Topology("line", 2))
-	if _, err := network.AddFaults(ctx, peerster.HealAfter(time.Second, peerster.Partition([]string{"n1"}))); err != nil {
+	fault := peerster.WithDuration(time.Second, peerster.Partition([]string{"n1"}))
+	if _, err := network.AddFaults(ctx, fault); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := network.Advance(ctx, 2*time.Second); err != nil {

@@ -110,7 +110,7 @@ func (n *Node) State(ctx context.Context) (npb.NodeState, error) {
 }
 
 // Output returns the last 200 lines that a node from [StartNode] has written to standard output and standard error
-// since it last started. It returns "" for other nodes. For a network node, use [Network.OutputLines].
+// since it last started. It returns "" for other nodes. For a network node, use [Network.Output].
 func (n *Node) Output() string {
 	if n.process == nil {
 		return ""

@@ -141,7 +141,7 @@ func (n *Network) RunningNodes(ctx context.Context) ([]*Node, error) {
 
 // Len returns the number of nodes, including nodes that are down or paused.
 func (n *Network) Len(ctx context.Context) (int, error) {
-	response, err := n.Describe(ctx)
+	response, err := n.Info(ctx)
 	return int(response.GetNetwork().GetNodeCount()), err
 }
 
@@ -199,8 +199,8 @@ func (n *Network) NodeStatuses(ctx context.Context) iter.Seq2[*npb.NetworkNode, 
 	})
 }
 
-// Describe returns the network's summary, settings and active faults, with its first 1,000 nodes and 10,000 links.
-func (n *Network) Describe(ctx context.Context) (*npb.GetNetworkResponse, error) {
+// Info returns the network's summary, settings and active faults, with its first 1,000 nodes and 10,000 links.
+func (n *Network) Info(ctx context.Context) (*npb.GetNetworkResponse, error) {
 	response, err := n.RPC.GetNetwork(ctx, &npb.GetNetworkRequest{Network: n.name})
 	return response, wrap(err)
 }
@@ -216,8 +216,8 @@ func (n *Network) AddNode(ctx context.Context, name string, neighbors ...string)
 	return n.Node(added.Nodes[0].Name), nil
 }
 
-// RemoveNodes stops the named nodes permanently. Their names cannot be reused.
-func (n *Network) RemoveNodes(ctx context.Context, names ...string) error {
+// Remove stops the named nodes permanently. Their names cannot be reused.
+func (n *Network) Remove(ctx context.Context, names ...string) error {
 	_, err := n.RPC.RemoveNodes(ctx, &npb.RemoveNodesRequest{Network: n.name, Nodes: Select(names...)})
 	return wrap(err)
 }
@@ -274,7 +274,7 @@ func (n *Network) Unlink(ctx context.Context, a, b string) error {
 }
 
 // AddFaults injects the faults and returns their IDs for [Network.Heal]. Build faults with [Loss], [Delay],
-// [Duplication], [Slow], [Partition] and [HealAfter].
+// [Duplication], [Slow], [Partition] and [WithDuration].
 func (n *Network) AddFaults(ctx context.Context, faults ...*npb.Fault) ([]string, error) {
 	added, err := n.RPC.AddFaults(ctx, &npb.AddFaultsRequest{Network: n.name, Faults: faults})
 	return added.GetIds(), wrap(err)
@@ -344,10 +344,10 @@ func (n *Network) ExplainRumor(ctx context.Context, rumor *npb.RumorAtNode) (*np
 	return explanation, wrap(err)
 }
 
-// OutputLines returns the last limit lines that the named node printed, or would print if it were a process. A limit of
-// 0 returns all retained lines. Unless the nodes are processes, OutputLines fails with reason INVALID_STATE if the
+// Output returns the last limit lines that the named node printed, or would print if it were a process. A limit of
+// 0 returns all retained lines. Unless the nodes are processes, Output fails with reason INVALID_STATE if the
 // network was created without MaxOutputLines.
-func (n *Network) OutputLines(ctx context.Context, node string, limit uint32) ([]string, error) {
+func (n *Network) Output(ctx context.Context, node string, limit uint32) ([]string, error) {
 	list, err := n.RPC.ListOutputLines(ctx, &npb.ListOutputLinesRequest{Network: n.name, Node: node, Limit: limit})
 	return list.GetLines(), wrap(err)
 }
@@ -359,10 +359,13 @@ func (n *Network) Report(ctx context.Context) (*npb.GetReportResponse, error) {
 }
 
 // Result returns the outcome of the run so far, with the requirements that the nodes violated. Each failure describes a
-// problem that the caller found and counts as a failed assertion. See docs/outcomes.md and [NewGradeResult].
-func (n *Network) Result(ctx context.Context, failures ...string) (*npb.RunResult, error) {
+// problem that the caller found and counts as a failed assertion. See docs/outcomes.md.
+func (n *Network) Result(ctx context.Context, failures ...string) (*RunResult, error) {
 	report, err := n.RPC.GetReport(ctx, &npb.GetReportRequest{Network: n.name, Failures: failures})
-	return report.GetResult(), wrap(err)
+	if err != nil {
+		return nil, wrap(err)
+	}
+	return newRunResult(report.GetResult()), nil
 }
 
 // SendFromAll publishes the message "from NAME" at every running node, and returns the texts for
@@ -435,8 +438,8 @@ func Select(names ...string) *npb.NodeSelection {
 	return &npb.NodeSelection{Names: names}
 }
 
-// HealAfter sets fault to heal automatically after the given network time, and returns the same fault.
-func HealAfter(duration time.Duration, fault *npb.Fault) *npb.Fault {
+// WithDuration sets fault to heal automatically after the given network time, and returns the same fault.
+func WithDuration(duration time.Duration, fault *npb.Fault) *npb.Fault {
 	fault.Duration = durationpb.New(duration)
 	return fault
 }

@@ -49,7 +49,7 @@ func TestAddAndRemoveNodesAndLinks(t *testing.T) {
 	check(t, late.AwaitRumors(ctx, peerster.VersionVector{"n1": 1}, time.Minute))
 	check(t, network.Unlink(ctx, "n2", "late"))
 	check(t, network.Link(ctx, "n1", "late"))
-	check(t, network.RemoveNodes(ctx, "n2"))
+	check(t, network.Remove(ctx, "n2"))
 	var names []string
 	for node, err := range network.NodeStatuses(ctx) {
 		check(t, err)
@@ -65,7 +65,7 @@ func TestNetworkDefaultsToTreeStrategy(t *testing.T) {
 	for requested, strategy := range map[string]string{"": "tree", "mongering": "mongering"} {
 		request := peerster.Topology("ring", 3)
 		request.Strategy = requested
-		if described := must(createNetwork(t, request).Describe(testContext(t)))(t); described.Network.Strategy != strategy {
+		if described := must(createNetwork(t, request).Info(testContext(t)))(t); described.Network.Strategy != strategy {
 			t.Fatalf("asked for %q, got %q", requested, described.Network.Strategy)
 		}
 	}
@@ -87,7 +87,7 @@ func TestNetworkFileIncludesReferencedFiles(t *testing.T) {
 	check(t, os.WriteFile(filepath.Join(directory, "edges.txt"), []byte("ann bob\n"), 0o600))
 	check(t, os.WriteFile(filepath.Join(directory, "net.yaml"), []byte("topology: {file: edges.txt}\n"), 0o600))
 	network := createNetwork(t, peerstertest.NetworkFile(t, filepath.Join(directory, "net.yaml"), "edges.txt"))
-	if described := must(network.Describe(testContext(t)))(t); described.Nodes[0].Name != "ann" {
+	if described := must(network.Info(testContext(t)))(t); described.Nodes[0].Name != "ann" {
 		t.Fatalf("got nodes %v", described.Nodes)
 	}
 }

@@ -126,9 +126,9 @@ func Submission(directory string) *pb.ExternalProgram {
 	return &pb.ExternalProgram{Directory: directory}
 }
 
-// Output returns the last 200 lines that the server has written to standard output and standard error. It returns ""
-// unless [StartNetwork] started the server.
-func (n *Network) Output() string {
+// ServerOutput returns the last 200 lines that the server has written to standard output and standard error. It returns
+// "" unless [StartNetwork] started the server.
+func (n *Network) ServerOutput() string {
 	if n.process == nil {
 		return ""
 	}

@@ -69,7 +69,7 @@ func TestTranscript(t *testing.T) {
 }
 
 func (t transcript) step1Create() {
-	got := must(t.network.Describe(t.ctx))(t.T)
+	got := must(t.network.Info(t.ctx))(t.T)
 	var nodes, links []string
 	for _, node := range got.Nodes {
 		nodes = append(nodes, node.Name+" "+node.State.String())
@@ -214,12 +214,12 @@ func (t transcript) steps18To20CrashAndRestart() {
 }
 
 func (t transcript) step21Lines() {
-	lines := must(t.network.OutputLines(t.ctx, "n5", 0))(t.T)
+	lines := must(t.network.Output(t.ctx, "n5", 0))(t.T)
 	isPrivate := func(line string) bool {
 		return strings.HasPrefix(line, "PRIVATE origin n1 hop-limit ") && strings.HasSuffix(line, " contents for you alone")
 	}
 	t.equal([]bool{slices.Contains(lines, "CLIENT MESSAGE hello back"), slices.ContainsFunc(lines, isPrivate)}, []bool{true, true})
-	t.equal(len(must(t.network.OutputLines(t.ctx, "n5", 2))(t.T)), 2)
+	t.equal(len(must(t.network.Output(t.ctx, "n5", 2))(t.T)), 2)
 }
 
 func (t transcript) step22Errors() {

@@ -27,7 +27,7 @@ var (
 
 // run injects faults, publishes a message at every node, and returns the delivery failures.
 func run(ctx context.Context, network *peerster.Network) ([]string, error) {
-	partition := peerster.HealAfter(2*time.Second, peerster.Partition([]string{"n1..n5"}))
+	partition := peerster.WithDuration(2*time.Second, peerster.Partition([]string{"n1..n5"}))
 	if _, err := network.AddFaults(ctx, peerster.Loss(0.2), partition); err != nil {
 		return nil, err
 	}

@@ -9,9 +9,9 @@ import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { type Connection, connect, type ServerConnection } from '../../clients/typescript/src/connect.js';
 import { readToken } from '../../clients/typescript/src/credentials.js';
 import { isUnreachable, type PeersterError } from '../../clients/typescript/src/errors.js';
-import { GradeResult } from '../../clients/typescript/src/grade-result.js';
 import { Network } from '../../clients/typescript/src/network.js';
 import { Node } from '../../clients/typescript/src/node.js';
+import { RunResult } from '../../clients/typescript/src/run-result.js';
 import { describeFailure } from '../../clients/typescript/src/testing/describe-failure.js';
 import { Deduplicator, watch } from '../../clients/typescript/src/watch.js';
 import { freePorts } from '../../scripts/lib/free-ports.mjs';
@@ -21,7 +21,7 @@ import {
   type WatchRumorsRequest,
   WatchRumorsResponse,
 } from '../../src/gen/peerster/v1/node.js';
-import { NetworkEngine, Outcome, RunResult } from '../../src/gen/peerster/v1alpha/network.js';
+import { NetworkEngine, Outcome, RunResult as RunResultMessage } from '../../src/gen/peerster/v1alpha/network.js';
 import { openNetwork } from '../support/open-network.js';
 import { startTestServer } from '../testbed/server/test-server.js';
 
@@ -202,7 +202,7 @@ test('readToken ignores the scope and comments', () => {
 
 test('the outcome INVALID has exit code 3', () => {
   const reasons = ['n1 is missing a message', 'the machine stalled'];
-  const result = new GradeResult(RunResult.fromPartial({ outcome: Outcome.OUTCOME_INVALID, reasons }));
+  const result = new RunResult(RunResultMessage.fromPartial({ outcome: Outcome.OUTCOME_INVALID, reasons }));
   expect([result.exitCode, String(result)]).toEqual([3, 'INVALID\nn1 is missing a message\nthe machine stalled']);
 });
 

@@ -53,7 +53,7 @@ test.each([
 });
 
 async function step1Create(network: Network): Promise<void> {
-  const { nodes, links } = await network.describe();
+  const { nodes, links } = await network.info();
   expect(nodes.map(({ name, state }) => [name, state])).toEqual(
     ['n1', 'n2', 'n3', 'n4', 'n5'].map((name) => [name, NodeState.NODE_STATE_UP]),
   );

@@ -69,7 +69,7 @@ export const CLIENTS = [
   ],
   [
     'typescript-unfit-machine-fails-the-program',
-    'typescript/src/grade-result.ts',
+    'typescript/src/run-result.ts',
     "{ outcome: 'INVALID', exitCode: 3 }",
     "{ outcome: 'INVALID', exitCode: 1 }",
   ],

@@ -123,7 +123,7 @@ func report(t testing.TB, network *peerster.Network) {
 	if explanation, err := network.Explain(ctx); err == nil && !explanation.Converged {
 		t.Logf("missing rumors:\n%s", explanation.Description)
 	}
-	if output := network.Output(); output != "" {
+	if output := network.ServerOutput(); output != "" {
 		t.Logf("last output of the server:\n%s", output)
 	}
 	t.Logf("seed %d; reproduce with: %s", network.Seed(), rerunCommand(t.Name(), network.Seed()))

@@ -86,7 +86,7 @@ func TestFlagsOverrideEngineAndSeedOfNetworkFile(t *testing.T) {
 		setFlag(t, "peerster.seed", test.seed)
 		failed := &failedTest{TB: t}
 		network := peerstertest.StartNetwork(failed, peerstertest.NetworkFile(t, path))
-		described, err := network.Describe(context.Background())
+		described, err := network.Info(context.Background())
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -95,7 +95,7 @@ def test_check_delivery_reports_missing_and_extra_rumors(create_network: StartNe
 
 def test_fault_with_a_duration_heals_automatically(create_network: StartNetwork) -> None:
     network = create_network("line", nodes=2)
-    network.add_fault(faults.with_duration(2, faults.partition("n1")))
+    network.add_faults(faults.with_duration(2, faults.partition("n1")))
     assert len(network.faults()) == 1
     network.advance(2.1)
     assert network.faults() == []

@@ -72,7 +72,7 @@ def test_every_kind_of_fault_can_be_added_and_healed(create_network: StartNetwor
         faults.bandwidth(1_000_000),
         faults.slow("n2", 0.005),
     ]
-    ids = network.add_fault(*kinds)
+    ids = network.add_faults(*kinds)
     assert [each.id for each in network.faults()] == ids
     assert sorted(network.heal()) == sorted(ids)
 

@@ -12,7 +12,7 @@ import {
   type NetworkNode,
   type NetworkServiceClient,
   NodeState,
-  type RunResult,
+  type RunResult as RunResultMessage,
   type WatchNetworkResponse,
 } from '../../../src/gen/peerster/v1alpha/network.js';
 import type { ServerConnection } from './connect.js';
@@ -26,6 +26,7 @@ import { type NodeIdentity, restartNodes } from './lifecycle.js';
 import { type NetworkOptions, toCreateRequest } from './network-options.js';
 import { Node } from './node.js';
 import type { CallOptions, RestartOptions, WaitOptions } from './options.js';
+import { RunResult } from './run-result.js';
 import { type NodeOrName, type NodeSelector, nameOf, selectNodes } from './selection.js';
 import { fromVersionVector, readAll, toVersionVector, type VersionVector } from './values.js';
 import type { WatchOptions } from './watch.js';
@@ -226,7 +227,7 @@ export class Network implements AsyncDisposable, Iterable<Node> {
   }
 
   /** Fetches the network's summary, settings and active faults, and its first 1,000 nodes and 10,000 links. */
-  describe(options: CallOptions = {}): Promise<GetNetworkResponse> {
+  info(options: CallOptions = {}): Promise<GetNetworkResponse> {
     return this.rpc.getNetwork({ network: this.name }, options);
   }
 
@@ -476,7 +477,7 @@ export class Network implements AsyncDisposable, Iterable<Node> {
     ...options
   }: CallOptions & { readonly failures?: readonly string[] } = {}): Promise<RunResult> {
     const { result } = await this.rpc.getReport({ network: this.name, failures: [...failures] }, options);
-    return result as RunResult;
+    return new RunResult(result as RunResultMessage);
   }
 
   private requireNames(): ReadonlySet<string> {

@@ -43,7 +43,7 @@ test.concurrent('grade fails a program that does not start and reports its outpu
 test.concurrent('grade runs a stdio node in virtual time', async () => {
   const program = { node: 'node node.mjs', directory: resolve('test/fixtures/stdio-node'), programInterface: STDIO };
   const result = await grade({ ...line(3), program }, async (network) => {
-    expect((await network.describe()).network?.engine).toBe(networks.NetworkEngine.NETWORK_ENGINE_EMULATED);
+    expect((await network.info()).network?.engine).toBe(networks.NetworkEngine.NETWORK_ENGINE_EMULATED);
     return checkUnderFaults(network);
   });
   expect(String(result)).toBe('PASS');

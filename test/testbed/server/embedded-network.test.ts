@@ -7,8 +7,8 @@ const file = (text: string) => ({ shape: { $case: 'networkFile', value: text } }
 
 test('the seed in a request overrides the seed in the network file', async () => {
   const text = 'nodes: 3\ntopology: line\nseed: 5\n';
-  expect((await (await openNetwork(file(text))).describe()).network?.seed).toBe(5n);
-  expect((await (await openNetwork({ ...file(text), seed: 6n })).describe()).network?.seed).toBe(6n);
+  expect((await (await openNetwork(file(text))).info()).network?.seed).toBe(5n);
+  expect((await (await openNetwork({ ...file(text), seed: 6n })).info()).network?.seed).toBe(6n);
 });
 
 test('an embedded network rejects engines that require a server, even if a network file selects them', async () => {

@@ -1,10 +1,10 @@
-"""Constructors for the faults that ``Network.add_fault`` injects.
+"""Constructors for the faults that ``Network.add_faults`` injects.
 
 Durations are seconds or timedeltas, and probabilities range from 0 to 1. Nodes can be given as ``Node`` objects, names,
 ranges such as ``"n3..n7"``, or lists of these.
 
 Example:
-    network.add_fault(faults.loss(0.2), faults.with_duration(2, faults.partition("n1..n5")))
+    network.add_faults(faults.loss(0.2), faults.with_duration(2, faults.partition("n1..n5")))
 """
 
 from __future__ import annotations

@@ -29,7 +29,7 @@ export async function describeFailure(subject: Network | (Node & { readonly prog
 
 async function describeNetwork(network: Network): Promise<string> {
   const options = { signal: AbortSignal.timeout(TIMEOUT_MS) };
-  const { network: summary, nodes } = await network.describe(options);
+  const { network: summary, nodes } = await network.info(options);
   const parts: string[] = [];
   for (const { name } of nodes.slice(0, MAX_NODES_SHOWN)) {
     // The call fails if the network does not retain output.

@@ -3,12 +3,12 @@ import {
   type DeepPartial,
   type ExternalProgram,
   Outcome,
-  RunResult,
+  RunResult as RunResultMessage,
 } from '../../../../src/gen/peerster/v1alpha/network.js';
 import { PeersterError } from '../errors.js';
-import { GradeResult } from '../grade-result.js';
 import type { Network } from '../network.js';
 import type { NetworkOptions } from '../network-options.js';
+import { RunResult } from '../run-result.js';
 import { startNetwork } from './start.js';
 
 /** A function that exercises a network and returns the failures that it found, one line each. */
@@ -38,13 +38,13 @@ export function submission(directory: string): DeepPartial<ExternalProgram> {
  * process.exitCode = result.exitCode;
  * ```
  */
-export async function grade(options: NetworkOptions, check: GradeFunction): Promise<GradeResult> {
+export async function grade(options: NetworkOptions, check: GradeFunction): Promise<RunResult> {
   try {
     await using network = await startNetwork(options);
-    return new GradeResult(await network.result({ failures: await runCheck(network, check) }));
+    return await network.result({ failures: await runCheck(network, check) });
   } catch (error) {
     if (!(error instanceof PeersterError && error.reason === 'PROGRAM_FAILED')) throw error;
-    return new GradeResult(RunResult.fromPartial({ outcome: Outcome.OUTCOME_FAIL, reasons: [error.message] }));
+    return new RunResult(RunResultMessage.fromPartial({ outcome: Outcome.OUTCOME_FAIL, reasons: [error.message] }));
   }
 }
 

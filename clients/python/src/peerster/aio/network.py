@@ -477,14 +477,14 @@ class Network:
                     failures.append(f"{node.name} {problem}: {', '.join(sorted(rumors.elements()))}")
         return failures
 
-    async def add_fault(self, *faults: pb.Fault) -> list[str]:
+    async def add_faults(self, *faults: pb.Fault) -> list[str]:
         """Injects faults and returns their IDs, which can be passed to ``heal``.
 
         Args:
             *faults: Faults created by the functions in ``peerster.faults``.
 
         Example:
-            await network.add_fault(faults.loss(0.2), faults.delay(0.05, at="n1"))
+            await network.add_faults(faults.loss(0.2), faults.delay(0.05, at="n1"))
         """
         request = pb.AddFaultsRequest(network=self.name, faults=faults)
         return list((await self._call(self._rpc.AddFaults, request)).ids)
@@ -505,7 +505,7 @@ class Network:
         Example:
             await network.partition(["n1", "n2"], ["n3"])  # Three groups: n1 and n2, n3, and the remaining nodes.
         """
-        return (await self.add_fault(partition(*groups, one_way=one_way)))[0]
+        return (await self.add_faults(partition(*groups, one_way=one_way)))[0]
 
     async def heal(self, *ids: str) -> list[str]:
         """Heals faults, including partitions, and returns the IDs of the faults that were active.

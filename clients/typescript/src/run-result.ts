@@ -1,4 +1,4 @@
-import { Outcome, type RunResult } from '../../../src/gen/peerster/v1alpha/network.js';
+import { Outcome, type RunResult as RunResultMessage } from '../../../src/gen/peerster/v1alpha/network.js';
 
 const OUTCOMES = {
   [Outcome.OUTCOME_PASS]: { outcome: 'PASS', exitCode: 0 },
@@ -6,8 +6,8 @@ const OUTCOMES = {
   [Outcome.OUTCOME_INVALID]: { outcome: 'INVALID', exitCode: 3 },
 } as const;
 
-/** The result of grading a program. docs/outcomes.md defines the outcomes. */
-export class GradeResult {
+/** The outcome of a run, as returned by `grade` and `Network.result`. docs/outcomes.md defines the outcomes. */
+export class RunResult {
   /** The verdict. `INVALID` means that a check failed while the machine was too overloaded for a reliable result. */
   readonly outcome: 'PASS' | 'FAIL' | 'INVALID';
   /** Exit code for a grader: 0 for `PASS`, 1 for `FAIL`, 3 for `INVALID`. */
@@ -17,7 +17,7 @@ export class GradeResult {
 
   constructor(
     /** The server's full result, including the evidence for each violation. */
-    readonly result: RunResult,
+    readonly result: RunResultMessage,
   ) {
     const { outcome, exitCode } = OUTCOMES[result.outcome as keyof typeof OUTCOMES];
     this.outcome = outcome;
