@@ -21,6 +21,13 @@ def test_convergence_timeout_names_the_nodes_that_are_missing_rumors(create_netw
     assert refused.value.reason == "TIMED_OUT"
 
 
+def test_partition_rejects_values_that_are_not_nodes() -> None:
+    groups: list[Any] = [None, [1], [["n1"], ["n2"]]]
+    for group in groups:
+        with pytest.raises(TypeError, match="must be a node or a name"):
+            faults.partition(group)
+
+
 def test_restart_with_keep_memory_preserves_rumors(create_network: StartNetwork) -> None:
     network = create_network("ring", nodes=4)
     network["n3"].send("before")

@@ -59,7 +59,10 @@ def version_vector(last_ids: Mapping[str, int]) -> list[pb.VersionVectorEntry]:
 
 
 def name(node: NodeRef) -> str:
-    return node if isinstance(node, str) else node.name
+    result = node if isinstance(node, str) else getattr(node, "name", None)
+    if not isinstance(result, str):
+        raise TypeError(f'invalid node {node!r}: must be a node or a name such as "n1"')
+    return result
 
 
 def names(*selections: Nodes) -> list[str]:
