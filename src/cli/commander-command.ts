@@ -185,8 +185,17 @@ function formatError(parser: Parser, text: string): string {
     .replace(/^error: /, '')
     .replace(/^option '(?:-\w, )?(--[\w-]+)[^']*' argument '(.*?)' is invalid\. /s, 'invalid $1 value "$2": ')
     .replace(/^command-argument value '(.*?)' is invalid for argument '([^']*)'\. /s, 'invalid <$2> value "$1": ')
-    .replace(/: Allowed choices are (.*)\.$/, ': must be one of $1');
+    .replace(/: Allowed choices are (.*)\.$/, ': must be one of $1')
+    .replace(/^too many arguments.* Expected 0 arguments .*/, () => formatUnexpectedArgument(parser));
   return `${fullName(parser)}: ${escapeUnprintable(line.replaceAll('\n', ' '))}\n`;
+}
+
+/** Formats the error for a command that takes no arguments, suggesting `--address` if the argument is an address. */
+function formatUnexpectedArgument(parser: Parser): string {
+  const argument = parser.args[0] ?? '';
+  const isAddress = /^(\S*:)?\d+$/.test(argument) && parser.options.some((option) => option.long === '--address');
+  const hint = isAddress ? `did you mean "--address ${argument}"?` : 'this command takes only options';
+  return `too many arguments: unexpected "${argument}"; ${hint}`;
 }
 
 /** Returns the name of a command including its parents, for example `peerster network up`. */

@@ -90,10 +90,13 @@ repeatable option such as --set, the variable holds a single value.
 Exit status: 0 success, 1 failure, 2 usage error.
 `;
 
+/** Subcommands of `peerster network` that users are likely to type without `network`. */
+const NETWORK_SUBCOMMANDS = ['up', 'serve', 'partition', 'heal', 'crash', 'restart'];
+
 /** Formats the error line for an unknown command, suggesting a similar command name if there is one. */
 export function formatUnknownCommand(name: string): string {
   const names = COMMANDS.map(([command]) => command);
-  const suggestion = suggestSpelling(name, names);
+  const suggestion = NETWORK_SUBCOMMANDS.includes(name) ? `network ${name}` : suggestSpelling(name, names);
   return `peerster: unknown command "${name}"; ${suggestion === undefined ? 'run "peerster help" for a list of commands' : `did you mean "${suggestion}"?`}\n`;
 }
 

@@ -40,10 +40,22 @@ describe('peerster', () => {
     ['nod', 'peerster: unknown command "nod"; did you mean "node"?\n'],
     ['mesages', 'peerster: unknown command "mesages"; did you mean "messages"?\n'],
     ['Watch', 'peerster: unknown command "Watch"; did you mean "watch"?\n'],
+    ['partition', 'peerster: unknown command "partition"; did you mean "network partition"?\n'],
     ['constructor', 'peerster: unknown command "constructor"; run "peerster help" for a list of commands\n'],
   ])('reports the unknown command %s in one line and exits with status 2', async (word, line) => {
     const { status, io } = await run(word);
     expect([status, io.stderr, io.stdout]).toEqual([2, line, '']);
+  });
+
+  test.each([
+    ['127.0.0.1:10001', 'did you mean "--address 127.0.0.1:10001"?'],
+    ['extra', 'this command takes only options'],
+  ])('reports the unexpected argument %s with a hint', async (argument, hint) => {
+    const { status, io } = await run('status', argument);
+    expect([status, io.stderr]).toEqual([
+      2,
+      `peerster status: too many arguments: unexpected "${argument}"; ${hint}\n`,
+    ]);
   });
 
   const documented = COMMANDS.map(([name]) => name).filter((name) => name !== 'help' && name !== 'version');
