@@ -267,7 +267,7 @@ test('server error messages do not show gRPC method names to command-line users'
   const messages = files
     .filter((file) => file.endsWith('.ts'))
     .flatMap((file) => findMessageLiterals(readFileSync(file, 'utf8')));
-  // Exempt `say(...)` in apiError, which substitutes a command, and hints to use `peerster call`.
-  const exempt = /say\('[^']*'\)|peerster call \w+/g;
+  // Exempt `term(...)` in apiError, which substitutes a command, and hints to use `peerster call`.
+  const exempt = /term\('[^']*'\)|peerster call \w+/g;
   expect(messages.filter((message) => methods.test(message.replaceAll(exempt, '')))).toEqual([]);
 });
