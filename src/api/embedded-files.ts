@@ -8,13 +8,13 @@ import { iterateWithPublicErrors, throwPublic, withPublicErrors } from './public
 
 export type { TransferProgress as DownloadProgress };
 
-/** Options of {@link NodeFiles.download}. */
+/** Options for {@link NodeFiles.download}. */
 export interface DownloadOptions {
   /** File name under which to store the download. Default: the metahash. */
   readonly as?: string | undefined;
   /** Names of the nodes to download from. Default: the nodes that earlier searches found. */
   readonly from?: string | readonly string[] | undefined;
-  /** Stops the progress reports and throws the signal's reason. The download continues. */
+  /** Aborting this signal stops the progress reports and throws the abort reason. The download itself continues. */
   readonly signal?: AbortSignal | undefined;
 }
 

@@ -20,7 +20,7 @@ import { NodeFiles } from './embedded-files.js';
 import { throwPublic, withPublicErrors } from './public-errors.js';
 import type { GrpcServer } from './serve-node.js';
 
-/** Options of {@link EmbeddedNode.open}. */
+/** Options for {@link EmbeddedNode.open}. */
 export interface EmbeddedNodeOptions
   extends Omit<UdpNodeOptions, 'connections' | 'gossipAddress' | 'peers' | 'strategy'> {
   /** Initial peers, as nodes or as `host:port`. Host names that do not resolve yet are retried. */
@@ -37,17 +37,17 @@ export interface EmbeddedNodeOptions
   readonly tls?: string | undefined;
   /** File of bearer tokens that the API accepts. The file is created if it is missing. */
   readonly tokenFile?: string | undefined;
-  /** Allows a `uiHost` that other machines can reach without TLS. Default: false. */
+  /** Whether `uiHost` may be an address that other machines can reach even though TLS is disabled. Default: false. */
   readonly insecure?: boolean | undefined;
 }
 
-/** Options of {@link EmbeddedNode.send}. */
+/** Options for {@link EmbeddedNode.send}. */
 export interface EmbeddedSendOptions {
   /** Name of the destination node of a private message. Default: publish a rumor to all nodes. */
   readonly to?: string | undefined;
 }
 
-/** Options of {@link EmbeddedNode.watch}. */
+/** Options for {@link EmbeddedNode.watch}. */
 export interface EmbeddedWatchOptions {
   /** Start of the watch: the next new message, the oldest message, or a message's offset. Default: `now`. */
   readonly from?: 'now' | 'beginning' | number | undefined;
@@ -55,7 +55,7 @@ export interface EmbeddedWatchOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
-/** Options of {@link EmbeddedNode.awaitRumors} and {@link EmbeddedNode.awaitMessage}. */
+/** Options for {@link EmbeddedNode.awaitRumors} and {@link EmbeddedNode.awaitMessage}. */
 export interface EmbeddedWaitOptions {
   /** Maximum wait, in milliseconds. Default: no limit. */
   readonly timeout?: number | undefined;
@@ -63,7 +63,7 @@ export interface EmbeddedWaitOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
-/** Options of {@link EmbeddedNode.search}. */
+/** Options for {@link EmbeddedNode.search}. */
 export interface SearchOptions {
   /** Maximum number of nodes to reach in one round. By default, the search expands until it has two full matches. */
   readonly budget?: number | undefined;

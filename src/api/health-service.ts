@@ -34,7 +34,7 @@ export function createHealthService(
       const ended = AbortSignal.any([signal, shutdownSignal]);
       yield { status: statusOf(service) };
       if (names.includes(service) && !isReady()) {
-        // A rejection means that the call or the server has ended, which is handled below.
+        // The wait rejects if the call ends or the server shuts down. Both cases are handled below.
         await node?.ready(ended).catch(() => {});
         if (!ended.aborted) yield { status: statusOf(service) };
       }

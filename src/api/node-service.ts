@@ -24,8 +24,8 @@ import { IdempotencyCache } from './server/idempotency-cache.js';
 import type { ServiceContext } from './service-context.js';
 
 /**
- * Callback for the moment when a request's message is published. It runs once per message, even if the request is
- * retried or the response is never delivered.
+ * Callback that is invoked when the message in a SendMessage request is published. It runs once per message, even if
+ * the request is retried or the response is never delivered.
  */
 export type PublishListener = (request: SendMessageRequest) => void;
 
@@ -103,8 +103,8 @@ class MessageSender {
     const wait = toWaitOptions(request, call);
     checkMinReplicas(this.context.control, request);
     if (!this.responses.has(requestId)) {
-      // Wait until ID recovery is final. Otherwise, a neighbor that has an older message with the same ID would be
-      // counted as a replica.
+      // Wait until the node has finished recovering the rumor IDs that it used before a restart. Otherwise, it might
+      // reuse an ID, and a neighbor that has the older message with that ID would be counted as a replica.
       await this.awaitReplicas(0, minReplicas, ({ areIdsFinal }) => areIdsFinal, wait);
     }
     const response = await this.publishOnce(request, call.signal);
@@ -143,8 +143,8 @@ class MessageSender {
   private publishOnce(message: SendMessageRequest, signal: AbortSignal): Promise<SendMessageResponse> {
     const { text, destination, requestId } = message;
     if (requestId === '') return this.publish(message, signal);
-    // Retries share the result, so publish with the server's signal. Canceling the first call must not fail its
-    // retries.
+    // Retries share the result of the first call, so canceling that call must not cancel the publication. Use the
+    // server's shutdown signal instead of the call's signal.
     const content = destination === '' ? text : `${destination}\0${text}`;
     const request = { requestId, fingerprint: fingerprint(content) };
     return this.responses.getOrRun(requestId, content, () =>

@@ -5,13 +5,13 @@ import { PeersterError } from '../../clients/typescript/src/errors.js';
 import { PeersterError as CoreError } from '../core/protocol/errors.js';
 import { GRPC_STATUS_CODES } from './status-codes.js';
 
-/** Throws the public form of a core error. Rethrows any other error unchanged. */
+/** Converts an internal error to the package's public error type and throws it. Other errors are rethrown unchanged. */
 export function throwPublic(error: unknown): never {
   if (!(error instanceof CoreError)) throw error;
   throw new PeersterError(GRPC_STATUS_CODES[error.code], error.code, error.message, error.metadata);
 }
 
-/** Calls `operation` and converts the error that it throws or rejects with. */
+/** Calls `operation`. If it throws or rejects with an internal error, converts that error to the public error type. */
 export function withPublicErrors<T>(operation: () => T): T {
   try {
     const result = operation();
@@ -21,7 +21,7 @@ export function withPublicErrors<T>(operation: () => T): T {
   }
 }
 
-/** Yields the items of `source` and converts the error that it throws. */
+/** Yields the items of `source`. If it throws an internal error, converts that error to the public error type. */
 export async function* iterateWithPublicErrors<T>(source: AsyncIterable<T>): AsyncGenerator<T, void> {
   try {
     yield* source;

@@ -175,7 +175,8 @@ export function instrumentMethod(
     ...method,
     async *call(requests, context) {
       const end = calls?.begin(method);
-      let status = Status.CANCELLED; // This status remains if the consumer stops iterating early.
+      // The call is reported as canceled if the consumer stops iterating before the stream ends.
+      let status = Status.CANCELLED;
       try {
         for await (const response of method.call(requests, context)) yield response;
         if (!context.signal.aborted) status = Status.OK;

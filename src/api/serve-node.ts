@@ -45,8 +45,9 @@ export function serveNode(control: NodeControl, options: ServeNodeOptions): Prom
 }
 
 /**
- * Wraps a method to reject calls that are addressed to another node. Such calls are meant for a network server, and a
- * message that the wrong node publishes cannot be retracted. Also rejects file methods if `filesDisabledReason` is set.
+ * Wraps a method so that it rejects calls that are addressed to another node. Such calls were meant for a network
+ * server. Accepting them could publish a message from the wrong node, which cannot be undone. The wrapper also rejects
+ * file methods if `filesDisabledReason` is set.
  */
 function guardMethod(name: string, method: RpcMethod, filesDisabledReason?: string): RpcMethod {
   const check = ({ metadata }: CallContext): void => {

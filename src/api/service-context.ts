@@ -72,7 +72,10 @@ export function toBatchResponse(messages: NodeMessage[], resumeToken: string): W
   return { event: { $case: 'batch', value: { messages } }, resumeToken };
 }
 
-/** Number of cached responses. It exceeds the backlog at which a watcher switches from single messages to batches. */
+/**
+ * Number of cached WatchRumors responses. A watcher that is further behind than this receives batches, which do not use
+ * the cache.
+ */
 const CACHE_SIZE = 32;
 
 interface CachedResponse {

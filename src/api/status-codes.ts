@@ -1,4 +1,5 @@
-// Separate from status.ts so that the embedded node can use the table without loading nice-grpc-error-details.
+// Maps error codes to gRPC status codes. The table is not in status.ts, so that the embedded node can use it without
+// loading the nice-grpc-error-details package.
 
 import { Status } from 'nice-grpc-common';
 import type { ErrorCode } from '../core/protocol/errors.js';

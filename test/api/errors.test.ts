@@ -32,7 +32,7 @@ test('toStatus maps each error code to the expected gRPC status', () => {
   expect(TABLE.map(([code]) => [code, toStatus(new PeersterError(code, 'in words')).error.code])).toEqual(TABLE);
 });
 
-test('an unexpected exception fails only its call, with INTERNAL, and is reported without leaking to the client', async () => {
+test("an unexpected exception fails only the current call with INTERNAL, and its details are hidden from the client", async () => {
   const control = new FakeControl();
   control.command = () => {
     throw new TypeError('a secret of the node');
@@ -66,7 +66,8 @@ test('toStatus truncates long messages and replaces unpaired surrogates', async 
     const { error, details } = toStatus(new PeersterError('INVALID_ADDRESS', text, { address: text }));
     expect(() => encodeURI(error.details)).not.toThrow();
     expect(error.details.length).toBeLessThan(1_000);
-    expect(details.length).toBeLessThan(6_000); // Base64 adds a third, and clients accept about 8 KiB of trailers.
+    // Base64 encoding increases the size by a third, and clients accept only about 8 KiB of trailers.
+    expect(details.length).toBeLessThan(6_000);
   }
 });
 

@@ -27,7 +27,9 @@ interface IncomingCall {
   readonly authorization: string | undefined;
   /** Response stream, which emits `close` when the call ends. */
   readonly response: EventEmitter;
-  /** Terminates the call with an error. Invoked again at every check until the call has closed. */
+  /**
+   * Terminates the call with an error. This method is called again on every authorization check until the call closes.
+   */
   end(reason: PeersterError): void;
 }
 

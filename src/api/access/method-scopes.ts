@@ -1,4 +1,4 @@
-// The table of the scope that each RPC requires.
+// Maps each RPC to the scope that a caller needs in order to invoke it.
 
 import type { AccessScope } from './scope.js';
 
@@ -18,7 +18,7 @@ const SCOPES_BY_SERVICE: Readonly<Record<string, Readonly<Record<string, Require
     AddPeer: 'write',
     RemovePeer: 'write',
     ListPeers: 'read',
-    SearchFiles: 'write', // A search sends packets to other nodes.
+    SearchFiles: 'write', // Searching requires `write` because it sends packets to other nodes.
     CancelSearch: 'write',
     ListRoutes: 'read',
     AnnounceRoute: 'write',
@@ -54,7 +54,7 @@ const SCOPES_BY_SERVICE: Readonly<Record<string, Readonly<Record<string, Require
     Advance: 'write',
     RunUntil: 'write',
     SetSpeed: 'write',
-    AwaitConverged: 'write', // This method advances virtual time.
+    AwaitConverged: 'write', // Waiting requires `write` because it advances virtual time.
     WatchNetwork: 'read',
     Explain: 'read',
     ListRumors: 'read',

@@ -137,7 +137,8 @@ function rejectStream(stream: ServerHttp2Stream, error: PeersterError): void {
  */
 function abortStream(stream: ServerHttp2Stream, error: PeersterError): void {
   if (stream.destroyed || stream.writableEnded) return stream.close(constants.NGHTTP2_REFUSED_STREAM);
-  stream.on('error', () => {}); // The library may still write to the ended stream.
+  // Ignore errors, because the gRPC library may still write to the stream after it has ended.
+  stream.on('error', () => {});
   stream.removeAllListeners('wantTrailers');
   stream.once('wantTrailers', () => stream.sendTrailers(statusHeaders(error)));
   stream.end();

@@ -58,7 +58,10 @@ export class TokenFile {
     }
   }
 
-  /** Replaces the tokens. If a line is malformed, the previous tokens stay valid so that a typo locks no client out. */
+  /**
+   * Replaces the tokens with the ones in `text`. If a line is malformed, the previous tokens stay valid, so that a typo
+   * does not lock clients out.
+   */
   private replaceTokens(text: string): void {
     try {
       this.scopes = parseTokens(text);
@@ -83,7 +86,7 @@ function parseTokens(text: string): ReadonlyMap<string, AccessScope> {
 function parseLine(line: string, number: number): [hash: string, scope: AccessScope] {
   const [first = '', second, ...rest] = line.split(/\s+/);
   if (line.includes('#')) throw new Error(`line ${number}: a token must not contain "#", which starts a comment`);
-  // A scope name alone on a line is an entry with a missing token, so it must not become an admin token.
+  // A line that contains only a scope name is missing its token. Do not mistake the scope name for an admin token.
   if (second === undefined && !isScope(first)) return [hash(first), 'admin'];
   if (second !== undefined && isScope(first) && rest.length === 0) return [hash(second), first];
   throw new Error(

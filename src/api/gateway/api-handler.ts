@@ -185,9 +185,9 @@ const UTF8 = new TextDecoder('utf-8', { fatal: true });
 const TIMEOUT_HEADER = 'connect-timeout-ms';
 
 /**
- * Handles a call with a JSON body. A unary response follows the Connect protocol, but takes half as long as it does
- * with the Connect library. A streaming response uses JSON Lines instead of Connect's binary frames, so that it is
- * readable in a terminal. If an error occurs after the first line, the last line is `{"error": …}`.
+ * Handles a call with a JSON body. Unary responses follow the Connect protocol, but this function produces them about
+ * twice as fast as the Connect library does. Streaming responses use JSON Lines instead of Connect's binary frames, so
+ * that they are readable in a terminal. If an error occurs after the first line, the last line is `{"error": …}`.
  */
 async function handleJsonCall(
   request: IncomingMessage,

@@ -161,7 +161,7 @@ export function enforceIdleTimeout(http: Server, timeoutMs: number): void {
 }
 
 function onIdleTimeout(request: IncomingMessage, response: ServerResponse, timeoutMs: number): void {
-  // Unread data means that the server is slow, not the client, so restart the timer.
+  // If there is unread data, the delay is caused by the server and not by the client, so restart the timer.
   if (request.readableLength > 0) return void request.socket.setTimeout(timeoutMs);
   if (response.headersSent) return void response.destroy();
   rejectRequest(

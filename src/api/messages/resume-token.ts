@@ -52,7 +52,7 @@ function write(value: number, from: number, to: number): void {
   }
 }
 
-/** Returns the log position in a resume token, which equals the number of entries that precede the next entry. */
+/** Returns the log position that a resume token encodes, which is the zero-based index of the next entry to read. */
 export const decodePosition = (token: string): number => read(token, 0, POSITION_END);
 
 function read(token: string, from: number, to: number): number {
@@ -126,8 +126,8 @@ function checksumAt(log: NumberedLog, position: number): number {
 }
 
 /**
- * Mixes a prefix of `text` into a hash, with one multiplication per character. Using `fingerprint` here made watches
- * about 10% slower.
+ * Mixes a prefix of `text` into a hash, with one multiplication per character. The general-purpose `fingerprint` hash
+ * is not used because it made watches about 10% slower.
  */
 function mix(hash: number, text: string, maxLength: number): number {
   let mixed = hash;

@@ -40,7 +40,10 @@ export const shareFile: NodeHandler<'shareFile'> = async ({ control }, requests,
   );
 };
 
-/** Throws MISSING_SCOPE if a caller without the admin scope shares by path, which reads from the node's machine. */
+/**
+ * Throws MISSING_SCOPE if a caller without the admin scope shares a file by path. Sharing by path is restricted because
+ * it reads from the node's file system.
+ */
 export function checkPathScope(content: ShareFileRequest['content'], call: CallContext): void {
   if (content?.$case === 'path') requireScope(call, 'admin', 'sharing a file by path');
 }
@@ -130,7 +133,8 @@ export const searchFiles: NodeHandler<'searchFiles'> = async function* (context,
 
 export const cancelSearch: NodeHandler<'cancelSearch'> = ({ control }, { searchId }) => {
   findSearch(control, searchId);
-  control.command(({ services }) => services.searches.cancel(searchId)); // Canceling a finished search has no effect.
+  // Canceling a search that has already finished has no effect.
+  control.command(({ services }) => services.searches.cancel(searchId));
   return {};
 };
 

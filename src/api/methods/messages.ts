@@ -49,7 +49,7 @@ const MAX_SCANNED_ENTRIES = 65_536;
  */
 export const listMessages: NodeHandler<'listMessages', ReadonlyServiceContext> = async (context, request, call) => {
   const { control, notifier } = context;
-  // Wait for pending writes, so that a client that has seen a message being accepted also finds it in the list.
+  // Wait for pending writes. A client that was just notified of a new message expects to find that message in the list.
   await awaitSavedForReaders(control);
   let page = readPage(context, request);
   if (request.waitTimeout === undefined) return page;
@@ -135,8 +135,8 @@ function startAfter(token: string, isBackward: boolean, { log, incarnation }: Re
 
 const PROGRESS_INTERVAL_MS = { default: 10_000, min: 100 };
 /**
- * Maximum virtual time that a watch advances after its last message, in milliseconds. Without this limit, a watch on a
- * quiet emulated network would keep the emulator running forever.
+ * Maximum amount of virtual time, in milliseconds, by which a watch advances the clock while no messages arrive.
+ * Without this limit, a watch on an idle emulated network would keep the emulator running forever.
  */
 const MAX_IDLE_ADVANCE_MS = 60_000;
 
@@ -214,10 +214,13 @@ function resolveStart(
   return { position: fromBeginning ? log.oldest : log.end, logReset: false };
 }
 
-/** Minimum backlog, in entries, at which a watcher receives messages in batches. */
+/** Minimum number of unread log entries at which the server starts sending messages to a watcher in batches. */
 const BATCH_THRESHOLD = 16;
 const SINGLE_READ_LIMITS: ReadLimits = { messages: 1, bytes: 1, entries: BATCH_THRESHOLD };
-/** Limits for one batch. The `entries` limit keeps a selective filter from starving other calls. */
+/**
+ * Limits for one batch of messages. The `entries` limit prevents a filter that matches few messages from scanning for
+ * so long that other calls are delayed.
+ */
 const BATCH_READ_LIMITS: ReadLimits = { messages: LIMITS.batchMessages, bytes: LIMITS.batchBytes, entries: 8_192 };
 
 /**

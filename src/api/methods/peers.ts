@@ -8,7 +8,10 @@ import { type Peer, PeerDialect } from '../../gen/peerster/v1/node.js';
 import { paginate } from '../messages/pages.js';
 import type { NodeHandler, ReadonlyServiceContext, ServiceContext } from '../service-context.js';
 
-/** Adds a configured peer. Throws TOO_MANY_PEERS, or INVALID_ADDRESS if the address is invalid or the node's own. */
+/**
+ * Adds a configured peer. Throws TOO_MANY_PEERS if the peer list is full, and INVALID_ADDRESS if the address is invalid
+ * or belongs to this node.
+ */
 export const addPeer: NodeHandler<'addPeer'> = async (context, { address }) => {
   const peer = await context.control.resolve(address);
   const added = context.control.command((node) => node.addPeer(peer));

@@ -18,9 +18,7 @@ export interface BindOptions extends AccessOptions {
   readonly labels?: PortLabels;
 }
 
-/**
- * The names by which error messages refer to a port, to the command that opens the port, and to the command's flags.
- */
+/** The names that error messages use for a port, for the command that opens it, and for that command's flags. */
 export interface PortLabels {
   readonly port: string;
   readonly command: string;

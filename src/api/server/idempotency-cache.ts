@@ -44,8 +44,9 @@ export class IdempotencyCache<Result> {
   }
 
   /**
-   * Sets the response for retries of a request that was accepted before a restart, or whose message was published
-   * although the call failed. `request` is the fingerprint of the request.
+   * Adds a response to the cache so that retries receive it. This is used for requests that were accepted before a
+   * restart, and for calls that failed after their message had been published. `request` is the fingerprint of the
+   * request.
    */
   restore(id: string, request: number, getResult: () => Promise<Result>): void {
     this.entries.set(id, { request, getResult });

@@ -119,8 +119,9 @@ export async function listen(options: ListenOptions, handled: readonly RpcMethod
 let pendingBinds = 0;
 
 /**
- * Binds the server with gRPC logging disabled, because the library logs its own error if binding fails. Testing the
- * port beforehand would open it twice, which would mislead clients that are waiting for the port.
+ * Binds the server with gRPC logging disabled, because the library logs its own error if binding fails. Checking
+ * beforehand whether the port is free is not an option: the check would briefly open the port, and waiting clients
+ * would conclude that the server is ready.
  */
 async function bindQuietly(server: GrpcListener, address: string): Promise<number> {
   const verbosity = process.env['GRPC_NODE_VERBOSITY'] ?? process.env['GRPC_VERBOSITY'] ?? 'ERROR';
@@ -255,7 +256,10 @@ class RoundTrips {
 
   constructor(private readonly session: Http2Session) {}
 
-  /** Calls `callback` after a round trip that starts now or later. If the connection fails, the call never happens. */
+  /**
+   * Calls `callback` after a ping round trip that starts now or later. If the connection fails, `callback` is never
+   * called.
+   */
   after(callback: () => void): void {
     this.waiting.push(callback);
     if (!this.isPinging) this.ping();

@@ -87,7 +87,8 @@ export function ensureKey(directory: CertificateDirectory, file: CertificateFile
 }
 
 async function createAuthority(directory: CertificateDirectory): Promise<void> {
-  // Check for ca.pem again afterward. A concurrent process creates ca.pem before the other certificates.
+  // A concurrent process may be initializing the directory. It creates ca.pem before the other certificates, so check
+  // for ca.pem again after finding one of them.
   const orphan = (['server.pem', 'client.pem'] as const).find((file) => directory.has(file));
   if (orphan !== undefined && !directory.has('ca.pem'))
     throw new Error(`found ${orphan} but no ca.pem; restore ca.pem, or use an empty directory`);
@@ -109,7 +110,7 @@ async function createClient(directory: CertificateDirectory): Promise<void> {
   );
 }
 
-/** Throws if the server certificate or key is missing. Without the CA key, they cannot be created. */
+/** Throws if the server's certificate or key is missing, because new ones cannot be issued without the CA key. */
 function checkServer(directory: CertificateDirectory): void {
   if (isAnyMissing(directory, 'server.pem', 'server-key.pem'))
     throw new Error(
@@ -137,7 +138,10 @@ function isOutdated(directory: CertificateDirectory): boolean {
 /** Host name in every server certificate. Peerster clients verify this name, so they can connect at any address. */
 const SERVER_NAME = 'peerster';
 
-/** Maximum number of hosts to carry over from a certificate. Containers that share a directory each add their own. */
+/**
+ * Maximum number of hosts that are copied from the old server certificate to the new one. The list can keep growing
+ * because each container that shares the directory adds its own host name.
+ */
 const MAX_HOSTS = 50;
 
 /** Returns this machine's names and IP addresses, which browsers and other tools expect in the certificate. */

@@ -63,7 +63,10 @@ export interface ComparisonRow {
   readonly bound: number | undefined;
 }
 
-/** Returns one comparison row per metric. The residue row is omitted if no run has any residue. */
+/**
+ * Returns one comparison row per metric. The row for residue (undelivered rumors) is omitted if all runs delivered
+ * everything.
+ */
 export function compareStrategies(strategies: readonly [StrategyRuns, ...StrategyRuns[]]): readonly ComparisonRow[] {
   const hasResidue = strategies.some(({ runs }) => runs.some(({ report }) => report.residue > 0));
   return COMPARISON_METRICS.filter(({ number }) => hasResidue || number !== 'residue').map((measure) => {

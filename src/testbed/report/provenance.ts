@@ -23,7 +23,7 @@ export interface Provenance {
 }
 
 /**
- * Returns the provenance of the current process's results.
+ * Returns the version, command line, settings and input files that are needed to reproduce this process's results.
  *
  * @param sources Path and contents of the network file and of every file that it or the command line references.
  */

@@ -79,7 +79,8 @@ export function passRateOf(outcomes: readonly Outcome[]): PassRate {
   const middle = fraction + Z_95 ** 2 / (2 * runs);
   const half = Z_95 * Math.sqrt((fraction * (1 - fraction)) / runs + Z_95 ** 2 / (4 * runs ** 2));
   const scale = 1 + Z_95 ** 2 / runs;
-  // Set the extremes explicitly, because rounding errors would miss exactly 0 and 1.
+  // Handle the cases in which all runs failed or all passed separately. Rounding errors would otherwise keep the bounds
+  // from being exactly 0 or 1.
   const [low, high] = [failed === runs ? 0 : (middle - half) / scale, failed === 0 ? 1 : (middle + half) / scale];
   return { passed, failed, invalid, fraction, low, high };
 }
@@ -124,7 +125,10 @@ const METRIC_ACCESSORS = {
 
 export type SummaryMetric = keyof typeof METRIC_ACCESSORS;
 
-/** Returns the named metric of a report, or Infinity if the run never reached the target. */
+/**
+ * Returns the named metric of a report. Returns Infinity if the run never reached the milestone that the metric
+ * measures, for example full coverage.
+ */
 export function getMetric(report: NetworkReport, name: SummaryMetric): number {
   return METRIC_ACCESSORS[name](report) ?? Number.POSITIVE_INFINITY;
 }
@@ -177,7 +181,10 @@ function distributionOf(values: readonly number[]): Summary['metrics'][SummaryMe
   return of === undefined || runs === 0 ? undefined : { ...of, runs };
 }
 
-/** Appends to a formatted median the number of runs that never reached the target, if there are any. */
+/**
+ * Appends a note to a formatted median if some runs never reached the measured milestone, for example full coverage.
+ * The note gives the number of such runs.
+ */
 export function appendUnreachedCount(median: string, values: readonly number[]): string {
   const never = values.filter((value) => value === Number.POSITIVE_INFINITY).length;
   return never === 0 || median === 'never' ? median : `${median} (not reached in ${never} of ${values.length} runs)`;

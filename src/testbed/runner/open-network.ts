@@ -126,8 +126,8 @@ export async function openNetwork(
 }
 
 /**
- * Fills in the commands of external programs from their detected recipes. This happens first because the commands
- * determine which protocol the nodes use. Throws PROGRAM_FAILED or INVALID_SETTING.
+ * Detects the build and start commands of external programs from their source files. This must happen first because the
+ * commands determine which protocol the nodes use. Throws PROGRAM_FAILED or INVALID_SETTING.
  */
 async function withRecipes(scenario: Scenario): Promise<Scenario> {
   // Stdio programs are skipped here because they are prepared once for all runs.
@@ -208,8 +208,8 @@ function namesOf({ nodes }: Scenario): readonly string[] {
 }
 
 /**
- * Returns the link behavior in two forms: for engines that route each datagram, and for nodes that emulate their own
- * links.
+ * Returns the link configuration in two forms: one for engines that route each datagram themselves, and one for nodes
+ * that emulate their own links.
  */
 function linkOptions(
   scenario: Scenario,
@@ -222,7 +222,8 @@ function linkOptions(
 
 /** Reports whether the testbed sees encoded datagrams. Built-in emulated nodes exchange objects instead. */
 function hasDatagrams(scenario: Scenario): boolean {
-  if (scenario.engine === 'attached') return false; // Attached nodes send directly to each other.
+  // Attached nodes send datagrams directly to each other, so the testbed never sees them.
+  if (scenario.engine === 'attached') return false;
   return scenario.engine !== 'emulated' || hasExternalNodes(scenario);
 }
 

@@ -61,7 +61,7 @@ async function runEach(
   let first: StepLog | undefined;
   for (let number = 0; number < options.runs; number++) {
     const stepLog = isRepeated ? new (await import('../external/stdio/step-log.js')).StepLog(first) : undefined;
-    first ??= stepLog; // With the same seed, external programs must repeat the steps of the first run.
+    first ??= stepLog; // If the runs share a seed, external programs must behave exactly as they did in the first run.
     runs.push(await runOne(scenario, options, number, { programStarter, stepLog }));
   }
   return runs;

@@ -33,13 +33,13 @@ import { TimelineExecutor, WorkloadGenerator } from './timeline-executor.js';
 export interface RunProgress {
   /** Time since the end of the warm-up, in milliseconds. */
   readonly ms: number;
-  /** Value of `ms` at which the run ends at the latest. */
+  /** Upper limit for `ms`. The run ends at this time unless it has ended earlier. */
   readonly limit: number;
   readonly rumors: number;
   readonly deliveries: number;
 }
 
-/** A shared slot for the first error of a run. Every component that can fail writes to the same slot. */
+/** Holds the first error that occurs in a run. All components of the run share one instance. */
 export interface FirstFailure {
   error: Error | undefined;
 }
@@ -326,8 +326,8 @@ export class ScenarioRunner {
     };
     if (shouldStop(progress) || this.parts.firstFailure.error !== undefined) return true;
     if (scenario.end.kind !== 'converged' || !this.isScheduleComplete || !this.isConverged()) return false;
-    // Node processes may report their version vectors before the corresponding deliveries, so wait for the deliveries
-    // too.
+    // A node's process may report its version vector before it reports the corresponding deliveries. Wait until those
+    // deliveries have been recorded too.
     return recorder.deliveryTable.isEqualAt(this.upNodes());
   }
 

@@ -80,8 +80,8 @@ export class TimelineExecutor {
     const { now } = this.engine.time;
     let hasSettled = false;
     for (const { at, action: given } of commands) {
-      // Reserve fault IDs now. A replay lists faults in a different order than they were submitted, so it would
-      // otherwise assign different IDs.
+      // Reserve fault IDs now instead of when each fault starts. A replay does not list faults in the order in which
+      // they were submitted, so assigning the IDs later would give different IDs than in the original run.
       const action =
         given !== 'settle' && given.do === 'fault'
           ? { ...given, fault: this.faults.withReservedId(given.fault) }
@@ -109,8 +109,8 @@ export class TimelineExecutor {
   }
 
   /**
-   * Returns the nodes that are down although no timeline crashed them. Built-in emulated nodes are excluded, because
-   * they stop only as a result of injected disk faults.
+   * Returns the nodes that exited unexpectedly, that is, nodes that are down but were not crashed by the timeline.
+   * Built-in emulated nodes are excluded, because only injected disk faults can stop them.
    */
   exitedNodes(): readonly number[] {
     const { engine } = this;
@@ -146,7 +146,8 @@ export class TimelineExecutor {
       this.pending--;
       return this.engine.time.settle();
     }
-    // `ActiveFaults` validates these actions itself, and planning them would copy every active fault.
+    // Skip planning for actions that heal specific faults. `ActiveFaults` validates them anyway, and planning would
+    // copy every active fault.
     const isHealOfSome = action.do === 'heal' && action.ids.length > 0;
     if (isHealOfSome || (action.do === 'fault' && action.duration === undefined)) return void this.execute(action);
     try {
@@ -291,7 +292,7 @@ const FILES_UNSUPPORTED_MESSAGE =
  * random sequence.
  */
 export class WorkloadGenerator {
-  /** Number of senders with messages remaining, plus the number of publish calls in progress. */
+  /** Number of senders that still have messages to publish, plus the number of publish calls in progress. */
   pending = 0;
   /** Number of messages submitted, including messages for nodes that had exited unexpectedly. */
   submittedCount = 0;

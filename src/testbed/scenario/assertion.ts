@@ -21,8 +21,8 @@ export interface DeliveryDeadline {
 
 interface AssertionDefinition<F = KindFields, V = object> extends KindDefinition<F, V> {
   /**
-   * Returns the deliveries that the assertion requires. For an assertion that bounds a fraction, these are the
-   * deliveries whose absence can make it fail.
+   * Returns the deliveries that the assertion requires. If the assertion sets bounds on a fraction, returns the
+   * deliveries that count toward that fraction.
    */
   deadline?(value: V): DeliveryDeadline;
 }
@@ -189,7 +189,7 @@ export interface AssertionResult {
   readonly passed: boolean;
   /** Short description of the measured value. */
   readonly measured: string;
-  /** Whether the assertion failed in a way that an overloaded machine cannot explain. */
+  /** Whether the failure is certain, meaning that it could not have been caused by an overloaded machine. */
   readonly isCertain?: boolean;
   /** Whether the run produced no data from which the assertion could be evaluated. */
   readonly isInconclusive?: boolean;

@@ -65,8 +65,8 @@ export interface UnitValues {
 type Unit = keyof UnitValues;
 
 /**
- * The definition of one field of a fault, assertion or action. The field is required unless it has a default or is
- * optional.
+ * The definition of one field of a fault, assertion or action. A field must be specified unless it has a default value
+ * or is marked as optional.
  */
 export interface KindField<U extends Unit = Unit> {
   readonly unit: U;
@@ -94,7 +94,7 @@ export function defaultsOf<F extends KindFields>(fields: F): Partial<KindValues<
 export interface KindDefinition<F = KindFields, V = object> {
   readonly fields: F;
   readonly about: string;
-  /** Whether a network file can give the name of the kind without any fields. */
+  /** Whether a network file can specify this kind by its name alone, without any fields. */
   readonly allowsBareName?: boolean;
   /** Returns a human-readable description of a value of this kind. */
   describe(value: V): string;

@@ -15,7 +15,9 @@ export type NodePatterns = readonly string[];
 /** Maximum number of glob patterns in one list. The limit exists because each pattern is compared with every node. */
 const MAX_GLOBS = 100;
 
-/** Maximum number of names for which a linear search is faster than building a set of all nodes. */
+/**
+ * Lists with at most this many names are checked by linear search, which is faster than building a set of all nodes.
+ */
 const MAX_LINEAR_SEARCH_NAMES = 16;
 
 interface ParsedPatterns {

@@ -6,8 +6,9 @@
 import { fingerprint } from '../../core/hashing/fingerprint.js';
 
 /**
- * Frozen spellings of fault kinds and field names in random seeds. Faults and churn derive their seeds from their own
- * data, so a renamed kind or field needs an entry here. Otherwise the same seed no longer reproduces the same run.
+ * The original names of fault kinds and fields that have since been renamed. Faults and churn models derive their
+ * random seeds from these names, so every rename needs an entry here. Otherwise, existing seeds would no longer
+ * reproduce the same runs.
  */
 const SEED_WORDS: Readonly<Record<string, string>> = {
   linkFailure: 'cut',
@@ -21,7 +22,10 @@ const SEED_WORDS: Readonly<Record<string, string>> = {
   'pareto.min': 'min',
 };
 
-/** Returns the spelling of a fault kind or field name in random seeds. */
+/**
+ * Returns the name that represents a fault kind or field when random seeds are derived. It does not change if the kind
+ * or field is renamed.
+ */
 export function seedWord(name: string): string {
   return SEED_WORDS[name] ?? name;
 }

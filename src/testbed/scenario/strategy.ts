@@ -64,7 +64,7 @@ export function checkSettingsWithoutStrategy(scenario: Scenario): void {
   for (const settings of settingsWithoutStrategy(scenario)) checkSettingsApply(settings, strategyOf(scenario));
 }
 
-/** Returns the settings of the nodes for which the scenario chooses no strategy or only custom strategies. */
+/** Returns the settings of all nodes that either have no explicit strategy or use only custom strategies. */
 export function settingsWithoutStrategy(scenario: Scenario): Partial<Settings>[] {
   const { strategy, settings, overrides, nodes } = scenario;
   if (strategy !== undefined && strategiesOf(scenario).some(isStrategyName)) return [];

@@ -26,8 +26,8 @@ export interface WallClock {
 }
 
 /**
- * Field separators in order of precedence. If a line has none of these, a vertical bar between words or spaces is the
- * separator.
+ * Field separators, in order of precedence. If a line contains none of these, it is split at vertical bars or, failing
+ * that, at whitespace.
  */
 const SEPARATORS = ['\t', ';', ','];
 const BAR = /^[^\s|]+(?:\|[^\s|]+)+$|\s\|\s/;

@@ -40,7 +40,7 @@ const LGL =
 export function checkGraphFormat(text: string): void {
   const head = text.slice(0, FORMAT_DETECTION_LENGTH);
   const [, name, python] = GRAPH_FORMATS.find(([begin]) => begin.test(head)) ?? [];
-  // Suggest no Python code, because NetworkX reads only one neighbor from each of these lists.
+  // Do not suggest a Python conversion here, because NetworkX reads only the first neighbor in each Pajek list.
   if (name === 'Pajek' && /^\*(?:edges|arcs)list/im.test(text)) throw unsupportedGraphError(name);
   if (name !== undefined) throw unsupportedGraphError(name, python);
 }
@@ -124,7 +124,8 @@ function checkColons(rows: readonly TextRow[]): void {
  * column names or with a zero diagonal.
  */
 function checkMatrix(first: TextRow, others: readonly TextRow[]): void {
-  // R omits the top-left cell, and trimming removes that cell from tab-separated files.
+  // The top-left cell of a matrix may be missing. R does not write it, and trimming whitespace removes it from
+  // tab-separated files.
   const isCornerMissing = first.fields.length === others.length;
   const lines = [isCornerMissing ? ['', ...first.fields] : first.fields, ...others.map(({ fields }) => fields)];
   if (lines.length < 3 || lines.some((cells) => cells.length !== lines.length)) return;
@@ -139,8 +140,8 @@ function checkMatrix(first: TextRow, others: readonly TextRow[]): void {
 }
 
 /**
- * Throws INVALID_REQUEST if the rows look like a trace of timestamped contacts, which contains neither permanent links
- * nor positions.
+ * Throws INVALID_REQUEST if the rows look like a contact trace, which records the times at which pairs of nodes meet.
+ * Such a trace contains neither permanent links nor positions.
  */
 function checkContacts(rows: readonly TextRow[]): void {
   if (rows.some(({ fields }) => fields[1] === 'CONN' && fields.length === 5))

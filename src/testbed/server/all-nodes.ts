@@ -29,7 +29,10 @@ const SERVICE = { fullName, methods: { watchRumors, listMessages, getVersionVect
 const RETRY_DELAY_MS = 50;
 /** Maximum time to wait for all nodes before confirming a watch, in milliseconds. A node's process may hang. */
 const START_TIMEOUT_MS = 1_000;
-/** Budget for resume tokens per response, in bytes. Every message has a token, which grows with the number of nodes. */
+/**
+ * Maximum total size of the resume tokens in one response, in bytes. Every message has its own token, and the size of a
+ * token grows with the number of nodes.
+ */
 const MAX_TOKEN_BYTES_PER_RESPONSE = 1_000_000;
 
 /** The parts of a `HostedNetwork` that the merged watch uses. */
@@ -43,7 +46,10 @@ interface WatchedNetwork {
   checkOpen(): void;
 }
 
-/** Creates the methods of the pseudo-node. ListMessages returns no messages; it only waits until there are some. */
+/**
+ * Creates the methods of the pseudo-node `*`, which represents all nodes. Its ListMessages method only waits until
+ * messages are available and does not return them.
+ */
 export function createAllNodesMethods(hosted: WatchedNetwork): RpcMethod[] {
   const handlers: ServiceHandlers<typeof SERVICE> = {
     watchRumors: (request, call) => new AllNodesWatch(hosted, request, call).responses(),
@@ -91,9 +97,9 @@ class ResumeTokens {
   }
 
   /**
-   * Returns how long after the node was marked absent a message was accepted, in milliseconds, or Infinity if the node
-   * was never absent. A negative result means that the message is old. Zero is ambiguous, because virtual time may not
-   * have advanced.
+   * Returns the time from when the watch found a node unavailable to when that node accepted a message, in
+   * milliseconds. Returns Infinity if the node was never unavailable. A negative result means that the message predates
+   * the watch. Zero is ambiguous, because virtual time may not have advanced.
    */
   ageOf(node: string, acceptedAt: number): number {
     return acceptedAt - Number(this.absentAt(node) ?? Number.NEGATIVE_INFINITY);
@@ -160,14 +166,14 @@ class AllNodesWatch {
   private readonly seen = new Map<string, Deduplicator>();
   /** Version vectors of the nodes that were unavailable when the watch started, by node name. */
   private readonly absentVectors = new Map<string, ReadonlyMap<string, number>>();
-  /** Whether some node no longer has the log that the resume token refers to, so that its messages may repeat. */
+  /** Whether any node has lost the log that its resume token refers to. If so, that node may deliver messages again. */
   private hasRestarted = false;
   private readonly followed = new Set<number>();
   private readonly queue: QueuedResponse[] = [];
   private readonly waiter = new Waiter();
   /** The error that terminates the watch, if any. */
   private failure: Error | undefined;
-  /** Whether new streams start at the beginning of the log for nodes without a resume token. */
+  /** Whether to read a node's log from the beginning if there is no resume token for that node. */
   private isFromBeginning: boolean;
   /**
    * Controllers that end the per-node streams when the merged stream ends. Each stream has its own controller because
@@ -255,13 +261,16 @@ class AllNodesWatch {
       yield { event: { $case: 'batch', value: { messages: part } }, resumeToken: this.tokens.text };
     }
     this.tokens.set(node, resumeToken);
-    // Report progress past skipped messages. Otherwise, a client that waits with the old token would keep an emulated
-    // network from advancing.
+    // Send a progress response if messages were skipped, so that the client gets a new resume token. With the old
+    // token, its next wait would return immediately, and virtual time would never advance.
     if (event?.$case === 'progress' || fresh.length < messages.length)
       yield { event: { $case: 'progress', value: {} }, resumeToken: this.tokens.text };
   }
 
-  /** Reports whether a node accepted a message after the watch marked it absent. Always true if it was never absent. */
+  /**
+   * Reports whether a message is new, meaning that the node accepted it after the watch found the node unavailable.
+   * Always true if the node was never unavailable.
+   */
   private isNewAt(node: string, { acceptTime, origin, id }: api.NodeMessage): boolean {
     const age = this.tokens.ageOf(node, fromTimestamp(acceptTime));
     return age === 0 ? id === 0 || id > (this.absentVectors.get(node)?.get(origin) ?? 0) : age > 0;
@@ -278,8 +287,8 @@ class AllNodesWatch {
     const { engine } = this.hosted;
     const name = engine.names[node] as string;
     if (!this.isFromBeginning) this.tokens.markAbsent(name, engine.time.toWall(engine.time.now));
-    // The client either has a token for this node, or must still receive what the node accepted since the watch
-    // started.
+    // Follow this node if the client has a resume token for it, or if the node may have accepted messages since the
+    // watch started.
     else if (this.tokens.get(name) !== undefined || !this.hasBeenDown(node)) return;
     const versionVector = this.versionVectorOf(node);
     this.absentVectors.set(name, new Map(versionVector.map(({ origin, lastId }) => [origin, lastId])));
@@ -341,19 +350,23 @@ class AllNodesWatch {
     const client = createServiceClient(SERVICE, callNode) as api.NodeServiceClient;
     for await (const response of client.watchRumors({ ...this.request, ...start })) {
       const isLate = this.isFromBeginning && !start.fromBeginning && this.tokens.get(name) === undefined;
-      // A stream that subscribed late would skip messages accepted since the watch started, so return and reopen it.
+      // If the stream subscribed too late, it would skip messages that the node has accepted since the watch started.
+      // Return so that the stream is reopened.
       if (signal.aborted || isLate) return;
       await this.enqueue(node, name, response);
     }
   }
 
-  /** Queues a node's response for the merged stream. Except for a subscription, resolves once it has been consumed. */
+  /**
+   * Queues a node's response for the merged stream, and resolves once the response has been consumed. For a
+   * subscription confirmation, resolves immediately.
+   */
   private async enqueue(node: number, name: string, response: api.WatchRumorsResponse): Promise<void> {
     if (response.event?.$case === 'subscribed') {
       if (response.event.value.logReset) this.deduplicatorFor(name).startNewLog();
       this.hasRestarted ||= response.event.value.logReset;
       this.tokens.set(name, response.resumeToken);
-      // Send progress, so that a client that waits with a token from the node's previous log receives the new token.
+      // Send a progress response, so that the client can replace a resume token that refers to the node's previous log.
       const progress = { event: { $case: 'progress', value: {} }, resumeToken: response.resumeToken } as const;
       if (!this.starting.delete(node)) this.queue.push({ node: name, response: progress, onConsumed: () => {} });
       return this.waiter.wake();
@@ -409,7 +422,8 @@ function makeUnreadCheck(engine: Engine, { pageToken, filter }: api.ListMessages
       const incarnation = control?.info.incarnation ?? engine.externalNode?.(node)?.incarnationId ?? '';
       const start =
         token === undefined ? { position: log.oldest, logReset: false } : decodeResumeToken(token, log, incarnation);
-      // The stream has either messages from the previous log or a new token to deliver.
+      // The node's log was reset, so the client has something to read: messages from the previous log or a new resume
+      // token.
       if (start.logReset) return true;
       const from = scanned[node] ?? start.position;
       scanned[node] = log.end;

@@ -27,7 +27,10 @@ interface OriginEpochs {
   latestAt: number;
 }
 
-/** Highest epoch of any real-time network in this process. Several networks may be created within one second. */
+/**
+ * Highest epoch that any real-time network in this process has used. Epochs are based on the time in seconds, so this
+ * keeps them distinct if several networks are created within one second.
+ */
 let highestEpoch = 0;
 
 /** Maximum expected difference between the clocks of two processes, in milliseconds. */
@@ -46,8 +49,8 @@ export class EpochTracker {
   private extraEpochs = 0;
 
   /**
-   * Origins for which waiting for an epoch has timed out, with the rumor ID that was awaited. This happens if the
-   * origin has lost its state and is partitioned, or if the ID belongs to a route rumor. Later calls do not wait again.
+   * Maps an origin to the rumor ID for which a wait for the epoch has timed out, so that later calls do not wait again.
+   * A wait times out if the origin has lost its state and is partitioned, or if the ID belongs to a route rumor.
    */
   readonly isolated = new Map<string, number>();
 

@@ -190,7 +190,7 @@ export function createExternalNodeControl(engine: Engine, node: ExternalNode): R
 /** Maximum amount of data in one ReadFile response, in bytes. */
 const READ_CHUNK_BYTES = 64 * 1_024;
 
-/** Error codes which mean that a path does not refer to a regular file. */
+/** Error codes that indicate that a path does not refer to a regular file. */
 const NOT_A_FILE = ['UNKNOWN_FILE', 'INVALID_FILE'];
 
 /** The files of an external node, which the EPFL course (CS-438) places in `_SharedFiles` and `_Downloads`. */
@@ -208,7 +208,7 @@ class ExternalNodeFiles {
    * Shares a file. Throws INVALID_REQUEST, MISSING_SCOPE, INVALID_FILE, UNKNOWN_FILE, PROGRAM_FAILED or UNSUPPORTED.
    */
   async share(requests: AsyncIterable<api.ShareFileRequest>, call: CallContext): Promise<api.ShareFileResponse> {
-    // This call throws UNSUPPORTED, which rejects the request before any file is written.
+    // If the client program cannot share files, this call throws UNSUPPORTED before any file is written.
     if (!this.node.supports('file')) await this.node.callClient({ file: '' });
     const stream = requests[Symbol.asyncIterator]();
     const first = getShareContent(await stream.next());
@@ -352,7 +352,8 @@ function corruptFileError(name: string, metahashOnDisk: string | undefined): Pee
 }
 
 /**
- * Creates the error for a stalled download. It hints at a missing route, since course nodes learn routes from rumors.
+ * Creates the error for a stalled download. The message suggests that a route may be missing, because course nodes
+ * learn routes only from rumors.
  */
 function unresponsiveSourceError(
   { name: own, record }: ExternalNode,
@@ -377,7 +378,10 @@ function checkRequest(metahash: string, { sources }: api.DownloadFileRequest): v
     );
 }
 
-/** Time without a match after which a search ends, in milliseconds. A node needs 5 s to reach the maximum budget. */
+/**
+ * A search ends if it finds no new match for this long, in milliseconds. The value exceeds the 5 s that a node takes to
+ * expand a search to its maximum budget.
+ */
 const SEARCH_IDLE_TIMEOUT_MS = 8_000;
 
 /**

@@ -75,7 +75,7 @@ export class HostedNetwork {
   readonly strategy: string;
   readonly commands: CommandHistory;
   readonly request: CreateNetworkRequest | undefined;
-  /** The requests of nodes that were added by a command, by node name. */
+  /** The NewNode request for each node that was added after the network was created, keyed by node name. */
   readonly added = new Map<string, NewNode>();
   /** Names of nodes that were removed before a server restart. They stay reserved because their rumors may remain. */
   readonly formerNames = new Set<string>();
@@ -260,7 +260,8 @@ class TimedFaults {
     /** Callback that receives the ID of each fault that expires. */
     private readonly onExpiry: (id: string) => void,
   ) {
-    // Cancel the expiration on any change, because a timeline may heal a fault and then reuse its ID.
+    // Cancel the expiration timer whenever a fault starts or ends. A timeline may heal a fault early and then reuse its
+    // ID, and the old timer must not heal the new fault.
     faults.onChange((id) => this.cancelExpiry(id));
   }
 
@@ -329,9 +330,12 @@ class TimedFaults {
   }
 }
 
-/** Maximum number of commands in a replay. A harness may send millions, which would be too many to share as a link. */
+/**
+ * Maximum number of commands in a replay. A test may send millions of commands, but a replay must be small enough to
+ * share as a URL.
+ */
 const MAX_COMMANDS = 10_000;
-/** Maximum number of descriptions of omitted commands. */
+/** Maximum number of entries in the list of operations that a replay cannot reproduce. */
 const MAX_OMITTED = 100;
 
 export type TimelineCommand = NonNullable<TimelineEntry['action']>;
@@ -438,7 +442,8 @@ function recordCommands(
     else if (minReplicas <= 1) history.add({ $case: 'publish', value: { node, text } });
   });
   const sendMessage = (request: SendMessageRequest, call: CallContext): Promise<SendMessageResponse> => {
-    // Replication exchanges extra packets, even before the message is published, and a replay would not send them.
+    // A replay cannot reproduce `min_replicas`, which makes the node send extra packets even before it publishes the
+    // message.
     if (request.minReplicas > 1) history.omit(`a message with min_replicas from ${node}`);
     return service.sendMessage(request, call) as Promise<SendMessageResponse>;
   };

@@ -26,7 +26,9 @@ export interface NetworkEventEntry {
   readonly payload: () => api.NetworkEvent['payload'];
 }
 
-/** A packet event. Most entries are packets, so this class saves memory by avoiding a closure per entry. */
+/**
+ * An event for a sent packet. Most log entries are packets, so they use a class instead of a closure to save memory.
+ */
 class SentPacket implements NetworkEventEntry {
   constructor(
     private readonly eventLog: NetworkEventLog,

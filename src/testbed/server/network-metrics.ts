@@ -91,7 +91,10 @@ class NetworkMetrics {
     return [...this.totals].map(([engine, progress]) => ({ labels: { engine }, value: progress[field] }));
   }
 
-  /** Adds a network's growth since the last reading to the totals. A decrease means that its recorder was reset. */
+  /**
+   * Adds the increase in a network's counters since the last reading to the totals. If a counter has decreased, the
+   * network's recorder was reset.
+   */
   private read(network: HostedNetwork): void {
     const [before, now] = [this.networks.get(network) ?? ZERO_COUNTERS, readCounters(network)];
     const total = this.totals.get(network.engine.kind) ?? ZERO_COUNTERS;

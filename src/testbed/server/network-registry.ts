@@ -83,7 +83,7 @@ export class NetworkRegistry {
     create: (name: string, signal: AbortSignal) => Promise<HostedNetwork>,
   ): Promise<HostedNetwork> {
     const deletion = this.deleting.get(requestedName);
-    // Errors of the deletion are reported to the caller that requested it.
+    // Ignore errors here. If the deletion fails, the error is reported to the caller that requested the deletion.
     if (deletion !== undefined) await deletion.catch(() => {});
     if (this.isClosed) throw this.unknownNetwork(requestedName);
     const name = requestedName === '' ? this.freeName() : this.checkNew(requestedName);

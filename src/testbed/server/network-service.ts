@@ -186,9 +186,9 @@ function scheduleValidated(hosted: HostedNetwork, entries: readonly TimelineEntr
 }
 
 /**
- * Converts a planned step to its form in a replay. A fault loses its duration, because its end is a separate step, and
- * its random sequence, which a replay cannot express. A heal without IDs is dropped, because in a replay it would heal
- * all faults.
+ * Converts a planned timeline step to replay commands. A fault's duration is dropped because a separate step ends the
+ * fault. Its random sequence is dropped because replays cannot express it. A heal action without IDs is omitted,
+ * because in a replay it would heal all faults.
  */
 function toReplaySteps({ at, action }: TimedCommand & { action: TimelineAction }): readonly TimedCommand[] {
   if (action.do !== 'fault') return action.do === 'heal' && action.ids.length === 0 ? [] : [{ at, action }];
@@ -271,7 +271,8 @@ async function awaitRoute({ hosted, node }: FoundNode, destination: string, call
     ) as NodeServiceClient;
   try {
     const { versionVector } = await clientAt(node).getVersionVector({});
-    // Ask the node itself. The engine may not have observed a route rumor, because logs do not contain them.
+    // Ask the node for its version vector. The engine may not know about route rumors, because they do not appear in
+    // message logs.
     if (versionVector.some(({ origin }) => origin === destination)) return;
     await clientAt(to).announceRoute({});
     await clientAt(node).awaitRumors({
@@ -325,7 +326,10 @@ function findNetwork(networks: NetworkRegistry, { metadata }: CallContext): Host
   return networks.find(decodePercent(metadata.get(NETWORK_METADATA_KEY) ?? ''));
 }
 
-/** Returns the node that a call names. Throws UNKNOWN_NETWORK, UNKNOWN_NODE, or INVALID_REQUEST if it names none. */
+/**
+ * Returns the node that a call is addressed to. Throws UNKNOWN_NETWORK or UNKNOWN_NODE if there is no such node, and
+ * INVALID_REQUEST if the call does not specify a node.
+ */
 function findNode(networks: NetworkRegistry, call: CallContext): FoundNode {
   const hosted = findNetwork(networks, call);
   const { engine } = hosted;

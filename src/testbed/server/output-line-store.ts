@@ -16,7 +16,7 @@ interface NodeLines {
 
 /** A buffer of the most recent `count` lines. */
 class RecentLines {
-  /** Up to twice `count` lines, so that trimming is rare. */
+  /** The buffered lines. The array may grow to twice `count` lines so that it rarely needs to be trimmed. */
   private lines: string[] = [];
 
   constructor(private readonly count: number) {}

@@ -19,10 +19,16 @@ import type { NetworkDirectory, NetworkSnapshot } from './network-directory.js';
 /** Delays in milliseconds: for batching changes into one snapshot, and for retrying after a failed write. */
 const [SAVE_DELAY_MS, RETRY_DELAY_MS] = [100, 1_000];
 
-/** Maximum number of ended fault IDs in a snapshot. They let a retried HealFaults call succeed after a restart. */
+/**
+ * Maximum number of IDs of ended faults that a snapshot stores. The IDs are needed so that a HealFaults call can be
+ * retried after a server restart.
+ */
 const MAX_ENDED_FAULTS = 1_000;
 
-/** Persists a network in `directory` from now on, including changes without a command, such as an expiring fault. */
+/**
+ * Starts persisting a network in `directory`. Changes that no command caused, such as the expiration of a fault, are
+ * saved too.
+ */
 export function persistNetwork(hosted: HostedNetwork, directory: NetworkDirectory): void {
   hosted.directory = directory;
   let timer: NodeJS.Timeout | undefined;
@@ -102,9 +108,9 @@ export function withSavedLinks(scenario: Scenario, { nodes }: NetworkSnapshot): 
 }
 
 /**
- * Returns temporary faults that are active from the first packet while a network is being restored. They prevent
- * messages from crossing saved faults or reaching nodes that were not up. All other nodes gossip immediately, because
- * they need to recover the rumor IDs that they have used.
+ * Returns temporary faults that block traffic while a network is being restored. They keep messages from crossing links
+ * that had saved faults, and from reaching nodes that were not running. All other nodes can gossip immediately, which
+ * they must do to find out which rumor IDs they have already used.
  */
 export function createRestoreFaults(scenario: Scenario, { nodes, faults }: NetworkSnapshot): LinkFault[] {
   const names = scenario.nodes.map(({ name }) => name);
@@ -147,7 +153,7 @@ export async function restoreNetwork(
   activeFaults.markEnded(endedFaults);
   const asAdded = new Map(added.map((node) => api.NewNode.fromJSON(node)).map((node) => [node.name, node]));
   const missing = nodes.filter(({ name }) => engine.find(name) === undefined);
-  // A node that the network file's timeline added has no saved request, so only its name is known.
+  // Nodes that were added by the network file's timeline have no saved request, so only their names are known.
   const toAdd = missing.map(({ name }) => api.NewNode.fromPartial({ ...asAdded.get(name), name, neighbors: [] }));
   if (toAdd.length > 0) await service.addNodes({ network, nodes: toAdd }, call);
   const savedLinks = new Set(nodes.flatMap(({ name, links }) => links.map((other) => formatLink(name, other))));

@@ -20,7 +20,10 @@ import {
 } from '../scenario/programs/external-program.js';
 import { checkProgram } from '../scenario/programs/program-check.js';
 
-/** Determines which client-supplied code a server runs, and the default program and attached nodes of its networks. */
+/**
+ * A server's policy for running client-supplied code, together with the default program and attached nodes for its
+ * networks.
+ */
 export interface ProgramPolicy {
   /** Whether requests may specify external programs, which lets clients run commands on the server's machine. */
   readonly allowsPrograms: boolean;
@@ -145,7 +148,7 @@ function readInterface(requested: api.ProgramInterface): ProgramInterface {
 function readLimits(message: api.ProgramLimits | undefined): ProgramLimits {
   if (message === undefined) return DEFAULT_PROGRAM_LIMITS;
   const readMs = (limit: Duration | undefined, name: string, fallback: number): number =>
-    // Allow only half the maximum timer delay, because two limits may be added together.
+    // Cap each limit at half the maximum timer delay, so that the sum of two limits is still a valid delay.
     limit === undefined ? fallback : Math.min(toMilliseconds(limit, `limits.${name}`), MAX_TIMER_DELAY_MS / 2);
   const { build, start, client, memory, output, openFiles, processes, disk } = DEFAULT_PROGRAM_LIMITS;
   return {

@@ -48,7 +48,10 @@ function locate(reference: string, directory: string, files: UploadedFiles): str
   return `${join(directory, path)}${reference.slice(path.length)}`;
 }
 
-/** Returns the highest number of `..` segments in any path. Files are nested this deep so that no path can escape. */
+/**
+ * Returns the largest number of `..` segments in any of the paths. Uploaded files are placed this many directories
+ * deep, so that no path can escape the temporary directory.
+ */
 function maxParentSegments(paths: readonly string[]): number {
   // After normalization, all `..` segments are at the start of the path.
   const ascents = paths.map((path) => normalize(path).split(/[/\\]/).lastIndexOf('..') + 1);

@@ -26,7 +26,10 @@ function runOf(value: number, outcome: SweepRun['outcome'] = 'PASS'): SweepRun {
   };
 }
 
-/** Returns a sweep over all combinations of the parameters, with `runs` results from `createRun` for each. */
+/**
+ * Returns a sweep over all combinations of the parameters. Each combination has `runs` results, which `createRun`
+ * generates.
+ */
 function sweepOf(
   parameters: Readonly<Record<string, readonly string[]>>,
   createRun: (values: readonly string[], run: number) => SweepRun,
@@ -57,7 +60,7 @@ function binomial(flips: number, heads: number): number {
 }
 
 describe('estimateMedian', () => {
-  test('returns the narrowest interval with at least 95% confidence', () => {
+  test("estimateMedian returns the narrowest interval with at least 95% confidence", () => {
     for (let count = 6; count <= 60; count++) {
       const { interval } = estimateMedian(upTo(count));
       const missed = (beyond: number) => 2 * upTo(beyond).reduce((sum, heads) => sum + binomial(count, heads - 1), 0);
@@ -66,16 +69,16 @@ describe('estimateMedian', () => {
     }
   });
 
-  test('returns no confidence interval for fewer than six values', () => {
+  test("estimateMedian returns no confidence interval for fewer than six values", () => {
     expect(estimateMedian([3, 1, 2, 5, 4])).toEqual({ value: 3, mean: 3, interval: undefined });
   });
 
-  test('treats runs that never reached the target as the slowest runs', () => {
+  test("estimateMedian treats runs that never reached the target as the slowest runs", () => {
     const { value, interval } = estimateMedian([...upTo(20), ...new Array<number>(10).fill(Number.POSITIVE_INFINITY)]);
     expect([value, interval]).toEqual([15, { low: 10, high: Number.POSITIVE_INFINITY }]);
   });
 
-  test('computes a confidence interval for 100,000 values without underflow', () => {
+  test("estimateMedian computes a confidence interval for 100,000 values without underflow", () => {
     const { interval } = estimateMedian(upTo(100_000));
     expect([interval?.low, interval?.high]).toEqual([49_690, 50_311]);
   });
@@ -106,11 +109,12 @@ test('a sweep stops after the minimum number of runs if no run reaches the targe
   expect(runUntilPrecise(() => Number.POSITIVE_INFINITY, 0.05)).toHaveLength(MIN_RUNS);
 });
 
-// Stopping as soon as the interval is narrow reduces its coverage below 95%. This test checks that the loss is small.
+// Stopping as soon as the confidence interval is narrow makes it contain the true median less than 95% of the time.
+// This test checks that the effect is small.
 test.each([
   ['uniform', (fraction: number) => 100 + 100 * fraction, 150],
   ['long-tailed', (fraction: number) => 100 - 50 * Math.log(1 - fraction), 100 + 50 * Math.LN2],
-])('over 90 of 100 intervals contain the true median despite early stopping (%s times)', (_, draw, median) => {
+])("more than 90 of 100 confidence intervals contain the true median despite early stopping (%s times)", (_, draw, median) => {
   const random = new Random(7);
   const sweeps = Array.from(
     { length: 100 },
@@ -204,7 +208,7 @@ test('layOutCharts prefers a numeric parameter for the x-axis in a tie', () => {
   expect(layOutCharts(parameters(['a', 'b'], ['5 ms', '10 ms']))).toEqual({ across: 1, lines: 0, panels: [] });
 });
 
-test('layOutCharts uses panels for a parameter with more values than there are series styles', () => {
+test("layOutCharts draws separate panels if a parameter has too many values to show as lines in one chart", () => {
   const many = Array.from({ length: 8 }, (_, at) => String(at));
   expect(layOutCharts(parameters(many, many, ['a', 'b']))).toEqual({ across: 0, lines: 2, panels: [1] });
 });

@@ -17,7 +17,7 @@ const NAMES = ['n1', 'n2', 'n3', 'm1'];
 const LOSS: LinkFault = { on: { links: 'all' }, fault: { kind: 'loss', probability: 0.1 } };
 const base = new ActiveFaults(new Random(1), NAMES, [LOSS]);
 
-/** A line of running nodes with one initial fault, `loss-1`. */
+/** An initial state with running nodes in a line topology and one active fault, `loss-1`. */
 const START: InitialState = {
   random: new Random(1),
   names: () => NAMES,
@@ -116,7 +116,7 @@ describe('planTimeline', () => {
     ]);
   });
 
-  test('a heal without IDs heals all faults except the initial link faults', () => {
+  test("a heal action without IDs heals all faults except the initial link faults", () => {
     expect(planTimeline([fault(1, 'a', 100), fault(2, 'b'), heal(3)], START).at(-1)).toEqual(heal(3, 'a', 'b'));
   });
 

@@ -100,7 +100,7 @@ test('ListOutputLines returns the output of a crashed node', async () => {
 test.each([
   ['emulated', NetworkEngine.NETWORK_ENGINE_EMULATED],
   ['local', NetworkEngine.NETWORK_ENGINE_LOCAL],
-])('notable output lines outlast routine lines and show neighbor names (%s engine)', async (_, engine) => {
+])("notable output lines are retained longer than routine lines and show neighbor names (%s engine)", async (_, engine) => {
   const { networks, node } = await startTestNetwork('line', 3, {
     engine,
     maxOutputLines: 4,
@@ -141,7 +141,7 @@ test('OutputLineStore retains fewer lines per node to stay within its total limi
   await engine.close();
 });
 
-test('RestartNodes discards the memory of a node if the request does not set memory', async () => {
+test("RestartNodes discards a node's state if the request does not set the memory field", async () => {
   const { node, networks } = await startTestNetwork('line', 1);
   const request = { nodes: { names: ['n1'] } };
   await node('n1').sendMessage({ text: 'hello' });

@@ -1,5 +1,6 @@
 // @module-tag real-time
-// Tests for persistent networks and for the watch of all nodes, which clients resume across node and server restarts.
+// Tests for persistent networks, and for watching all nodes of a network at once. Clients can resume such a watch after
+// a node or the server restarts.
 import { mkdirSync, readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
@@ -71,7 +72,7 @@ test('ListMessages for all nodes advances virtual time only until the next unrea
   expect(times[0]).toEqual(toDuration(1_000));
 });
 
-test('a watch of all nodes reports progress past duplicates, so that virtual time can advance', async () => {
+test("a watch of all nodes sends progress when it skips duplicate messages, so that virtual time can advance", async () => {
   const { node, networks } = await startTestNetwork('ring', 3);
   const watch = node('*').watchRumors({ fromBeginning: true });
   const responses = watch[Symbol.asyncIterator]();
@@ -249,7 +250,8 @@ test('an unresponsive node does not block a watch of all nodes, and its later me
     this: LocalNodeRoute,
     ...args
   ) {
-    if (++calls === 4) await unblocked; // The calls are for all nodes, n1, n2 and n3, in that order, so this blocks n3.
+    // The fourth call is the one to n3. It follows the calls to the pseudo-node `*`, n1 and n2.
+    if (++calls === 4) await unblocked;
     yield* call.apply(this, args);
   });
   onTestFinished(() => hanging.mockRestore());
@@ -432,7 +434,7 @@ test('open_existing returns an existing network only if the options match', asyn
   expect(both.map(({ existed }) => existed).sort((a, b) => Number(a) - Number(b))).toEqual([false, true, true]);
 });
 
-test('open_existing warns if the network is newly empty or will not fully survive a server restart', async () => {
+test("open_existing warns if it creates an empty network or one that will not fully survive a server restart", async () => {
   const { networks } = await startTestServer({ dataDirectory: newDirectory() });
   const open = async (name: string, overrides: object) =>
     (await networks.createNetwork({ name, openExisting: true, ...networkRequest('ring', 4, overrides) })).notes;

@@ -131,7 +131,8 @@ const METHODS = SERVICES.filter(({ name }) => name !== 'AttachmentService')
   .filter(({ methodKind }) => methodKind === 'unary' || methodKind === 'server_streaming');
 
 /**
- * Sample values for request fields, by field name. If a request needs other fields, its errors are compared instead.
+ * Sample values for request fields, keyed by field name. A request that needs any other field fails, and the test then
+ * compares the errors.
  */
 const VALUES: Readonly<Record<string, JsonValue>> = {
   network: 'net1',

@@ -5,9 +5,11 @@
 import * as Plot from '@observablehq/plot';
 import { estimateTextWidth } from './labels.js';
 
-/** Minimum ratio of the largest to the smallest positive measurement for a log axis. */
+/** A value axis is logarithmic if the largest measurement is at least this many times the smallest positive one. */
 const MIN_LOG_VALUE_RATIO = 100;
-/** Minimum ratio of the largest to the smallest positive parameter value for a log axis. */
+/**
+ * A parameter axis can be logarithmic only if the largest value is at least this many times the smallest positive one.
+ */
 export const MIN_LOG_PARAMETER_RATIO = 10;
 const MAX_LOG_TICKS = 6;
 /** Minimum space between two tick labels. */
@@ -88,7 +90,7 @@ export function parameterAxis(
     visibleLabels.set(value, text);
     occupiedUntil = position + halfWidth + LABEL_GAP_PX;
   }
-  // On a log scale, Plot hides the results of `tickFormat` for values such as 8. It does not filter `text`.
+  // Set the labels with `text`. On a log scale, Plot would hide `tickFormat` labels for values such as 8.
   return { scale: axis, ticks: { ticks: values, text: (value: number) => visibleLabels.get(value) ?? '' } };
 }
 
@@ -106,7 +108,10 @@ function smallestGap(ascending: readonly number[]): number {
   return Math.min(...ascending.slice(1).map((position, index) => position - (ascending[index] as number)));
 }
 
-/** Parses the power instead of computing it, because `10 ** -5` is 0.000009999999999999999. */
+/**
+ * Returns 10 raised to `exponent`. The result is parsed from a string because `10 ** -5` evaluates to
+ * 0.000009999999999999999.
+ */
 function powerOfTen(exponent: number): number {
   return Number(`1e${exponent}`);
 }

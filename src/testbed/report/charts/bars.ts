@@ -41,7 +41,8 @@ export function histogramChart(
   values: readonly number[],
   options: Plot.PlotOptions = {},
 ): string {
-  // There can be one value per delivery. Counting here avoids the index arrays that Plot's bin transform allocates.
+  // The input can be very large, with one value per delivery. Count the values here, because Plot's bin transform would
+  // allocate an array of indexes for each bin.
   const max = values.reduce((largest, value) => Math.max(largest, value), 0);
   const width = Math.ceil((max + 1) / MAX_BINS);
   const bins = Array.from({ length: Math.floor(max / width) + 1 }, (_, index) => ({ from: index * width, count: 0 }));
@@ -51,7 +52,7 @@ export function histogramChart(
   const end = bins.length * width;
   return renderChart(description, {
     ...options,
-    // Requesting no more ticks than there are integers keeps the ticks on integers.
+    // Limit the number of ticks to the number of integers on the axis, so that Plot does not add fractional ticks.
     x: { label, domain: [-0.5, end - 0.5], ticks: Math.min(8, end) },
     y: { label: 'count', domain: [0, maxCount], ticks: Math.min(5, maxCount), ...options.y },
     marks: [

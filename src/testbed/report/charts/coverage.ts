@@ -36,7 +36,10 @@ export function coverageChart(curve: CoverageCurve, lowerBound: number, events: 
   return renderCoverage('Delivery coverage over time', [curve], lowerBound, events);
 }
 
-/** Renders several coverage curves with the same times. Each curve has the color of `seriesClass` for its index. */
+/**
+ * Renders several coverage curves that share the same sample times. The curve at index i has the color of
+ * `seriesClass(i)`.
+ */
 export function coverageComparison(curves: readonly CoverageCurve[], lowerBound: number): string {
   return renderCoverage('Delivery coverage over time, by strategy', curves, lowerBound, []);
 }

@@ -15,9 +15,9 @@ export interface ChartParameter {
 }
 
 export interface MedianPoint {
-  /** One of the labels of the parameter. */
+  /** Label of the parameter value that this point belongs to. */
   readonly label: string;
-  /** Index of the series, which determines color and symbol. */
+  /** Index of the data series that this point belongs to, which determines its color and symbol. */
   readonly series: number;
   /** Infinity if at least half of the runs never reached the value. NaN if the value is unknown. */
   readonly value: number;
@@ -31,12 +31,12 @@ export interface MedianPanel {
 }
 
 const SMALL_SIZE = { width: 360, height: 240 };
-/** Horizontal offset between series, which keeps their error bars apart. */
+/** Horizontal offset between the points of different data series, so that their error bars do not overlap. */
 const SERIES_OFFSET_PX = 6;
 /** Space between the ends of a numeric axis and the outermost values. */
 const AXIS_INSET_PX = 22;
 const LABEL_ROTATION_DEGREES = 35;
-/** Longer rotated labels end in an ellipsis. The tooltips of the points show the full text. */
+/** Maximum length of a rotated axis label. Longer labels end in an ellipsis, and tooltips show the full text. */
 const MAX_ROTATED_LABEL_EM = 11;
 
 /** The cap of an error bar. Plot's tick marker would generate element IDs (see plot.ts). */
@@ -56,7 +56,7 @@ export function medianCharts(parameter: ChartParameter, unit: string, panels: re
     unit,
     all.map(({ value }) => value),
     all.flatMap(({ interval }) => (interval === undefined ? [] : [interval.low, interval.high])),
-    // On a log axis, linear growth would look exponential unless the other axis is logarithmic too.
+    // If the x-axis is logarithmic, prefer a logarithmic y-axis too. Otherwise, linear growth would look exponential.
     horizontal.x?.type === 'log' ? MIN_LOG_PARAMETER_RATIO : undefined,
   );
   const seriesCount = Math.max(...all.map(({ series }) => series)) + 1;

@@ -57,19 +57,19 @@ export function renderChart(description: string, options: Plot.PlotOptions): str
   return renderSvg(chart, { role: 'img', 'aria-label': description });
 }
 
-/** Renders the symbol of a series for an HTML legend. */
+/** Renders the marker symbol of a chart's data series for use in an HTML legend. */
 export function renderSymbol(index: number): string {
   const dot = Plot.dot([0], { ...dotStyle(index), x: null, y: null });
   return renderSvg({ width: 14, height: 14, margin: 0, marks: [dot] }, { 'aria-hidden': 'true' });
 }
 
-/** Returns the `Plot.line` options of a series. */
+/** Returns the `Plot.line` style options for the data series with the given index. */
 export function lineStyle(index: number): Plot.MarkOptions {
   const style = seriesStyle(index);
   return { stroke: style.color, strokeDasharray: style.dash, strokeWidth: 1.8, strokeLinecap: 'butt' };
 }
 
-/** Returns the `Plot.dot` options of a series. */
+/** Returns the `Plot.dot` style options for the data series with the given index. */
 export function dotStyle(index: number): Plot.DotOptions {
   const style = seriesStyle(index);
   return { symbol: style.symbol, r: 4.2, fill: style.color, stroke: color('ground'), strokeWidth: 0.8 };
@@ -101,7 +101,7 @@ function normalizeAttributes(element: SvgElement): void {
       element.removeAttribute(name);
       element.setAttribute('data-mark', value);
     } else if (GEOMETRY_ATTRIBUTE.test(name)) {
-      // Plot writes up to 17 digits per coordinate.
+      // Round coordinates to keep the markup small. Plot writes them with up to 17 digits.
       const rounded = value.replace(/\d+\.\d{2,}(e-\d+)?/g, (digits) => String(Math.round(Number(digits) * 10) / 10));
       if (rounded !== value) element.setAttribute(name, rounded);
     }

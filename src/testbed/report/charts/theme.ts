@@ -1,6 +1,9 @@
 // Colors and series styles of reports and charts. This module does not import Observable Plot, so it is cheap to load.
 
-/** Each color in the light and the dark color scheme. Light values must be unique, because figure.ts selects by them. */
+/**
+ * The value of each color in the light and dark color schemes. Light values must be unique, because figure.ts uses them
+ * in the CSS selectors for dark mode.
+ */
 export const PALETTE = {
   ground: { light: '#fff', dark: '#14191f' },
   text: { light: '#1b2733', dark: '#e3e8ee' },
@@ -34,7 +37,7 @@ const SERIES_STYLES = [
   { color: color('quiet'), symbol: 'cross', dash: '14 4' },
 ] as const;
 
-/** Number of distinct series styles. Styles repeat after this many series. */
+/** Number of distinct styles for the data series in a chart. Styles are reused if a chart has more series. */
 export const MAX_SERIES = SERIES_STYLES.length;
 
 type SeriesStyle = (typeof SERIES_STYLES)[number];
@@ -54,7 +57,7 @@ function declareColors(scheme: 'light' | 'dark'): string {
     .join(';');
 }
 
-/** CSS that defines the variables behind `color` and the classes behind `seriesClass`. */
+/** CSS that defines the variables that `color` refers to and the classes that `seriesClass` returns. */
 export const THEME_STYLE = `:root{color-scheme:light dark;${declareColors('light')}}
 @media(prefers-color-scheme:dark){:root{${declareColors('dark')}}}
 ${SERIES_STYLES.map((style, index) => `.${seriesClass(index)}{--series:${style.color}}`).join('')}`;

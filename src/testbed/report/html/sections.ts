@@ -314,7 +314,7 @@ function fileMarkup({ path, bytes, sha256, text }: SourceFile): string {
     : `<details><summary>${title}</summary><pre>${escapeMarkup(text)}</pre></details>`;
 }
 
-/** Renders the packets and output lines that are the evidence for a violation. */
+/** Renders a table of the packets and output lines that demonstrate a protocol violation. */
 export function evidenceTable(items: readonly EvidenceItem[]): string {
   const rows = items.map(({ at, who, says }) => [formatSeconds(at), who.replace('->', '→'), says]);
   return `<div class="words">${htmlTable(['time', 'node', 'packet or output line'], rows)}</div>`;

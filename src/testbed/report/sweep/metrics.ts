@@ -104,15 +104,15 @@ export function formatInterval({ interval }: Estimate): string {
     : [...new Set([formatValue(interval.low), formatValue(interval.high)])].join(' to ');
 }
 
-/** The metric whose precision determines when a combination has enough runs. */
+/** The metric that decides when to stop. A parameter combination gets more runs until this metric is precise enough. */
 const STOPPING_METRIC: MetricColumn = 'time_to_100_ms';
 
-/** Minimum number of runs of a combination before the stopping rule applies. */
+/** Minimum number of runs for each parameter combination, even if the result is precise enough sooner. */
 export const MIN_RUNS = 32;
 
 /**
- * Number of precision checks each time the run count doubles. Checks are rare because each check is another chance to
- * stop at an interval that is narrow by coincidence.
+ * Number of times that precision is checked while the run count doubles. The number is small because every check risks
+ * stopping at a confidence interval that is narrow only by chance.
  */
 const CHECKS_PER_DOUBLING = 2;
 
@@ -126,7 +126,8 @@ export function isPreciseEnough(runs: readonly SweepRun[], fraction: number): bo
   if (runs.length < MIN_RUNS || runs.length % (2 ** Math.floor(Math.log2(runs.length)) / CHECKS_PER_DOUBLING) !== 0)
     return false;
   const { value, interval } = estimateMedian(runs.map(({ metrics }) => metrics[STOPPING_METRIC]));
-  // Equal bounds include the case that both are Infinity, which establishes that the target is never reached.
+  // Equal bounds are always precise enough. This includes two infinite bounds, which mean that typical runs never reach
+  // full coverage.
   return (
     interval !== undefined && (interval.low === interval.high || (interval.high - interval.low) / 2 <= fraction * value)
   );
@@ -143,7 +144,9 @@ export interface EstimatedMedian extends Estimate {
   readonly mean: number;
 }
 
-/** Maximum probability that the true value lies beyond one given end of a confidence interval. */
+/**
+ * Maximum probability that the true value lies below a confidence interval. The same limit applies above the interval.
+ */
 const TAIL_PROBABILITY = 0.025;
 
 /**
@@ -234,7 +237,7 @@ export interface SweepRun {
   readonly metrics: ByColumn<number>;
 }
 
-/** One value of each parameter, and the runs that used those values. */
+/** A combination of parameter values, with one value per parameter, and the runs that used it. */
 export interface SweepCombination {
   /** Parameter values as the user wrote them, in parameter order. */
   readonly values: readonly string[];

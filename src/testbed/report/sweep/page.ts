@@ -127,7 +127,7 @@ function renderLegend(parameters: readonly SweepParameter[], { lines }: ChartLay
   return `<p>${escapeMarkup(parameter.name)}: ${parameter.values.map((value, place) => renderLegendEntry(value, place)).join(' ')}</p>`;
 }
 
-/** Returns the legend entry of a series. */
+/** Renders the legend entry for one data series of a chart. */
 function renderLegendEntry(name: string, index: number): string {
   return `<span class="symbol">${renderSymbol(index)}${escapeMarkup(name)}</span>`;
 }

@@ -73,7 +73,9 @@ export interface BoardCaptions {
   readonly title: string;
   /** One sentence that describes the current phase. */
   readonly explanation: string;
-  /** An arbitrary number per node that identifies its side of the partition. Undefined if there is no partition. */
+  /**
+   * For each node, a number that identifies which side of the partition it is on. Undefined if there is no partition.
+   */
   readonly sides: readonly number[] | undefined;
   readonly footer: readonly string[];
 }
@@ -144,7 +146,7 @@ interface Columns {
 /** Combined width of the margins and the `reached` and `latency` columns. */
 const FIXED_COLUMNS = 20;
 const MIN_LABEL_COLUMNS = 16;
-/** Limits the label width so that the marks stay close to the rumor's text on a wide screen. */
+/** Maximum width of a rumor's label. The limit keeps the delivery marks close to the rumor's text on a wide screen. */
 const MAX_LABEL_COLUMNS = 48;
 /** Duration for which a new delivery is highlighted. */
 const HIGHLIGHT_MS = 700;
@@ -194,7 +196,10 @@ function countsLine(board: DeliveryBoard, sides: readonly number[] | undefined, 
   return [label, span(`${Math.min(...counts)} to ${Math.max(...counts)} rumors`, 'bold')];
 }
 
-/** Returns a node's cell: the mark, followed by a divider if there is room and a partition separates the next node. */
+/**
+ * Returns the table cell for one node. The cell contains the delivery mark, followed by a divider if the next node is
+ * on the other side of a partition and there is room.
+ */
 function cell(
   mark: string,
   style: Span['style'],

@@ -59,7 +59,7 @@ export function liveDisplay(board: DeliveryBoard, clock: () => number, screen: S
   const timer = setInterval(show, FRAME_INTERVAL_MS);
   return {
     explain: (explanation) => change({ explanation }),
-    onDelivery: () => {}, // The next frame reads the delivery from the board.
+    onDelivery: () => {}, // There is nothing to do here, because the next frame reads the new delivery from the board.
     setPartition: (sides) => change({ sides }),
     showCommands: (footer) => change({ footer }),
     close: () => {

@@ -4,7 +4,10 @@
 // Loading string-width takes tens of milliseconds. Do not import this module from code that `peerster node` loads.
 import stringWidth from 'string-width';
 
-/** Printable ASCII and the symbols of the live board. They take one column each, and each frame measures thousands. */
+/**
+ * Matches text that contains only printable ASCII and the symbols of the live board, which are all one column wide.
+ * This is a fast path, because drawing a frame measures thousands of such strings.
+ */
 const NARROW_TEXT = /^[ -~\u00b7\u2026\u2503\u2588\u25c6\u25cf]*$/;
 
 const segmenter = new Intl.Segmenter();

@@ -113,7 +113,7 @@ class LockstepRuns {
       this.failure.abort(error);
       throw error;
     } finally {
-      this.isFinished[side] = true; // The other run no longer waits for this run.
+      this.isFinished[side] = true; // Mark this run as finished so that the other run stops waiting for it.
       this.runNextSlice();
     }
   }
@@ -224,7 +224,7 @@ function describeField({ number, value }: ExplainedField): string {
  */
 export type TraceEntry = { readonly at: number; readonly order: number } & (
   | { readonly kind: 'sent' | 'got'; readonly peer: string; readonly bytes: Uint8Array }
-  /** `text` is a verb phrase whose subject is the node. */
+  /** An event at the node. `text` describes it with a verb phrase that is printed after the node's name. */
   | { readonly kind: 'event'; readonly text: string }
 );
 
@@ -265,7 +265,10 @@ export interface NodeDifference {
   readonly node: string;
   /** Network time of the first entry that occurs in only one trace, in milliseconds. */
   readonly at: number;
-  /** The last entries that both traces share, oldest first. Includes shared entries at time `at` in any order. */
+  /**
+   * The most recent entries that both traces have in common, oldest first. This includes entries at time `at` that
+   * appear in both traces, even in a different order.
+   */
   readonly before: readonly TraceEntry[];
   /** The following entries of each trace, starting with the first entry that differs. */
   readonly after: readonly [readonly TraceEntry[], readonly TraceEntry[]];
@@ -347,8 +350,8 @@ export class TraceComparison {
   }
 
   /**
-   * Builds a node's difference. Entries that both traces have in the millisecond of the divergence count as shared,
-   * because an extra datagram in one run merely shifts their position.
+   * Describes where the two traces of a node diverge. Entries that appear in both traces during that millisecond are
+   * not reported as differences, because an extra datagram in one run merely shifts their position.
    */
   private differenceOf({ node, before, after }: ComparedNode): NodeDifference {
     const { at } = firstOf(after);
@@ -376,7 +379,10 @@ export class TraceComparison {
   }
 }
 
-/** Reports whether to retain an entry after a divergence: all entries in the first millisecond, plus a few more. */
+/**
+ * Reports whether to keep a trace entry that follows a divergence. All entries in the first millisecond are kept, plus
+ * a few later ones.
+ */
 function shouldRetain({ at }: TraceEntry, index: number, entries: readonly TraceEntry[]): boolean {
   const first = entries[0]?.at ?? at;
   const later = entries.findIndex((each) => each.at > first);

@@ -72,7 +72,7 @@ interface Instance {
   readonly inputs: Input[];
 }
 
-/** An input to which an external node responded differently from the reference node, and the preceding inputs. */
+/** An input that an external node handled differently than the reference node did, together with the earlier inputs. */
 interface IncorrectResponse {
   readonly instance: Instance;
   readonly before: readonly Input[];
@@ -87,7 +87,10 @@ interface SentDatagram {
   readonly bytes: Uint8Array;
 }
 
-/** The datagrams that a node sent immediately after an input, and its earlier rumors that may still be in flight. */
+/**
+ * A node's response to one input: the datagrams that it sent immediately, plus any rumors that it sent earlier and that
+ * may still be in flight.
+ */
 interface NodeResponse {
   readonly sent: readonly SentDatagram[];
   readonly before: readonly SentDatagram[];
@@ -114,7 +117,7 @@ export async function buildCounterexample(
       if (event.event === 'start') instances.push({ start: event, inputs: [] });
       else if (isInput(event)) instanceOf(name).inputs.push(event);
     },
-    // A program that fails on its start event has no instance yet.
+    // If a program fails while handling its start event, no instance has been recorded for it yet.
     fail: (name, event, error) =>
       void (end ??= [name, event.event === 'start' ? [] : instanceOf(name).inputs, event, error]),
   };
@@ -188,15 +191,15 @@ class CounterexampleBuilder {
   }
 
   /**
-   * For each input, compares the external node's response with the response of a reference node that issues route
-   * rumors at the same times.
+   * Compares the external node's response to each input with the response of a built-in reference node. The reference
+   * node publishes route rumors at the same times as the external node did.
    */
   private differences(instance: Instance, inputs: readonly Input[]): readonly Difference[] {
     const sent: SentDatagram[] = [];
     const own = this.replay(instance, inputs, sent);
     const { peers, now } = instance.start;
-    // First send the reference node a greeting that shows no rumors under its name. Otherwise, it might republish
-    // messages.
+    // First send the reference node a Status that lists no rumors from it. Otherwise, the node might suspect that it
+    // has reused rumor IDs and republish its messages.
     const first = peers
       .slice(0, 1)
       .map((from): Input => ({ event: 'datagram', now, from, data: COURSE_2018.datagrams.greeting }));
@@ -206,7 +209,10 @@ class CounterexampleBuilder {
     );
   }
 
-  /** Compares two responses. A missing Status is ignored unless G5 is violated, because the node may send it later. */
+  /**
+   * Compares the external node's response with the reference response. A missing Status is ignored because the node may
+   * send it later, unless the node is known to violate requirement G5.
+   */
   private differenceOf(input: Input, own: NodeResponse, correct: NodeResponse): Difference {
     const difference = differenceOf(input, own, correct);
     const [wrong, missing] = difference;
@@ -358,7 +364,10 @@ class CounterexampleBuilder {
     return { at, from, to: name, text: describePacket(input.data), kind: 'given' };
   }
 
-  /** Converts a response to steps. If the response is empty, the step names the packet kinds that `other` contains. */
+  /**
+   * Converts a node's response to counterexample steps. If the node sent nothing, the result is one step that lists the
+   * packet kinds in the `other` response.
+   */
   private describeResponse(
     at: number,
     from: string,
@@ -377,7 +386,9 @@ class CounterexampleBuilder {
   }
 }
 
-/** Advances the replay to time `end`, making the reference node issue each route rumor that appears in `sent`. */
+/**
+ * Advances the replay to time `end`. Along the way, the reference node publishes a route rumor for each one in `sent`.
+ */
 function advanceReplay(sent: readonly SentDatagram[], network: EmulatedEngine, own: number, end: number): void {
   const runTo = (at: number): unknown => network.runUntil(() => false, at - network.now);
   for (const { at, bytes } of sent.filter((each) => each.at >= network.now && each.at <= end)) {
@@ -396,7 +407,9 @@ function isDecodable(input: Input): boolean {
   return input.event !== 'datagram' || typeof decode(input.data, 'course') === 'object';
 }
 
-/** The datagrams that a response should not contain, and the datagrams that it is missing. */
+/**
+ * The difference between two responses: the datagrams that should not have been sent, and the ones that are missing.
+ */
 type Difference = readonly [wrong: readonly SentDatagram[], missing: readonly SentDatagram[]];
 
 /**

@@ -26,7 +26,7 @@ import {
   type TrialOptions,
 } from './trial.js';
 
-/** A reduction pass, which removes unnecessary items of one kind from the best scenario. */
+/** A reduction pass, which removes one kind of unnecessary item from the smallest failing scenario found so far. */
 type Pass = (search: ShrinkSearch) => Promise<unknown>;
 
 /**
@@ -170,7 +170,7 @@ export function bridgeLinks(links: readonly Link[], removed: ReadonlySet<string>
   for (const [a, b] of kept) parts.union(a, b);
   const bridged = new DisjointSets();
   for (const [a, b] of links) if (removed.has(a) && removed.has(b)) bridged.union(a, b);
-  /** For each connected component of removed nodes, the most recently seen remaining node that was adjacent to it. */
+  /** For each connected group of removed nodes, the last surviving neighbor of that group that was encountered. */
   const lastNeighbor = new Map<string, string>();
   const bridges: Link[] = [];
   for (const [a, b] of links) {
@@ -204,10 +204,13 @@ class DisjointSets {
 
 /** Time granularities for rounding and spacing events, coarsest first. The first that preserves the failure is used. */
 const GRANULARITIES_MS = [1_000, 500, 100, 50, 10];
-/** Candidate durations for which a run continues after its last event, shortest first. */
+/** Durations to try, shortest first, for the time between a scenario's last event and the end of the run. */
 const END_DELAYS_MS = [0, 100, 200, 500, 1_000, 2_000, 3_000, 5_000, 10_000, 20_000, 30_000];
 
-/** Makes the best scenario easier to read by simplifying values and rounding times, while preserving the failure. */
+/**
+ * Makes the smallest failing scenario easier to read by simplifying values and rounding times, as long as it still
+ * fails in the same way.
+ */
 export async function simplify(search: ShrinkSearch): Promise<void> {
   await search.tryCandidate(withExplicitLosses(search));
   await search.tryCandidate(withShortPayloads(search.best));
@@ -221,8 +224,8 @@ export async function simplify(search: ShrinkSearch): Promise<void> {
 }
 
 /**
- * Time by which a substitute link failure extends before and after a lost datagram. The margin is needed because
- * timeline entries run after all other events in their millisecond.
+ * When a lost datagram is replaced with a brief link failure, the failure starts this much earlier and ends this much
+ * later. The margin is needed because timeline entries run after all other events in the same millisecond.
  */
 const LINK_FAILURE_MARGIN_MS = 1;
 
@@ -318,7 +321,10 @@ function spaceEvenly(scenario: Scenario, gap: number): Scenario {
   return withTimes(scenario, (ms) => (ms > last ? ms - last + end : gap * times.findIndex((time) => time >= ms)));
 }
 
-/** Limits a scenario to `ms` milliseconds after its last event. Returns undefined if it already ends by then. */
+/**
+ * Returns a copy of the scenario that ends `ms` milliseconds after its last event, or undefined if the scenario already
+ * ends by then.
+ */
 function endAfter(scenario: Scenario, ms: number): Scenario | undefined {
   const end = (timesOf(scenario).at(-1) ?? 0) + ms;
   if (end >= latestEnd(scenario)) return undefined;
@@ -390,7 +396,7 @@ export class ShrinkSearch {
   trialCount = 0;
   best: Scenario;
   failure: TrialFailure;
-  /** Seeds with which built-in nodes pass the original scenario. */
+  /** The seeds for which the original scenario passes when built-in nodes replace the external nodes. */
   private baselineSeeds: readonly number[] | undefined;
   /** JSON encodings of the candidates that have already been tried. */
   private readonly tried = new Set<string>();
@@ -403,7 +409,8 @@ export class ShrinkSearch {
   }
 
   /**
-   * Runs a candidate and makes it the best scenario if it fails in the same way. Returns whether it is now the best.
+   * Runs a candidate scenario and keeps it as the best so far if it fails in the same way as the original. Returns
+   * whether the candidate is now the best scenario.
    */
   async tryCandidate(proposed: Scenario | undefined | Promise<Scenario | undefined>): Promise<boolean> {
     const { signal } = this.options;
@@ -435,11 +442,12 @@ export class ShrinkSearch {
   }
 
   /**
-   * Reports whether the external nodes, not the network, still cause the failure. Built-in nodes must pass the
-   * candidate with every seed with which they pass the original.
+   * Reports whether the candidate's failure is still caused by the external nodes and not by the network. To check
+   * this, the candidate is run with built-in nodes. It must pass for every seed for which the original scenario passes
+   * with built-in nodes.
    */
   private async isCausedByNodes(scenario: Scenario, { assertion }: TrialFailure): Promise<boolean> {
-    // The check is only needed for assertions that a bad network could cause external nodes to fail.
+    // Skip the check unless there are external nodes and network faults alone could make this assertion fail.
     if (!hasExternalNodes(scenario) || assertion === undefined || assertion.kind === 'conforms') return true;
     // Use several seeds, because one run could pass by chance.
     const seeds = [0, 1, 2, 3, 4].map((more) => this.options.seed + more);

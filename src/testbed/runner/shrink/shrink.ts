@@ -51,7 +51,10 @@ interface ShrinkOptions extends ShrinkSearchOptions {
 }
 
 export interface ShrinkResult {
-  /** The starting point of the search: the given scenario, in explicit form if that form fails in the same way. */
+  /**
+   * The scenario from which the search started. This is the result of `makeExplicit` if that result fails in the same
+   * way, and the input scenario otherwise.
+   */
   readonly original: FailingScenario;
   readonly smallest: FailingScenario;
   /** Number of candidate scenarios that were run. */
@@ -103,11 +106,12 @@ async function shrinkWith(
   const isDone = !signal.aborted;
   const afterward = { ...options, signal: AbortSignal.any([options.signal, timeoutSignal(timeoutMs)]) };
   const { best } = search;
-  // Trials stop before late rumors arrive, so rerun to the end for an accurate description.
+  // A trial stops as soon as its failure is certain, which may be before late rumors arrive. Run the scenario to the
+  // end so that the description of the failure is accurate.
   const shown = await unlessAborted(afterward.signal, () => runTrial(best, { ...afterward, runToEnd: true }));
   const smallest = { scenario: best, failure: shown ?? search.failure };
   const { programStarter } = options;
-  // The reference node of a counterexample is a built-in node.
+  // Counterexamples compare external nodes with a built-in node, so they must use the same protocol.
   const isComparable = courseOfNetwork(scenario.programs).usesPeersterProtocol;
   const explain = async () =>
     programStarter && isComparable ? buildCounterexample(best, { ...afterward, programStarter }) : undefined;
@@ -160,8 +164,8 @@ function tryFindFailurePoint(
 }
 
 /**
- * Returns the explicit form of a scenario if it fails in the same way. Otherwise, returns the original scenario, which
- * is less reducible.
+ * Applies `makeExplicit` to a scenario and returns the result if it fails in the same way. Otherwise, returns the
+ * original scenario, which cannot be shrunk as far.
  */
 async function tryMakeExplicit(original: FailingScenario, options: TrialOptions): Promise<FailingScenario> {
   const scenario = await makeExplicit(original.scenario, options);
@@ -357,7 +361,10 @@ function healFrom(scenario: Scenario, at: number): Scenario {
   });
 }
 
-/** Returns the initial link faults with the IDs that the runner would assign. Their random sequences are unchanged. */
+/**
+ * Returns the initial link faults with the IDs that the runner would assign to them. Adding the IDs does not change the
+ * random numbers that the faults use.
+ */
 function identifyFaults({ nodes, links }: Scenario): readonly (LinkFault & { readonly id: string })[] {
   const names = nodes.map(({ name }) => name);
   return new ActiveFaults(new Random(0), names, links)
@@ -405,7 +412,10 @@ export async function makeExplicit(scenario: Scenario, options: TrialOptions): P
   const published: { readonly at: number; readonly node: number; readonly text: string }[] = [];
   let explicit = scenario;
   let network: ScenarioRunner | undefined;
-  /** Records messages to external nodes from their input events, because a program may fail before it publishes one. */
+  /**
+   * For external nodes, record each message when the node receives it from the client, because the program may fail
+   * before it publishes the message.
+   */
   const note = (name: string, event: ProgramEvent): unknown =>
     event.event === 'send' &&
     published.push({ at: event.now, node: network?.engine.find(name) as number, text: event.text });
@@ -434,14 +444,17 @@ export async function makeExplicit(scenario: Scenario, options: TrialOptions): P
   return {
     ...explicit,
     workload: messages.filter(isInitialSender).map(toWorkload),
-    // Workloads start before later nodes join, so the messages of those nodes become timeline entries.
+    // A workload cannot refer to a node that has not joined yet, so messages from such nodes become timeline entries.
     timeline: [...explicit.timeline, ...messages.filter((message) => !isInitialSender(message)).map(toStep)].toSorted(
       (a, b) => a.at - b.at,
     ),
   };
 }
 
-/** Returns the scenario with explicit links, faults and timeline entries. The caller makes the messages explicit. */
+/**
+ * Returns a copy of the scenario that lists every link, fault and timeline entry individually. The caller does the same
+ * for messages.
+ */
 function withExplicitStructure(
   scenario: Scenario,
   { engine, faults, scenario: planned, initialLinks }: ScenarioRunner,
@@ -491,7 +504,7 @@ function toLinkList(links: Links, names: readonly string[]): [string, string][] 
   const waiting = [...listed.keys()].toReversed();
   for (let node = waiting.pop(); node !== undefined; node = waiting.pop()) {
     const other = nextOf(node);
-    // The link is revisited after the other node's earlier links have been listed.
+    // Skip this link for now if the other node has earlier links that are not listed yet. It is revisited after them.
     if (other === undefined || nextOf(other) !== node) continue;
     list.push([names[node] as string, names[other] as string]);
     for (const end of [node, other]) listed[end]!++;

@@ -32,8 +32,9 @@ export interface TrialFailure {
   /** The kind of failure, for example `late` or `out of order`. Failures are compared by this string. */
   readonly category: string;
   /**
-   * For a late or missing rumor, the time for which the network had a path to deliver it, in milliseconds. This
-   * distinguishes nodes that fail to forward a rumor from a network without links or a run that ends too early.
+   * For a late or missing rumor, how long there was a usable path over which it could have been delivered, in
+   * milliseconds. This distinguishes nodes that fail to forward a rumor from a network that has no links or a run that
+   * ends too early.
    */
   readonly reachableMs: number;
   /** Human-readable description of the failure. */
@@ -54,7 +55,9 @@ export const UNSHRINKABLE_REASONS: Readonly<Record<string, string>> = {
   [FAILS_AT_ANY_SIZE]: 'the assertion would fail for a network of any size; check the limit that it sets',
 };
 
-/** Minimum fraction of the original failure's reachable time that a smaller scenario must retain. */
+/**
+ * A smaller scenario is accepted only if its `reachableMs` is at least this fraction of the original failure's value.
+ */
 const MIN_REACHABLE_FRACTION = 0.9;
 
 /** Reports whether a trial failed in the same way as the original run. */
@@ -94,7 +97,7 @@ function classifyFailure(assertion: Assertion, run: RecordedRun, paths: Reachabi
   if (assertion.kind === 'inOrder') return { category: 'out of order', reachableMs: 0 };
   if (isBounded(assertion)) {
     const isTooLow = checkAssertion({ ...assertion, atLeast: undefined }, run).passed;
-    // A real problem shows as coverage that is too low, or as any other metric that is too high.
+    // A failure is worth shrinking only if coverage is too low or another metric is too high.
     if (isTooLow !== (assertion.kind === 'coverage')) return { category: FAILS_AT_ANY_SIZE, reachableMs: 0 };
   }
   const deadline = deadlineOf(assertion) ?? (deliveries === 0 ? FULL_DELIVERY : undefined);
@@ -106,7 +109,10 @@ function classifyFailure(assertion: Assertion, run: RecordedRun, paths: Reachabi
 /** Maximum number of late (rumor, node) pairs to analyze. */
 const MAX_LATE_PAIRS = 1_000;
 
-/** Classifies missed deadlines by the late delivery whose node was reachable for the longest time. */
+/**
+ * Classifies a missed delivery deadline. If several deliveries were late, the one whose node was reachable for the
+ * longest time determines the result.
+ */
 function classifyLateDelivery(
   deadline: DeliveryDeadline,
   run: RecordedRun,
@@ -253,8 +259,8 @@ function violationsToAssertions({ violations }: RecordedRun): readonly Assertion
 }
 
 /**
- * Classifies an invariant violation or an error from a custom strategy. Only the message identifies a strategy's error,
- * so messages that differ only in their numbers have the same category.
+ * Classifies an invariant violation or an error from a custom strategy. Strategy errors have no code, so they are
+ * classified by their message, ignoring any numbers in it.
  */
 function classifyError(error: Error): UntimedFailure {
   const { message } = error;
@@ -311,7 +317,10 @@ type PathObstacle = (typeof PATH_OBSTACLES)[number];
 
 /** Maximum number of periods in the analysis of a run. Changes that are too close together are merged. */
 const MAX_PERIODS = 500;
-/** Maximum number of periods times the number of nodes. This limits the memory for adjacency lists. */
+/**
+ * Upper limit for the number of periods multiplied by the number of nodes. It bounds the memory that adjacency lists
+ * use.
+ */
 const MAX_ADJACENCY_LISTS = 1_000_000;
 
 /**
@@ -382,7 +391,10 @@ class ReachabilityHistory implements NetworkObserver {
     return made;
   }
 
-  /** Splits the run into periods. Ignored changes also end a period, because a node may have lost its state then. */
+  /**
+   * Splits the run into periods of constant connectivity. A change of the `ignored` kind still starts a new period,
+   * because a node may have lost its state at that time.
+   */
   private makePeriods(ignored: PathObstacle | undefined): readonly Period[] {
     const { engine } = this.network;
     const states = new LinkState(engine.names, this.network.initialLinks);

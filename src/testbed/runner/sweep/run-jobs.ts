@@ -16,7 +16,10 @@ export interface RunExecutor {
   readonly close: () => void;
 }
 
-/** Runs of one combination that must be executed in order. Each run finishes before the next is requested. */
+/**
+ * The runs for one parameter combination, which must be executed in order. Each run must finish before the next one is
+ * requested from the iterator.
+ */
 export type SweepJob = Iterable<PlannedRun>;
 
 interface RunJobsOptions {
@@ -147,8 +150,8 @@ async function sendRequest({ child, ended }: Worker, request: SweepRunRequest): 
 }
 
 /**
- * Number of errors after which a combination with no completed run is abandoned. The cause is usually a bug in the
- * strategy or insufficient memory.
+ * A parameter combination is abandoned after this many errors if none of its runs has completed. The cause is usually a
+ * bug in the strategy or insufficient memory.
  */
 const MAX_ERRORS_PER_COMBINATION = 3;
 

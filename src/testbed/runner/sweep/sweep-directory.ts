@@ -80,8 +80,8 @@ export function runsOf({ parameters, seed, runs }: SweepPlan): readonly PlannedR
 }
 
 /**
- * Returns the shard of a run number, starting at 1. Each block of `shards` consecutive runs is rotated across the
- * shards by a pseudorandom offset, so that every shard gets a mix of slow and fast combinations.
+ * Returns the 1-based number of the shard that a run belongs to. Consecutive runs are assigned round-robin, with a
+ * pseudorandom starting shard in each round, so that every shard gets a mix of slow and fast combinations.
  */
 export function shardOf(number: number, shards: number): number {
   const offset = new Random(Math.floor(number / shards)).below(shards);
@@ -276,8 +276,9 @@ function readProvenance(path: string): SweepProvenance | undefined {
 }
 
 /**
- * Returns the runs that a sweep needs. If `until` is set, a combination stops once it is precise enough. If one of its
- * runs is missing, all of its later runs are considered necessary.
+ * Returns the runs that a sweep needs. If `until` is set, a combination needs no more runs once its result is precise
+ * enough. If one of its runs has not finished, precision cannot be judged past that run, so all later runs are
+ * included.
  */
 export function neededRuns(plan: SweepPlan, finished: FinishedRuns): readonly PlannedRun[] {
   const { until } = plan;
@@ -364,7 +365,7 @@ function reviveRun(run: SweepRun): SweepRun {
 
 /** The save interval as a fraction of the elapsed time. This limits the work that is lost if the process is killed. */
 const SAVE_INTERVAL_FRACTION = 0.1;
-/** Bounds of the save interval. The minimum exists because many processes may share the disk. */
+/** Minimum and maximum time between saves. The minimum limits disk load, because many processes may share one disk. */
 const [MIN_SAVE_INTERVAL_MS, MAX_SAVE_INTERVAL_MS] = [250, 30_000];
 /** Maximum fraction of the time to spend on saving. On a slow disk, this limit overrides the maximum interval. */
 const MAX_SAVE_TIME_FRACTION = 0.02;
@@ -433,7 +434,7 @@ const RESULT_INPUTS: readonly (readonly [what: string, valueOf: (sweep: SweepPro
   ['first seed', ({ seed }) => seed],
 ];
 
-/** Returns a hash that is equal for two sweeps if their runs are interchangeable. */
+/** Returns a hash of the inputs that determine a sweep's results. Sweeps with the same hash can share their runs. */
 function fingerprintOfSweep(sweep: SweepProvenance): string {
   const conditions = RESULT_INPUTS.map(([, valueOf]) => valueOf(sweep));
   return createHash('sha256').update(JSON.stringify(conditions)).digest('hex').slice(0, 16);

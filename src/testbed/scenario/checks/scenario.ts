@@ -136,8 +136,8 @@ export function nodeCountProblem(engine: EngineKind, nodes: number): string | un
 }
 
 /**
- * Maximum number of comparisons between a node name and a node selector during validation. This many comparisons take
- * about one second.
+ * Maximum number of times that validation compares a node name with a node selector. Reaching this limit takes about
+ * one second.
  */
 const MAX_COMPARISONS = 20_000_000;
 
@@ -265,7 +265,8 @@ function* assertionProblems(scenario: Scenario): Generator<ScenarioProblem> {
 /** Returns the names of the nodes in a scenario, including nodes that join later. */
 function namesOf(scenario: Scenario): string[] {
   const named = [...scenario.nodes, ...addedNodes(scenario)].map(({ name }) => name);
-  // The first node of each `joins` entry is enough to check whether a pattern matches.
+  // Nodes that join through the same churn model have similar names, so checking patterns against the first one is
+  // enough.
   const joined = scenario.churn.flatMap((each) => (each.kind === 'joins' ? [`${each.prefix}1`] : []));
   return [...named, ...joined];
 }
@@ -347,7 +348,10 @@ function* mobilityProblems({ mobility, nodes, topology }: Scenario): Incremental
   return yield* catchProblemsIncrementally(mobility, planMobility(mobility, names, new Random(1)));
 }
 
-/** Reports timeline entries that involve a node that is subject to churn or that change the links of a moving node. */
+/**
+ * Reports timeline entries that conflict with churn or mobility. An entry must not act on a node that churn controls,
+ * or change the links of a moving node.
+ */
 function* conflictProblems(scenario: Scenario): Generator<ScenarioProblem> {
   const churned = scenario.churn.filter(({ kind }) => kind !== 'joins').flatMap(({ nodes }) => nodes);
   const moving = (scenario.mobility?.movements ?? []).flatMap((each) =>
@@ -435,8 +439,8 @@ function* notePartsWithoutEffect(scenario: Scenario, links: Links | undefined, a
 }
 
 /**
- * Yields a note if some waypoints have no effect because nodes would start moving toward them only after movement has
- * ended.
+ * Yields a note if some waypoints have no effect because the mobility model ends before the nodes start moving toward
+ * them.
  */
 function* lateMovement({ mobility }: Scenario): Generator<string> {
   if (mobility === undefined) return;

@@ -66,7 +66,7 @@ export interface DatagramFormat {
 export interface ProgramConventions {
   /** A flag name that identifies a program as a node of this course. */
   readonly identifyingFlag: string;
-  /** Prefix of the node command that sets environment variables. */
+  /** Environment variable assignments that are prepended to the node command. */
   readonly environment: string;
   readonly nodeFlags: Readonly<Record<string, string>>;
   /** Placeholders that a node command must contain so that it can start several distinct nodes. */

@@ -49,8 +49,8 @@ export const REQUIREMENT_SOURCES: Readonly<Record<string, readonly string[]>> = 
 };
 
 /**
- * Packet kinds indexed by the first byte of a datagram. With every known encoder, that byte starts the Protobuf tag of
- * the datagram's message.
+ * Packet kinds, indexed by the first byte of a datagram. All known encoders start a datagram with the Protobuf tag of
+ * the field that determines its kind.
  */
 const KIND_BY_FIRST_BYTE: (CounterLabel | undefined)[] = [];
 for (const [kind, field] of Object.entries(PACKET_FIELD_NUMBERS) as [keyof typeof PACKET_FIELD_NUMBERS, number][]) {
@@ -63,7 +63,10 @@ export function datagramKind(datagram: Uint8Array): CounterLabel | 'unknown' {
   return kind === 'status' && hasStrategyMessage(datagram) ? 'strategy_message' : kind;
 }
 
-/** Reports whether more data follows the Status at the start of a datagram. Such data is a strategy message. */
+/**
+ * Reports whether a datagram that starts with a Status contains more data. Any such data is a message from a
+ * dissemination strategy.
+ */
 function hasStrategyMessage(datagram: Uint8Array): boolean {
   let length = 0;
   let at = 1;

@@ -14,8 +14,8 @@ import { checkFault, FAULT_NAMES, type FaultEffect, type FaultKind, faultDefinit
 import { checkSelector, createMatcher, type LinkMatcher, resolveSelectorPercentages } from './link-selector.js';
 
 /**
- * Maximum product of the number of faults and the number of nodes. Each fault stores one mark per node and is evaluated
- * for every datagram.
+ * Upper limit for the number of faults multiplied by the number of nodes. Each fault stores the group membership of
+ * every node, and is evaluated for every datagram.
  */
 const MAX_MARKS = 20_000_000;
 
@@ -153,12 +153,15 @@ export class ActiveFaults {
     return [...this.ended];
   }
 
-  /** Records IDs as belonging to healed faults, so that they are not generated for new faults. */
+  /**
+   * Records that the faults with these IDs have been healed, so that the IDs are not automatically assigned to new
+   * faults.
+   */
   markEnded(ids: readonly string[]): void {
     for (const id of ids) this.ended.add(id);
   }
 
-  /** Reserves IDs for scheduled faults, so that they are not generated for other faults. */
+  /** Reserves the IDs of scheduled faults, so that no other fault is automatically assigned one of them. */
   reserve(ids: readonly string[]): void {
     for (const id of ids) this.reserved.add(id);
   }
@@ -277,8 +280,9 @@ export class ActiveFaults {
 }
 
 /**
- * Returns the user-chosen ID of a fault. IDs that look generated, such as `loss-1`, are ignored because a replay passes
- * them explicitly and must still use the original random sequence.
+ * Returns the ID of a fault if the user chose it. IDs that look automatically generated, such as `loss-1`, are ignored.
+ * A replay specifies such IDs explicitly, and they must not change the random numbers that the fault used in the
+ * original run.
  */
 function userChosenId({ id, fault }: LinkFault): string | undefined {
   return id !== undefined && new RegExp(`^${fault.kind}-\\d{1,5}$`).test(id) ? undefined : id;

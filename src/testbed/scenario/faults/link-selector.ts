@@ -16,7 +16,8 @@ import {
 } from '../node-patterns.js';
 
 /**
- * Reports whether a directed link is selected, given the marks of its endpoints. A node that is in no group has mark 0.
+ * Reports whether a directed link is selected. The arguments are the marks of its endpoints, which are numbers that
+ * encode group membership. A node that is in no group has mark 0.
  */
 type MarkTest = (from: number, to: number) => boolean;
 
@@ -35,7 +36,7 @@ export interface SelectionDefinition {
   describe(groups: readonly string[]): string;
 }
 
-/** Bit flags for the marks of selectors with exactly two groups. A node can belong to both groups. */
+/** Bit flags that record which of a selector's two groups a node belongs to. A node can belong to both groups. */
 const FIRST = 1;
 const SECOND = 2;
 const isFirstToSecond: MarkTest = (from, to) => (from & FIRST) !== 0 && (to & SECOND) !== 0;

@@ -21,8 +21,9 @@ export interface RandomSource {
 }
 
 /**
- * The random numbers of one fault: one number for each copy of each datagram on each link, independent of all other
- * events. Repeated calls for the same copy return the same number, so a rule that needs two numbers must call `fork`.
+ * The source of random numbers for one fault. Each copy of each datagram on each link gets its own number, independent
+ * of all other events. Repeated calls for the same copy return the same number, so a rule that needs two numbers must
+ * call `fork`.
  */
 export class LinkRandom implements RandomSource {
   private readonly key0: number;

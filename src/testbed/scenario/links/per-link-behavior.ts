@@ -7,8 +7,8 @@ import { PairTable } from './pair-table.js';
 import { bandwidth } from './rate-limited-queue.js';
 
 /**
- * Minimum queue size of a bandwidth-limited link, which fits any single datagram. Faster links buffer 100 ms of
- * traffic, as routers typically do.
+ * Minimum queue size for a bandwidth-limited link, large enough for any single datagram. Fast links get a larger queue
+ * that holds 100 ms of traffic, as is typical for routers.
  */
 const MIN_QUEUE_BYTES = 65_536;
 const QUEUE_SECONDS = 0.1;

@@ -40,8 +40,8 @@ export class RateLimitedQueue {
 }
 
 /**
- * Returns a rule that limits the bandwidth of each directed link. A datagram waits for earlier datagrams and then takes
- * its size divided by the rate to transmit. Sizes include the IP and UDP headers. A datagram that would make the
+ * Returns a rule that limits the bandwidth of each directed link. A datagram first waits for earlier datagrams. Its own
+ * transmission time is its size, including the IP and UDP headers, divided by the rate. A datagram that would make the
  * backlog exceed `queueBytes` is dropped (tail drop).
  */
 export function bandwidth(bytesPerSecond: number, queueBytes: number): LinkRule {

@@ -59,7 +59,8 @@ export interface ExternalProgram {
   /** Command template that invokes the node's client. Undefined if the program has no client. */
   readonly client: string | undefined;
   /**
-   * Files to write into the copy of the directory before the build, for example go.mod. Maps each path to its contents.
+   * Extra files, such as go.mod, that are added to a copy of the program's directory before the build. Maps each path
+   * to the file's contents.
    */
   readonly files?: Readonly<Record<string, string>>;
   /**
@@ -68,8 +69,8 @@ export interface ExternalProgram {
    */
   readonly fetch?: readonly string[];
   /**
-   * Shell commands that run in an empty directory after a failure, to test whether this machine's tools are at fault.
-   * `fetchTrial` does the same for downloading dependencies.
+   * Shell commands that run in an empty directory after a failed build, to check whether this machine's compiler or
+   * runtime is broken. `fetchTrial` is the equivalent check after a failed dependency download.
    */
   readonly trial?: readonly string[];
   readonly fetchTrial?: readonly string[];
@@ -130,8 +131,8 @@ export function programFor(
 }
 
 /**
- * Returns the course whose conventions a program follows. The 2018 course also stands for 2019, because the differences
- * do not matter for running a network.
+ * Returns the course whose conventions a program follows. Programs from 2019 are treated as 2018 programs, because the
+ * differences do not matter for running a network.
  */
 export function courseOf({ interface: connection, deliveryPattern }: ExternalProgram): Course {
   if (connection === 'maelstrom') return MAELSTROM;

@@ -80,7 +80,8 @@ export function removeConflictingEntries(
   }
   if (conflicting.size === 0) return entries;
   const others = entries.filter((_, index) => !conflicting.has(index));
-  // Check again, because an entry for several nodes may have changed some of them before it failed.
+  // Validate the remaining entries again. A rejected entry that targets several nodes may have changed the state of
+  // some of them before it failed.
   return removeConflictingEntries(others, initial);
 }
 

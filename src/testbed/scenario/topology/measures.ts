@@ -26,11 +26,11 @@ export interface GraphMeasures {
   /** Number of connected components. `largestComponent` is the number of nodes in the largest component. */
   readonly components: number;
   readonly largestComponent: number;
-  /** Largest distance in hops between two connected nodes. An estimate is a lower bound. */
+  /** Largest distance in hops between two connected nodes. If the value is estimated, it is a lower bound. */
   readonly diameter: Measure;
   /**
-   * Smallest eccentricity of any node, which is the distance to the farthest node that it can reach. An estimate is an
-   * upper bound.
+   * Smallest eccentricity of any node. A node's eccentricity is its distance to the farthest node that it can reach. If
+   * the value is estimated, it is an upper bound.
    */
   readonly radius: Measure;
   /** Mean distance in hops between two connected nodes. */
@@ -139,7 +139,8 @@ function searchFromAll(links: Links): HopTally {
 }
 
 /**
- * Searches from a sample of nodes, alternating between the node farthest from the previous source and a random node.
+ * Runs breadth-first searches from a sample of nodes. The start node alternates between a random node and the node that
+ * is farthest from the previous start node.
  */
 function searchFromSample(links: Links, sources: number, random: Random): HopTally {
   const tally = new HopTally();

@@ -265,8 +265,8 @@ function pair(mates: Uint32Array, a: number, b: number): void {
 }
 
 /**
- * Builds a graph from a pairing. Neighbors are ordered according to a single edge list, so that the same edge list
- * reproduces the same graph.
+ * Builds a graph from a pairing of half-edges. The neighbors of each node are in edge list order, so converting the
+ * graph to an edge list and back preserves their order.
  */
 function* fromMates(mates: Uint32Array, nodes: number, degree: number): Incremental<Links> {
   const ends = new Uint32Array(mates.length);
@@ -280,7 +280,10 @@ function* fromMates(mates: Uint32Array, nodes: number, degree: number): Incremen
   return yield* Adjacency.buildIncrementally(nodes, ends);
 }
 
-/** Builds the complement of a sparse pairing. The result is dense enough that it is always connected. */
+/**
+ * Builds the complement of the sparse graph that `mates` describes. The result is dense enough that it is always
+ * connected.
+ */
 function* complementOf(mates: Uint32Array, nodes: number, degree: number): Incremental<Links> {
   const missing = nodes - 1 - degree;
   const ends = new Uint32Array(nodes * degree);

@@ -60,7 +60,7 @@ const speeds = numberRange(
   (value) => Number.isFinite(value) && value > 0,
 );
 
-/** The shape that parses the values of a unit, and a formatter if the values are not written as they are. */
+/** The YAML syntax for one unit: a shape that parses its values, and an optional function that formats them. */
 interface Syntax<T> {
   readonly shape: Shape<T>;
   readonly write?: (value: T) => unknown;
@@ -107,8 +107,9 @@ export function outOfRangeMessage(written: string, range: string | undefined): s
 }
 
 /**
- * Returns the shape for the fields of a kind. A single field is written as a bare value. If all fields after the first
- * have defaults, the first field can also be written as a bare value.
+ * Returns the YAML shape that parses the fields of a fault, assertion or action. If there is only one field, its value
+ * is written directly instead of in a map. The same shorthand is allowed for the first field if all other fields have
+ * defaults.
  */
 export function kindShape(title: string, fields: KindFields): Shape<object> {
   const [first, ...others] = Object.entries(fields);
@@ -128,7 +129,7 @@ export function fieldsShape<F extends KindFields>(title: string, fields: F): Sha
   return { ...shape, title: `{ ${Object.keys(fields).join(', ')} }` };
 }
 
-/** Converts the field definitions of a kind into the fields of a YAML map. */
+/** Converts the field definitions of a fault, assertion or action into the key definitions of a YAML map. */
 export function fileFields(fields: KindFields): Readonly<Record<string, Field<unknown>>> {
   return Object.fromEntries(Object.entries(fields).map(([name, field]) => [name, toFileField(field)]));
 }

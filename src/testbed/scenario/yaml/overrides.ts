@@ -58,7 +58,10 @@ function applyOverrides(
   }
 }
 
-/** Changes the only entry of `links` that has this fault, or adds an entry for all links if there is none. */
+/**
+ * Overrides a link fault. Modifies the one entry in `links` that contains this kind of fault, or adds a new entry for
+ * all links if no entry contains it.
+ */
 function setLinkFault(contents: YAMLMap, path: readonly string[], value: Node, context: ParseContext): void {
   const links = childOf(contents, 'links', context);
   const entries = isSeq(links) ? (links.items as Node[]) : links === undefined ? [] : [links];
@@ -100,7 +103,8 @@ function inLongForm(key: string, node: Node): Node {
   if (first === undefined || others.length === 0 || !isScalar(node)) return node;
   const map = withPositionOf(new YAMLMap(), node);
   setChild(map, first, node);
-  if (node.anchor !== undefined) map.anchor = node.anchor; // Aliases must refer to the whole map.
+  // Move the anchor to the new map, so that aliases refer to the whole map.
+  if (node.anchor !== undefined) map.anchor = node.anchor;
   delete node.anchor;
   return map;
 }
@@ -127,7 +131,7 @@ function setChild(parent: YAMLMap | YAMLSeq, key: string, value: Node): void {
   else parent.items.push(new Pair(withPositionOf(new Scalar(key), value), value));
 }
 
-/** Gives a YAML node the source position of another node and returns it. */
+/** Copies the source position of the second argument to `node`, and returns `node`. */
 function withPositionOf<T extends Node>(node: T, { range }: Node): T {
   node.range = range ?? null;
   return node;

@@ -149,7 +149,8 @@ export function restartNodes(
   return hosted.runExclusively(async () => {
     const { engine } = hosted;
     const { selected, changing } = selectToChange(hosted, selection, RESTART);
-    const memoryKind = readMemory(memory, 'lost'); // Only this mode works on every engine.
+    // By default, nodes lose their state, because that is the only kind of restart that all engines support.
+    const memoryKind = readMemory(memory, 'lost');
     await Promise.all(changing.map((node) => engine.restart(node, memoryKind)));
     if (changing.length > 0)
       hosted.commands.add(toTimelineCommand({ do: 'restart', nodes: namesOf(engine, changing), memory: memoryKind }));
@@ -190,8 +191,9 @@ function checkLinkEnds(a: string, b: string): void {
 }
 
 /**
- * Returns the selected nodes, and the subset that is not in the target state yet. A `count` samples from the nodes that
- * can make the transition. `all` and patterns skip nodes in an incompatible state, unless no node remains.
+ * Returns the selected nodes, and the subset of them that is not in the target state yet. If the selection has a
+ * `count`, only nodes that can change to the target state are sampled. With `all` or a pattern, nodes in an
+ * incompatible state are skipped, unless that would leave no nodes.
  */
 function selectToChange(
   { engine, random }: HostedNetwork,

@@ -198,8 +198,8 @@ async function findExisting(
 }
 
 /**
- * Returns warnings for CreateNetwork: that `open_existing` created an empty network, which suggests a misspelled name,
- * and that the network or its messages will not survive a server restart.
+ * Returns the warnings for a CreateNetwork response. One warning is given if `open_existing` created an empty network,
+ * which suggests a misspelled name. Another is given if the network or its messages will not survive a server restart.
  */
 export function describeCreationWarnings(
   { openExisting }: CreateNetworkRequest,
@@ -265,8 +265,8 @@ function defaultEngine(program: ExternalProgram | undefined, attached: readonly 
 }
 
 /**
- * Lists the programs of individual nodes without assigning them, because an emulated network can later run only the
- * programs that it prepared at startup.
+ * Lists the programs of individual nodes so that the engine prepares them, without assigning them to any node. An
+ * emulated network can only run programs that it prepared at startup.
  */
 function programsToPrepare(
   { nodes }: CreateNetworkRequest,
@@ -396,7 +396,10 @@ function scenarioNodesFor(
   });
 }
 
-/** Adds the requested nodes that are not in the topology. If `isNew` is false, the restore adds their links later. */
+/**
+ * Adds the requested nodes that are not in the topology. If `isNew` is false, the network is being restored, and
+ * `restoreNetwork` adds their links later.
+ */
 async function addUnlinkedNodes(
   hosted: HostedNetwork,
   { nodes }: CreateNetworkRequest,

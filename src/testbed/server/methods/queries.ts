@@ -96,7 +96,8 @@ export const listRumors: NetworkHandler<'listRumors'> = ({ engine, name, network
 };
 
 /**
- * Returns how a rumor reached each node in a page of nodes. Throws INVALID_REQUEST for an unknown rumor or bad page.
+ * Returns one page of nodes with details of how a rumor reached each of them. Throws INVALID_REQUEST if the rumor is
+ * unknown or the page size or token is invalid.
  */
 export const getRumor: NetworkHandler<'getRumor'> = ({ engine, name, network }, request) => {
   const rumor = network.recorder.deliveryTable.get(request.origin, request.id);

@@ -162,7 +162,8 @@ const [MIN_REPORT_TIMEOUT_MS, MAX_REPORT_TIMEOUT_MS] = [1_000, 5_000];
  * because their processes may hang.
  */
 async function waitForReportedVectors(engine: Engine, timeoutMs: number, signal: AbortSignal): Promise<void> {
-  // Emulated nodes are all in this process, and creating a control for each would waste memory.
+  // Emulated nodes run in this process, so their version vectors are always current. Creating a `NodeControl` for each
+  // of them would only waste memory.
   if (engine.time.isVirtual) return;
   const remoteNodes = [...engine.names.keys()].filter(
     (node) => engine.state(node) === 'up' && engine.control(node) === undefined,
@@ -272,10 +273,11 @@ function toObstacleMessage(obstacle: Obstacle, nameOf: NameOf): api.Obstacle {
   };
 }
 
-/** Maximum number of groups in a description, each on its own line. */
+/** Maximum number of node groups, one per line, that are listed when explaining missing rumors. */
 const MAX_LINES = 20;
 /**
- * Maximum number of obstacles of the same kind and fault to describe in full. Above it, only the first is described.
+ * Maximum number of similar delivery obstacles to describe individually. Obstacles are similar if they have the same
+ * kind and fault. If there are more, only the first is described.
  */
 const MAX_SIMILAR_OBSTACLES = 2;
 

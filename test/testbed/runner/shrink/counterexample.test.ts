@@ -20,7 +20,7 @@ function counterexampleOf(scenario: Scenario, respond: ProgramProcess['respond']
 const stepsOf = (counterexample: Counterexample | undefined) =>
   counterexample?.steps.map(({ kind, from, to = '', text }) => `${kind} ${from} ${to}: ${text}`);
 
-test("replaying an instance that started late never moves a program's clock backward", async () => {
+test("a program's clock never moves backward when the inputs of a node that started late are replayed", async () => {
   const times: number[][] = [];
   const start = (): ProgramProcess => {
     const ofProcess: number[] = [];
@@ -39,7 +39,8 @@ timeline:
 end: 1 s
 `);
   await buildCounterexample(scenario, { seed: 1, invariants: false, programStarter: poolOf(start) });
-  expect(times.length).toBeGreaterThan(3); // The run has three instances, and the replays add more.
+  // The run starts three program instances, and replaying their inputs starts more.
+  expect(times.length).toBeGreaterThan(3);
   expect(times).toEqual(times.map((ofProcess) => ofProcess.toSorted((a, b) => a - b)));
 });
 
@@ -193,7 +194,8 @@ settings: { extensions: 0, routeRumorInterval: 1 s }
 timeline: { at: 0, publish: { from: n1, text: a } }
 end: 3 s
 `);
-  expect(await counterexampleOf(scenario, respond)).toBeUndefined(); // The program does violate A1.
+  // No counterexample is built, even though the program violates requirement A1.
+  expect(await counterexampleOf(scenario, respond)).toBeUndefined();
 });
 
 test('no counterexample is built for a node that forwards a rumor slightly later than the reference node', async () => {

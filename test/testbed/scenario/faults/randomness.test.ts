@@ -24,7 +24,7 @@ function each<T>(ask: (from: number, to: number, at: number) => T): T[] {
   return Array.from({ length: PACKETS }, (_, at) => ask(at % NODES, (at + 1) % NODES, at));
 }
 
-/** Passes one datagram through the faults and returns them, so that the caller can call `changeOf`. */
+/** Passes one datagram through the active faults. Returns `active` so that the caller can then call `changeOf`. */
 function ask(active: ActiveFaults, from: number, to: number, at: number): ActiveFaults {
   active.extraCopies(from, to, at);
   active.transitTime(from, to, 100, at);

@@ -14,7 +14,7 @@ export function read(text: string): Scenario {
   return parseNetworkFile(text, 'net.yaml');
 }
 
-/** Returns the problems of a network file as `line: message` strings, or an empty list if the file is valid. */
+/** Returns the errors in a network file as `line: message` strings, or an empty list if the file is valid. */
 export function problemsOf(text: string): string[] {
   try {
     read(text);

@@ -112,7 +112,7 @@ assert: {coverage: {at: 1 s, atLeast: 1, to: [007]}}`);
     });
   });
 
-  test('a links entry with several keys creates one fault for each key', () => {
+  test("an entry in the links section creates one fault for each of its keys", () => {
     expect(read(`${SMALL}links: {delay: 20-50 ms, loss: 5%, duplication: 0.01}`).links).toEqual([
       { on: { links: 'all' }, fault: { kind: 'delay', distribution: 'uniform', min: 20, max: 50 } },
       { on: { links: 'all' }, fault: { kind: 'loss', probability: 0.05 } },
@@ -142,7 +142,7 @@ assert: {coverage: {at: 1 s, atLeast: 1, to: [007]}}`);
     });
   });
 
-  test('a list of links entries applies different faults to different links', () => {
+  test("separate entries in the links section apply different faults to different links", () => {
     const { links } = read(`${SMALL}links:\n  - delay: 20 ms\n  - {on: {oneWay: [ann, bob]}, loss: 0.5, id: bad}`);
     expect(links).toEqual([
       { on: { links: 'all' }, fault: { kind: 'delay', distribution: 'constant', ms: 20 } },
@@ -442,7 +442,7 @@ describe('the programs key of a network file', () => {
     expect(second).toMatchObject({ nodes: ['n2'], program: { isInPlace: true, readyPattern: undefined } });
   });
 
-  test('a program with only a directory is left to a recipe, and a program with a build command gets the course commands', () => {
+  test("a program with only a directory has its commands detected, and one with a build command uses the course defaults", () => {
     const program = (more: string) =>
       parseNetworkFile(`${GRAPH}programs:\n  directory: ./submission\n  ${more}\n`, 'file').programs[0]?.program;
     expect(program('')).toMatchObject({ build: [], node: '', client: undefined });

@@ -84,8 +84,8 @@ function parseEdgeList(text: string, addNote: AddNote = () => {}): NamedGraph {
 }
 
 /**
- * Adds a note about comment lines that look like data rows, for example `#linux,ann`. Programs that write CSV do not
- * quote names that start with a comment character.
+ * Adds a note if a comment line looks like a data row, for example `#linux,ann`. This can happen because programs that
+ * write CSV do not quote names that start with a comment character.
  */
 function noteComments(text: string, { line: first, separator, fields }: TextRow, addNote: AddNote): void {
   const isLike = (line: string): boolean => /^[#%][^\s#%]/.test(line) && line.split(separator).length === fields.length;
@@ -208,8 +208,8 @@ function readHeader([first, ...others]: readonly TextRow[]): Columns | undefined
 }
 
 /**
- * Reports whether the first row shares no name with any other row, which suggests a header in any language. Digits are
- * ignored, so `n1 n2` followed by `n3 n4` is not considered a header.
+ * Reports whether the first row might be a header, because none of its fields appears in any other row. This works for
+ * headers in any language. Digits are ignored, so `n1 n2` followed by `n3 n4` is not considered a header.
  */
 function mayHaveHeader(rows: readonly TextRow[]): boolean {
   const [first = [], ...others] = rows.map(({ fields }) =>

@@ -185,7 +185,8 @@ const QUANTITIES: readonly Quantity[] = [
     property: 'delay',
     title: 'delay',
     name: /^(?:link )?(?:delay|latency)(?: (.+))?$/i,
-    // Only seconds and smaller units, because an attribute named `delay_min` is a minimum, not a delay in minutes.
+    // Accept only seconds and smaller units. An attribute named `delay_min` means a minimum delay, not a delay in
+    // minutes.
     units: new Map([...DURATION_UNITS.factors].filter(([, ms]) => ms <= 1_000)),
     defaultUnit: 'ms',
   },
@@ -209,7 +210,7 @@ interface Meaning {
 class LinkAttributes {
   private readonly meanings = new Map<string, Meaning | undefined>();
   private readonly used = new Map<keyof LinkProperties, string>();
-  /** For each attribute that requires a unit, the error for the first value that has none. */
+  /** For each attribute that requires a unit, the error to report for the first value that was written without one. */
   private readonly unclear = new Map<string, PeersterError>();
 
   constructor(private readonly unused: Set<string>) {}
@@ -237,8 +238,8 @@ class LinkAttributes {
   }
 
   /**
-   * Adds notes about the attributes that were used and ignored. Throws INVALID_REQUEST if only some values of an
-   * attribute have a unit, because the other links would silently lose the property.
+   * Adds notes that list which attributes were used and which were ignored. Throws INVALID_REQUEST if only some values
+   * of an attribute have a unit, because the values without a unit would be silently dropped.
    */
   report(links: readonly LinkProperties[], addNote: AddNote): void {
     const used = [...this.used.values()];

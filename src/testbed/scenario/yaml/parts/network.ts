@@ -97,7 +97,8 @@ function checkDistinct(nodes: readonly AttachedNode[], key: 'name' | 'api' | 'go
 
 /**
  * Loads the node list that a network file refers to, and makes its credential paths relative to the network file. A
- * missing file gives an empty list, because a network file is rendered for deployment before its nodes exist.
+ * missing file is treated as an empty list, because deployment files are generated from the network file before the
+ * nodes exist.
  */
 const attachedNodes: Shape<readonly AttachedNode[]> = {
   title: 'the path to a node list, relative to this file',

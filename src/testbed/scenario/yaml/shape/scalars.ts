@@ -55,8 +55,8 @@ export function parseText<T>(shape: ScalarShape<T>, text: string): T | undefined
 }
 
 /**
- * Equivalent to `isScalar` in the `yaml` package. Nodes parse their settings with these shapes at startup and should
- * not have to load that package.
+ * Equivalent to `isScalar` in the `yaml` package. It is reimplemented here because gossip nodes use this file to parse
+ * their settings at startup, and should not have to load that package.
  */
 function isScalar(node: Node | null): node is Scalar {
   return (node as Partial<Scalar> | null)?.value !== undefined;
@@ -79,7 +79,10 @@ export function formatNode(node: Node): string {
   return `"${escapeInvisibleCharacters(abbreviate(value))}"`;
 }
 
-/** Returns the error message for a node that is not what `expected` describes. Only scalar values are quoted. */
+/**
+ * Returns the error message for a YAML node that does not match the description in `expected`. The message includes the
+ * invalid value only if it is a scalar.
+ */
 export function invalidValueMessage(node: Node, expected: string): string {
   const value = isScalar(node) && node.value !== null ? ` ${formatNode(node)}` : '';
   return `invalid value${value}: must be ${expected}`;

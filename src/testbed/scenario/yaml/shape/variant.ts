@@ -9,7 +9,7 @@ type Fields = Readonly<Record<string, Field<unknown>>>;
 
 /** One alternative of a variant. Its shape parses the value of the key that selects the alternative. */
 export interface VariantKind<T> extends Field<T> {
-  /** The optional common keys that can be used with this kind. If undefined, all common keys are allowed. */
+  /** The optional shared keys, such as `on`, that are allowed with this alternative. If undefined, all are allowed. */
   readonly with?: readonly string[];
 }
 
