@@ -32,7 +32,7 @@ test('toStatus maps each error code to the expected gRPC status', () => {
   expect(TABLE.map(([code]) => [code, toStatus(new PeersterError(code, 'in words')).error.code])).toEqual(TABLE);
 });
 
-test("an unexpected exception fails only the current call with INTERNAL, and its details are hidden from the client", async () => {
+test('an unexpected exception fails only the current call with INTERNAL, and its details are hidden from the client', async () => {
   const control = new FakeControl();
   control.command = () => {
     throw new TypeError('a secret of the node');

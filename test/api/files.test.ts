@@ -149,7 +149,7 @@ describe('file RPCs', () => {
     expect(await callError(all(client.readFile({ metahash })))).toMatchObject({ code: Status.NOT_FOUND });
   });
 
-  test("a download continues after its call ends, can be joined by another call, and stops on CancelDownload", async () => {
+  test('a download continues after its call ends, can be joined by another call, and stops on CancelDownload', async () => {
     const { client } = await start('ann', [], { downloadIdleTimeout: 3_600_000 });
     const request = { metahash: 'ab'.repeat(32), name: 'x', sources: ['bob'] };
     for await (const { event } of client.downloadFile(request)) if (event?.$case === 'started') break;

@@ -81,7 +81,7 @@ test('ListMessages with wait_timeout waits for a matching message, or returns an
   });
 });
 
-test("ListMessages with newest_first lists the log in reverse without gaps or duplicates", async () => {
+test('ListMessages with newest_first lists the log in reverse without gaps or duplicates', async () => {
   const { client } = await startTestServer(createFilledControl(25));
   const pages = await allPages(client, { pageSize: 10, newestFirst: true });
   expect(pages.map((page) => page.length)).toEqual([10, 10, 5]);
@@ -99,7 +99,7 @@ test('a message that arrives during a newest_first listing is reachable only thr
   expect(nextPageToken).toBe('');
 });
 
-test("ListMessages with newest_first and a kind filter finds private messages among many rumors", async () => {
+test('ListMessages with newest_first and a kind filter finds private messages among many rumors', async () => {
   const control = new FakeControl();
   const texts = ['one', 'two', 'three'];
   for (const text of texts) {
@@ -122,7 +122,7 @@ test('a newest_first listing ends without an error when older messages have been
   });
 });
 
-test("the page size of ListMessages defaults to 100 and is capped at 1,000", async () => {
+test('the page size of ListMessages defaults to 100 and is capped at 1,000', async () => {
   const { client } = await startTestServer(createFilledControl(1_200));
   expect((await client.listMessages({})).messages).toHaveLength(100);
   expect((await client.listMessages({ pageSize: 2 ** 31 - 1 })).messages).toHaveLength(1_000);
@@ -136,7 +136,7 @@ test('ListMessages limits a page to about 1 MiB', async () => {
   for (const page of pages) expect(page.length).toBeLessThanOrEqual(130);
 });
 
-test("a page of messages with three-byte UTF-8 characters stays within the gRPC message size limit", async () => {
+test('a page of messages with three-byte UTF-8 characters stays within the gRPC message size limit', async () => {
   const { client, control } = await startTestServer();
   for (let i = 0; i < 500; i++) control.accept('bob', '語'.repeat(2_730));
   expect((await allPages(client, { pageSize: 1_000 })).flat()).toHaveLength(500);

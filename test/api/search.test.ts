@@ -53,7 +53,7 @@ test('SearchFiles streams the search ID, each match and the reason why the searc
   expect(await stream.rest()).toEqual([match('cid', 1, 2), ended(SearchEndReason.SEARCH_END_REASON_FOUND, 2)]);
 });
 
-test("a search continues after its call ends, and a later call receives all of its matches", async () => {
+test('a search continues after its call ends, and a later call receives all of its matches', async () => {
   const ann = await start();
   const caller = new AbortController();
   const stream = stepReader(ann.client.searchFiles({ keywords: ['file'] }, { signal: caller.signal }));

@@ -23,10 +23,10 @@ import {
   type LinkFault,
 } from '../../src/testbed/scenario/faults/fault.js';
 import {
-  LINK_SELECTIONS,
+  LINK_SELECTOR_KINDS,
   type LinkSelector,
-  type SelectionDefinition,
-  type SelectionKind,
+  type LinkSelectorDefinition,
+  type LinkSelectorKind,
 } from '../../src/testbed/scenario/faults/link-selector.js';
 import type { KindFields, UnitValues } from '../../src/testbed/scenario/kinds.js';
 import type { Scenario } from '../../src/testbed/scenario/scenario.js';
@@ -159,9 +159,9 @@ const FAULTS = FAULT_NAMES.flatMap((kind): Fault[] => {
     ([name, each]) => ({ kind, distribution: name, ...generateValue(each.fields) }) as Fault,
   );
 });
-const SELECTIONS = Object.entries<SelectionDefinition>(LINK_SELECTIONS).map(
+const SELECTIONS = Object.entries<LinkSelectorDefinition>(LINK_SELECTOR_KINDS).map(
   ([links, { groups = 3 }]): LinkSelector => ({
-    links: links as SelectionKind,
+    links: links as LinkSelectorKind,
     groups: [['n3'], ['n1', 'n4'], ['*']].slice(0, groups),
   }),
 );

@@ -20,7 +20,7 @@ import {
 } from '../../testbed/runner/diff/diff-runs.js';
 import { hasExternalNodes } from '../../testbed/scenario/scenario.js';
 import type { EngineKind } from '../../testbed/scenario/scenario-node.js';
-import { notesOf } from '../../testbed/scenario/strategy.js';
+import { collectScenarioNotes } from '../../testbed/scenario/strategy.js';
 import { formatOverride, parseAssignment } from '../../testbed/scenario/yaml/overrides.js';
 import { applyAndPrintRecipes } from '../external-programs.js';
 import { ExitError, type Io, UsageError, withUsageErrors, writeOutput } from '../io.js';
@@ -57,7 +57,7 @@ export async function diffFiles(file: string, other: string | undefined, flags: 
   const first = await readNetworkText(file, io);
   const second = other === undefined || other === file ? first : await readNetworkText(other, io);
   const runs = await planRuns([first, second], flags, io);
-  for (const note of notesOf(...runs.map(({ scenario }) => scenario))) io.err(`note: ${note}\n`);
+  for (const note of collectScenarioNotes(...runs.map(({ scenario }) => scenario))) io.err(`note: ${note}\n`);
   const diff = await simulateRuns(runs, io);
   if (flags.json !== '-') io.out(formatDiff(runs, diff));
   if (flags.json !== undefined)

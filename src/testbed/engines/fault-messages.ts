@@ -25,7 +25,7 @@ import {
   faultFields,
   type LinkFault,
 } from '../scenario/faults/fault.js';
-import { describeLinks, type LinkSelector, selectionDefinition } from '../scenario/faults/link-selector.js';
+import { describeLinks, getLinkSelectorDefinition, type LinkSelector } from '../scenario/faults/link-selector.js';
 import { roundToMicroseconds } from '../scenario/links/link-rule.js';
 import type { NodePatterns } from '../scenario/node-patterns.js';
 import type { RestartMemory } from '../scenario/scenario-node.js';
@@ -133,7 +133,7 @@ export function readLinkSelection(
 
 export function toLinkSelectionMessage(selection: LinkSelector): LinkSelection {
   if (selection.links === 'all') return { senders: undefined, receivers: undefined, oneWay: false, groups: [] };
-  const { groups: count, isOneWay: oneWay } = selectionDefinition(selection);
+  const { groups: count, isOneWay: oneWay } = getLinkSelectorDefinition(selection);
   const groups = selection.groups.map((names) => ({ names: [...names], all: false, count: 0 }));
   if (count === undefined) return { senders: undefined, receivers: undefined, oneWay, groups };
   const [senders, receivers] = selection.links === 'into' ? [undefined, ...groups] : groups;

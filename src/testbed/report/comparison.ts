@@ -99,6 +99,6 @@ export function formatMetric({ unit }: ComparisonMetric, value: number): string 
 }
 
 /** Returns the highest delivery latency of any strategy, in milliseconds. All coverage curves end at this time. */
-export function curveEnd(strategies: readonly StrategyRuns[]): number {
+export function getCoverageCurveEndMs(strategies: readonly StrategyRuns[]): number {
   return maxDeliveryLatency(strategies.flatMap(({ runs }) => runs));
 }

@@ -6,7 +6,7 @@ import { formatSeconds } from '../checker/format.js';
 import { type EvidenceItem, listEvidence } from '../checker/result.js';
 import { SAMPLE_COLUMNS } from '../recording/custom-metrics.js';
 import type { Scenario } from '../scenario/scenario.js';
-import { notesOf, strategyOf } from '../scenario/strategy.js';
+import { collectScenarioNotes, strategyOf } from '../scenario/strategy.js';
 import { parseStrategyReference } from '../scenario/strategy-reference.js';
 import { TRAFFIC_REQUIREMENTS, type TrafficRequirement } from '../scenario/traffic-requirements.js';
 import type { StrategyRuns } from './comparison.js';
@@ -17,7 +17,7 @@ import { outcomeOf, passRateOf, type ReportSource, type ScenarioRun } from './re
 /** Formats the results and the provenance of a scenario's runs as JSON. */
 export function runsToJson(runs: StrategyRuns, provenance: Provenance): string {
   const { name } = runs.scenario;
-  const notes = notesOf(runs.scenario);
+  const notes = collectScenarioNotes(runs.scenario);
   const { strategy, ...results } = resultsOf(runs);
   return format({ name, engine: runs.engine, strategy, provenance: { ...provenance, notes }, ...results });
 }
@@ -29,7 +29,7 @@ export function comparisonToJson(
 ): string {
   const [{ scenario, engine }] = strategies;
   const { name } = scenario;
-  const notes = notesOf(...strategies.map((strategy) => strategy.scenario));
+  const notes = collectScenarioNotes(...strategies.map((strategy) => strategy.scenario));
   const outcome = outcomeOf(passRateOf(strategies.flatMap(({ runs }) => runs.map(({ result }) => result.outcome))));
   return format({ name, engine, provenance: { ...provenance, notes }, outcome, strategies: strategies.map(resultsOf) });
 }

@@ -162,7 +162,7 @@ export function summarize(runs: Reports): Summary {
     runs: runs.length,
     metrics: numbers as Summary['metrics'],
     customMetrics: summarizeCustomMetrics(runs),
-    curve: curveOf(runs),
+    curve: computeCoverageCurve(runs),
   };
 }
 
@@ -194,7 +194,7 @@ export function appendUnreachedCount(median: string, values: readonly number[]):
  * Returns the mean and percentiles of coverage across runs, sampled at equal intervals up to `end` milliseconds. A run
  * keeps its final coverage after its last delivery.
  */
-export function curveOf(runs: Reports, end = maxDeliveryLatency(runs)): Summary['curve'] {
+export function computeCoverageCurve(runs: Reports, end = maxDeliveryLatency(runs)): Summary['curve'] {
   const step = end / CURVE_SAMPLES;
   if (step === 0) return { step, mean: [], p10: [], p90: [] };
   const at = Array.from({ length: CURVE_SAMPLES }, (_, index) =>

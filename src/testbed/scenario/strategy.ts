@@ -89,7 +89,7 @@ export function checkSettingsApply(changes: Partial<Settings>, strategy: string)
  * Returns the distinct notes of one or more scenarios. Notes that depend on the strategy are computed here because
  * flags can change the strategy after a file is parsed.
  */
-export function notesOf(...scenarios: readonly Scenario[]): string[] {
+export function collectScenarioNotes(...scenarios: readonly Scenario[]): string[] {
   return [
     ...new Set(
       scenarios.flatMap((scenario) => [...scenario.notes, ...noteUnusedSettings(scenario), ...noteEarlyEnd(scenario)]),

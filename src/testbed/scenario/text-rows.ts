@@ -93,7 +93,7 @@ function splitFields(line: number, text: string, separator: string): string[] {
  * Splits a column or attribute name into lowercase words. For example, `LinkSpeedRaw` becomes `link speed raw` and
  * `delay_ms` becomes `delay ms`.
  */
-export function wordsOf(name: string): string {
+export function toLowercaseWords(name: string): string {
   return splitWords(name).toLowerCase();
 }
 

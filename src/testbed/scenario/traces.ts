@@ -8,8 +8,8 @@ import {
   parseNumberField,
   parseRows,
   type TextRow,
+  toLowercaseWords,
   type WallClock,
-  wordsOf,
 } from './text-rows.js';
 import type { TimelineEntry } from './timeline/timeline-entry.js';
 import { checkTraceFormat } from './unsupported-formats.js';
@@ -41,7 +41,7 @@ function parseTraceRows(
   const rows = parseRows(text);
   checkTraceFormat(text, rows, ['time_s', ...columns].join(' '));
   const [first] = rows;
-  const [head, unitOfHead] = wordsOf(first?.fields[0] ?? '').split(' ');
+  const [head, unitOfHead] = toLowercaseWords(first?.fields[0] ?? '').split(' ');
   const hasHeader = first !== undefined && (head === 'time' || head === 'timestamp');
   const unit = hasHeader ? unitOfHead : undefined;
   const advice = `if the times are in seconds, add the header line "${['time_s', ...columns].join(' ')}"`;
@@ -85,7 +85,7 @@ function checkHeader(header: TextRow, unit: string | undefined, columns: readonl
       header.line,
       `unknown time unit "${unit}" in header "${header.text}"; valid units: ${DURATION_UNITS.names}`,
     );
-  if (header.fields.slice(1).map(wordsOf).join() !== columns.join())
+  if (header.fields.slice(1).map(toLowercaseWords).join() !== columns.join())
     throw lineError(
       header.line,
       `invalid header "${header.text}": the columns must be ${['time', ...columns].join(', ')}, in that order`,

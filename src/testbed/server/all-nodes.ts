@@ -287,8 +287,8 @@ class AllNodesWatch {
     const { engine } = this.hosted;
     const name = engine.names[node] as string;
     if (!this.isFromBeginning) this.tokens.markAbsent(name, engine.time.toWall(engine.time.now));
-    // Follow this node if the client has a resume token for it, or if the node may have accepted messages since the
-    // watch started.
+    // Do not skip this node's existing messages if the client has a resume token for it, or if the node may have
+    // accepted messages since the watch started.
     else if (this.tokens.get(name) !== undefined || !this.hasBeenDown(node)) return;
     const versionVector = this.versionVectorOf(node);
     this.absentVectors.set(name, new Map(versionVector.map(({ origin, lastId }) => [origin, lastId])));

@@ -24,7 +24,7 @@ import { type Fault, NetworkServiceDefinition, type TimelineEntry } from '../../
 import { toFaultMessage } from '../engines/fault-messages.js';
 import type { TimedCommand } from '../runner/timeline-executor.js';
 import type { ActiveFault } from '../scenario/faults/active-faults.js';
-import { notesOf } from '../scenario/strategy.js';
+import { collectScenarioNotes } from '../scenario/strategy.js';
 import type { TimelineAction } from '../scenario/timeline/timeline-entry.js';
 import { checkAllNodesMethod } from './all-nodes.js';
 import type { HostedNetwork, NetworkHandler } from './hosted-network.js';
@@ -72,7 +72,10 @@ function commandMethods(networks: NetworkRegistry, find: FindNetwork) {
       const { hosted, existed } = await openOrCreateNetwork(networks, request, call);
       return {
         network: toNetworkMessage(hosted),
-        notes: [...notesOf(hosted.network.scenario), ...describeCreationWarnings(request, hosted, existed)],
+        notes: [
+          ...collectScenarioNotes(hosted.network.scenario),
+          ...describeCreationWarnings(request, hosted, existed),
+        ],
         existed,
       };
     },

@@ -57,7 +57,7 @@ test('a caller can lower its scope with the peerster-scope header, as the networ
     await expect(callAs(scope)).rejects.not.toMatchObject({ code: Status.PERMISSION_DENIED });
 });
 
-test("the server gives the reason when it rejects a plaintext call or a missing, untrusted or expired certificate", async () => {
+test('the server gives the reason when it rejects a plaintext call or a missing, untrusted or expired certificate', async () => {
   const { server, directory } = await startSecureServer();
   const other = await startSecureServer();
   const foreign = await makeClientDirectory(other.directory, 'admin');

@@ -65,7 +65,7 @@ describe('EmbeddedNode.files', () => {
     expect(Buffer.compare(Buffer.concat(pieces), bytes)).toBe(0);
   });
 
-  test("if no source nodes are given, a download uses the nodes that an earlier search found", async () => {
+  test('if no source nodes are given, a download uses the nodes that an earlier search found', async () => {
     const [a, b] = await startPair();
     await a.files.shareBytes('a film', seededBytes(5));
     for await (const { metahash, node } of b.search(['film'], { budget: 4 })) {
@@ -79,7 +79,7 @@ describe('EmbeddedNode.files', () => {
     expect(readFileSync(join(directory, 'B', 'copy'))).toHaveLength(5);
   });
 
-  test("a download continues after the caller stops reading, and fails with DOWNLOAD_CANCELED when it is canceled", async () => {
+  test('a download continues after the caller stops reading, and fails with DOWNLOAD_CANCELED when it is canceled', async () => {
     const [a, b] = await startPair({ uploadRate: 10 });
     const { metahash } = await a.files.shareBytes('film', seededBytes(200 * 8_192));
     const caller = new AbortController();
@@ -111,7 +111,7 @@ describe('EmbeddedNode.files', () => {
     });
   });
 
-  test("a restarted node serves its stored chunks to peers even if its file API has not been used yet", async () => {
+  test('a restarted node serves its stored chunks to peers even if its file API has not been used yet', async () => {
     const directories = { data: join(directory, 'data') };
     const first = await start('A', { directories });
     const { metahash } = await first.files.shareBytes('film', seededBytes(40 * 8_192));

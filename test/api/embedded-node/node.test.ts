@@ -10,7 +10,7 @@ import { rejectionOf } from '../../support/rejection.js';
 import { startNode } from './test-nodes.js';
 
 describe('EmbeddedNode', () => {
-  test("EmbeddedNode.open requires only a name and picks a free loopback port", async () => {
+  test('EmbeddedNode.open requires only a name and picks a free loopback port', async () => {
     const node = await startNode('A');
     expect(node.name).toBe('A');
     expect(node.gossipAddress).toMatch(/^127\.0\.0\.1:[1-9]\d*$/);
@@ -36,7 +36,7 @@ describe('EmbeddedNode', () => {
     await startNode('D', { settings: { coin: 0.3 }, strategy: 'mongering' });
   });
 
-  test("EmbeddedNode.open rejects an unknown strategy name and a path to a strategy file", async () => {
+  test('EmbeddedNode.open rejects an unknown strategy name and a path to a strategy file', async () => {
     const refused = (strategy: string) => rejectionOf(EmbeddedNode.open({ name: 'A', strategy: strategy as 'tree' }));
     expect((await refused('treee')).message).toBe('unknown dissemination strategy "treee"; did you mean "tree"?');
     expect((await refused('./my-strategy.ts')).message).toMatch(
@@ -51,7 +51,7 @@ describe('EmbeddedNode', () => {
       'strategy: the strategy must be an object such as { onRumor(rumor, from) { … } }, got a promise',
     ],
     [() => ({ onRumour: () => {} }), 'strategy: unknown strategy callback "onRumour"; did you mean "onRumor"?'],
-  ])("EmbeddedNode.open rejects a factory that returns an invalid strategy: %s", async (create, message) => {
+  ])('EmbeddedNode.open rejects a factory that returns an invalid strategy: %s', async (create, message) => {
     const strategy = create as unknown as () => object;
     expect(await rejectionOf(EmbeddedNode.open({ name: 'A', strategy }))).toMatchObject({
       reason: 'INVALID_REQUEST',
@@ -103,7 +103,7 @@ describe('EmbeddedNode', () => {
     });
   });
 
-  test("EmbeddedNode.search yields each match and ends after the search timeout", async () => {
+  test('EmbeddedNode.search yields each match and ends after the search timeout', async () => {
     const node = await startNode('A', { settings: { searchTimeout: 50 } });
     const search = node.search(['f'], { budget: 3 });
     const first = search.next();
@@ -118,7 +118,7 @@ describe('EmbeddedNode', () => {
     sender.close();
   });
 
-  test("EmbeddedNode.search stops when its signal is aborted, and rejects an empty keyword", async () => {
+  test('EmbeddedNode.search stops when its signal is aborted, and rejects an empty keyword', async () => {
     const node = await startNode('A');
     const ends: string[] = [];
     node.onEvent(['search-ended'], (event) => ends.push(event.kind === 'search-ended' ? event.reason : ''));
@@ -153,7 +153,7 @@ describe('EmbeddedNode', () => {
     expect((await rejectionOf(pending)).reason).toBe('CLOSED');
   });
 
-  test("EmbeddedNode.watch yields each new message once and skips earlier messages", async () => {
+  test('EmbeddedNode.watch yields each new message once and skips earlier messages', async () => {
     const node = await startNode('A');
     await node.send('before');
     const watch = node.watch();
@@ -163,7 +163,7 @@ describe('EmbeddedNode', () => {
     expect(seen).toEqual(['one', 'two', 'three']);
   });
 
-  test("EmbeddedNode.watch misses no messages if it starts at an offset while new messages are arriving", async () => {
+  test('EmbeddedNode.watch misses no messages if it starts at an offset while new messages are arriving', async () => {
     const node = await startNode('A');
     for (let id = 1; id <= 50; id++) await node.send(`${id}`);
     const seen: number[] = [];
@@ -175,7 +175,7 @@ describe('EmbeddedNode', () => {
     expect(seen).toEqual(Array.from({ length: 61 }, (_, index) => index + 10));
   });
 
-  test("EmbeddedNode.watch ends without an error when the node closes", async () => {
+  test('EmbeddedNode.watch ends without an error when the node closes', async () => {
     const node = await startNode('A');
     await node.send('one');
     const watch = node.watch({ from: 'beginning' });
@@ -185,7 +185,7 @@ describe('EmbeddedNode', () => {
     expect(await next).toEqual({ done: true, value: undefined });
   });
 
-  test("EmbeddedNode.watch ends when its signal is aborted", async () => {
+  test('EmbeddedNode.watch ends when its signal is aborted', async () => {
     const node = await startNode('A');
     const caller = new AbortController();
     const next = node.watch({ signal: caller.signal }).next();
@@ -193,7 +193,7 @@ describe('EmbeddedNode', () => {
     expect((await next).done).toBe(true);
   });
 
-  test("the watch and wait methods remove their abort listeners when they finish", async () => {
+  test('the watch and wait methods remove their abort listeners when they finish', async () => {
     const node = await startNode('A');
     await node.send('one');
     const { signal } = new AbortController();
@@ -224,7 +224,7 @@ describe('EmbeddedNode', () => {
     expect(lines).toEqual(['CLIENT MESSAGE hello\nPEERS\n']);
   });
 
-  test("EmbeddedNode.open rejects a public API address without the insecure option and releases the gossip port", async () => {
+  test('EmbeddedNode.open rejects a public API address without the insecure option and releases the gossip port', async () => {
     const probe = await startNode('probe');
     const { gossipAddress } = probe;
     await probe.close();
@@ -238,7 +238,7 @@ describe('EmbeddedNode', () => {
     ]);
   });
 
-  test("EmbeddedNode.send rejects invalid or oversized text, and fails with CLOSED after the node closes", async () => {
+  test('EmbeddedNode.send rejects invalid or oversized text, and fails with CLOSED after the node closes', async () => {
     const node = await startNode('A');
     for (const text of ['', 'half a character: \ud83d'])
       expect((await rejectionOf(node.send(text))).reason).toBe('INVALID_TEXT');

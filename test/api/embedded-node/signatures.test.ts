@@ -49,7 +49,7 @@ describe('Ed25519 signatures', () => {
     expect(readFileSync(path, 'utf8')).toBe(pem);
   });
 
-  test("a node signs messages in batches only if losing its log also means losing its signing key", () => {
+  test('a node signs messages in batches only if losing its log also means losing its signing key', () => {
     const firstRun = {
       directory: mkdtempSync(join(directory, 'first-')),
       signingKey: undefined,
@@ -134,7 +134,7 @@ describe('Ed25519 signatures', () => {
     ]);
   });
 
-  test("EmbeddedNode.open rejects an invalid or non-Ed25519 key, and a trusted key list that omits the node", async () => {
+  test('EmbeddedNode.open rejects an invalid or non-Ed25519 key, and a trusted key list that omits the node', async () => {
     const [key, keys] = [join(directory, 'bad.pem'), join(directory, 'keys')];
     writeFileSync(key, 'no key');
     expect(await rejectionOf(start('A', { signing: { key } }))).toMatchObject({ reason: 'UNREADABLE_FILE' });

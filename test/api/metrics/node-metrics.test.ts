@@ -84,7 +84,7 @@ describe('node metrics', () => {
     expect(valueOf(there, 'process_resident_memory_bytes')).toBeGreaterThan(1e6);
   });
 
-  test("the metrics contain no message text, and forged origins or peers do not create new time series", async () => {
+  test('the metrics contain no message text, and forged origins or peers do not create new time series', async () => {
     const { node, probe, scrape } = await start('ann');
     const before = countSeries(await scrape());
     const attackers = await Promise.all(Array.from({ length: 20 }, () => openSocket()));
@@ -208,7 +208,7 @@ describe('health probes', () => {
 });
 
 describe('metrics address', () => {
-  test("the metrics server binds to the loopback address if only a port is given", () => {
+  test('the metrics server binds to the loopback address if only a port is given', () => {
     expect(parseMetricsAddress('9100', '-metrics')).toEqual({ host: '127.0.0.1', port: 9_100, flag: '-metrics' });
     expect(parseMetricsAddress('0.0.0.0:9100', '-metrics')).toMatchObject({ host: '0.0.0.0', port: 9_100 });
     expect(() => parseMetricsAddress(':9100', '-metrics')).toThrow(

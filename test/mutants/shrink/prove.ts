@@ -3,7 +3,7 @@
 
 import { Digest } from '../../../src/testbed/engines/digest.js';
 import { openNetwork } from '../../../src/testbed/runner/open-network.js';
-import { timesOf } from '../../../src/testbed/runner/shrink/search.js';
+import { listEventTimes } from '../../../src/testbed/runner/shrink/search.js';
 import type { FailurePoint } from '../../../src/testbed/runner/shrink/shrink.js';
 import { type ScenarioSize, type ShrinkResult, shrink, sizeOf } from '../../../src/testbed/runner/shrink/shrink.js';
 import { runTrial } from '../../../src/testbed/runner/shrink/trial.js';
@@ -122,7 +122,7 @@ async function digestOf(scenario: Scenario, activations: number[]): Promise<stri
 
 /** Counts the timeline actions and messages between `moment` and the nearest time in `others`. */
 function eventsBetween(scenario: Scenario, moment: number, others: readonly number[]): number {
-  const times = timesOf(scenario);
+  const times = listEventTimes(scenario);
   const placeOf = (at: number): number => times.filter((time) => time <= at).length;
   return Math.min(...others.map((other) => Math.abs(placeOf(other) - placeOf(moment))));
 }

@@ -26,13 +26,13 @@ test('LabelPlacer omits a label that would overlap other labels or extend beyond
 describe('coverageChart', () => {
   const curve = { times: [0, 1_000], mean: [0, 1] };
 
-  test("coverageChart puts the labels of simultaneous events on separate rows", () => {
+  test('coverageChart puts the labels of simultaneous events on separate rows', () => {
     const events = Array.from({ length: 12 }, (_, node) => ({ at: 500, label: `link east${node} and west${node}` }));
     const rows = positionsOf(coverageChart(curve, Number.NaN, events), '[data-mark="text"] text').map(({ y }) => y);
     expect(new Set(rows).size).toBe(12);
   });
 
-  test("coverageChart omits events that are outside the time axis", () => {
+  test('coverageChart omits events that are outside the time axis', () => {
     const events = [900, 1_100].map((at) => ({ at, label: `crash at ${at}` }));
     expect(textsOf(coverageChart(curve, 100, events), 'title')).toEqual(['lower bound 100 ms', 'crash at 900']);
   });
@@ -62,50 +62,50 @@ function expectSpacing(chart: string, axis: 'x' | 'y', expected: readonly number
 const tickLabels = (chart: string, axis: 'x' | 'y') => textsOf(chart, `[data-mark="${axis}-axis tick label"] text`);
 
 describe('parameter axis', () => {
-  test("the parameter axis is linear if the values are within one order of magnitude", () => {
+  test('the parameter axis is linear if the values are within one order of magnitude', () => {
     const chart = renderMedians([1, 2, 9]);
     expectSpacing(chart, 'x', [0, 0.125, 1]);
     expect(chart).not.toContain('log scale');
   });
 
-  test("the parameter axis is logarithmic for the values 8, 16, 64 and 256, and labels each value", () => {
+  test('the parameter axis is logarithmic for the values 8, 16, 64 and 256, and labels each value', () => {
     const chart = renderMedians([8, 16, 64, 256]);
     expectSpacing(chart, 'x', [0, 0.2, 0.6, 1]);
     expect(tickLabels(chart, 'x')).toEqual(['8', '16', '64', '256']);
     expect(chart).toContain('nodes (log scale)');
   });
 
-  test("the parameter axis is linear for evenly spaced values, even if they span an order of magnitude", () => {
+  test('the parameter axis is linear for evenly spaced values, even if they span an order of magnitude', () => {
     expectSpacing(renderMedians([1, 50, 100]), 'x', [0, 0.495, 1]);
   });
 
-  test("the parameter axis shows zero even if the other values span several orders of magnitude", () => {
+  test('the parameter axis shows zero even if the other values span several orders of magnitude', () => {
     const chart = renderMedians([0, 0.001, 0.01, 0.1]);
     expectSpacing(chart, 'x', [0, 0.207, 0.574, 1]);
     expect(tickLabels(chart, 'x')).toEqual(['0', '0.001', '0.01', '0.1']);
   });
 
-  test("the parameter axis omits overlapping labels without moving the points", () => {
+  test('the parameter axis omits overlapping labels without moving the points', () => {
     const chart = renderMedians([100, 101, 500]);
     expectSpacing(chart, 'x', [0, 0.0025, 1]);
     expect(tickLabels(chart, 'x')).toEqual(['100', '500']);
   });
 
-  test("a chart of medians connects the points in ascending order of a numeric parameter", () => {
+  test('a chart of medians connects the points in ascending order of a numeric parameter', () => {
     const [, path = ''] = /class="trend".*? d="([^"]*)"/.exec(renderMedians([3, 1, 2])) ?? [];
     const xs = Array.from(path.matchAll(/[ML]([\d.]+)/g), ([, x]) => Number(x));
     expect(xs).toHaveLength(3);
     expect(xs).toEqual(xs.toSorted((a, b) => a - b));
   });
 
-  test("a chart of medians spaces non-numeric values equally, in the given order, and does not connect them", () => {
+  test('a chart of medians spaces non-numeric values equally, in the given order, and does not connect them', () => {
     const chart = renderMedians(['ring', 'line', 'torus']);
     expectSpacing(chart, 'x', [0, 0.5, 1]);
     expect(tickLabels(chart, 'x')).toEqual(['ring', 'line', 'torus']);
     expect(chart).not.toContain('class="trend"');
   });
 
-  test("the parameter axis rotates crowded non-numeric labels instead of omitting them", () => {
+  test('the parameter axis rotates crowded non-numeric labels instead of omitting them', () => {
     const names = Array.from({ length: 10 }, (_, degree) => `preferential:${degree}`);
     const chart = renderMedians(names);
     expect(tickLabels(chart, 'x')).toEqual(names);
@@ -114,41 +114,41 @@ describe('parameter axis', () => {
 });
 
 describe('value axis', () => {
-  test("the value axis is linear and starts at zero if the values are within two orders of magnitude", () => {
+  test('the value axis is linear and starts at zero if the values are within two orders of magnitude', () => {
     const chart = renderMedians([1, 2, 3], [10, 100, 910]);
     expectSpacing(chart, 'y', [0, 0.1, 1]);
     expect(tickLabels(chart, 'y')[0]).toBe('0');
   });
 
-  test("the value axis is logarithmic if the values span two orders of magnitude", () => {
+  test('the value axis is logarithmic if the values span two orders of magnitude', () => {
     const chart = renderMedians([1, 2, 3], [10, 100, 10_000]);
     expectSpacing(chart, 'y', [0, 1 / 3, 1]);
     expect(tickLabels(chart, 'y')).toEqual(['10', '100', '1,000', '10,000']);
     expect(chart).toContain('ms (log scale)');
   });
 
-  test("a chart draws linear growth as a straight line even if the parameter axis is logarithmic", () => {
+  test('a chart draws linear growth as a straight line even if the parameter axis is logarithmic', () => {
     expectSpacing(renderMedians([8, 16, 64, 256], [80, 160, 640, 2_560]), 'y', [0, 0.2, 0.6, 1]);
   });
 
-  test("the value axis shows zero even if the other values span several orders of magnitude", () => {
+  test('the value axis shows zero even if the other values span several orders of magnitude', () => {
     const chart = renderMedians([1, 2, 3], [0, 1e-5, 0.01]);
     expect(positionsOf(chart, '.median > *')).toHaveLength(3);
     expect(tickLabels(chart, 'y')).toEqual(['0', '1e-5', '0.0001', '0.001', '0.01']);
   });
 
-  test("the value axis is linear if any value is negative", () => {
+  test('the value axis is linear if any value is negative', () => {
     expectSpacing(renderMedians([1, 2, 3], [-1_000, 1, 1_000]), 'y', [0, 0.5, 1]);
   });
 
-  test("the value axis limits the number of ticks if the values span 30 orders of magnitude", () => {
+  test('the value axis limits the number of ticks if the values span 30 orders of magnitude', () => {
     const chart = customMetricChart('variance', { times: [0, 1, 2], mean: [1, 1e-15, 1e-30] });
     expect(tickLabels(chart, 'y')).toEqual(['1e-30', '1e-25', '1e-20', '1e-15', '1e-10', '1e-5', '1']);
   });
 });
 
 describe('histogramChart', () => {
-  test("histogramChart counts each integer and puts ticks only on integers", () => {
+  test('histogramChart counts each integer and puts ticks only on integers', () => {
     const chart = histogramChart('hops', 'hops', [1, 2, 2]);
     expect(textsOf(chart, 'title')).toEqual(['0: 0', '1: 1', '2: 2']);
     expect([tickLabels(chart, 'x'), tickLabels(chart, 'y')]).toEqual([
@@ -157,7 +157,7 @@ describe('histogramChart', () => {
     ]);
   });
 
-  test("histogramChart groups a wide range of values into at most 40 bins", () => {
+  test('histogramChart groups a wide range of values into at most 40 bins', () => {
     const bins = textsOf(histogramChart('load', 'datagrams', [0, 9, 10, 399]), 'title');
     expect([bins.length, bins[0], bins[1], bins.at(-1)]).toEqual([40, '0 to 9: 2', '10 to 19: 1', '390 to 399: 1']);
   });
@@ -172,11 +172,11 @@ describe('chart markup', () => {
     renderMedians([text, 'other']),
   ];
 
-  test("charts have identical markup for identical data", () => {
+  test('charts have identical markup for identical data', () => {
     expect(renderAll('name')).toEqual(renderAll('name'));
   });
 
-  test("charts escape markup and remove control characters in text and attributes", () => {
+  test('charts escape markup and remove control characters in text and attributes', () => {
     const charts = renderAll('<b a="1">&lt;\u0001');
     for (const chart of charts) {
       assertWellFormed(chart);
@@ -185,7 +185,7 @@ describe('chart markup', () => {
     assertWellFormed(composeFigure('<b> & co', charts));
   });
 
-  test("a chart without data has no invalid coordinates and causes no Plot warnings", () => {
+  test('a chart without data has no invalid coordinates and causes no Plot warnings', () => {
     const empty = { times: [], mean: [] };
     const charts = [
       coverageChart(empty, 0),
@@ -196,7 +196,7 @@ describe('chart markup', () => {
     expect(charts.join('')).not.toMatch(/NaN|Infinity|undefined|warning/);
   });
 
-  test("a standalone figure uses literal light and dark colors instead of CSS variables", () => {
+  test('a standalone figure uses literal light and dark colors instead of CSS variables', () => {
     const figure = composeFigure('title', renderAll('name'));
     const { light, dark } = PALETTE.ink;
     expect(figure).not.toContain('var(');

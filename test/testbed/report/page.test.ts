@@ -7,7 +7,7 @@ import { comparisonPage } from '../../../src/testbed/report/html/comparison-page
 import { reportPage } from '../../../src/testbed/report/html/sections.js';
 import { provenanceOf } from '../../../src/testbed/report/provenance.js';
 import type { ReportSource, ScenarioRun } from '../../../src/testbed/report/results.js';
-import { curveOf, getMetric, summarize } from '../../../src/testbed/report/results.js';
+import { computeCoverageCurve, getMetric, summarize } from '../../../src/testbed/report/results.js';
 import { runAll } from '../../../src/testbed/runner/run-all.js';
 import { EMPTY_SCENARIO, type Scenario } from '../../../src/testbed/scenario/scenario.js';
 import type { Workload } from '../../../src/testbed/scenario/workload.js';
@@ -204,9 +204,9 @@ test("summary metrics match the report's coverage times, and a shorter run keeps
     expect([fraction, getMetric(report, name)]).toEqual(times.find(([each]) => each === fraction));
   expect(getMetric(report, 'timeTo95')).toBeLessThan(getMetric(report, 'timeTo99'));
   const slow = { ...report, curve: { step: 2 * report.curve.step, fractions: report.curve.fractions } };
-  expect(curveOf([{ report }, { report: slow }]).mean.at(-1)).toBe(1);
+  expect(computeCoverageCurve([{ report }, { report: slow }]).mean.at(-1)).toBe(1);
   const immediate = { ...report, curve: { step: 0, fractions: [1] } };
-  expect(curveOf([{ report }, { report: immediate }]).mean[0]).toBeGreaterThanOrEqual(0.5);
+  expect(computeCoverageCurve([{ report }, { report: immediate }]).mean[0]).toBeGreaterThanOrEqual(0.5);
 });
 
 test('a comparison has the outcome FAIL if any strategy fails', async () => {

@@ -13,7 +13,7 @@ import {
   type SweepRun,
 } from '../../../src/testbed/report/sweep/metrics.js';
 import { layOutCharts, sweepPage } from '../../../src/testbed/report/sweep/page.js';
-import { cellsOf } from '../../../src/testbed/runner/sweep/sweep-directory.js';
+import { toCsvCells } from '../../../src/testbed/runner/sweep/sweep-directory.js';
 import { positionsOf } from './read-chart.js';
 
 /** Returns a run in which every metric has the same value. */
@@ -39,7 +39,7 @@ function sweepOf(
     name,
     column: name,
     values,
-    cells: cellsOf(values).cells,
+    cells: toCsvCells(values).cells,
   }));
   const combinations = named.reduce<readonly (readonly string[])[]>(
     (before, { values }) => before.flatMap((each) => values.map((value) => [...each, value])),
@@ -60,7 +60,7 @@ function binomial(flips: number, heads: number): number {
 }
 
 describe('estimateMedian', () => {
-  test("estimateMedian returns the narrowest interval with at least 95% confidence", () => {
+  test('estimateMedian returns the narrowest interval with at least 95% confidence', () => {
     for (let count = 6; count <= 60; count++) {
       const { interval } = estimateMedian(upTo(count));
       const missed = (beyond: number) => 2 * upTo(beyond).reduce((sum, heads) => sum + binomial(count, heads - 1), 0);
@@ -69,16 +69,16 @@ describe('estimateMedian', () => {
     }
   });
 
-  test("estimateMedian returns no confidence interval for fewer than six values", () => {
+  test('estimateMedian returns no confidence interval for fewer than six values', () => {
     expect(estimateMedian([3, 1, 2, 5, 4])).toEqual({ value: 3, mean: 3, interval: undefined });
   });
 
-  test("estimateMedian treats runs that never reached the target as the slowest runs", () => {
+  test('estimateMedian treats runs that never reached the target as the slowest runs', () => {
     const { value, interval } = estimateMedian([...upTo(20), ...new Array<number>(10).fill(Number.POSITIVE_INFINITY)]);
     expect([value, interval]).toEqual([15, { low: 10, high: Number.POSITIVE_INFINITY }]);
   });
 
-  test("estimateMedian computes a confidence interval for 100,000 values without underflow", () => {
+  test('estimateMedian computes a confidence interval for 100,000 values without underflow', () => {
     const { interval } = estimateMedian(upTo(100_000));
     expect([interval?.low, interval?.high]).toEqual([49_690, 50_311]);
   });
@@ -114,17 +114,20 @@ test('a sweep stops after the minimum number of runs if no run reaches the targe
 test.each([
   ['uniform', (fraction: number) => 100 + 100 * fraction, 150],
   ['long-tailed', (fraction: number) => 100 - 50 * Math.log(1 - fraction), 100 + 50 * Math.LN2],
-])("more than 90 of 100 confidence intervals contain the true median despite early stopping (%s times)", (_, draw, median) => {
-  const random = new Random(7);
-  const sweeps = Array.from(
-    { length: 100 },
-    () => estimateMedian(valuesOf(runUntilPrecise(() => draw(random.fraction()), 0.05))).interval,
-  );
-  const right = sweeps.filter(
-    (interval) => interval !== undefined && interval.low <= median && median <= interval.high,
-  );
-  expect(right.length).toBeGreaterThan(90);
-});
+])(
+  'more than 90 of 100 confidence intervals contain the true median despite early stopping (%s times)',
+  (_, draw, median) => {
+    const random = new Random(7);
+    const sweeps = Array.from(
+      { length: 100 },
+      () => estimateMedian(valuesOf(runUntilPrecise(() => draw(random.fraction()), 0.05))).interval,
+    );
+    const right = sweeps.filter(
+      (interval) => interval !== undefined && interval.low <= median && median <= interval.high,
+    );
+    expect(right.length).toBeGreaterThan(90);
+  },
+);
 
 const PARAMETERS = { loss: ['0', '5%', '20%'], strategy: ['tree', 'mongering'], topology: ['ring', 'line'] };
 const pageOf = (...sweep: Parameters<typeof sweepOf>): string => sweepPage(mediansOf(sweepOf(...sweep)));
@@ -194,7 +197,7 @@ test('medians.csv has a row per combination with the median, confidence interval
 });
 
 const parameters = (...all: readonly (readonly string[])[]) =>
-  all.map((values, place) => ({ name: `p${place}`, column: `p${place}`, values, cells: cellsOf(values).cells }));
+  all.map((values, place) => ({ name: `p${place}`, column: `p${place}`, values, cells: toCsvCells(values).cells }));
 
 test('layOutCharts puts the parameter with the most values on the x-axis and uses the next for the series', () => {
   expect(layOutCharts(parameters(['a', 'b'], ['1', '2', '3'], ['x', 'y', 'z', 'w']))).toEqual({
@@ -208,7 +211,7 @@ test('layOutCharts prefers a numeric parameter for the x-axis in a tie', () => {
   expect(layOutCharts(parameters(['a', 'b'], ['5 ms', '10 ms']))).toEqual({ across: 1, lines: 0, panels: [] });
 });
 
-test("layOutCharts draws separate panels if a parameter has too many values to show as lines in one chart", () => {
+test('layOutCharts draws separate panels if a parameter has too many values to show as lines in one chart', () => {
   const many = Array.from({ length: 8 }, (_, at) => String(at));
   expect(layOutCharts(parameters(many, many, ['a', 'b']))).toEqual({ across: 0, lines: 2, panels: [1] });
 });

@@ -20,7 +20,7 @@ import {
   repaint,
   terminalScreen,
 } from '../../../src/testbed/report/terminal/display.js';
-import { framesToSvg, timedTexts } from '../../../src/testbed/report/terminal/recording.js';
+import { framesToSvg, framesToTimedSpans } from '../../../src/testbed/report/terminal/recording.js';
 
 const styles: Style[] = ['plain', 'dim', 'held', 'cut'];
 const spans = fc.record({ text: fc.constantFrom('a', 'bc', '●', ' ', '  d', 'e '), style: fc.constantFrom(...styles) });
@@ -103,10 +103,10 @@ test('the live display draws ten frames per second and closes the screen when it
 });
 
 describe('SVG recording', () => {
-  test('timedTexts returns spans from which every frame can be reconstructed', () => {
+  test('framesToTimedSpans returns spans from which every frame can be reconstructed', () => {
     fc.assert(
       fc.property(frames, (sequence) => {
-        const found = timedTexts(
+        const found = framesToTimedSpans(
           sequence.map((frame, at) => ({ at, frame })),
           sequence.length,
         );
@@ -123,9 +123,9 @@ describe('SVG recording', () => {
     );
   });
 
-  test('timedTexts returns an unchanged span only once', () => {
+  test('framesToTimedSpans returns an unchanged span only once', () => {
     const sequence = Array.from({ length: 50 }, (_, at) => ({ at, frame: [plain('stays')] }));
-    expect(timedTexts(sequence, 60)).toEqual([
+    expect(framesToTimedSpans(sequence, 60)).toEqual([
       { row: 0, column: 0, text: 'stays', style: 'plain', from: 0, until: 60 },
     ]);
   });
@@ -159,7 +159,7 @@ const styleAt = (frame: Frame, row: number, mark: string) =>
   frame[row]?.find(({ text }) => text.startsWith(mark))?.style;
 
 describe('DeliveryBoard', () => {
-  test("DeliveryBoard ignores a duplicate delivery of a rumor to the same node", () => {
+  test('DeliveryBoard ignores a duplicate delivery of a rumor to the same node', () => {
     const board = new DeliveryBoard(names(2));
     board.record(0, rumor('n1', 1), 1);
     expect(board.record(0, rumor('n1', 1), 2)).toBeUndefined();
@@ -194,7 +194,7 @@ describe('drawBoard', () => {
     ]);
   });
 
-  test("drawBoard draws a divider between partitioned nodes in every row", () => {
+  test('drawBoard draws a divider between partitioned nodes in every row', () => {
     const board = new DeliveryBoard(names(4));
     board.record(0, rumor('n1', 1), 0);
     const frame = lines(drawBoard(board, { ...SCENE, sides: [0, 0, 1, 1] }, 10, SIZE));
@@ -203,14 +203,14 @@ describe('drawBoard', () => {
     expect(frame[6]).toContain('1  0 ┃0  0');
   });
 
-  test("drawBoard keeps the delivery marks close to the rumor labels on a wide screen", () => {
+  test('drawBoard keeps the delivery marks close to the rumor labels on a wide screen', () => {
     const columnOf = (columns: number) =>
       (lines(drawBoard(new DeliveryBoard(names(4)), SCENE, 0, { columns, rows: 24 }))[4] ?? '').indexOf('n1');
     expect(columnOf(120)).toBeGreaterThan(columnOf(60));
     expect(columnOf(200)).toBe(columnOf(120));
   });
 
-  test("drawBoard alternates the style of node names that have no space between them", () => {
+  test('drawBoard alternates the style of node names that have no space between them', () => {
     const line = drawBoard(new DeliveryBoard(names(12)), SCENE, 0, SIZE)[4] ?? [];
     const styleOf = (name: string) => line.find(({ text }) => text === name)?.style;
     expect(plainText(line)).toContain('n10n11n12');
@@ -219,7 +219,7 @@ describe('drawBoard', () => {
     expect(apart.find(({ text }) => text === 'n10')?.style).toBe('bold');
   });
 
-  test("drawBoard highlights a new delivery only briefly", () => {
+  test('drawBoard highlights a new delivery only briefly', () => {
     const board = new DeliveryBoard(names(2));
     board.record(0, rumor('n1', 1), 0);
     board.record(1, rumor('n1', 1), 1_000);
@@ -227,7 +227,7 @@ describe('drawBoard', () => {
     expect(styleAt(drawBoard(board, SCENE, 5_000, SIZE), 5, '●')).toBe('held');
   });
 
-  test("drawBoard shows the newest rumors if there are more rumors than rows", () => {
+  test('drawBoard shows the newest rumors if there are more rumors than rows', () => {
     const board = new DeliveryBoard(names(3));
     for (let id = 1; id <= 40; id++) board.record(0, rumor('n1', id), id);
     const frame = lines(drawBoard(board, { ...SCENE, footer: ['the end'] }, 50, { columns: 80, rows: 12 }));
@@ -241,7 +241,7 @@ describe('drawBoard', () => {
     expect(frame.at(-1)).toBe('the end');
   });
 
-  test.each([2, 10, 13, 60, 300])("drawBoard fits a board with %i nodes on screens of any size", (nodes) => {
+  test.each([2, 10, 13, 60, 300])('drawBoard fits a board with %i nodes on screens of any size', (nodes) => {
     const board = new DeliveryBoard(names(nodes));
     for (let node = 0; node < nodes; node += 2) board.record(node, rumor('n1', 1, 'x'.repeat(500)), node);
     for (const [columns, rows] of [
@@ -260,7 +260,7 @@ describe('drawBoard', () => {
     }
   });
 
-  test("drawBoard draws a progress bar per rumor if there are too many nodes for columns", () => {
+  test('drawBoard draws a progress bar per rumor if there are too many nodes for columns', () => {
     const board = new DeliveryBoard(names(100));
     for (let node = 0; node < 50; node++) board.record(node, rumor('n1', 1), 0);
     const frame = lines(drawBoard(board, SCENE, 10, SIZE));
@@ -268,14 +268,14 @@ describe('drawBoard', () => {
     expect(frame[6]).toContain('0 to 1 rumors');
   });
 
-  test("drawBoard replaces control characters in node names and message text", () => {
+  test('drawBoard replaces control characters in node names and message text', () => {
     const board = new DeliveryBoard(names(2));
     board.record(0, rumor('n\u001b[2J', 1, 'a\nb\tc\u0007d\u202e\u200be漢\u0301😀'), 0);
     const row = lines(drawBoard(board, SCENE, 10, SIZE))[5] ?? '';
     expect(row).toContain('n·[2J:1 a·b·c·d··e漢\u0301😀');
   });
 
-  test("drawBoard aligns the delivery marks under node names that contain CJK characters or emoji", () => {
+  test('drawBoard aligns the delivery marks under node names that contain CJK characters or emoji', () => {
     const board = new DeliveryBoard(['東京', '😀', 'bob']);
     board.record(0, rumor('東京', 1, '你好，世界'), 0);
     const [header = '', row = ''] = lines(drawBoard(board, SCENE, 10, SIZE)).slice(4);
@@ -286,7 +286,7 @@ describe('drawBoard', () => {
     expect(columnOf(row, '1/3') + '1/3'.length).toBe(columnOf(header, 'reached') + 'reached'.length);
   });
 
-  test("drawBoard keeps lines with wide characters within the screen", () => {
+  test('drawBoard keeps lines with wide characters within the screen', () => {
     const board = new DeliveryBoard(['東京', '大阪']);
     board.record(0, rumor('東京', 1, '😀'.repeat(50)), 0);
     const captions = { ...SCENE, title: '網'.repeat(50), footer: ['語'.repeat(50)] };
@@ -296,8 +296,8 @@ describe('drawBoard', () => {
   });
 });
 
-describe("fitToWidth and wrapToWidth", () => {
-  test("fitToWidth pads short text and truncates long text with an ellipsis", () => {
+describe('fitToWidth and wrapToWidth', () => {
+  test('fitToWidth pads short text and truncates long text with an ellipsis', () => {
     expect([fitToWidth('abc', 5), fitToWidth('abcdef', 5), fitToWidth('abc', 3), fitToWidth('abc', 0)]).toEqual([
       'abc  ',
       'abcd…',
@@ -306,7 +306,7 @@ describe("fitToWidth and wrapToWidth", () => {
     ]);
   });
 
-  test("fitToWidth and wrapToWidth count CJK characters and emoji as two columns and never split them", () => {
+  test('fitToWidth and wrapToWidth count CJK characters and emoji as two columns and never split them', () => {
     expect([
       fitToWidth('東京', 5),
       fitToWidth('東京都', 5),
@@ -317,7 +317,7 @@ describe("fitToWidth and wrapToWidth", () => {
     expect(wrapToWidth('東京 大阪 京都', 9)).toEqual(['東京 大阪', '京都']);
   });
 
-  test("wrapToWidth breaks lines between words", () => {
+  test('wrapToWidth breaks lines between words', () => {
     expect(wrapToWidth('one two three four', 9)).toEqual(['one two', 'three', 'four']);
   });
 });

@@ -24,7 +24,7 @@ assert: [inOrder, noneLost]
 
 describe('ScenarioRunner', () => {
   test.each(['emulated', 'local'] as const)(
-    "ScenarioRunner reports the expected deliveries and lower bounds on the %s engine",
+    'ScenarioRunner reports the expected deliveries and lower bounds on the %s engine',
     async (engine) => {
       const { report, assertionResults } = await run(RING, engine);
       expect(report).toMatchObject({
@@ -41,14 +41,14 @@ describe('ScenarioRunner', () => {
     },
   );
 
-  test("a run ends once the timeline has finished and the nodes have converged", async () => {
+  test('a run ends once the timeline has finished and the nodes have converged', async () => {
     const { report } = await run(`${RING}timeline: [{at: 4 s, publish: {from: n2, text: last}}]`);
     expect(report.rumors).toBe(3);
     expect(report.durationMs).toBeGreaterThanOrEqual(4_060);
     expect(report.durationMs).toBeLessThan(8_000);
   });
 
-  test("ScenarioRunner executes the timeline and lists each action in the report", async () => {
+  test('ScenarioRunner executes the timeline and lists each action in the report', async () => {
     const { report } = await run(`${RING}end: 6 s
 timeline:
   - {at: 1 s, partition: [[n1, n2, n3], "*"], id: wall}
@@ -69,7 +69,7 @@ timeline:
   });
 
   test.each(['pause', 'crash'])(
-    "a run passes without waiting for a node that was stopped by a %s action in the timeline",
+    'a run passes without waiting for a node that was stopped by a %s action in the timeline',
     async (action) => {
       const { report, result } = await run(`${RING}timeline: [{at: 0, ${action}: n3}]`);
       expect(result).toMatchObject({ outcome: 'PASS', reasons: [] });
@@ -101,14 +101,14 @@ end: 3 s`);
     expect(network.deliveredFraction).toBe(1 / (4 * 2));
   });
 
-  test("a run continues if a node crashes before it can publish its message", async () => {
+  test('a run continues if a node crashes before it can publish its message', async () => {
     const { report, result } = await run(
       `${RING}timeline: [{at: 10 ms, crash: n1}]`.replace('warmUp: 300 ms', 'warmUp: 0 ms'),
     );
     expect([report.rumors, result.outcome]).toEqual([1, 'PASS']);
   });
 
-  test("a run continues while disks are full, and every accepted message is delivered", async () => {
+  test('a run continues while disks are full, and every accepted message is delivered', async () => {
     const { report, result } = await run(`
 nodes: 3
 topology: line
@@ -122,7 +122,7 @@ assert: [noneLost]`);
   });
 
   test.each([1, 2, 3, 4])(
-    "a run continues if the timeline refers to nodes that were stopped by a disk failure (seed %s)",
+    'a run continues if the timeline refers to nodes that were stopped by a disk failure (seed %s)',
     async (seed) => {
       const scenario = read(`
 nodes: 4
@@ -138,7 +138,7 @@ assert: [inOrder]`);
     },
   );
 
-  test.each([2, 3])("a run continues if a disk fails while a message is being published (seed %s)", async (seed) => {
+  test.each([2, 3])('a run continues if a disk fails while a message is being published (seed %s)', async (seed) => {
     const scenario = read(`
 nodes: 4
 topology: complete
@@ -150,7 +150,7 @@ assert: [inOrder]`);
     expect(result.failures).toEqual([]);
   });
 
-  test("ScenarioRunner reports the result and the measured value of each assertion", async () => {
+  test('ScenarioRunner reports the result and the measured value of each assertion', async () => {
     const { assertionResults } = await run(`
 nodes: 6
 topology: ring
@@ -173,7 +173,7 @@ assert: [noneLost, {delivered: {to: n3, within: 5 s}}, {delivered: {to: n3, by: 
     ]);
   });
 
-  test("ScenarioRunner skips a workload message if its sender is down", async () => {
+  test('ScenarioRunner skips a workload message if its sender is down', async () => {
     const { report } = await run(`
 nodes: 4
 topology: ring
@@ -277,13 +277,13 @@ describe('NodePicker', () => {
   };
   const NAMES = ['n1', 'n2', 'n3', 'n4', 'n5', 'n6'];
 
-  test("NodePicker picks every node with equal probability", () => {
+  test('NodePicker picks every node with equal probability', () => {
     const drawn = draws(NAMES);
     for (const name of NAMES)
       expect(Math.abs(drawn.filter((each) => each === name).length - 1_000)).toBeLessThan(4.5 * Math.sqrt(833));
   });
 
-  test("crashing or removing a node changes only the NodePicker results that had selected that node", () => {
+  test('crashing or removing a node changes only the NodePicker results that had selected that node', () => {
     const drawn = draws(NAMES);
     const others = drawn.filter((each) => each !== 'n2');
     for (const fewer of [draws(NAMES, ['n2']), draws(NAMES.toSpliced(1, 1))]) {

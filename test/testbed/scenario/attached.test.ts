@@ -59,7 +59,7 @@ test('the attach key selects the attached engine and resolves credential paths r
   ]);
 });
 
-test("a missing node list produces a note instead of an error, so that deployment files can be generated first", () => {
+test('a missing node list produces a note instead of an error, so that deployment files can be generated first', () => {
   const missing = (): never => {
     throw new Error('there is no such file', { cause: { code: 'ENOENT' } });
   };

@@ -116,7 +116,7 @@ describe('planTimeline', () => {
     ]);
   });
 
-  test("a heal action without IDs heals all faults except the initial link faults", () => {
+  test('a heal action without IDs heals all faults except the initial link faults', () => {
     expect(planTimeline([fault(1, 'a', 100), fault(2, 'b'), heal(3)], START).at(-1)).toEqual(heal(3, 'a', 'b'));
   });
 

@@ -28,7 +28,7 @@ test('embedded networks in the same process are independent', async () => {
   expect([await one.awaitConverged(), await other.awaitConverged()]).toEqual([{ n1: 1 }, {}]);
 });
 
-test("an abort signal cancels a call to an embedded network, and breaking out of a for-await loop ends a watch", async () => {
+test('an abort signal cancels a call to an embedded network, and breaking out of a for-await loop ends a watch', async () => {
   const network = await openNetwork(line(2));
   const ending = new AbortController();
   const waiting = network.node('n2').awaitRumors({ n1: 1 }, { signal: ending.signal, timeout: 1e9 });

@@ -136,7 +136,7 @@ test('nodes can be crashed, restarted with or without state, paused, resumed, ad
   expect(await messageCount('late')).toBe(1);
 });
 
-test("a node selection with a count samples only the nodes whose state allows the command", async () => {
+test('a node selection with a count samples only the nodes whose state allows the command', async () => {
   const { networks } = await startTestNetwork('ring', 3);
   const crashed = [];
   for (let time = 0; time < 3; time++)

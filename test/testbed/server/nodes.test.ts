@@ -100,22 +100,25 @@ test('ListOutputLines returns the output of a crashed node', async () => {
 test.each([
   ['emulated', NetworkEngine.NETWORK_ENGINE_EMULATED],
   ['local', NetworkEngine.NETWORK_ENGINE_LOCAL],
-])("notable output lines are retained longer than routine lines and show neighbor names (%s engine)", async (_, engine) => {
-  const { networks, node } = await startTestNetwork('line', 3, {
-    engine,
-    maxOutputLines: 4,
-    settings: { antiEntropy: 100 },
-  });
-  await node('n1').sendMessage({ text: 'from 127.0.0.1:1 to all' });
-  await networks.awaitConverged({});
-  const rumorLines = async () => {
-    await networks.advance({ duration: toDuration(100) });
-    return (await networks.listOutputLines({ node: 'n3' })).lines.filter((line) => line.startsWith('RUMOR'));
-  };
-  await expect.poll(rumorLines).toEqual([]);
-  const { lines } = await networks.listOutputLines({ node: 'n3', notable: true });
-  expect(new Set(lines)).toEqual(new Set(['RUMOR origin n1 from n2 ID 1 contents from 127.0.0.1:1 to all']));
-});
+])(
+  'notable output lines are retained longer than routine lines and show neighbor names (%s engine)',
+  async (_, engine) => {
+    const { networks, node } = await startTestNetwork('line', 3, {
+      engine,
+      maxOutputLines: 4,
+      settings: { antiEntropy: 100 },
+    });
+    await node('n1').sendMessage({ text: 'from 127.0.0.1:1 to all' });
+    await networks.awaitConverged({});
+    const rumorLines = async () => {
+      await networks.advance({ duration: toDuration(100) });
+      return (await networks.listOutputLines({ node: 'n3' })).lines.filter((line) => line.startsWith('RUMOR'));
+    };
+    await expect.poll(rumorLines).toEqual([]);
+    const { lines } = await networks.listOutputLines({ node: 'n3', notable: true });
+    expect(new Set(lines)).toEqual(new Set(['RUMOR origin n1 from n2 ID 1 contents from 127.0.0.1:1 to all']));
+  },
+);
 
 test('the server retains at most max_output_lines lines per node', async () => {
   const { networks, node } = await startTestNetwork('line', 2, { maxOutputLines: 3 });

@@ -72,7 +72,7 @@ test('ListMessages for all nodes advances virtual time only until the next unrea
   expect(times[0]).toEqual(toDuration(1_000));
 });
 
-test("a watch of all nodes sends progress when it skips duplicate messages, so that virtual time can advance", async () => {
+test('a watch of all nodes sends progress when it skips duplicate messages, so that virtual time can advance', async () => {
   const { node, networks } = await startTestNetwork('ring', 3);
   const watch = node('*').watchRumors({ fromBeginning: true });
   const responses = watch[Symbol.asyncIterator]();
@@ -434,7 +434,7 @@ test('open_existing returns an existing network only if the options match', asyn
   expect(both.map(({ existed }) => existed).sort((a, b) => Number(a) - Number(b))).toEqual([false, true, true]);
 });
 
-test("open_existing warns if it creates an empty network or one that will not fully survive a server restart", async () => {
+test('open_existing warns if it creates an empty network or one that will not fully survive a server restart', async () => {
   const { networks } = await startTestServer({ dataDirectory: newDirectory() });
   const open = async (name: string, overrides: object) =>
     (await networks.createNetwork({ name, openExisting: true, ...networkRequest('ring', 4, overrides) })).notes;

@@ -164,7 +164,7 @@ test('a scheduled heal applies only to the faults that existed when the timeline
   expect((await networks.listFaults({})).faults).toHaveLength(2);
 });
 
-test("a replay runs a command after a workload message that was triggered by a zero-length Advance at time 0", async () => {
+test('a replay runs a command after a workload message that was triggered by a zero-length Advance at time 0', async () => {
   const { networks } = await startTestServer();
   const file = 'nodes: 2\ntopology: line\nwarmUp: 0\nlinks: { delay: 10 ms }\nworkload: { once: 0 }\n';
   await networks.createNetwork({ shape: { $case: 'networkFile', value: file }, seed: 1n, digest: true });
@@ -196,7 +196,7 @@ test('Advance does not overshoot when a scheduled message has to wait for its no
   expect((await networks.getNetwork({})).network?.time).toEqual(toDuration(1));
 });
 
-test("a replay applies a fault that is scheduled for the current time before it sends a later message", async () => {
+test('a replay applies a fault that is scheduled for the current time before it sends a later message', async () => {
   const { networks, node } = await startTestNetwork('regular:4', 8, { digest: true });
   await networks.runTimeline({
     entries: [{ action: { $case: 'fault', value: { kind: { $case: 'linkFailure', value: {} } } } }],
@@ -216,7 +216,7 @@ test.each<[string, number, Partial<CreateNetworkRequest>]>([
   ['at time 0', 0, networkRequest('regular:4', 20, { links: INSTANT })],
   ['at a later time', 100, networkRequest('regular:4', 20, { links: INSTANT })],
   ['with sub-millisecond delays', 0, networkRequest('regular:4', 20, { links: FINE })],
-])("a replay runs a command only after the gossip that originally preceded it: %s", async (_name, start, request) => {
+])('a replay runs a command only after the gossip that originally preceded it: %s', async (_name, start, request) => {
   const { networks, node } = await startTestServer();
   await networks.createNetwork({ ...request, digest: true });
   await networks.advance({ duration: toDuration(start) });
@@ -233,7 +233,7 @@ test.each<[string, number, Partial<CreateNetworkRequest>]>([
   await expectReplayMatches(networks);
 });
 
-test("a replay runs a command after a message that was scheduled for the same millisecond has taken effect", async () => {
+test('a replay runs a command after a message that was scheduled for the same millisecond has taken effect', async () => {
   const { networks } = await startTestServer();
   const file = 'topology: regular:4\nnodes: 20\ntimeline: [{ at: 1 s, publish: { from: n2, text: hi } }]';
   await networks.createNetwork({ shape: { $case: 'networkFile', value: file }, digest: true });

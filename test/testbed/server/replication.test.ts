@@ -33,7 +33,7 @@ test.each(['tree', 'mongering'])(
   },
 );
 
-test("SendMessage reports the replica count if min_replicas times out, and a retry resumes waiting", async () => {
+test('SendMessage reports the replica count if min_replicas times out, and a retry resumes waiting', async () => {
   const server = await startTestNetwork('complete', 3);
   const { networks, node } = server;
   await node('n1').sendMessage({ text: 'first', minReplicas: 3 });

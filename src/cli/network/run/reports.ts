@@ -10,8 +10,8 @@ import type { NetworkReport } from '../../../testbed/recording/network-report.js
 import {
   type ComparisonRow,
   compareStrategies,
-  curveEnd,
   formatMetric,
+  getCoverageCurveEndMs,
   resolveLowerBound,
   type StrategyRuns,
 } from '../../../testbed/report/comparison.js';
@@ -28,7 +28,7 @@ import { startupFailurePage } from '../../../testbed/report/html/page.js';
 import { formatProvenance, type Provenance } from '../../../testbed/report/provenance.js';
 import {
   appendUnreachedCount,
-  curveOf,
+  computeCoverageCurve,
   customMetricTable,
   deliveryOrderNotes,
   getMetric,
@@ -46,7 +46,7 @@ import { findFailedAssertions } from '../../../testbed/runner/run-all.js';
 import { MAELSTROM } from '../../../testbed/scenario/courses/maelstrom.js';
 import { courseOfNetwork } from '../../../testbed/scenario/programs/external-program.js';
 import type { Scenario } from '../../../testbed/scenario/scenario.js';
-import { notesOf } from '../../../testbed/scenario/strategy.js';
+import { collectScenarioNotes } from '../../../testbed/scenario/strategy.js';
 import { type Io, writeOutput } from '../../io.js';
 import { formatCurve, formatDecimal, formatRounded } from '../../output/format-values.js';
 import { formatColumns } from '../../output/table.js';
@@ -125,7 +125,7 @@ function formatRuns(strategy: StrategyRuns, provenance: Provenance): string {
     ...formatCustomMetrics(strategy),
     ...(hasOnlyCustomMetrics(strategy) ? [] : deliveries),
     ...formatOutcome(strategy),
-    ...notesOf(scenario).map((note) => `note: ${note}`),
+    ...collectScenarioNotes(scenario).map((note) => `note: ${note}`),
   ];
   return [...lines, formatProvenance(provenance), ''].join('\n');
 }
@@ -357,7 +357,7 @@ function formatComparison(strategies: AllStrategies, provenance: Provenance): st
     ...strategies.flatMap(({ title, runs }) => deliveryOrderNotes(runs).map((remark) => `${title}: ${remark}`)),
     '',
     ...strategies.flatMap(formatStrategy),
-    ...notesOf(...strategies.map(({ scenario }) => scenario)).map((note) => `note: ${note}`),
+    ...collectScenarioNotes(...strategies.map(({ scenario }) => scenario)).map((note) => `note: ${note}`),
   ];
   return [...lines, formatProvenance(provenance), ''].join('\n');
 }
@@ -369,9 +369,9 @@ function toCells({ measure, values, bound }: ComparisonRow): string[] {
 
 /** Formats the coverage curves of all strategies on a common time scale. */
 function formatCurves(strategies: readonly StrategyRuns[]): string[] {
-  const end = curveEnd(strategies);
+  const end = getCoverageCurveEndMs(strategies);
   if (end === 0) return [explainNoCurve(strategies.flatMap(({ runs }) => runs))];
-  const lines = strategies.map(({ title, runs }) => `${formatCurve(curveOf(runs, end).mean)}  ${title}`);
+  const lines = strategies.map(({ title, runs }) => `${formatCurve(computeCoverageCurve(runs, end).mean)}  ${title}`);
   return [...lines, `coverage over the first ${formatRounded(end)} ms after publication`];
 }
 

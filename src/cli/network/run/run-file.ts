@@ -25,7 +25,7 @@ import type { RunProgress } from '../../../testbed/runner/scenario-runner.js';
 import { decodeText } from '../../../testbed/scenario/decode-text.js';
 import type { ProgramAssignment } from '../../../testbed/scenario/programs/external-program.js';
 import type { Scenario } from '../../../testbed/scenario/scenario.js';
-import { notesOf, strategiesOf } from '../../../testbed/scenario/strategy.js';
+import { collectScenarioNotes, strategiesOf } from '../../../testbed/scenario/strategy.js';
 import { findComponents } from '../../../testbed/scenario/topology/measures.js';
 import { resolveLinks } from '../../../testbed/scenario/topology/resolve-links.js';
 import { encodeReplay } from '../../../web/network/replay.js';
@@ -384,7 +384,7 @@ export async function checkFile(file: string, io: Io): Promise<void> {
   io.out(
     `${describeInput(file)}: ${formatNumber(nodes.length)} nodes, ${engine}; ${formatCount(timeline.length, 'timeline entry', 'timeline entries')}, ${formatCount(assertions.length, 'assertion')}\n${describeGraph(scenario)}`,
   );
-  for (const note of notesOf(scenario)) io.err(`note: ${note}\n`);
+  for (const note of collectScenarioNotes(scenario)) io.err(`note: ${note}\n`);
 }
 
 /**

@@ -36,18 +36,18 @@ import {
   neededRuns,
   type PlannedRun,
   parseParameter,
-  runsUntil,
   ShardRecorder,
   SweepDirectory,
   type SweepProvenance,
   type SweepShard,
   shardOfRun,
   toFileOverrides,
+  yieldRunsUntilPrecise,
 } from '../../../testbed/runner/sweep/sweep-directory.js';
 import { formatOptions, formatShellWord } from '../../../testbed/scenario/programs/commands.js';
 import type { Scenario } from '../../../testbed/scenario/scenario.js';
 import type { EngineKind } from '../../../testbed/scenario/scenario-node.js';
-import { notesOf } from '../../../testbed/scenario/strategy.js';
+import { collectScenarioNotes } from '../../../testbed/scenario/strategy.js';
 import { formatOverride } from '../../../testbed/scenario/yaml/overrides.js';
 import { findRunningProgram } from '../../../testbed/supervisor/built-program.js';
 import { ExplainedError, type Io, UsageError, withUsageErrors } from '../../io.js';
@@ -160,7 +160,7 @@ function createJobs(
 ): SweepJob[] {
   if (until === undefined) return missing.map((run) => [run]);
   return groupByCombination(needed).map(function* (runs) {
-    yield* runsUntil(runs, until, finished);
+    yield* yieldRunsUntilPrecise(runs, until, finished);
     onEnd(runs.filter(({ number }) => !finished.has(number)).length);
   });
 }
@@ -410,7 +410,8 @@ async function readScenarios(
   } finally {
     progress.clear();
   }
-  for (const note of new Set(scenarios.flatMap((scenario) => notesOf(scenario)))) io.err(`note: ${note}\n`);
+  for (const note of new Set(scenarios.flatMap((scenario) => collectScenarioNotes(scenario))))
+    io.err(`note: ${note}\n`);
   return scenarios as [Scenario, ...Scenario[]]; // There is always at least one combination.
 }
 

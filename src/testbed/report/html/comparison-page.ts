@@ -4,7 +4,13 @@ import { formatCount } from '../../../core/format.js';
 import { coverageComparison } from '../charts/coverage.js';
 import { renderInfectionTree } from '../charts/graphs.js';
 import { seriesClass } from '../charts/theme.js';
-import { type ComparisonRow, compareStrategies, curveEnd, formatMetric, type StrategyRuns } from '../comparison.js';
+import {
+  type ComparisonRow,
+  compareStrategies,
+  formatMetric,
+  getCoverageCurveEndMs,
+  type StrategyRuns,
+} from '../comparison.js';
 import { escapeMarkup } from '../format.js';
 import { formatProvenance, type Provenance } from '../provenance.js';
 import { deliveryOrderNotes, hasOnlyCustomMetrics, outcomeOf } from '../results.js';
@@ -91,7 +97,7 @@ function metricRowMarkup({ measure, values, bound }: ComparisonRow): string {
 }
 
 function coverageSection(strategies: Strategies): Section {
-  const end = curveEnd(strategies);
+  const end = getCoverageCurveEndMs(strategies);
   const curves = strategies.map(({ runs }) => meanCoverageCurve(runs, end));
   const [{ runs, summary }] = strategies;
   const keys = strategies.map(legendMarkup).join(' &ensp; ');

@@ -5,7 +5,7 @@ import { formatCount, formatNumber, formatPercent } from '../../../core/format.j
 import { formatSeconds } from '../../checker/format.js';
 import { type EvidenceItem, listEvidence, type Violation } from '../../checker/result.js';
 import { percentile } from '../../recording/statistics.js';
-import { notesOf } from '../../scenario/strategy.js';
+import { collectScenarioNotes } from '../../scenario/strategy.js';
 import type { Measure } from '../../scenario/topology/measures.js';
 import { TRAFFIC_REQUIREMENTS, type TrafficRequirement } from '../../scenario/traffic-requirements.js';
 import { barChart, histogramChart } from '../charts/bars.js';
@@ -15,7 +15,7 @@ import type { StrategyRuns } from '../comparison.js';
 import { escapeMarkup, formatValue } from '../format.js';
 import { formatProvenance, type Provenance, type SourceFile } from '../provenance.js';
 import {
-  curveOf,
+  computeCoverageCurve,
   customMetricCurve,
   customMetricTable,
   deliveryOrderNotes,
@@ -200,7 +200,7 @@ function coverageTable(runs: StrategyRuns['runs'], bound: number): string {
  * @param end End of the curve, in milliseconds. Defaults to the highest delivery latency.
  */
 export function meanCoverageCurve(runs: Reports, end?: number): CoverageCurve {
-  const { step, mean: fractions, p10, p90 } = curveOf(runs, end);
+  const { step, mean: fractions, p10, p90 } = computeCoverageCurve(runs, end);
   const curve = { times: [0, ...fractions.map((_, at) => (at + 1) * step)], mean: [0, ...fractions] };
   return runs.length === 1 ? curve : { ...curve, low: [0, ...p10], high: [0, ...p90] };
 }
@@ -297,7 +297,7 @@ export function runsSection({ runs: all }: StrategyRuns): Section | undefined {
 /** Lists the input files that are needed to reproduce the runs. */
 export function filesSection({ scenario }: StrategyRuns, { files }: Provenance): Section | undefined {
   if (files.length === 0) return undefined;
-  const remarks = notesOf(scenario)
+  const remarks = collectScenarioNotes(scenario)
     .map((note) => `<li>${escapeMarkup(note)}</li>`)
     .join('');
   return {

@@ -29,7 +29,7 @@ interface TimedText {
 /**
  * Converts frames to text spans with visibility intervals. A span that persists across frames is returned only once.
  */
-export function timedTexts(frames: readonly TimedFrame[], end: number): TimedText[] {
+export function framesToTimedSpans(frames: readonly TimedFrame[], end: number): TimedText[] {
   const open = new Map<string, TimedText>();
   const closed: TimedText[] = [];
   for (const { at, frame } of frames) {
@@ -99,7 +99,9 @@ export function framesToSvg(frames: readonly TimedFrame[], size: ScreenSize, des
     frame,
   }));
   const end = (quantized.at(-1)?.at ?? 0) + FINAL_FRAME_MS;
-  const groups = groupByInterval(timedTexts(quantized, end)).map((members, index) => textGroup(members, end, index));
+  const groups = groupByInterval(framesToTimedSpans(quantized, end)).map((members, index) =>
+    textGroup(members, end, index),
+  );
   const [width, height] = [size.columns * COLUMN_WIDTH_PX + 2 * MARGIN_PX, size.rows * ROW_HEIGHT_PX + 2 * MARGIN_PX];
   return `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${width} ${height}" width="${width}" height="${height}" role="img" aria-label="${escapeMarkup(description)}">
 <style>${styles(end)}${groups.map(({ style }) => style).join('')}</style>

@@ -1,15 +1,15 @@
 // The search that reduces a failing scenario.
 //
-// `removeAll` uses delta debugging to remove the nodes, links, faults, timeline entries and settings that the failure
-// does not need. `simplify` then makes the remainder easier to read, for example by rounding times and making faults
-// permanent. Both propose candidates to a `ShrinkSearch`, which keeps a candidate only if it fails in the same way as
-// the original.
+// `removeUnneededItems` uses delta debugging to remove the nodes, links, faults, timeline entries and settings that the
+// failure does not need. `simplify` then makes the remainder easier to read, for example by rounding times and making
+// faults permanent. Both propose candidates to a `ShrinkSearch`, which keeps a candidate only if it fails in the same
+// way as the original.
 import { PeersterError } from '../../../core/protocol/errors.js';
 import type { Settings } from '../../../core/protocol/settings.js';
 import { type Assertion, assertionTimes } from '../../scenario/assertion.js';
 import { checkScenario, initialStateOf } from '../../scenario/checks/scenario.js';
 import { type Fault, faultDefinition, type LinkFault } from '../../scenario/faults/fault.js';
-import { type LinkSelector, selectionDefinition } from '../../scenario/faults/link-selector.js';
+import { getLinkSelectorDefinition, type LinkSelector } from '../../scenario/faults/link-selector.js';
 import type { NodePatterns } from '../../scenario/node-patterns.js';
 import { addedNodes, hasExternalNodes, latestEnd, type Scenario } from '../../scenario/scenario.js';
 import { strategyOf } from '../../scenario/strategy.js';
@@ -78,7 +78,7 @@ const PASSES: readonly Pass[] = [
 ];
 
 /** Repeats all reduction passes until no single remaining item can be removed. */
-export async function removeAll(search: ShrinkSearch): Promise<void> {
+export async function removeUnneededItems(search: ShrinkSearch): Promise<void> {
   for (let before: Scenario | undefined; before !== search.best; ) {
     before = search.best;
     for (const remove of PASSES) await remove(search);
@@ -148,7 +148,7 @@ function faultWithout(fault: LinkFault, removed: Names): LinkFault[] {
 function selectorWithout(selector: LinkSelector, removed: Names): LinkSelector | undefined {
   if (selector.links === 'all') return selector;
   const groups = selector.groups.map((group) => remaining(group, removed)).filter(({ length }) => length > 0);
-  return groups.length < (selectionDefinition(selector).groups ?? 2) ? undefined : { ...selector, groups };
+  return groups.length < (getLinkSelectorDefinition(selector).groups ?? 2) ? undefined : { ...selector, groups };
 }
 
 function actionWithout(action: TimelineAction, removed: Names): TimelineAction[] {
@@ -217,7 +217,7 @@ export async function simplify(search: ShrinkSearch): Promise<void> {
   await simplifyFaults(search);
   await search.tryCandidate(withoutIds(search.best));
   await tryInOrder(GRANULARITIES_MS, (granularity) => search.tryCandidate(spaceEvenly(search.best, granularity)));
-  const [start = 0] = timesOf(search.best);
+  const [start = 0] = listEventTimes(search.best);
   await search.tryCandidate(withTimes(search.best, (ms) => Math.max(0, ms - start)));
   await roundTimes(search);
   await tryInOrder(END_DELAYS_MS, (ms) => search.tryCandidate(endAfter(search.best, ms)));
@@ -268,7 +268,7 @@ async function roundTimes(search: ShrinkSearch): Promise<void> {
   const tryAll = (toTime: (granularity: number) => (ms: number) => number): Promise<boolean> =>
     tryInOrder(GRANULARITIES_MS, (granularity) => search.tryCandidate(withTimes(search.best, toTime(granularity))));
   await tryAll((granularity) => (ms) => round(ms, granularity));
-  for (const time of timesOf(search.best))
+  for (const time of listEventTimes(search.best))
     await tryAll((granularity) => (ms) => (ms === time ? round(ms, granularity) : ms));
 }
 
@@ -307,14 +307,14 @@ function assertionAt(assertion: Assertion, toTime: (ms: number) => number): Asse
 }
 
 /** Returns the distinct times of timeline entries, fault ends and workload starts, in ascending order. */
-export function timesOf({ timeline, workload }: Scenario): readonly number[] {
+export function listEventTimes({ timeline, workload }: Scenario): readonly number[] {
   const steps = timeline.flatMap(({ at, action }) => [at, at + (action.do === 'fault' ? (action.duration ?? 0) : 0)]);
   return [...new Set([...steps, ...workload.map(({ start }) => start)])].toSorted((a, b) => a - b);
 }
 
 /** Returns the scenario with exactly `gap` milliseconds between consecutive event times. */
 function spaceEvenly(scenario: Scenario, gap: number): Scenario {
-  const times = timesOf(scenario);
+  const times = listEventTimes(scenario);
   const last = times.at(-1);
   if (last === undefined) return scenario;
   const end = gap * (times.length - 1);
@@ -326,7 +326,7 @@ function spaceEvenly(scenario: Scenario, gap: number): Scenario {
  * ends by then.
  */
 function endAfter(scenario: Scenario, ms: number): Scenario | undefined {
-  const end = (timesOf(scenario).at(-1) ?? 0) + ms;
+  const end = (listEventTimes(scenario).at(-1) ?? 0) + ms;
   if (end >= latestEnd(scenario)) return undefined;
   return {
     ...scenario,

@@ -29,7 +29,7 @@ import { currentState } from '../timeline-executor.js';
 import { buildCounterexample, type Counterexample } from './counterexample.js';
 import {
   type FailingScenario,
-  removeAll,
+  removeUnneededItems,
   ShrinkSearch,
   type ShrinkSearchOptions,
   simplify,
@@ -100,7 +100,7 @@ async function shrinkWith(
   const search = new ShrinkSearch(original, { ...options, signal });
   for (let before: Scenario | undefined; before !== search.best; ) {
     before = search.best;
-    await removeAll(search);
+    await removeUnneededItems(search);
     await simplify(search);
   }
   const isDone = !signal.aborted;

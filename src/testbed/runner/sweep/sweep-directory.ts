@@ -108,7 +108,7 @@ interface Cells {
  *
  * @param unit Unit of values that are written as plain numbers.
  */
-export function cellsOf(written: readonly string[], unit?: string): Cells {
+export function toCsvCells(written: readonly string[], unit?: string): Cells {
   const values = written.map((value) => value.replaceAll(/^["']|["']$/g, ''));
   const numbers = values.map((value) => (/^[-+]?[\d.]+(e[-+]?\d+)?$/i.test(value) ? Number(value) : undefined));
   const convert = (parse: (value: unknown) => number | undefined): readonly string[] | undefined => {
@@ -139,7 +139,7 @@ export function parseParameter(text: string): SweepParameter {
   const instead = FIXED_KEYS[name];
   if (instead !== undefined) throw invalidRequest(`cannot vary ${name}: ${instead}`);
   const [part, setting] = findPath(name);
-  const { unit, cells } = cellsOf(values, part === 'settings' ? unitOfSetting(setting) : undefined);
+  const { unit, cells } = toCsvCells(values, part === 'settings' ? unitOfSetting(setting) : undefined);
   const duplicate = values.find((_, at) => cells.indexOf(cells[at] as string) < at);
   if (duplicate !== undefined)
     throw invalidRequest(`duplicate value ${duplicate} for parameter ${name}; list each value once`);
@@ -283,14 +283,18 @@ function readProvenance(path: string): SweepProvenance | undefined {
 export function neededRuns(plan: SweepPlan, finished: FinishedRuns): readonly PlannedRun[] {
   const { until } = plan;
   if (until === undefined) return runsOf(plan);
-  return groupByCombination(runsOf(plan)).flatMap((runs) => [...runsUntil(runs, until, finished)]);
+  return groupByCombination(runsOf(plan)).flatMap((runs) => [...yieldRunsUntilPrecise(runs, until, finished)]);
 }
 
 /**
  * Yields the runs of one combination in seed order until the finished runs are precise enough. The caller must add each
  * result to `finished` before requesting the next run, so that the stopping point is deterministic.
  */
-export function* runsUntil(runs: readonly PlannedRun[], until: number, finished: FinishedRuns): Generator<PlannedRun> {
+export function* yieldRunsUntilPrecise(
+  runs: readonly PlannedRun[],
+  until: number,
+  finished: FinishedRuns,
+): Generator<PlannedRun> {
   const completed: SweepRun[] = [];
   for (const [index, run] of runs.entries()) {
     if (completed.length === index && isPreciseEnough(completed, until)) return;

@@ -1,8 +1,8 @@
 // Link selectors, which specify the directed links that a fault applies to.
 //
-// `LINK_SELECTIONS` defines every kind of selector except `all`. The kinds differ in how many groups of nodes they take
-// and in which links between those groups they select. For fast matching, a selector is compiled into a `LinkMatcher`,
-// which stores for each node a number (its mark) that encodes the node's group membership.
+// `LINK_SELECTOR_KINDS` defines every kind of selector except `all`. The kinds differ in how many groups of nodes they
+// take and in which links between those groups they select. For fast matching, a selector is compiled into a
+// `LinkMatcher`, which stores for each node a number (its mark) that encodes the node's group membership.
 
 import { invalidRequest, PeersterError } from '../../../core/protocol/errors.js';
 import type { Random } from '../../../core/protocol/random.js';
@@ -22,7 +22,7 @@ import {
 type MarkTest = (from: number, to: number) => boolean;
 
 /** The definition of one kind of link selector. */
-export interface SelectionDefinition {
+export interface LinkSelectorDefinition {
   /**
    * Number of node groups that the selector takes. If undefined, it takes two or more groups, and each node belongs to
    * the first group that matches it.
@@ -42,7 +42,7 @@ const SECOND = 2;
 const isFirstToSecond: MarkTest = (from, to) => (from & FIRST) !== 0 && (to & SECOND) !== 0;
 
 /** The definition of each kind of link selector, keyed by its name in network files. */
-export const LINK_SELECTIONS = {
+export const LINK_SELECTOR_KINDS = {
   of: {
     groups: 1,
     isOneWay: false,
@@ -90,19 +90,19 @@ export const LINK_SELECTIONS = {
     selects: (from, to) => from > 0 && from < to,
     describe: (groups) => `from ${groups.join(' to ')} (one-way)`,
   },
-} as const satisfies Readonly<Record<string, SelectionDefinition>>;
+} as const satisfies Readonly<Record<string, LinkSelectorDefinition>>;
 
-export type SelectionKind = keyof typeof LINK_SELECTIONS;
+export type LinkSelectorKind = keyof typeof LINK_SELECTOR_KINDS;
 
 /** Specifies a set of directed links, for example `{ links: 'between', groups: [['n1'], ['n2', 'n3']] }`. */
 export type LinkSelector = { readonly links: 'all' } | SelectedLinks;
 interface SelectedLinks {
-  readonly links: SelectionKind;
+  readonly links: LinkSelectorKind;
   readonly groups: readonly NodePatterns[];
 }
 
-export function selectionDefinition({ links }: SelectedLinks): SelectionDefinition {
-  return LINK_SELECTIONS[links];
+export function getLinkSelectorDefinition({ links }: SelectedLinks): LinkSelectorDefinition {
+  return LINK_SELECTOR_KINDS[links];
 }
 
 /**
@@ -111,7 +111,7 @@ export function selectionDefinition({ links }: SelectedLinks): SelectionDefiniti
  */
 export function describeLinks(selector: LinkSelector): string {
   if (selector.links === 'all') return 'on all links';
-  const definition = selectionDefinition(selector);
+  const definition = getLinkSelectorDefinition(selector);
   const all = definition.groups === undefined ? 'all other nodes' : 'all nodes';
   return definition.describe(selector.groups.map((nodes) => (nodes.includes('*') ? all : formatNames(nodes, 3))));
 }
@@ -154,7 +154,7 @@ export class LinkMatcher {
 /** Compiles a link selector. Returns undefined if the selector matches all links. */
 export function createMatcher(selector: LinkSelector): LinkMatcher | undefined {
   if (selector.links === 'all') return undefined;
-  const { groups: count, selects } = selectionDefinition(selector);
+  const { groups: count, selects } = getLinkSelectorDefinition(selector);
   return new LinkMatcher(count === 2 ? bothMarks(selector.groups) : groupNumbers(selector.groups), selects);
 }
 
@@ -191,7 +191,7 @@ export function checkSelector(selector: LinkSelector, names: readonly string[]):
   if (selector.links === 'all') return;
   const { groups } = selector;
   for (const patterns of groups) checkPatterns(patterns, names);
-  const { groups: count } = selectionDefinition(selector);
+  const { groups: count } = getLinkSelectorDefinition(selector);
   if (count === undefined) checkGroups(groups);
   const [name, ...others] = new Set(groups.flat());
   if (count === 2 && name !== undefined && others.length === 0 && !isGlob(name))

@@ -123,14 +123,14 @@ export function kindShape(title: string, fields: KindFields): Shape<object> {
 /** Returns the shape of a map with the given fields. Omitted fields take their default values. */
 export function fieldsShape<F extends KindFields>(title: string, fields: F): Shape<KindValues<F>> {
   const shape = transform(
-    record(title, fileFields(fields)),
+    record(title, toYamlMapFields(fields)),
     (given) => ({ ...defaultsOf(fields), ...given }) as KindValues<F>,
   );
   return { ...shape, title: `{ ${Object.keys(fields).join(', ')} }` };
 }
 
 /** Converts the field definitions of a fault, assertion or action into the key definitions of a YAML map. */
-export function fileFields(fields: KindFields): Readonly<Record<string, Field<unknown>>> {
+export function toYamlMapFields(fields: KindFields): Readonly<Record<string, Field<unknown>>> {
   return Object.fromEntries(Object.entries(fields).map(([name, field]) => [name, toFileField(field)]));
 }
 

@@ -44,7 +44,7 @@ describe('TraceComparison', () => {
     expect(summary(comparison)).toEqual(['ann at 3: ofA; c or d']);
   });
 
-  test("TraceComparison ignores the order in which different nodes act within a millisecond", () => {
+  test('TraceComparison ignores the order in which different nodes act within a millisecond', () => {
     const comparison = new TraceComparison(isSameEntry);
     addEvents(comparison, 0, 'ann 1 a', 'bob 1 b');
     addEvents(comparison, 1, 'bob 1 b', 'ann 1 a');
@@ -52,7 +52,7 @@ describe('TraceComparison', () => {
     expect(summary(comparison)).toEqual([]);
   });
 
-  test("TraceComparison reports a missing entry only after both runs have advanced past its time", () => {
+  test('TraceComparison reports a missing entry only after both runs have advanced past its time', () => {
     const comparison = new TraceComparison(isSameEntry);
     addEvents(comparison, 0, 'ann 5 a');
     comparison.settle(5);
@@ -62,14 +62,14 @@ describe('TraceComparison', () => {
     expect(summary(comparison)).toEqual(['ann at 5: ; a or ']);
   });
 
-  test("TraceComparison matches entries in the same millisecond even if an extra entry shifts their position", () => {
+  test('TraceComparison matches entries in the same millisecond even if an extra entry shifts their position', () => {
     const comparison = new TraceComparison(isSameEntry);
     addEvents(comparison, 0, 'ann 1 a', 'ann 5 b', 'ann 5 c', 'ann 9 d');
     addEvents(comparison, 1, 'ann 1 a', 'ann 5 b', 'ann 5 answer', 'ann 5 c', 'ann 9 d');
     expect(summary(comparison)).toEqual(['ann at 5: a+b+c; d or answer+d']);
   });
 
-  test("TraceComparison keeps later entries even if many entries match in the millisecond of the divergence", () => {
+  test('TraceComparison keeps later entries even if many entries match in the millisecond of the divergence', () => {
     const comparison = new TraceComparison(isSameEntry);
     const common = Array.from({ length: 9 }, (_, at) => `ann 5 common${at}`);
     addEvents(comparison, 0, ...common, 'ann 9 later');
@@ -77,7 +77,7 @@ describe('TraceComparison', () => {
     expect(summary(comparison)[0]).toMatch(/; later or answer\+later$/);
   });
 
-  test("TraceComparison detects that two traces have the same entries in a different order", () => {
+  test('TraceComparison detects that two traces have the same entries in a different order', () => {
     const comparison = new TraceComparison(isSameEntry);
     addEvents(comparison, 0, 'ann 5 b', 'ann 5 c');
     addEvents(comparison, 1, 'ann 5 c', 'ann 5 b');
@@ -85,7 +85,7 @@ describe('TraceComparison', () => {
     expect(comparison.differences).toMatchObject([{ differsOnlyInOrder: true }]);
   });
 
-  test("TraceComparison ignores entries after the end of the shorter run", () => {
+  test('TraceComparison ignores entries after the end of the shorter run', () => {
     const comparison = new TraceComparison(isSameEntry);
     addEvents(comparison, 0, 'ann 1 a');
     addEvents(comparison, 1, 'ann 1 a', 'ann 6 b');
@@ -95,14 +95,14 @@ describe('TraceComparison', () => {
     expect(summary(comparison)).toEqual([]);
   });
 
-  test("TraceComparison reports an entry in the final millisecond that appears in only one run", () => {
+  test('TraceComparison reports an entry in the final millisecond that appears in only one run', () => {
     const comparison = new TraceComparison(isSameEntry);
     addEvents(comparison, 0, 'ann 5 a');
     for (const side of [0, 1] as const) comparison.end(side, 5);
     expect(summary(comparison)).toEqual(['ann at 5: ; a or ']);
   });
 
-  test("TraceComparison sorts differences chronologically and limits the number of entries that it keeps", () => {
+  test('TraceComparison sorts differences chronologically and limits the number of entries that it keeps', () => {
     const comparison = new TraceComparison(isSameEntry);
     const long = Array.from({ length: 1_000 }, (_, at) => `ann ${at} a`);
     addEvents(

@@ -54,7 +54,7 @@ const neverForwards = (event: ProgramEvent): ProgramResponse => ({
 });
 
 describe('shrink', () => {
-  test("shrink reduces a failure caused by a long partition to two nodes, one fault and one message", async () => {
+  test('shrink reduces a failure caused by a long partition to two nodes, one fault and one message', async () => {
     const smallest = await smallestOf(`
 timeline:
   - {at: 500 ms, crash: n9}
@@ -67,7 +67,7 @@ assert: [inOrder, {delivered: {within: 2 s}}]`);
     expect(formatNetworkFile(smallest)).toMatch(/^ {2}- \{ at: .*, (linkFailure|partition): .* \}$/m);
   });
 
-  test("shrink keeps a permanent partition instead of reproducing the failure with a missing link", async () => {
+  test('shrink keeps a permanent partition instead of reproducing the failure with a missing link', async () => {
     const smallest = await smallestOf(`
 timeout: 8 s
 timeline: [{at: 1 s, crash: n2}, {at: 1.2 s, partition: [n4, "*"]}]
@@ -77,7 +77,7 @@ assert: noneLost`);
   });
 
   test.each(['coverage: { at: 4 s, atLeast: 99% }', 'residue: { atMost: 0 }'])(
-    "shrink keeps the network connected if the failure is an undelivered rumor: %s",
+    'shrink keeps the network connected if the failure is an undelivered rumor: %s',
     async (assertion) => {
       const text = `settings: { antiEntropy: 0, earlyStatusDelay: 0 }\ntimeline: { at: 0, loss: 60% }\nend: 5 s\nassert: { ${assertion} }`;
       const { nodes, links, messages } = sizeOf(await smallestOf(text));
@@ -90,18 +90,18 @@ assert: noneLost`);
     ['assert: { residue: { atLeast: 50% } }', 'would fail for a network of any size'],
     ['assert: { packetsPerDelivery: { atLeast: 1000 } }', 'would fail for a network of any size'],
     ['timeline: { at: 0, crash: "*" }\nassert: noneLost', 'no messages were published'],
-  ])("shrink explains why a failure cannot be usefully reduced: %s", async (text, reason) => {
+  ])('shrink explains why a failure cannot be usefully reduced: %s', async (text, reason) => {
     await expect(shrinkAll(`end: 5 s\n${text}`)).rejects.toThrow(new RegExp(`cannot shrink ".*": .*${reason}`));
   });
 
-  test("if two assertions fail, shrink chooses the failure that can be reduced", async () => {
+  test('if two assertions fail, shrink chooses the failure that can be reduced', async () => {
     const smallest = await smallestOf(
       'end: 5 s\nassert: [{ packetsLost: { atLeast: 9 } }, { maxHops: { atMost: 1 } }]',
     );
     expect(smallest.assertions).toMatchObject([{ kind: 'maxHops' }]);
   });
 
-  test("shrink attributes the failure of a network without links to the first message", async () => {
+  test('shrink attributes the failure of a network without links to the first message', async () => {
     const scenario = read(
       'nodes: [ann, bob]\ntopology: [[ann, bob]]\nworkload: {from: ann, once: 500 ms}\nend: 2 s\nassert: {delivered: {within: 1 s}}',
     );
@@ -109,7 +109,7 @@ assert: noneLost`);
     expect(result?.failurePoint?.reason).toMatch(/^ann published a message/);
   });
 
-  test("shrink keeps a usable link if a message was lost because its origin restarted and lost its state", async () => {
+  test('shrink keeps a usable link if a message was lost because its origin restarted and lost its state', async () => {
     const scenario = read(`
 nodes: 4
 topology: ring
@@ -125,7 +125,7 @@ assert: noneLost`);
     expect(smallest.scenario.topology).not.toEqual([]);
   });
 
-  test("shrink attributes a lost message to downtime if the receiver was down until the origin lost its state", async () => {
+  test('shrink attributes a lost message to downtime if the receiver was down until the origin lost its state', async () => {
     const scenario = read(`
 nodes: 2
 topology: line
@@ -140,7 +140,7 @@ assert: noneLost`);
     expect((await runTrial(scenario, { seed: 3, invariants: false }))?.category).toBe('late because of downtime');
   });
 
-  test("shrink rejects a smaller scenario with external nodes if built-in nodes would also fail it", async () => {
+  test('shrink rejects a smaller scenario with external nodes if built-in nodes would also fail it', async () => {
     const scenario = read(`
 nodes: 2
 topology: line
@@ -176,7 +176,7 @@ assert: noneLost`);
     );
   });
 
-  test("shrink rejects a smaller scenario if the search is aborted before it is checked with built-in nodes", async () => {
+  test('shrink rejects a smaller scenario if the search is aborted before it is checked with built-in nodes', async () => {
     const stop = new AbortController();
     let isSearching = false;
     const programStarter = fakePrograms(neverForwards, () => isSearching && stop.abort());
@@ -199,11 +199,11 @@ assert: noneLost`);
     ]);
   });
 
-  test("shrink returns undefined if the scenario passes", async () => {
+  test('shrink returns undefined if the scenario passes', async () => {
     expect(await shrinkAll('assert: noneLost')).toBeUndefined();
   });
 
-  test("shrink returns the smallest scenario found so far if the search is aborted", async () => {
+  test('shrink returns the smallest scenario found so far if the search is aborted', async () => {
     const stop = new AbortController();
     const options = { ...OPTIONS, signal: stop.signal, onTrial: () => stop.abort() };
     const scenario = read(
@@ -213,7 +213,7 @@ assert: noneLost`);
     expect([result.isDone, result.trialCount]).toEqual([false, 1]);
   });
 
-  test("shrink returns the smallest scenario even if the search for the point of failure is aborted", async () => {
+  test('shrink returns the smallest scenario even if the search for the point of failure is aborted', async () => {
     const scenario = read(
       `${NETWORK}timeline: [{at: 1 s, partition: [n4, "*"], for: 4 s}]\nassert: {delivered: {within: 1 s}}`,
     );
@@ -247,7 +247,7 @@ assert: { delivered: { to: n3, by: 20 s } }
 `;
 
 describe('findFailurePoint', () => {
-  test("findFailurePoint identifies the action that removes the only replica of a message", async () => {
+  test('findFailurePoint identifies the action that removes the only replica of a message', async () => {
     const failurePoint = await failurePointOf(`${SQUARE}
 workload: { from: n1, once: 2 s }
 timeline:
@@ -259,7 +259,7 @@ timeline:
     expect(failurePoint).toEqual({ at: 4_000, reason: 'n1 left before it had sent the message to any peer' });
   });
 
-  test("findFailurePoint identifies the restart that loses state, not the preceding crash", async () => {
+  test('findFailurePoint identifies the restart that loses state, not the preceding crash', async () => {
     const failurePoint = await failurePointOf(`${SQUARE}
 workload: { from: n1, once: 2 s }
 timeline:
@@ -273,7 +273,7 @@ timeline:
     });
   });
 
-  test("findFailurePoint identifies the point of failure even if links change afterward", async () => {
+  test('findFailurePoint identifies the point of failure even if links change afterward', async () => {
     const failurePoint = await failurePointOf(`${SQUARE}
 workload: { from: n1, once: 2 s }
 timeline:
@@ -285,7 +285,7 @@ timeline:
     expect(failurePoint?.at).toBe(4_000);
   });
 
-  test("findFailurePoint identifies the last time at which healing a partition would have met the deadline", async () => {
+  test('findFailurePoint identifies the last time at which healing a partition would have met the deadline', async () => {
     const failurePoint = await failurePointOf(`${SQUARE.replace('by: 20 s', 'by: 10 s')}
 workload: { from: n1, once: 2 s }
 timeline: { at: 1 s, partition: [[n1], "*"] }
@@ -295,7 +295,7 @@ timeline: { at: 1 s, partition: [[n1], "*"] }
     expect(failurePoint?.reason).toMatch(/s after n1 published a message, before it had sent the message to any peer$/);
   });
 
-  test("findFailurePoint identifies the first message if the run fails without any faults", async () => {
+  test('findFailurePoint identifies the first message if the run fails without any faults', async () => {
     const failurePoint =
       await failurePointOf(`${SQUARE.replace('{ delivered: { to: n3, by: 20 s } }', '{ maxHops: { atMost: 0 } }')}
 settings: { antiEntropy: 0 }
@@ -304,7 +304,7 @@ workload: [{ from: n1, once: 2 s }, { from: n1, once: 2 s }, { from: n2, once: 4
     expect(failurePoint).toMatchObject({ at: 2_000, reason: 'n1 published a message' });
   });
 
-  test("findFailurePoint returns undefined if the run passes", async () => {
+  test('findFailurePoint returns undefined if the run passes', async () => {
     expect(await failurePointOf(`${SQUARE}workload: { from: n1, once: 2 s }`)).toBeUndefined();
   });
 });
@@ -330,7 +330,7 @@ describe('makeExplicit', () => {
     'nodes: 9\ntopology: ring\ntimeline: [{at: 500 ms, crash: [n3, n4]}, {at: 2 s, restart: [n3, n4]}, {at: 1 s, loss: 90%, on: n1, for: 700 ms}]',
     'nodes: 9\ntopology: ring\nchurn: [{crashes: {every: 300 ms, downtime: 400 ms}, until: 3 s, memory: lost}, {joins: {every: 400 ms, uptime: 1 s}, until: 3 s}]',
     'nodes: 9\nmobility: {range: 40, until: 3 s, move: {randomWaypoint: {width: 90, height: 90, speed: 50}}}',
-  ])("makeExplicit produces a scenario with the same run digest as the original: %s", async (shape) => {
+  ])('makeExplicit produces a scenario with the same run digest as the original: %s', async (shape) => {
     const scenario = read(`${shape}${SHARED}`);
     const explicit = await makeExplicit(scenario, { seed: 7, invariants: false });
     expect(explicit).toMatchObject({ seed: 7, churn: [], mobility: undefined });
@@ -349,7 +349,7 @@ test('sizeOf counts the links of a generated topology and the messages of each s
 });
 
 describe('shrinkList', () => {
-  test("shrinkList finds the two required items among 1,000 in fewer than 100 attempts", async () => {
+  test('shrinkList finds the two required items among 1,000 in fewer than 100 attempts', async () => {
     let tests = 0;
     const items = Array.from({ length: 1_000 }, (_, at) => at);
     const kept = await shrinkList(items, async (some) => {
@@ -360,7 +360,7 @@ describe('shrinkList', () => {
     expect(tests).toBeLessThan(100);
   });
 
-  test("shrinkList returns the whole list if every item is required", async () => {
+  test('shrinkList returns the whole list if every item is required', async () => {
     expect(await shrinkList([1, 2, 3], async (some) => some.length === 3)).toEqual([1, 2, 3]);
   });
 });

@@ -9,7 +9,6 @@ import { runsCsv } from '../../../../src/testbed/report/sweep/csv.js';
 import type { SweepRun } from '../../../../src/testbed/report/sweep/metrics.js';
 import { RunErrors } from '../../../../src/testbed/runner/sweep/run-jobs.js';
 import {
-  cellsOf,
   collectSweepResults,
   combinationsOf,
   type PlannedRun,
@@ -19,6 +18,7 @@ import {
   SweepDirectory,
   type SweepProvenance,
   shardOf,
+  toCsvCells,
 } from '../../../../src/testbed/runner/sweep/sweep-directory.js';
 import { makeTestDirectory } from '../../../support/test-directory.js';
 
@@ -65,8 +65,8 @@ test.each([
   [['20 ms', '20-50 ms'], undefined, ['20 ms', '20-50 ms']],
   [['007', '7', '"1.10"', '1e3'], undefined, ['007', '7', '1.10', '1e3']],
   [['ring', 'regular:4'], undefined, ['ring', 'regular:4']],
-] as const)('cellsOf converts the values %j to a common unit', (values, unit, cells) => {
-  expect(cellsOf(values)).toEqual({ unit, cells });
+] as const)('toCsvCells converts the values %j to a common unit', (values, unit, cells) => {
+  expect(toCsvCells(values)).toEqual({ unit, cells });
 });
 
 test("the column name of a setting includes the setting's unit", () => {

@@ -1,6 +1,11 @@
 import { describe, expect, test } from 'vitest';
 import { DEFAULT_PROGRAM, DEFAULT_PROGRAM_LIMITS } from '../../../../src/testbed/scenario/programs/external-program.js';
-import { mapStrategies, notesOf, strategiesOf, strategyOf } from '../../../../src/testbed/scenario/strategy.js';
+import {
+  collectScenarioNotes,
+  mapStrategies,
+  strategiesOf,
+  strategyOf,
+} from '../../../../src/testbed/scenario/strategy.js';
 import { parseNetworkFile } from '../../../../src/testbed/scenario/yaml/network-file.js';
 import { problemsOf, read, SMALL } from './files.js';
 
@@ -50,10 +55,11 @@ assert: {coverage: {at: 1 s, atLeast: 1, to: [007]}}`);
     expect(notes('links: {loss: 20%, on: {between: [ann, bob]}}')).toEqual([]);
     const own =
       'strategy: mongering\noverrides: { nodes: ann, strategy: tree, settings: { fanOut: 3 } }\nsettings: { coin: 0.1 }';
-    expect(notesOf(read(`${SMALL}${own}`))).toEqual([
+    expect(collectScenarioNotes(read(`${SMALL}${own}`))).toEqual([
       'setting fanOut applies only to the mongering strategy, but nodes use tree',
     ]);
-    const idle = (end: string) => notesOf(read(`nodes: 2\ntopology: line\nstrategy: ./my-strategy.ts\n${end}`));
+    const idle = (end: string) =>
+      collectScenarioNotes(read(`nodes: 2\ntopology: line\nstrategy: ./my-strategy.ts\n${end}`));
     expect(idle('workload: { once: 0 }')).toEqual([
       expect.stringContaining('even if the strategy is still sending packets or recording metrics'),
     ]);
@@ -112,7 +118,7 @@ assert: {coverage: {at: 1 s, atLeast: 1, to: [007]}}`);
     });
   });
 
-  test("an entry in the links section creates one fault for each of its keys", () => {
+  test('an entry in the links section creates one fault for each of its keys', () => {
     expect(read(`${SMALL}links: {delay: 20-50 ms, loss: 5%, duplication: 0.01}`).links).toEqual([
       { on: { links: 'all' }, fault: { kind: 'delay', distribution: 'uniform', min: 20, max: 50 } },
       { on: { links: 'all' }, fault: { kind: 'loss', probability: 0.05 } },
@@ -142,7 +148,7 @@ assert: {coverage: {at: 1 s, atLeast: 1, to: [007]}}`);
     });
   });
 
-  test("separate entries in the links section apply different faults to different links", () => {
+  test('separate entries in the links section apply different faults to different links', () => {
     const { links } = read(`${SMALL}links:\n  - delay: 20 ms\n  - {on: {oneWay: [ann, bob]}, loss: 0.5, id: bad}`);
     expect(links).toEqual([
       { on: { links: 'all' }, fault: { kind: 'delay', distribution: 'constant', ms: 20 } },
@@ -442,7 +448,7 @@ describe('the programs key of a network file', () => {
     expect(second).toMatchObject({ nodes: ['n2'], program: { isInPlace: true, readyPattern: undefined } });
   });
 
-  test("a program with only a directory has its commands detected, and one with a build command uses the course defaults", () => {
+  test('a program with only a directory has its commands detected, and one with a build command uses the course defaults', () => {
     const program = (more: string) =>
       parseNetworkFile(`${GRAPH}programs:\n  directory: ./submission\n  ${more}\n`, 'file').programs[0]?.program;
     expect(program('')).toMatchObject({ build: [], node: '', client: undefined });

@@ -3,7 +3,7 @@
 // This file contains the parsers for edge lists, adjacency lists and GML. The GraphML parser is in graphml.ts.
 // Ambiguous input produces an error or a note, so that a file is never silently misread.
 
-import { type AddNote, lineError, parseRows, type TextRow, wordsOf } from '../../text-rows.js';
+import { type AddNote, lineError, parseRows, type TextRow, toLowercaseWords } from '../../text-rows.js';
 import {
   checkBrackets,
   checkGraphFormat,
@@ -188,7 +188,7 @@ function readHeader([first, ...others]: readonly TextRow[]): Columns | undefined
   const names = new Set(first?.fields.slice(0, 2));
   if (first === undefined || others.some(({ fields }) => fields.slice(0, 2).some((name) => names.has(name))))
     return undefined;
-  const columns = first.fields.map(wordsOf);
+  const columns = first.fields.map(toLowercaseWords);
   const ends = [
     columns.findIndex((name) => FIRST_END.test(name)),
     columns.findIndex((name) => SECOND_END.test(name)),

@@ -12,11 +12,11 @@ import {
   type LinkFault,
 } from '../../faults/fault.js';
 import {
-  LINK_SELECTIONS,
+  getLinkSelectorDefinition,
+  LINK_SELECTOR_KINDS,
   type LinkSelector,
-  type SelectionDefinition,
-  type SelectionKind,
-  selectionDefinition,
+  type LinkSelectorDefinition,
+  type LinkSelectorKind,
 } from '../../faults/link-selector.js';
 import { defaultsOf, type KindDefinition, type KindFields, rangeProblem } from '../../kinds.js';
 import {
@@ -33,9 +33,9 @@ import { parseChurnTrace, parsePositionTrace } from '../../traces.js';
 import {
   fieldShape,
   fieldsShape,
-  fileFields,
   kindShape,
   outOfRangeMessage,
+  toYamlMapFields,
   writeFields,
   writeKind,
 } from '../kind-syntax.js';
@@ -95,8 +95,8 @@ const GROUPS = { 1: transform(nodeNames, (nodes) => [nodes]), 2: twoNodeGroups, 
 const selectorKinds = variant(
   'a link selector',
   {},
-  variantKinds<SelectionKind, SelectionDefinition, readonly NodePatterns[]>(
-    LINK_SELECTIONS,
+  variantKinds<LinkSelectorKind, LinkSelectorDefinition, readonly NodePatterns[]>(
+    LINK_SELECTOR_KINDS,
     (_, { about, groups }) => ({
       about,
       shape: GROUPS[groups ?? 'many'],
@@ -163,7 +163,7 @@ export function writeSelector(selector: LinkSelector): unknown {
   if (selector.links === 'all') return undefined;
   const { links, groups } = selector;
   const written =
-    selectionDefinition(selector).groups === 1 ? writeList(groups[0] as NodePatterns) : writeGroups(groups);
+    getLinkSelectorDefinition(selector).groups === 1 ? writeList(groups[0] as NodePatterns) : writeGroups(groups);
   return links === 'of' && written !== 'all' ? written : { [links]: written };
 }
 
@@ -214,7 +214,7 @@ const entryShape = variant(
   },
 );
 
-function partitionKind(links: SelectionKind, about: string): VariantKind<LinkSelector> {
+function partitionKind(links: LinkSelectorKind, about: string): VariantKind<LinkSelector> {
   return { shape: transform(nodeGroups, (groups) => ({ links, groups })), about, with: ['id', 'for'] };
 }
 
@@ -312,7 +312,7 @@ export function writeAssertion(assertion: Assertion): unknown {
 
 const RESTARTING = ['from', 'nodes', 'memory'];
 
-const entry = variant('a churn entry', fileFields(CHURN_FIELDS), {
+const entry = variant('a churn entry', toYamlMapFields(CHURN_FIELDS), {
   sessions: {
     ...CHURN_KINDS.sessions,
     shape: fieldsShape('the "sessions" map', CHURN_KINDS.sessions.fields),
@@ -396,7 +396,7 @@ const movement = variant(
 /** Parses the `mobility` key, which specifies the movements of nodes and their radio range. */
 export const mobility: Shape<Mobility> = transform(
   record('a mobility configuration', {
-    ...fileFields(MOBILITY_FIELDS),
+    ...toYamlMapFields(MOBILITY_FIELDS),
     move: { shape: listOf(movement), about: 'Movements of the nodes.', required: true },
   }),
   ({ move, ...given }) => ({ ...defaultsOf(MOBILITY_FIELDS), ...given, movements: move.map(toMovement) }) as Mobility,
