@@ -7,34 +7,24 @@
  */
 export const API = [
   [
-    'another-text-under-a-forgotten-id-is-a-copy',
+    'reused-id-is-treated-as-duplicate',
     'node-service.ts',
     '({ areIdsFinal }) => areIdsFinal',
     '({ isSettled }) => isSettled',
   ],
+  ['send-returns-before-sync', 'node-service.ts', 'if (storage === undefined) return response;', 'return response;'],
   [
-    'text-is-confirmed-before-it-is-saved',
-    'node-service.ts',
-    'if (storage === undefined) return response;',
-    'return response;',
-  ],
-  [
-    'refused-text-stays-refused',
+    'idempotency-cache-keeps-failures',
     'server/idempotency-cache.ts',
     'if (this.entries.get(id) === cached) this.entries.delete(id);',
     '',
   ],
   [
-    'resumed-watch-repeats-a-message',
+    'resumed-watch-repeats-message',
     'service-context.ts',
     'toBatchResponse([message], message.resumeToken)',
     'toBatchResponse([message], this.resumeTokenAt(position))',
   ],
-  [
-    'taken-back-token-keeps-its-watch',
-    'access/access-control.ts',
-    'if (scope !== undefined) this.trackCall(call);',
-    '',
-  ],
-  ['token-in-plain-text-counts', 'access/access-control.ts', '|| (this.usesTls && !isEncrypted(socket))', ''],
+  ['revoked-token-keeps-stream-open', 'access/access-control.ts', 'if (scope !== undefined) this.trackCall(call);', ''],
+  ['token-accepted-without-tls', 'access/access-control.ts', '|| (this.usesTls && !isEncrypted(socket))', ''],
 ];

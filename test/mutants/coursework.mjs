@@ -6,66 +6,56 @@
  * @type {import('./mutants.mjs').MutantEntry[]}
  */
 export const COURSEWORK = [
+  ['single-violation-fails-check', 'conformance/run-conformance.ts', '.length >= minViolations);', '.length >= 1);'],
   [
-    'one-violation-of-many-attempts-is-enough',
-    'conformance/run-conformance.ts',
-    '.length >= minViolations);',
-    '.length >= 1);',
-  ],
-  [
-    'busy-machine-hides-that-a-program-failed',
+    'overload-hides-program-failure',
     'conformance/run-conformance.ts',
     'attempt.excessiveLag !== undefined && !hasFailed',
     'attempt.excessiveLag !== undefined',
   ],
+  ['report-shows-oldest-datagrams', 'conformance/report.ts', 'entries.toReversed().toSorted(', 'entries.toSorted('],
   [
-    'first-datagrams-are-shown-and-not-the-last',
-    'conformance/report.ts',
-    'entries.toReversed().toSorted(',
-    'entries.toSorted(',
-  ],
-  [
-    'failed-program-is-no-next-step',
+    'next-step-ignores-program-failure',
     'conformance/report.ts',
     'if (failures.length > 0)',
     'if (failures.length > results.length)',
   ],
-  ['unfit-machine-costs-points', 'grader/grade-class.ts', '.filter((run) => !isInvalidatedByOverload(run))', ''],
+  ['overloaded-run-deducts-points', 'grader/grade-class.ts', '.filter((run) => !isInvalidatedByOverload(run))', ''],
   [
-    'what-most-break-costs-points',
+    'waived-requirement-deducts-points',
     'grader/grade-class.ts',
     'waived.has(each.requirement) ? 1 : shares[each.outcome]',
     'shares[each.outcome]',
   ],
   [
-    'half-a-step-is-rounded-down',
+    'half-step-is-rounded-down',
     'grader/grade-class.ts',
     'exact / rounding + 0.5 + 1e-9',
     'exact / rounding + 0.5 - 1e-9',
   ],
   [
-    'requirement-of-the-teacher-is-only-advice',
+    'warning-with-own-points-is-not-deducted',
     'grader/grade-class.ts',
     "|| (check?.state === 'warning' && hasOwnPoints)",
     '',
   ],
   [
-    'report-of-a-student-who-left-stays',
+    'stale-student-report-is-not-removed',
     'grader/grade-reports.ts',
     'if (currentNames.has(name) || !existsSync(page)) continue;',
     'continue;',
   ],
   [
-    'late-submission-is-graded-again-and-again',
+    'timed-out-submission-is-always-regraded',
     'grader/grading-queue.ts',
     'const { isTimedOut: _, ...latest } = hasFailedSince',
     'const latest = hasFailedSince',
   ],
   [
-    'repeated-network-loses-the-checked-requirements',
+    'network-rerun-discards-conformance-results',
     'grader/grading-queue.ts',
     'conformance: observed.conformance ?? before.conformance',
     'conformance: observed.conformance',
   ],
-  ['archive-has-any-number-of-files', 'grader/unpack.ts', 'this.files--;', ''],
+  ['archive-file-count-is-unlimited', 'grader/unpack.ts', 'this.files--;', ''],
 ];
