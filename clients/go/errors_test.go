@@ -45,7 +45,7 @@ func TestErrorMatchesContextErrors(t *testing.T) {
 	if _, err := node.Info(canceled); !errors.Is(err, context.Canceled) {
 		t.Fatalf("got %v", err)
 	}
-	if err := node.AwaitRumors(testContext(t), peerster.VersionVector{"nobody": 2}, time.Millisecond); errors.Is(err, context.DeadlineExceeded) {
+	if err := node.AwaitRumors(testContext(t), peerster.VersionVector{"absent": 2}, time.Millisecond); errors.Is(err, context.DeadlineExceeded) {
 		t.Fatalf("server error %v matches context.DeadlineExceeded", err)
 	}
 }

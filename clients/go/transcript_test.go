@@ -124,7 +124,7 @@ func (t transcript) steps7To9PrivateMessage() {
 	t.equal(next(), "n1 0 for you alone")
 	t.equal(t.texts("n5", &pb.MessageFilter{Conversation: "n1"}), []string{"for you alone"})
 	t.equal(len(t.texts("n3", &pb.MessageFilter{Kind: pb.MessageKind_MESSAGE_KIND_PRIVATE})), 0)
-	_, err := t.node("n1").SendPrivate(t.ctx, "n9", "for nobody")
+	_, err := t.node("n1").SendPrivate(t.ctx, "n9", "undeliverable")
 	t.expectReason(err, "NO_ROUTE")
 }
 

@@ -127,7 +127,7 @@ steps_7_to_9_private_message() {
   await_output private '"text": "for you alone"'
   assert_equal 8 "$(count '"text":"for you alone"' "$(node n5 ListMessages '{"filter": {"conversation": "n1"}}')")" 1
   assert_equal 8 "$(count '"text"' "$(node n3 ListMessages '{"filter": {"kind": "MESSAGE_KIND_PRIVATE"}}')")" 0
-  assert_matches 9 "$(node n1 SendMessage '{"text": "for nobody", "destination": "n9"}')" 'Code: NotFound' '"reason":"NO_ROUTE"'
+  assert_matches 9 "$(node n1 SendMessage '{"text": "undeliverable", "destination": "n9"}')" 'Code: NotFound' '"reason":"NO_ROUTE"'
 }
 
 step_10_share() {

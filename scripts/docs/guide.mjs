@@ -5,7 +5,7 @@ import { load } from './load.mjs';
 /** The diagrams by name. A step is `[from, to, label]`, `[from, to, label, 'lost']` or `[node, note]`. */
 const DIAGRAMS = {
   datagrams: {
-    about: 'A message reaches every node because each node forwards it to all of its peers',
+    description: 'A message reaches every node because each node forwards it to all of its peers',
     nodes: ['Ann', 'Bob', 'Cat', 'Dan'],
     steps: [
       ['Ann', 'Bob', 'simple “hello”'],
@@ -14,7 +14,7 @@ const DIAGRAMS = {
     ],
   },
   rumors: {
-    about: 'A rumor is sent to one peer, which acknowledges it and forwards it to another peer',
+    description: 'A rumor is sent to one peer, which acknowledges it and forwards it to another peer',
     nodes: ['Ann', 'Bob', 'Cat'],
     steps: [
       ['Ann', 'Bob', 'rumor Ann 1 “hello”'],
@@ -24,7 +24,7 @@ const DIAGRAMS = {
     ],
   },
   status: {
-    about: 'Cat is missing two rumors and receives one in response to each Status',
+    description: 'Cat is missing two rumors and receives one in response to each Status',
     nodes: ['Bob', 'Cat'],
     steps: [
       ['Cat', 'Bob', 'status: next is Ann 2'],
@@ -36,7 +36,7 @@ const DIAGRAMS = {
     ],
   },
   coin: {
-    about:
+    description:
       'Ann flips a coin after each acknowledgment: on heads she sends the rumor to another peer, and on tails she stops',
     nodes: ['Bob', 'Ann', 'Cat'],
     steps: [
@@ -49,7 +49,7 @@ const DIAGRAMS = {
     ],
   },
   'anti-entropy': {
-    about: 'A rumor is lost, then recovered when Bob sends his next Status to Ann',
+    description: 'A rumor is lost, then recovered when Bob sends his next Status to Ann',
     nodes: ['Ann', 'Bob'],
     steps: [
       ['Ann', 'Bob', 'rumor Ann 1', 'lost'],
@@ -60,7 +60,8 @@ const DIAGRAMS = {
     ],
   },
   routing: {
-    about: 'Ann learns a route from a rumor that Cat published, then uses the route to send Cat a private message',
+    description:
+      'Ann learns a route from a rumor that Cat published, then uses the route to send Cat a private message',
     nodes: ['Ann', 'Bob', 'Cat'],
     steps: [
       ['Cat', 'Bob', 'rumor Cat 1'],
@@ -71,7 +72,7 @@ const DIAGRAMS = {
     ],
   },
   files: {
-    about: 'Ann requests the metafile, then requests each chunk by its hash',
+    description: 'Ann requests the metafile, then requests each chunk by its hash',
     nodes: ['Ann', 'Bob'],
     steps: [
       ['Ann', 'Bob', 'request: metahash'],
@@ -83,7 +84,7 @@ const DIAGRAMS = {
     ],
   },
   search: {
-    about: 'Ann searches with a budget of 4; the nodes split the budget, and Dan replies',
+    description: 'Ann searches with a budget of 4; the nodes split the budget, and Dan replies',
     nodes: ['Cat', 'Ann', 'Bob', 'Dan'],
     steps: [
       ['Ann', 'budget 4: forward 3'],

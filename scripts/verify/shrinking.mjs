@@ -12,7 +12,7 @@
 // Substrings select bugs by name or file, and also print the minimal network files. For the selected JavaScript nodes,
 // the sequence diagrams are written to docs/media.
 import { writeFileSync } from 'node:fs';
-import { loadNodeProof, loadWith, withNode } from '../../test/mutants/shrink/build.mjs';
+import { loadNodeEvaluator, loadWithMutant, withNode } from '../../test/mutants/shrink/build.mjs';
 import { NODE_MUTANTS } from '../../test/mutants/shrink/node-faults.mjs';
 import { PLANTED_FAULTS } from '../../test/mutants/shrink/planted-faults.mjs';
 import { requireKnownNames } from '../lib/arguments.mjs';
@@ -41,12 +41,12 @@ function meetsLimits({ after, digests, seconds }) {
   return after.nodes <= MAX_NODES && after.steps <= MAX_STEPS && digests[0] === digests[1] && seconds <= MAX_SECONDS;
 }
 
-function rowOf({ name }, proof) {
-  if (proof === undefined) return [name, 'not found by any random network'];
-  const { seed, before, after, played, seconds, digests, passesWithoutMutant, eventsApart } = proof;
+function rowOf({ name }, evaluation) {
+  if (evaluation === undefined) return [name, 'not found by any random network'];
+  const { seed, before, after, trialCount, seconds, digests, passesWithoutMutant, eventDistance } = evaluation;
   const sizes = ['nodes', 'links', 'steps', 'messages'].map((part) => `${before[part]} → ${after[part]}`);
   const answers = [digests[0] === digests[1], passesWithoutMutant].map((answer) => (answer ? 'yes' : 'no'));
-  return [name, seed, ...sizes, played, seconds.toFixed(1), ...answers, eventsApart];
+  return [name, seed, ...sizes, trialCount, seconds.toFixed(1), ...answers, eventDistance];
 }
 
 function select(faults, filters) {
@@ -74,32 +74,33 @@ const NODE_BUG_COUNT = 30;
 const MIN_SMALL_NODE_BUGS = 27;
 
 async function checkNodeBugs(filters) {
-  const { proveNode } = await loadNodeProof();
+  const { evaluateNode } = await loadNodeEvaluator();
   console.log(`| ${NODE_COLUMNS.join(' | ')} |\n|${' --- |'.repeat(NODE_COLUMNS.length)}`);
   let [exposed, small, same] = [0, 0, 0];
   for (const fault of select(NODE_MUTANTS, filters)) {
     if (exposed === NODE_BUG_COUNT) break;
-    const proof = await withNode(fault, proveNode);
+    const evaluation = await withNode(fault, evaluateNode);
     const language = fault.file.split('.').at(-1);
-    if (proof === undefined) {
+    if (evaluation === undefined) {
       console.log(`| ${fault.name} | ${language} | not found by any network |`);
       continue;
     }
-    const { seed, nodes, steps, messages, played, seconds, story, areReplaysEqual, passesWithoutMutant } = proof;
-    const datagrams = story?.steps.filter(({ to }) => to !== undefined).length;
+    const { seed, nodes, steps, messages, trialCount, seconds, counterexample, areReplaysEqual, passesWithoutMutant } =
+      evaluation;
+    const datagrams = counterexample?.steps.filter(({ to }) => to !== undefined).length;
     exposed++;
     if (nodes <= 3 && steps <= 2 && seconds <= MAX_SECONDS && datagrams !== undefined && datagrams <= 5) small++;
     if (areReplaysEqual) same++;
     const answers = [areReplaysEqual, passesWithoutMutant].map((answer) => (answer ? 'yes' : 'no'));
     console.log(
-      `| ${[fault.name, language, seed, nodes, steps, messages, datagrams ?? 'no counterexample', played, seconds.toFixed(1), ...answers].join(' | ')} |`,
+      `| ${[fault.name, language, seed, nodes, steps, messages, datagrams ?? 'no counterexample', trialCount, seconds.toFixed(1), ...answers].join(' | ')} |`,
     );
     if (filters.length === 0) continue;
     const lines =
-      story?.steps.map(({ at, kind, from, to = '', text }) => `${kind} ${at} ms ${from} ${to} ${text}`) ?? [];
-    if (language === 'mjs' && proof.picture !== undefined)
-      writeFileSync(`docs/media/wrong-${fault.name}.svg`, proof.picture);
-    console.log(['', proof.failure, ...lines, story?.requirement, '', proof.file].join('\n'));
+      counterexample?.steps.map(({ at, kind, from, to = '', text }) => `${kind} ${at} ms ${from} ${to} ${text}`) ?? [];
+    if (language === 'mjs' && evaluation.diagram !== undefined)
+      writeFileSync(`docs/media/wrong-${fault.name}.svg`, evaluation.diagram);
+    console.log(['', evaluation.failure, ...lines, counterexample?.requirement, '', evaluation.file].join('\n'));
   }
   console.log(
     `\n${small} of ${exposed} bugs shrank to at most three nodes, two steps and five datagrams within a minute; ${same} replayed identically`,
@@ -113,13 +114,13 @@ const faults = select(PLANTED_FAULTS, filters);
 console.log(`| ${COLUMNS.join(' | ')} |\n|${' --- |'.repeat(COLUMNS.length)}`);
 let [shrunk, located] = [0, 0];
 for (const fault of faults) {
-  const { prove } = await loadWith(fault);
-  const proof = await prove();
-  if (proof !== undefined && meetsLimits(proof)) shrunk++;
-  if (proof !== undefined && proof.eventsApart <= 1) located++;
-  console.log(`| ${rowOf(fault, proof).join(' | ')} |`);
-  if (filters.length > 0 && proof !== undefined)
-    console.log(`\n${proof.failure}\nfailure point: ${proof.moment}\n\n${proof.file}`);
+  const { evaluate } = await loadWithMutant(fault);
+  const evaluation = await evaluate();
+  if (evaluation !== undefined && meetsLimits(evaluation)) shrunk++;
+  if (evaluation !== undefined && evaluation.eventDistance <= 1) located++;
+  console.log(`| ${rowOf(fault, evaluation).join(' | ')} |`);
+  if (filters.length > 0 && evaluation !== undefined)
+    console.log(`\n${evaluation.failure}\nfailure point: ${evaluation.failurePoint}\n\n${evaluation.file}`);
 }
 console.log(
   `\n${shrunk} of ${faults.length} bugs shrank to at most ${MAX_NODES} nodes and ${MAX_STEPS} steps within a minute and replayed identically`,

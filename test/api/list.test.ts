@@ -211,6 +211,6 @@ test('ListMessages accepts the resume token of a message in either direction and
   expect(await after({})).toEqual(['last']);
   expect(await after({ newestFirst: true })).toEqual(['text 2', 'text 1', 'text 0']);
   expect(
-    await after({ filter: { origin: 'nobody', kind: MessageKind.MESSAGE_KIND_UNSPECIFIED, conversation: '' } }),
+    await after({ filter: { origin: 'absent', kind: MessageKind.MESSAGE_KIND_UNSPECIFIED, conversation: '' } }),
   ).toEqual([]);
 });

@@ -89,7 +89,7 @@ function findCycles(edges: readonly Edge[]): readonly string[] {
 function loadedWith(file: string): readonly string[] {
   const loaded = new Set([file]);
   for (const path of loaded)
-    for (const { from, to, typeOnly, isDynamic: isDynamic } of imports)
+    for (const { from, to, typeOnly, isDynamic } of imports)
       if (from === path && !typeOnly && !isDynamic) loaded.add(to);
   return [...loaded];
 }

@@ -15,7 +15,8 @@ describe('peerster', () => {
   test.each(['help', '--help', '-help', '-h'])('"peerster %s" lists every command', async (word) => {
     const { status, io } = await run(word);
     expect(status).toBe(0);
-    for (const [name, about] of COMMANDS) expect(io.stdout).toMatch(new RegExp(`^  ${name} +${about}$`, 'm'));
+    for (const [name, description] of COMMANDS)
+      expect(io.stdout).toMatch(new RegExp(`^  ${name} +${description}$`, 'm'));
   });
 
   test.each([

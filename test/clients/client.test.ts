@@ -33,7 +33,7 @@ test('closing a client fails pending and later calls with CLIENT_CLOSED', async 
   await networks.createNetwork({ ...LINE, engine: NetworkEngine.NETWORK_ENGINE_LOCAL }); // Virtual waits end at once.
   const node = Node.connect(address, { node: 'n1' });
   const watch = await node.subscribe();
-  const waits = [watch.next(), node.events().next(), node.awaitRumors({ nobody: 2 }, { timeout: 1e9 })].map((wait) =>
+  const waits = [watch.next(), node.events().next(), node.awaitRumors({ absent: 2 }, { timeout: 1e9 })].map((wait) =>
     expect(wait).rejects.toMatchObject(CLOSED),
   );
   await node.close();

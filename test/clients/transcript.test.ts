@@ -106,7 +106,9 @@ async function steps7To9PrivateMessage(network: Network): Promise<void> {
   await watch.return?.();
   expect(await texts(network.node('n5'), { conversation: 'n1' })).toEqual(['for you alone']);
   expect(await texts(network.node('n3'), { kind: MessageKind.MESSAGE_KIND_PRIVATE })).toEqual([]);
-  expect(await rejectionOf(network.node('n1').send('for nobody', { to: 'n9' }))).toMatchObject({ reason: 'NO_ROUTE' });
+  expect(await rejectionOf(network.node('n1').send('undeliverable', { to: 'n9' }))).toMatchObject({
+    reason: 'NO_ROUTE',
+  });
 }
 
 async function step10Share(node: Node): Promise<void> {

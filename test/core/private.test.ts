@@ -39,13 +39,13 @@ describe('sending private messages', () => {
   test('sendPrivate emits a client event even if there is no route', () => {
     const node = nodeWithRoutes();
     node.run((core) => core.services.sendPrivate('hi', 'Ann'));
-    expect(() => node.run((core) => core.services.sendPrivate('hi', 'Nobody'))).toThrow(
-      'no route to "Nobody": no packet from that node has been received yet',
+    expect(() => node.run((core) => core.services.sendPrivate('hi', 'Absent'))).toThrow(
+      'no route to "Absent": no packet from that node has been received yet',
     );
-    expect(node.takeEvents('client').map(({ destination }) => destination)).toEqual(['Ann', 'Nobody']);
+    expect(node.takeEvents('client').map(({ destination }) => destination)).toEqual(['Ann', 'Absent']);
   });
 
-  test.each(['Nobody', 'Me', 'x'.repeat(300)])(
+  test.each(['Absent', 'Me', 'x'.repeat(300)])(
     'sendPrivate to %s fails with NO_ROUTE and neither sends nor logs the message',
     (to) => {
       const node = nodeWithRoutes();
@@ -134,7 +134,7 @@ describe('forwarding private messages', () => {
   });
 
   test('a private message for an unknown destination is dropped with reason no-route', () => {
-    const node = nodeWithRoutes().receive(a, privateMessage('Ann', 0, 'hi', 'Nobody', 5));
+    const node = nodeWithRoutes().receive(a, privateMessage('Ann', 0, 'hi', 'Absent', 5));
     expect(node.takeSent()).toEqual([]);
     expect(dropsOf(node)).toEqual(['no-route']);
   });

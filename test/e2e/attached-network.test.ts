@@ -26,7 +26,7 @@ afterAll(() => programs.killAll());
 function open(options: EngineOptions): Promise<AttachedEngine> {
   const names = options.nodes.map(({ name }) => name);
   const linkFaults = { faults: new ActiveFaults(new Random(options.seed).fork('faults'), names), described: [] };
-  return AttachedEngine.open({ linkFaults: linkFaults, attached, ...withShortPeriods(options) });
+  return AttachedEngine.open({ linkFaults, attached, ...withShortPeriods(options) });
 }
 
 describe('AttachedEngine', () => {
@@ -72,7 +72,7 @@ describe('AttachedEngine', () => {
       onPacket: (_at, from, _to, _kind, _bytes, delay) => delay === Number.POSITIVE_INFINITY && lost.add(from),
     });
     const id = faults.add({ on: { links: 'outOf', groups: [['n0']] }, fault: { kind: 'linkFailure' } });
-    await engine.publish(0, 'nobody hears me');
+    await engine.publish(0, 'never delivered');
     await engine.publish(1, 'I am heard');
     expect(await engine.time.until(() => engine.nextId(0, 'n1') === 2 && lost.has(0), 10_000)).toBe(true);
     expect([engine.nextId(1, 'n0'), [...lost]]).toEqual([1, [0]]);

@@ -23,6 +23,6 @@ test('commands exit with their normal status when their output pipes are closed'
     'nodes: 4\ntopology: line\nlinks: { loss: 100% }\nworkload: { once: 0, from: n1 }\nend: 3 s\nassert: [noneLost]\n',
   );
   expect(await runWithClosedPipes('network', 'run', file)).toBe(1);
-  expect(await runWithClosedPipes('conform', '--only', 'G5', '--client', 'nobody', '--', 'false', '{ui}')).toBe(1);
+  expect(await runWithClosedPipes('conform', '--only', 'G5', '--client', 'absent', '--', 'false', '{ui}')).toBe(1);
   expect(await runWithClosedPipes('help')).toBe(0);
 });

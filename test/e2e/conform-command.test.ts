@@ -86,7 +86,7 @@ describe('peerster conform', () => {
       '--only',
       'W1',
       '--client',
-      'nobody',
+      'absent',
       '--',
       ...node,
     );
@@ -140,7 +140,7 @@ describe('peerster conform', () => {
     const conform = programs.start([
       'conform',
       '--client',
-      'nobody',
+      'absent',
       '--',
       'sh',
       '-c',

@@ -23,7 +23,7 @@ import type { ScenarioRunner } from '../../src/testbed/runner/scenario-runner.js
 import { DEFAULT_PROGRAM_LIMITS, type ExternalProgram } from '../../src/testbed/scenario/programs/external-program.js';
 import { parseNetworkFile } from '../../src/testbed/scenario/yaml/network-file.js';
 import { uploadRequests } from '../api/sharing.js';
-import { callError as callRefusal } from '../api/test-server.js';
+import { callError } from '../api/test-server.js';
 import { captureAsyncError } from '../support/capture-error.js';
 import { PEERSTER_AS_EXTERNAL, shellProgram } from '../support/external-program.js';
 import { descendantsOf, running } from '../support/process-tree.js';
@@ -32,7 +32,7 @@ import { runCommand } from '../support/run-command.js';
 import { runScenarioOnce } from '../support/scenarios.js';
 import { makeTestDirectory } from '../support/test-directory.js';
 import { testDeferredLinks } from '../testbed/engines/socket-contract.js';
-import { codeOf, openTestEngine as engineStage, eventuallyConverges } from '../testbed/engines/test-engine.js';
+import { codeOf, eventuallyConverges, openTestEngine } from '../testbed/engines/test-engine.js';
 import { networkRequest, openTestServer, startTestServer, type TestServer } from '../testbed/server/test-server.js';
 import { TestProcesses } from './test-processes.js';
 import { buildGoNode } from './tools.js';
@@ -62,14 +62,14 @@ const IDLE = shellProgram('echo ready; exec sleep 1000', { readyPattern: 'ready'
 
 /** Starts a network of this program, expects the start to fail, and returns the error message. */
 async function startupErrorOf(program: ExternalProgram, nodes = 1): Promise<string> {
-  return (await captureAsyncError(engineStage(open(program), { nodes, topology: 'line' }))).message;
+  return (await captureAsyncError(openTestEngine(open(program), { nodes, topology: 'line' }))).message;
 }
 
 describe('external nodes in ProcessEngine', () => {
   testDeferredLinks(open(EXTERNAL));
 
   test('a paused external node receives no rumors until it is resumed, and then reports them as events', async () => {
-    const engine_ = await engineStage(open(EXTERNAL), { nodes: 2, topology: 'line' });
+    const engine_ = await openTestEngine(open(EXTERNAL), { nodes: 2, topology: 'line' });
     await engine_.pause(1);
     const heard = new Set<number>();
     engine_.observe({ wants: (kind) => kind === 'rumor', onEvent: (_at, node) => heard.add(node) });
@@ -82,7 +82,7 @@ describe('external nodes in ProcessEngine', () => {
 
   test('deliveryPattern tracks deliveries from output lines without decoding datagrams', async () => {
     const program = { ...EXTERNAL, node: `${EXTERNAL.node} -v`, deliveryPattern: '(?:CLIENT MESSAGE|contents) (.*)' };
-    const engine_ = await engineStage(open(program), { nodes: 3, topology: 'line' });
+    const engine_ = await openTestEngine(open(program), { nodes: 3, topology: 'line' });
     const kinds = new Set<string>();
     engine_.observe({ onPacket: (_at, _from, _to, kind) => void kinds.add(kind) });
     expect([await engine_.publish(0, 'hello'), await engine_.publish(2, 'hello')]).toEqual([1, 1]);
@@ -124,9 +124,9 @@ describe('external nodes through NetworkService and NodeService', () => {
     await networks.addFaults({ faults: [{ id: 'cut', selection, kind: { $case: 'linkFailure', value: {} } }] });
     await networks.crashNodes({ nodes: { names: ['n3'] } });
     await node('n1').sendMessage({ text: 'left' });
-    const why = await callRefusal(networks.awaitConverged({ timeout: seconds(1) }));
-    expect(why.message).toMatch(/n2 is missing rumor 2 from n1: the link from n1 to n2 is down \(fault cut\)/);
-    expect((await callRefusal(node('n3').getVersionVector({}))).message).toMatch(/^n3 is down/);
+    const timeoutError = await callError(networks.awaitConverged({ timeout: seconds(1) }));
+    expect(timeoutError.message).toMatch(/n2 is missing rumor 2 from n1: the link from n1 to n2 is down \(fault cut\)/);
+    expect((await callError(node('n3').getVersionVector({}))).message).toMatch(/^n3 is down/);
     await networks.healFaults({});
     await networks.restartNodes({ nodes: { names: ['n3'] }, memory: NodeMemory.NODE_MEMORY_LOST });
     await networks.awaitConverged({ timeout: seconds(30) });
@@ -155,7 +155,7 @@ describe('external nodes through NetworkService and NodeService', () => {
   test('CreateNetwork rejects external programs unless the server has --allow-programs', async () => {
     const { networks } = await startTestServer();
     const { node, client = '' } = EXTERNAL;
-    const refused = await callRefusal(
+    const refused = await callError(
       networks.createNetwork(networkRequest('line', 2, { engine, program: { node, client } } as never)),
     );
     expect(refused).toMatchObject({
@@ -202,7 +202,7 @@ describe('a line of three external nodes with routes', () => {
     await expect
       .poll(async () => (await node('n3').listMessages({ filter })).messages)
       .toMatchObject([{ origin: 'n1', text: 'for the third' }]);
-    await node('n3').sendMessage({ text: 'to everybody' });
+    await node('n3').sendMessage({ text: 'to all nodes' });
     const { peers } = await node('n1').listPeers({});
     expect(peers).toHaveLength(1);
     const routes = async () => (await node('n1').listRoutes({})).routes;
@@ -229,8 +229,8 @@ describe('a line of three external nodes with routes', () => {
     const read: Uint8Array[] = [];
     for await (const { data } of node('n1').readFile({ metahash })) read.push(data);
     expect(Buffer.concat(read).equals(content)).toBe(true);
-    expect(await callRefusal(node('n1').cancelDownload({ metahash }))).toMatchObject({ reason: 'UNSUPPORTED' });
-    expect((await callRefusal(node('n1').addPeer({ address: '127.0.0.1:1' }))).message).toMatch(
+    expect(await callError(node('n1').cancelDownload({ metahash }))).toMatchObject({ reason: 'UNSUPPORTED' });
+    expect((await callError(node('n1').addPeer({ address: '127.0.0.1:1' }))).message).toMatch(
       /use AddLinks to link it to another node/,
     );
   });
@@ -292,7 +292,7 @@ describe('external program lifecycle and failures', () => {
     onTestFinished(() => void other.close());
     await once(other, 'listening');
     vi.spyOn(PortAllocator.prototype, 'take').mockResolvedValueOnce(other.address().port);
-    const network = await engineStage(open(EXTERNAL), { nodes: 1, topology: 'line' });
+    const network = await openTestEngine(open(EXTERNAL), { nodes: 1, topology: 'line' });
     expect(network.state(0)).toBe('up');
     await network.close();
   });
@@ -384,18 +384,18 @@ describe('external program lifecycle and failures', () => {
 
   test('publishing fails with a descriptive error if the client command fails or is missing', async () => {
     const client = 'sh -c "echo cannot say $0 >&2; exit 1" {text}';
-    const engine_ = await engineStage(open({ ...IDLE, client }), { nodes: 1, topology: 'line' });
+    const engine_ = await openTestEngine(open({ ...IDLE, client }), { nodes: 1, topology: 'line' });
     expect((await captureAsyncError(engine_.publish(0, 'it'))).message).toMatch(
       /^the client for n0 \(sh\) failed: exit status 1; last output:\n {2}cannot say it$/,
     );
-    const mute = await engineStage(open(IDLE), { nodes: 1, topology: 'line' });
+    const mute = await openTestEngine(open(IDLE), { nodes: 1, topology: 'line' });
     expect((await captureAsyncError(mute.publish(0, 'it'))).message).toMatch(
       /no client command is configured for n0; add one/,
     );
   });
 
   test('a pending publish call fails with CLOSED when the node crashes', async () => {
-    const slow = await engineStage(open({ ...IDLE, client: 'sleep 1000 {text}' }), { nodes: 1, topology: 'line' });
+    const slow = await openTestEngine(open({ ...IDLE, client: 'sleep 1000 {text}' }), { nodes: 1, topology: 'line' });
     const publishing = codeOf(slow.publish(0, '1000'));
     await slow.crash(0);
     expect(await publishing).toBe('CLOSED');
@@ -410,7 +410,7 @@ describe('external program lifecycle and failures', () => {
         build: ['echo done > built.txt'],
         readyPattern: 'source.txt',
       });
-      const built = await engineStage(open(program), { nodes: 3, topology: 'line' });
+      const built = await openTestEngine(open(program), { nodes: 3, topology: 'line' });
       const directories = [0, 1, 2].map((node) => built.externalNode?.(node)?.directory ?? '');
       for (const each of directories)
         expect(readdirSync(each).toSorted()).toEqual(['_Downloads', '_SharedFiles', 'built.txt', 'source.txt']);
@@ -431,7 +431,7 @@ describe('external program lifecycle and failures', () => {
       limits: files,
       readyPattern: '^64$',
     });
-    const shared = await engineStage(open(program), { nodes: 2, topology: 'line' });
+    const shared = await openTestEngine(open(program), { nodes: 2, topology: 'line' });
     expect([0, 1].map((node) => shared.externalNode?.(node)?.directory)).toEqual([directory, directory]);
     await shared.close();
     expect(readdirSync(directory)).toEqual(['source.txt']);

@@ -86,11 +86,11 @@ describe('node client commands', () => {
     ];
     expect(received.lines[1]).toMatch(new RegExp(`^1 +[\\d:.]+ +bob +alice +${bob.info.gossipAddress} +only for you$`));
     expect(outgoing.lines[1]).toMatch(/^1 +[\d:.]+ +bob +alice +- +only for you$/);
-    const lost = await runCommand('send', '--to', 'nobody', 'hello?', ...at);
-    expect([lost.status, lost.errorLines]).toEqual([1, [expect.stringContaining('no route to "nobody"')]]);
-    const lenient = await runCommand('client', `-UIPort=${at[1]?.split(':')[1]}`, '-msg=hello?', '-dest=nobody');
-    expect([lenient.status, lenient.errorLines]).toEqual([0, [expect.stringContaining('no route to "nobody"')]]);
-    await alice.until(({ stdout }) => stdout.split('CLIENT MESSAGE hello? dest nobody\n').length === 3);
+    const lost = await runCommand('send', '--to', 'absent', 'hello?', ...at);
+    expect([lost.status, lost.errorLines]).toEqual([1, [expect.stringContaining('no route to "absent"')]]);
+    const lenient = await runCommand('client', `-UIPort=${at[1]?.split(':')[1]}`, '-msg=hello?', '-dest=absent');
+    expect([lenient.status, lenient.errorLines]).toEqual([0, [expect.stringContaining('no route to "absent"')]]);
+    await alice.until(({ stdout }) => stdout.split('CLIENT MESSAGE hello? dest absent\n').length === 3);
 
     await alice.until(({ stdout }) => stdout.includes('RUMOR origin bob'));
     for (const name of ['one report', 'another report']) {

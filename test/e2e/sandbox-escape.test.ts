@@ -78,8 +78,8 @@ describe('sandbox isolation', requires('sandbox'), () => {
   test.concurrent.each(['writes-outside', 'reads', 'calls-out', 'kills'])(
     'the sandbox blocks the "%s" attack',
     async (attack) => {
-      const { lines, reason: why } = await runAttack(attack);
-      expect([lines.map(({ text }) => text), why]).toEqual([['found nothing'], 'exit status 7']);
+      const { lines, reason } = await runAttack(attack);
+      expect([lines.map(({ text }) => text), reason]).toEqual([['found nothing'], 'exit status 7']);
     },
   );
 
@@ -103,16 +103,16 @@ describe('sandbox isolation', requires('sandbox'), () => {
 
   test('killing a sandboxed node also kills its detached child processes', async () => {
     let detached: readonly number[] = [];
-    const { reason: why } = await run('stays', ['./Peerster', 'stays'], async (node) => {
+    const { reason } = await run('stays', ['./Peerster', 'stays'], async (node) => {
       await expect.poll(() => (detached = descendantsOf(process.pid).filter(isSleeping)).length).toBe(1);
       node.signal('SIGKILL');
     });
-    expect(why).toBe('killed by SIGKILL');
+    expect(reason).toBe('killed by SIGKILL');
     await expect.poll(() => running(detached)).toEqual([]);
   });
 
   test('a sandboxed program can handle SIGTERM before it exits', async () => {
-    const { lines, reason: why } = await run(
+    const { lines, reason } = await run(
       'asked',
       ['sh', '-c', 'trap "echo over; exit 3" TERM; echo ready; while :; do sleep 0.01; done'],
       async (node) => {
@@ -120,6 +120,6 @@ describe('sandbox isolation', requires('sandbox'), () => {
         node.signal('SIGTERM');
       },
     );
-    expect([lines.at(-1)?.text, why]).toEqual(['over', 'exit status 3']);
+    expect([lines.at(-1)?.text, reason]).toEqual(['over', 'exit status 3']);
   });
 });

@@ -57,7 +57,7 @@ test('AddNodes rejects a stdio node unless the network was created with an exter
 
 test("a sandboxed stdio node cannot see the host's files or network interfaces", requires('sandbox'), async () => {
   const { networks } = await startServer();
-  const spy = { ...STDIO_NODE, node: `node spy.mjs ${directory}/spy.mjs`, directory: directory };
+  const spy = { ...STDIO_NODE, node: `node spy.mjs ${directory}/spy.mjs`, directory };
   for (const [sandboxed, seen] of [
     [false, / true \d+$/],
     [true, /^\/submission false 0$/],

@@ -118,7 +118,7 @@ test.concurrent(
   async () => {
     const directory = join(root, 'ann', 'Peerster');
     cpSync(`${ROOT}test/fixtures/go-node`, directory, { recursive: true, filter: (path) => !path.endsWith('go.mod') });
-    const about = `package main
+    const goSource = `package main
 
 import (
 	"github.com/ann/Peerster/about"
@@ -136,7 +136,7 @@ func init() {
 }
 `;
     write('ann/Peerster', {
-      'about.go': about,
+      'about.go': goSource,
       'about/about.go': 'package about\n\nconst Name = "Ann"\n',
       Peerster: 'notes, and no program',
     });

@@ -76,8 +76,8 @@ export const TESTBED = [
   [
     'partial-packet-loss-is-not-reported',
     'checker/missing-rumors.ts',
-    'if (share > 0) lossy.push(',
-    'if (share >= 1) lossy.push(',
+    'if (lossRate > 0) lossy.push(',
+    'if (lossRate >= 1) lossy.push(',
   ],
   [
     'restart-without-state-keeps-checker-history',

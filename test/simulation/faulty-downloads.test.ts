@@ -93,7 +93,7 @@ class DownloadScenario {
     const file = this.files[this.random.below(this.files.length)] as SharedFile;
     if (!this.simulator.isNodeUp(at) || file.holders.includes(at)) return;
     const from = file.holders.map((holder) => `n${holder + 1}`);
-    if (this.random.chance(0.2)) from.push(`n${this.randomNode() + 1}`, 'nobody');
+    if (this.random.chance(0.2)) from.push(`n${this.randomNode() + 1}`, 'absent');
     if (this.downloads.some((one) => one.at === at && one.file === file)) return;
     const download = this.simulator.act(at, ({ files }) => files.download(file.metahash, file.name, from));
     this.downloads.push({ at, file, download });
@@ -116,10 +116,10 @@ function checkDownload(
       ? undefined
       : `${name} has the wrong contents`;
   if (download.state !== 'failed') return `${name} is still ${download.state}`;
-  const why = download.error?.message ?? '';
-  return /^timed out after 20 s waiting for data for .*: (no route to|no reply from)/.test(why)
+  const reason = download.error?.message ?? '';
+  return /^timed out after 20 s waiting for data for .*: (no route to|no reply from)/.test(reason)
     ? undefined
-    : `${name} failed: ${why}`;
+    : `${name} failed: ${reason}`;
 }
 
 describe('downloads under network faults', () => {

@@ -9,7 +9,7 @@ import { MemoryNetwork } from '../support/memory-network.js';
 import { attachChecker, formatViolations } from '../testbed/checker/traffic/attach-checker.js';
 import { type InjectedBug, injectBug } from '../testbed/checker/traffic/inject-bug.js';
 
-const SIZE = 5;
+const NODE_COUNT = 5;
 const FAULTY_NODE = 1;
 const NAME = `n${FAULTY_NODE}`;
 
@@ -41,7 +41,7 @@ function encodeReversed({ origin, id, text }: Rumor): Uint8Array {
 }
 
 /** The injected bugs, each with the requirement that it violates. */
-const BUGS: readonly (readonly [requirement: string, flaw: string, make: (context: BugContext) => InjectedBug])[] = [
+const BUGS: readonly (readonly [requirement: string, bug: string, make: (context: BugContext) => InjectedBug])[] = [
   [
     'W2',
     'sends two messages in one datagram',
@@ -165,14 +165,14 @@ function runWithBug(make: ((context: BugContext) => InjectedBug) | undefined, ro
     return false;
   };
   if (make !== undefined) injectBug(network, FAULTY_NODE, { ignores: recordRumor, ...make({ network, lastRumor }) });
-  const ring = (index: number) => [(index + 1) % SIZE, (index + SIZE - 1) % SIZE];
-  const nodes = Array.from({ length: SIZE }, (_, index) => {
+  const ring = (index: number) => [(index + 1) % NODE_COUNT, (index + NODE_COUNT - 1) % NODE_COUNT];
+  const nodes = Array.from({ length: NODE_COUNT }, (_, index) => {
     const options = { name: `n${index}`, index, peers: ring(index) };
     return index === FAULTY_NODE ? new GoNode(network, options) : network.spawn(options);
   });
-  for (let index = 0; index < SIZE; index++) checker.onLinkChange(0, index, (index + 1) % SIZE, true);
+  for (let index = 0; index < NODE_COUNT; index++) checker.onLinkChange(0, index, (index + 1) % NODE_COUNT, true);
   for (let round = 0; round < rounds; round++) {
-    nodes[round % SIZE]?.publish(`round ${round}`);
+    nodes[round % NODE_COUNT]?.publish(`round ${round}`);
     network.run(500);
   }
   network.run(12_000);

@@ -15,7 +15,7 @@ const EXTENSIONS = sampleUnlessThorough([{ extensions: 0 }, { extensions: 1 }], 
  * send.
  */
 const preloadedRumors = Array.from({ length: ORIGINS }, (_, index) =>
-  rumor(`somebody else ${index}`.padEnd(120, '!'), 1, `text ${index}`),
+  rumor(`another sender ${index}`.padEnd(120, '!'), 1, `text ${index}`),
 );
 
 describe('the largest version vector that a Go node can send', () => {

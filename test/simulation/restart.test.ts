@@ -3,15 +3,15 @@ import { MemoryNetwork, type MemoryNode } from '../support/memory-network.js';
 import { datagramsOut, ring } from '../support/ring.js';
 import { replayHint, seeds } from '../support/seeds.js';
 
-const SIZE = 5;
+const NODE_COUNT = 5;
 
 describe('two nodes with the same name', () => {
   test('nodes report ID collisions, stop retransmitting the conflicting rumors, and still deliver other messages', () => {
     for (const seed of seeds(3)) {
       const network = new MemoryNetwork(seed);
-      const nodes = ring(network, SIZE);
+      const nodes = ring(network, NODE_COUNT);
       const [first] = nodes as [MemoryNode];
-      const twin = network.spawn({ name: 'n0', index: SIZE, peers: [2, 3] });
+      const twin = network.spawn({ name: 'n0', index: NODE_COUNT, peers: [2, 3] });
       let collisions = 0;
       for (const node of nodes) node.onEvent = (event) => void (event.kind === 'collision' && collisions++);
       network.runUntil(() => twin.node.isSettled, 1_000);
@@ -33,8 +33,8 @@ describe('two nodes with the same name', () => {
         replayHint(seed),
       ).toEqual(ends);
       expect(Math.max(...ends)).toBeLessThanOrEqual(2 * 40);
-      nodes[2]?.publish('somebody else');
-      expect(network.runUntil(() => nodes.every((node) => node.texts().includes('somebody else')), 10_000)).toBe(true);
+      nodes[2]?.publish('another sender');
+      expect(network.runUntil(() => nodes.every((node) => node.texts().includes('another sender')), 10_000)).toBe(true);
     }
   });
 });

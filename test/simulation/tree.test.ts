@@ -72,10 +72,10 @@ test.each(sampleUnlessThorough(['star', 'complete'], (topology) => topology === 
 );
 
 test.each([
-  { who: 'the hub', publisher: 0 },
-  { who: 'a leaf', publisher: 1 },
+  { role: 'the hub', publisher: 0 },
+  { role: 'a leaf', publisher: 1 },
 ])(
-  'a single message from $who reaches all nodes of a star within 3 s, although most leaves have no configured peers',
+  'a single message from $role reaches all nodes of a star within 3 s, although most leaves have no configured peers',
   ({ publisher }) => {
     const network = new MemoryNetwork(1, { delay: { min: 10, max: 30 } });
     const neighbors = Array.from({ length: 20 }, (_, at) => at + 1);

@@ -51,7 +51,7 @@ async function startReplay(
   const { address } = await startTestServer({ programs: { allowsPrograms: true } });
   const api = new Api(createGrpcTransport({ baseUrl: `http://${address}` }), undefined);
   const replay = create(ReplaySchema, { network, endTime: toDuration(1_000) });
-  return { api, played: runReplay(api, replay, stop.signal, onProgress) };
+  return { api, finished: runReplay(api, replay, stop.signal, onProgress) };
 }
 
 describe('runReplay', () => {
@@ -63,21 +63,21 @@ describe('runReplay', () => {
       { shape: { case: 'networkFile', value: `nodes: 2\ntopology: line\nprograms: {node: "${PROGRAM.node}"}` } },
     ],
   ])('runReplay refuses to start a program configured %s, even if the server allows programs', async (_, network) => {
-    const { api, played } = await startReplay({ ...network, engine: NetworkEngine.PROCESSES });
-    await expect(played).rejects.toThrow('external programs run as processes');
+    const { api, finished } = await startReplay({ ...network, engine: NetworkEngine.PROCESSES });
+    await expect(finished).rejects.toThrow('external programs run as processes');
     expect((await api.networks.listNetworks({})).networks).toEqual([]);
   });
 
   test('runReplay deletes its network if it is canceled', async () => {
     const stop = new AbortController();
-    const { api, played } = await startReplay({ shape: PAIR }, stop, () => stop.abort());
-    await expect(played).rejects.toMatchObject({ code: Code.Canceled });
+    const { api, finished } = await startReplay({ shape: PAIR }, stop, () => stop.abort());
+    await expect(finished).rejects.toMatchObject({ code: Code.Canceled });
     expect((await api.networks.listNetworks({})).networks).toEqual([]);
   });
 
   test('runReplay uses the emulated engine even if the replay requests another engine', async () => {
-    const { api, played } = await startReplay({ shape: PAIR, engine: NetworkEngine.LOCAL });
-    const { network } = await api.networks.getNetwork({ network: (await played).network });
+    const { api, finished } = await startReplay({ shape: PAIR, engine: NetworkEngine.LOCAL });
+    const { network } = await api.networks.getNetwork({ network: (await finished).network });
     expect(network?.engine).toBe(NetworkEngine.EMULATED);
   });
 });

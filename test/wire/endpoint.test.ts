@@ -107,7 +107,7 @@ test('a node counts invalid and self-addressed datagrams by drop reason and does
   openPeer(1).send(
     ...[[], [0xff], [0x12, 0x05, 0x01], [0x4a, 0x00], [0x0a, 0x00, 0x12, 0x00]].map((bytes) => new Uint8Array(bytes)),
   );
-  network.send(encode(rumor('S', 1, 'from nobody else'), 'course'), network.peer(0), network.peer(0));
+  network.send(encode(rumor('S', 1, 'from this node'), 'course'), network.peer(0), network.peer(0));
   openPeer(2).send(rumor('S', 1, 'hello'));
   const counted = Object.entries(node.counters.drops).filter(([, count]) => count > 0);
   expect(Object.fromEntries(counted)).toEqual({

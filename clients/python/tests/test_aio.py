@@ -45,8 +45,8 @@ async def wait_for_several(address: str) -> None:
         for text in ("one", "two"):
             await node.send(text)
         assert [each["alice"] >= number for each, number in zip(await asyncio.gather(*waits), numbers)] == [True, True]
-        with pytest.raises(PeersterError, match="nobody"):
-            await node.await_rumors({"nobody": 2}, timeout=0.05)
+        with pytest.raises(PeersterError, match="absent"):
+            await node.await_rumors({"absent": 2}, timeout=0.05)
 
 
 def test_stream_remains_usable_after_a_timeout(alice: SyncNode) -> None:
@@ -72,7 +72,7 @@ def test_closing_the_client_fails_pending_calls_without_canceling_their_tasks(al
 async def close_while_waiting(address: str) -> None:
     node = Node(address)
     watch, events = await node.watch(), await node.events()
-    waits = [asyncio.ensure_future(each) for each in (anext(watch), anext(events), node.await_rumors({"nobody": 2}))]
+    waits = [asyncio.ensure_future(each) for each in (anext(watch), anext(events), node.await_rumors({"absent": 2}))]
     await asyncio.sleep(0)  # Let every task start.
     await node.close()
     ends = await asyncio.gather(*waits, node.info(), return_exceptions=True)

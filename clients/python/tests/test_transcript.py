@@ -87,7 +87,7 @@ def steps_7_to_9_private_message(network: Network) -> None:
     assert [each.text for each in network["n5"].messages(conversation="n1")] == ["for you alone"]
     assert network["n3"].messages(kind=MessageKind.PRIVATE) == []
     with pytest.raises(PeersterError) as no_route:
-        network["n1"].send("for nobody", destination="n9")
+        network["n1"].send("undeliverable", destination="n9")
     assert no_route.value.reason == "NO_ROUTE"
 
 

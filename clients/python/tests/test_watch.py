@@ -118,7 +118,7 @@ def test_closing_the_client_fails_pending_calls(alice: Node) -> None:
     waits: list[Callable[[Node], object]] = [
         lambda node: next(node.watch()),
         lambda node: next(node.events()),
-        lambda node: node.await_rumors({"nobody": 2}),
+        lambda node: node.await_rumors({"absent": 2}),
     ]
     for wait in waits:
         node = Node(alice.address)

@@ -189,7 +189,7 @@ export function authorizeRequest(
 ): void {
   const authorization = headers.authorization ?? readCookie(headers.cookie ?? '', socket);
   delete headers[SCOPE_METADATA_KEY]; // Never trust a scope that the client supplied.
-  const scope = access.authorize({ path, connection: socket, socket, authorization, response: response, end });
+  const scope = access.authorize({ path, connection: socket, socket, authorization, response, end });
   if (scope !== undefined) headers[SCOPE_METADATA_KEY] = scope;
 }
 

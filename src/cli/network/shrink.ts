@@ -161,7 +161,7 @@ function formatSize(scenario: Scenario): string {
 
 /** Returns the comment lines for the top of the reduced network file. */
 function formatComments(
-  { original, smallest, failurePoint: moment, counterexample: story }: ShrinkResult,
+  { original, smallest, failurePoint, counterexample }: ShrinkResult,
   file: string,
   flags: ShrinkFlags,
 ): readonly string[] {
@@ -169,8 +169,8 @@ function formatComments(
   return [
     `Minimal reproduction of the failure in ${name} with seed ${seed}: ${formatSize(smallest.scenario)} (originally ${formatSize(original.scenario)}).`,
     `Failure: ${smallest.failure.description}`,
-    ...(moment === undefined ? [] : [`Failure became inevitable ${formatMoment(moment)}`]),
-    ...formatCounterexample(story),
+    ...(failurePoint === undefined ? [] : [`Failure became inevitable ${formatMoment(failurePoint)}`]),
+    ...formatCounterexample(counterexample),
     ...(file === '-' ? [] : [`To reproduce, run: ${formatReproduceCommand(file, flags)}`]),
   ];
 }
@@ -181,11 +181,11 @@ function formatComments(
  * @param file Path of the reduced network file, or undefined if none was written.
  */
 function formatResult(result: ShrinkResult, file: string | undefined, flags: ShrinkFlags): string {
-  const { original, smallest, trialCount, isDone, failurePoint: moment, counterexample: story } = result;
+  const { original, smallest, trialCount, isDone, failurePoint, counterexample } = result;
   return [
     `failure  ${smallest.failure.description}`,
-    ...(moment === undefined ? [] : [`cause    ${formatMoment(moment)}`]),
-    ...formatCounterexample(story),
+    ...(failurePoint === undefined ? [] : [`cause    ${formatMoment(failurePoint)}`]),
+    ...formatCounterexample(counterexample),
     `before   ${formatSize(original.scenario)}`,
     `after    ${formatSize(smallest.scenario)} (found in ${formatCount(trialCount, 'run')})`,
     ...(isDone ? [] : ['         the search stopped early; a longer --timeout may find a smaller network']),
@@ -200,20 +200,20 @@ function formatResult(result: ShrinkResult, file: string | undefined, flags: Shr
  * Formats a counterexample with one line per step, followed by the violated requirement. The diagram shows the same
  * steps.
  */
-function formatCounterexample(story: Counterexample | undefined): readonly string[] {
-  if (story === undefined) return [];
-  const steps = story.steps.map(({ at, from, to, text, kind }) => {
-    const who = to === undefined ? from : `${from} -> ${to} `;
-    return `${kind.padEnd(9)}${formatSeconds(at)}  ${who} ${text}`;
+function formatCounterexample(counterexample: Counterexample | undefined): readonly string[] {
+  if (counterexample === undefined) return [];
+  const steps = counterexample.steps.map(({ at, from, to, text, kind }) => {
+    const actor = to === undefined ? from : `${from} -> ${to} `;
+    return `${kind.padEnd(9)}${formatSeconds(at)}  ${actor} ${text}`;
   });
-  return [...steps, `violates ${story.requirement}`].map(escapeUnprintable);
+  return [...steps, `violates ${counterexample.requirement}`].map(escapeUnprintable);
 }
 
 /** Writes the diagram of the counterexample, or prints a note if there is no counterexample. */
-function writeDiagram(file: string, { smallest, counterexample: story }: ShrinkResult, io: Io): void {
-  if (story === undefined)
+function writeDiagram(file: string, { smallest, counterexample }: ShrinkResult, io: Io): void {
+  if (counterexample === undefined)
     io.err(`${file} was not written because no incorrect response from an external node was found\n`);
-  else writeOutput(file, renderCounterexample(story, smallest.failure.description), io);
+  else writeOutput(file, renderCounterexample(counterexample, smallest.failure.description), io);
 }
 
 function formatReproduceCommand(file: string, { invariants }: ShrinkFlags): string {

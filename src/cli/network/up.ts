@@ -475,7 +475,7 @@ const DEMO_MESSAGES = [
   'a rumor needs no leader',
   'pass it on',
   'old news travels too',
-  'nobody knows everybody',
+  'no node knows them all',
   'word gets around',
   'did you hear that?',
   'keep it moving',

@@ -75,7 +75,7 @@ function computeGrade(
   const parts = scoreParts(grading, result, requirements);
   const problems = getProgramFailures(grading, result);
   if (result.isGraderFailure === true) {
-    const zeroed = parts.map((part) => ({ ...part, earned: 0, why: 'the submission was not graded' }));
+    const zeroed = parts.map((part) => ({ ...part, earned: 0, explanation: 'the submission was not graded' }));
     return {
       result,
       parts: zeroed,
@@ -86,7 +86,11 @@ function computeGrade(
     };
   }
   if (result.failure !== undefined) {
-    const zeroed = parts.map((part) => ({ ...part, earned: 0, why: 'the submission failed to build or start' }));
+    const zeroed = parts.map((part) => ({
+      ...part,
+      earned: 0,
+      explanation: 'the submission failed to build or start',
+    }));
     return { result, parts: zeroed, total: 0, failures: problems, requirements, reviewNotes: [] };
   }
   return {
@@ -125,7 +129,7 @@ function scoreRequirements(
   const namesOf = (outcome: RequirementGrade['outcome']) =>
     requirements.flatMap((each) => (each.outcome === outcome ? each.requirement : [])).join(' ');
   const [failed, untested, blocked] = [namesOf('failed'), namesOf('untested'), namesOf('blocked')];
-  const why = [
+  const explanation = [
     `${requirements.filter(({ outcome }) => outcome === 'passed' || outcome === 'excused').length} of ${requirements.length} requirements passed`,
     ...(failed === '' ? [] : [`failed: ${failed}`]),
     ...(untested === '' ? [] : [`not tested: ${untested}`]),
@@ -136,7 +140,7 @@ function scoreRequirements(
     name,
     points: sum(requirements.map(({ points }) => points)),
     earned: sum(requirements.map(({ earned }) => earned)),
-    why,
+    explanation,
   };
 }
 
@@ -360,13 +364,13 @@ function getUntestedFailures(
   requirements: readonly RequirementGrade[],
 ): readonly GradeFailure[] {
   const untested = requirements.filter(({ outcome, points, earned }) => outcome !== 'failed' && earned < points);
-  return [...new Set(untested.map(({ note }) => note))].map((why) => {
-    const some = untested.filter(({ note }) => note === why);
+  return [...new Set(untested.map(({ note }) => note))].map((explanation) => {
+    const some = untested.filter(({ note }) => note === explanation);
     const names = some.map(({ requirement }) => requirement);
     const details = some.map(({ requirement, statement }) => `${requirement}: ${statement}`);
     const cost = some.reduce((sum, { points, earned }) => sum + points - earned, 0);
     return {
-      title: `${why}; not tested: ${names.join(' ')}`,
+      title: `${explanation}; not tested: ${names.join(' ')}`,
       details,
       evidence: [],
       cost,
@@ -386,8 +390,8 @@ function describeEvidence(requirement: Requirement, evidence: Evidence): Pick<Gr
   const shown = selectRelevantEntries(requirement, evidence);
   const left = entries.length - shown.length;
   const others =
-    left === 0 ? [] : [{ at: 0, who: '…', says: `${left} more (add --verbose to the command below to show all)` }];
-  const observed = actual === '' ? [] : [{ at: last, who: 'the node', says: actual }];
+    left === 0 ? [] : [{ at: 0, actor: '…', content: `${left} more (add --verbose to the command below to show all)` }];
+  const observed = actual === '' ? [] : [{ at: last, actor: 'the node', content: actual }];
   return {
     expected: summary === undefined ? expected : `${expected}: ${summary}`,
     evidence: [...others, ...shown.map(describeEntry), ...observed],
@@ -396,9 +400,9 @@ function describeEvidence(requirement: Requirement, evidence: Evidence): Pick<Gr
 
 function describeEntry({ at, kind, peer = '', summary, text = '', hex }: Evidence['entries'][number]): EvidenceItem {
   if (kind === 'line' || kind === 'client')
-    return { at, who: kind === 'line' ? 'the node printed' : 'client command', says: text };
-  const who = kind === 'sent' ? `${peer} -> the node` : `the node -> ${peer}`;
-  return { at, who, says: summary ?? '', ...(hex === undefined ? {} : { bytes: hex }) };
+    return { at, actor: kind === 'line' ? 'the node printed' : 'client command', content: text };
+  const actor = kind === 'sent' ? `${peer} -> the node` : `the node -> ${peer}`;
+  return { at, actor, content: summary ?? '', ...(hex === undefined ? {} : { bytes: hex }) };
 }
 
 /**
@@ -507,7 +511,7 @@ interface GradedPart {
   readonly earned: number;
   readonly points: number;
   /** One-line explanation of the score. */
-  readonly why: string;
+  readonly explanation: string;
 }
 
 /** Formats points with at most two decimal places. */
@@ -545,13 +549,13 @@ function getNetworkRuns({ networks }: SubmissionResult, network: string) {
 function scoreNetwork({ name, points, scenario }: GradingScenario, result: SubmissionResult): GradedPart {
   const { reasons, valid: runs } = getNetworkRuns(result, name);
   const count = runs.length + reasons.length;
-  if (count === 0) return { name, points, earned: points, why: getNetworkReviewNote(name, result) ?? '' };
+  if (count === 0) return { name, points, earned: points, explanation: getNetworkReviewNote(name, result) ?? '' };
   const earned = (points * runs.reduce((sum, run) => sum + scoreRun(run, scenario), 0)) / count;
   return {
     name,
     points,
     earned,
-    why: reasons[0] === undefined ? explainRuns(runs, scenario) : splitFailure(reasons[0]).title,
+    explanation: reasons[0] === undefined ? explainRuns(runs, scenario) : splitFailure(reasons[0]).title,
   };
 }
 

@@ -199,12 +199,12 @@ const MAX_GRADESCOPE_OUTPUT_CHARS = 50_000;
  */
 export function gradeToGradescope({ result, parts, total, failures, reviewNotes }: Grade): string {
   const text = [...reviewNotes, ...failures.map(formatFailure)].join('\n\n');
-  const tests = parts.map(({ name, earned, points, why }) => ({
+  const tests = parts.map(({ name, earned, points, explanation }) => ({
     name,
     score: Number(formatPoints(earned)),
     max_score: Number(formatPoints(points)),
     status: formatPoints(earned) === formatPoints(points) ? 'passed' : 'failed',
-    output: why,
+    output: explanation,
   }));
   const output = text === '' ? 'No problems found.' : text.slice(0, MAX_GRADESCOPE_OUTPUT_CHARS);
   const results = {
@@ -249,7 +249,7 @@ function formatFailure({ title, details, expected, evidence, cost, command }: Gr
     cost === 0 ? `${title} (no points deducted)` : title,
     ...details.map((line) => `  ${line}`),
     ...(expected === undefined ? [] : [`  expected  ${expected}`]),
-    ...evidence.map(({ at, who, says }) => `  ${formatSeconds(at)}  ${who}  ${says}`),
+    ...evidence.map(({ at, actor, content }) => `  ${formatSeconds(at)}  ${actor}  ${content}`),
     `  to reproduce: ${command}`,
   ].join('\n');
 }

@@ -1,4 +1,4 @@
-// Parses and validates grading files, and defines the default grading configuration. The `about` strings of the shapes
+// Parses and validates grading files, and defines the default grading configuration. The `description` strings of the shapes
 // in this file are the source of the key reference in docs/grading-file.md.
 import { posix } from 'node:path';
 import { isMap, type Node } from 'yaml';
@@ -193,13 +193,13 @@ const sectionFields = Object.entries(SECTIONS)
         letter,
         {
           shape: points,
-          about: `Points for the section "${name}". The points are split evenly among the requirements in this section that are part of the course.`,
+          description: `Points for the section "${name}". The points are split evenly among the requirements in this section that are part of the course.`,
         },
       ] as const,
   );
 const requirementFields = REQUIREMENTS.flatMap((requirement): [string, Field<number>][] => {
-  const about = getRequirementStatement(requirement);
-  return about === undefined ? [] : [[requirement, { shape: points, about }]];
+  const description = getRequirementStatement(requirement);
+  return description === undefined ? [] : [[requirement, { shape: points, description }]];
 });
 
 const requirementPoints = record(
@@ -311,21 +311,21 @@ const inlineNetwork: Shape<NetworkSource> = {
 const entry = record('a graded network', {
   name: {
     shape: name,
-    about: 'Name of the network in reports (default: the name of the network file or of the network).',
+    description: 'Name of the network in reports (default: the name of the network file or of the network).',
   },
-  file: { shape: networkFile, about: 'Path of a network file, relative to this file.' },
+  file: { shape: networkFile, description: 'Path of a network file, relative to this file.' },
   network: {
     shape: inlineNetwork,
-    about: 'Inline network definition, as an alternative to "file". See docs/reference/network-file.md.',
+    description: 'Inline network definition, as an alternative to "file". See docs/reference/network-file.md.',
   },
-  points: { shape: points, about: 'Points awarded if all assertions hold in all runs.', required: true },
+  points: { shape: points, description: 'Points awarded if all assertions hold in all runs.', required: true },
   runs: {
     shape: integer(1, 1_000),
-    about: `Number of runs, which use consecutive seeds (default: ${DEFAULT_RUNS}).`,
+    description: `Number of runs, which use consecutive seeds (default: ${DEFAULT_RUNS}).`,
   },
   seed: {
     shape: integer(0, Number.MAX_SAFE_INTEGER - 1_000),
-    about: "Seed of the first run (default: the network's seed).",
+    description: "Seed of the first run (default: the network's seed).",
   },
 });
 
@@ -383,62 +383,70 @@ const conformance: Shape<ConformanceGrading> = withShorthand(
   record('a map of conformance options', {
     points: {
       shape: points,
-      about: 'Points to split evenly among all required checks that do not have their own point value.',
+      description: 'Points to split evenly among all required checks that do not have their own point value.',
       required: true,
     },
     only: {
       shape: listOf(requirementSelector),
-      about: 'Requirements, sections or guide chapters to check (default: all).',
+      description: 'Requirements, sections or guide chapters to check (default: all).',
     },
   }),
 );
 
 const program = record('a map of commands for one student', {
-  student: { shape: text, about: 'Name of the submission, as shown in reports.', required: true },
-  build: { shape: text, about: 'Shell command that builds the submission. Equivalent to peerster grade --build.' },
-  node: { shape: text, about: 'Command that starts a node. Equivalent to peerster grade --node.' },
-  client: { shape: text, about: 'Command that runs the client. Equivalent to peerster grade --client.' },
+  student: { shape: text, description: 'Name of the submission, as shown in reports.', required: true },
+  build: {
+    shape: text,
+    description: 'Shell command that builds the submission. Equivalent to peerster grade --build.',
+  },
+  node: { shape: text, description: 'Command that starts a node. Equivalent to peerster grade --node.' },
+  client: { shape: text, description: 'Command that runs the client. Equivalent to peerster grade --client.' },
 });
 
 const fields = record('a grading file', {
-  name: { shape: text, about: 'Title of the reports, for example the name of the course or assignment.' },
-  description: { shape: text, about: 'Free-form description for readers of this file.' },
+  name: { shape: text, description: 'Title of the reports, for example the name of the course or assignment.' },
+  description: { shape: text, description: 'Free-form description for readers of this file.' },
   profile: {
     shape: profile,
-    about: 'Course year, which sets the timeouts for peerster conform. Each network has its own profile.',
+    description: 'Course year, which sets the timeouts for peerster conform. Each network has its own profile.',
   },
   homework: {
     shape: integer(1, 3),
-    about: 'Homework number. Requirements from later assignments are not checked (default: 3).',
+    description: 'Homework number. Requirements from later assignments are not checked (default: 3).',
   },
-  networks: { shape: networks, about: 'Networks in which to run each submission.' },
+  networks: { shape: networks, description: 'Networks in which to run each submission.' },
   conformance: {
     shape: conformance,
-    about: 'Points for the requirements that peerster conform checks. If omitted, the conformance checks are skipped.',
+    description:
+      'Points for the requirements that peerster conform checks. If omitted, the conformance checks are skipped.',
   },
   requirements: {
     shape: requirementPoints,
-    about:
+    description:
       'Points for individual requirements or sections, for example { G5: 5, F: 10 }. A value of 0 excludes the requirement or section from grading.',
   },
   required: {
     shape: listOf(requirementSelector),
-    about: 'Requirements for which points are deducted even if most of the class fails them.',
+    description: 'Requirements for which points are deducted even if most of the class fails them.',
   },
   programs: {
     shape: listOf(program),
-    about:
+    description:
       'Custom build, node and client commands for individual submissions. Omitted commands are detected automatically.',
   },
   penalizeSharedFailures: {
     shape: bool,
-    about:
+    description:
       'Whether to deduct points when three or more submissions fail with an identical error. By default, the error is attributed to the grading machine.',
   },
-  rounding: { shape: number(0.001, 1_000), about: 'Totals are rounded to a multiple of this value (default: 0.5).' },
+  rounding: {
+    shape: number(0.001, 1_000),
+    description: 'Totals are rounded to a multiple of this value (default: 0.5).',
+  },
   maxPoints: {
     shape: points,
-    about: 'Maximum total score, which is useful for assignments with bonus points (default: the sum of all points).',
+    description:
+      'Maximum total score, which is useful for assignments with bonus points (default: the sum of all points).',
   },
 });
 

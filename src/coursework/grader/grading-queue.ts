@@ -275,14 +275,14 @@ export interface GradingJob {
 /** The results that a worker has collected for a submission so far. */
 export interface WorkerObservations extends Pick<SubmissionResult, 'failure' | 'networks' | 'conformance'> {
   /** Whether a step timed out, which an overloaded machine may have caused. */
-  readonly isLate: boolean;
+  readonly hasTimedOut: boolean;
 }
 
 export const EMPTY_OBSERVATIONS: WorkerObservations = {
   failure: undefined,
   networks: [],
   conformance: undefined,
-  isLate: false,
+  hasTimedOut: false,
 };
 
 /** The files in a worker's directory, by name: `job` is the input and `observed` is the output. */
@@ -338,7 +338,7 @@ export async function gradeSubmission(
 ): Promise<SubmissionResult> {
   const startedAt = performance.now();
   const { name, directory, problem = '', isGraderFailure = false } = submission;
-  const { isLate, failure, ...observed } = directory
+  const { hasTimedOut, failure, ...observed } = directory
     ? await buildAndRun(submission, before, options)
     : { ...failedWith(problem), isGraderFailure };
   return {
@@ -346,7 +346,7 @@ export async function gradeSubmission(
     fingerprint,
     ...observed,
     failure: directory === undefined ? failure : failure?.replaceAll(directory, 'the submission'),
-    ...(isLate && { isTimedOut: isLate }),
+    ...(hasTimedOut && { isTimedOut: hasTimedOut }),
     seconds: (performance.now() - startedAt) / 1_000,
   };
 }
@@ -399,7 +399,7 @@ async function buildAndRun(
     const [first] = await builder.buildAll([{ nodes: ['*'], program }]);
     const observed = await runWorkerProcess(createJob(grading, first?.program ?? program, before), options);
     if (observed.failure !== undefined)
-      throw new PeersterError('PROGRAM_FAILED', observed.failure, observed.isLate ? { timedOut: 'yes' } : {});
+      throw new PeersterError('PROGRAM_FAILED', observed.failure, observed.hasTimedOut ? { timedOut: 'yes' } : {});
     return { steps, ...mergeObservations(before, observed) };
   } catch (error) {
     if (signal.aborted) throw error;
@@ -414,18 +414,19 @@ async function buildAndRun(
     const hasCommands = given.node !== '' || given.client !== undefined || given.build.length > 0;
     const details: PeersterError['metadata'] = fault === undefined && isProgramError ? error.metadata : {};
     const { step, timedOut, missing = formatMissingCommandsHint(submission, grading, details) } = details;
-    const why = step === 'build' ? 'the configured commands do not work for this submission: ' : '';
+    const explanation = step === 'build' ? 'the configured commands do not work for this submission: ' : '';
     // Allow one retry after a timeout, because a busy machine builds slowly.
     const isPermanent = before !== undefined || timedOut === undefined;
-    if (missing !== undefined && (hasCommands || why === ''))
+    if (missing !== undefined && (hasCommands || explanation === ''))
       return {
-        ...failedWith(`${why}${missing}`),
+        ...failedWith(`${explanation}${missing}`),
         steps,
         isGraderFailure: true,
         isPermanent,
         needsCommands: step !== 'fetch',
       };
-    if (fault === undefined && isProgramError) return { ...failedWith(message), steps, isLate: timedOut !== undefined };
+    if (fault === undefined && isProgramError)
+      return { ...failedWith(message), steps, hasTimedOut: timedOut !== undefined };
     return { ...failedWith(`grader error, not caused by the submission: ${fault}`), steps, isGraderFailure: true };
   } finally {
     await builder.close();
@@ -541,10 +542,10 @@ async function runWorkerProcess(job: GradingJob, options: WorkerOptions): Promis
   const stop = (): void => void worker.kill();
   signal.addEventListener('abort', stop, { once: true });
   try {
-    const { status, reason: why, lines, timedOut: isLate } = await worker.exitWithin(getWorkerTimeout(job));
+    const { status, reason, lines, timedOut: hasTimedOut } = await worker.exitWithin(getWorkerTimeout(job));
     signal.throwIfAborted();
-    if (isLate === true) return markTimedOut(readWorkerFile(directory, 'observed'), job, why);
-    if (status !== 0) throw new Error([why, ...lines.map(({ text }) => text)].join('\n'));
+    if (hasTimedOut === true) return markTimedOut(readWorkerFile(directory, 'observed'), job, reason);
+    if (status !== 0) throw new Error([reason, ...lines.map(({ text }) => text)].join('\n'));
     return readWorkerFile(directory, 'observed');
   } finally {
     signal.removeEventListener('abort', stop);
@@ -589,6 +590,6 @@ function markTimedOut(
       conform === undefined
         ? undefined
         : (observed.conformance ?? createConformanceReport([], { failures: [reason], requirements: [] })),
-    isLate: true,
+    hasTimedOut: true,
   };
 }

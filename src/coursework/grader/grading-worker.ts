@@ -44,11 +44,11 @@ async function runSubmission(
     const outcome = isMissingClient(job.program)
       ? createMissingClientOutcome(network)
       : await runGradingScenario(network, signal);
-    const { reason, isLate = false } = outcome;
+    const { reason, hasTimedOut = false } = outcome;
     const networks = [...observed.networks, outcome.result];
     if (reason !== undefined && networks.every(({ runs }) => runs.length === 0))
-      return add({ failure: reason, isLate });
-    add({ networks, isLate: observed.isLate || isLate });
+      return add({ failure: reason, hasTimedOut });
+    add({ networks, hasTimedOut: observed.hasTimedOut || hasTimedOut });
   }
   if (job.conform !== undefined) add({ conformance: await checkConformance(job, signal) });
 }
@@ -67,7 +67,7 @@ interface NetworkOutcome {
   readonly result: NetworkResult;
   /** Error that prevented the nodes from starting in one of the runs, or undefined if they always started. */
   readonly reason?: string;
-  readonly isLate?: boolean;
+  readonly hasTimedOut?: boolean;
 }
 
 async function runGradingScenario(
@@ -78,11 +78,11 @@ async function runGradingScenario(
   const onRunEnd = (network: ScenarioRunner, run: ScenarioRun): void => void runs.push(summarizeRun(network, run));
   try {
     await runAll(scenario, { engine: defaultEngineFor(scenario.programs), ...options, signal, onRunEnd });
-    return { result: { name, runs }, isLate: runs.some(({ result }) => result.wasKilled) };
+    return { result: { name, runs }, hasTimedOut: runs.some(({ result }) => result.wasKilled) };
   } catch (error) {
     if (!(error instanceof PeersterError) || error.code !== 'PROGRAM_FAILED') throw error;
     const reason = error.message;
-    return { result: { name, reasons: [reason], runs }, reason, isLate: error.metadata['timedOut'] !== undefined };
+    return { result: { name, reasons: [reason], runs }, reason, hasTimedOut: error.metadata['timedOut'] !== undefined };
   }
 }
 

@@ -102,8 +102,8 @@ function failedRequirementsMarkup(stats: readonly RequirementStats[]): string {
   if (stats.length === 0) return '';
   const rows = stats.map(({ requirement, statement, failedCount, testedCount }) => {
     const bar = `<span class="amount series0" style="width:${Math.round((failedCount / testedCount) * 100)}%"></span>`;
-    const who = `<button data-filter="${requirement}" title="Show the students who failed this requirement">${failedCount} of ${testedCount}</button>`;
-    return `<tr><td>${requirement}</td><td>${who}${bar}</td><td>${escapeMarkup(statement)}</td></tr>`;
+    const filterButton = `<button data-filter="${requirement}" title="Show the students who failed this requirement">${failedCount} of ${testedCount}</button>`;
+    return `<tr><td>${requirement}</td><td>${filterButton}${bar}</td><td>${escapeMarkup(statement)}</td></tr>`;
   });
   return `<section><h2>Failed requirements</h2><div class="words window"><table><tbody>${rows.join('')}</tbody></table></div></section>`;
 }
@@ -164,10 +164,10 @@ function failureMarkup({ title, details, expected, evidence, cost, command }: Gr
 }
 
 function pointsSection({ parts }: Grade): Section {
-  const rows = parts.map(({ name, earned, points, why }) => [
+  const rows = parts.map(({ name, earned, points, explanation }) => [
     name,
     `${formatPoints(earned)} of ${formatPoints(points)}`,
-    why,
+    explanation,
   ]);
   return { heading: 'Points', content: `<div class="words">${htmlTable(['part', 'points', 'details'], rows)}</div>` };
 }

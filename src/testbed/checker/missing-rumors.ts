@@ -109,21 +109,21 @@ export function highestStoredId(engine: Engine, origin: string): number {
  */
 export type Obstacle =
   | { readonly kind: 'node-down' | 'node-paused' | 'no-replica' }
-  /** `silent` lists the down or paused nodes that border the unreachable part of the network. */
-  | { readonly kind: 'no-path'; readonly silent: readonly number[] }
+  /** `unavailableNodes` lists the down or paused nodes that border the unreachable part of the network. */
+  | { readonly kind: 'no-path'; readonly unavailableNodes: readonly number[] }
   | { readonly kind: 'link-failure'; readonly from: number; readonly to: number; readonly faults: readonly string[] }
   | {
       readonly kind: 'packet-loss';
       readonly from: number;
       readonly to: number;
       readonly faults: readonly string[];
-      readonly share: number;
+      readonly lossRate: number;
     }
   /**
-   * `due` is the time until either node's next anti-entropy round, in milliseconds. It is Infinity if anti-entropy is
+   * `dueInMs` is the time until either node's next anti-entropy round, in milliseconds. It is Infinity if anti-entropy is
    * disabled, and undefined if the time is unknown.
    */
-  | { readonly kind: 'waiting'; readonly from: number; readonly to: number; readonly due: number | undefined }
+  | { readonly kind: 'waiting'; readonly from: number; readonly to: number; readonly dueInMs: number | undefined }
   | { readonly kind: 'in-flight'; readonly hops: number };
 
 /** Maximum number of obstacles reported for a missing rumor. */
@@ -186,7 +186,7 @@ export class ObstacleFinder {
     const { engine } = this;
     const { byNode: reachable } = hopsFrom(engine, [node], (to, from) => !this.isLinkDown(from, to));
     const failures: Obstacle[] = [];
-    const silent = new Set<number>();
+    const unavailableNodes = new Set<number>();
     for (
       let inside = 0, remaining = MAX_LINKS_VISITED;
       inside < reachable.length && failures.length < MAX_OBSTACLES && remaining > 0;
@@ -196,7 +196,7 @@ export class ObstacleFinder {
       remaining -= engine.neighbors(inside).size;
       for (const outside of engine.neighbors(inside)) {
         if (reachable[outside] !== -1) continue;
-        if (engine.state(outside) !== 'up') silent.add(outside);
+        if (engine.state(outside) !== 'up') unavailableNodes.add(outside);
         else if (failures.length < MAX_OBSTACLES)
           failures.push({
             kind: 'link-failure',
@@ -206,7 +206,9 @@ export class ObstacleFinder {
           });
       }
     }
-    return failures.length > 0 ? failures : [{ kind: 'no-path', silent: [...silent].slice(0, MAX_OBSTACLES) }];
+    return failures.length > 0
+      ? failures
+      : [{ kind: 'no-path', unavailableNodes: [...unavailableNodes].slice(0, MAX_OBSTACLES) }];
   }
 
   /**
@@ -230,7 +232,7 @@ export class ObstacleFinder {
   private findAdjacentObstacles(node: number, hops: Int32Array): readonly Obstacle[] {
     const near = [...this.engine.neighbors(node)].filter((other) => hops[other] === 0);
     const waiting = near.map(
-      (from): Obstacle => ({ kind: 'waiting', from, to: node, due: this.nextAntiEntropy(from, node) }),
+      (from): Obstacle => ({ kind: 'waiting', from, to: node, dueInMs: this.nextAntiEntropy(from, node) }),
     );
     return [...this.findLossyLinks(node, hops), ...waiting].slice(0, MAX_OBSTACLES);
   }
@@ -245,15 +247,15 @@ export class ObstacleFinder {
       if ((hops[from] ?? -1) < 0) continue;
       for (const sender of [from, node]) {
         const receiver = sender === from ? node : from;
-        const { share, faults } = this.lossBetween(sender, receiver);
-        if (share > 0) lossy.push({ kind: 'packet-loss', from: sender, to: receiver, faults, share });
+        const { lossRate, faults } = this.lossBetween(sender, receiver);
+        if (lossRate > 0) lossy.push({ kind: 'packet-loss', from: sender, to: receiver, faults, lossRate });
       }
     }
     return lossy;
   }
 
   private isLinkDown(from: number, to: number): boolean {
-    return this.lossBetween(from, to).share >= 1;
+    return this.lossBetween(from, to).lossRate >= 1;
   }
 
   private lossBetween(from: number, to: number): ReturnType<typeof linkLoss> {
@@ -275,15 +277,17 @@ type FaultsBetween = (from: number, to: number) => readonly ActiveFault[];
 
 /** The fraction of datagrams lost between two nodes, and the IDs of the responsible faults. */
 interface LinkLoss {
-  readonly share: number;
+  readonly lossRate: number;
   readonly faults: readonly string[];
 }
 
 function linkLoss(faults: readonly ActiveFault[]): LinkLoss {
-  const shares = faults.map(({ id, fault }) => ({ id, share: lossRateOf(fault) })).filter(({ share }) => share > 0);
+  const lossRates = faults
+    .map(({ id, fault }) => ({ id, lossRate: lossRateOf(fault) }))
+    .filter(({ lossRate }) => lossRate > 0);
   return {
-    share: 1 - shares.reduce((delivered, { share }) => delivered * (1 - share), 1),
-    faults: shares.map(({ id }) => id),
+    lossRate: 1 - lossRates.reduce((delivered, { lossRate }) => delivered * (1 - lossRate), 1),
+    faults: lossRates.map(({ id }) => id),
   };
 }
 
@@ -339,25 +343,25 @@ export function formatObstacle(obstacle: Obstacle, nameOf: NameOf): string {
     case 'no-replica':
       return 'no running node has the rumor';
     case 'no-path':
-      return formatNoPath(obstacle.silent.map(nameOf));
+      return formatNoPath(obstacle.unavailableNodes.map(nameOf));
     case 'link-failure':
       return `the link from ${nameOf(obstacle.from)} to ${nameOf(obstacle.to)} is down${formatFaults(obstacle.faults)}`;
     case 'packet-loss':
-      return `${formatPercent(obstacle.share)} of the packets from ${nameOf(obstacle.from)} to ${nameOf(obstacle.to)} are lost${formatFaults(obstacle.faults)}`;
+      return `${formatPercent(obstacle.lossRate)} of the packets from ${nameOf(obstacle.from)} to ${nameOf(obstacle.to)} are lost${formatFaults(obstacle.faults)}`;
     case 'waiting':
-      if (obstacle.due === Number.POSITIVE_INFINITY)
+      if (obstacle.dueInMs === Number.POSITIVE_INFINITY)
         return `neighbor ${nameOf(obstacle.from)} has the rumor, but anti-entropy is disabled`;
-      return obstacle.due === undefined
+      return obstacle.dueInMs === undefined
         ? `neighbor ${nameOf(obstacle.from)} has the rumor; anti-entropy will deliver it`
-        : `neighbor ${nameOf(obstacle.from)} has the rumor; the next anti-entropy round is in ${Math.ceil(obstacle.due)} ms`;
+        : `neighbor ${nameOf(obstacle.from)} has the rumor; the next anti-entropy round is in ${Math.ceil(obstacle.dueInMs)} ms`;
     case 'in-flight':
       return `the rumor is in flight; the nearest node that has it is ${obstacle.hops} hops away`;
   }
 }
 
-function formatNoPath(silent: readonly string[]): string {
-  if (silent.length === 0) return 'there is no path from any node that has the rumor';
-  return `every path goes through nodes that are down or paused: ${formatNames(silent)}`;
+function formatNoPath(unavailableNodes: readonly string[]): string {
+  if (unavailableNodes.length === 0) return 'there is no path from any node that has the rumor';
+  return `every path goes through nodes that are down or paused: ${formatNames(unavailableNodes)}`;
 }
 
 function formatFaults(faults: readonly string[]): string {

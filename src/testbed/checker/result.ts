@@ -130,7 +130,7 @@ export function computeResult(
     reasons.length === 0 ? 'PASS' : isCertain || (isKnown && overloadReasons.length === 0) ? 'FAIL' : 'INVALID';
   const remarks =
     outcome === 'INVALID'
-      ? overloadReasons.map((why) => `the machine was overloaded: ${why}`)
+      ? overloadReasons.map((reason) => `the machine was overloaded: ${reason}`)
       : (observations?.overloads ?? []);
   return {
     outcome,
@@ -167,8 +167,8 @@ export interface EvidenceItem {
   /** Network time, in milliseconds. */
   readonly at: number;
   /** Label that identifies the source, for example `n1 -> n2` or `n2 printed`. */
-  readonly who: string;
-  readonly says: string;
+  readonly actor: string;
+  readonly content: string;
   /** The payload in hexadecimal. Set only for datagrams. */
   readonly bytes?: string;
 }
@@ -182,14 +182,14 @@ export function listEvidence(
   maxDatagrams = Number.POSITIVE_INFINITY,
 ): readonly EvidenceItem[] {
   const datagrams = evidence.slice(Math.max(0, evidence.length - maxDatagrams)).map(
-    ({ at, from, to, summary: says, payloadHex }): EvidenceItem => ({
+    ({ at, from, to, summary: content, payloadHex }): EvidenceItem => ({
       at,
-      who: `${from} -> ${to}`,
-      says,
+      actor: `${from} -> ${to}`,
+      content,
       bytes: payloadHex,
     }),
   );
-  const lines = outputLines.map(({ at, text }): EvidenceItem => ({ at, who: `${node} printed`, says: text }));
+  const lines = outputLines.map(({ at, text }): EvidenceItem => ({ at, actor: `${node} printed`, content: text }));
   return [...datagrams, ...lines].toSorted((a, b) => a.at - b.at);
 }
 

@@ -90,7 +90,7 @@ export class RunMonitor {
     if (this.options === undefined) return;
     this.resolveLines(new RecentOutput(engine));
     if (machine === undefined) this.scheduleTick(engine.time);
-    else machine.start(engine, (isLate) => (isLate ? checker?.stalled() : checker?.tick(engine.time.now)));
+    else machine.start(engine, (isStalled) => (isStalled ? checker?.stalled() : checker?.tick(engine.time.now)));
   }
 
   /** The violations detected so far, in chronological order. */

@@ -93,11 +93,11 @@ function readNumbers(path: string, fields: FaultFields, value: unknown): object 
   return Object.fromEntries(entries.map(([name, field]) => [name, readNumber(`${path}.${name}`, field, values[name])]));
 }
 
-function readNumber(path: string, { unit, about, default: defaultValue }: FaultField, value: unknown): number {
+function readNumber(path: string, { unit, description, default: defaultValue }: FaultField, value: unknown): number {
   if (value !== undefined)
     return unit === 'ms' ? roundToMicroseconds(toMilliseconds(value as Duration, path)) : Number(value);
   if (defaultValue !== undefined) return defaultValue;
-  throw invalidRequest(`missing required fault field ${path} (${about})`);
+  throw invalidRequest(`missing required fault field ${path} (${description})`);
 }
 
 /** Converts a Duration to whole milliseconds. Returns 0 if the field is unset. */

@@ -220,8 +220,8 @@ class ExternalInstance extends SupervisedInstance {
     const port = this.init.links.strayPortOf?.(this.init.node);
     const stray =
       port === undefined ? '' : `; the node sends from port ${port} instead of the port that it listens on (P1)`;
-    const why = `the client exited successfully, but ${missing}${stray}`;
-    return programFailed(this.name, { reason: why, lines: await this.printed(), timedOut: true });
+    const explanation = `the client exited successfully, but ${missing}${stray}`;
+    return programFailed(this.name, { reason: explanation, lines: await this.printed(), timedOut: true });
   }
 
   private argumentsOf(call: ClientCall): readonly string[] {

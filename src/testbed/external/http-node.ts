@@ -134,8 +134,8 @@ export class HttpInstance extends SupervisedInstance {
   private async read(): Promise<void> {
     const response = await this.call('/registry/messages');
     const messages = parseMessages(response);
-    const why = `the response to /registry/messages is not a list of messages: ${response.slice(0, 100)}`;
-    if (messages === undefined) throw programFailed(this.name, { reason: why, lines: await this.printed() });
+    const explanation = `the response to /registry/messages is not a list of messages: ${response.slice(0, 100)}`;
+    if (messages === undefined) throw programFailed(this.name, { reason: explanation, lines: await this.printed() });
     this.processed.addProcessed(messages, this.init.time.now);
   }
 
@@ -168,15 +168,15 @@ export class HttpInstance extends SupervisedInstance {
       throw new Error(`request to ${path} failed with status ${response.status}: ${text.trim()}`);
     } catch (error) {
       this.ending.throwIfAborted();
-      const isLate = signal.aborted;
+      const hasTimedOut = signal.aborted;
       const lines = await this.printed();
       // Only connection errors have a `cause`. Go closes the connection and logs a message when an HTTP handler panics.
       const { message, cause } = error as Error;
       const panics = lines.flatMap(({ text }) => /http: (panic) serving \S+(: .*)/.exec(text)?.slice(1).join('') ?? []);
       const unanswered = `no response to ${path}`;
       const reason = cause === undefined ? message : `${unanswered}: ${panics.at(-1) ?? (cause as Error).message}`;
-      const why = isLate ? `${unanswered} within ${timeout / 1_000} s` : reason;
-      throw programFailed(this.name, { reason: why, lines, timedOut: isLate });
+      const explanation = hasTimedOut ? `${unanswered} within ${timeout / 1_000} s` : reason;
+      throw programFailed(this.name, { reason: explanation, lines, timedOut: hasTimedOut });
     }
   }
 }

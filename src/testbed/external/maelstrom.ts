@@ -133,16 +133,16 @@ export class MaelstromInstance extends SupervisedInstance {
   override async publish(text: string): Promise<number> {
     validateMessageText(text);
     const late = timeoutSignal(this.clientTimeout);
-    const isLate = new Promise<undefined>((resolve) =>
+    const timeoutElapsed = new Promise<undefined>((resolve) =>
       late.addEventListener('abort', () => resolve(undefined), { once: true }),
     );
     const { number, id } = this.broadcasts.publish(text, this.now);
     const acknowledged = this.request({ type: 'broadcast', message: number }, () =>
       this.broadcasts.addAcknowledged(number, this.now),
     );
-    if ((await Promise.race([acknowledged.then(() => id), this.ended, isLate])) !== undefined) return id;
-    const why = `timed out after ${this.clientTimeout / 1_000} s waiting for the node to acknowledge a "broadcast" request`;
-    throw programFailed(this.name, { reason: why, lines: await this.printed(), timedOut: true });
+    if ((await Promise.race([acknowledged.then(() => id), this.ended, timeoutElapsed])) !== undefined) return id;
+    const explanation = `timed out after ${this.clientTimeout / 1_000} s waiting for the node to acknowledge a "broadcast" request`;
+    throw programFailed(this.name, { reason: explanation, lines: await this.printed(), timedOut: true });
   }
 
   supports(): boolean {

@@ -234,8 +234,8 @@ function casesOf({ assertionResults, result: { checkCounts, violations, machine 
   ];
 }
 
-function formatEvidence({ at, who, says, bytes }: EvidenceItem): string {
-  return `${formatSeconds(at)}  ${who}  ${says}${bytes === undefined ? '' : `\n${bytes}`}`;
+function formatEvidence({ at, actor, content, bytes }: EvidenceItem): string {
+  return `${formatSeconds(at)}  ${actor}  ${content}${bytes === undefined ? '' : `\n${bytes}`}`;
 }
 
 /** Formats the JUnit XML report for a scenario whose external programs failed to build or start. */

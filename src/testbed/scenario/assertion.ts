@@ -34,20 +34,20 @@ function define<const F extends KindFields>(
 }
 
 /** Defines an assertion that sets lower and upper bounds on a metric of the report. */
-function defineBounded<const U extends 'fraction' | 'amount'>(unit: U, name: string, about: string) {
+function defineBounded<const U extends 'fraction' | 'amount'>(unit: U, name: string, description: string) {
   return define({
     fields: {
-      atLeast: { unit, about: 'Minimum allowed value, inclusive.', isOptional: true },
-      atMost: { unit, about: 'Maximum allowed value, inclusive.', isOptional: true },
+      atLeast: { unit, description: 'Minimum allowed value, inclusive.', isOptional: true },
+      atMost: { unit, description: 'Maximum allowed value, inclusive.', isOptional: true },
     },
-    about,
+    description,
     describe: (bounds) => `${name} ${describeBounds(bounds, unit === 'fraction' ? formatPercent : String)}`,
   });
 }
 
 const TARGET_NODES_FIELD = {
   unit: 'nodes',
-  about: 'Nodes to check. Nodes that are not running at the end of the run are ignored.',
+  description: 'Nodes to check. Nodes that are not running at the end of the run are ignored.',
   default: ['*'],
 } as const;
 /** Requires every rumor to reach every node by the end of the run. */
@@ -60,17 +60,17 @@ export const ASSERTION_KINDS = {
       to: TARGET_NODES_FIELD,
       fraction: {
         unit: 'fraction',
-        about: 'Minimum fraction of (rumor, node) pairs that must be delivered.',
+        description: 'Minimum fraction of (rumor, node) pairs that must be delivered.',
         default: 1,
       },
       within: {
         unit: 'duration',
-        about: 'Maximum delay between the publication of a rumor and its delivery.',
+        description: 'Maximum delay between the publication of a rumor and its delivery.',
         isOptional: true,
       },
-      by: { unit: 'time', about: 'Time by which the rumors must be delivered.', isOptional: true },
+      by: { unit: 'time', description: 'Time by which the rumors must be delivered.', isOptional: true },
     },
-    about: 'Asserts that rumors are delivered to the given nodes.',
+    description: 'Asserts that rumors are delivered to the given nodes.',
     allowsBareName: true,
     deadline: (value) => value,
     describe: ({ to, fraction, within, by }) => {
@@ -84,38 +84,43 @@ export const ASSERTION_KINDS = {
   coverage: define({
     fields: {
       to: TARGET_NODES_FIELD,
-      at: { unit: 'time', about: 'Time at which coverage is measured. Only rumors published by then are counted.' },
+      at: {
+        unit: 'time',
+        description: 'Time at which coverage is measured. Only rumors published by then are counted.',
+      },
       atLeast: {
         unit: 'fraction',
-        about: 'Minimum fraction of (rumor, node) pairs that must be delivered.',
+        description: 'Minimum fraction of (rumor, node) pairs that must be delivered.',
         isOptional: true,
       },
       atMost: {
         unit: 'fraction',
-        about:
+        description:
           'Maximum fraction of (rumor, node) pairs that may be delivered. Use this to check that a partition blocks rumors.',
         isOptional: true,
       },
     },
-    about: 'Asserts that the fraction of (rumor, node) pairs delivered by a given time is within the given bounds.',
+    description:
+      'Asserts that the fraction of (rumor, node) pairs delivered by a given time is within the given bounds.',
     deadline: ({ to, at }) => ({ to, fraction: 1, by: at }),
     describe: ({ to, at, ...bounds }) =>
       `coverage of ${describeNodes(to)} at ${formatMs(at)} ${describeBounds(bounds, formatPercent)}`,
   }),
   converged: define({
-    fields: { by: { unit: 'time', about: 'Time by which every running node must have every published rumor.' } },
-    about: 'Asserts that every running node has every rumor by a given time.',
+    fields: { by: { unit: 'time', description: 'Time by which every running node must have every published rumor.' } },
+    description: 'Asserts that every running node has every rumor by a given time.',
     deadline: ({ by }) => ({ ...FULL_DELIVERY, by }),
     describe: ({ by }) => `converged by ${formatMs(by)}`,
   }),
   inOrder: define({
     fields: {},
-    about: 'Asserts that every node delivers the messages of each origin in ID order, without duplicates or gaps.',
+    description:
+      'Asserts that every node delivers the messages of each origin in ID order, without duplicates or gaps.',
     describe: () => 'delivered in order without duplicates',
   }),
   noneLost: define({
     fields: {},
-    about: 'Asserts that no running node is missing a rumor at the end of the run.',
+    description: 'Asserts that no running node is missing a rumor at the end of the run.',
     deadline: () => FULL_DELIVERY,
     describe: () => 'no messages lost',
   }),
@@ -123,10 +128,10 @@ export const ASSERTION_KINDS = {
     fields: {
       requirement: {
         unit: 'name',
-        about: 'ID of a requirement in docs/reference/protocol.md that can be checked from traffic, for example G5.',
+        description: 'ID of a requirement in docs/reference/protocol.md that can be checked from traffic, for example G5.',
       },
     },
-    about:
+    description:
       'Asserts that external nodes never violate the given requirement. Without this assertion, most violations fail the run only if they occur repeatedly.',
     describe: ({ requirement }) => `every node conforms to ${requirement}`,
   }),

@@ -1,25 +1,25 @@
 import { defaultsOf, type KindFields, type KindValues } from './kinds.js';
 
 export const DISK_FIELDS = {
-  syncLatency: { unit: 'durations', about: 'Duration of a disk sync.', default: { min: 1, max: 1 } },
+  syncLatency: { unit: 'durations', description: 'Duration of a disk sync.', default: { min: 1, max: 1 } },
   powerLoss: {
     unit: 'fraction',
-    about: 'Probability that a crash is a power failure, which loses some or all unsynced data.',
+    description: 'Probability that a crash is a power failure, which loses some or all unsynced data.',
     default: 0,
   },
   bitFlips: {
     unit: 'fraction',
-    about: 'Probability that a power failure flips a bit in the most recently written data.',
+    description: 'Probability that a power failure flips a bit in the most recently written data.',
     default: 0,
   },
   syncErrors: {
     unit: 'fraction',
-    about: 'Probability that a disk sync fails. A failed sync stops the node.',
+    description: 'Probability that a disk sync fails. A failed sync stops the node.',
     default: 0,
   },
   capacity: {
     unit: 'size',
-    about:
+    description:
       'Disk capacity. A node with a full disk cannot publish. After 10 s or a restart, the free space is reset to this value. Default: unlimited.',
     default: Number.POSITIVE_INFINITY,
   },

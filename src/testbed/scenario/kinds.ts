@@ -70,7 +70,7 @@ type Unit = keyof UnitValues;
  */
 export interface KindField<U extends Unit = Unit> {
   readonly unit: U;
-  readonly about: string;
+  readonly description: string;
   readonly default?: UnitValues[U];
   readonly isOptional?: true;
   /** Minimum allowed value. Defaults to 0. */
@@ -93,7 +93,7 @@ export function defaultsOf<F extends KindFields>(fields: F): Partial<KindValues<
 /** The fields and documentation of one kind of assertion or timeline action. */
 export interface KindDefinition<F = KindFields, V = object> {
   readonly fields: F;
-  readonly about: string;
+  readonly description: string;
   /** Whether a network file can specify this kind by its name alone, without any fields. */
   readonly allowsBareName?: boolean;
   /** Returns a human-readable description of a value of this kind. */

@@ -349,10 +349,10 @@ class AllNodesWatch {
       nodeRoutes.to(node).call(path, bytes, { ...this.call, signal });
     const client = createServiceClient(SERVICE, callNode) as api.NodeServiceClient;
     for await (const response of client.watchRumors({ ...this.request, ...start })) {
-      const isLate = this.isFromBeginning && !start.fromBeginning && this.tokens.get(name) === undefined;
+      const hasJoinedLate = this.isFromBeginning && !start.fromBeginning && this.tokens.get(name) === undefined;
       // If the stream subscribed too late, it would skip messages that the node has accepted since the watch started.
       // Return so that the stream is reopened.
-      if (signal.aborted || isLate) return;
+      if (signal.aborted || hasJoinedLate) return;
       await this.enqueue(node, name, response);
     }
   }

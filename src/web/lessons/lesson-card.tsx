@@ -106,7 +106,7 @@ export function LessonList({ api, current }: { readonly api: Api; readonly curre
             class={isDone ? 'done' : ''}
           >
             {index + 1}
-            <span class="unseen">
+            <span class="visually-hidden">
               : {title}
               {isDone && ', completed'}
             </span>

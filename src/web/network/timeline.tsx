@@ -17,7 +17,7 @@ export function Timeline({ session }: { readonly session: NetworkSession }) {
   const { playback, info } = session.model;
   useShortcuts(session);
   return (
-    <div class="time-line">
+    <div class="timeline">
       <Track session={session} />
       <div class="time-controls">
         <button
@@ -57,7 +57,7 @@ export function Timeline({ session }: { readonly session: NetworkSession }) {
  * Displays the playback time. This is a separate component so that its frequent updates do not re-render the buttons.
  */
 function PlaybackTime({ playback }: { readonly playback: Playback }) {
-  return <span class="shown-time">{formatTime(useSampled(playback.displayedTime, 50))}</span>;
+  return <span class="displayed-time">{formatTime(useSampled(playback.displayedTime, 50))}</span>;
 }
 
 /** Interval at which the time is updated for screen readers during playback, in milliseconds. */

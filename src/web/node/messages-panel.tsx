@@ -90,7 +90,7 @@ function ConversationItem({ session: { inbox }, partner, unread }: ConversationI
         {unread > 0 && (
           <b class="unread">
             {unread > 99 ? '99+' : unread}
-            <span class="unseen"> new messages</span>
+            <span class="visually-hidden"> new messages</span>
           </b>
         )}
       </button>
@@ -147,7 +147,7 @@ function Announcement({ newest }: { readonly newest: NodeMessage | undefined }) 
   const first = useRef(newest);
   const isNew = newest !== undefined && newest !== first.current;
   return (
-    <p class="unseen" role="status">
+    <p class="visually-hidden" role="status">
       {isNew && `${newest.origin}: ${newest.text}`}
     </p>
   );
@@ -215,7 +215,7 @@ class MessageRow extends Component<MessageRowProps> {
   override render({ message: { origin, id, text, acceptTime, kind }, isOwn, via }: MessageRowProps) {
     return (
       <li class={isOwn ? 'message own' : 'message'}>
-        <p class="about">
+        <p class="metadata">
           <bdi class="author">{origin}</bdi>{' '}
           {kind === MessageKind.RUMOR && <span title={`Message ${id} from ${origin}`}>#{id}</span>}{' '}
           {acceptTime && <time>{formatTimestamp(acceptTime)}</time>}{' '}
@@ -266,7 +266,7 @@ export function splitLinks(text: string): readonly TextPart[] {
 }
 
 /** Number of remaining bytes below which the form displays a counter. */
-const BYTE_COUNTER_THRESHOLD = 500;
+const COUNTER_THRESHOLD_BYTES = 500;
 
 /** Form for sending a message to everyone or to one node. Enter sends, and Shift+Enter inserts a line break. */
 function MessageForm({
@@ -310,7 +310,7 @@ function MessageForm({
         }}
       />
       <button disabled={command.isRunning.value || draft.value === '' || left < 0}>Send</button>
-      {left < BYTE_COUNTER_THRESHOLD && <ByteCounter left={left} />}
+      {left < COUNTER_THRESHOLD_BYTES && <ByteCounter left={left} />}
       <CommandError of={command} />
     </form>
   );

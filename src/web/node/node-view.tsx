@@ -106,7 +106,7 @@ function NodeHeader({ session, info }: { readonly session: NodeSession; readonly
 
 function NodeProperties({ info: { gossipAddress, uiAddress, startTime, strategy, version } }: { readonly info: Node }) {
   return (
-    <dl class="facts">
+    <dl class="properties">
       {!gossipAddress.startsWith('virtual:') && <Address label="Gossip address" address={gossipAddress} />}
       {uiAddress !== '' && <Address label="API" address={uiAddress} />}
       {startTime && (

@@ -325,7 +325,7 @@ export function Table({ caption, columns, hasActions = false, more = 0, children
             ))}
             {hasActions && (
               <th scope="col">
-                <span class="unseen">Actions</span>
+                <span class="visually-hidden">Actions</span>
               </th>
             )}
           </tr>

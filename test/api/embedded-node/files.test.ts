@@ -106,7 +106,7 @@ describe('EmbeddedNode.files', () => {
     await first.close();
     const second = await start('C', { directories: { data } });
     expect(second.files.list()).toEqual([]);
-    expect((await readDownload(second.files.download(metahash, { as: 'film', from: 'nobody' }))).file).toMatchObject({
+    expect((await readDownload(second.files.download(metahash, { as: 'film', from: 'absent' }))).file).toMatchObject({
       size: 40 * 8_192,
     });
   });

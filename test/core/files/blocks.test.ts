@@ -9,7 +9,7 @@ import { type SearchResult, searchReply, searchResult } from '../../../src/core/
 import { courseMetahash, nativeSha256, seededBytes } from '../../support/bytes.js';
 import { forwardedPackets } from './files-harness.js';
 
-const CHUNK = 8_192;
+const CHUNK_BYTES = 8_192;
 const MiB = 1_048_576;
 
 interface TreeVector {
@@ -33,12 +33,12 @@ function indexFile(
   const indexer = new HashTreeBuilder(nativeSha256, (hash, block) => void blocks.set(toHex(hash), block));
   const bytes = new Uint8Array(size);
   for (let at = 0; at < size; at++) bytes[at] = byteAt(at);
-  for (let at = 0; at < size; at += CHUNK) indexer.add(bytes.subarray(at, at + CHUNK));
+  for (let at = 0; at < size; at += CHUNK_BYTES) indexer.add(bytes.subarray(at, at + CHUNK_BYTES));
   return { metahash: toHex(indexer.finish().metahash), blocks };
 }
 
 describe('metahashes', () => {
-  test.each([1, CHUNK - 1, CHUNK, CHUNK + 1, 65_536, 2 * MiB])(
+  test.each([1, CHUNK_BYTES - 1, CHUNK_BYTES, CHUNK_BYTES + 1, 65_536, 2 * MiB])(
     'the metahash of a %i-byte file is the hash of its chunk hashes, as the course specifies',
     (size) => {
       const bytes = seededBytes(size);
@@ -71,7 +71,7 @@ describe('metahashes', () => {
       return hash;
     };
     const indexer = new HashTreeBuilder(counting, (hash, block) => void blocks.set(toHex(hash), block));
-    const chunk = new Uint8Array(CHUNK);
+    const chunk = new Uint8Array(CHUNK_BYTES);
     for (let number = 0; number < 131_072; number++) indexer.add(chunk);
     const outline = new HashTree(indexer.finish().metahash);
     let [chunks, parts] = [0, 0];
@@ -90,7 +90,7 @@ describe('metahashes', () => {
       2 ** 30,
       true,
     ]);
-    expect([...blocks.values()].every(({ length }) => length <= CHUNK)).toBe(true);
+    expect([...blocks.values()].every(({ length }) => length <= CHUNK_BYTES)).toBe(true);
   });
 
   test('readHashBlock rejects a block whose level or size does not match its parent', () => {
@@ -103,7 +103,9 @@ describe('metahashes', () => {
     expect(readHashBlock(root, { level: 1, size: 5 * MiB - 1 })).toContain(
       'level or size of a hash tree block does not match its parent',
     );
-    expect(readHashBlock(new Uint8Array(64), { level: 0, size: CHUNK })).toContain('lists the wrong number of chunks');
+    expect(readHashBlock(new Uint8Array(64), { level: 0, size: CHUNK_BYTES })).toContain(
+      'lists the wrong number of chunks',
+    );
   });
 });
 

@@ -8,7 +8,7 @@ import { nativeSha256, seededBytes } from '../../support/bytes.js';
 import { captureError } from '../../support/capture-error.js';
 import { FilesHarness, transferAll } from './files-harness.js';
 
-const CHUNK = 8_192;
+const CHUNK_BYTES = 8_192;
 const MiB = 1_048_576;
 
 const bytesOfHash = (hash: string): Uint8Array => fromHex(hash) as Uint8Array;
@@ -21,7 +21,7 @@ function startDownload(bytes: Uint8Array, from: readonly string[] = ['Bob'], har
 }
 
 describe('downloads', () => {
-  test.each([1, CHUNK - 1, CHUNK, CHUNK + 1, 2 * CHUNK, 2 * MiB, 2 * MiB + 1])(
+  test.each([1, CHUNK_BYTES - 1, CHUNK_BYTES, CHUNK_BYTES + 1, 2 * CHUNK_BYTES, 2 * MiB, 2 * MiB + 1])(
     'a download of %i bytes reproduces the file exactly',
     (size) => {
       const { harness, bob, download } = startDownload(seededBytes(size));
@@ -32,13 +32,13 @@ describe('downloads', () => {
   );
 
   test('a download completes if all chunks of the file are identical', () => {
-    const { harness, bob, download } = startDownload(new Uint8Array(300 * CHUNK));
+    const { harness, bob, download } = startDownload(new Uint8Array(300 * CHUNK_BYTES));
     transferAll(harness, bob);
-    expect([download.state, harness.disk.results.get('copy')?.length]).toEqual(['done', 300 * CHUNK]);
+    expect([download.state, harness.disk.results.get('copy')?.length]).toEqual(['done', 300 * CHUNK_BYTES]);
   });
 
   test('a download requests the metafile first and then a full window of chunks', () => {
-    const { harness, bob, metahash } = startDownload(seededBytes(100 * CHUNK));
+    const { harness, bob, metahash } = startDownload(seededBytes(100 * CHUNK_BYTES));
     const [first, ...others] = harness.takeRequests();
     expect([first?.destination, first?.hopLimit, others]).toEqual(['Bob', 10, []]);
     expect(first?.hashValue).toEqual(bytesOfHash(metahash));
@@ -48,7 +48,7 @@ describe('downloads', () => {
 
   test('a download batches block requests with at most 32 hashes per packet', () => {
     const { harness, bob, metahash } = startDownload(
-      seededBytes(300 * CHUNK),
+      seededBytes(300 * CHUNK_BYTES),
       ['Bob'],
       new FilesHarness({ downloadWindow: 100 }),
     );
@@ -60,10 +60,10 @@ describe('downloads', () => {
   });
 
   test('a download accepts at most seven blocks from one reply', () => {
-    const { harness, bob, metahash, download } = startDownload(seededBytes(12 * CHUNK));
+    const { harness, bob, metahash, download } = startDownload(seededBytes(12 * CHUNK_BYTES));
     harness.replyFrom(bob, bytesOfHash(metahash));
     const [first, ...more] = Array.from({ length: 9 }, (_, at) => {
-      const data = seededBytes(12 * CHUNK).subarray(at * CHUNK, (at + 1) * CHUNK);
+      const data = seededBytes(12 * CHUNK_BYTES).subarray(at * CHUNK_BYTES, (at + 1) * CHUNK_BYTES);
       return { hashValue: nativeSha256(data), data };
     }) as [DataBlock];
     expect(harness.receive(dataReply('Bob', 'Me', 5, first.hashValue, first.data, more))).toBeUndefined();
@@ -71,7 +71,7 @@ describe('downloads', () => {
   });
 
   test('a download allows seven blocks per reply after 64 replies without loss, and one block after a loss', () => {
-    const { harness, bob } = startDownload(seededBytes(400 * CHUNK));
+    const { harness, bob } = startDownload(seededBytes(400 * CHUNK_BYTES));
     const waiting: DataRequest[] = [];
     const allowed = (answers: number): number => {
       for (let count = 0; count < answers; count++) {
@@ -87,7 +87,7 @@ describe('downloads', () => {
   });
 
   test('a download counts a long outage as one loss and soon allows seven blocks per reply again', () => {
-    const { harness, bob } = startDownload(seededBytes(400 * CHUNK));
+    const { harness, bob } = startDownload(seededBytes(400 * CHUNK_BYTES));
     const allowed = (answers: number): number => {
       let last = 0;
       for (let count = 0; count < answers && harness.now < 59_000; harness.wait(10))
@@ -114,16 +114,16 @@ describe('downloads', () => {
 
   test('a download rejects a block that is larger than a chunk', () => {
     const harness = new FilesHarness();
-    const large = nativeSha256(seededBytes(CHUNK + 32));
+    const large = nativeSha256(seededBytes(CHUNK_BYTES + 32));
     harness.files.download(Buffer.from(large).toString('hex'), 'copy', ['Bob']);
-    expect(harness.reply(large, seededBytes(CHUNK + 32))).toBe('bad-data');
+    expect(harness.reply(large, seededBytes(CHUNK_BYTES + 32))).toBe('bad-data');
   });
 
   test('a duplicate of the last reply does not affect a finished download', () => {
-    const { harness, bob, download } = startDownload(seededBytes(2 * CHUNK));
+    const { harness, bob, download } = startDownload(seededBytes(2 * CHUNK_BYTES));
     transferAll(harness, bob);
     expect(harness.takeEvents('reconstructed')).toHaveLength(1);
-    const last = seededBytes(2 * CHUNK).subarray(CHUNK);
+    const last = seededBytes(2 * CHUNK_BYTES).subarray(CHUNK_BYTES);
     expect(harness.reply(nativeSha256(last), last)).toBe('unsolicited');
     expect([download.state, harness.takeEvents('reconstructed')]).toEqual(['done', []]);
   });
@@ -161,7 +161,7 @@ describe('downloads', () => {
   });
 
   test('a slow download does not time out while it is making progress', () => {
-    const { harness, bob, download } = startDownload(seededBytes(3 * CHUNK));
+    const { harness, bob, download } = startDownload(seededBytes(3 * CHUNK_BYTES));
     const isAccepted = ({ hashValue }: DataRequest): boolean => harness.replyFrom(bob, hashValue) === undefined;
     for (let answers = 0; answers < 4; answers++) {
       harness.wait(40_000);
@@ -171,7 +171,7 @@ describe('downloads', () => {
   });
 
   test('a download that cannot be written fails with the disk error and discards the partial file', () => {
-    const { harness, bob, download } = startDownload(seededBytes(2 * CHUNK));
+    const { harness, bob, download } = startDownload(seededBytes(2 * CHUNK_BYTES));
     const abandon = vi.spyOn(harness.disk, 'abandon');
     vi.spyOn(harness.disk, 'assemble').mockReturnValue();
     transferAll(harness, bob);
@@ -195,7 +195,7 @@ describe('downloads', () => {
   });
 
   test('a download switches to another source and sends few requests to an unresponsive one', () => {
-    const { harness, bob, download } = startDownload(seededBytes(200 * CHUNK), ['Nobody', 'Bob']);
+    const { harness, bob, download } = startDownload(seededBytes(200 * CHUNK_BYTES), ['Absent', 'Bob']);
     let unanswered = 0;
     const waiting: Uint8Array[] = [];
     while (!download.hasEnded && harness.now < 60_000) {
@@ -210,7 +210,7 @@ describe('downloads', () => {
   });
 
   test('a download sends the next batch of requests when a quarter of the window is free', () => {
-    const { harness, bob, metahash } = startDownload(seededBytes(40 * CHUNK));
+    const { harness, bob, metahash } = startDownload(seededBytes(40 * CHUNK_BYTES));
     const answer = (hashValue: Uint8Array): number => {
       harness.replyFrom(bob, hashValue);
       return harness.takeRequests().length;
@@ -218,7 +218,7 @@ describe('downloads', () => {
     harness.takeRequests();
     answer(bytesOfHash(metahash));
     const hashes = Array.from({ length: 12 }, (_, at) =>
-      nativeSha256(seededBytes(40 * CHUNK).subarray(at * CHUNK, (at + 1) * CHUNK)),
+      nativeSha256(seededBytes(40 * CHUNK_BYTES).subarray(at * CHUNK_BYTES, (at + 1) * CHUNK_BYTES)),
     );
     expect(hashes.map(answer)).toEqual([0, 0, 6, 0, 0, 6, 0, 0, 0, 8, 0, 0]); // Each reply increases the window by one.
   });
@@ -229,7 +229,7 @@ describe('downloads', () => {
       { node: 'Odd', chunks: [1, 3] },
       { node: 'Even', chunks: [2, 4] },
     ];
-    const { bob, metahash } = startDownload(seededBytes(4 * CHUNK), [], harness);
+    const { bob, metahash } = startDownload(seededBytes(4 * CHUNK_BYTES), [], harness);
     harness.takeRequests();
     harness.replyFrom(bob, bytesOfHash(metahash), 'Odd');
     const of = (node: string) =>
@@ -243,7 +243,7 @@ describe('downloads', () => {
   });
 
   test('a restarted download reuses the chunks of a canceled download', () => {
-    const { harness, bob, metahash, download } = startDownload(seededBytes(40 * CHUNK));
+    const { harness, bob, metahash, download } = startDownload(seededBytes(40 * CHUNK_BYTES));
     const asked = [...harness.takeRequests()];
     for (let answers = 0; answers < 20; answers++) {
       const { hashValue } = asked[answers] as { hashValue: Uint8Array };

@@ -7,7 +7,7 @@ import { nativeSha256, seededBytes } from '../../support/bytes.js';
 import { dropsOf, NodeHarness, peer } from '../node-harness.js';
 import { FilesHarness, forwardedPackets, transferAll } from './files-harness.js';
 
-const CHUNK = 8_192;
+const CHUNK_BYTES = 8_192;
 const [ann, bob] = [peer(1), peer(2)];
 
 describe('serving file blocks', () => {
@@ -34,8 +34,8 @@ describe('serving file blocks', () => {
 
   test('a node replies to a block request with the complete block and a hop limit of 10', () => {
     const harness = new FilesHarness();
-    const metahash = fromHex(harness.share('film', seededBytes(CHUNK + 1))) as Uint8Array;
-    const last = seededBytes(CHUNK + 1).subarray(CHUNK);
+    const metahash = fromHex(harness.share('film', seededBytes(CHUNK_BYTES + 1))) as Uint8Array;
+    const last = seededBytes(CHUNK_BYTES + 1).subarray(CHUNK_BYTES);
     expect([harness.request(metahash), harness.request(nativeSha256(last))]).toEqual([undefined, undefined]);
     const [metafile, chunk] = harness.takeReplies();
     expect(metafile?.data).toHaveLength(64);
@@ -52,9 +52,9 @@ describe('serving file blocks', () => {
 
   test('a node replies to at most 32 blocks of a batched request and skips unknown blocks', () => {
     const harness = new FilesHarness();
-    harness.share('film', seededBytes(40 * CHUNK));
+    harness.share('film', seededBytes(40 * CHUNK_BYTES));
     const hashes = Array.from({ length: 40 }, (_, at) =>
-      nativeSha256(seededBytes(40 * CHUNK).subarray(at * CHUNK, (at + 1) * CHUNK)),
+      nativeSha256(seededBytes(40 * CHUNK_BYTES).subarray(at * CHUNK_BYTES, (at + 1) * CHUNK_BYTES)),
     );
     const [first, second] = hashes as [Uint8Array, Uint8Array];
     expect(harness.receive(dataRequest('Bob', 'Me', 5, first, [nativeSha256(seededBytes(5)), second]))).toBe(
@@ -67,9 +67,9 @@ describe('serving file blocks', () => {
 
   test('a node puts as many blocks in one reply as the request allows, up to seven', () => {
     const harness = new FilesHarness();
-    harness.share('film', seededBytes(20 * CHUNK));
+    harness.share('film', seededBytes(20 * CHUNK_BYTES));
     const hashes = Array.from({ length: 20 }, (_, at) =>
-      nativeSha256(seededBytes(20 * CHUNK).subarray(at * CHUNK, (at + 1) * CHUNK)),
+      nativeSha256(seededBytes(20 * CHUNK_BYTES).subarray(at * CHUNK_BYTES, (at + 1) * CHUNK_BYTES)),
     );
     harness.request(hashes[0] as Uint8Array); // This request loads the neighboring blocks into the cache.
     harness.takeReplies();
@@ -122,11 +122,11 @@ describe('serving file blocks', () => {
 
   test('a node advertises and serves the chunks of an unfinished download', () => {
     const [sharer, harness, third] = [new FilesHarness(), new FilesHarness(), new FilesHarness()];
-    const metahash = sharer.share('film', seededBytes(4 * CHUNK));
+    const metahash = sharer.share('film', seededBytes(4 * CHUNK_BYTES));
     harness.files.download(metahash, 'copy', ['Bob']);
     const [asked] = harness.takeRequests();
     harness.replyFrom(sharer, asked?.hashValue as Uint8Array);
-    const second = seededBytes(4 * CHUNK).subarray(CHUNK, 2 * CHUNK);
+    const second = seededBytes(4 * CHUNK_BYTES).subarray(CHUNK_BYTES, 2 * CHUNK_BYTES);
     harness.takeRequests();
     harness.reply(nativeSha256(second), second);
     const [own] = [...harness.files.localFiles];

@@ -138,7 +138,7 @@ describe('requirement scoring', () => {
       conformance: conformance({ A1: 'passed', A2: 'passed', A3: 'failed' }),
     });
     expect(parts).toMatchObject([
-      { name: 'requirements', earned: 6, points: 9, why: '2 of 3 requirements passed; failed: A3' },
+      { name: 'requirements', earned: 6, points: 9, explanation: '2 of 3 requirements passed; failed: A3' },
     ]);
   });
 
@@ -150,7 +150,7 @@ describe('requirement scoring', () => {
     const { total, reviewNotes, parts } = gradeOf('conformance: { points: 20, only: [G5, G1] }', {
       conformance: conformance(notes),
     });
-    expect([total, parts[0]?.why]).toEqual([10, '1 of 2 requirements passed; not tested: G1']);
+    expect([total, parts[0]?.explanation]).toEqual([10, '1 of 2 requirements passed; not tested: G1']);
     expect(reviewNotes).toEqual(['G5 could not be tested and counts as passed: busy']);
   });
 
@@ -178,7 +178,7 @@ describe('requirement scoring', () => {
     // Three requirements pass, and each of the two blocked requirements earns (3 - 1) / 4 of its points.
     expect(gradeOf(text, { conformance: mostlyRight })).toMatchObject({
       total: 40,
-      parts: [{ why: '3 of 6 requirements passed; failed: G5; blocked by another failure: M1 F1' }],
+      parts: [{ explanation: '3 of 6 requirements passed; failed: G5; blocked by another failure: M1 F1' }],
     });
     const mostlyWrong = conformance({
       G5: 'failed',
@@ -202,7 +202,7 @@ describe('requirement scoring', () => {
     expect(gradedBy(text, 'passed')).toMatchObject({
       total: 20,
       reviewNotes: [],
-      parts: [{ why: '2 of 2 requirements passed' }],
+      parts: [{ explanation: '2 of 2 requirements passed' }],
     });
     expect(gradedBy(text, 'failed').total).toBe(10);
     expect(gradedBy('conformance: { points: 20, only: M1 }', 'failed').total).toBe(20);
@@ -233,7 +233,7 @@ test('gradeClass deducts nothing for a requirement with zero points and lists it
     'conformance: { points: 20, only: [G5, G12, F1] }\nrequirements: { G12: 0 }',
     observed,
   );
-  expect(parts).toMatchObject([{ name: 'conform', why: '0 of 2 requirements passed; failed: G5 F1' }]);
+  expect(parts).toMatchObject([{ name: 'conform', explanation: '0 of 2 requirements passed; failed: G5 F1' }]);
   expect(failures.map(({ title, cost }) => [title.slice(0, 3).trim(), cost])).toEqual([
     ['G5', 10],
     ['F1', 10],

@@ -203,7 +203,12 @@ test('mergeObservations replaces the rerun networks and keeps the other results'
     networks: [network('ring', 'INVALID'), network('star', 'PASS')],
     conformance,
   });
-  const observed = { failure: undefined, isLate: false, networks: [network('ring', 'FAIL')], conformance: undefined };
+  const observed = {
+    failure: undefined,
+    hasTimedOut: false,
+    networks: [network('ring', 'FAIL')],
+    conformance: undefined,
+  };
   expect(mergeObservations(before, observed)).toEqual({
     ...observed,
     networks: [network('ring', 'FAIL'), network('star', 'PASS')],

@@ -232,7 +232,7 @@ test('every report gets a unique, safe file name', () => {
 });
 
 test('the Moodle reports contain a grade row and a feedback page for each participant with one program', () => {
-  const of = (name: string, participant?: string, about = {}) => submission(name, { participant, ...about });
+  const of = (name: string, participant?: string, overrides = {}) => submission(name, { participant, ...overrides });
   const results = [
     ...[
       of('Zoë_L', '4711'),

@@ -57,7 +57,7 @@ function namesOnNodes(page: Page): Promise<readonly string[]> {
       const { left, right, top, bottom } = name.getBoundingClientRect();
       return nodes.some(({ x, y }) => x > left && x < right && y > top && y < bottom);
     };
-    return [...document.querySelectorAll('.handles span:not(.unseen)')]
+    return [...document.querySelectorAll('.handles span:not(.visually-hidden)')]
       .filter(isOnNode)
       .map((name) => name.textContent);
   });

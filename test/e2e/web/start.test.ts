@@ -45,7 +45,7 @@ function namesOnLinks(page: Page): Promise<readonly string[]> {
       const { left, right, top, bottom } = name.getBoundingClientRect();
       return points.some(({ x, y }) => x > left && x < right && y > top && y < bottom);
     };
-    return [...document.querySelectorAll('.handles span:not(.unseen)')]
+    return [...document.querySelectorAll('.handles span:not(.visually-hidden)')]
       .filter(isCrossed)
       .map((name) => name.textContent);
   });
@@ -55,7 +55,7 @@ test('node labels in a ring topology do not overlap the links', async ({ pages, 
   const page = await pages.open({ hasTools: false });
   await create(server.url, 'ring');
   await page.goto(server.url);
-  await expect.poll(() => page.locator('.handles span:not(.unseen)').count()).toBe(5);
+  await expect.poll(() => page.locator('.handles span:not(.visually-hidden)').count()).toBe(5);
   await expect.poll(() => namesOnLinks(page)).toEqual([]);
 });
 

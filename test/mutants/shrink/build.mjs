@@ -34,40 +34,40 @@ async function load(entry, name, plugins = []) {
 }
 
 /**
- * Loads prove.ts with this fault injected into the core.
+ * Loads prove.ts with this mutant injected into the core.
  *
- * @param {Mutant} fault
+ * @param {Mutant} mutant
  * @returns {Promise<typeof import('./prove.js')>}
  */
-export function loadWith(fault) {
+export function loadWithMutant(mutant) {
   /** @type {import('esbuild').Plugin} */
   const plugin = {
-    name: 'plant-fault',
+    name: 'apply-mutant',
     setup: (bundler) =>
-      bundler.onLoad({ filter: new RegExp(`${fault.file.replaceAll('.', String.raw`\.`)}$`) }, ({ path }) => ({
-        contents: applyMutant(fault, readFileSync(path, 'utf8')),
+      bundler.onLoad({ filter: new RegExp(`${mutant.file.replaceAll('.', String.raw`\.`)}$`) }, ({ path }) => ({
+        contents: applyMutant(mutant, readFileSync(path, 'utf8')),
         loader: 'ts',
       })),
   };
-  return load('prove', fault.name.replaceAll(/\W+/g, '-'), [plugin]);
+  return load('prove', mutant.name.replaceAll(/\W+/g, '-'), [plugin]);
 }
 
 /** @returns {Promise<typeof import('./prove-node.js')>} */
-export const loadNodeProof = () => load('prove-node', 'nodes');
+export const loadNodeEvaluator = () => load('prove-node', 'nodes');
 
 /**
- * Calls `use` with the commands that start a node with this fault and the same node without the fault.
+ * Calls `use` with the commands that start a node with this mutant and the same node without the mutant.
  *
  * @template T
- * @param {Mutant} fault
+ * @param {Mutant} mutant
  * @param {(faulty: string, correct: string) => Promise<T>} use
  */
-export async function withNode(fault, use) {
+export async function withNode(mutant, use) {
   const directory = mkdtempSync(join(tmpdir(), 'peerster-fault-'));
-  const source = readFileSync(root + fault.file, 'utf8');
+  const source = readFileSync(root + mutant.file, 'utf8');
   try {
-    const faulty = buildNode(join(directory, 'faulty'), fault.file, applyMutant(fault, source));
-    const correct = buildNode(join(directory, 'correct'), fault.file, source);
+    const faulty = buildNode(join(directory, 'faulty'), mutant.file, applyMutant(mutant, source));
+    const correct = buildNode(join(directory, 'correct'), mutant.file, source);
     return await use(faulty, correct);
   } finally {
     rmSync(directory, { recursive: true, force: true });

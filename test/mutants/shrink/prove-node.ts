@@ -30,18 +30,18 @@ assert: [inOrder, noneLost]
 `;
 
 /** Result of shrinking a failure that a mutant of a stdio node causes. */
-export interface NodeProof {
+export interface NodeEvaluation {
   readonly seed: number;
   readonly nodes: number;
   /** Number of timeline actions, such as faults and crashes, in the minimal scenario. */
   readonly steps: number;
   readonly messages: number;
-  readonly played: number;
+  readonly trialCount: number;
   readonly seconds: number;
   readonly failure: string;
-  readonly story: Counterexample | undefined;
+  readonly counterexample: Counterexample | undefined;
   /** SVG diagram of the counterexample. */
-  readonly picture: string | undefined;
+  readonly diagram: string | undefined;
   readonly file: string;
   readonly areReplaysEqual: boolean;
   /** Whether the minimal scenario passes with the unmodified node. */
@@ -55,7 +55,7 @@ export interface NodeProof {
  * @param correct Command that starts the same node without the bug.
  * @returns The result, or undefined if no seed exposed the bug.
  */
-export async function proveNode(faulty: string, correct: string): Promise<NodeProof | undefined> {
+export async function evaluateNode(faulty: string, correct: string): Promise<NodeEvaluation | undefined> {
   const scenarioOf = (file: string) => parseNetworkFile(file, 'proof.yaml');
   const scenario = scenarioOf(`${NETWORK}programs: { interface: stdio, node: '${faulty}' }`);
   const signal = new AbortController().signal;
@@ -70,7 +70,7 @@ export async function proveNode(faulty: string, correct: string): Promise<NodePr
     });
     if (found === undefined) continue;
     const seconds = (performance.now() - startedAt) / 1_000;
-    const { smallest, trialCount: played, counterexample: story } = found;
+    const { smallest, trialCount, counterexample } = found;
     const file = formatNetworkFile(smallest.scenario);
     const runFile = async (text: string, runs: number) =>
       (await runAll(scenarioOf(text), { engine: 'emulated', seed, runs, sameSeed: true, digest: true })).runs;
@@ -83,11 +83,11 @@ export async function proveNode(faulty: string, correct: string): Promise<NodePr
         nodes,
         steps,
         messages,
-        played,
+        trialCount,
         seconds,
-        story,
+        counterexample,
         file,
-        picture: story && renderCounterexample(story, smallest.failure.description),
+        diagram: counterexample && renderCounterexample(counterexample, smallest.failure.description),
         failure: smallest.failure.description,
       },
       areReplaysEqual: replays.every(

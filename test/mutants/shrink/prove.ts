@@ -19,14 +19,14 @@ const MAX_SEEDS = 100;
 const SHRINK_TIMEOUT_MS = 600_000;
 
 /** Result of shrinking a failure that a mutant of the core causes. */
-export interface Proof {
+export interface Evaluation {
   /** Seed of the random network that exposed the mutant. */
   readonly seed: number;
   readonly before: ScenarioSize;
   readonly after: ScenarioSize;
   /** CPU time spent on shrinking, which approximates the wall-clock time on an idle machine. */
   readonly seconds: number;
-  readonly played: number;
+  readonly trialCount: number;
   readonly failure: string;
   /** Contents of the minimal network file. */
   readonly file: string;
@@ -35,9 +35,9 @@ export interface Proof {
   /** Whether the minimal scenario passes with the mutant disabled. */
   readonly passesWithoutMutant: boolean;
   /** The time and cause of the failure, as reported by the shrinker. */
-  readonly moment: string;
+  readonly failurePoint: string;
   /** Number of timeline actions and messages between the reported time and the nearest activation of the mutant. */
-  readonly eventsApart: number;
+  readonly eventDistance: number;
 }
 
 declare global {
@@ -49,7 +49,7 @@ declare global {
  * Finds and shrinks a random network that exposes the mutant in this bundle. Returns undefined if no network exposes
  * it.
  */
-export async function prove(): Promise<Proof | undefined> {
+export async function evaluate(): Promise<Evaluation | undefined> {
   const found = await findFailing();
   if (found === undefined) return undefined;
   const { seed, scenario } = found;
@@ -65,23 +65,23 @@ export async function prove(): Promise<Proof | undefined> {
   })) as ShrinkResult;
   const { user, system } = process.cpuUsage(before);
   const file = formatNetworkFile(result.smallest.scenario);
-  const again = parseNetworkFile(file, 'minimal.yaml');
+  const reparsed = parseNetworkFile(file, 'minimal.yaml');
   const activations: number[] = [];
-  const digests = [await digestOf(again, activations), await digestOf(again, activations)] as const;
+  const digests = [await digestOf(reparsed, activations), await digestOf(reparsed, activations)] as const;
   const { at, reason } = result.failurePoint as FailurePoint;
   setMutantEnabled(false);
   return {
     seed,
     before: sizeOf(result.original.scenario),
-    after: sizeOf(again),
+    after: sizeOf(reparsed),
     seconds: (user + system) / 1_000_000,
-    played: result.trialCount,
+    trialCount: result.trialCount,
     failure: result.smallest.failure.description,
     file,
     digests,
-    moment: `at ${at} ms: ${reason}`,
-    eventsApart: eventsBetween(again, at, activations),
-    passesWithoutMutant: (await runTrial(again, { seed, invariants: true })) === undefined,
+    failurePoint: `at ${at} ms: ${reason}`,
+    eventDistance: eventsBetween(reparsed, at, activations),
+    passesWithoutMutant: (await runTrial(reparsed, { seed, invariants: true })) === undefined,
   };
 }
 
@@ -120,9 +120,9 @@ async function digestOf(scenario: Scenario, activations: number[]): Promise<stri
   }
 }
 
-/** Counts the timeline actions and messages between `moment` and the nearest time in `others`. */
-function eventsBetween(scenario: Scenario, moment: number, others: readonly number[]): number {
+/** Counts the timeline actions and messages between `failurePoint` and the nearest time in `others`. */
+function eventsBetween(scenario: Scenario, failurePoint: number, others: readonly number[]): number {
   const times = listEventTimes(scenario);
-  const placeOf = (at: number): number => times.filter((time) => time <= at).length;
-  return Math.min(...others.map((other) => Math.abs(placeOf(other) - placeOf(moment))));
+  const indexAt = (at: number): number => times.filter((time) => time <= at).length;
+  return Math.min(...others.map((other) => Math.abs(indexAt(other) - indexAt(failurePoint))));
 }

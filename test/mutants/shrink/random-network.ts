@@ -49,12 +49,12 @@ export function randomNetwork(seed: number): Scenario {
     end: { kind: 'converged', timeout: 40_000 },
     assertions: [{ kind: 'inOrder' }, { kind: 'noneLost' }],
   };
-  const draw = new StepGenerator(random, topology);
+  const generator = new StepGenerator(random, topology);
   let timeline: readonly TimelineEntry[] = [];
   while (timeline.length < MIN_STEPS)
     ({ timeline } = withValidTimeline({
       ...scenario,
-      timeline: [...timeline, ...draw.episode()].toSorted((a, b) => a.at - b.at),
+      timeline: [...timeline, ...generator.episode()].toSorted((a, b) => a.at - b.at),
     }));
   return { ...scenario, timeline };
 }

@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import fs, { closeSync, openSync, readFileSync } from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 import { join } from 'node:path';
-import { setImmediate as turn } from 'node:timers/promises';
+import { setImmediate as nextIteration } from 'node:timers/promises';
 import { afterEach, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
 import { LineWriter } from '../../../src/node/logging/line-writer.js';
 import { directoryForEachTest } from '../../support/test-directory.js';
@@ -29,8 +29,8 @@ describe('LineWriter on a file', () => {
     writer.write('one\n');
     writer.write('two\n');
     expect(written()).toBe('');
-    await turn();
-    await turn();
+    await nextIteration();
+    await nextIteration();
     expect(written()).toBe('one\ntwo\n');
   });
 
@@ -114,7 +114,7 @@ describe('LineWriter on standard output', () => {
 
 describe('LineWriter on a pipe', () => {
   /** A file descriptor number that no real file uses. */
-  const PIPE = 1_000_000;
+  const PIPE_FD = 1_000_000;
   const LINES = 'a line of the node\n'.repeat(10_000);
 
   /**
@@ -125,7 +125,7 @@ describe('LineWriter on a pipe', () => {
     const { writeSync } = fs;
     let taken = '';
     const write = (fd: number, bytes: Buffer): number => {
-      if (fd !== PIPE) return writeSync(fd, bytes);
+      if (fd !== PIPE_FD) return writeSync(fd, bytes);
       const result = take();
       if (typeof result === 'string') throw Object.assign(new Error(result), { code: result });
       taken += bytes.toString('utf8', 0, result);
@@ -143,7 +143,7 @@ describe('LineWriter on a pipe', () => {
   test('close waits for a slow reader as long as the reader makes progress', () => {
     let writes = 0;
     const taken = installFakePipe(() => (writes++ % 2 === 0 ? 4_096 : 'EAGAIN'));
-    const writer = new LineWriter(PIPE);
+    const writer = new LineWriter(PIPE_FD);
     writer.write(LINES);
     writer.close(60_000, 50);
     expect([taken(), writer.droppedBytes]).toEqual([LINES, 0]);
@@ -151,7 +151,7 @@ describe('LineWriter on a pipe', () => {
 
   test('close gives up on a reader that never reads', () => {
     const taken = installFakePipe(() => 'EAGAIN');
-    const writer = new LineWriter(PIPE);
+    const writer = new LineWriter(PIPE_FD);
     writer.write(LINES);
     writer.close(60_000, 50);
     expect(taken()).toBe('');
@@ -159,9 +159,9 @@ describe('LineWriter on a pipe', () => {
 
   test('drops and counts lines after the reader closes the pipe', () => {
     installFakePipe(() => 'EPIPE');
-    const writer = new LineWriter(PIPE);
+    const writer = new LineWriter(PIPE_FD);
     writer.write(LINES);
-    writer.write('nobody is there\n');
+    writer.write('reader is gone\n');
     writer.close();
     expect(writer.droppedBytes).toBe(LINES.length);
   });

@@ -1,5 +1,5 @@
 // @module-tag real-time
-import { setImmediate as nextTurn } from 'node:timers/promises';
+import { setImmediate as nextIteration } from 'node:timers/promises';
 import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { EmbeddedNode } from '../../../src/api/embedded-node.js';
 import { SystemClock } from '../../../src/node/udp/system-clock.js';
@@ -22,10 +22,10 @@ describe('FlushScheduler', () => {
   test('coalesces flush requests within one event-loop iteration', async () => {
     for (let i = 0; i < 10; i++) scheduler.requestFlush();
     expect(flush).not.toHaveBeenCalled();
-    await nextTurn();
+    await nextIteration();
     expect(flush).toHaveBeenCalledTimes(1);
     scheduler.requestFlush();
-    await nextTurn();
+    await nextIteration();
     expect(flush).toHaveBeenCalledTimes(2);
   });
 
@@ -33,7 +33,7 @@ describe('FlushScheduler', () => {
     scheduler.requestFlush();
     scheduler.stop();
     scheduler.requestFlush();
-    await nextTurn();
+    await nextIteration();
     expect(flush).not.toHaveBeenCalled();
   });
 
@@ -87,7 +87,7 @@ describe('FlushScheduler', () => {
   });
 });
 
-const HOUR = 3_600_000;
+const HOUR_MS = 3_600_000;
 
 afterEach(() => void vi.restoreAllMocks());
 
@@ -97,7 +97,7 @@ test('SystemClock keeps the timestamps of past events when the wall clock is set
     () => monotonic,
     () => monotonic + shift,
   );
-  const dates = [0, HOUR, -2 * HOUR].map((step) => {
+  const dates = [0, HOUR_MS, -2 * HOUR_MS].map((step) => {
     monotonic += 1_000;
     shift += step;
     return [clock.now(), monotonic + shift] as const;
@@ -110,9 +110,9 @@ test('a message that is sent after the machine wakes from sleep has the current 
   await using node = await EmbeddedNode.open({ name: 'alice' });
   const before = await node.send('before');
   const wallClock = Date.now.bind(Date);
-  vi.spyOn(Date, 'now').mockImplementation(() => wallClock() + HOUR);
+  vi.spyOn(Date, 'now').mockImplementation(() => wallClock() + HOUR_MS);
   const after = await node.send('after');
-  expect(after.time.getTime() - before.time.getTime()).toBeGreaterThanOrEqual(HOUR - 100);
+  expect(after.time.getTime() - before.time.getTime()).toBeGreaterThanOrEqual(HOUR_MS - 100);
   expect(node.messages().map(({ time }) => time)).toEqual([before.time, after.time]);
 });
 

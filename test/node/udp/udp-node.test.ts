@@ -216,7 +216,7 @@ async function runEmptyStep(node: UdpNode): Promise<void> {
   await setImmediate();
 }
 
-const SIZE = 3_000_000;
+const FILE_BYTES = 3_000_000;
 
 const nextId = (node: UdpNode, origin: string): number => node.query((core) => core.nextId(origin));
 
@@ -253,9 +253,9 @@ describe('a paused UdpNode', () => {
     const ann = await startUdpNode('ann', { directories, settings });
     const bob = await startUdpNode('bob', { directories, settings, peers: [ann.info.gossipAddress] });
     await expect.poll(() => [nextId(bob, 'ann'), nextId(ann, 'bob')]).toEqual([2, 2]);
-    const { metahash } = await ann.files.shareBytes('data', pieces(seededBytes(SIZE)));
+    const { metahash } = await ann.files.shareBytes('data', pieces(seededBytes(FILE_BYTES)));
     const download = bob.command(({ files }) => files.download(metahash, 'copy', ['ann']));
-    while (download.receivedBytes < SIZE) await setImmediate();
+    while (download.receivedBytes < FILE_BYTES) await setImmediate();
     bob.pause(); // Pause while the downloaded file is being assembled.
     await expect.poll(() => existsSync(join(directory, 'copy'))).toBe(true);
     await setImmediate();

@@ -60,38 +60,38 @@ const ATTACKS: readonly Attack[] = [
       fingerprintStatus({ salt: time, ranges: [{ after: '', upTo: undefined, fingerprint: 1 }] }, Capability.bundles),
     toOthers: 0,
   },
-  { what: 'a new rumor', packet: (time) => rumor('stranger', time + 2, 'x'), toOthers: 2 },
-  { what: 'an old rumor', packet: () => rumor('stranger', 1, 'x'), toOthers: 0 },
+  { what: 'a new rumor', packet: (time) => rumor('outsider', time + 2, 'x'), toOthers: 2 },
+  { what: 'an old rumor', packet: () => rumor('outsider', 1, 'x'), toOthers: 0 },
   { what: 'an out-of-order rumor', packet: (time) => rumor('gap', time + 2, 'x'), toOthers: 0 },
   {
     what: 'a bundle of fifty old rumors',
-    packet: () => bundle(Array.from({ length: 50 }, () => rumor('stranger', 1, 'x'))),
+    packet: () => bundle(Array.from({ length: 50 }, () => rumor('outsider', 1, 'x'))),
     toOthers: 0,
   },
-  { what: 'a simple message', packet: () => simple('stranger', '10.0.0.9:1', 'x'), toOthers: 0 },
+  { what: 'a simple message', packet: () => simple('outsider', '10.0.0.9:1', 'x'), toOthers: 0 },
   {
     what: 'a private message to the target',
-    packet: (time) => privateMessage('stranger', time + 1, 'x', 'target', 10),
+    packet: (time) => privateMessage('outsider', time + 1, 'x', 'target', 10),
     toOthers: 0,
   },
   {
     what: 'a private message routed back to the attacker',
-    packet: (time) => privateMessage('friend', time + 1, 'x', 'stranger', 10),
+    packet: (time) => privateMessage('friend', time + 1, 'x', 'outsider', 10),
     toOthers: 0,
   },
   {
     what: "a long private message to the attacker with the target's name as origin",
-    packet: (time) => privateMessage('target', time + 1, TEXT.repeat(8), 'stranger', 10),
+    packet: (time) => privateMessage('target', time + 1, TEXT.repeat(8), 'outsider', 10),
     toOthers: 0,
   },
   {
     what: 'a private message to another node',
-    packet: (time) => privateMessage('stranger', time + 1, 'x', 'friend', 10),
+    packet: (time) => privateMessage('outsider', time + 1, 'x', 'friend', 10),
     toOthers: 1,
   },
   {
     what: 'a data request',
-    packet: (_, file) => dataRequest('stranger', 'target', 10, file, Array<Uint8Array>(31).fill(file), 7),
+    packet: (_, file) => dataRequest('outsider', 'target', 10, file, Array<Uint8Array>(31).fill(file), 7),
     asksForBlock: true,
     toOthers: 0,
   },
@@ -102,16 +102,16 @@ const ATTACKS: readonly Attack[] = [
   },
   {
     what: 'a data reply',
-    packet: (_, file) => dataReply('stranger', 'target', 10, file, new Uint8Array(9)),
+    packet: (_, file) => dataReply('outsider', 'target', 10, file, new Uint8Array(9)),
     toOthers: 0,
   },
-  { what: 'a search request', packet: (time) => searchRequest('stranger', 2 ** 40, ['*', `${time}`]), toOthers: 1 },
+  { what: 'a search request', packet: (time) => searchRequest('outsider', 2 ** 40, ['*', `${time}`]), toOthers: 1 },
   {
     what: 'a search request with a spoofed origin',
     packet: (time) => searchRequest('friend', 2 ** 40, ['*', `${time}`]),
     toOthers: 0,
   },
-  { what: 'a search reply', packet: () => searchReply('stranger', 'target', 10, []), toOthers: 0 },
+  { what: 'a search reply', packet: () => searchReply('outsider', 'target', 10, []), toOthers: 0 },
 ];
 
 /** Combined size of the IPv4 and UDP headers, in bytes. */
@@ -142,7 +142,7 @@ class Target {
       this.receivedDatagrams++;
       this.received += length + HEADER_BYTES;
     });
-    this.send(rumor('stranger', 1, 'x')); // This gives the target a route to the attacker.
+    this.send(rumor('outsider', 1, 'x')); // This gives the target a route to the attacker.
     this.network.run(10_000);
   }
 

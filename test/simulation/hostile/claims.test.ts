@@ -26,11 +26,11 @@ describe.each(CHOSEN_WIRES)('false claims with the $wire wire format', ({ extens
     scenario.run(1_000);
     scenario.runWhile(100, 5_000, (time) => {
       const id = MAX_UINT32 - (time % 5);
-      for (const name of ['nobody', 'n0', 'n1', 'n2', 'n3', 'n4', 'n5']) scenario.attackAll(rumor(name, id, 'high'));
+      for (const name of ['absent', 'n0', 'n1', 'n2', 'n3', 'n4', 'n5']) scenario.attackAll(rumor(name, id, 'high'));
     });
     scenario.run(2_000);
     scenario.expectAllDelivered();
-    for (const { node } of scenario.nodes) expect(node.nextId('nobody')).toBe(1);
+    for (const { node } of scenario.nodes) expect(node.nextId('absent')).toBe(1);
   });
 
   test.each<{ what: string; scope: StatusScope }>([
@@ -40,7 +40,7 @@ describe.each(CHOSEN_WIRES)('false claims with the $wire wire format', ({ extens
   ])('honest messages are delivered despite a Status that claims IDs near 2³² (scope: $what)', ({ scope }) => {
     const scenario = new AttackScenario({ extensions });
     scenario.run(1_000);
-    const names = ['n0', 'n1', 'n2', 'n3', 'n4', 'n5', 'nobody'];
+    const names = ['n0', 'n1', 'n2', 'n3', 'n4', 'n5', 'absent'];
     const claim = status(
       names.map((name) => want(name, MAX_UINT32)),
       scope,

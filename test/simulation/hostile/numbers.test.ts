@@ -27,10 +27,10 @@ test('a packet with a hop limit of 2³² - 1 is forwarded a bounded number of ti
   const nodes = [0, 1].map((index) => network.spawn({ name: `n${index}`, index, peers: [1 - index], settings }));
   const send = (packet: Packet, from: number, to: number) =>
     network.send(encode(packet, 'course'), network.peer(from), network.peer(to));
-  for (const to of [0, 1]) send(rumor('nobody', 1, 'x'), 1 - to, to);
+  for (const to of [0, 1]) send(rumor('absent', 1, 'x'), 1 - to, to);
   network.run(5_000);
   const before = nodes.map(datagramsOut);
-  send(privateMessage('x', 1, 'x', 'nobody', MAX_UINT32), 9, 0);
+  send(privateMessage('x', 1, 'x', 'absent', MAX_UINT32), 9, 0);
   network.run(5_000);
   const sentCount = nodes.reduce((sum, node, at) => sum + datagramsOut(node) - (before[at] as number), 0);
   expect(sentCount).toBeLessThanOrEqual(LIMITS.hops);

@@ -125,14 +125,14 @@ describe('ObstacleFinder', () => {
 
   test('reports packet loss on the link from a neighbor that has the rumor', () => {
     expect(obstaclesOf(1, { kind: 'loss', probability: 0.5 })).toEqual([
-      { kind: 'packet-loss', from: 0, to: 1, faults: ['wall'], share: 0.5 },
-      { kind: 'waiting', from: 0, to: 1, due: undefined },
+      { kind: 'packet-loss', from: 0, to: 1, faults: ['wall'], lossRate: 0.5 },
+      { kind: 'waiting', from: 0, to: 1, dueInMs: undefined },
     ]);
   });
 
   test('ignores a failed link to another node that is also missing the rumor', () => {
     expect(obstaclesOf(1, { kind: 'linkFailure' }, [['b'], ['c']])).toEqual([
-      { kind: 'waiting', from: 0, to: 1, due: undefined },
+      { kind: 'waiting', from: 0, to: 1, dueInMs: undefined },
     ]);
   });
 });

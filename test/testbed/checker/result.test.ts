@@ -86,7 +86,7 @@ test('a program crash gives FAIL even on an overloaded machine and is listed as 
 
 test('listEvidence merges datagrams and output lines in chronological order', () => {
   const [one] = computeResult([], makeObservations([VIOLATION], [])).violations as [Violation];
-  expect(listEvidence(one).map(({ at, who, says }) => `${at} ${who}: ${says}`)).toEqual([
+  expect(listEvidence(one).map(({ at, actor, content }) => `${at} ${actor}: ${content}`)).toEqual([
     '1300 n1 printed: PEERS 127.0.0.1:5000',
     '1400 n0 -> n1: status {}',
     '1450 n1 printed: RUMOR origin n0',

@@ -27,7 +27,7 @@ export function testEngineContract(open: OpenEngine): void {
   test('the engine indexes nodes in order and reports their names, states and neighbors', async () => {
     const engine = await openTestEngine(open);
     expect(engine.names).toEqual(['n0', 'n1', 'n2', 'n3']);
-    expect([engine.find('n2'), engine.find('nobody'), engine.state(3)]).toEqual([2, undefined, 'up']);
+    expect([engine.find('n2'), engine.find('absent'), engine.state(3)]).toEqual([2, undefined, 'up']);
     expect(new Set(engine.neighbors(1))).toEqual(new Set([0, 2]));
     expect([engine.areLinked(0, 3), engine.areLinked(0, 2)]).toEqual([true, false]);
   });
@@ -312,7 +312,7 @@ function testLinkBehavior(open: OpenEngine): void {
     const engine = await openTestEngine(open, { nodes: 2, topology: 'line', behavior: losingLinks });
     const datagrams: { readonly from: number; readonly delay: number; readonly bytes: number }[] = [];
     engine.observe({ onPacket: (_at, from, _to, _kind, bytes, delay) => void datagrams.push({ from, delay, bytes }) });
-    await engine.publish(1, 'nobody hears me');
+    await engine.publish(1, 'never delivered');
     await engine.publish(0, 'I am heard');
     expect(await eventuallyReceives(engine, 1, 'n0', 1)).toBe(true);
     await advance(engine, 300);

@@ -52,14 +52,14 @@ describe('ScenarioRunner', () => {
     const { report } = await run(`${RING}end: 6 s
 timeline:
   - {at: 1 s, partition: [[n1, n2, n3], "*"], id: wall}
-  - {at: 1.5 s, publish: {from: n1, text: nobody over there hears this}}
+  - {at: 1.5 s, publish: {from: n1, text: this stays in the partition}}
   - {at: 2 s, crash: n5}
   - {at: 3 s, restart: n5, memory: lost}
   - {at: 3 s, add: {name: late, neighbors: [n1]}}
   - {at: 4 s, heal: wall}`);
     expect(report.actions.map(({ at, description }) => `${at}: ${description}`)).toEqual([
       '1000: link failure started (wall)',
-      '1500: n1 published "nobody over there hears this"',
+      '1500: n1 published "this stays in the partition"',
       '2000: n5 crashed',
       '3000: n5 restarted with memory lost',
       '3000: late joined',

@@ -203,8 +203,8 @@ test('network commands reject empty selections, unknown names and invalid values
   );
   const own = networks.addNodes({ nodes: [{ name: 'x', neighbors: ['x'] }] });
   expect(await refused(own)).toBe('cannot link x to itself; specify two different nodes');
-  expect(await refused(networks.addNodes({ nodes: [{ name: 'x', neighbors: ['nobody'] }] }))).toContain(
-    'unknown node "nobody"',
+  expect(await refused(networks.addNodes({ nodes: [{ name: 'x', neighbors: ['absent'] }] }))).toContain(
+    'unknown node "absent"',
   );
   expect(await refused(networks.healFaults({ ids: ['f'] }))).toBe(
     'unknown fault "f"; use ListFaults to list the active faults',

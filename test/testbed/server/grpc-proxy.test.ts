@@ -28,11 +28,11 @@ test('the proxy forwards calls, streams and errors of a remote node unchanged', 
   expect((await watch.next()).event?.$case).toBe('subscribed');
   expect(await node('n1').sendMessage({ text: 'hello' })).toMatchObject({ origin: 'n1', id: 1 });
   expect(await collect(watch, 1)).toMatchObject([{ origin: 'n1', text: 'hello' }]);
-  const late = node('n2').awaitRumors({ versionVector: [{ origin: 'nobody', lastId: 3 }], timeout: toDuration(10) });
+  const late = node('n2').awaitRumors({ versionVector: [{ origin: 'absent', lastId: 3 }], timeout: toDuration(10) });
   expect(await callError(late)).toMatchObject({
     reason: 'TIMED_OUT',
-    message: 'timed out waiting for rumors: IDs 1 to 3 from nobody',
-    metadata: { missing: '[{"origin":"nobody","firstId":1,"lastId":3}]', missingOriginCount: '1' },
+    message: 'timed out waiting for rumors: IDs 1 to 3 from absent',
+    metadata: { missing: '[{"origin":"absent","firstId":1,"lastId":3}]', missingOriginCount: '1' },
   });
   expect(await callError(node('n1').sendMessage({ text: '' }))).toMatchObject({ reason: 'INVALID_TEXT' });
   expect(internalErrors).toEqual([]);

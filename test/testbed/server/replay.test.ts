@@ -9,7 +9,7 @@ import {
   NodeMemory,
 } from '../../../src/gen/peerster/v1alpha/network.js';
 import { callError } from '../../api/test-server.js';
-import { replayHint as howToRepeat, seeds } from '../../support/seeds.js';
+import { replayHint, seeds } from '../../support/seeds.js';
 import {
   externalLineRequest,
   networkRequest,
@@ -93,7 +93,7 @@ async function expectReplayMatches(networks: TestServer['networks'], failure = '
 }
 
 test.each(seeds(12))('replaying random commands reproduces the same run (seed %i)', async (seed) => {
-  onTestFailed(() => console.error(howToRepeat(seed)));
+  onTestFailed(() => console.error(replayHint(seed)));
   const [server, random] = [await startTestServer(), new Random(seed)];
   const file = FILE.replace('10-40 ms', DELAYS[seed % 3] as string) + (seed % 4 === 0 ? 'storage: {}' : '');
   await server.networks.createNetwork({

@@ -98,9 +98,9 @@ test('an any-order strategy receives every rumor that arrives exactly once, even
     some.flatMap((one) => {
       const { first } = missing[at] as MissingRumor;
       return one.kind === 'waiting'
-        ? `due in ${one.due} ms, held: ${one.from === 0 || others[one.from - 1]?.has(first)}`
+        ? `due in ${one.dueInMs} ms, stored: ${one.from === 0 || others[one.from - 1]?.has(first)}`
         : [];
     }),
   );
-  expect(new Set(neighbors)).toEqual(new Set(['due in Infinity ms, held: true']));
+  expect(new Set(neighbors)).toEqual(new Set(['due in Infinity ms, stored: true']));
 });

@@ -34,7 +34,7 @@ const MEET = `export default (node) => {
     onMessage(content, from) {
       const addresses = new TextDecoder().decode(content).split(',');
       if (addresses[0] !== node.addressOf(from)) throw new Error('names differ');
-      if (node.connect(node.address) ?? node.connect('nobody:1')) throw new Error('connected to an invalid address');
+      if (node.connect(node.address) ?? node.connect('absent:1')) throw new Error('connected to an invalid address');
       for (const address of addresses) node.connect(address);
       met.add(from);
       if (met.size === 11) node.record('met', 11);

@@ -334,7 +334,7 @@ export function formatViolation(violation: Violation, isDetailed: boolean): stri
   const head = `  ${requirement}  ${node} ${description} (${formatSeconds(at)}, ${formatCount(count, 'occurrence')})`;
   if (!isDetailed) return [head];
   const shown = listEvidence(violation, MAX_EVIDENCE_DATAGRAMS).map(
-    ({ at: when, who, says }) => `      ${formatSeconds(when)}  ${who}  ${says}`,
+    ({ at: when, actor, content }) => `      ${formatSeconds(when)}  ${actor}  ${content}`,
   );
   return [head, `      docs/reference/protocol.md ${requirement}: ${statement}`, ...shown];
 }

@@ -205,10 +205,10 @@ export async function checkOutcome(
   const invalid = strategies.find(({ passRate }) => outcomeOf(passRate) === 'INVALID');
   if (invalid === undefined) return;
   const isOverloaded = invalid.runs.some(({ result }) => (result.machine?.overloadReasons.length ?? 0) > 0);
-  const why = isOverloaded
+  const explanation = isOverloaded
     ? `the machine was too overloaded for a reliable result; ${suggestAfterInvalid(invalid)}`
     : 'the assertions could not be evaluated in this run';
-  io.err(`peerster network: ${nameOf(invalid)}: INVALID: ${why}\n`);
+  io.err(`peerster network: ${nameOf(invalid)}: INVALID: ${explanation}\n`);
   throw new ExitError(INVALID_STATUS);
 }
 

@@ -165,11 +165,11 @@ const clientFlagsCheck: Check = {
       [{ file: 'y', request: 'no hash' }, 'ERROR (Unable to decode hex hash)'],
     ] as const;
     for (const [clientArguments, line] of cases) {
-      const { status, lines, reason: why } = await harness.tryClient(clientArguments);
+      const { status, lines, reason } = await harness.tryClient(clientArguments);
       const texts = lines.map(({ text }) => text.trim());
       const isCorrect = status === 1 && texts.includes(line);
       if (!isCorrect)
-        throw new ViolationError('C5', `${line} and exit status 1`, `${texts.join(' / ') || 'no output'} (${why})`);
+        throw new ViolationError('C5', `${line} and exit status 1`, `${texts.join(' / ') || 'no output'} (${reason})`);
     }
   },
 };

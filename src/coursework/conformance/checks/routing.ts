@@ -148,7 +148,7 @@ const privateSendCheck: Check = {
   },
   async run(harness) {
     const [a, b, c] = [harness.peer(0), harness.peer(1), harness.peer(2)];
-    await harness.tryClient({ text: 'to nobody', dest: 'Nobody' });
+    await harness.tryClient({ text: 'to Absent', dest: 'Absent' });
     await sendAnnRumor(harness, a, 1);
     await harness.runClient({ text: 'to Ann', dest: 'Ann' });
     const received = await harness.waitFor(() => findPrivateMessage(a, 'to Ann'));
@@ -160,7 +160,7 @@ const privateSendCheck: Check = {
     harness.markPassed('M1', 'M2');
     if (received.id !== 0) throw new ViolationError('M8', ['ID 0', expectedPacket], `ID ${received.id}`);
     harness.markPassed('M8');
-    if ([a, b, c].some((peer) => findPrivateMessage(peer, 'to nobody') !== undefined))
+    if ([a, b, c].some((peer) => findPrivateMessage(peer, 'to Absent') !== undefined))
       throw new ViolationError('M4', 'no message to be sent to a destination without a route');
   },
 };

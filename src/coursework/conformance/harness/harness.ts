@@ -336,11 +336,11 @@ export abstract class Harness {
   /**
    * Records that the node has exited.
    *
-   * @param why Short description of the exit.
+   * @param reason Short description of the exit.
    * @param failure Full error message, including the node's last output lines.
    */
-  protected onExit(why: string, failure: string): void {
-    this.exitReason = why;
+  protected onExit(reason: string, failure: string): void {
+    this.exitReason = reason;
     this.failures.push(failure);
   }
 

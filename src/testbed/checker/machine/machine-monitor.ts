@@ -51,10 +51,10 @@ export class MachineMonitor {
   /**
    * Starts sampling. Call this method after the network has started.
    *
-   * @param onSample Called every `SAMPLE_INTERVAL_MS`. `isLate` is true if the timer fired so late that the nodes
+   * @param onSample Called every `SAMPLE_INTERVAL_MS`. `isStalled` is true if the timer fired so late that the nodes
    *   cannot be expected to meet their deadlines.
    */
-  start(engine: Engine, onSample: (isLate: boolean) => void): void {
+  start(engine: Engine, onSample: (isStalled: boolean) => void): void {
     this.engine = engine;
     this.sockets.sample();
     this.eventLoop = new EventLoopLag(SAMPLE_INTERVAL_MS, (late) => {

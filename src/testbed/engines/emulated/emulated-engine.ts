@@ -80,7 +80,7 @@ export class EmulatedEngine extends Simulator implements Engine, EmulatedControl
 
   private constructor(options: EmulatedOptions) {
     super(options);
-    const { seed, loop = EVENT_LOOP, createStdioNodes: createStdioNodes } = options;
+    const { seed, loop = EVENT_LOOP, createStdioNodes } = options;
     this.seed = seed;
     this.time = new VirtualTime(this, loop, () => this.nodes.endControls());
     this.seeds = new Random(seed).fork('nodes');

@@ -186,7 +186,7 @@ export async function runBuild(
     const what =
       kind === 'fetch' ? `cannot fetch the dependencies of ${program.directory}` : `cannot build ${program.directory}`;
     // These failures may be transient. Status 124 comes from `timeout`, and a fetch can fail because of the network.
-    const isLate = exit.timedOut === true || exit.status === 124 || kind === 'fetch';
+    const isTimeoutOrFetch = exit.timedOut === true || exit.status === 124 || kind === 'fetch';
     if (exit.status === 0) return;
     // These statuses mean that a command timed out (124), was not executable (126) or was not found (127).
     const isMissing = [124, 126, 127].includes(exit.status ?? 0);
@@ -197,10 +197,10 @@ export async function runBuild(
     const first = output.find((text) => /^[^\s:]+:\d+/.test(text)) ?? output[0] ?? 'no output';
     throw programFailed(
       what,
-      { ...exit, timedOut: isLate, reason: `${first} (${command}: ${exit.reason})` },
+      { ...exit, timedOut: isTimeoutOrFetch, reason: `${first} (${command}: ${exit.reason})` },
       {
         step: kind,
-        ...(missingTool ? { missingTool: missingTool } : exit.timedOut === true && { silent: 'yes' }),
+        ...(missingTool ? { missingTool } : exit.timedOut === true && { silent: 'yes' }),
         ...(isMissing && { missing: first }),
       },
     );

@@ -108,8 +108,8 @@ export class StdioProcess implements ProgramProcess {
     const { pipes, watchdog } = this;
     let line = pipes.readLine();
     // Skip empty lines, unless the watchdog wrote one to interrupt the blocking read.
-    while (line === '' && !watchdog.isLate) line = pipes.readLine();
-    if (watchdog.isLate)
+    while (line === '' && !watchdog.hasTimedOut) line = pipes.readLine();
+    if (watchdog.hasTimedOut)
       throw new Error(
         `did not finish its step within ${limit / 1_000} s; it must write {"done":true} after its actions and flush its output`,
       );

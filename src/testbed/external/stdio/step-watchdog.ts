@@ -19,7 +19,7 @@ export class StepWatchdog {
   }
 
   /** Whether the current step has exceeded its time limit. */
-  get isLate(): boolean {
+  get hasTimedOut(): boolean {
     return Atomics.load(this.shared, SHARED.lateStep) === this.shared[SHARED.step];
   }
 

@@ -81,7 +81,7 @@ function renderDiagram(description: string, background: string, links: string, d
     dots.length > MAX_LABELED_NODES
       ? []
       : dots.map(({ name, x, y }) => placer.place(name, 'tick', positionsAround(x, y)));
-  const content = `${background}<path class="way" d="${links}"/>${circles.join('')}${names.join('')}`;
+  const content = `${background}<path class="link" d="${links}"/>${circles.join('')}${names.join('')}`;
   return wrapInSvg(
     SIZE_PX,
     SIZE_PX,

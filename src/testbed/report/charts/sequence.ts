@@ -15,7 +15,7 @@ export interface SequenceStep {
 }
 
 export interface SequenceDiagram {
-  readonly about: string;
+  readonly description: string;
   readonly nodes: readonly string[];
   readonly steps: readonly SequenceStep[];
 }
@@ -54,7 +54,7 @@ text { fill: #1b2733; text-anchor: middle }
 </style>`;
 
 /** Renders a sequence diagram as a standalone SVG document that supports light and dark color schemes. */
-export function renderSequenceDiagram({ about, nodes, steps }: SequenceDiagram): string {
+export function renderSequenceDiagram({ description, nodes, steps }: SequenceDiagram): string {
   const widest = (matches: (step: SequenceStep) => boolean): number =>
     Math.max(0, ...steps.filter(matches).map(({ text }) => text.length * CHARACTER_WIDTH_PX + 16));
   const isAtEdge = ({ from }: SequenceStep): boolean => from === nodes[0] || from === nodes.at(-1);
@@ -80,7 +80,7 @@ export function renderSequenceDiagram({ about, nodes, steps }: SequenceDiagram):
   });
   const head = `<svg xmlns="http://www.w3.org/2000/svg" width="${width}" height="${height}" viewBox="0 0 ${width} ${height}"`;
   return `${head} role="img" font-family="system-ui, sans-serif" font-size="14">
-<title>${escapeMarkup(about)}</title>
+<title>${escapeMarkup(description)}</title>
 ${STYLE}
 <rect x="0.5" y="0.5" width="${width - 1}" height="${height - 1}" rx="8"/>
 ${[...lifelines, ...drawn].join('\n')}

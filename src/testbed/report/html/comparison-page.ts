@@ -56,7 +56,7 @@ function leadMarkup(strategies: Strategies): string {
 function outcomeMarkup({ title, passRate, runs }: StrategyRuns): string {
   const outcome = outcomeOf(passRate);
   const remarks = deliveryOrderNotes(runs).map((remark) => `<p>${remark}</p>`);
-  return `<p class="outcome ${outcome === 'PASS' ? 'kept' : 'broken'}">${escapeMarkup(title)}: ${outcome}</p>${remarks.join('')}`;
+  return `<p class="outcome ${outcome === 'PASS' ? 'passed' : 'failed'}">${escapeMarkup(title)}: ${outcome}</p>${remarks.join('')}`;
 }
 
 function metricsSection(strategies: Strategies): Section {

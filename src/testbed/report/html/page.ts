@@ -58,13 +58,13 @@ ${THEME_STYLE}
 body{background:var(--ground);color:var(--text);font:15px/1.5 system-ui,sans-serif;max-width:780px;margin:2rem auto;padding:0 1rem}
 h1{font-size:1.5rem;margin:0}h2{font-size:1.1rem;margin:2.2rem 0 .3rem}p{margin:.3rem 0}
 .quiet,figcaption{color:var(--quiet);font-size:.9rem}
-.outcome{font-weight:600}.kept{color:var(--good)}.broken{color:var(--bad)}
+.outcome{font-weight:600}.passed{color:var(--good)}.failed{color:var(--bad)}
 table{border-collapse:collapse;width:100%;font-variant-numeric:tabular-nums}
 th,td{text-align:right;padding:.25rem .6rem;border-bottom:1px solid var(--line)}th{font-weight:600}
 th:first-child,td:first-child{text-align:left;padding-left:0}tr.bound td,td.bound{color:var(--warm)}
 figure{margin:.6rem 0}svg{width:100%;height:auto;font:12px system-ui,sans-serif}
 .scroll{overflow-x:auto}code{font-size:.85rem;overflow-wrap:anywhere}pre{font-size:.85rem;overflow-x:auto}
-.tick{fill:var(--quiet)}.ring{stroke:var(--line);fill:none}.way{stroke:var(--quiet);opacity:.35;fill:none}
+.tick{fill:var(--quiet)}.ring{stroke:var(--line);fill:none}.link{stroke:var(--quiet);opacity:.35;fill:none}
 .node{fill:color-mix(in srgb,var(--ink) var(--age),var(--late));stroke:var(--ink);stroke-width:.5}
 .source{fill:var(--warm)}.missed{fill:none;stroke:var(--bad);stroke-width:2}
 .symbol{white-space:nowrap;margin-right:1em}.symbol svg{width:.95em;height:.95em;margin-right:.35em;vertical-align:-.1em}
@@ -136,9 +136,9 @@ const collator = new Intl.Collator(undefined, { numeric: true });
 const compareCells = ({ dataset, textContent }, other) =>
   dataset.value === undefined ? collator.compare(textContent, other.textContent) : dataset.value - other.dataset.value;
 heads.forEach((head, column) => head.firstChild.addEventListener('click', () => {
-  const way = head.ariaSort === 'ascending' ? 'descending' : 'ascending';
-  for (const each of heads) each.ariaSort = each === head ? way : null;
-  const sign = way === 'ascending' ? 1 : -1;
+  const direction = head.ariaSort === 'ascending' ? 'descending' : 'ascending';
+  for (const each of heads) each.ariaSort = each === head ? direction : null;
+  const sign = direction === 'ascending' ? 1 : -1;
   body.append(...[...body.rows].sort((one, other) => sign * compareCells(one.cells[column], other.cells[column])));
 }));
 const filter = () => {

@@ -76,7 +76,7 @@ function outcomeMarkup({ runs, passRate }: StrategyRuns): string {
   const list =
     reasons.length === 0 ? '' : `<ul>${reasons.map((reason) => `<li>${escapeMarkup(reason)}</li>`).join('')}</ul>`;
   const remark = result.remark === undefined ? '' : ` Note: ${escapeMarkup(result.remark)}.`;
-  return `<p class="outcome ${outcome === 'PASS' ? 'kept' : 'broken'}">${messages[outcome]}${remark}</p>${list}`;
+  return `<p class="outcome ${outcome === 'PASS' ? 'passed' : 'failed'}">${messages[outcome]}${remark}</p>${list}`;
 }
 
 export function assertionsSection({ runs }: StrategyRuns): Section | undefined {
@@ -316,6 +316,6 @@ function fileMarkup({ path, bytes, sha256, text }: SourceFile): string {
 
 /** Renders a table of the packets and output lines that demonstrate a protocol violation. */
 export function evidenceTable(items: readonly EvidenceItem[]): string {
-  const rows = items.map(({ at, who, says }) => [formatSeconds(at), who.replace('->', '→'), says]);
+  const rows = items.map(({ at, actor, content }) => [formatSeconds(at), actor.replace('->', '→'), content]);
   return `<div class="words">${htmlTable(['time', 'node', 'packet or output line'], rows)}</div>`;
 }

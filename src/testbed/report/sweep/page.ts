@@ -28,7 +28,7 @@ function leadMarkup({ combinations, provenance }: SweepMedians): string {
   const runs = combinations.reduce((sum, each) => sum + each.runs, 0);
   const failed = combinations.reduce((sum, { rate }) => sum + rate.failed, 0);
   const outcome =
-    failed === 0 ? '' : ` <span class="broken">${formatCount(failed, 'run')} failed (see runs.csv).</span>`;
+    failed === 0 ? '' : ` <span class="failed">${formatCount(failed, 'run')} failed (see runs.csv).</span>`;
   const overview = `${formatCount(runs, 'run')} across ${formatCount(combinations.length, 'parameter combination')}.${outcome}`;
   const explanation =
     'Points show medians, and error bars show 95% confidence intervals. Points with too few runs have no error bar.';

@@ -53,14 +53,14 @@ export interface Counterexample {
   readonly requirement: string;
 }
 
-/** Renders a counterexample as an SVG sequence diagram. `about` describes the failure in the text alternative. */
-export function renderCounterexample({ nodes, steps, requirement }: Counterexample, about: string): string {
+/** Renders a counterexample as an SVG sequence diagram. `description` describes the failure in the text alternative. */
+export function renderCounterexample({ nodes, steps, requirement }: Counterexample, description: string): string {
   const drawn = steps.map(({ kind, text, ...step }) => ({
     ...step,
     text: kind === 'correct' ? `correct: ${text}` : text,
     look: kind,
   }));
-  return renderSequenceDiagram({ about: `${about}. ${requirement}`, nodes, steps: drawn });
+  return renderSequenceDiagram({ description: `${description}. ${requirement}`, nodes, steps: drawn });
 }
 
 /** An external input to a node: a datagram, or a message from a client. */
@@ -240,11 +240,11 @@ class CounterexampleBuilder {
     const differenceAfter = (inputs: readonly Input[]) =>
       this.differences(instance, [...inputs, input]).at(-1) as Difference;
     const shown = summarizeDifference(differenceAfter(before));
-    const needed = await shrinkList(before, async (kept) => {
+    const needed = await shrinkList(before, async (retained) => {
       // Yield to the event loop so that the signal can be aborted.
       await new Promise<void>((resolve) => EVENT_LOOP.soon(resolve));
       signal?.throwIfAborted();
-      return summarizeDifference(differenceAfter(kept)) === shown;
+      return summarizeDifference(differenceAfter(retained)) === shown;
     });
     const difference = differenceAfter(needed);
     const [wrong, missing] = difference;

@@ -37,11 +37,11 @@ type Pass = (search: ShrinkSearch) => Promise<unknown>;
  */
 function createPass<T>(
   itemsOf: (scenario: Scenario) => readonly T[],
-  keep: (scenario: Scenario, kept: readonly T[]) => Scenario | undefined,
+  keep: (scenario: Scenario, retained: readonly T[]) => Scenario | undefined,
 ): Pass {
   return async (search) => {
     const scenario = search.best;
-    await shrinkList(itemsOf(scenario), (kept) => search.tryCandidate(keep(scenario, kept)));
+    await shrinkList(itemsOf(scenario), (retained) => search.tryCandidate(keep(scenario, retained)));
   };
 }
 
@@ -49,19 +49,22 @@ function createPass<T>(
 function createListPass(list: 'timeline' | 'workload' | 'links' | 'overrides'): Pass {
   return createPass<unknown>(
     (scenario) => scenario[list],
-    (scenario, kept) => ({ ...scenario, [list]: kept }),
+    (scenario, retained) => ({ ...scenario, [list]: retained }),
   );
 }
 
 /** The reduction passes, in order. Passes that make later trials cheaper come first. */
 const PASSES: readonly Pass[] = [
-  createPass(nodeNames, (scenario, kept) => {
-    const names = new Set(kept);
+  createPass(nodeNames, (scenario, retained) => {
+    const names = new Set(retained);
     return withoutNodes(scenario, new Set(nodeNames(scenario).filter((name) => !names.has(name))));
   }),
   createPass(
     ({ timeline }) => [...new Set(timeline.map(({ action }) => action.do))],
-    (scenario, kept) => ({ ...scenario, timeline: scenario.timeline.filter(({ action }) => kept.includes(action.do)) }),
+    (scenario, retained) => ({
+      ...scenario,
+      timeline: scenario.timeline.filter(({ action }) => retained.includes(action.do)),
+    }),
   ),
   createListPass('timeline'),
   createListPass('workload'),
@@ -165,9 +168,9 @@ type Link = readonly [string, string];
 
 /** Removes the links of the removed nodes and adds direct links where needed to preserve connectivity. */
 export function bridgeLinks(links: readonly Link[], removed: ReadonlySet<string>): readonly Link[] {
-  const kept = links.filter(([a, b]) => !removed.has(a) && !removed.has(b));
+  const retained = links.filter(([a, b]) => !removed.has(a) && !removed.has(b));
   const parts = new DisjointSets();
-  for (const [a, b] of kept) parts.union(a, b);
+  for (const [a, b] of retained) parts.union(a, b);
   const bridged = new DisjointSets();
   for (const [a, b] of links) if (removed.has(a) && removed.has(b)) bridged.union(a, b);
   /** For each connected group of removed nodes, the last surviving neighbor of that group that was encountered. */
@@ -184,7 +187,7 @@ export function bridgeLinks(links: readonly Link[], removed: ReadonlySet<string>
     }
     lastNeighbor.set(part, outside);
   }
-  return [...kept, ...bridges];
+  return [...retained, ...bridges];
 }
 
 /** A union-find structure over node names. */
@@ -477,21 +480,21 @@ export class ShrinkSearch {
  */
 export async function shrinkList<T>(
   items: readonly T[],
-  isEnough: (kept: readonly T[]) => Promise<boolean>,
+  isEnough: (retained: readonly T[]) => Promise<boolean>,
 ): Promise<readonly T[]> {
-  let kept = items;
+  let retained = items;
   for (
-    let size = Math.ceil(kept.length / 2);
-    size >= 1 && kept.length > 0;
+    let size = Math.ceil(retained.length / 2);
+    size >= 1 && retained.length > 0;
     size = size === 1 ? 0 : Math.ceil(size / 2)
   ) {
-    for (let start = 0; start < kept.length; ) {
-      const fewer = [...kept.slice(0, start), ...kept.slice(start + size)];
-      if (await isEnough(fewer)) kept = fewer;
+    for (let start = 0; start < retained.length; ) {
+      const fewer = [...retained.slice(0, start), ...retained.slice(start + size)];
+      if (await isEnough(fewer)) retained = fewer;
       else start += size;
     }
   }
-  return kept;
+  return retained;
 }
 
 /** Removes timeline entries that conflict with the rest, for example the restart of a node whose crash was removed. */

@@ -278,12 +278,12 @@ function formatSpread(network: ScenarioRunner, at: number, happened: string): st
   const replicas = names.filter((_, node) => rumor !== undefined && Number.isFinite(rumor.storedSince(node, at)));
   if (rumor === undefined || replicas.length === 0 || replicas.length === names.length) return '';
   if (replicas.length === 1 && replicas[0] === rumor.origin)
-    return `before ${isAbout(happened, rumor.origin) ? 'it' : rumor.origin} had sent the message to any peer`;
+    return `before ${mentionsNode(happened, rumor.origin) ? 'it' : rumor.origin} had sent the message to any peer`;
   return `when only ${formatNames(replicas)} had message ${rumor.id} from ${rumor.origin}`;
 }
 
 /** Reports whether the node is the subject of a clause such as `n3 left` or `0.2 s after n3 published a message`. */
-function isAbout(happened: string, node: string): boolean {
+function mentionsNode(happened: string, node: string): boolean {
   return happened.startsWith(`${node} `) || happened.includes(` s after ${node} `);
 }
 

@@ -277,13 +277,13 @@ function classifyError(error: Error): UntimedFailure {
  */
 function makeDecisionCheck(network: ScenarioRunner): (ms: number) => boolean {
   const { assertions } = network.scenario;
-  const isAboutOrder = assertions.length > 0 && assertions.every(({ kind }) => kind === 'inOrder');
+  const isOrderViolation = assertions.length > 0 && assertions.every(({ kind }) => kind === 'inOrder');
   const requirements = assertions.flatMap((each) => (each.kind === 'conforms' ? [each.requirement] : []));
   let decidedAt: number | undefined;
   return (ms) => {
     if (requirements.length > 0 && network.violations.some(({ requirement }) => requirements.includes(requirement)))
       return true;
-    if (isAboutOrder && network.recorder.order.report().count > 0) return true;
+    if (isOrderViolation && network.recorder.order.report().count > 0) return true;
     if (!network.isScheduleComplete) return false;
     decidedAt ??=
       assertions.length === 0

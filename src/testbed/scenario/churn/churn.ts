@@ -14,55 +14,58 @@ import type { Incremental } from '../topology/incremental.js';
 
 /** Fields that all churn models share. `memory` does not apply to `joins`, because those nodes never restart. */
 export const CHURN_FIELDS = {
-  from: { unit: 'time', about: 'Time at which churn starts.', default: 0 },
-  until: { unit: 'time', about: 'Time at which churn ends. Nodes that are still down restart at this time.' },
+  from: { unit: 'time', description: 'Time at which churn starts.', default: 0 },
+  until: { unit: 'time', description: 'Time at which churn ends. Nodes that are still down restart at this time.' },
   nodes: {
     unit: 'nodes',
-    about:
+    description:
       'Nodes that churn applies to. In the `joins` model, this field instead selects the existing nodes that a new node can link to.',
     default: ['*'],
   },
   memory: {
     unit: 'memory',
-    about: 'Whether a node keeps or loses its in-memory state when it restarts.',
+    description: 'Whether a node keeps or loses its in-memory state when it restarts.',
     default: 'kept',
   },
 } as const satisfies KindFields;
 
 const EVERY = {
   unit: 'duration',
-  about: 'Mean interval between churn events. The events follow a Poisson process.',
+  description: 'Mean interval between churn events. The events follow a Poisson process.',
 } as const;
 
 /** The definition of each random churn model, keyed by its name in network files. */
 export const CHURN_KINDS = {
   sessions: {
-    about: 'Each node independently alternates between running and being down.',
+    description: 'Each node independently alternates between running and being down.',
     fields: {
-      uptime: { unit: 'length', about: 'Time that a node runs before it crashes.' },
-      downtime: { unit: 'length', about: 'Time that a node stays down before it restarts.' },
+      uptime: { unit: 'length', description: 'Time that a node runs before it crashes.' },
+      downtime: { unit: 'length', description: 'Time that a node stays down before it restarts.' },
     },
   },
   crashes: {
-    about: 'A randomly chosen running node crashes at random intervals.',
-    fields: { every: EVERY, downtime: { unit: 'length', about: 'Time that a node stays down before it restarts.' } },
-  },
-  joins: {
-    about: 'New nodes join the network and later leave it.',
+    description: 'A randomly chosen running node crashes at random intervals.',
     fields: {
       every: EVERY,
-      uptime: { unit: 'length', about: 'Time that a new node runs before it leaves permanently.' },
+      downtime: { unit: 'length', description: 'Time that a node stays down before it restarts.' },
+    },
+  },
+  joins: {
+    description: 'New nodes join the network and later leave it.',
+    fields: {
+      every: EVERY,
+      uptime: { unit: 'length', description: 'Time that a new node runs before it leaves permanently.' },
       links: {
         unit: 'count',
-        about:
+        description:
           'Number of neighbors that each new node links to. The neighbors are chosen at random from `nodes` and from the nodes that joined earlier.',
         default: 2,
         min: 1,
       },
-      prefix: { unit: 'text', about: 'Name prefix for new nodes.', default: 'guest' },
+      prefix: { unit: 'text', description: 'Name prefix for new nodes.', default: 'guest' },
     },
   },
-} as const satisfies Readonly<Record<string, Pick<KindDefinition, 'about' | 'fields'>>>;
+} as const satisfies Readonly<Record<string, Pick<KindDefinition, 'description' | 'fields'>>>;
 
 type Kinds = typeof CHURN_KINDS;
 

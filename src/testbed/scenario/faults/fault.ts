@@ -24,7 +24,7 @@ export type FaultFields = Readonly<Record<string, FaultField>>;
 type Numbers<F extends FaultFields> = KindValues<F>;
 
 /** The probability distributions that a fault kind supports, keyed by name. */
-type Distributions = Readonly<Record<string, { readonly about: string; readonly fields: FaultFields }>>;
+type Distributions = Readonly<Record<string, { readonly description: string; readonly fields: FaultFields }>>;
 type Distributed<D extends Distributions> = {
   readonly [N in keyof D]: { readonly distribution: N } & Numbers<D[N]['fields']>;
 }[keyof D];
@@ -51,7 +51,7 @@ interface SelectedEnds {
 }
 
 interface Behavior<V> {
-  readonly about: string;
+  readonly description: string;
   effect(value: V, random: RandomSource, ends: SelectedEnds): FaultEffect;
   describe(value: V): string;
   /** Returns the long-run fraction of datagrams that the fault drops. If this method is absent, the fraction is 0. */
@@ -87,26 +87,26 @@ function withDistributions<const D extends Distributions>(
 
 const DELAYS = {
   constant: {
-    about: 'Fixed delay, for example 20 ms.',
-    fields: { ms: { unit: 'ms', about: 'Delay of every packet.' } },
+    description: 'Fixed delay, for example 20 ms.',
+    fields: { ms: { unit: 'ms', description: 'Delay of every packet.' } },
   },
   uniform: {
-    about: 'Uniformly distributed delay, for example 20-50 ms.',
-    fields: { min: { unit: 'ms', about: 'Minimum delay.' }, max: { unit: 'ms', about: 'Maximum delay.' } },
+    description: 'Uniformly distributed delay, for example 20-50 ms.',
+    fields: { min: { unit: 'ms', description: 'Minimum delay.' }, max: { unit: 'ms', description: 'Maximum delay.' } },
   },
   normal: {
-    about: 'Normally distributed delay, clamped at 0, for example { mean: 50 ms, jitter: 9 ms }.',
+    description: 'Normally distributed delay, clamped at 0, for example { mean: 50 ms, jitter: 9 ms }.',
     fields: {
-      mean: { unit: 'ms', about: 'Mean delay.' },
-      jitter: { unit: 'ms', about: 'Standard deviation of the delay.' },
+      mean: { unit: 'ms', description: 'Mean delay.' },
+      jitter: { unit: 'ms', description: 'Standard deviation of the delay.' },
     },
   },
   exponential: {
-    about:
+    description:
       'Fixed minimum delay plus an exponentially distributed extra delay, for example { min: 20 ms, scale: 10 ms }.',
     fields: {
-      min: { unit: 'ms', about: 'Minimum delay of every packet.' },
-      scale: { unit: 'ms', about: 'Mean of the extra delay that is added to the minimum delay.' },
+      min: { unit: 'ms', description: 'Minimum delay of every packet.' },
+      scale: { unit: 'ms', description: 'Mean of the extra delay that is added to the minimum delay.' },
     },
   },
 } as const satisfies Distributions;
@@ -124,14 +124,14 @@ type DelayDistribution = Distributed<typeof DELAYS>;
 export const FAULT_KINDS = {
   linkFailure: withParameters({
     fields: {},
-    about: 'Drops all packets. Applying this fault to the links between groups of nodes creates a partition.',
+    description: 'Drops all packets. Applying this fault to the links between groups of nodes creates a partition.',
     effect: () => ({ rule: () => DROP }),
     describe: () => 'link failure',
     lossRate: () => 1,
   }),
   loss: withParameters({
-    fields: { probability: { unit: 'fraction', about: 'Probability that a packet is dropped.' } },
-    about: 'Drops each packet independently with the given probability.',
+    fields: { probability: { unit: 'fraction', description: 'Probability that a packet is dropped.' } },
+    description: 'Drops each packet independently with the given probability.',
     effect: ({ probability }, random) => ({ rule: loss(probability, random) }),
     describe: ({ probability }) => `${writeFraction(probability)} packet loss`,
     lossRate: ({ probability }) => probability,
@@ -141,16 +141,16 @@ export const FAULT_KINDS = {
     fields: {
       goodToBad: {
         unit: 'fraction',
-        about: 'Per-packet probability that a link changes from the good state to the bad state.',
+        description: 'Per-packet probability that a link changes from the good state to the bad state.',
       },
       badToGood: {
         unit: 'fraction',
-        about: 'Per-packet probability that a link changes from the bad state to the good state.',
+        description: 'Per-packet probability that a link changes from the bad state to the good state.',
       },
-      lossWhenGood: { unit: 'fraction', about: 'Probability of packet loss in the good state.', default: 0 },
-      lossWhenBad: { unit: 'fraction', about: 'Probability of packet loss in the bad state.', default: 1 },
+      lossWhenGood: { unit: 'fraction', description: 'Probability of packet loss in the good state.', default: 0 },
+      lossWhenBad: { unit: 'fraction', description: 'Probability of packet loss in the bad state.', default: 1 },
     },
-    about:
+    description:
       'Drops packets in bursts (Gilbert-Elliott model). Each direction of a link is in a good or a bad state, and the state can change with every packet.',
     effect: ({ goodToBad, badToGood, lossWhenGood, lossWhenBad }, random) => {
       const isBad = gilbertElliott(goodToBad, badToGood, random.fork('changes'));
@@ -166,20 +166,21 @@ export const FAULT_KINDS = {
   }),
   slow: withParameters({
     fields: {
-      delay: { unit: 'ms', about: 'Delay added to every packet that the node sends or receives.', default: 0 },
+      delay: { unit: 'ms', description: 'Delay added to every packet that the node sends or receives.', default: 0 },
       packetsPerSecond: {
         unit: 'packets',
-        about: 'Maximum number of incoming packets that the node processes per second, or 0 for no limit.',
+        description: 'Maximum number of incoming packets that the node processes per second, or 0 for no limit.',
         default: 0,
       },
       queuePackets: {
         unit: 'packets',
-        about: 'Maximum number of packets waiting to be processed. New packets are dropped while the queue is full.',
+        description:
+          'Maximum number of packets waiting to be processed. New packets are dropped while the queue is full.',
         default: 1_000,
         min: 1,
       },
     },
-    about: 'Slows down the nodes selected by the `on` key.',
+    description: 'Slows down the nodes selected by the `on` key.',
     effect: ({ delay, packetsPerSecond, queuePackets }, _random, { isSender, isReceiver }) => {
       const added = (from: number, to: number): number =>
         (isSender(from) ? delay : PASS) + (isReceiver(to) ? delay : PASS);
@@ -203,23 +204,23 @@ export const FAULT_KINDS = {
     fields: {
       bytesPerSecond: {
         unit: 'bytes',
-        about: 'Bandwidth of each direction of a link, in bytes per second, including IP and UDP headers.',
+        description: 'Bandwidth of each direction of a link, in bytes per second, including IP and UDP headers.',
         min: 1,
       },
       queueBytes: {
         unit: 'bytes',
-        about: 'Queue size, in bytes. New packets are dropped while the queue is full.',
+        description: 'Queue size, in bytes. New packets are dropped while the queue is full.',
         default: 65_536,
         min: 1,
       },
     },
-    about: 'Limits the bandwidth of links.',
+    description: 'Limits the bandwidth of links.',
     isHarmless: true,
     effect: ({ bytesPerSecond, queueBytes }) => ({ rule: bandwidth(bytesPerSecond, queueBytes) }),
     describe: ({ bytesPerSecond }) => `bandwidth limit of ${bytesPerSecond} bytes per second`,
   }),
   delay: withDistributions(DELAYS, {
-    about:
+    description:
       'Delays packets. Delays are rounded to milliseconds, or to microseconds if any parameter is not a whole number of milliseconds. Variable delays can reorder packets.',
     isHarmless: true,
     effect: (delay, random) => ({ rule: delayRule(delay, random) }),
@@ -234,15 +235,15 @@ export const FAULT_KINDS = {
         : undefined,
   }),
   duplication: withParameters({
-    fields: { probability: { unit: 'fraction', about: 'Probability that a packet is duplicated.' } },
-    about: 'Delivers an extra copy of a packet with the given probability.',
+    fields: { probability: { unit: 'fraction', description: 'Probability that a packet is duplicated.' } },
+    description: 'Delivers an extra copy of a packet with the given probability.',
     effect: ({ probability }, random) => ({ copies: duplication(probability, random) }),
     describe: ({ probability }) => `${writeFraction(probability)} packet duplication`,
     simpler: withProbabilityOne,
   }),
   corruption: withParameters({
-    fields: { probability: { unit: 'fraction', about: 'Probability that a packet is corrupted.' } },
-    about: 'Flips one random bit in a packet with the given probability.',
+    fields: { probability: { unit: 'fraction', description: 'Probability that a packet is corrupted.' } },
+    description: 'Flips one random bit in a packet with the given probability.',
     effect: ({ probability }, random) => {
       const bits = random.fork('bits');
       const flip: ByteChange = (bytes) => withFlippedBit(bytes, bits);

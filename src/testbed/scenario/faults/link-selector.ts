@@ -30,7 +30,7 @@ export interface LinkSelectorDefinition {
   readonly groups?: 1 | 2;
   /** Whether the selector includes only one direction of a link. */
   readonly isOneWay: boolean;
-  readonly about: string;
+  readonly description: string;
   readonly selects: MarkTest;
   /** Returns a human-readable description of the selector, given a description of each group. */
   describe(groups: readonly string[]): string;
@@ -46,47 +46,47 @@ export const LINK_SELECTOR_KINDS = {
   of: {
     groups: 1,
     isOneWay: false,
-    about: 'Links to or from any of these nodes.',
+    description: 'Links to or from any of these nodes.',
     selects: (from, to) => (from | to) > 0,
     describe: ([nodes]) => `to or from ${nodes}`,
   },
   into: {
     groups: 1,
     isOneWay: true,
-    about: 'Links to any of these nodes.',
+    description: 'Links to any of these nodes.',
     selects: (_from, to) => to > 0,
     describe: ([nodes]) => `into ${nodes}`,
   },
   outOf: {
     groups: 1,
     isOneWay: true,
-    about: 'Links from any of these nodes.',
+    description: 'Links from any of these nodes.',
     selects: (from) => from > 0,
     describe: ([nodes]) => `out of ${nodes}`,
   },
   between: {
     groups: 2,
     isOneWay: false,
-    about: 'Links between the two groups of nodes, in both directions.',
+    description: 'Links between the two groups of nodes, in both directions.',
     selects: (from, to) => isFirstToSecond(from, to) || isFirstToSecond(to, from),
     describe: ([first, second]) => `between ${first} and ${second}`,
   },
   oneWay: {
     groups: 2,
     isOneWay: true,
-    about: 'Links from the first group of nodes to the second group.',
+    description: 'Links from the first group of nodes to the second group.',
     selects: isFirstToSecond,
     describe: ([first, second]) => `from ${first} to ${second}`,
   },
   across: {
     isOneWay: false,
-    about: 'Links between different groups. Use "*" as the last group to select all remaining nodes.',
+    description: 'Links between different groups. Use "*" as the last group to select all remaining nodes.',
     selects: (from, to) => from > 0 && to > 0 && from !== to,
     describe: (groups) => `between ${groups.join(' and ')}`,
   },
   oneWayAcross: {
     isOneWay: true,
-    about: 'Links from each group to the groups that follow it in the list.',
+    description: 'Links from each group to the groups that follow it in the list.',
     selects: (from, to) => from > 0 && from < to,
     describe: (groups) => `from ${groups.join(' to ')} (one-way)`,
   },

@@ -272,11 +272,11 @@ export interface MovementPath {
  * random speed and pauses.
  */
 export const RANDOM_WAYPOINT_FIELDS = {
-  nodes: { unit: 'nodes', about: 'Nodes that move.', default: ['*'] },
-  width: { unit: 'amount', about: 'Width of the area.' },
-  height: { unit: 'amount', about: 'Height of the area.' },
-  speed: { unit: 'speeds', about: 'Speed or range of speeds, in distance units per second.' },
-  pause: { unit: 'duration', about: 'Time that a node waits at each waypoint.', default: 0 },
+  nodes: { unit: 'nodes', description: 'Nodes that move.', default: ['*'] },
+  width: { unit: 'amount', description: 'Width of the area.' },
+  height: { unit: 'amount', description: 'Height of the area.' },
+  speed: { unit: 'speeds', description: 'Speed or range of speeds, in distance units per second.' },
+  pause: { unit: 'duration', description: 'Time that a node waits at each waypoint.', default: 0 },
 } as const satisfies KindFields;
 
 export type RandomWaypoint = { readonly kind: 'randomWaypoint' } & KindValues<typeof RANDOM_WAYPOINT_FIELDS>;
@@ -284,9 +284,9 @@ export type RandomWaypoint = { readonly kind: 'randomWaypoint' } & KindValues<ty
 export type Movement = { readonly kind: 'scripted'; readonly paths: readonly MovementPath[] } | RandomWaypoint;
 
 export const MOBILITY_FIELDS = {
-  range: { unit: 'amount', about: 'Radio range. Two nodes are linked while they are at most this far apart.' },
-  step: { unit: 'duration', about: 'Interval at which links are recomputed from node positions.', default: 100 },
-  until: { unit: 'time', about: 'Time at which movement ends.' },
+  range: { unit: 'amount', description: 'Radio range. Two nodes are linked while they are at most this far apart.' },
+  step: { unit: 'duration', description: 'Interval at which links are recomputed from node positions.', default: 100 },
+  until: { unit: 'time', description: 'Time at which movement ends.' },
 } as const satisfies KindFields;
 
 /**

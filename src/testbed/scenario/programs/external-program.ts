@@ -8,23 +8,27 @@ import { defaultsOf, type KindFields, type KindValues } from '../kinds.js';
 import { matchesPatterns, type NodePatterns } from '../node-patterns.js';
 
 export const LIMIT_FIELDS = {
-  build: { unit: 'duration', about: 'Timeout for each build command.', default: 120_000 },
-  start: { unit: 'duration', about: 'Time allowed for a node to become ready.', default: 15_000 },
-  client: { unit: 'duration', about: 'Timeout for each run of the client command.', default: 10_000 },
-  memory: { unit: 'size', about: 'Maximum memory use of a node, including its child processes.', default: 2 ** 30 },
+  build: { unit: 'duration', description: 'Timeout for each build command.', default: 120_000 },
+  start: { unit: 'duration', description: 'Time allowed for a node to become ready.', default: 15_000 },
+  client: { unit: 'duration', description: 'Timeout for each run of the client command.', default: 10_000 },
+  memory: {
+    unit: 'size',
+    description: 'Maximum memory use of a node, including its child processes.',
+    default: 2 ** 30,
+  },
   output: {
     unit: 'size',
-    about: 'Maximum amount of output that a node can print during its lifetime.',
+    description: 'Maximum amount of output that a node can print during its lifetime.',
     default: 256 * 2 ** 20,
   },
   openFiles: {
     unit: 'count',
-    about: 'Maximum number of open files and sockets per node. Default: the system limit.',
+    description: 'Maximum number of open files and sockets per node. Default: the system limit.',
     isOptional: true,
     min: 8,
   },
-  processes: { unit: 'count', about: 'Maximum number of processes and threads per node.', default: 128, min: 8 },
-  disk: { unit: 'size', about: 'Maximum disk usage of a node directory or build directory.', default: 2 ** 30 },
+  processes: { unit: 'count', description: 'Maximum number of processes and threads per node.', default: 128, min: 8 },
+  disk: { unit: 'size', description: 'Maximum disk usage of a node directory or build directory.', default: 2 ** 30 },
 } as const satisfies KindFields;
 
 /** Resource limits and timeouts for one external node. */

@@ -19,18 +19,18 @@ function define<const F extends KindFields>(
 /**
  * Defines an action that takes only a list of nodes. `pastTense` is the verb for descriptions, for example `crashed`.
  */
-function defineNodeAction(about: string, pastTense: string) {
+function defineNodeAction(description: string, pastTense: string) {
   return define({
-    fields: { nodes: { unit: 'nodes', about } },
-    about,
+    fields: { nodes: { unit: 'nodes', description } },
+    description,
     describe: ({ nodes }) => `${formatNames(nodes)} ${pastTense}`,
   });
 }
 
-function defineLinkAction(about: string, pastTense: string) {
+function defineLinkAction(description: string, pastTense: string) {
   return define({
-    fields: { ends: { unit: 'ends', about } },
-    about,
+    fields: { ends: { unit: 'ends', description } },
+    description,
     describe: ({ ends }) => `${ends.join(' and ')} ${pastTense}`,
   });
 }
@@ -38,42 +38,43 @@ function defineLinkAction(about: string, pastTense: string) {
 /** The definition of each kind of action, keyed by its name in network files. */
 export const ACTION_KINDS = {
   heal: define({
-    fields: { ids: { unit: 'ids', about: 'IDs of the faults to heal.', default: [] } },
-    about: 'Heals the faults with the given IDs. Default: all faults.',
+    fields: { ids: { unit: 'ids', description: 'IDs of the faults to heal.', default: [] } },
+    description: 'Heals the faults with the given IDs. Default: all faults.',
     allowsBareName: true,
     describe: ({ ids }) => (ids.length === 0 ? 'all faults were healed' : `${formatNames(ids)} ended`),
   }),
   crash: defineNodeAction('Crashes the given nodes.', 'crashed'),
   restart: define({
     fields: {
-      nodes: { unit: 'nodes', about: 'Nodes to restart.' },
+      nodes: { unit: 'nodes', description: 'Nodes to restart.' },
       memory: {
         unit: 'memory',
-        about: 'Whether a restarted node keeps or loses its in-memory state. Applies only to the `restart` action.',
+        description:
+          'Whether a restarted node keeps or loses its in-memory state. Applies only to the `restart` action.',
         default: 'kept',
       },
     },
-    about: 'Restarts crashed nodes.',
+    description: 'Restarts crashed nodes.',
     describe: ({ nodes, memory }) => `${formatNames(nodes)} restarted${memory === 'lost' ? ' with memory lost' : ''}`,
   }),
   pause: defineNodeAction('Pauses the given nodes until they are resumed.', 'paused'),
   resume: defineNodeAction('Resumes paused nodes.', 'resumed'),
   add: define({
     fields: {
-      name: { unit: 'name', about: 'Name of the new node. The name must not have been used before.' },
-      neighbors: { unit: 'nodes', about: 'Nodes to link the new node to.', default: [] },
+      name: { unit: 'name', description: 'Name of the new node. The name must not have been used before.' },
+      neighbors: { unit: 'nodes', description: 'Nodes to link the new node to.', default: [] },
       settings: {
         unit: 'settings',
-        about: 'Settings that override the network-wide settings for the new node.',
+        description: 'Settings that override the network-wide settings for the new node.',
         isOptional: true,
       },
       strategy: {
         unit: 'strategy',
-        about: 'Dissemination strategy of the new node. Default: the network-wide strategy.',
+        description: 'Dissemination strategy of the new node. Default: the network-wide strategy.',
         isOptional: true,
       },
     },
-    about: 'Adds a node to the network.',
+    description: 'Adds a node to the network.',
     describe: ({ name }) => `${name} joined`,
   }),
   remove: defineNodeAction('Removes the given nodes permanently.', 'left'),
@@ -81,10 +82,10 @@ export const ACTION_KINDS = {
   unlink: defineLinkAction('Removes the link between two nodes.', 'were unlinked'),
   publish: define({
     fields: {
-      from: { unit: 'name', about: 'Node that publishes the message.' },
-      text: { unit: 'text', about: 'Text of the message.' },
+      from: { unit: 'name', description: 'Node that publishes the message.' },
+      text: { unit: 'text', description: 'Text of the message.' },
     },
-    about: 'Publishes a single message, independently of the workload.',
+    description: 'Publishes a single message, independently of the workload.',
     describe: ({ from, text }) => `${from} published "${text}"`,
   }),
 } as const;

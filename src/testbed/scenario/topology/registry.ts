@@ -9,7 +9,7 @@ import { barabasiAlbert, clusters, erdosRenyi, gnp, regular, torus, wattsStrogat
 
 /** A numeric parameter of a topology generator. */
 interface TopologyParameter {
-  readonly about: string;
+  readonly description: string;
   /** Whether the value is a fraction from 0 to 1. Otherwise, the value is a positive integer. */
   readonly isFraction?: boolean;
   /** Returns the default value for a graph with the given number of nodes. */
@@ -18,7 +18,7 @@ interface TopologyParameter {
 
 /** A generator for one family of graphs. The shorthand `name:N` sets the first parameter. */
 interface TopologyGenerator<Name extends string = string> {
-  readonly about: string;
+  readonly description: string;
   readonly minNodes: number;
   readonly parameters: Readonly<Record<Name, TopologyParameter>>;
   /**
@@ -46,36 +46,44 @@ function define<const Name extends string>(generator: TopologyGenerator<Name>): 
 }
 
 const NO_PARAMETERS = {};
-const parameter = (about: string, defaultFor: (nodes: number) => number): TopologyParameter => ({ about, defaultFor });
-const fraction = (about: string, value: number): TopologyParameter => ({
-  about,
+const parameter = (description: string, defaultFor: (nodes: number) => number): TopologyParameter => ({
+  description,
+  defaultFor,
+});
+const fraction = (description: string, value: number): TopologyParameter => ({
+  description,
   defaultFor: () => value,
   isFraction: true,
 });
 
 /** The topology generators, keyed by name. */
 export const TOPOLOGY_GENERATORS: Readonly<Record<string, TopologyGenerator>> = {
-  line: define({ about: 'each node is linked to the next', minNodes: 1, parameters: NO_PARAMETERS, generate: line }),
+  line: define({
+    description: 'each node is linked to the next',
+    minNodes: 1,
+    parameters: NO_PARAMETERS,
+    generate: line,
+  }),
   ring: define({
-    about: 'each node is linked to the next, and the last to the first',
+    description: 'each node is linked to the next, and the last to the first',
     minNodes: 3,
     parameters: NO_PARAMETERS,
     generate: ring,
   }),
   star: define({
-    about: 'the first node is linked to all other nodes',
+    description: 'the first node is linked to all other nodes',
     minNodes: 1,
     parameters: NO_PARAMETERS,
     generate: star,
   }),
   complete: define({
-    about: 'every node is linked to every other node',
+    description: 'every node is linked to every other node',
     minNodes: 1,
     parameters: NO_PARAMETERS,
     generate: (nodes) => new CompleteGraph(nodes),
   }),
   tree: define({
-    about: 'a tree filled level by level',
+    description: 'a tree filled level by level',
     minNodes: 1,
     parameters: { children: parameter('children per node', () => 2) },
     generate: (nodes, { children }) => ({
@@ -84,20 +92,20 @@ export const TOPOLOGY_GENERATORS: Readonly<Record<string, TopologyGenerator>> = 
     }),
   }),
   grid: define({
-    about: 'a two-dimensional grid, filled row by row',
+    description: 'a two-dimensional grid, filled row by row',
     minNodes: 1,
     parameters: { width: parameter('nodes per row', (nodes) => Math.ceil(Math.sqrt(nodes))) },
     generate: (nodes, { width }) => grid(nodes, width),
   }),
   regular: define({
-    about: 'a connected random graph in which all nodes have the same degree',
+    description: 'a connected random graph in which all nodes have the same degree',
     minNodes: 3,
     parameters: { links: parameter('links per node', () => 4) },
     problem: (nodes, { links }) => regularProblem(nodes, links),
     generate: (nodes, { links }, random) => regular(nodes, links, random),
   }),
   torus: define({
-    about: 'a grid that wraps around at the edges',
+    description: 'a grid that wraps around at the edges',
     minNodes: 1,
     parameters: { width: parameter('nodes per row', nearestDivisor) },
     problem: (nodes, { width }) =>
@@ -105,7 +113,7 @@ export const TOPOLOGY_GENERATORS: Readonly<Record<string, TopologyGenerator>> = 
     generate: (nodes, { width }) => torus(nodes, width),
   }),
   erdos: define({
-    about: 'an Erdős-Rényi random graph',
+    description: 'an Erdős-Rényi random graph',
     minNodes: 2,
     parameters: {
       links: parameter('average links per node', (nodes) => Math.min(nodes - 1, 2 * (32 - Math.clz32(nodes)))),
@@ -115,7 +123,7 @@ export const TOPOLOGY_GENERATORS: Readonly<Record<string, TopologyGenerator>> = 
     generate: (nodes, { links, p }, random) => (p > 0 ? gnp(nodes, p, random) : erdosRenyi(nodes, links, random)),
   }),
   'small-world': define({
-    about: 'a Watts-Strogatz small-world graph',
+    description: 'a Watts-Strogatz small-world graph',
     minNodes: 4,
     parameters: {
       links: parameter('links per node (even)', (nodes) => (nodes > 8 ? 4 : 2)),
@@ -125,14 +133,14 @@ export const TOPOLOGY_GENERATORS: Readonly<Record<string, TopologyGenerator>> = 
     generate: (nodes, { links, rewired }, random) => wattsStrogatz(nodes, links, rewired, random),
   }),
   preferential: define({
-    about: 'a Barabási-Albert preferential attachment graph',
+    description: 'a Barabási-Albert preferential attachment graph',
     minNodes: 2,
     parameters: { links: parameter('links per new node', (nodes) => Math.min(nodes - 1, 4)) },
     problem: (nodes, { links }) => degreeProblem(nodes, links),
     generate: (nodes, { links }, random) => barabasiAlbert(nodes, links, random),
   }),
   clusters: define({
-    about: 'random clusters connected in a ring by bridge links',
+    description: 'random clusters connected in a ring by bridge links',
     minNodes: 2,
     parameters: {
       count: parameter('number of clusters', (nodes) => Math.max(2, Math.floor(Math.sqrt(nodes) / 2))),
@@ -232,12 +240,12 @@ function sizeProblem(
 
 /** Returns the help text for topologies: one line for each topology and one line for each additional parameter. */
 export function describeTopologies(): string[] {
-  return Object.entries(TOPOLOGY_GENERATORS).flatMap(([name, { about, parameters }]) => {
+  return Object.entries(TOPOLOGY_GENERATORS).flatMap(([name, { description, parameters }]) => {
     const [first, ...others] = Object.entries(parameters);
-    if (first === undefined) return [`${name.padEnd(18)}${about}`];
+    if (first === undefined) return [`${name.padEnd(18)}${description}`];
     const number = others.length === 0 ? 'N' : `N or ${first[0]}=N`;
-    const line = `${`${name}[:N]`.padEnd(18)}${about} (${number}: ${first[1].about})`;
-    return [line, ...others.map(([key, { about: what }]) => `${' '.repeat(20)}${key}=N: ${what}`)];
+    const line = `${`${name}[:N]`.padEnd(18)}${description} (${number}: ${first[1].description})`;
+    return [line, ...others.map(([key, { description: what }]) => `${' '.repeat(20)}${key}=N: ${what}`)];
   });
 }
 
@@ -315,12 +323,12 @@ function readParameters(notation: string, { parameters }: TopologyGenerator, tex
   return values;
 }
 
-function readValue(notation: string, { about, isFraction }: TopologyParameter, text: string): number {
+function readValue(notation: string, { description, isFraction }: TopologyParameter, text: string): number {
   const value = Number(text);
   if (isFraction) {
     if (/^[\d.]+$/.test(text) && value >= 0 && value <= 1) return value;
-    throw invalidSetting(`invalid topology "${notation}": ${about} must be between 0 and 1`);
+    throw invalidSetting(`invalid topology "${notation}": ${description} must be between 0 and 1`);
   }
   if (/^\d+$/.test(text) && Number.isSafeInteger(value) && value >= 1) return value;
-  throw invalidSetting(`invalid topology "${notation}": ${about} must be a positive integer`);
+  throw invalidSetting(`invalid topology "${notation}": ${description} must be a positive integer`);
 }

@@ -29,18 +29,18 @@ const randomDuration = variant(
   'a duration distribution',
   {},
   {
-    exponential: { shape: duration, about: 'Exponential distribution with the given mean.' },
+    exponential: { shape: duration, description: 'Exponential distribution with the given mean.' },
     pareto: {
       shape: record('a Pareto distribution', {
-        min: { shape: duration, about: 'Minimum duration.', required: true },
+        min: { shape: duration, description: 'Minimum duration.', required: true },
         shape: {
           shape: number(0, UNBOUNDED),
-          about:
+          description:
             'Shape parameter. Larger values make long durations rarer. The mean is finite if the shape is greater than 1.',
           required: true,
         },
       }),
-      about: 'Pareto distribution, in which a few durations are very long.',
+      description: 'Pareto distribution, in which a few durations are very long.',
     },
   },
 );
@@ -135,12 +135,13 @@ export function toYamlMapFields(fields: KindFields): Readonly<Record<string, Fie
 }
 
 function toFileField(field: KindField): Field<unknown> {
-  const { about, default: defaultValue, isOptional = false } = field;
+  const { description, default: defaultValue, isOptional = false } = field;
   const value = writeValue(field.unit, defaultValue);
   const written = value === '*' ? 'all' : value;
   return {
     shape: fieldShape(field),
-    about: typeof written === 'string' || typeof written === 'number' ? `${about} Default: ${written}.` : about,
+    description:
+      typeof written === 'string' || typeof written === 'number' ? `${description} Default: ${written}.` : description,
     required: defaultValue === undefined && !isOptional,
   };
 }

@@ -262,14 +262,14 @@ function toMessages({ engine, network }: HostedNetwork, missing: readonly Missin
 
 function toObstacleMessage(obstacle: Obstacle, nameOf: NameOf): api.Obstacle {
   const { kind } = obstacle;
-  const due = kind === 'waiting' && obstacle.due !== Number.POSITIVE_INFINITY ? obstacle.due : undefined;
+  const dueInMs = kind === 'waiting' && obstacle.dueInMs !== Number.POSITIVE_INFINITY ? obstacle.dueInMs : undefined;
   return {
     kind: stringToEnum(api.ObstacleKind, kind),
     description: formatObstacle(obstacle, nameOf),
     link: 'from' in obstacle ? { a: nameOf(obstacle.from), b: nameOf(obstacle.to) } : undefined,
     faultId: ('faults' in obstacle ? obstacle.faults[0] : undefined) ?? '',
-    loss: kind === 'packet-loss' ? obstacle.share : 0,
-    nextAntiEntropy: due === undefined ? undefined : toDuration(due),
+    loss: kind === 'packet-loss' ? obstacle.lossRate : 0,
+    nextAntiEntropy: dueInMs === undefined ? undefined : toDuration(dueInMs),
   };
 }
 

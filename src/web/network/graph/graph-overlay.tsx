@@ -58,13 +58,13 @@ export function GraphOverlay(props: GraphOverlayProps) {
     >
       {nodes.map((node) => (
         <OverlayButton key={node} {...props} at={`${node}`} isFirst={node === nodes[0]}>
-          <span class={sides.get(node) ?? 'unseen'}>{model.nodes.nameOf(node)}</span>
-          {session.displayedRumor?.isStoredAt(node) === true && <span class="unseen">has the rumor</span>}
+          <span class={sides.get(node) ?? 'visually-hidden'}>{model.nodes.nameOf(node)}</span>
+          {session.displayedRumor?.isStoredAt(node) === true && <span class="visually-hidden">has the rumor</span>}
         </OverlayButton>
       ))}
       {links.map((link) => (
         <OverlayButton key={link} {...props} at={link}>
-          <span class="unseen">Link between {model.nodes.namesOf(linkEnds(link)).join(' and ')}</span>
+          <span class="visually-hidden">Link between {model.nodes.namesOf(linkEnds(link)).join(' and ')}</span>
         </OverlayButton>
       ))}
     </div>

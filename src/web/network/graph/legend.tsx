@@ -32,8 +32,8 @@ export function Legend({ session }: { readonly session: NetworkSession }) {
             : `Delivered (${delivered} of ${up})`}
       </li>
       <li class="empty">Not yet delivered</li>
-      {model.displayedTopology.links.size <= MAX_TRACED_LINKS && <li class="way">Delivery path</li>}
-      {textComparison.value !== undefined && <li class="misled">Altered message</li>}
+      {model.displayedTopology.links.size <= MAX_TRACED_LINKS && <li class="delivery-path">Delivery path</li>}
+      {textComparison.value !== undefined && <li class="altered">Altered message</li>}
       {PACKET_COLORS.filter((color, index) => index < 2 || model.packets.seenColors.has(color)).map((color) => (
         <li key={color} class={`packet ${color}`}>
           {PACKET_LABELS[color]}

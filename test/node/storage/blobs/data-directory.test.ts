@@ -22,7 +22,7 @@ import { requires } from '../../../support/requires.js';
 import { directoryForEachTest } from '../../../support/test-directory.js';
 import { STORE_CALLBACKS } from './store-callbacks.js';
 
-const CHUNK = 8_192;
+const CHUNK_BYTES = 8_192;
 
 let root: string;
 let directory: string;
@@ -38,9 +38,12 @@ const open = async (at = directory): Promise<BlockStore> =>
  * Returns `count` distinct blocks, starting at block number `first`. Every fifth block is shorter than a full chunk.
  */
 function blocks(count: number, first = 0): { readonly hash: string; readonly bytes: Uint8Array }[] {
-  const all = seededBytes((first + count) * CHUNK + CHUNK);
+  const all = seededBytes((first + count) * CHUNK_BYTES + CHUNK_BYTES);
   return Array.from({ length: count }, (_, at) => {
-    const bytes = all.slice((first + at) * CHUNK, (first + at) * CHUNK + (at % 5 === 0 ? 100 + at : CHUNK));
+    const bytes = all.slice(
+      (first + at) * CHUNK_BYTES,
+      (first + at) * CHUNK_BYTES + (at % 5 === 0 ? 100 + at : CHUNK_BYTES),
+    );
     return { hash: toHex(sha256(bytes)), bytes };
   });
 }
@@ -84,7 +87,7 @@ describe('BlockStore in a data directory', () => {
     const store = await open();
     await fill(store, testBlocks);
     await expect.poll(() => statSync(join(directory, 'chunks.index')).size).toBe(10 * 38);
-    await expect.poll(() => statSync(join(directory, 'chunks')).size).toBeGreaterThanOrEqual(9 * CHUNK + 1);
+    await expect.poll(() => statSync(join(directory, 'chunks')).size).toBeGreaterThanOrEqual(9 * CHUNK_BYTES + 1);
     cpSync(directory, `${directory}-then`, { recursive: true });
     const next = await open(`${directory}-then`);
     expect(await intactIndexes(next, testBlocks)).toHaveLength(10);
@@ -98,9 +101,9 @@ describe('BlockStore in a data directory', () => {
     await fill(store, testBlocks);
     await store.close();
     const chunks = readFileSync(join(directory, 'chunks'));
-    chunks[3 * CHUNK + 7] = (chunks[3 * CHUNK + 7] as number) ^ 1;
+    chunks[3 * CHUNK_BYTES + 7] = (chunks[3 * CHUNK_BYTES + 7] as number) ^ 1;
     writeFileSync(join(directory, 'chunks'), chunks);
-    truncateSync(join(directory, 'chunks'), 90 * CHUNK + 5);
+    truncateSync(join(directory, 'chunks'), 90 * CHUNK_BYTES + 5);
     appendFileSync(join(directory, 'chunks.index'), Buffer.alloc(50, 9));
     const next = await open();
     expect(await intactIndexes(next, testBlocks)).toEqual(

@@ -19,7 +19,7 @@ import { captureAsyncError } from '../../../support/capture-error.js';
 import { directoryForEachTest } from '../../../support/test-directory.js';
 import { STORE_CALLBACKS } from './store-callbacks.js';
 
-const CHUNK = 8_192;
+const CHUNK_BYTES = 8_192;
 const MiB = 1_048_576;
 
 let directory: string;
@@ -41,7 +41,7 @@ const read = (hash: string, from = store): Promise<Uint8Array | undefined> =>
  * index.
  */
 async function putBlocks(into = store): Promise<readonly string[]> {
-  const hashes = Array.from({ length: (12 * MiB) / CHUNK }, (_, block) => block.toString(16).padStart(64, '0'));
+  const hashes = Array.from({ length: (12 * MiB) / CHUNK_BYTES }, (_, block) => block.toString(16).padStart(64, '0'));
   for (const [block, hash] of hashes.entries()) {
     into.put(hash, Buffer.of(block));
     await into.waitForCapacity();
@@ -55,7 +55,7 @@ async function saveFile(metahash: string, name: string, into: string): Promise<n
   const hashTree = new HashTree(fromHex(metahash) as Uint8Array);
   for (let wanted = hashTree.nextBlock(); wanted !== undefined; wanted = hashTree.nextBlock()) {
     expect(hashTree.addBlock((await read(wanted.key)) as Uint8Array)).toBeUndefined();
-    for (const part of hashTree.parts.splice(0)) result.write(part.firstChunk * CHUNK, part.keys);
+    for (const part of hashTree.parts.splice(0)) result.write(part.firstChunk * CHUNK_BYTES, part.keys);
   }
   return result.finish(name);
 }
@@ -64,8 +64,8 @@ describe('BlockStore', () => {
   test('returns blocks in random order, whether they are cached or on disk', async () => {
     const bytes = seededBytes(12 * MiB);
     const hashes: string[] = [];
-    for (let at = 0; at < bytes.length; at += CHUNK) {
-      const chunk = bytes.subarray(at, at + CHUNK - (at % 5));
+    for (let at = 0; at < bytes.length; at += CHUNK_BYTES) {
+      const chunk = bytes.subarray(at, at + CHUNK_BYTES - (at % 5));
       hashes.push(toHex(sha256(chunk)));
       store.put(hashes.at(-1) as string, chunk);
       await store.waitForCapacity();
@@ -75,7 +75,10 @@ describe('BlockStore', () => {
       const at = random.below(hashes.length);
       const block = await read(hashes[at] as string);
       expect(
-        Buffer.compare(block as Uint8Array, bytes.subarray(at * CHUNK, (at + 1) * CHUNK - ((at * CHUNK) % 5))),
+        Buffer.compare(
+          block as Uint8Array,
+          bytes.subarray(at * CHUNK_BYTES, (at + 1) * CHUNK_BYTES - ((at * CHUNK_BYTES) % 5)),
+        ),
       ).toBe(0);
     }
     expect(await read('ab'.repeat(32))).toBeUndefined();
@@ -138,7 +141,7 @@ describe('BlockStore', () => {
 });
 
 /** Runs a callback as the user `nobody` if the test runs as root, because root ignores file permissions. */
-async function asNobody<T>(act: () => Promise<T>): Promise<T> {
+async function asUnprivilegedUser<T>(act: () => Promise<T>): Promise<T> {
   const isRoot = process.getuid?.() === 0;
   if (isRoot) process.seteuid?.('nobody');
   try {
@@ -181,7 +184,7 @@ describe('indexFile and DownloadWriter', () => {
     const bytes = seededBytes(5 * MiB + 5);
     bytes.fill(7, MiB, 2 * MiB);
     const chunks: Uint8Array[] = [];
-    for (let at = 0; at < bytes.length; at += CHUNK) chunks.push(bytes.subarray(at, at + CHUNK));
+    for (let at = 0; at < bytes.length; at += CHUNK_BYTES) chunks.push(bytes.subarray(at, at + CHUNK_BYTES));
     const random = new Random(1);
     for (const chunk of chunks
       .map((each) => ({ each, order: random.below(1_000) }))
@@ -236,7 +239,7 @@ describe('indexFile and DownloadWriter', () => {
   test('rejects a file without read permission', async () => {
     const file = put(seededBytes(5));
     chmodSync(file, 0);
-    const rejection = asNobody(() => captureAsyncError(indexFile(store, file, 'film')));
+    const rejection = asUnprivilegedUser(() => captureAsyncError(indexFile(store, file, 'film')));
     expect(await rejection).toMatchObject({
       code: 'UNREADABLE_FILE',
       message: 'cannot read film: permission denied',

@@ -47,9 +47,9 @@ describe('log segments', () => {
       now += 500;
       saveEach(disk, store, [id]);
     }
-    const kept = openLog(disk).read.messages.length;
-    expect(kept).toBeGreaterThanOrEqual(80_000 / 500);
-    expect(kept).toBeLessThanOrEqual((1.2 * 80_000) / 500);
+    const retained = openLog(disk).read.messages.length;
+    expect(retained).toBeGreaterThanOrEqual(80_000 / 500);
+    expect(retained).toBeLessThanOrEqual((1.2 * 80_000) / 500);
   });
 
   test('skips old segments when only the newest messages are requested', () => {

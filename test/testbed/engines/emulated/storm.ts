@@ -253,9 +253,9 @@ class Storm {
    * memory may have reused an ID for another message or a route rumor, and each peer keeps only one version.
    */
   private differences(): string[] {
-    const logs = this.living().map((node) => ({ node, held: this.rumorsOf(node) }));
-    const all = new Map(logs.flatMap(({ held: rumors }) => [...rumors]));
-    return logs.flatMap(({ node, held: rumors }) =>
+    const logs = this.living().map((node) => ({ node, rumors: this.rumorsOf(node) }));
+    const all = new Map(logs.flatMap(({ rumors }) => [...rumors]));
+    return logs.flatMap(({ node, rumors }) =>
       [...all]
         .filter(([rumor, text]) => rumors.get(rumor) !== text && !this.mayDiffer(rumor, rumors.has(rumor)))
         .map(([rumor, text]) => `n${node} has ${rumors.get(rumor)} for ${rumor} ${text}`),

@@ -51,11 +51,11 @@ test.each([
     '#!/usr/bin/no-such-shell\nexit 0\n',
     './start.sh requires the interpreter /usr/bin/no-such-shell, which is not installed',
   ],
-])('the supervisor explains why an existing script cannot be executed: %j', async (script, why) => {
+])('the supervisor explains why an existing script cannot be executed: %j', async (script, reason) => {
   write('start.sh', script);
   chmodSync(join(directory, 'start.sh'), 0o755);
   for (const argv of [['./start.sh'], ['sh', '-c', './start.sh']])
-    expect((await run('', { argv, directory })).reason).toContain(why);
+    expect((await run('', { argv, directory })).reason).toContain(reason);
   chmodSync(join(directory, 'start.sh'), 0o644);
   expect((await run('', { argv: ['./start.sh'], directory })).reason).toBe(
     './start.sh is not executable; run "chmod +x ./start.sh"',
@@ -66,8 +66,8 @@ test.each([
 });
 
 test('a process that exceeds its output limit is killed with that reason', async () => {
-  const { reason: why } = await run('yes', { limits: { output: 10 } });
-  expect(why).toBe('exceeded the output limit of 10 bytes');
+  const { reason } = await run('yes', { limits: { output: 10 } });
+  expect(reason).toBe('exceeded the output limit of 10 bytes');
 });
 
 test('the supervisor distinguishes an external kill from its own kill', async () => {
@@ -95,7 +95,7 @@ test("a process's exit is reported even if a child process keeps its output open
 test.each([
   ['a null byte in an argument', ['echo', 'a\0b'], 'null bytes'],
   ['a path through a regular file', [`${process.execPath}/node`], 'ENOTDIR'],
-])('the supervisor survives a command that cannot be started: %s', async (_, argv, why) => {
+])('the supervisor survives a command that cannot be started: %s', async (_, argv, reason) => {
   const messages: SupervisorMessage[] = [];
   const parent = Object.assign(new EventEmitter(), {
     connected: true,
@@ -103,7 +103,9 @@ test.each([
   });
   const ended = runSupervisor(parent);
   parent.emit('message', { kind: 'start', id: 1, launch: { argv } });
-  expect(messages).toEqual([{ kind: 'ended', id: 1, why: expect.stringContaining(why), status: undefined, lines: [] }]);
+  expect(messages).toEqual([
+    { kind: 'ended', id: 1, reason: expect.stringContaining(reason), status: undefined, lines: [] },
+  ]);
   parent.emit('disconnect');
   await ended;
 });

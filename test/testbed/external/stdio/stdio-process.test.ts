@@ -17,7 +17,7 @@ function programThatWrites(lines: readonly string[], lateAfter = Number.POSITIVE
   let read = 0;
   const pipes = { write: () => {}, hasMore: () => true, readLine: () => lines[read++], unread: '' };
   const watchdog = {
-    get isLate() {
+    get hasTimedOut() {
       return read >= lateAfter;
     },
     begin: () => {},

@@ -352,11 +352,11 @@ describe('shrinkList', () => {
   test('shrinkList finds the two required items among 1,000 in fewer than 100 attempts', async () => {
     let tests = 0;
     const items = Array.from({ length: 1_000 }, (_, at) => at);
-    const kept = await shrinkList(items, async (some) => {
+    const retained = await shrinkList(items, async (some) => {
       tests++;
       return some.includes(17) && some.includes(801);
     });
-    expect(kept).toEqual([17, 801]);
+    expect(retained).toEqual([17, 801]);
     expect(tests).toBeLessThan(100);
   });
 

@@ -14,12 +14,12 @@ import { runToCompletion } from '../../../../src/testbed/scenario/topology/incre
 import { parseChurnTrace } from '../../../../src/testbed/scenario/traces.js';
 
 const NAMES = Array.from({ length: 20 }, (_, node) => `n${node + 1}`);
-const HOUR = 3_600_000;
+const HOUR_MS = 3_600_000;
 const exponential = (mean: number): DurationDistribution => ({ distribution: 'exponential', mean });
 const SESSIONS: Churn = {
   kind: 'sessions',
   from: 0,
-  until: HOUR,
+  until: HOUR_MS,
   nodes: ['*'],
   uptime: exponential(60_000),
   downtime: exponential(20_000),
@@ -28,7 +28,7 @@ const SESSIONS: Churn = {
 const CRASHES: Churn = {
   kind: 'crashes',
   from: 1_000,
-  until: HOUR,
+  until: HOUR_MS,
   nodes: ['n*'],
   every: 5_000,
   downtime: exponential(20_000),
@@ -37,7 +37,7 @@ const CRASHES: Churn = {
 const JOINS: Churn = {
   kind: 'joins',
   from: 0,
-  until: HOUR,
+  until: HOUR_MS,
   nodes: ['n1', 'n2'],
   every: 10_000,
   uptime: exponential(60_000),
@@ -61,7 +61,7 @@ const count = (entries: readonly TimelineEntry[], command: string) =>
 /** Returns the mean fraction of time that a node is down. */
 function fractionDown(entries: readonly TimelineEntry[]): number {
   const signs = entries.map(({ at, action }) => (action.do === 'crash' ? -at : action.do === 'restart' ? at : 0));
-  return signs.reduce((sum, sign) => sum + sign, 0) / (HOUR * NAMES.length);
+  return signs.reduce((sum, sign) => sum + sign, 0) / (HOUR_MS * NAMES.length);
 }
 
 describe('churn durations', () => {
@@ -112,8 +112,8 @@ describe('planChurn with a random model', () => {
   });
 
   test.each([SESSIONS, CRASHES])('$kind churn restarts all nodes by its end time', (spec) => {
-    const entries = make({ ...spec, downtime: exponential(HOUR) });
-    expect(Math.max(...entries.map(({ at }) => at))).toBe(HOUR);
+    const entries = make({ ...spec, downtime: exponential(HOUR_MS) });
+    expect(Math.max(...entries.map(({ at }) => at))).toBe(HOUR_MS);
   });
 
   test('the sessions of a node do not depend on which other nodes are subject to churn', () => {

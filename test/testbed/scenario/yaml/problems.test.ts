@@ -159,13 +159,13 @@ describe('network file validation', () => {
     ['an unquoted * pattern', 'nodes: 2\ntopology: line\nworkload:\n  once: 0\n  from: *', /^5: .*put it in quotes$/],
     [
       'an alias without an anchor',
-      'nodes: [ann, bob]\ntopology: [[*nobody, bob]]',
-      /^2: alias .nobody has no matching anchor; .*put it in quotes$/,
+      'nodes: [ann, bob]\ntopology: [[*absent, bob]]',
+      /^2: alias .absent has no matching anchor; .*put it in quotes$/,
     ],
     [
       'an unknown node in an assertion',
-      `${SMALL}assert:\n  - delivered: {to: nobody}`,
-      /7: invalid "to" value: no node matches nobody/,
+      `${SMALL}assert:\n  - delivered: {to: absent}`,
+      /7: invalid "to" value: no node matches absent/,
     ],
     [
       'a crash of a crashed node',

@@ -253,13 +253,15 @@ class LinkAttributes {
       );
     }
     const unused = [...this.unused].filter((name) => !used.includes(name));
-    for (const why of new Set(unused.map((name) => this.whyUnused(name)))) {
-      const names = unused.filter((name) => this.whyUnused(name) === why).map((name) => name || '(unnamed column)');
-      addNote(`ignored link attributes: ${names.join(', ')}; ${why}`);
+    for (const explanation of new Set(unused.map((name) => this.explainUnused(name)))) {
+      const names = unused
+        .filter((name) => this.explainUnused(name) === explanation)
+        .map((name) => name || '(unnamed column)');
+      addNote(`ignored link attributes: ${names.join(', ')}; ${explanation}`);
     }
   }
 
-  private whyUnused(name: string): string {
+  private explainUnused(name: string): string {
     const quantity = this.meaningOf(name)?.quantity;
     if (quantity === undefined) return 'only names such as delay_ms and bandwidth_mbps are recognized';
     return this.used.has(quantity.property)

@@ -70,7 +70,7 @@ export const nodeSettings: Shape<Partial<Settings>> = record(
 function fieldOf(name: SettingName): Field<number> {
   const { unit, description, default: value, strategy }: SettingDefinition = SETTING_DEFINITIONS[name];
   const more = strategy === undefined ? '' : ` Applies only to the ${strategy} strategy.`;
-  return { shape: settingValue(name), about: `${description} Unit: ${unit}. Default: ${value}.${more}` };
+  return { shape: settingValue(name), description: `${description} Unit: ${unit}. Default: ${value}.${more}` };
 }
 
 const PROFILE_NAMES = Object.keys(COURSES_BY_YEAR) as `${CourseYear}`[];

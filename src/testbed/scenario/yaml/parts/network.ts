@@ -37,29 +37,29 @@ const address: Shape<string> = scalar(
 const credentials = {
   tls: {
     shape: text,
-    about:
+    description:
       'Directory that contains ca.pem, client.pem and client-key.pem. The path is relative to this file. Required if the API uses TLS.',
   },
   tokenFile: {
     shape: text,
-    about: 'File that contains a bearer token for the API. The path is relative to this file.',
+    description: 'File that contains a bearer token for the API. The path is relative to this file.',
   },
 } as const;
 
 const attachedNode = record('an attached node', {
-  name: { shape: nodeName, about: 'Name of the node, as set when the node was started.', required: true },
+  name: { shape: nodeName, description: 'Name of the node, as set when the node was started.', required: true },
   api: {
     shape: address,
-    about: 'Address of the node API (UIPort). The address must be reachable from this machine.',
+    description: 'Address of the node API (UIPort). The address must be reachable from this machine.',
     required: true,
   },
-  gossip: { shape: address, about: 'Address at which the other nodes can reach the node.', required: true },
+  gossip: { shape: address, description: 'Address at which the other nodes can reach the node.', required: true },
   ...credentials,
 });
 
 const nodeList = record('a node list', {
   ...credentials,
-  nodes: { shape: listOf(attachedNode), about: 'Names and addresses of the attached nodes.', required: true },
+  nodes: { shape: listOf(attachedNode), description: 'Names and addresses of the attached nodes.', required: true },
 });
 
 /**
@@ -116,8 +116,11 @@ const attachedNodes: Shape<readonly AttachedNode[]> = {
 const MAX_NODES = 1_000_000;
 
 const counted = record('a node set', {
-  count: { shape: integer(1, MAX_NODES), about: 'Number of nodes.', required: true },
-  prefix: { shape: text, about: 'Prefix of the node names. For example, n produces n1, n2, and so on. Default: n.' },
+  count: { shape: integer(1, MAX_NODES), description: 'Number of nodes.', required: true },
+  prefix: {
+    shape: text,
+    description: 'Prefix of the node names. For example, n produces n1, n2, and so on. Default: n.',
+  },
 });
 const count = integer(1, MAX_NODES);
 const names = listOf(nodeName);
@@ -150,9 +153,12 @@ function numberedNodes(nodeCount: number, prefix: string): readonly ScenarioNode
 }
 
 const override = record('an override', {
-  nodes: { shape: nodeNames, about: 'Nodes that the override applies to.', required: true },
-  settings: { shape: nodeSettings, about: 'Settings that override the network-wide settings for these nodes.' },
-  strategy: { shape: strategy, about: 'Dissemination strategy of these nodes. Default: the network-wide strategy.' },
+  nodes: { shape: nodeNames, description: 'Nodes that the override applies to.', required: true },
+  settings: { shape: nodeSettings, description: 'Settings that override the network-wide settings for these nodes.' },
+  strategy: {
+    shape: strategy,
+    description: 'Dissemination strategy of these nodes. Default: the network-wide strategy.',
+  },
 });
 
 /** Parses the list of per-node overrides. */
@@ -170,11 +176,11 @@ interface TopologyPart {
 
 /** Parses a link that has its own delay or bandwidth. */
 const describedLink = record('a link', {
-  link: { shape: pairOfNames, about: 'Names of the two nodes that the link connects.', required: true },
-  delay: { shape: fieldShape({ unit: 'ms' }), about: 'Delay of every packet on the link.' },
+  link: { shape: pairOfNames, description: 'Names of the two nodes that the link connects.', required: true },
+  delay: { shape: fieldShape({ unit: 'ms' }), description: 'Delay of every packet on the link.' },
   bytesPerSecond: {
     shape: fieldShape({ unit: 'bytes', min: 1 }),
-    about: 'Bandwidth of each direction of the link, in bytes per second.',
+    description: 'Bandwidth of each direction of the link, in bytes per second.',
   },
 });
 const edge: Shape<LinkWithProperties> = withShorthand(
@@ -185,7 +191,7 @@ const edges = listOf(edge, 'a list of links, for example [[ann, bob], [bob, eve]
 const topologyFile = record('a graph file reference', {
   file: {
     shape: text,
-    about:
+    description:
       'Path to a graph file, relative to this file. Supported formats are GraphML, GML, and edge or adjacency lists as text or CSV.',
     required: true,
   },
@@ -221,42 +227,43 @@ function readFile(node: Node, context: ParseContext): TopologyPart | undefined {
 const MAX_MESSAGES = 1_000_000;
 
 const burst = record('a burst', {
-  messages: { shape: integer(1, MAX_MESSAGES), about: 'Number of messages in each burst.', required: true },
-  every: { shape: duration, about: 'Interval between bursts.', required: true },
+  messages: { shape: integer(1, MAX_MESSAGES), description: 'Number of messages in each burst.', required: true },
+  every: { shape: duration, description: 'Interval between bursts.', required: true },
 });
 
 const COMMON = {
   from: {
     shape: nodeNames,
-    about:
+    description:
       'Nodes that publish messages. Each node publishes at the given rate. By default, each message is published by a random running node.',
   },
-  start: { shape: duration, about: 'Time at which the workload starts. Default: 0.' },
-  until: { shape: duration, about: 'Time after which no more messages are published.' },
+  start: { shape: duration, description: 'Time at which the workload starts. Default: 0.' },
+  until: { shape: duration, description: 'Time after which no more messages are published.' },
   messages: {
     shape: integer(1, MAX_MESSAGES),
-    about: 'Number of messages that each sender publishes. If `from` is not set, this is the total number of messages.',
+    description:
+      'Number of messages that each sender publishes. If `from` is not set, this is the total number of messages.',
   },
   size: {
     shape: byteRange,
-    about: 'Message size in bytes, or a range of sizes, for example 40 or 20-100. Default: 32.',
+    description: 'Message size in bytes, or a range of sizes, for example 40 or 20-100. Default: 32.',
   },
   text: {
     shape: text,
-    about: 'Message text to use instead of generated text. {n} is replaced with the message number.',
+    description: 'Message text to use instead of generated text. {n} is replaced with the message number.',
   },
   files: {
     shape: bool,
-    about:
+    description:
       'If true, the sender shares each message as a file, and the message counts as delivered when a node has downloaded the file. Requires nodes that use the 2021 course protocol.',
   },
 } as const;
 
 const entry = variant('a workload', COMMON, {
-  once: { shape: duration, about: 'Publishes one message per sender at the given time.', bareValue: 0 },
-  every: { shape: duration, about: 'Publishes one message per sender at the given fixed interval.' },
-  poisson: { shape: duration, about: 'Publishes messages as a Poisson process with the given mean interval.' },
-  burst: { shape: burst, about: 'Publishes bursts of messages at a fixed interval.' },
+  once: { shape: duration, description: 'Publishes one message per sender at the given time.', bareValue: 0 },
+  every: { shape: duration, description: 'Publishes one message per sender at the given fixed interval.' },
+  poisson: { shape: duration, description: 'Publishes messages as a Poisson process with the given mean interval.' },
+  burst: { shape: burst, description: 'Publishes bursts of messages at a fixed interval.' },
 });
 
 type ParsedWorkload = NonNullable<ReturnType<typeof entry.read>>;
@@ -277,46 +284,49 @@ function toArrivalProcess(parsed: Exclude<ParsedWorkload, { kind: 'once' }>): Ar
 }
 
 const program = record('a program', {
-  nodes: { shape: nodeNames, about: 'Nodes that run the program. Default: all.' },
+  nodes: { shape: nodeNames, description: 'Nodes that run the program. Default: all.' },
   interface: {
     shape: choice(...PROGRAM_INTERFACES),
-    about:
+    description:
       'Interface between the nodes and the testbed: `sockets` (UDP), `stdio` (JSON Lines in virtual time; see docs/reference/stdio-protocol.md), `maelstrom` (see docs/guides/maelstrom.md) or `http` (the 2021 course protocol; see docs/guides/epfl-course-2021.md). Default: sockets.',
   },
   directory: {
     shape: text,
-    about:
+    description:
       'Directory that contains the program. The path is relative to this file. Each node runs in its own copy of the directory.',
   },
   inPlace: {
     shape: bool,
-    about:
+    description:
       'If true, the program is built and run in its original directory instead of in a separate copy for each node.',
   },
   build: {
     shape: listOf(text, 'one or more shell commands'),
-    about: 'Shell commands that run once, before the first node starts.',
+    description: 'Shell commands that run once, before the first node starts.',
   },
   node: {
     shape: text,
-    about:
+    description:
       'Command that starts a node. The command can contain placeholders such as {gossip}, {name} and {peers}. If the command has no placeholders, the standard course flags are appended. If both `node` and `build` are omitted, the build, node and client commands are detected from the files in `directory`.',
   },
   client: {
     shape: text,
-    about: 'Client command that sends a request to a node. The command must contain the placeholder {text}.',
+    description: 'Client command that sends a request to a node. The command must contain the placeholder {text}.',
   },
   readyPattern: {
     shape: text,
-    about:
+    description:
       'Regular expression that matches the line that a node prints when it is ready. By default, a node is ready when its ports are open.',
   },
   deliveryPattern: {
     shape: text,
-    about:
+    description:
       'Regular expression that matches the line that a node prints when it delivers a message. Use this key for nodes that implement a custom protocol (see docs/guides/external-nodes.md). The message text is the first capture group, or the whole match if there is no group.',
   },
-  limits: { shape: fieldsShape('a map of resource limits', LIMIT_FIELDS), about: 'Resource limits for each node.' },
+  limits: {
+    shape: fieldsShape('a map of resource limits', LIMIT_FIELDS),
+    description: 'Resource limits for each node.',
+  },
 });
 
 /** Parses the assignments of external programs to nodes. Directory paths are returned as written. */
@@ -363,81 +373,82 @@ const storage: Shape<DiskBehavior | undefined> = withShorthand(
 const DEFAULT_TIMEOUT_MS = 60_000;
 
 const fields = record('a network definition', {
-  name: { shape: text, about: 'Name of the network. Default: the file name.' },
-  description: { shape: text, about: 'Free-form description for readers of the file.' },
+  name: { shape: text, description: 'Name of the network. Default: the file name.' },
+  description: { shape: text, description: 'Free-form description for readers of the file.' },
   engine: {
     shape: choice(...ENGINE_KINDS),
-    about:
+    description:
       'Engine that runs the nodes. The default is `attached` if `attach` is set, `processes` if any external program is not a stdio node, and `emulated` otherwise.',
   },
   attach: {
     shape: attachedNodes,
-    about:
+    description:
       'File that lists the running nodes to attach to. The path is relative to this file. See docs/guides/attached-nodes.md.',
   },
   seed: {
     shape: integer(0, Number.MAX_SAFE_INTEGER),
-    about:
+    description:
       'Seed for all random choices. The --seed flag overrides this value. The default is 1, except on a server, which picks a random seed.',
   },
   nodes: {
     shape: nodes,
-    about:
+    description:
       'Number of nodes, or a list of node names. If the topology is loaded from a file, the default is the nodes of that graph.',
   },
-  topology: { shape: topology, about: 'Graph that connects the nodes. Optional if `mobility` is set.' },
-  settings: { shape: nodeSettings, about: 'Settings for all nodes. See docs/reference/settings.md for the defaults.' },
+  topology: { shape: topology, description: 'Graph that connects the nodes. Optional if `mobility` is set.' },
+  settings: { shape: nodeSettings, description: 'Settings for all nodes. See docs/reference/settings.md for the defaults.' },
   profile: {
     shape: profile,
-    about:
+    description:
       'Course year that provides the default settings: 2018, 2019 or 2021. Every profile selects the mongering strategy. The acknowledgment timeout is 1 s in 2018, 10 s in 2019 and 3 s in 2021. The anti-entropy interval is 10 s in 2019 and 1 s in the other years. `settings` and `strategy` override the profile.',
   },
   overrides: {
     shape: overrides,
-    about: 'Per-node settings that override the network-wide settings. Later entries take precedence.',
+    description: 'Per-node settings that override the network-wide settings. Later entries take precedence.',
   },
   programs: {
     shape: programs,
-    about:
+    description:
       'External programs to run as nodes, with the commands that build, start and control them. See docs/guides/external-nodes.md.',
   },
   strategy: {
     shape: strategy,
-    about:
+    description:
       'Dissemination strategy: tree, mongering, simple, or a custom strategy module, for example ./my-strategy.ts or { module: ./my-strategy.ts, parameters: { fanOut: 3 } }. See docs/guides/custom-strategies.md. Default: tree, or mongering if there are external programs.',
   },
-  links: { shape: links, about: 'Link faults, such as delay and packet loss, that are active from the start.' },
+  links: { shape: links, description: 'Link faults, such as delay and packet loss, that are active from the start.' },
   warmUp: {
     shape: duration,
-    about:
+    description:
       'Duration of the warm-up period. All times in this file are measured from the end of the warm-up. Reports exclude the warm-up. Default: 1 s.',
   },
   workload: {
     shape: workload,
-    about: 'Messages that the nodes publish during the run, including how often they are published.',
+    description: 'Messages that the nodes publish during the run, including how often they are published.',
   },
-  timeline: { shape: timeline, about: 'Faults and actions that are scheduled at specific times.' },
-  churn: { shape: churn, about: 'Random crashes, restarts, joins and departures of nodes.' },
+  timeline: { shape: timeline, description: 'Faults and actions that are scheduled at specific times.' },
+  churn: { shape: churn, description: 'Random crashes, restarts, joins and departures of nodes.' },
   mobility: {
     shape: mobility,
-    about: 'Model that describes how nodes move. Moving nodes are linked while they are within range of each other.',
+    description:
+      'Model that describes how nodes move. Moving nodes are linked while they are within range of each other.',
   },
   storage: {
     shape: storage,
-    about:
+    description:
       'If true, each node stores its log on a disk and recovers the log after a restart with `memory: lost`. Use a map to configure disk faults for emulated nodes.',
   },
   pcap: {
     shape: text,
-    about:
+    description:
       'Directory in which to save packet captures of all links. The path is relative to this file. The --pcap flag overrides this value.',
   },
   end: {
     shape: duration,
-    about: 'Time at which the run ends. By default, the run ends when the network has converged.',
+    description: 'Time at which the run ends. By default, the run ends when the network has converged.',
   },
-  timeout: { shape: duration, about: 'Maximum duration of the run if `end` is not set. Default: 1 min.' },
-  assert: { shape: assertions, about: 'Assertions that must hold in every run.' },
+  timeout: { shape: duration, description: 'Maximum duration of the run if `end` is not set. Default: 1 min.' },
+  assert: { shape: assertions, description: 'Assertions that must hold in every run.' },
 });
 
 /**

@@ -48,10 +48,14 @@ const parameters: Shape<StrategyParameters> = {
 };
 
 const strategyWithParameters = record('a strategy with parameters', {
-  module: { shape: strategyName, about: 'Path to the strategy module, for example ./my-strategy.ts.', required: true },
+  module: {
+    shape: strategyName,
+    description: 'Path to the strategy module, for example ./my-strategy.ts.',
+    required: true,
+  },
   parameters: {
     shape: parameters,
-    about: 'Values that the strategy reads from `node.parameters`, for example { fanOut: 3 }.',
+    description: 'Values that the strategy reads from `node.parameters`, for example { fanOut: 3 }.',
   },
 });
 

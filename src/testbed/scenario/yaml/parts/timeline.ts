@@ -63,11 +63,11 @@ export function parseSelector(text: string): LinkSelector {
   return readYamlSnippet(text, 'link selector', (node, context) => linkSelector.read(node, context));
 }
 
-function faultKind(kind: string, { about, fields, distributions = {} }: FaultDefinition): VariantKind<Fault> {
+function faultKind(kind: string, { description, fields, distributions = {} }: FaultDefinition): VariantKind<Fault> {
   const shape = fields === undefined ? distributionShape(kind, distributions) : kindShape(kind, fields);
   const hasNoFields = fields !== undefined && Object.keys(fields).length === 0;
   return {
-    about,
+    description,
     shape: transform(shape, (value) => ({ kind, ...value }) as Fault),
     with: ['on', 'id', 'for'],
     ...(hasNoFields && { bareValue: { kind } as Fault }),
@@ -76,7 +76,10 @@ function faultKind(kind: string, { about, fields, distributions = {} }: FaultDef
 
 /** Returns a shape that accepts a named distribution, or a single duration or a range of durations as shorthand. */
 function distributionShape(title: string, distributions: NonNullable<FaultDefinition['distributions']>): Shape<object> {
-  const kinds = variantKinds(distributions, (name, { about, fields }) => ({ about, shape: kindShape(name, fields) }));
+  const kinds = variantKinds(distributions, (name, { description, fields }) => ({
+    description,
+    shape: kindShape(name, fields),
+  }));
   return withShorthand<object>(
     transform(
       checked(linkDelayRange, ({ max }, written) => outOfRangeMessage(written, rangeProblem({ unit: 'ms' }, max))),
@@ -97,8 +100,8 @@ const selectorKinds = variant(
   {},
   variantKinds<LinkSelectorKind, LinkSelectorDefinition, readonly NodePatterns[]>(
     LINK_SELECTOR_KINDS,
-    (_, { about, groups }) => ({
-      about,
+    (_, { description, groups }) => ({
+      description,
       shape: GROUPS[groups ?? 'many'],
     }),
   ),
@@ -115,12 +118,14 @@ const linkSelector: Shape<LinkSelector> = withShorthand(
 );
 
 const FAULT_FIELDS = {
-  on: { shape: linkSelector, about: 'Links that the fault applies to. Default: all.' },
-  id: { shape: text, about: 'ID of the fault. A `heal` action can refer to the fault by this ID.' },
+  on: { shape: linkSelector, description: 'Links that the fault applies to. Default: all.' },
+  id: { shape: text, description: 'ID of the fault. A `heal` action can refer to the fault by this ID.' },
 } as const satisfies Record<string, Field<unknown>>;
 
 const linkSettings = record('a "links" entry', {
-  ...Object.fromEntries(Object.entries(FAULT_SHAPES).map(([name, { shape, about }]) => [name, { shape, about }])),
+  ...Object.fromEntries(
+    Object.entries(FAULT_SHAPES).map(([name, { shape, description }]) => [name, { shape, description }]),
+  ),
   ...FAULT_FIELDS,
 } as Readonly<Record<keyof typeof FAULT_SHAPES, Field<Fault>>> & typeof FAULT_FIELDS);
 
@@ -192,12 +197,12 @@ const { memory } = ACTION_KINDS.restart.fields;
 const entryShape = variant(
   'a timeline entry',
   {
-    at: { shape: duration, about: 'Time of the action, measured from the end of the warm-up.', required: true },
+    at: { shape: duration, description: 'Time of the action, measured from the end of the warm-up.', required: true },
     for: {
       shape: checked(duration, durationProblem),
-      about: 'Duration of the fault. By default, the fault is active until it is healed.',
+      description: 'Duration of the fault. By default, the fault is active until it is healed.',
     },
-    memory: { shape: fieldShape(memory), about: `${memory.about} Default: ${memory.default}.` },
+    memory: { shape: fieldShape(memory), description: `${memory.description} Default: ${memory.default}.` },
     ...FAULT_FIELDS,
   },
   {
@@ -214,17 +219,17 @@ const entryShape = variant(
   },
 );
 
-function partitionKind(links: LinkSelectorKind, about: string): VariantKind<LinkSelector> {
-  return { shape: transform(nodeGroups, (groups) => ({ links, groups })), about, with: ['id', 'for'] };
+function partitionKind(links: LinkSelectorKind, description: string): VariantKind<LinkSelector> {
+  return { shape: transform(nodeGroups, (groups) => ({ links, groups })), description, with: ['id', 'for'] };
 }
 
 function actionKind(
   kind: string,
-  { about, fields, allowsBareName = false }: KindDefinition,
+  { description, fields, allowsBareName = false }: KindDefinition,
 ): VariantKind<TimelineAction> {
   const toValue = (value: object): TimelineAction => ({ do: kind, ...defaultsOf(fields), ...value }) as TimelineAction;
   return {
-    about,
+    description,
     shape: transform(kindShape(kind, nestedFields(fields)), toValue),
     with: 'memory' in fields ? ['memory'] : [],
     ...(allowsBareName && { bareValue: toValue({}) }),
@@ -292,13 +297,13 @@ export const assertions: Shape<readonly Assertion[]> = listOf(
 /** Returns the syntax of one assertion kind: a map of its fields, or `true` if the kind has no fields. */
 function assertionKind(
   kind: string,
-  { about, fields, allowsBareName = false }: KindDefinition,
+  { description, fields, allowsBareName = false }: KindDefinition,
 ): VariantKind<Assertion> {
   const isPlain = Object.keys(fields).length === 0;
   const shape: Shape<unknown> = isPlain ? literal(true) : fieldsShape(`the "${kind}" map`, fields);
   const toAssertion = (value: object): Assertion => ({ kind, ...value }) as Assertion;
   return {
-    about,
+    description,
     shape: transform(shape, (value) => toAssertion(value as object)),
     ...((isPlain || allowsBareName) && { bareValue: toAssertion(defaultsOf(fields)) }),
   };
@@ -333,7 +338,7 @@ const entry = variant('a churn entry', toYamlMapFields(CHURN_FIELDS), {
       const names = entries.flatMap(({ action }) => ('nodes' in action ? action.nodes : []));
       return { entries, nodes: [...new Set(names)] };
     }),
-    about:
+    description:
       'Path to a trace file in which each line has a time, a node and "up" or "down", for example "1000 n1 down". Times are in milliseconds unless a header line such as "time_s node state" sets the unit.',
     with: ['from', 'memory'],
   },
@@ -367,10 +372,10 @@ const waypoint = transform(
 );
 
 const path = record('a path', {
-  node: { shape: nodeName, about: 'Node that follows the path.', required: true },
+  node: { shape: nodeName, description: 'Node that follows the path.', required: true },
   waypoints: {
     shape: listOf(waypoint),
-    about: 'Waypoints, each written as [time, x, y]. The node moves in a straight line between waypoints.',
+    description: 'Waypoints, each written as [time, x, y]. The node moves in a straight line between waypoints.',
     required: true,
   },
 });
@@ -379,15 +384,15 @@ const movement = variant(
   'a movement',
   {},
   {
-    paths: { shape: listOf(path), about: 'Moves each node along an explicit path.' },
+    paths: { shape: listOf(path), description: 'Moves each node along an explicit path.' },
     positions: {
       shape: fileOf('a position trace', parsePositionTrace),
-      about:
+      description:
         'Path to a trace file in which each line has a time, a node, x and y, separated by spaces or commas, for example "1000 car1 20 5". Times are in milliseconds unless a header line such as "time_s node x y" sets the unit.',
     },
     randomWaypoint: {
       shape: fieldsShape('a random waypoint model', RANDOM_WAYPOINT_FIELDS),
-      about:
+      description:
         'Uses the random waypoint model, in which each node repeatedly picks a random destination, moves there and pauses.',
     },
   },
@@ -397,7 +402,7 @@ const movement = variant(
 export const mobility: Shape<Mobility> = transform(
   record('a mobility configuration', {
     ...toYamlMapFields(MOBILITY_FIELDS),
-    move: { shape: listOf(movement), about: 'Movements of the nodes.', required: true },
+    move: { shape: listOf(movement), description: 'Movements of the nodes.', required: true },
   }),
   ({ move, ...given }) => ({ ...defaultsOf(MOBILITY_FIELDS), ...given, movements: move.map(toMovement) }) as Mobility,
 );

@@ -9,7 +9,7 @@ import type { JsonSchema, ParseContext, Shape } from './shape.js';
 export interface Field<T> {
   readonly shape: Shape<T>;
   /** Description of the key for the JSON schema and the reference documentation. */
-  readonly about: string;
+  readonly description: string;
   readonly required?: boolean;
   /** Value to use if the key appears without a value. If undefined, a value is required. */
   readonly bareValue?: T;
@@ -81,8 +81,8 @@ export function unknownKeyMessage(name: string, names: readonly string[], title:
   return `unknown key "${abbreviate(name)}" in ${title}; ${near === undefined ? `valid keys: ${names.join(', ')}` : `did you mean "${near}"?`}`;
 }
 
-function fieldSchema({ shape: { schema }, about, bareValue }: Field<unknown>): JsonSchema {
-  return { description: about, ...(bareValue === undefined ? schema : { anyOf: [schema, { type: 'null' }] }) };
+function fieldSchema({ shape: { schema }, description, bareValue }: Field<unknown>): JsonSchema {
+  return { description, ...(bareValue === undefined ? schema : { anyOf: [schema, { type: 'null' }] }) };
 }
 
 /** Returns a shape for a list of items. A single item can be written without the list syntax. */
