@@ -18,7 +18,8 @@ networks:
         - { at: 4 s, restart: n3, memory: lost }
       assert: [inOrder, noneLost]
 
-# These points are divided evenly among the requirements in the listed chapters of docs/guides/write-a-node, except those listed below.
+# These points are divided evenly among the requirements in the listed chapters of docs/guides/write-a-node, except
+# those listed below.
 conformance: { points: 40, only: [datagrams, rumors, status, coin, anti-entropy] }
 
 # Points for individual requirements. A violation in any test forfeits the points.
@@ -26,7 +27,8 @@ requirements:
   G5: 10 # acknowledges every rumor with a Status
   O8: 0 # the format of the PEERS line is not graded
 
-# If three or more submissions fail with the same message, assume a problem with the grading machine and deduct no points.
+# If three or more submissions fail with the same message, assume a problem with the grading machine and deduct no
+# points.
 penalizeSharedFailures: false
 
 rounding: 1

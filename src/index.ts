@@ -1,6 +1,6 @@
 /**
- * `peerster`: runs a node ({@link EmbeddedNode}) or an emulated network ({@link createEmbeddedNetwork}) in this process,
- * and defines the types for custom dissemination strategies.
+ * `peerster`: runs a node ({@link EmbeddedNode}) or an emulated network ({@link createEmbeddedNetwork}) in this
+ * process, and defines the types for custom dissemination strategies.
  *
  * `Node`, `Network` and `PeersterError` are the same classes as in `peerster/client`.
  *

@@ -36,7 +36,9 @@ export function writeJson(sections: readonly Section[]): string {
   return path;
 }
 
-/** Replaces the tables of these measurements in docs/studies/benchmarks.md. The tables of other measurements are kept. */
+/**
+ * Replaces the tables of these measurements in docs/studies/benchmarks.md. The tables of other measurements are kept.
+ */
 export function writeDocs(sections: readonly Section[]): void {
   const text = readFileSync(DOCS_PATH, 'utf8');
   const [begin, end] = [text.indexOf(BEGIN) + BEGIN.length, text.indexOf(END)];

@@ -1,3 +1,5 @@
+// Tests that a network-wide watch delivers each message once across server interruptions.
+
 package peerster_test
 
 import (

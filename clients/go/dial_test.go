@@ -1,3 +1,5 @@
+// Tests how the client dials a server: custom dial options and proxy environment variables.
+
 package peerster_test
 
 import (

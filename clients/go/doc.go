@@ -16,8 +16,8 @@
 //
 // # Finding the program
 //
-// The client uses $PEERSTER_PROGRAM if it is set. Otherwise it looks for dist/peerster.cjs in the clone from which it was
-// compiled, and then for peerster on the PATH. To build the program and add the client to your module, run
+// The client uses $PEERSTER_PROGRAM if it is set. Otherwise it looks for dist/peerster.cjs in the clone from which it
+// was compiled, and then for peerster on the PATH. To build the program and add the client to your module, run
 // "/path/to/peerster/scripts/install.sh go" in the module's directory.
 //
 // # Time

@@ -1,3 +1,5 @@
+// This file defines short names for the enum values of the generated API.
+
 package peerster
 
 import (

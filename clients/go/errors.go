@@ -1,3 +1,5 @@
+// This file defines the client's Error type and its conversion to and from gRPC status errors.
+
 package peerster
 
 import (

@@ -1,3 +1,5 @@
+// Tests the errors that the client returns and their relation to gRPC and context errors.
+
 package peerster_test
 
 import (

@@ -1,3 +1,5 @@
+// Tests sharing, listing and reading files, and the related errors.
+
 package peerster_test
 
 import (

@@ -1,3 +1,5 @@
+// This file contains Grade, which runs a grading function and classifies its result.
+
 package peerster
 
 import (

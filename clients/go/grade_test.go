@@ -1,3 +1,5 @@
+// Tests Grade and the network helpers that graders use.
+
 package peerster_test
 
 import (

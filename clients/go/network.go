@@ -1,3 +1,5 @@
+// This file defines Network, the client for a test network on a network server.
+
 package peerster
 
 import (
@@ -190,8 +192,8 @@ func (n *Network) SetSpeed(ctx context.Context, speed float64) error {
 	return wrap(err)
 }
 
-// NodeStatuses returns an iterator over the name, state and addresses of each node, in the order in which the nodes were
-// added. Removed nodes are omitted. The iterator stops after yielding an error.
+// NodeStatuses returns an iterator over the name, state and addresses of each node, in the order in which the nodes
+// were added. Removed nodes are omitted. The iterator stops after yielding an error.
 func (n *Network) NodeStatuses(ctx context.Context) iter.Seq2[*npb.NetworkNode, error] {
 	return paginate(func(token string) ([]*npb.NetworkNode, string, error) {
 		page, err := n.RPC.ListNodes(ctx, &npb.ListNodesRequest{Network: n.name, PageSize: pageSize, PageToken: token})

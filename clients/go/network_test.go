@@ -1,3 +1,5 @@
+// Tests creating networks and changing their nodes, links and faults.
+
 package peerster_test
 
 import (

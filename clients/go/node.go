@@ -1,3 +1,5 @@
+// This file defines Node, the client for the API of a single node.
+
 package peerster
 
 import (

@@ -1,3 +1,5 @@
+// A TCP proxy that tests use to interrupt the client's connections.
+
 package peerster_test
 
 import (

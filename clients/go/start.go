@@ -1,3 +1,5 @@
+// This file starts nodes and network servers as child processes.
+
 package peerster
 
 import (

@@ -1,3 +1,5 @@
+// Tests connecting to nodes and networks over TLS.
+
 package peerster_test
 
 import (

@@ -1,3 +1,5 @@
+// Runs the API transcript, a sequence of calls that is also tested with the other clients.
+
 package peerster_test
 
 import (

@@ -1,3 +1,5 @@
+// End-to-end tests of typical client usage, including partitions and restarts.
+
 package peerster_test
 
 import (

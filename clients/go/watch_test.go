@@ -1,3 +1,5 @@
+// Tests that watches deliver each message once and in order, resume after disconnects, and end when canceled.
+
 package peerster_test
 
 import (

@@ -1,4 +1,5 @@
-# Passing cars: the network is never fully connected, but a warning still reaches every car because cars relay it when they meet.
+# Passing cars: the network is never fully connected, but a warning still reaches every car because cars relay it when
+# they meet.
 name: cars
 description: Eastbound cars are too far apart to reach each other. Oncoming cars carry the warning to the cars behind.
 
@@ -11,7 +12,8 @@ mobility:
   until: 14 s
   step: 100 ms
   move:
-    # Eastbound cars drive at 40 m/s and westbound cars at 100 m/s. Cars in a lane are 400 m apart, and the lanes are 10 m apart.
+    # Eastbound cars drive at 40 m/s and westbound cars at 100 m/s. Cars in a lane are 400 m apart, and the lanes are 10
+    # m apart.
     paths:
       - { node: east1, waypoints: [[0, 1200, 0], [14 s, 1760, 0]] }
       - { node: east2, waypoints: [[0, 800, 0], [14 s, 1360, 0]] }

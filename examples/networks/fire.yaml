@@ -1,4 +1,5 @@
-# Fire detection: a grid of sensors in a forest. Sensors report until the fire destroys them, and the warnings must reach the ranger at the edge.
+# Fire detection: a grid of sensors in a forest. Sensors report until the fire destroys them, and the warnings must
+# reach the ranger at the edge.
 name: fire
 description: A 6 x 6 sensor grid with lossy radio links. The fire destroys four sensors in turn while the surrounding sensors report smoke.
 

@@ -1,4 +1,5 @@
-# The Efficient Broadcast challenge from Gossip Glomers: 25 nodes, 100 ms of link delay, and at most 60 packets per broadcast.
+# The Efficient Broadcast challenge from Gossip Glomers: 25 nodes, 100 ms of link delay, and at most 60 packets per
+# broadcast.
 name: gossip-glomers
 description: Checks that every message reaches every node within 600 ms, using fewer than 30 packets per operation when half of the operations are reads.
 

@@ -1,4 +1,5 @@
-# Rumor mongering without anti-entropy: a rumor dies out before it reaches every node. Demers et al. (1987) measured the fraction of nodes that miss it.
+# Rumor mongering without anti-entropy: a rumor dies out before it reaches every node. Demers et al. (1987) measured the
+# fraction of nodes that miss it.
 name: residue
 description: A complete graph with a fair coin, no anti-entropy and no packet loss. Demers et al. report a residue of 20% (table 2, k = 2).
 

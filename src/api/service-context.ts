@@ -1,3 +1,5 @@
+// Defines the per-node context that is passed to every NodeService handler.
+
 import type { MessageLog } from '../core/rumors/log.js';
 import { type NodeMessage, type NodeServiceDefinition, WatchRumorsResponse } from '../gen/peerster/v1/node.js';
 import { ChangeNotifier } from '../node/control/change-notifier.js';

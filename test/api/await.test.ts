@@ -1,3 +1,5 @@
+// Tests the AwaitRumors method.
+
 import { Status } from 'nice-grpc';
 import { expect, test } from 'vitest';
 import type { StorageControl } from '../../src/node/control/node-control.js';

@@ -1,3 +1,5 @@
+// Tests how the API maps errors and unexpected exceptions to gRPC statuses.
+
 import { Client, credentials, type ServiceError } from '@grpc/grpc-js';
 import * as fc from 'fast-check';
 import { Status } from 'nice-grpc';

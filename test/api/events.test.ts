@@ -1,3 +1,5 @@
+// Tests the WatchEvents method and the conversion of node events to API messages.
+
 import { Status } from 'nice-grpc';
 import { expect, test } from 'vitest';
 import { API_EVENT_KINDS } from '../../src/api/messages/event-messages.js';

@@ -1,3 +1,5 @@
+// A fake NodeControl for testing the API without a network.
+
 import { setImmediate } from 'node:timers/promises';
 import { Node, type PeerInfo, type PositionedEntry } from '../../src/core/node.js';
 import type { Peer } from '../../src/core/protocol/context.js';

@@ -1,3 +1,5 @@
+// Tests the ListMessages method: fields, pagination, filters and waiting.
+
 import { Status } from 'nice-grpc';
 import { expect, test } from 'vitest';
 import { MessageLog } from '../../src/core/rumors/log.js';

@@ -1,3 +1,5 @@
+// Tests the basic NodeService methods for node information, peers and sending messages.
+
 import { Status } from 'nice-grpc';
 import { expect, test } from 'vitest';
 import { IdempotencyCache } from '../../src/api/server/idempotency-cache.js';

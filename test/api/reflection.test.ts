@@ -1,3 +1,5 @@
+// Tests the gRPC server reflection service.
+
 import {
   type ClientDuplexStream,
   credentials,

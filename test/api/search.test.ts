@@ -1,3 +1,5 @@
+// Tests the SearchFiles method.
+
 import { Status } from 'nice-grpc';
 import { expect, test } from 'vitest';
 import { fromHex } from '../../src/core/hashing/hash.js';

@@ -1,3 +1,5 @@
+// Helpers that start a node API server, connect a client, and inspect errors and streams.
+
 import { type Channel, type Client, ClientError, createChannel, createClientFactory, type Status } from 'nice-grpc';
 import { ErrorInfo, errorDetailsClientMiddleware, RichClientError } from 'nice-grpc-error-details';
 import { onTestFinished } from 'vitest';

@@ -1,3 +1,5 @@
+// Tests the WatchRumors method: subscription, batching and resumption.
+
 import * as fc from 'fast-check';
 import { Status } from 'nice-grpc';
 import { expect, test } from 'vitest';

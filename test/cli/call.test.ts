@@ -1,3 +1,5 @@
+// Tests how `peerster call` reads its request.
+
 import { describe, expect, test } from 'vitest';
 import { parseJsonRequest } from '../../src/api/gateway/json.js';
 import { findMethod } from '../../src/cli/call.js';

@@ -1,3 +1,5 @@
+// Tests shell completion and the generated shell scripts.
+
 import { execFileSync } from 'node:child_process';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { COMMANDS } from '../../src/cli/help.js';

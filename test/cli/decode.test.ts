@@ -1,3 +1,5 @@
+// Tests `peerster decode` with hex input and packet captures.
+
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { decodeCommand } from '../../src/cli/decode.js';

@@ -1,3 +1,5 @@
+// Tests the Go-style flag parser and the flags of `peerster node` and `peerster client`.
+
 import { resolve } from 'node:path';
 import { assert, property, string } from 'fast-check';
 import { describe, expect, test } from 'vitest';

@@ -1,3 +1,5 @@
+// Tests how commands read from standard input.
+
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { main } from '../../src/cli/main.js';
 import { type NetworkServer, serveNetworks } from '../../src/testbed/server/serve-networks.js';

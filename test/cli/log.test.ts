@@ -1,3 +1,5 @@
+// Tests `peerster log`.
+
 import { execFileSync } from 'node:child_process';
 import {
   closeSync,

@@ -1,3 +1,5 @@
+// Tests the top-level `peerster` command and its error reporting.
+
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';

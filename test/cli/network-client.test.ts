@@ -1,3 +1,5 @@
+// Tests the `peerster network` subcommands that control a running network server.
+
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { Node } from '../../clients/typescript/src/node.js';

@@ -1,3 +1,5 @@
+// Tests the comparison of dissemination strategies with `peerster network run --compare`.
+
 import { readFileSync, symlinkSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { describe, expect, test } from 'vitest';

@@ -1,3 +1,5 @@
+// Tests how runs and sweeps report the custom metrics that strategies record.
+
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';

@@ -1,3 +1,5 @@
+// Tests `peerster network render` and the files that it writes.
+
 import { spawnSync } from 'node:child_process';
 import { copyFileSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,3 +1,5 @@
+// Tests `peerster network shrink`.
+
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';

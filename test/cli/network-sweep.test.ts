@@ -1,3 +1,5 @@
+// Tests `peerster network sweep`, including sharding and merging.
+
 import { mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';

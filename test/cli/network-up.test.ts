@@ -1,3 +1,5 @@
+// Tests `peerster network up`.
+
 import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
 import { describe, expect, onTestFinished, test } from 'vitest';

@@ -1,3 +1,5 @@
+// Tests the options for external nodes and the options of `peerster conform`.
+
 import { join, resolve } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { parseProfile, parseRequirements } from '../../src/cli/conform.js';

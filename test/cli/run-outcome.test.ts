@@ -1,3 +1,5 @@
+// Tests the replay links and reproduction hints that are printed for a run.
+
 import { expect, test } from 'vitest';
 import type { InputFile, ResolvedRunFlags } from '../../src/cli/network/read-network-file.js';
 import { checkOutcome, createReplayLink, suggestAfterInvalid } from '../../src/cli/network/run/run-file.js';

@@ -270,8 +270,8 @@ func TestMain(*testing.M) { os.Args = []string{"node", "--stdio"}; main() }
 `;
 
 /**
- * With an empty build cache, `go test` first downloads and compiles gRPC, which takes minutes on a busy machine. Go's own
- * `-timeout` flag limits the time in which the compiled tests run.
+ * With an empty build cache, `go test` first downloads and compiles gRPC, which takes minutes on a busy machine. Go's
+ * own `-timeout` flag limits the time in which the compiled tests run.
  */
 const GO_BUILD_TIMEOUT_MS = 900_000;
 

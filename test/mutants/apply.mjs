@@ -18,7 +18,8 @@ export function applyMutant(mutant, source) {
 }
 
 /**
- * Returns a Vitest plugin that applies a mutant when its file is loaded. All other files still come from Vitest's cache.
+ * Returns a Vitest plugin that applies a mutant when its file is loaded. All other files still come from Vitest's
+ * cache.
  *
  * @param {string} name
  * @returns {import('vitest/config').Plugin}

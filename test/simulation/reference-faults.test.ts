@@ -1,3 +1,5 @@
+// Simulates networks that are affected by the known bugs of the reference node.
+
 import { describe, expect, test } from 'vitest';
 import { status, want } from '../../src/core/protocol/packet.js';
 import { encode } from '../../src/wire/codec.js';

@@ -1,3 +1,5 @@
+// This file defines Host, the interface between a node's protocol logic and its environment.
+
 package gossipnode
 
 import (

@@ -1,3 +1,5 @@
+// This file defines the interfaces that a node implements and dispatches packets and client commands to them.
+
 package gossipnode
 
 import (

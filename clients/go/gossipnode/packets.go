@@ -1,3 +1,5 @@
+// This file defines the message types of the gossip protocol.
+
 package gossipnode
 
 import "math"

@@ -1,3 +1,5 @@
+// Tests the packet codec against the wire vectors and with invalid input.
+
 package gossipnode
 
 import (

@@ -1,3 +1,5 @@
+// This file contains Run, the entry point that parses the command-line flags and starts a node.
+
 package gossipnode
 
 import (

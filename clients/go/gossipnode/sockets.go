@@ -1,3 +1,5 @@
+// This file runs a node on UDP sockets in real time.
+
 package gossipnode
 
 import (

@@ -1,3 +1,5 @@
+// This file starts networks for tests and logs diagnostics when a test fails.
+
 package peerstertest
 
 import (

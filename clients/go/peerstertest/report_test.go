@@ -1,3 +1,5 @@
+// Tests the diagnostics that are logged when a test fails.
+
 package peerstertest_test
 
 import (

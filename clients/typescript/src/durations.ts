@@ -1,5 +1,5 @@
-// Converts between milliseconds and the protobuf types Duration and Timestamp. The server and the web UI use this module
-// too. Keep it free of run-time imports so that it adds nothing else to their bundles.
+// Converts between milliseconds and the protobuf types Duration and Timestamp. The server and the web UI use this
+// module too. Keep it free of run-time imports so that it adds nothing else to their bundles.
 import type { Duration } from '../../../src/gen/google/protobuf/duration.js';
 import type { Timestamp } from '../../../src/gen/google/protobuf/timestamp.js';
 

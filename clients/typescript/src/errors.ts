@@ -114,7 +114,9 @@ function retryAdvice(method: string): string {
   return NON_IDEMPOTENT_METHODS.has(method) ? 'so check the result before you retry' : 'but it is safe to retry';
 }
 
-/** Middleware that converts gRPC errors to PeersterError. It adds a generator step to every call and stream response. */
+/**
+ * Middleware that converts gRPC errors to PeersterError. It adds a generator step to every call and stream response.
+ */
 export const errorMiddleware: ClientMiddleware = async function* errorMiddleware(call, options) {
   let trailer: Metadata | undefined;
   const optionsWithTrailer: CallOptions = {
@@ -132,8 +134,8 @@ export const errorMiddleware: ClientMiddleware = async function* errorMiddleware
 };
 
 /**
- * Converts a gRPC error, taking the reason and metadata from the call's trailer. The library that decodes the trailer is
- * loaded on the first error because it takes a third as long to load as all of gRPC.
+ * Converts a gRPC error, taking the reason and metadata from the call's trailer. The library that decodes the trailer
+ * is loaded on the first error because it takes a third as long to load as all of gRPC.
  */
 export async function fromGrpcError(error: ClientError, trailer: Metadata | undefined): Promise<PeersterError> {
   const tlsFailure = explainConnectionFailure(error);

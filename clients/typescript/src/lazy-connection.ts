@@ -8,7 +8,9 @@ import type { ServerConnection } from './connect.js';
 import type { Credentials } from './credentials.js';
 import { CLIENT_CLOSED, explainTimeout, PeersterError } from './errors.js';
 
-/** Returns a lazy connection to a node or a network server at `host:port`. Unset credentials come from the environment. */
+/**
+ * Returns a lazy connection to a node or a network server at `host:port`. Unset credentials come from the environment.
+ */
 export function connectLazily(address: string, credentials: Credentials = {}): ServerConnection {
   return createLazyConnection(address, async () => {
     const [{ connectToServer }, { withEnvironment }] = await Promise.all([

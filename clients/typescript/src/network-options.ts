@@ -1,3 +1,5 @@
+// Options for creating a network, and their conversion to a CreateNetwork request.
+
 import { Status } from 'nice-grpc-common';
 import {
   type CreateNetworkRequest,
@@ -26,7 +28,10 @@ const ENGINES: Readonly<Record<EngineName, NetworkEngine>> = {
  * ```
  */
 export interface NetworkOptions extends Omit<DeepPartial<CreateNetworkRequest>, 'nodes' | 'engine' | 'seed'> {
-  /** Name of the topology, for example `ring`, `line`, `complete` or `regular:4`. Default: `ring` if `nodes` is a number. */
+  /**
+   * Name of the topology, for example `ring`, `line`, `complete` or `regular:4`. Default: `ring` if `nodes` is a
+   * number.
+   */
   readonly topology?: string | undefined;
   /**
    * Number of nodes in the topology. They are named `n1`, `n2` and so on unless `names` is set. Alternatively, a list

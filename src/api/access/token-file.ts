@@ -1,3 +1,5 @@
+// Loads the bearer tokens that the API accepts from a file, and reloads the file when it changes.
+
 import { createHash, randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';

@@ -1,3 +1,5 @@
+// Collects Prometheus metrics about API calls.
+
 import { Status } from 'nice-grpc-common';
 import type { MetricRegistry, Sample } from '../../node/metrics/metric-registry.js';
 import type { CallObserver, RpcMethodInfo } from '../rpc-method.js';

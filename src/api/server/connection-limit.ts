@@ -1,3 +1,5 @@
+// Limits the number of open connections to the API server.
+
 import type { Server } from 'node:http';
 import type { Http2Server, Http2Session } from 'node:http2';
 import type { Socket, Server as TcpServer } from 'node:net';

@@ -1,3 +1,5 @@
+// Caches results by request ID so that a retried request does not take effect twice.
+
 import { fingerprint } from '../../core/hashing/fingerprint.js';
 import { LIMITS } from '../../core/protocol/limits.js';
 import { apiError } from '../api-error.js';

@@ -1,3 +1,5 @@
+// Provides access to the directory that stores the TLS certificates and keys of a server or a client.
+
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';

@@ -1,3 +1,5 @@
+// Creates the TLS server for the API.
+
 import { constants } from 'node:crypto';
 import { createServer, type Server } from 'node:tls';
 import { invalidSetting } from '../../core/protocol/errors.js';

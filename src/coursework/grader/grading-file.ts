@@ -1,5 +1,5 @@
-// Parses and validates grading files, and defines the default grading configuration. The `description` strings of the shapes
-// in this file are the source of the key reference in docs/grading-file.md.
+// Parses and validates grading files, and defines the default grading configuration. The `description` strings of the
+// shapes in this file are the source of the key reference in docs/grading-file.md.
 import { posix } from 'node:path';
 import { isMap, type Node } from 'yaml';
 import type { ScenarioProblem } from '../../testbed/scenario/checks/problem.js';

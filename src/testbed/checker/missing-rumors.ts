@@ -120,8 +120,8 @@ export type Obstacle =
       readonly lossRate: number;
     }
   /**
-   * `dueInMs` is the time until either node's next anti-entropy round, in milliseconds. It is Infinity if anti-entropy is
-   * disabled, and undefined if the time is unknown.
+   * `dueInMs` is the time until either node's next anti-entropy round, in milliseconds. It is Infinity if anti-entropy
+   * is disabled, and undefined if the time is unknown.
    */
   | { readonly kind: 'waiting'; readonly from: number; readonly to: number; readonly dueInMs: number | undefined }
   | { readonly kind: 'in-flight'; readonly hops: number };

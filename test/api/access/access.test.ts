@@ -1,3 +1,5 @@
+// Tests authentication and scopes for gRPC calls.
+
 import { EventEmitter, once } from 'node:events';
 import { copyFileSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { connect as connectHttp2, type SecureClientSessionOptions } from 'node:http2';

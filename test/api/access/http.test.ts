@@ -1,3 +1,5 @@
+// Tests authentication of HTTP requests with login links, cookies, tokens and certificates.
+
 import { readFileSync, writeFileSync } from 'node:fs';
 import type { IncomingHttpHeaders } from 'node:http';
 import { request } from 'node:https';

@@ -1,3 +1,5 @@
+// Tests the file operations of EmbeddedNode.
+
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';

@@ -1,3 +1,5 @@
+// Tests API calls through the HTTP gateway, including its error responses.
+
 import { writeFileSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { join } from 'node:path';

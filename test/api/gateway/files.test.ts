@@ -1,3 +1,5 @@
+// Tests file uploads and downloads through the HTTP gateway.
+
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { join } from 'node:path';

@@ -1,3 +1,5 @@
+// Helpers that start the HTTP gateway and send requests to it.
+
 import { request as httpRequest, type IncomingHttpHeaders, type OutgoingHttpHeaders } from 'node:http';
 import { connect } from 'node:net';
 import { buffer, text } from 'node:stream/consumers';

@@ -1,3 +1,5 @@
+// Tests the creation, renewal and validation of the certificates in a certificate directory.
+
 import { X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
 import { readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';

@@ -1,3 +1,5 @@
+// Tests the gossipnode libraries for writing custom nodes.
+
 import { spawnSync } from 'node:child_process';
 import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -1,3 +1,5 @@
+// Tests the API with grpcurl as the client.
+
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';

@@ -1,3 +1,5 @@
+// Tests server verification and client authentication in the TypeScript client.
+
 import { spawnSync } from 'node:child_process';
 import { copyFileSync, cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -1,3 +1,5 @@
+// Tests that a watch in the TypeScript client survives lost connections and node crashes.
+
 import { afterAll, expect, test } from 'vitest';
 import { Node } from '../../../clients/typescript/src/node.js';
 import { startNode } from '../../../clients/typescript/src/testing/index.js';

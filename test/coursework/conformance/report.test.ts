@@ -1,3 +1,5 @@
+// Tests conformance reports and the next step that they suggest.
+
 import { describe, expect, test } from 'vitest';
 import { REQUIREMENTS as REQUIREMENT_NAMES } from '../../../src/coursework/conformance/checks/all.js';
 import {

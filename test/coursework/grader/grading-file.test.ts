@@ -1,3 +1,5 @@
+// Tests the grading file parser and its JSON schema.
+
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Ajv2020 } from 'ajv/dist/2020.js';

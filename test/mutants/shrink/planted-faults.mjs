@@ -1,6 +1,6 @@
 // Mutants of the core that a random network detects and that `peerster network shrink` must reduce to a few nodes. Each
-// mutant replaces one piece of text in one file. A replacement calls `shouldMutate()` just before it deviates from the correct
-// behavior. That call records the time and returns whether the mutant is enabled.
+// mutant replaces one piece of text in one file. A replacement calls `shouldMutate()` just before it deviates from the
+// correct behavior. That call records the time and returns whether the mutant is enabled.
 
 /** @type {(name: string, file: string, find: string, replace: string) => import('../mutants.mjs').Mutant} */
 const coreMutant = (name, file, find, replace) => ({

@@ -1,3 +1,5 @@
+// Tests the parser for the output lines of a node.
+
 import {
   type Arbitrary,
   array,

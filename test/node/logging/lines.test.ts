@@ -1,3 +1,5 @@
+// Tests the format of the output lines of a node, including a comparison with a golden file.
+
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import { formatAddress } from '../../../src/core/protocol/address.js';

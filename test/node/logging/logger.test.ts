@@ -1,3 +1,5 @@
+// Tests the node's Logger.
+
 import { closeSync, openSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';

@@ -1,3 +1,5 @@
+// Tests which state a node with persistent storage preserves across a restart.
+
 import { cpSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';

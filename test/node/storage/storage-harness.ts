@@ -1,3 +1,5 @@
+// A harness for testing a node's storage on an in-memory disk.
+
 import type { Peer } from '../../../src/core/protocol/context.js';
 import { Random } from '../../../src/core/protocol/random.js';
 import type { Settings } from '../../../src/core/protocol/settings.js';

@@ -1,3 +1,5 @@
+// Tests address parsing, the address book and the detection of a node's own addresses.
+
 import { networkInterfaces } from 'node:os';
 import { assert, integer, ipV4, ipV6, oneof, property, string } from 'fast-check';
 import { describe, expect, test } from 'vitest';

@@ -1,3 +1,5 @@
+// Tests UdpSocket and the receive buffer error counters.
+
 import { existsSync } from 'node:fs';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { parseAddress } from '../../../src/node/udp/addresses/address.js';

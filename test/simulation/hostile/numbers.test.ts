@@ -1,3 +1,5 @@
+// Tests that extreme values in packets, such as hop limits and search budgets, cause only bounded work.
+
 import { expect, test } from 'vitest';
 import { LIMITS } from '../../../src/core/protocol/limits.js';
 import {

@@ -1,3 +1,5 @@
+// Tests delivery assertions, the diagnosis of missing rumors, and RunMonitor.
+
 import { describe, expect, test, vi } from 'vitest';
 import { status } from '../../../src/core/protocol/packet.js';
 import { Random } from '../../../src/core/protocol/random.js';

@@ -1,3 +1,5 @@
+// Tests how the outcome of a run is determined and how violations are described.
+
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { status } from '../../../src/core/protocol/packet.js';

@@ -1,3 +1,5 @@
+// Tests the renderers that generate container manifests for a network.
+
 import { describe, expect, test } from 'vitest';
 import { parse, parseAllDocuments } from 'yaml';
 import { parseFlags } from '../../../src/cli/go-flags.js';

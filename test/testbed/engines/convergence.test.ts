@@ -1,3 +1,5 @@
+// Tests the convergence check, including crashed, paused and removed nodes.
+
 import { expect, test } from 'vitest';
 import { ConvergenceTarget, makeConvergenceCheck } from '../../../src/testbed/engines/convergence.js';
 import type { Engine } from '../../../src/testbed/engines/engine.js';

@@ -1,3 +1,5 @@
+// Shared contract tests for the engines that use real sockets.
+
 import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
 import { connect } from 'node:net';

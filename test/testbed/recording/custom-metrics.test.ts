@@ -1,3 +1,5 @@
+// Tests the recording and sampling of custom metrics.
+
 import { expect, test } from 'vitest';
 import type { Time } from '../../../src/testbed/engines/time.js';
 import { CustomMetricCollector } from '../../../src/testbed/recording/custom-metrics.js';

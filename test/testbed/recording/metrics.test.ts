@@ -1,3 +1,5 @@
+// Tests run reports, the delivery table and the shortest paths that LinkHistory computes.
+
 import { describe, expect, test } from 'vitest';
 import { LinkHistory } from '../../../src/testbed/recording/link-history.js';
 import {

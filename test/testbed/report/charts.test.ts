@@ -1,3 +1,5 @@
+// Tests the SVG charts, their axes and label placement.
+
 import { describe, expect, test } from 'vitest';
 import { formatNumber } from '../../../src/core/format.js';
 import { barChart, histogramChart } from '../../../src/testbed/report/charts/bars.js';

@@ -1,3 +1,5 @@
+// Tests the HTML report.
+
 import { expect, test } from 'vitest';
 import { mean } from '../../../src/testbed/recording/statistics.js';
 import { type ChartData, collectChartData } from '../../../src/testbed/report/chart-data.js';

@@ -1,3 +1,5 @@
+// Tests how failures and their evidence appear in text, JUnit and HTML reports.
+
 import { expect, test } from 'vitest';
 import { formatResults } from '../../../src/cli/network/run/reports.js';
 import type { Result, Violation } from '../../../src/testbed/checker/result.js';

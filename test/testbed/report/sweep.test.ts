@@ -1,3 +1,5 @@
+// Tests the statistics and reports of parameter sweeps, including the stopping rule.
+
 import { describe, expect, test } from 'vitest';
 import { Random } from '../../../src/core/protocol/random.js';
 import { mediansCsv } from '../../../src/testbed/report/sweep/csv.js';

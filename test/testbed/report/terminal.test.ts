@@ -1,3 +1,5 @@
+// Tests the live terminal display, its delivery board and its SVG recording.
+
 import * as fc from 'fast-check';
 import stringWidth from 'string-width';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';

@@ -1,3 +1,5 @@
+// Tests ScenarioRunner, node selection and the independence of random sequences.
+
 import { describe, expect, test } from 'vitest';
 import { PeersterError } from '../../../src/core/protocol/errors.js';
 import { Random } from '../../../src/core/protocol/random.js';

@@ -1,3 +1,5 @@
+// Tests the parsing of node lists and the validation of scenarios for attached nodes.
+
 import { expect, test } from 'vitest';
 import { checkAttached } from '../../../src/testbed/scenario/checks/scenario.js';
 import { EMPTY_SCENARIO, type Scenario } from '../../../src/testbed/scenario/scenario.js';

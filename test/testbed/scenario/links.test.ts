@@ -1,3 +1,5 @@
+// Tests link rules, delay distributions and per-link randomness.
+
 import { describe, expect, test } from 'vitest';
 import { Random } from '../../../src/core/protocol/random.js';
 import { mean } from '../../../src/testbed/recording/statistics.js';

@@ -1,3 +1,5 @@
+// Tests timeline planning and workload generation.
+
 import { describe, expect, test } from 'vitest';
 import { Random } from '../../../src/core/protocol/random.js';
 import { ActiveFaults } from '../../../src/testbed/scenario/faults/active-faults.js';

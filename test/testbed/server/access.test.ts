@@ -1,3 +1,5 @@
+// Tests access control on the network server.
+
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Metadata, Status } from 'nice-grpc';

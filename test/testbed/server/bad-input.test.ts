@@ -1,3 +1,5 @@
+// Tests that the network server rejects invalid requests.
+
 import { Status } from 'nice-grpc';
 import { expect, test } from 'vitest';
 import { toDuration } from '../../../clients/typescript/src/durations.js';

@@ -1,3 +1,5 @@
+// Tests fault injection and the Explain method on the network server.
+
 import { expect, test } from 'vitest';
 import { toDuration } from '../../../clients/typescript/src/durations.js';
 import { callError } from '../../api/test-server.js';

@@ -1,3 +1,5 @@
+// Tests the creation and lifecycle of networks on the network server.
+
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';

@@ -1,3 +1,5 @@
+// Tests calls to individual nodes through the network server.
+
 import { createClient, Metadata, Status } from 'nice-grpc';
 import { expect, test } from 'vitest';
 import { toDuration } from '../../../clients/typescript/src/durations.js';

@@ -1,3 +1,5 @@
+// Tests that replaying the commands of a hosted network reproduces the original run.
+
 import { type ClientError, Status } from 'nice-grpc';
 import { expect, onTestFailed, test } from 'vitest';
 import { toDuration } from '../../../clients/typescript/src/durations.js';

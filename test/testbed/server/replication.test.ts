@@ -1,3 +1,5 @@
+// Tests SendMessage with min_replicas in a hosted network.
+
 import { expect, test } from 'vitest';
 import { fromDuration, toDuration } from '../../../clients/typescript/src/durations.js';
 import { NodeMemory } from '../../../src/gen/peerster/v1alpha/network.js';

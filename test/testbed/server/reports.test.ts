@@ -1,3 +1,5 @@
+// Tests the network server methods that report on rumors and their delivery.
+
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { fromDuration, toDuration } from '../../../clients/typescript/src/durations.js';

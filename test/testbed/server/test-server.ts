@@ -1,3 +1,5 @@
+// Helpers that start a network server and connect clients to it.
+
 import { type Channel, type Client, createChannel, createClientFactory, Metadata } from 'nice-grpc';
 import { errorDetailsClientMiddleware } from 'nice-grpc-error-details';
 import { onTestFinished } from 'vitest';

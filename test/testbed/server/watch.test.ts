@@ -1,3 +1,5 @@
+// Tests the WatchNetwork method.
+
 import { expect, test } from 'vitest';
 import { toDuration } from '../../../clients/typescript/src/durations.js';
 import { EventKind } from '../../../src/gen/peerster/v1/node.js';

@@ -1,3 +1,5 @@
+// Tests that the network server's HTTP transports return the same results as gRPC.
+
 import {
   createFileRegistry,
   type DescField,

@@ -1,3 +1,5 @@
+// Tests strategies that accept rumors out of order.
+
 import { expect, test } from 'vitest';
 import { findMissing, type MissingRumor, ObstacleFinder } from '../../../src/testbed/checker/missing-rumors.js';
 import type { RunObserverFactory } from '../../../src/testbed/engines/network-observer.js';

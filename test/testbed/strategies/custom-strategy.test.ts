@@ -1,3 +1,5 @@
+// Tests custom dissemination strategies and their parameters.
+
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';

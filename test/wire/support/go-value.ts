@@ -1,3 +1,5 @@
+// Converts packets to the representation that the wire test vectors use.
+
 import { toHex } from '../../../src/core/hashing/hash.js';
 import type { Dialect, Packet, SearchResult, Want } from '../../../src/core/protocol/packet.js';
 import type { Bundle } from '../../../src/wire/codec.js';

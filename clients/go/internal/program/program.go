@@ -172,8 +172,8 @@ func (p *Process) signal(signal syscall.Signal) {
 	}
 }
 
-// find returns the command that starts peerster. It tries $PEERSTER_PROGRAM, then the build in the clone from which this
-// package was compiled, then the PATH.
+// find returns the command that starts peerster. It tries $PEERSTER_PROGRAM, then the build in the clone from which
+// this package was compiled, then the PATH.
 func find() ([]string, error) {
 	if configured := os.Getenv(programVariable); configured != "" {
 		path, err := filepath.Abs(configured)

@@ -1,3 +1,5 @@
+// Tests starting and stopping a child process and capturing its output.
+
 package program_test
 
 import (

@@ -33,7 +33,9 @@ export interface StartNodeOptions {
   readonly data?: string;
   /** Certificate directory, which enables TLS. Missing certificates are created. Default: no TLS. */
   readonly tls?: string;
-  /** Additional flags of `peerster node`, for example `-antiEntropy=10`. Paths are relative to the working directory. */
+  /**
+   * Additional flags of `peerster node`, for example `-antiEntropy=10`. Paths are relative to the working directory.
+   */
   readonly flags?: readonly string[];
 }
 

@@ -40,7 +40,9 @@ export const test: TestAPI<PeersterFixtures> = baseTest.extend<PeersterFixtures>
   startNetwork: async ({ task }, use) => provideFixture(task, startNetwork, use),
 });
 
-/** Provides `start` to a test. After the test, reports diagnostics if it failed and closes everything that it started. */
+/**
+ * Provides `start` to a test. After the test, reports diagnostics if it failed and closes everything that it started.
+ */
 async function provideFixture<Arguments extends unknown[], Client extends Started<Node | Network>>(
   task: TestContext['task'],
   start: (...args: Arguments) => Promise<Client>,
@@ -59,7 +61,9 @@ async function provideFixture<Arguments extends unknown[], Client extends Starte
   await Promise.all(clients.map((client) => client.close()));
 }
 
-/** Appends text to both the message and the stack. Terminal reporters print the message, and JSON reporters the stack. */
+/**
+ * Appends text to both the message and the stack. Terminal reporters print the message, and JSON reporters the stack.
+ */
 function appendToError(error: Pick<Error, 'message' | 'stack'>, text: string): void {
   const { message } = error;
   error.message = `${message}\n\n${text}`;

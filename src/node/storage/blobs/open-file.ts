@@ -1,3 +1,5 @@
+// Low-level file access for the block store: a file descriptor wrapper and a helper for complete writes.
+
 import { close, fdatasync, read, write, writeSync } from 'node:fs';
 
 /**

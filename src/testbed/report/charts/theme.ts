@@ -1,6 +1,7 @@
 // Colors and series styles of reports and charts. This module does not import Observable Plot, so it is cheap to load.
 
 /**
+ *
  * The value of each color in the light and dark color schemes. Light values must be unique, because figure.ts uses them
  * in the CSS selectors for dark mode.
  */

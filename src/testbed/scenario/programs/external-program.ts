@@ -95,8 +95,8 @@ export interface ExternalProgram {
    */
   readonly isSandboxed: boolean;
   /**
-   * Regular expression that matches the line that a node prints when it is ready. If undefined, a node is ready when its
-   * ports are open.
+   * Regular expression that matches the line that a node prints when it is ready. If undefined, a node is ready when
+   * its ports are open.
    */
   readonly readyPattern: string | undefined;
   /**

@@ -1,3 +1,5 @@
+// Tests BlockStore in a persistent data directory, and the creation of directories.
+
 import {
   appendFileSync,
   cpSync,

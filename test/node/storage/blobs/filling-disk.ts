@@ -1,3 +1,5 @@
+// Simulates a disk that runs out of space, for block store tests.
+
 import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 

@@ -1,3 +1,5 @@
+// Tests how the block store handles a full disk and partial writes.
+
 import { cpSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, expect, test } from 'vitest';

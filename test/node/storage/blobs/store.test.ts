@@ -1,3 +1,5 @@
+// Tests BlockStore, file indexing and the writing of downloaded files.
+
 import { spawnSync } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { chmodSync, openSync, readdirSync, readFileSync, rmSync, statSync, utimesSync, writeFileSync } from 'node:fs';

@@ -1,3 +1,5 @@
+// Tests LogStore and log compaction on the real file system.
+
 import fs, { cpSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';

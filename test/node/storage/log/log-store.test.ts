@@ -1,3 +1,5 @@
+// Tests LogStore, including disk failures and checksums.
+
 import { crc32 as zlibCrc32 } from 'node:zlib';
 import { describe, expect, test } from 'vitest';
 import { readLog } from '../../../../src/node/storage/log/read-log.js';

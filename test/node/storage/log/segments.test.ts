@@ -1,3 +1,5 @@
+// Tests log segments and the detection of possible data loss.
+
 import { describe, expect, test } from 'vitest';
 import type { LogStoreOptions } from '../../../../src/node/storage/log/log-store.js';
 import { segmentName } from '../../../../src/node/storage/log/segment.js';

@@ -1,3 +1,5 @@
+// Helpers that open, fill and read a log in storage tests.
+
 import type { LogDisk } from '../../../../src/node/storage/log/log-disk.js';
 import { type LogStore, type LogStoreOptions, openLogStore } from '../../../../src/node/storage/log/log-store.js';
 import type { LogReader } from '../../../../src/node/storage/log/read-log.js';

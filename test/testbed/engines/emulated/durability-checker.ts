@@ -1,3 +1,5 @@
+// Checks the durability of messages in emulated networks.
+
 import type { EmulatedEngine } from '../../../../src/testbed/engines/emulated/emulated-engine.js';
 
 interface Acknowledgment {

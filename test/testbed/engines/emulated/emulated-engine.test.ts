@@ -1,3 +1,5 @@
+// Tests EmulatedEngine and its virtual time.
+
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { factoryFromFunction } from '../../../../src/core/dissemination/custom-strategy.js';
 import { rumor } from '../../../../src/core/protocol/packet.js';

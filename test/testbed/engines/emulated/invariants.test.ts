@@ -1,3 +1,5 @@
+// Tests the protocol invariants that InvariantChecker enforces.
+
 import { expect, test } from 'vitest';
 import type { Node } from '../../../../src/core/node.js';
 import { privateMessage } from '../../../../src/core/protocol/packet.js';

@@ -1,3 +1,5 @@
+// Tests the emulator's link table and peer lists.
+
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { PeerList } from '../../../../src/core/protocol/context.js';

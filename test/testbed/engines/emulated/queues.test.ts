@@ -1,3 +1,5 @@
+// Tests the emulator's event queues, TimeQueue and TimingWheel.
+
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { TimingWheel } from '../../../../src/testbed/engines/emulated/timing-wheel.js';

@@ -1,3 +1,5 @@
+// Tests the emulated disk under crashes, power failures and lack of space.
+
 import { expect, test } from 'vitest';
 import { Random } from '../../../../src/core/protocol/random.js';
 import type { LogFile } from '../../../../src/node/storage/log/log-disk.js';

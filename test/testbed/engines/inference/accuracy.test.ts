@@ -1,3 +1,5 @@
+// Tests the accuracy of the node state that is inferred from traffic.
+
 import { expect, test } from 'vitest';
 import { Random } from '../../../../src/core/protocol/random.js';
 import type { Engine } from '../../../../src/testbed/engines/engine.js';

@@ -1,3 +1,5 @@
+// Tests how the state of a node is derived from the messages that the node prints.
+
 import { expect, test } from 'vitest';
 import { UNKNOWN_SENDER } from '../../../../src/testbed/engines/inference/inferred-state.js';
 import { MessageTable, OutputInferredState } from '../../../../src/testbed/engines/inference/self-reported-state.js';

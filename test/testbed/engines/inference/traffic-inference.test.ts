@@ -1,3 +1,5 @@
+// Tests how the state of an external node is inferred from its traffic.
+
 import { describe, expect, test } from 'vitest';
 import type { EventKind, NodeEvent } from '../../../../src/core/protocol/events.js';
 import {

@@ -1,3 +1,5 @@
+// Tests the comparison of the traces of two runs.
+
 import { describe, expect, test } from 'vitest';
 import { status } from '../../../../src/core/protocol/packet.js';
 import {

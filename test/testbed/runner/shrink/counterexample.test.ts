@@ -1,3 +1,5 @@
+// Tests which events appear in the counterexample for each kind of failure.
+
 import { expect, test } from 'vitest';
 import { PeersterError } from '../../../../src/core/protocol/errors.js';
 import { rumor, status } from '../../../../src/core/protocol/packet.js';

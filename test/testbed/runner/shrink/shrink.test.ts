@@ -1,3 +1,5 @@
+// Tests the shrinking of a failing scenario and the individual reduction steps.
+
 import { describe, expect, test } from 'vitest';
 import { PeersterError } from '../../../../src/core/protocol/errors.js';
 import { Digest } from '../../../../src/testbed/engines/digest.js';

@@ -1,3 +1,5 @@
+// Tests how a parameter sweep numbers, shards and executes its runs.
+
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,3 +1,5 @@
+// Tests churn planning from random models and from traces.
+
 import { describe, expect, test } from 'vitest';
 import { Random } from '../../../../src/core/protocol/random.js';
 import { mean } from '../../../../src/testbed/recording/statistics.js';

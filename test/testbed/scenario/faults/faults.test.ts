@@ -1,3 +1,5 @@
+// Tests link selectors and the set of active faults.
+
 import { describe, expect, test } from 'vitest';
 import { Random } from '../../../../src/core/protocol/random.js';
 import { ActiveFaults } from '../../../../src/testbed/scenario/faults/active-faults.js';

@@ -1,3 +1,5 @@
+// Tests how node movement is converted to link changes.
+
 import { describe, expect, test } from 'vitest';
 import { Random } from '../../../../src/core/protocol/random.js';
 import {

@@ -1,3 +1,5 @@
+// Tests command templates, shell word splitting and the validation of external programs.
+
 import { describe, expect, test } from 'vitest';
 import { CommandTemplate, splitShellWords } from '../../../../src/testbed/scenario/programs/commands.js';
 import { DEFAULT_PROGRAM, type ExternalProgram } from '../../../../src/testbed/scenario/programs/external-program.js';

@@ -1,3 +1,5 @@
+// Tests the parsers for edge lists, GraphML and GML.
+
 import { describe, expect, test } from 'vitest';
 import { parseGraph } from '../../../../src/testbed/scenario/topology/formats/graph-file.js';
 

@@ -1,3 +1,5 @@
+// Tests the helpers that run a long computation in time slices.
+
 import { expect, test } from 'vitest';
 import { type EventLoop, runInSlices } from '../../../../src/testbed/engines/time-slicing.js';
 import { type Incremental, runToCompletion } from '../../../../src/testbed/scenario/topology/incremental.js';

@@ -1,3 +1,5 @@
+// Tests the topology generators and graph measurements.
+
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { Random } from '../../../../src/core/protocol/random.js';

@@ -1,3 +1,5 @@
+// Tests overriding values in a network file.
+
 import { describe, expect, test } from 'vitest';
 import type { Scenario } from '../../../../src/testbed/scenario/scenario.js';
 import {

@@ -1,3 +1,5 @@
+// Tests the errors for invalid network files and the resource limits for untrusted input.
+
 import { describe, expect, test } from 'vitest';
 import { parseGraphmlIncrementally } from '../../../../src/testbed/scenario/topology/formats/graphml.js';
 import type { Incremental } from '../../../../src/testbed/scenario/topology/incremental.js';

@@ -1,3 +1,5 @@
+// Tests the parsing of network files.
+
 import { describe, expect, test } from 'vitest';
 import { DEFAULT_PROGRAM, DEFAULT_PROGRAM_LIMITS } from '../../../../src/testbed/scenario/programs/external-program.js';
 import {

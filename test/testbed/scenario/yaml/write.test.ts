@@ -1,3 +1,5 @@
+// Tests the formatting of network files and their JSON schema.
+
 import { readdirSync, readFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { Ajv2020 } from 'ajv/dist/2020.js';
