@@ -64,6 +64,8 @@ async function decode(hex: readonly string[], flags: DecodeFlags, io: Io): Promi
 async function* explainAll(args: readonly string[], flags: DecodeFlags, io: Io): AsyncGenerator<ExplainedDatagram> {
   if (flags.pcap !== undefined) yield* explainFile(flags.pcap, args, flags, io);
   else if (flags.port !== undefined) throw new UsageError('--port requires --pcap');
+  else if (args.length > 1 && args.includes('-'))
+    throw new UsageError('hex arguments cannot be combined with - (standard input)');
   else if (args.length > 0 && args[0] !== '-') yield* args.map((hex, i) => explainHex(hex, `argument ${i + 1}`, flags));
   else yield* explainLines(flags, io);
 }

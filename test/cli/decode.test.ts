@@ -90,6 +90,8 @@ describe('peerster decode usage errors', () => {
     [[RUMOR, '123'], 'argument 2: odd number of hex digits (3); each byte requires two'],
     [['--port', '5000', RUMOR], '--port requires --pcap'],
     [['--pcap', 'file', RUMOR], 'hex arguments cannot be combined with --pcap'],
+    [['-', RUMOR], 'hex arguments cannot be combined with - (standard input)'],
+    [[RUMOR, '-'], 'hex arguments cannot be combined with - (standard input)'],
   ])('rejects the arguments %j with an explanatory usage error', async (argv, message) => {
     await expect(run(argv)).rejects.toThrow(new UsageError(message));
   });
