@@ -12,8 +12,8 @@ mobility:
   until: 14 s
   step: 100 ms
   move:
-    # Eastbound cars drive at 40 m/s and westbound cars at 100 m/s. Cars in a lane are 400 m apart, and the lanes are 10
-    # m apart.
+    # Eastbound cars drive at 40 m/s and westbound cars at 100 m/s. Cars in a lane are 400 m apart, and the lanes are
+    # 10 m apart.
     paths:
       - { node: east1, waypoints: [[0, 1200, 0], [14 s, 1760, 0]] }
       - { node: east2, waypoints: [[0, 800, 0], [14 s, 1360, 0]] }

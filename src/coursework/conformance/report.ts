@@ -71,12 +71,12 @@ function violationLines(
 function countLine(results: readonly RequirementResult[]): Line {
   const counts = countStates(results);
   return [
-    span(`${counts.passed} passed`, 'held'),
+    span(`${counts.passed} passed`, 'success'),
     span(', '),
     span(`${counts.failed} failed`, counts.failed > 0 ? 'cut' : 'plain'),
     span(', '),
     ...(counts.warning === 0 ? [] : [span(formatCount(counts.warning, 'warning')), span(', ')]),
-    span(`${counts.skipped} not tested`, 'lack'),
+    span(`${counts.skipped} not tested`, 'muted'),
   ];
 }
 
@@ -116,15 +116,15 @@ function untestedLine(results: readonly RequirementResult[]): readonly Line[] {
   ];
   return parts.length === 0
     ? []
-    : [[span('not tested  ', 'bold'), span(`${parts.join('; ')} (use --verbose to see the reasons)`, 'lack')]];
+    : [[span('not tested  ', 'bold'), span(`${parts.join('; ')} (use --verbose to see the reasons)`, 'muted')]];
 }
 
 /** Label and terminal style of each requirement state. */
 const STATES: Readonly<Record<RequirementState, readonly [name: string, style: Style]>> = {
   failed: ['FAILED', 'cut'],
-  passed: ['passed', 'held'],
+  passed: ['passed', 'success'],
   warning: ['warning', 'plain'],
-  skipped: ['not tested', 'lack'],
+  skipped: ['not tested', 'muted'],
 };
 
 /**
@@ -156,7 +156,7 @@ function row({ state, description, note }: RequirementResult, name: string): Lin
   return [
     span(name.padEnd(9), 'bold'),
     span(word.padEnd(12), style),
-    span(escapeUnprintable(text), style === 'lack' ? 'lack' : 'plain'),
+    span(escapeUnprintable(text), style === 'muted' ? 'muted' : 'plain'),
   ];
 }
 

@@ -128,7 +128,8 @@ export const ASSERTION_KINDS = {
     fields: {
       requirement: {
         unit: 'name',
-        description: 'ID of a requirement in docs/reference/protocol.md that can be checked from traffic, for example G5.',
+        description:
+          'ID of a requirement in docs/reference/protocol.md that can be checked from traffic, for example G5.',
       },
     },
     description:

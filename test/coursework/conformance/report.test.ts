@@ -86,7 +86,6 @@ describe('conformance reports', () => {
   test('the report shows evidence for the three most fundamental failures, or for all failures if verbose', () => {
     const failed = ['Q1', 'G12', 'G9', 'W3', 'G5'].map((name) => ({
       ...makeResult(name as Requirement, 'failed'),
-      about: 'x',
     }));
     const heads = (isVerbose: boolean) =>
       formatConformanceReport({ failures: [], requirements: failed }, isVerbose)

@@ -24,7 +24,7 @@ import {
 } from '../../../src/testbed/report/terminal/display.js';
 import { framesToSvg, framesToTimedSpans } from '../../../src/testbed/report/terminal/recording.js';
 
-const styles: Style[] = ['plain', 'dim', 'delivered', 'cut'];
+const styles: Style[] = ['plain', 'dim', 'success', 'cut'];
 const spans = fc.record({ text: fc.constantFrom('a', 'bc', '●', ' ', '  d', 'e '), style: fc.constantFrom(...styles) });
 const frames = fc.array(fc.array(fc.array(spans, { maxLength: 6 }), { maxLength: 5 }), { minLength: 1, maxLength: 8 });
 const plain = (text: string): Line => [span(text)];
@@ -226,7 +226,7 @@ describe('drawBoard', () => {
     board.record(0, rumor('n1', 1), 0);
     board.record(1, rumor('n1', 1), 1_000);
     expect(styleAt(drawBoard(board, SCENE, 1_100, SIZE), 5, '●')).toBe('fresh');
-    expect(styleAt(drawBoard(board, SCENE, 5_000, SIZE), 5, '●')).toBe('delivered');
+    expect(styleAt(drawBoard(board, SCENE, 5_000, SIZE), 5, '●')).toBe('success');
   });
 
   test('drawBoard shows the newest rumors if there are more rumors than rows', () => {

@@ -75,11 +75,11 @@ test('the timeline of a network file runs as virtual time advances', async () =>
     '',
   ].join('\n');
   const { network: made } = await networks.createNetwork({
-    name: 'played',
+    name: 'scenario',
     seed: 5n,
     shape: { $case: 'networkFile', value: file },
   });
-  expect(made).toMatchObject({ name: 'played', seed: 5n, nodeCount: 5 });
+  expect(made).toMatchObject({ name: 'scenario', seed: 5n, nodeCount: 5 });
   await networks.advance({ duration: toDuration(2_900) });
   expect((await networks.getNetwork({})).network?.scheduledActionCount).toBe(1);
   expect((await node('n2').listMessages({})).messages).toEqual([]);

@@ -39,7 +39,7 @@ export class StdioProcess implements ProgramProcess {
    */
   constructor(
     private readonly pipes: Pick<StdioPipes, 'write' | 'hasMore' | 'readLine' | 'unread'>,
-    private readonly watchdog: Pick<StepWatchdog, 'begin' | 'watch' | 'isLate'>,
+    private readonly watchdog: Pick<StepWatchdog, 'begin' | 'watch' | 'hasTimedOut'>,
     private readonly number: number,
     private readonly limits: ProgramLimits,
     private readonly onEnd: (isReusable: boolean) => void,

@@ -181,9 +181,9 @@ function cells(
 ): Span[] {
   if (columns.perNode === 0) return bar(row, columns);
   return row.receivedAt.flatMap((at, node) => {
-    if (at === undefined) return cell('·', 'missing', node, sides, columns);
+    if (at === undefined) return cell('·', 'muted', node, sides, columns);
     if (board.names[node] === row.origin) return cell('◆', 'origin', node, sides, columns);
-    return cell('●', now - at < HIGHLIGHT_MS ? 'fresh' : 'delivered', node, sides, columns);
+    return cell('●', now - at < HIGHLIGHT_MS ? 'fresh' : 'success', node, sides, columns);
   });
 }
 
@@ -216,7 +216,7 @@ function cell(
 
 function bar(row: RumorRow, columns: Columns): Span[] {
   const filled = Math.floor((row.reachedCount / row.receivedAt.length) * columns.nodes);
-  return [span('█'.repeat(filled), 'delivered'), span('·'.repeat(columns.nodes - filled), 'missing')];
+  return [span('█'.repeat(filled), 'success'), span('·'.repeat(columns.nodes - filled), 'muted')];
 }
 
 /** The semantic style of a text span. Each renderer maps styles to its own colors. */
@@ -228,8 +228,8 @@ export type Style =
   | 'explain'
   | 'origin'
   | 'fresh'
-  | 'delivered'
-  | 'missing'
+  | 'success'
+  | 'muted'
   | 'full'
   | 'partial'
   | 'cut';

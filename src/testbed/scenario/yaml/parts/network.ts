@@ -396,7 +396,10 @@ const fields = record('a network definition', {
       'Number of nodes, or a list of node names. If the topology is loaded from a file, the default is the nodes of that graph.',
   },
   topology: { shape: topology, description: 'Graph that connects the nodes. Optional if `mobility` is set.' },
-  settings: { shape: nodeSettings, description: 'Settings for all nodes. See docs/reference/settings.md for the defaults.' },
+  settings: {
+    shape: nodeSettings,
+    description: 'Settings for all nodes. See docs/reference/settings.md for the defaults.',
+  },
   profile: {
     shape: profile,
     description:
