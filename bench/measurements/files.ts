@@ -122,7 +122,7 @@ function rowsOf(route: string, description: string): Row[] {
 export const files: Measurement = {
   name: 'files',
   description:
-    'A 64 MiB download over loopback, with one process per node. The baseline only reads, sends, hashes and writes 8 KiB chunks, with the same processes and window',
+    'A 64 MiB download over loopback, with one process per node. The baseline uses the same process layout and window size, but only reads, sends, hashes and writes 8 KiB chunks',
   repetitions: 5,
   jobs: [
     { name: 'bare-direct', run: bare(0) },

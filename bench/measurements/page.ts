@@ -22,7 +22,7 @@ const job = (name: string, load: object): Job => ({
 export const page: Measurement = {
   name: 'page',
   description:
-    'The web UI in Chromium, showing 1,000 nodes with a steady 10,000 datagrams in flight. The opening time uses 100 nodes',
+    'The web UI in Chromium, showing 1,000 nodes with a steady 10,000 datagrams in flight. The page load time is measured with 100 nodes',
   repetitions: 5,
   checkPrerequisites,
   jobs: [job('frames', LARGE), job('scrub', LARGE), job('opening', { nodes: 100 })],

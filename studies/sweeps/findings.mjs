@@ -23,7 +23,7 @@ function trees(select) {
   const slow = mongering.filter((each) => each.fanOut === '1');
   return {
     text:
-      `**Without packet loss, trees are cheapest.** They send ${range(tree, COST)} datagrams per delivery, and mongering sends ${range(mongering, COST)}. Trees are also faster ` +
+      `**Without packet loss, trees generate the least traffic.** They send ${range(tree, COST)} datagrams per delivery, and mongering sends ${range(mongering, COST)}. Trees are also faster ` +
       `than mongering with a fan-out of 1: ${range(tree, TIME)} ms compared with ${range(slow, TIME)} ms.`,
     holds:
       maxOf(tree, COST) < minOf(mongering, COST) &&
@@ -36,8 +36,8 @@ function fanOut(select) {
   const [times, costs] = [TIME, COST].map((column) => ratios(one, four, column));
   return {
     text:
-      `**A larger fan-out reduces latency.** With a fan-out of 4 instead of 1, a message reaches every node in ${percents(times)} of the time, ` +
-      `for ${percents(costs.map((ratio) => ratio - 1))} more datagrams.`,
+      `**A larger fan-out reduces latency.** Raising the fan-out from 1 to 4 cuts the time to reach every node to ${percents(times)} of its original value, ` +
+      `at the cost of ${percents(costs.map((ratio) => ratio - 1))} more datagrams.`,
     holds: Math.max(...times) < 0.8 && Math.min(...costs) > 1,
   };
 }
@@ -47,7 +47,7 @@ function coin(select) {
   const [times, costs] = [TIME, COST].map((column) => ratios(low, high, column));
   return {
     text:
-      `**The coin matters less.** Raising it from 0.2 to 0.8 costs ${percents(costs.map((ratio) => ratio - 1))} more datagrams, and reduces latency by at most ` +
+      `**The coin probability has less effect than the fan-out.** Raising the probability of forwarding from 0.2 to 0.8 costs ${percents(costs.map((ratio) => ratio - 1))} more datagrams and reduces latency by at most ` +
       `${Math.max(0, Math.round(100 * (1 - Math.min(...times))))}%.`,
     holds: Math.min(...costs) > 1 && Math.min(...times) > 0.75 && Math.max(...times) < 1.1,
   };
@@ -62,7 +62,7 @@ function losses(select) {
   return {
     text:
       `**Packet loss slows trees more than mongering** in every topology. With 20% loss, the last delivery takes ${range(tree, TIME)} ms with trees. With a mongering ` +
-      `fan-out of 4, it takes ${range(four, TIME)} ms. Mongering sends redundant copies, whereas a tree must detect a loss and request the message again. Trees still send the fewest datagrams, ${range(tree, COST)} compared with ${range(four, COST)}.`,
+      `fan-out of 4, it takes ${range(four, TIME)} ms. Mongering sends redundant copies, whereas a tree must detect a loss and request the message again. Trees still send the fewest datagrams per delivery: ${range(tree, COST)} compared with ${range(four, COST)}.`,
     holds:
       tree.every((each, at) =>
         withSameTopology(four, each).every((other) => slowedTree[at] > slowedFour[four.indexOf(other)]),
@@ -79,7 +79,7 @@ function hubs(select) {
   ).length;
   return {
     text:
-      `**Hubs do not help.** If a few nodes have many links, most other nodes have only two. With packet loss, ${slower} of the ${hubs.length} configurations are ` +
+      `**Hubs do not help.** In the topology with hubs, a few nodes have many links, but most of the others have only two. With packet loss, ${slower} of the ${hubs.length} configurations are ` +
       'slower in that topology than in a random graph with four links per node.',
     holds: slower > 0.8 * hubs.length,
   };

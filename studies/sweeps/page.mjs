@@ -28,7 +28,7 @@ ${topologies.join('\n')}
 
 ![Time to the last delivery against packets per delivery, for each topology and loss rate](../media/dissemination-study.svg)
 
-Each point shows one configuration's time to the last delivery and datagrams per delivery. The points are medians of
+Each point plots a configuration's time to the last delivery against datagrams per delivery. The points are medians of
 ${combinations[0].runs} seeds, and the bars are 95% confidence intervals.
 
 ## Findings

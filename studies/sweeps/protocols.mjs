@@ -177,9 +177,10 @@ table 3 of Demers et al. 1987, "Epidemic algorithms for replicated database main
 | --- | --: | --: | --: | --: | --: | --: | --: | --: |
 ${rows.join('\n')}
 
-The paper counts cycles from 1 and traffic per node, so the table converts the values in the run reports. Rumors per node
-are rumors per delivery multiplied by the fraction of nodes reached. The mean is the mean delay, minus 40 ms for a
-request and its reply, in cycles plus one. This command reproduces the second row:
+The paper numbers cycles from 1 and reports traffic per node, so the measured values are converted to match. Rumors per
+node are rumors per delivery multiplied by the fraction of nodes reached. To obtain the mean cycles to delivery, we
+subtract 40 ms (one request and its reply) from the mean delay, divide by the cycle length and add 1.
+This command reproduces the second row:
 
 \`\`\`sh
 peerster network run examples/networks/pull.yaml --runs 30 --set strategy.parameters.k=2 --set warmUp=14s --set 'assert=[]'
@@ -201,8 +202,8 @@ function hyparviewSection({ hyparview, crashes }) {
 
 [\`hyparview.ts\`](../../examples/strategies/hyparview.ts) runs on 10,000 nodes with an active view of 5 and a passive
 view of 30, as in Leitão, Pereira and Rodrigues 2007, "HyParView: a membership protocol for reliable gossip-based
-broadcast". The results come from one run, 20 cycles after all nodes joined through one contact node. The paper waits 50
-cycles.
+broadcast". The results come from a single run and were measured 20 cycles after all nodes had joined through one
+contact node. The paper measures after 50 cycles.
 
 | | measured | published |
 | --- | --: | --: |
@@ -219,8 +220,8 @@ function pushSumSection({ pushSum }) {
   return `## Push-sum
 
 [\`push-sum.ts\`](../../examples/strategies/push-sum.ts) runs five times on 100 nodes. Kempe, Dobra and Gehrke 2003,
-"Gossip-based computation of aggregate information", bound the error with a potential that shrinks by a factor of
-1/2 − 1/(2n) per round, which is 0.495 here. The measured variance of the estimates shrinks by a factor of ${digits(factorOf(pushSum), 3)}.
+"Gossip-based computation of aggregate information", bound the error using a potential function that shrinks by a factor
+of 1/2 − 1/(2n) per round, which is 0.495 here. The measured variance of the estimates shrinks by a factor of ${digits(factorOf(pushSum), 3)}.
 `;
 }
 

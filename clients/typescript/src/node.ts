@@ -186,7 +186,7 @@ export class Node implements AsyncDisposable {
   }
 
   /**
-   * Yields each message that the node accepts exactly once, in log order. The watch resumes automatically after a lost
+   * Yields the node's messages in log order, each exactly once. The watch resumes automatically after a lost
    * connection or a restart of the node.
    *
    * The watch starts when the iteration starts. To receive a message that you are about to send, use

@@ -205,7 +205,8 @@ class Network:
 
         Args:
             address: ``host:port`` of the server.
-            request: The protobuf request, which exposes every option in docs/reference/api.md. ``open`` takes keyword arguments.
+            request: The protobuf request, which exposes every option in docs/reference/api.md.
+                To pass keyword arguments instead, use ``open``.
             tls: Client certificate directory. See ``Node``.
             token: Bearer token. See ``Node``.
 
@@ -535,7 +536,7 @@ class Network:
         await self._call(self._rpc.RunTimeline, pb.RunTimelineRequest(network=self.name, entries=entries))
 
     async def advance(self, duration: Seconds) -> float:
-        """Runs the network for a duration. An emulated network runs as fast as possible.
+        """Runs the network for the given amount of time. An emulated network runs as fast as possible.
 
         Args:
             duration: Seconds of network time.
