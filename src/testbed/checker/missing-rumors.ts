@@ -13,7 +13,8 @@ import { lossRateOf } from '../scenario/faults/fault.js';
 import { formatNames } from '../scenario/node-patterns.js';
 
 /**
- * A range of rumors from one origin, with IDs `first` to `last` inclusive, that `node` is missing and another node has.
+ * A range of consecutive rumors from one origin that `node` is missing, although another node has them. The IDs run
+ * from `first` to `last`, inclusive.
  */
 export interface MissingRumor {
   readonly node: number;
@@ -23,7 +24,8 @@ export interface MissingRumor {
 }
 
 /**
- * A truncated list of missing rumor ranges, with the total number of ranges and the number at nodes that are not down.
+ * A truncated list of the missing rumor ranges. It also gives the total number of ranges, and how many of them are
+ * missing at nodes that are not down.
  */
 interface MissingSummary {
   readonly missing: readonly MissingRumor[];
@@ -32,7 +34,8 @@ interface MissingSummary {
 }
 
 /**
- * The sources of delivery state: the nodes' version vectors and, if rumors count in any order, the recorded arrivals.
+ * The objects that show which node has which rumors. The engine provides version vectors. The recorder provides
+ * individual arrivals, which are needed if the strategy delivers rumors in any order.
  */
 interface ObservedNetwork {
   readonly engine: Engine;
@@ -181,7 +184,7 @@ export class ObstacleFinder {
     return found;
   }
 
-  /** Returns the failed links that lead into the set of nodes from which `node` is still reachable. */
+  /** Finds the set of nodes that can still reach `node`, and returns the failed links that lead into that set. */
   private findBoundaryFailures(node: number): readonly Obstacle[] {
     const { engine } = this;
     const { byNode: reachable } = hopsFrom(engine, [node], (to, from) => !this.isLinkDown(from, to));
@@ -212,8 +215,8 @@ export class ObstacleFinder {
   }
 
   /**
-   * Returns the failed links to `node` from neighbors that have the rumor. Used if the network has too many links to
-   * search completely.
+   * Returns the failed links between `node` and those of its neighbors that have the rumor. This is the fallback for
+   * networks with too many links to search completely.
    */
   private findAdjacentFailures(node: number, hops: Int32Array): readonly Obstacle[] {
     const failures: Obstacle[] = [];
@@ -228,7 +231,7 @@ export class ObstacleFinder {
     return failures.length > 0 ? failures : this.findAdjacentObstacles(node, hops);
   }
 
-  /** Returns the obstacles for a node whose direct neighbor has the rumor. */
+  /** Returns the obstacles to delivery in the case where one of the node's neighbors already has the rumor. */
   private findAdjacentObstacles(node: number, hops: Int32Array): readonly Obstacle[] {
     const near = [...this.engine.neighbors(node)].filter((other) => hops[other] === 0);
     const waiting = near.map(
@@ -238,8 +241,8 @@ export class ObstacleFinder {
   }
 
   /**
-   * Returns the node's lossy links in both directions, because they can drop either the rumor or the Status requesting
-   * it.
+   * Returns the node's lossy links. Both directions matter, because either the rumor or the Status that requests it can
+   * be lost.
    */
   private findLossyLinks(node: number, hops: Int32Array): Obstacle[] {
     const lossy: Obstacle[] = [];

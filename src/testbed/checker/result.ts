@@ -65,14 +65,14 @@ export interface Violation {
 /** The outcome of a run, with its reasons. */
 export interface Result {
   readonly outcome: Outcome;
-  /** A note on how the outcome was determined. Set only if the method differs from the usual checks. */
+  /** A note on how the outcome was determined. Set only if the run was not checked in the usual way. */
   readonly remark?: string | undefined;
   /**
    * Reasons why the outcome is not PASS, one line each: first `failures`, then `violations`, then failed assertions,
    * and finally any causes of overload.
    */
   readonly reasons: readonly string[];
-  /** The subset of `reasons` that consists of program crashes, followed by failures reported by the caller. */
+  /** The entries of `reasons` that describe program crashes, followed by those that the caller reported as failures. */
   readonly failures: readonly string[];
   /** Whether the operating system killed a program. The program may not be at fault, so the run should be repeated. */
   readonly wasKilled?: boolean | undefined;
@@ -275,7 +275,8 @@ function measureDelivered({ to, fraction, within, by }: DeliveryDeadline, run: R
     0,
   );
   const missing = pairs.filter(({ age }) => age === undefined);
-  // Report a latency if the assertion sets `within`, and the time since the warm-up otherwise.
+  // If the assertion sets `within`, report the delivery latency. Otherwise, report the time since the end of the
+  // warm-up.
   const late =
     missing.length === 0
       ? `last delivery ${within === undefined ? 'at' : 'after'} ${formatMs(last)}`
@@ -310,7 +311,7 @@ function measureNumber(assertion: BoundedAssertion, run: RecordedRun): Measureme
   };
 }
 
-/** Returns the value of the metric that an assertion bounds. */
+/** Returns the measured value that is compared with the assertion's limit. */
 function metricValue(assertion: BoundedAssertion, run: RecordedRun): number {
   if (assertion.kind === 'coverage') {
     const pairs = [...expectedDeliveries(run, assertion.to)].filter(({ published }) => published <= assertion.at);

@@ -20,11 +20,11 @@ import { RecentOutput, TrafficChecker } from './traffic/traffic-checker.js';
 
 interface RunMonitorOptions {
   /**
-   * The course edition. If it does not use Peerster's protocol, only assertions and machine load are checked, not
-   * traffic.
+   * The edition of the EPFL course that the nodes implement. If that edition uses a different protocol from Peerster,
+   * the traffic is not checked, but assertions and machine load still are.
    */
   readonly course: Course;
-  /** Whether rumors spread by rumor mongering. This option and the next are passed to `TrafficChecker`. */
+  /** Whether the nodes use rumor mongering. Passed to `TrafficChecker`, as is `usesStatusExchange`. */
   readonly usesMongering: boolean;
   readonly usesStatusExchange: boolean;
   /** The network's acknowledgment timeout, in milliseconds. */
@@ -50,7 +50,10 @@ export class RunMonitor {
   /** For each violation, the lines that the node printed around the time of the last evidence datagram. */
   private readonly printed = new Map<DetectedViolation, Promise<readonly PrintedLine[]>>();
   private resolveLines: (lines: RecentOutput) => void = () => {};
-  /** Resolves when the network has started. This is a promise because a violation can be detected during startup. */
+  /**
+   * Resolves to the source of the nodes' recent output once the network has started. A promise is needed because a
+   * violation can be detected before startup has finished.
+   */
   private readonly lines = new Promise<RecentOutput>((resolve) => (this.resolveLines = resolve));
 
   /** @param options If undefined, no checks are performed and only the observers from `factories` run. */

@@ -78,7 +78,8 @@ function nodeSets(scenario: Scenario, common: Omit<NodeSet, 'name' | 'group'>): 
 
 function renderService(name: string, labels: Readonly<Record<string, string>>): object {
   const ports = NODE_PORTS.map(({ containerPort, ...port }) => ({ ...port, port: containerPort }));
-  const publishNotReadyAddresses = true; // A node must receive packets from its neighbors before it is ready.
+  // Publish a pod's DNS name before the pod is ready, because a node needs packets from its neighbors to become ready.
+  const publishNotReadyAddresses = true;
   return {
     apiVersion: 'v1',
     kind: 'Service',
@@ -169,8 +170,8 @@ function accessEnvironment({ kind }: PodAccess): Environment {
 }
 
 /**
- * Returns a shell script that forwards local ports, starting at `firstPort`, to the APIs of the pods until their
- * Service is deleted. The script passes its arguments to kubectl.
+ * Returns a shell script that forwards consecutive local ports, starting at `firstPort`, to the pods' APIs. The script
+ * passes its arguments to kubectl and runs until the Service is deleted.
  */
 function formatPortForward(service: string, pods: readonly string[], firstPort: number): string {
   const lines = pods.map((pod, at) => `forward ${pod} ${firstPort + at}`);

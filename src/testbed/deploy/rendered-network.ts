@@ -33,7 +33,7 @@ export const PLATFORMS = ['kubernetes', 'compose', 'podman'] as const;
 export type Platform = (typeof PLATFORMS)[number];
 
 /**
- * The name of a containerized node and its other `peerster node` flags, which set the dissemination strategy and the
+ * The name of a containerized node, and the `peerster node` flags that configure its dissemination strategy and
  * settings.
  */
 export interface RenderedNode {
@@ -191,8 +191,8 @@ export const CONTAINER_SECURITY = {
 };
 
 /**
- * Memory request and limit of a node container. An idle node uses 52 MiB. A node with less than 2 GiB retains fewer
- * messages to stay below its limit.
+ * Memory request and limit for a node container. An idle node uses 52 MiB. If the limit is below 2 GiB, the node
+ * retains fewer messages so that it stays within the limit.
  */
 export const NODE_MEMORY = { request: '64Mi', limit: '512Mi' } as const;
 
@@ -381,7 +381,7 @@ function sharedServiceConfig(scenario: Scenario, options: PublishedOptions): obj
  */
 export function renderPodman(scenario: Scenario, options: PublishedOptions): RenderedNetwork {
   const network = new DnsLabelAllocator().allocate(scenario.name);
-  // The prefix avoids collisions because all pods on a machine share one namespace.
+  // All pods on a machine share one namespace, so prefix the pod names with the network name to avoid collisions.
   const nodes = publishedNodes(scenario, `${network}-`);
   const volume = `${network}-tls`;
   const environment = publishedEnvironment(scenario, options);
@@ -418,7 +418,8 @@ function renderPod({ name, host, flags }: PublishedNode, at: number, options: Po
           image: options.image,
           args: ['node', ...flags],
           env: toEnvList({
-            // The name is not passed as an argument because only some Podman versions unescape $$ in arguments.
+            // Pass the node's name in the environment, because Podman versions differ in whether they unescape $$ in
+            // arguments.
             PEERSTER_NAME: name,
             ...options.environment,
             TMPDIR: NODE_IMAGE.data, // A run needs a writable directory for its temporary log and keys.

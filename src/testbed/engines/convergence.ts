@@ -7,9 +7,9 @@ import type { Engine } from './engine.js';
 
 interface OriginMessages {
   readonly origin: string;
-  /** IDs of the origin's messages, in ascending order. Gaps are route rumors. */
+  /** IDs of the origin's messages, in ascending order. Any skipped IDs belong to route rumors. */
   readonly ids: number[];
-  /** Highest message ID that a running node has. `replica` is such a node. */
+  /** Highest message ID that any running node has. `replica` identifies a node that has this message. */
   lastAvailableId: number;
   replica: number;
   /** The value of `nodeChanges` when `lastAvailableId` was last verified. */
@@ -26,8 +26,8 @@ export class ConvergenceTarget {
   /** Number of node state changes so far. A change invalidates the cached `lastAvailableId` of every origin. */
   private nodeChanges = 0;
   /**
-   * The origin that a node was last found to be behind on. It is checked first because other nodes are likely behind on
-   * it too.
+   * The origin of the message that was most recently found to be missing. This origin is checked first, because other
+   * nodes are likely to be missing its messages too.
    */
   private lastMissing: OriginMessages | undefined;
 

@@ -4,7 +4,7 @@
 //
 // A node is `up`, `paused`, `down` or `removed`. `pause` and `resume` switch between up and paused, `crash` leads to
 // down, `restart` leads from down to up, and `remove` is final. An instance of a node lasts from a start until the node
-// loses its memory.
+// loses its in-memory state.
 
 import { apiError } from '../../api/api-error.js';
 import type { RouteCredentials } from '../../api/node-route.js';
@@ -85,8 +85,8 @@ export interface Engine {
    */
   publish(node: number, text: string, isScheduled?: boolean): Promise<number>;
   /**
-   * Publishes a file for all other nodes to download, and returns the ID that tracks it. Throws UNSUPPORTED if the node
-   * cannot publish files. Absent if no node of this engine can.
+   * Publishes a file for all other nodes to download, and returns an ID for tracking its delivery. Throws UNSUPPORTED
+   * if the node cannot publish files. Engines that never support files omit this method.
    */
   publishFile?(node: number, content: string): Promise<number>;
   /** Returns a node's version vector. For a node in another process, this is the last known value. */
@@ -149,7 +149,7 @@ export function selfLinkError(name: string): PeersterError {
   return new PeersterError('INVALID_STATE', `cannot link ${name} to itself; specify two different nodes`);
 }
 
-/** Returns the error for an attempt to restart a killed process with its memory. */
+/** Returns the error for a request to restart a killed process with its in-memory state intact. */
 export function memoryLostError(name: string): PeersterError {
   const reason = 'a killed process loses its in-memory state';
   return apiError(

@@ -32,7 +32,7 @@ export type ExternalNodeInit = Pick<
   'name' | 'incarnationId' | 'gossipAddress' | 'startTime' | 'directory' | 'inferredState' | 'record' | 'clientTimeout'
 >;
 
-/** The working directory, client timeout and record of an external node instance. */
+/** The working directory, client timeout and `ExternalNodeRecord` of an external node instance. */
 export type ExternalNodeEnvironment = Pick<ExternalNodeInit, 'directory' | 'clientTimeout' | 'record'>;
 
 /**
@@ -113,10 +113,12 @@ export abstract class ExternalNode {
     published.catch(() => {}); // Avoid an unhandled rejection if the program rejects the message.
     try {
       const submission = this.submit(payload);
-      // Stay synchronous for stdio nodes, so that the wait below starts at the same virtual time.
+      // Await only if necessary. A stdio node submits synchronously, and the wait below must start at the same virtual
+      // time.
       if (submission !== undefined) await submission;
       if (record.simple) record.publishSimple(this.name, text, time.now);
-      // In these cases no datagram would reveal an ID.
+      // The ID cannot be observed in simple mode, which has no IDs, or if the node has no neighbor to send the rumor
+      // to.
       if (record.simple || network.neighbors(this.index).size === 0) return 0;
       return await this.awaitId(published, cancellation);
     } finally {
@@ -149,8 +151,8 @@ export abstract class ExternalNode {
   }
 
   /**
-   * Returns the error for a message that the program accepted but never published. `missing` describes the expected
-   * evidence.
+   * Returns the error for a message that the program accepted but never published. `missing` describes what the testbed
+   * expected to observe.
    */
   protected async unpublishedError(missing: string): Promise<PeersterError> {
     return new PeersterError('PROGRAM_FAILED', `${this.name}: the message was accepted, but ${missing}`);
@@ -163,7 +165,8 @@ export abstract class ExternalNode {
   }
 
   /**
-   * Processes output lines: updates the inferred state and the record, and notifies listeners and network observers.
+   * Processes the node's output lines. Updates the node's inferred state, peers and routes, and notifies listeners and
+   * network observers.
    */
   addLines(lines: readonly string[]): void {
     for (const line of lines) {
@@ -178,7 +181,10 @@ export abstract class ExternalNode {
     this.record.notify();
   }
 
-  /** Calls `listener` whenever the node's record may have changed. Returns a function that removes the listener. */
+  /**
+   * Calls `listener` whenever the node's log, peers, routes or counters may have changed. Returns a function that
+   * removes the listener.
+   */
   onChange(listener: () => void): () => void {
     return this.record.onChange(listener);
   }
@@ -189,7 +195,7 @@ export abstract class ExternalNode {
   }
 }
 
-/** Maximum number of files from search replies whose chunk counts are stored. */
+/** Maximum number of files for which the chunk count from a search reply is stored. */
 const MAX_SEARCHED_FILES = 65_536;
 
 /** The log, peers, routes and counters of an external node instance, reconstructed from its traffic and output. */
@@ -212,7 +218,10 @@ export class ExternalNodeRecord {
     for (const peer of configured) this.lastHeardAt.set(peer, undefined);
   }
 
-  /** Calls `listener` whenever the record may have changed. Returns a function that removes the listener. */
+  /**
+   * Calls `listener` whenever the log, peers, routes or counters may have changed. Returns a function that removes the
+   * listener.
+   */
   onChange(listener: () => void): () => void {
     this.listeners.add(listener);
     return () => void this.listeners.delete(listener);
@@ -223,8 +232,8 @@ export class ExternalNodeRecord {
   }
 
   /**
-   * Returns the peers that the node printed last or, if it has printed none, its configured peers and all senders.
-   * `heardAt` is a network time in milliseconds.
+   * Returns the peer list that the node printed most recently. If the node has never printed one, returns its
+   * configured peers and every node that has sent it a packet. `heardAt` is a network time in milliseconds.
    */
   peers() {
     const peers = this.printedPeers ?? [...this.lastHeardAt.keys()];
@@ -302,7 +311,10 @@ export class ExternalNodeRecord {
     this.notify();
   }
 
-  /** Sets the next hop to a destination. Routes from output lines have no `id` and keep the previous ID. */
+  /**
+   * Sets the next hop to a destination. Output lines do not include a rumor ID, so `id` defaults to the ID of the
+   * existing route.
+   */
   private setRoute(destination: string, nextHop: Peer, id = this.routes.get(destination)?.id ?? 0): void {
     this.routes.set(destination, { destination, nextHop: this.internPeer(nextHop), id });
   }

@@ -34,7 +34,7 @@ export interface NetworkObserver {
   wants?(kind: EventKind): boolean;
 }
 
-/** A change of a node's state. `restarted` means that the node kept its memory. */
+/** A change in a node's lifecycle state. `restarted` means that the node kept its in-memory state. */
 export type NodeStateChange =
   | 'added'
   | 'crashed'

@@ -39,7 +39,10 @@ export interface EngineOptions {
   readonly nodes: readonly ScenarioNode[];
   readonly links: Links;
   readonly behavior: LinkBehavior;
-  /** The faults behind `behavior` as plain data, for attached nodes, which apply faults themselves. */
+  /**
+   * The link faults that `behavior` implements, as plain data. Attached nodes need this form because they apply the
+   * faults themselves.
+   */
   readonly linkFaults?:
     | { readonly faults: ActiveFaults; readonly described: readonly LinkWithProperties[] }
     | undefined;
@@ -54,7 +57,10 @@ export interface EngineOptions {
    * node's own program overrides all entries.
    */
   readonly programs?: readonly ProgramAssignment[] | undefined;
-  /** A program starter that consecutive emulated networks share. By default, each network creates its own. */
+  /**
+   * A program starter to reuse across several emulated networks that run one after another. By default, each network
+   * creates its own.
+   */
   readonly programStarter?: ProgramStarter | undefined;
   readonly audit?: AuditOptions | undefined;
   /** The event loop that runs the slices of virtual time. Only the emulated engine uses this option. */
@@ -65,8 +71,8 @@ export interface EngineOptions {
    */
   readonly createObservers?: TrafficObserverFactory | undefined;
   /**
-   * Called with a socket engine before its first node starts, so that observers see the messages that nodes restore
-   * from their logs.
+   * Called with the new socket engine before its first node starts. Observers that are added here also see the messages
+   * that nodes restore from their logs.
    */
   readonly onCreated?: ((engine: Engine) => void) | undefined;
   /**
@@ -79,8 +85,8 @@ export interface EngineOptions {
    */
   readonly shouldCountPackets?: boolean | undefined;
   /**
-   * Whether only this process may call the nodes' APIs, as an authenticating server requires. External programs are not
-   * restricted.
+   * Whether the nodes' APIs accept calls only from this process. A testbed server with authentication sets this so that
+   * clients cannot bypass it. The option has no effect on external programs.
    */
   readonly hasPrivateNodes?: boolean | undefined;
   /**

@@ -13,7 +13,10 @@ export interface ProgramStarter {
   prepare(program: ExternalProgram, nodes: number): Promise<void>;
   /** Returns the working directory of a prepared program. */
   directoryOf(program: ExternalProgram): string;
-  /** Returns a process of a prepared program immediately. If the process fails to start, its first response throws. */
+  /**
+   * Returns a process that runs a prepared program, without waiting for it to start. If it fails to start, the first
+   * call to `respond` throws.
+   */
   start(program: ExternalProgram): ProgramProcess;
 }
 

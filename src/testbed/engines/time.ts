@@ -15,8 +15,8 @@ export interface Time {
    */
   until(condition: () => boolean, timeoutMs: number, signal?: AbortSignal): Promise<boolean>;
   /**
-   * Network milliseconds per real millisecond. 0 means as fast as possible, but only while a call is waiting. Always 1
-   * in real time.
+   * Speed of the clock, in network milliseconds per real millisecond. At speed 0, time advances as fast as possible
+   * while a call is waiting, and is paused otherwise. The speed of real time is always 1.
    */
   readonly speed: number;
   /**
@@ -37,8 +37,8 @@ export interface Time {
    */
   readonly rounds: number;
   /**
-   * Whether only some of the events at the current time have been processed. A large network can have too many for one
-   * slice.
+   * Whether the simulator stopped before processing all events at the current time. This happens if a large network has
+   * more simultaneous events than fit in one slice.
    */
   readonly isInterrupted?: boolean;
   /**

@@ -153,7 +153,10 @@ async function waitForPorts(name: string, [gossip, ui]: readonly number[], signa
 /** Maximum output of one client invocation, in bytes. */
 const MAX_CLIENT_OUTPUT_BYTES = 2 ** 20;
 
-/** Time to wait after a client failure for a report that the node has exited, in milliseconds. */
+/**
+ * Time to wait after a client fails, in case the supervisor is about to report that the node has exited, in
+ * milliseconds.
+ */
 const EXIT_GRACE_MS = 200;
 
 /**
@@ -192,8 +195,8 @@ class ExternalInstance extends SupervisedInstance {
   }
 
   /**
-   * Course nodes have no command to add a peer, so this sends a packet from the peer's address for the node to
-   * discover.
+   * Adds a peer by sending the node a packet from the peer's address, which makes the node discover the peer. Course
+   * nodes have no command for adding peers.
    */
   async addPeer(address: string): Promise<void> {
     this.init.links.greet?.(this.init.node, parseAddress(address, 'peer'));
@@ -203,8 +206,8 @@ class ExternalInstance extends SupervisedInstance {
   async removePeer(): Promise<void> {}
 
   /**
-   * Publishes a message through the client. If the client fails because the node has exited, throws the node's error
-   * instead.
+   * Publishes a message through the client. If the client fails because the node has exited, the thrown error describes
+   * the node's exit instead of the client's failure.
    */
   protected override async submit(text: string): Promise<void> {
     try {

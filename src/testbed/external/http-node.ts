@@ -17,7 +17,8 @@ import { SupervisedInstance } from './supervised-instance.js';
 /** Minimum interval between polls of a node's processed messages, in milliseconds. */
 const MIN_POLL_INTERVAL_MS = 100;
 /**
- * The poll interval is at least this multiple of the previous poll's duration, because the message list keeps growing.
+ * Minimum ratio of the poll interval to the duration of the previous poll. Each poll fetches the node's entire message
+ * list, so polls get slower as the list grows.
  */
 const POLL_INTERVAL_FACTOR = 10;
 
@@ -234,8 +235,9 @@ class ProcessedMessages extends SelfReportedState {
   }
 
   /**
-   * Records that the node has processed a message. Nodes accept an origin's messages in order but may process them
-   * concurrently, so an early message is reported only after its predecessors.
+   * Records that the node has processed a message. A node accepts each origin's messages in order, but may process them
+   * concurrently and finish out of order. A message is therefore reported only after all earlier messages from its
+   * origin.
    */
   addDelivered(text: MessageKey, now: number): void {
     if (this.reported.has(text)) return this.accept(text, now); // Report the duplicate delivery.

@@ -285,7 +285,10 @@ interface MaelstromMessage {
   readonly body: MessageBody;
 }
 
-/** A protocol error in a node's output. The message completes the sentence "the process wrote ...". */
+/**
+ * An error for a line of output that violates Maelstrom's protocol. The error message is worded to follow "the process
+ * wrote".
+ */
 class MessageError extends Error {}
 
 /** Parses an output line, and throws MessageError if it is not a valid Maelstrom message. */
@@ -318,8 +321,8 @@ function isObject(value: unknown): value is Readonly<Record<string, unknown>> {
 const FIRST_NUMBER = 100_000;
 
 /**
- * Time after an acknowledgment from which every `read` reply must include the message, in milliseconds. A node may
- * store a message shortly after acknowledging it.
+ * Time that a node has to store a message after acknowledging it, in milliseconds. After this grace period, every
+ * `read` reply must include the message.
  */
 const STORE_GRACE_MS = 1_000;
 
@@ -330,7 +333,8 @@ const STORE_GRACE_MS = 1_000;
  */
 export class BroadcastSet extends SelfReportedState {
   /**
-   * For each number that the node has acknowledged or returned, the time from which every `read` reply must include it.
+   * Maps each broadcast number that the node has acknowledged or returned to a deadline. After the deadline, every
+   * `read` reply must include the number.
    */
   private readonly dueTimes = new Map<number, number>();
 

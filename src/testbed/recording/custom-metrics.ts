@@ -1,8 +1,9 @@
 // Collects the custom metrics that dissemination strategies report with `node.record`.
 //
 // The collector keeps each node's latest values, and samples them at a fixed interval starting at the end of the
-// warm-up. When there are too many samples, the interval grows, so memory stays bounded however often a strategy
-// records. Each interval divides the next, so runs of different lengths have sample times in common.
+// warm-up. When there are too many samples, the interval grows, so memory use stays bounded no matter how often a
+// strategy records values. Each new interval is a multiple of the previous one, so runs of different lengths can be
+// compared at the same sample times.
 import type { NodeStateChange } from '../engines/network-observer.js';
 import type { Time } from '../engines/time.js';
 import { type Distribution, distribution } from './statistics.js';

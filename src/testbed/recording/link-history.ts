@@ -11,8 +11,8 @@ type Changes = readonly number[];
 
 const NO_CHANGES: Changes = [];
 /**
- * Maximum number of link changes to record, at 8 bytes each. Beyond this limit, a link that is up is assumed to stay
- * up, which can only loosen the lower bounds.
+ * Maximum number of link changes to record. Each change takes 8 bytes. Once the limit is reached, links that are up are
+ * assumed to stay up. The computed lower bounds then remain valid but may be less tight.
  */
 const MAX_CHANGES = 1_000_000;
 
@@ -137,8 +137,8 @@ const NON_STRATEGY_KINDS: ReadonlySet<string> = new Set<CounterLabel>([
 ]);
 
 /**
- * Returns whether this kind of traffic is attributed to the dissemination strategy. Status packets, private messages,
- * and file and search packets are not, because the node sends them under every strategy.
+ * Returns whether this kind of traffic counts toward the cost of the dissemination strategy. Status packets, private
+ * messages, and file and search packets do not count, because nodes send them regardless of the strategy.
  */
 export function isStrategyTraffic({ kind }: Traffic): boolean {
   return !NON_STRATEGY_KINDS.has(kind);

@@ -12,8 +12,8 @@ import { NO_NODE, type RecordedAction, type Recorder, type RumorRecord } from '.
 import { type Distribution, distribution, percentile } from './statistics.js';
 
 /**
- * The statistics of one run. Times are in milliseconds, and fractions range from 0 to 1. A time is undefined if its
- * goal was never reached. Per-delivery costs are Infinity if nothing was delivered.
+ * The statistics of one run. Times are in milliseconds, and fractions range from 0 to 1. A time is undefined if the
+ * event that it measures never happened. Per-delivery costs are Infinity if nothing was delivered.
  */
 export interface NetworkReport {
   readonly engine: EngineKind;
@@ -33,12 +33,13 @@ export interface NetworkReport {
   /** Number of times that a node accepted a rumor from another node. */
   readonly deliveries: number;
   /**
-   * For each fraction, the time after publication by which that fraction of all (rumor, running node) pairs was
-   * delivered.
+   * Quantiles of delivery latency. Each entry gives the time after publication by which a fraction of all expected
+   * deliveries had happened. One delivery is expected for each rumor and running node.
    */
   readonly coverage: readonly { readonly fraction: number; readonly ms: number | undefined }[];
   /**
-   * For each fraction, the time after publication by which that fraction of the rumors had reached every running node.
+   * Quantiles of propagation time. Each entry gives the time after publication by which a fraction of the rumors had
+   * reached every running node.
    */
   readonly propagation: readonly { readonly fraction: number; readonly ms: number | undefined }[];
   /** Time from the first publication to the last delivery. Undefined if any running node is missing a rumor. */
@@ -117,8 +118,8 @@ const COVERAGE_FRACTIONS = [0.1, 0.5, 0.9, 0.95, 0.99, 1];
 const PROPAGATION_FRACTIONS = [0, 0.5, 0.95, 0.99, 1];
 const CURVE_STEPS = 60;
 /**
- * Limits on the number of sources and the total number of search steps for computing the lower bounds. Using fewer
- * sources can only loosen the bounds.
+ * Limits on the work spent computing the lower bounds: the number of publishing nodes to search from, and the total
+ * number of search steps. If some publishers are skipped, the bounds remain valid but may be less tight.
  */
 const MAX_SOURCES = 64;
 const MAX_SEARCH_STEPS = 4_000_000;
@@ -275,7 +276,7 @@ function maxHops(rumor: RumorRecord): number {
   return rumor.hops().reduce((max, hops) => Math.max(max, hops), 0);
 }
 
-/** Computes the lower bounds on hops and time, using one rumor from each source. */
+/** Computes the lower bounds on hops and time, using one rumor from each publishing node. */
 function pathLowerBounds(
   recorder: Recorder,
   { upNodes, linkHistory, minDelay }: ReportContext,

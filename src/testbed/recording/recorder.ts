@@ -33,7 +33,8 @@ export class Recorder implements NetworkObserver {
   usefulDatagrams = 0;
   readonly actions: RecordedAction[] = [];
   /**
-   * Time at which each node was added or last restarted. Delivery latency is measured from this time at the earliest.
+   * Time at which each node was added or last restarted. If a rumor was published before this time, its delivery
+   * latency at the node is measured from this time instead.
    */
   private readonly startTimes: number[] = [];
   private last = { at: -1, node: NO_NODE, from: NO_NODE };
@@ -169,8 +170,8 @@ class DeliveryTable {
   }
 
   /**
-   * Clears the rumors of a node that lost its state. If `at` is set, the node is remembered as a former replica until
-   * that time.
+   * Clears the rumors of a node that lost its state. If `at` is set, the table remembers that the node had those rumors
+   * until that time.
    */
   resetNode(node: number, at: number | undefined): void {
     for (const rumor of this.rumors) rumor.resetNode(node, at);
@@ -207,8 +208,8 @@ const MAX_EXAMPLES = 20;
  */
 class OrderChecker {
   /**
-   * Acceptances of an unexpected ID, keyed by expected ID, actual ID and origin. Each entry has the first occurrence
-   * and a count.
+   * Rumors that were accepted when a different ID was expected, keyed by expected ID, actual ID and origin. Each entry
+   * stores the first occurrence and a count.
    */
   private readonly mismatches = new Map<string, { readonly first: OrderViolation; count: number }>();
   /**
@@ -254,7 +255,10 @@ class OrderChecker {
   }
 }
 
-/** Sentinel for a missing deliverer, used at the rumor's source and at nodes that never received the rumor. */
+/**
+ * Placeholder for the node that delivered a rumor when there is no such node. Used for the rumor's publisher and for
+ * nodes that never received the rumor.
+ */
 export const NO_NODE = -1;
 const NEVER = -1;
 
@@ -272,8 +276,8 @@ export class RumorRecord {
    */
   private readonly hopCounts: number[];
   /**
-   * Nodes that had the rumor until they lost their state. Recorded only on request, because the list grows with every
-   * restart.
+   * Nodes that had the rumor until they lost their state. This list grows with every restart, so it is filled only if
+   * `tracksFormerReplicas` is set.
    */
   private readonly formerReplicas: { readonly node: number; readonly since: number; readonly until: number }[] = [];
 
@@ -292,9 +296,11 @@ export class RumorRecord {
     if (this.isStoredAt(node)) return;
     this.acceptedTimes[node] = at;
     this.deliverers[node] = from;
-    // Use the deliverer's hop count even if the deliverer has lost its state. It may have sent the rumor earlier and
-    // may get the rumor back from this node, so following the deliverers could loop. On real sockets, this report can
-    // overtake the deliverer's report of a new path. The old count is then used and may be too low.
+    // Use the sender's stored hop count, even if the sender has since lost its state. Following the chain of senders
+    // instead could loop, because the sender may later get the rumor back from this node.
+    //
+    // On real sockets, this node's report can arrive before the sender reports that it received the rumor again by a
+    // new path. The sender's old hop count is then used, and the result may be too low.
     this.hopCounts[node] = from === NO_NODE ? 0 : (this.hopCounts[from] ?? Number.NaN) + 1;
     if (from !== NO_NODE) return;
     this.source = node;
@@ -312,8 +318,9 @@ export class RumorRecord {
   }
 
   /**
-   * Returns the time since which a node had the rumor just before the time `before`, or Infinity if the node did not
-   * have it. Periods before a loss of state are considered only if former replicas are tracked.
+   * Returns the time at which a node accepted the rumor, provided that it still had the rumor just before the time
+   * `before`. Otherwise, returns Infinity. Copies that the node later lost in a restart count only if
+   * `tracksFormerReplicas` is set.
    */
   storedSince(node: number, before: number): number {
     if (this.isStoredAt(node) && this.acceptedAt(node) < before) return this.acceptedAt(node);
@@ -342,12 +349,12 @@ export class RumorRecord {
   }
 
   /**
-   * Computes a hop count by following the deliverers. This is needed on real sockets, where a node's report can arrive
-   * before its deliverer's report.
+   * Computes a hop count by tracing the rumor back from sender to sender. This is needed on real sockets, where a
+   * node's report can arrive before the report of the node that sent it the rumor.
    */
   private countHops(node: number): number {
-    // Limit the path length to the number of nodes. A node that lost its state can receive the rumor from its own
-    // descendant, which forms a cycle.
+    // Stop after as many hops as there are nodes, because the path can contain a cycle. This happens if a node loses
+    // its state and gets the rumor back from a node further down the path.
     for (let at = node, hops = 0; hops < this.acceptedTimes.length; at = this.deliveredBy(at), hops++) {
       const known = this.hopCounts[at] ?? Number.NaN;
       if (!Number.isNaN(known)) return hops + known;

@@ -51,7 +51,8 @@ export async function loadStrategy(
     throw invalidRequest(
       `${displayPath(path)} does not export a strategy; add "export default (node) => ({ onRumor(rumor, from) { … } })" (see docs/guides/custom-strategies.md)`,
     );
-  // A module that never mentions `parameters` cannot use any, so all parameters are rejected.
+  // If the module's code never mentions `parameters`, it cannot read any, so reject all parameters that the user
+  // passes.
   const defaults = /\bparameters\b/.test(compiled.code) ? module['parameters'] : {};
   const factory = customStrategyFactory({
     create: (node) => {
@@ -258,8 +259,8 @@ function watchCalls(require: NodeJS.Require): void {
 }
 
 /**
- * Reports the location of the blocked strategy call and exits. This function runs on top of that call, so its stack
- * trace includes the location.
+ * Reports the source location of the blocked strategy call and exits. The watchdog invokes this function from within
+ * the blocked call, so the location appears in the current stack trace.
  */
 function exitWithStuckCall(): never {
   Error.stackTraceLimit = Number.POSITIVE_INFINITY;

@@ -254,7 +254,10 @@ export async function makePipes(paths: readonly string[]): Promise<void> {
   await promisify(execFile)('mkfifo', ['-m', '600', ...paths]).catch(throwPipesUnsupported);
 }
 
-/** Synchronous version of `makePipes`, for emulated runs in which nothing else may happen in the meantime. */
+/**
+ * Synchronous version of `makePipes`. Emulated runs use it because they must not yield to the event loop while starting
+ * a node.
+ */
 export function makePipesSync(paths: readonly string[]): void {
   try {
     execFileSync('mkfifo', ['-m', '600', ...paths]);

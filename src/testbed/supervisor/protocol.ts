@@ -7,7 +7,10 @@ import type { Sandbox } from './sandbox.js';
 export interface ProcessPipePaths {
   readonly input: string;
   readonly output: string;
-  /** Whether to write a final line with the exit reason to the output pipe, for a reader that blocks on the pipe. */
+  /**
+   * Whether to write the exit reason to the output pipe as a final line. This wakes up a reader that is blocked on the
+   * pipe.
+   */
   readonly reportsEnd?: boolean;
   /** Path of a file to which the supervisor writes the process ID. */
   readonly pidFile?: string;

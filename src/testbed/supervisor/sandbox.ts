@@ -127,8 +127,8 @@ export function isSystemRoot(): boolean {
 }
 
 /**
- * Returns a command prefix that switches to an unprivileged user. Root does not need a user namespace for the sandbox,
- * but the kernel does not enforce the process limit for root.
+ * Returns a command prefix that switches to an unprivileged user. Root can create the sandbox without a user namespace,
+ * but the program must not run as root because the kernel would not enforce its process limit.
  */
 function withoutPrivileges(uid: number): readonly string[] {
   if (uid === 0) throw new Error('cannot run a sandboxed program as root; change the owner of its directory first');
@@ -136,9 +136,9 @@ function withoutPrivileges(uid: number): readonly string[] {
 }
 
 /**
- * Wraps a command to apply resource limits. The kernel gets the same process limit as the usage monitor. The monitor
- * also counts the two bubblewrap processes, so a program that reaches the kernel's limit exceeds the monitor's limit
- * and is killed.
+ * Wraps a command to apply resource limits. The kernel and the usage monitor enforce the same limit on the number of
+ * processes, but the monitor's count also includes the two bubblewrap processes. A program that reaches the kernel's
+ * limit is therefore already over the monitor's limit, and the monitor kills it.
  */
 function withLimits(
   argv: readonly string[],
@@ -163,8 +163,8 @@ const END_UNUSED_UID = 2_100_000_000;
 /**
  * Prepares a directory for a sandboxed program and creates a home directory next to it.
  *
- * If this process is root, both directories are given to a random unused user ID, and the program later runs as that
- * user. Otherwise, the program runs as the current user.
+ * If this process runs as root, it changes the owner of both directories to a random unused user ID, and the program
+ * later runs as that user. Otherwise, the program runs as the current user.
  */
 export async function prepareSandbox(directory: string): Promise<void> {
   const { home } = sandboxOf(directory);
@@ -180,7 +180,7 @@ export function sandboxOf(directory: string, network: Sandbox['network'] = 'shar
   return { network, home: `${directory}-home`, readable: toolchains, env: { PATH: path.join(delimiter) } };
 }
 
-/** Returns a `chown` command that gives the directories to a random unused user ID. */
+/** Returns a `chown` command that changes the owner of the directories to a random unused user ID. */
 export function chownCommand(...directories: readonly string[]): readonly [string, ...string[]] {
   const id = randomInt(FIRST_UNUSED_UID, END_UNUSED_UID);
   return ['chown', '-R', '-h', `${id}:${id}`, ...directories];

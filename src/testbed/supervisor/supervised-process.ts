@@ -77,7 +77,7 @@ export class SupervisedProcess {
   }
 
   signal(signal: NodeJS.Signals): void {
-    if (this.hasEnded) return; // The process ID may have been reused.
+    if (this.hasEnded) return; // Do not signal a process that has exited, because its ID may have been reused.
     this.isKilledBySupervisor ||= signal === 'SIGKILL';
     if (this.launch.sandbox === undefined || signal === 'SIGKILL') killGroup(this.child.pid, signal);
     else for (const { pid } of this.processesInSandbox()) sendSignal(pid, signal);
@@ -298,7 +298,9 @@ class ProcessPipes {
   readonly output: number;
   private readonly report: number | undefined;
 
-  /** Opens the child's ends of the pipes. The network has already opened the other ends, unless it has exited. */
+  /**
+   * Opens the child's ends of the pipes. The testbed has already opened the other ends, unless the testbed has exited.
+   */
   constructor(private readonly paths: ProcessPipePaths) {
     const { input, output, reportsEnd } = paths;
     this.input = openPipeEnd(input, 'r');
@@ -334,7 +336,8 @@ class ProcessPipes {
 }
 
 /**
- * Opens one end of a named pipe without blocking. A blocking open would wait forever if the network had been killed.
+ * Opens one end of a named pipe without blocking. A blocking open would wait forever if the testbed was killed before
+ * opening the other end.
  */
 function openPipeEnd(path: string, side: 'r' | 'w'): number {
   const both = openSync(path, 'r+');

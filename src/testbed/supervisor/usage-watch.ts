@@ -30,15 +30,16 @@ function sum(numbers: readonly number[]): number {
   return numbers.reduce((total, each) => total + each, 0);
 }
 
-/** Minimum size that is charged for a directory entry, because empty files can also fill a disk. */
+/** Minimum size that each directory entry counts as, because even empty files can fill a disk. */
 const MIN_ENTRY_BYTES = 4_096;
 
 /** Minimum growth in file system usage that triggers another measurement of the directories. */
 const MIN_GROWTH_BYTES = 16 * 2 ** 20;
 
 /**
- * Detects when directories exceed a size limit. Scanning thousands of files several times per second would disturb the
- * nodes, so the directories are scanned only after the file system's usage has grown by half of their remaining quota.
+ * Detects when directories exceed a size limit. Scanning thousands of files several times per second would slow down
+ * the nodes. This class therefore polls the usage of the whole file system, and rescans the directories only when that
+ * usage has grown by half of the directories' remaining quota.
  */
 class DiskWatch {
   private nextMeasurement: number;

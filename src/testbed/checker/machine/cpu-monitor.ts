@@ -11,8 +11,8 @@ import { listThreads, readChildren } from '../../supervisor/usage-watch.js';
 /** CPU contention during a run. */
 export interface CpuReport {
   /**
-   * 90th percentile of the fraction of time for which other programs starved the network's worst-affected thread of
-   * CPU, or 0 if unknown.
+   * How badly other programs starved the network of CPU, or 0 if unknown. Each sample is the fraction of time that the
+   * worst-affected thread had to wait, and this value is the 90th percentile of the samples.
    */
   readonly starvation: number;
   /** IDs of the network's busy-waiting processes. Empty unless the network used most of the machine's CPU time. */
@@ -43,8 +43,9 @@ const BUSY_WAIT_FRACTION = 0.95;
 const OWN_LOAD_FRACTION = 0.5;
 
 /**
- * Measures how long other programs starve a network's nodes and clients of CPU. Contention among the network's own
- * processes is excluded, so nodes cannot excuse their failures by wasting CPU time.
+ * Measures how long the network's nodes and clients wait for a CPU because of other programs. Contention among the
+ * network's own processes is excluded. Otherwise, a faulty node could waste CPU time and have its failures blamed on
+ * the machine.
  */
 export class CpuMonitor {
   /** The starvation measured between each pair of consecutive rounds, as a fraction of the elapsed time. */
@@ -63,8 +64,8 @@ export class CpuMonitor {
   ) {}
 
   /**
-   * Reads the CPU usage of the next process. Reading all processes at once would delay the datagrams that this thread
-   * forwards.
+   * Reads the CPU usage of the next process in the current round. Processes are read one at a time because this thread
+   * also forwards datagrams, and reading all of them at once would delay that traffic.
    *
    * @param now Current time, in milliseconds.
    */

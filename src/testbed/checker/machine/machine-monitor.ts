@@ -16,12 +16,14 @@ import { CpuMonitor } from './cpu-monitor.js';
 
 /** Interval between timer lag samples, in milliseconds. */
 export const SAMPLE_INTERVAL_MS = 50;
-/** The CPU benchmark and the socket drop counters are sampled less often, once in this many timer lag samples. */
+/**
+ * Number of timer lag samples between two runs of the CPU benchmark, and between two reads of the socket drop counters.
+ */
 const [SAMPLES_PER_BENCHMARK, SAMPLES_PER_SOCKET_CHECK] = [10, 20];
 
 /**
- * Maximum number of samples retained per metric. Timer lag samples expire after about 17 minutes, so that an old stall
- * does not excuse later failures.
+ * Maximum number of samples retained per metric. For timer lag, this covers about 17 minutes, so a later failure is not
+ * blamed on a stall that happened long ago.
  */
 const MAX_SAMPLES = 20_000;
 
@@ -204,8 +206,8 @@ export interface MachineReport {
   /** Fraction of the CPU time that was stolen by other virtual machines. */
   readonly cpuSteal: number | undefined;
   /**
-   * 90th percentile of the fraction of time for which other programs starved the network's worst-affected thread of
-   * CPU.
+   * How badly other programs starved the network of CPU. Each sample is the fraction of time that the worst-affected
+   * thread had to wait, and this value is the 90th percentile of the samples.
    */
   readonly cpuStarvation: number;
   /**
@@ -251,8 +253,8 @@ const OVERLOAD_THRESHOLDS = {
   /** Maximum fraction of the CPU time stolen by other virtual machines. */
   stolen: 0.1,
   /**
-   * Maximum fraction of the time for which other programs starve one of the network's threads of CPU. Above this value,
-   * the nodes may run at less than half speed.
+   * Maximum fraction of time that any of the network's threads may wait for a CPU because of other programs. Above this
+   * value, the nodes may run at less than half speed.
    */
   starvation: 0.5,
 } as const;
@@ -298,7 +300,10 @@ function describeDrops({ drops: { proxy, nodes } }: Omit<MachineReport, 'overloa
   ];
 }
 
-/** Measures how late this process's timers fire. A late reply is not a violation if the machine was busy. */
+/**
+ * Measures how late this process's timers fire. The checker needs this to avoid blaming a node for a late reply when
+ * the machine was busy.
+ */
 export class EventLoopLag {
   private last = performance.now();
   private max = 0;

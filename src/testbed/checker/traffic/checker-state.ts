@@ -2,7 +2,7 @@
 //
 // `CheckerState` models each node from its traffic: its neighbors, its uptime, and the rumors and Status packets that
 // it has sent and received. Each `TrafficCheck` stores its own state in a `RecordTable`, which is reset when a node or
-// link changes. `Violations` stores the first violation of each requirement by each node, and counts repetitions.
+// link changes. `Violations` stores the first violation of each requirement by each node, and counts later occurrences.
 import type { Packet, Rumor, Status } from '../../../core/protocol/packet.js';
 import type { Settings } from '../../../core/protocol/settings.js';
 import type { ObservedDatagram } from '../../engines/network-observer.js';
@@ -105,7 +105,7 @@ export class CheckerState {
 /** Upper bound on node indexes, used to pack two indexes into one map key. */
 const MAX_NODES = 2 ** 24;
 
-/** Stores the state of one traffic check, with one record per node or one record per pair of node and neighbor. */
+/** Stores the state of one traffic check. The table has one record for each node, or for each (node, neighbor) pair. */
 export class RecordTable<T> {
   /** The key packs both node indexes into one number, because numeric Map keys are faster than strings. */
   private readonly records = new Map<number, T>();
@@ -158,14 +158,14 @@ export class RecordTable<T> {
   }
 }
 
-/** No-op `RecordTable` callback for records that remain valid until the node loses its state. */
+/** A `RecordTable` callback that does nothing. Use it for records that must survive link changes and machine stalls. */
 export const KEEP_RECORD = (): void => {};
 
 /** A rumor that a node has received. */
 interface ReceivedRumor {
   readonly first: ObservedDatagram;
   readonly rumor: Rumor;
-  /** Other received rumors with the same origin and ID but a different text. */
+  /** Conflicting versions that the node also received, which have the same origin and ID but a different text. */
   others: readonly Rumor[];
 }
 
@@ -175,23 +175,23 @@ interface ReceivedRumor {
 const MAX_TRACKED_RUMORS = 200_000;
 
 /**
- * A Status with the scope `all` is assumed to contain the full version vector only if its datagram is shorter than
- * this. A longer one may be a fragment of a larger vector.
+ * Size below which a Status with the scope `all` is assumed to contain the full version vector. A larger datagram may
+ * contain only a fragment of the vector.
  */
 const MAX_FULL_STATUS_BYTES = 7_000;
 
 /** The rumors and Status packets that a node has sent and received since it last lost its state. */
 class NodeHistory {
   /**
-   * Whether the history is unreliable, because the node received either too many rumors to track or a corrupted
-   * datagram with an unknown effect.
+   * Whether the history is unreliable. This happens if the node received too many rumors to track, or received a
+   * corrupted datagram whose effect is unknown.
    */
   isIncomplete = false;
   /** The highest next ID that the node has reported in its own Status packets, by origin. */
   readonly announced = new Map<string, number>();
   /** The version vector that each neighbor last reported to this node, as next IDs by origin. */
   private readonly neighborVectors = new Map<number, Map<string, number>>();
-  /** IDs of the rumors with a nonempty text that this node has originated and sent. */
+  /** IDs of the node's own rumors that it has sent, excluding route rumors. */
   private readonly ownMessageIds = new Set<number>();
   /** The received rumors, keyed by ID and origin. */
   private readonly received = new Map<string, ReceivedRumor>();
@@ -268,8 +268,8 @@ export abstract class BaseTrafficCheck {
 }
 
 /**
- * Checks traffic against one or more requirements. A check must never report a correct node, so it accepts any behavior
- * that the traffic does not prove wrong.
+ * Checks traffic against one or more requirements. A check must never report a violation by a correct node, so it
+ * accepts any behavior that the traffic does not prove wrong.
  */
 export interface TrafficCheck {
   readonly records?: Pick<RecordTable<unknown>, 'reset'>;
@@ -297,7 +297,7 @@ export interface DetectedViolation {
 /** Maximum number of evidence datagrams stored per violation. The most recent datagrams are retained. */
 const MAX_EVIDENCE_DATAGRAMS = 8;
 
-/** Collects the first violation of each requirement by each node, and counts repetitions. */
+/** Stores the first violation of each requirement by each node, and counts later occurrences. */
 export class Violations {
   /** Number of successful checks for each requirement that has been checked at least once. */
   readonly checked = new Map<TrafficRequirement, number>();

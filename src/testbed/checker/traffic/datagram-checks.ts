@@ -11,8 +11,8 @@ import { BaseTrafficCheck, KEEP_RECORD, type ObservedPacket, RecordTable, type T
 import { findOutOfOrderField } from './field-order.js';
 
 /**
- * The violated requirement for each decoding error. An unknown message type is not a violation, because a later edition
- * of the course may define it.
+ * Maps each decoding error to the requirement that it violates. An unknown message type is not a violation, because a
+ * later edition of the course may define that type.
  */
 const VIOLATIONS: Partial<Record<DropReason, readonly [TrafficRequirement, what: string]>> = {
   malformed: ['W12', 'sent a truncated or malformed datagram'],
@@ -102,8 +102,8 @@ export class HopLimitCheck extends BaseTrafficCheck implements TrafficCheck {
   }
 
   /**
-   * Checks the hop limit of a newly originated packet against the configured `hopLimit`. The source may or may not
-   * decrement it, because sources did not do so in the 2018 course.
+   * Checks the hop limit of a newly originated packet against the configured `hopLimit`. Decrementing the limit at the
+   * source is optional, because the 2018 edition of the course did not do it.
    */
   private checkSource(seen: ObservedPacket, sent: number, hopLimit: number): void {
     if (sent === hopLimit - 1 || sent === hopLimit) return this.state.violations.countPassed('M2');

@@ -14,12 +14,15 @@ import {
   type TrafficCheck,
 } from './checker-state.js';
 
-/** Number of unforwarded new rumors that triggers a violation, provided that the node has never forwarded one. */
+/**
+ * Number of new rumors that a node must fail to forward before a violation is reported. The check applies only to nodes
+ * that have never forwarded a new rumor.
+ */
 const WITHHELD_THRESHOLD = 6;
 
 /**
- * A rumor is checked only if no other rumor arrives within this many milliseconds before or after it. Under load, a
- * node may leave forwarding to other nodes.
+ * Minimum time between a rumor's arrival and the arrival of any other rumor for the forwarding check to apply, in
+ * milliseconds. Rumors that arrive in bursts are skipped, because a busy node may leave forwarding to other nodes.
  */
 const QUIET_PERIOD_MS = 30;
 
@@ -62,8 +65,8 @@ export class MongeringCheck extends BaseTrafficCheck implements TrafficCheck {
       `${packet.id} ${packet.origin}` !== record.pending.key
     )
       return;
-    // Only the first transmission is mandatory, because later ones depend on coin flips. A rumor that is first sent
-    // back to its sender therefore counts as not forwarded.
+    // The node must forward a new rumor once, and any further transmissions depend on coin flips. If the first
+    // transmission goes back to the sender, the rumor therefore counts as not forwarded.
     if (to === record.pending.seen.from) return this.countWithheld(from, record, at);
     record.pending = undefined;
     record.forwarded++;
@@ -96,15 +99,18 @@ function newRecord(): ForwardingRecord {
 }
 
 /**
- * Number of times that a node must report a received rumor as missing to trigger a violation. One occurrence can be
- * innocent, because the Status may already have been in flight.
+ * Number of times that a node must report a rumor as missing after receiving it before a violation is reported. A
+ * single occurrence proves nothing, because the Status may have been sent before the rumor arrived.
  */
 const DENIAL_THRESHOLD = 6;
 
 /** Tracks repeated arrivals of the rumor that a node expects next from an origin. */
 interface RepeatedRumor {
   readonly id: number;
-  /** The latest arrival of the rumor from each neighbor, until a Status to that neighbor is counted as a denial. */
+  /**
+   * The most recent copy of the rumor that each neighbor delivered. An entry is removed when the node sends that
+   * neighbor a Status that still reports the rumor as missing.
+   */
   readonly unanswered: Map<number, ObservedPacket>;
   denials: number;
   firstAt: number;
@@ -169,8 +175,8 @@ export class AcceptanceCheck extends BaseTrafficCheck implements TrafficCheck {
 }
 
 /**
- * A skipped rumor ID is reported after neighbors have requested it this many times and the node has sent higher IDs
- * this many times.
+ * Threshold for reporting that a node skipped one of its own rumor IDs. Neighbors must have requested the ID this many
+ * times, and the node must have sent higher IDs this many times.
  */
 const REQUEST_THRESHOLD = 6;
 
@@ -305,17 +311,17 @@ export class VectorCheck extends BaseTrafficCheck implements TrafficCheck {
   }
 }
 
-/** Number of unanswered Status packets requesting the same rumor that triggers a violation. */
+/** Number of Status packets requesting the same rumor that a node must ignore before a violation is reported. */
 const UNSERVED_THRESHOLD = 6;
 /**
- * Number of unanswered requests that triggers a violation in strict mode. Two requests can be innocent if the rumor was
- * in flight and then lost.
+ * Number of requests that a node must ignore in strict mode before a violation is reported. A correct node can receive
+ * two requests in a row if the rumor was already in flight and was then lost.
  */
 const STRICT_UNSERVED_THRESHOLD = 3;
 /**
- * Minimum interval between Status packets that count as separate requests, in acknowledgment timeouts. A node need not
- * resend a rumor that is still in flight, and Status packets arrive in bursts as a neighbor acknowledges consecutive
- * rumors.
+ * Minimum interval between two Status packets for them to count as separate requests, as a multiple of the
+ * acknowledgment timeout. A neighbor sends a burst of Status packets when it acknowledges consecutive rumors. The node
+ * does not have to respond to each of them, because the requested rumor may still be in flight.
  */
 const MIN_REQUEST_SPACING = 1.5;
 

@@ -5,15 +5,15 @@ import { hasVersionVector, type Rumor, type Want } from '../../../core/protocol/
 import { BaseTrafficCheck, KEEP_RECORD, type ObservedPacket, RecordTable, type TrafficCheck } from './checker-state.js';
 
 /**
- * Number of identical Status packets to one neighbor within a second that triggers a violation. A correct node may
- * repeat a request for missing rumors ten times.
+ * Number of identical Status packets that a node must send to one neighbor within a second before a violation is
+ * reported. The threshold is high because a correct node may repeat a request for missing rumors ten times.
  */
 const REPEAT_THRESHOLD = 100;
 const REPEAT_WINDOW_MS = 1_000;
 
 interface StatusSeries {
   readonly startedAt: number;
-  /** The version vector that all Status packets in the series contain. */
+  /** The version vector that the node keeps repeating in these Status packets. */
   readonly vector: readonly Want[];
   count: number;
   evidence: ObservedPacket[];
@@ -22,8 +22,8 @@ interface StatusSeries {
 /** Detects endless Status exchanges (G14), in which a node keeps sending the same Status without receiving a rumor. */
 export class StatusLoopCheck extends BaseTrafficCheck implements TrafficCheck {
   /**
-   * The current series for each node and neighbor. A machine stall resets it, because queued packets then arrive in a
-   * burst.
+   * Tracks the consecutive identical Status packets that each node has sent to each neighbor. A machine stall resets
+   * the count, because queued packets then arrive in a burst.
    */
   readonly records = new RecordTable<StatusSeries>();
 
@@ -42,7 +42,8 @@ export class StatusLoopCheck extends BaseTrafficCheck implements TrafficCheck {
   }
 
   /**
-   * Restarts the series when a rumor arrives, because the acknowledgment may legitimately repeat the previous Status.
+   * Resets the count of identical Status packets when a rumor arrives. The node must acknowledge the rumor, and the
+   * acknowledgment may legitimately be the same as its previous Status.
    */
   arrived({ packet, from, to }: ObservedPacket): void {
     if (packet.kind === 'rumor') this.records.delete(to, from);
@@ -57,18 +58,18 @@ function areEqual(one: readonly Want[], other: readonly Want[]): boolean {
 }
 
 /**
- * A Status sent within this many milliseconds counts as a reply. An anti-entropy Status rarely falls into so short a
- * window by chance.
+ * Maximum time between receiving a Status and sending one for the second to count as a reply, in milliseconds. The
+ * window is so short that a periodic anti-entropy Status rarely falls into it by chance.
  */
 const REPLY_WINDOW_MS = 30;
 
-/** Minimum number of replies to in-sync Status packets that triggers a violation. */
+/** Number of times that a node must reply to a Status from an in-sync peer before a violation is reported. */
 const MIN_IDLE_REPLIES = 12;
 /** Minimum fraction of in-sync Status packets that a node must reply to before a violation is reported. */
 const MIN_IDLE_REPLY_FRACTION = 0.5;
 
 interface IdleLink {
-  /** The latest Status that showed the two nodes to be in sync, while a reply to it is still possible. */
+  /** The latest Status that showed the two nodes to be in sync. Set only while the node could still reply to it. */
   pending: ObservedPacket | undefined;
   /**
    * Time at which the last rumor arrived from the neighbor. A Status sent shortly afterward may be its acknowledgment.
@@ -130,11 +131,11 @@ function newRecord(): IdleLink {
   return { pending: undefined, rumorAt: Number.NEGATIVE_INFINITY, idle: 0, replies: [] };
 }
 
-/** Minimum number of unacknowledged rumors that triggers a violation. */
+/** Number of rumors that a node must leave unacknowledged before a violation is reported. */
 const MIN_UNACKNOWLEDGED = 6;
 /**
- * Minimum fraction of unacknowledged rumors that triggers a violation. Even a node that never acknowledges rumors
- * sometimes sends the sender a Status by chance.
+ * Fraction of rumors that a node must leave unacknowledged before a violation is reported. The fraction is below 1
+ * because an unrelated Status can look like an acknowledgment, even if the node never sends real ones.
  */
 const MIN_UNACKNOWLEDGED_FRACTION = 1 / 3;
 
@@ -196,8 +197,8 @@ export class AcknowledgmentCheck extends BaseTrafficCheck implements TrafficChec
 }
 
 /**
- * Number of anti-entropy intervals without a Status that triggers a violation, assuming maximum jitter in each
- * interval.
+ * Number of anti-entropy intervals that must pass without a Status before a violation is reported. Each interval is
+ * assumed to have the maximum jitter.
  */
 const SILENT_PERIODS = 5;
 
@@ -236,18 +237,19 @@ export class AntiEntropyCheck extends BaseTrafficCheck implements TrafficCheck {
   }
 }
 
-/** Minimum number of times that a node must send the same rumor before the statistical coin check applies. */
+/** Number of times that a node must send the same rumor before its share of redundant transmissions is checked. */
 const MIN_TRANSMISSIONS = 80;
 
 /**
- * Fraction of redundant transmissions that triggers a violation. Each transmission to a peer that already has the rumor
- * requires heads, so a fair coin does not reach this fraction in millions of rumors.
+ * Fraction of redundant transmissions at which a violation is reported. A transmission is redundant if the peer already
+ * has the rumor. A correct node makes one only after flipping heads, so with a fair coin it would not reach this
+ * fraction even once in millions of rumors.
  */
 const MIN_REDUNDANT_FRACTION = 0.8;
 
 /**
- * The check is skipped if the configured coin probability exceeds this value, because such a coin can reach the
- * redundancy threshold by chance.
+ * Highest `coin` setting for which `CoinCheck` runs. With a higher probability of heads, a correct node could reach
+ * `MIN_REDUNDANT_FRACTION` by chance.
  */
 const MAX_FAIR_COIN = 0.55;
 
@@ -267,7 +269,7 @@ interface SendRecord {
  * that already have it.
  */
 export class CoinCheck extends BaseTrafficCheck implements TrafficCheck {
-  /** The transmission record for each node and rumor. */
+  /** How often each node has sent each rumor. */
   readonly records = new RecordTable<Map<string, SendRecord>>(KEEP_RECORD);
   /** The last Status that each node received from each neighbor. Recorded only if G13 is strict. */
   private readonly lastStatuses = new RecordTable<ObservedPacket>();
@@ -295,8 +297,8 @@ export class CoinCheck extends BaseTrafficCheck implements TrafficCheck {
   }
 
   /**
-   * Detects a second coin flip: the node resends a rumor when an acknowledgment timeout expires, although every earlier
-   * transmission was acknowledged.
+   * Detects a node that flips the coin twice for one transmission. Such a node resends a rumor when the acknowledgment
+   * timeout expires, even though every earlier transmission was acknowledged.
    */
   private checkCoin(transmissions: ObservedPacket[], seen: ObservedPacket, { id, origin }: Rumor): void {
     const { from, at } = seen;

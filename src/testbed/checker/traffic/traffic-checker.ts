@@ -121,8 +121,8 @@ export class TrafficChecker implements PacketObserver, NetworkObserver {
 }
 
 /**
- * Limits for an output excerpt: the total number of lines, the lines before the requested time, and the characters per
- * line.
+ * Limits on an excerpt of a node's output: the total number of lines, the number of lines before the requested time,
+ * and the number of characters per line.
  */
 const EXCERPT_LIMITS = { lines: 8, before: 3, characters: 300 };
 
@@ -160,7 +160,10 @@ export class RecentOutput {
       .map((line) => ({ at: line.at, text: truncateLine(line.text) }));
   }
 
-  /** Stores an event without formatting it, because only nodes with violations need output lines. */
+  /**
+   * Stores an event without formatting it. Formatting is deferred because output lines are needed only if the node
+   * violates a requirement.
+   */
   private addEvent(node: number, event: TimedEvent): void {
     const recent = this.events.get(node);
     if (recent === undefined) this.events.set(node, [event]);

@@ -171,8 +171,8 @@ function describeHolder(): string {
 }
 
 /**
- * An instance of an attached node. A crash only closes the node's gossip socket, so the node can recover with its
- * memory.
+ * An instance of an attached node. A simulated crash only closes the node's gossip socket, so the node can restart with
+ * its state intact.
  */
 class AttachedInstance extends RemoteInstance {
   constructor(
@@ -291,8 +291,8 @@ export class AttachedLinks implements SocketLinks {
 
   async releaseAll(): Promise<void> {
     this.close();
-    // Silence all nodes first. Otherwise a detached node could mistake a late packet of this run for traffic of its own
-    // network.
+    // Stop the traffic of all nodes before detaching any of them. Otherwise, a detached node could receive a late
+    // packet from this run and treat it as traffic from its original network.
     await Promise.all([...this.attachments.values()].map((attachment) => attachment.silence()));
     await Promise.all([...this.attachments.keys()].map((node) => this.release(node)));
   }
@@ -316,8 +316,8 @@ export class AttachedLinks implements SocketLinks {
   viewOf(node: number): View {
     const neighbors = this.neighborNames(node).map((name) => ({ name, address: this.findNode(name).gossip }));
     const { faults, described } = this.linkFaults;
-    // A fault's ID seeds its randomness on the node. Sending the fault's `sequence` as the ID gives the same random
-    // choices as in the other engines.
+    // The node seeds each fault's random generator with the fault's ID. Use `sequence` as the ID so that the fault
+    // makes the same random choices as in the other engines.
     const active = faults.list().map((each) => toFaultMessage(each.sequence, each));
     const own = described.filter(({ ends }) => ends.includes(this.nameOf(node))).flatMap(faultsOfLink);
     return {
@@ -327,7 +327,7 @@ export class AttachedLinks implements SocketLinks {
     };
   }
 
-  /** Records the addresses to which a node has resolved its neighbors. */
+  /** Records the IP addresses that a node obtained by resolving its neighbors' addresses. */
   recordAddresses({ neighbors }: View, state: UpdateAttachmentResponse): void {
     for (const [at, { name }] of neighbors.entries()) {
       const address = state.neighbors[at]?.address;
@@ -336,8 +336,8 @@ export class AttachedLinks implements SocketLinks {
   }
 
   /**
-   * Resolves when every node has received a probe from each of its neighbors. Throws INVALID_STATE, with advice, for
-   * the first link that does not work.
+   * Resolves when every node has received a probe from each of its neighbors. If a link does not work, throws
+   * INVALID_STATE with a suggested fix.
    */
   async awaitNeighbors(): Promise<void> {
     const deadline = performance.now() + LINK_TIMEOUT_MS;

@@ -26,7 +26,8 @@ import type { RestartMemory } from '../../scenario/scenario-node.js';
 
 const RENEWAL_INTERVAL_MS = 2_000;
 /**
- * Whether the testbed runs from source. The version check is then skipped, so that developers can attach built nodes.
+ * Whether the testbed is running from source instead of from a build. If so, the version check is skipped so that
+ * developers can attach to nodes that run a built version.
  */
 const IS_FROM_SOURCE = VERSION.endsWith('-source');
 /** Number of round trips used for the initial estimate of the node's clock offset. */
@@ -36,11 +37,12 @@ const INITIAL_ROUND_TRIPS = 8;
 const shutdownCallOptions = (): { signal: AbortSignal } => ({ signal: AbortSignal.timeout(1_000) });
 
 /**
- * Time without a call from the testbed after which a node detaches itself, in milliseconds. The lease is long enough to
- * survive a network stall and short enough for the next run to wait for it.
+ * Duration of the lease, in milliseconds. A node detaches itself if the testbed makes no call for this long. The value
+ * is long enough to survive a network stall, but short enough that the next run can wait for an abandoned lease to
+ * expire.
  */
 const LEASE_MS = 10_000;
-/** Extra time for a node to become available again after the lease of a killed run expires, in milliseconds. */
+/** Additional time to wait for a node to become available after an abandoned lease expires, in milliseconds. */
 const LEASE_GRACE_MS = 2_000;
 /** Interval between retries while a node is not ready, in milliseconds. */
 const RETRY_INTERVAL_MS = 50;
@@ -201,8 +203,8 @@ export class NodeAttachment {
   }
 
   /**
-   * Repeats `call` until it returns a value. Errors that satisfy `isRetryable` are retried for slightly longer than one
-   * lease.
+   * Repeats `call` until it returns a value. If the call fails with an error that satisfies `isRetryable`, it is
+   * retried for slightly longer than the lease duration.
    */
   private async retry<Result>(
     call: () => Promise<Result | undefined>,
@@ -261,8 +263,8 @@ export class NodeAttachment {
 }
 
 /**
- * Returns whether the error suggests that the node is restarting: CLOSED, or a failed call without a Peerster error
- * reason.
+ * Returns whether an error suggests that the node is restarting. This is true for CLOSED, and for call failures that
+ * carry no Peerster error reason.
  */
 function isRestarting(error: unknown): boolean {
   return error instanceof ApiError && (error.reason === 'CLOSED' || error.reason === '');
@@ -330,7 +332,7 @@ export class UpdateCoalescer {
   request(): Promise<void> {
     if (this.updating === undefined) return (this.updating = this.send().finally(() => (this.updating = undefined)));
     return (this.next ??= this.updating
-      .catch(() => {}) // The caller of the previous update handles its error.
+      .catch(() => {}) // Ignore a failure of the previous update, which is reported to that update's caller.
       .then(() => {
         this.next = undefined;
         return this.request();

@@ -1,8 +1,8 @@
 // The `NodeControl` of an emulated node, through which the regular API handlers operate on a node in virtual time.
 //
-// Two things differ from a real node. A call that waits, for example for the disk, keeps virtual time running. A change
-// that a caller may be waiting for pauses virtual time, so that the caller's next command runs at the time of the
-// change.
+// It differs from the control of a real node in two ways. First, virtual time keeps running while a call waits, for
+// example for the disk. Second, virtual time pauses after any change that a caller may be waiting for, so that the
+// caller's next command runs at the time of that change.
 
 import { sanitizeFileName } from '../../../core/files/base-name.js';
 import type { LocalFile } from '../../../core/files/catalog.js';
@@ -98,7 +98,8 @@ export class EmulatedNodeControl extends NodeControlBase implements NodeControl 
     const done = time.keepRunning();
     try {
       await super.ready(signal);
-      await time.until(() => true, 0, signal); // Let scheduled messages go first, as they would in a replay.
+      // Let scheduled messages be published first, so that the order is the same as in a replay.
+      await time.until(() => true, 0, signal);
     } finally {
       done();
     }

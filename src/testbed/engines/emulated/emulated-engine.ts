@@ -37,7 +37,7 @@ import { VirtualTime } from './virtual-time.js';
 /** Number of nodes to create between yields while the network is being built. */
 const NODES_PER_YIELD = 64;
 /**
- * Maximum network size, in nodes, for which per-node packet counters exist from the start. The counters take 1 KiB per
+ * Largest network for which per-node packet counters are allocated at startup, in nodes. The counters take 1 KiB per
  * node.
  */
 const MAX_NODES_WITH_COUNTERS = 4_096;
@@ -124,7 +124,7 @@ export class EmulatedEngine extends Simulator implements Engine, EmulatedControl
   }
 
   async restart(index: number, requested: RestartMemory): Promise<void> {
-    // A node that exited because its disk failed has no memory to keep.
+    // A node that exited because its disk failed has already lost its in-memory state.
     const memory = this.logDisks?.hasFailed(index) === true ? 'lost' : requested;
     if (memory === 'kept' && this.externalNode(index) !== undefined) throw memoryLostError(this.names[index] as string);
     const node = this.nodes.change(index, ['down'], 'up');
@@ -153,7 +153,7 @@ export class EmulatedEngine extends Simulator implements Engine, EmulatedControl
     for (const datagram of datagrams) this.arrive(datagram);
   }
 
-  /** Resumes a node that kept its memory, and delivers the disk completions and link changes that were deferred. */
+  /** Resumes a node whose state is intact, and delivers the disk completions and link changes that were deferred. */
   private resumeWithMemory(index: number, change: NodeStateChange): void {
     const node = this.nodes.at(index);
     const { completions: answers, changes } = node;
@@ -215,8 +215,8 @@ export class EmulatedEngine extends Simulator implements Engine, EmulatedControl
   }
 
   /**
-   * Builds an external program. Throws UNSUPPORTED if the network was created without external programs, because such a
-   * network allows zero transit times, which stdio nodes cannot handle.
+   * Builds an external program. Throws UNSUPPORTED if the network was created without external programs. Such a network
+   * can deliver datagrams with zero delay, which stdio nodes cannot handle.
    */
   private async prepareProgram(program: ExternalProgram): Promise<void> {
     const { prepareProgram } = this.options;
@@ -303,7 +303,9 @@ export class EmulatedEngine extends Simulator implements Engine, EmulatedControl
     for (const other of known) this.addLink(index, other);
   }
 
-  /** Removes the link to a dropped peer, unless that peer still has the node in its own peer list. */
+  /**
+   * Removes the link after a node has dropped a peer. The link stays if the other node still lists this node as a peer.
+   */
   private removeIfUnknown(index: number, other: number, isCut: boolean): void {
     // Undefined if the other node has not been created yet. That node will start with this node as a peer.
     const core: Node | undefined = this.node(other);
@@ -311,7 +313,10 @@ export class EmulatedEngine extends Simulator implements Engine, EmulatedControl
     if (this.areLinked(index, other) && !isKnown) this.removeLink(index, other, isCut);
   }
 
-  /** Restores the link to a discovered peer. The link is missing if the strategies of both nodes had disconnected. */
+  /**
+   * Recreates the link to a newly discovered peer if necessary. The link may have been removed when the strategies on
+   * both nodes disconnected.
+   */
   protected onPeerDiscovered(index: number, peer: Peer): void {
     const other = this.nodeOf(peer);
     if (other !== undefined && !this.areLinked(index, other)) this.addLink(index, other);
@@ -325,20 +330,20 @@ export class EmulatedEngine extends Simulator implements Engine, EmulatedControl
         if (!this.areLinked(index, other)) this.addLink(index, other);
         return this.peer(other);
       },
-      // Do not cut the link, because the node's last messages to this peer have not been sent yet.
+      // Remove the link without cutting it, so that the node's last messages to this peer can still be sent.
       unlink: (other) => this.removeIfUnknown(index, other, false),
     });
   }
 
   /**
-   * Returns whether a peer is the node that is executing a step. All nodes share this function, because only the
-   * current node calls it.
+   * Returns whether a peer refers to the node that is executing the current step. Only that node can call this
+   * function, so all nodes can share it.
    */
   private readonly isCurrent = ({ port }: Peer): boolean => port === this.current;
 
   /**
-   * Returns a peer's capabilities from its configuration. Custom strategies can then skip the greeting, whose round
-   * trips would distort their measurements.
+   * Looks up a peer's capabilities in the network configuration. This lets custom strategies skip the initial
+   * capability exchange, whose round trips would distort measurements.
    */
   private readonly capabilitiesOf = ({ port }: Peer): number | undefined => {
     if (this.programOf(port) !== undefined) return undefined;

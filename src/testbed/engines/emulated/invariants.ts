@@ -46,13 +46,16 @@ interface CheckedState {
  * 5. Only the sender and the destination store a private message, and the message was actually sent.
  * 6. The hop limit of a unicast packet is nonnegative and below the largest `hopLimit` setting.
  *
- * Published messages must not be empty. When a node restarts without its memory, its checks start from scratch.
+ * Published messages must not be empty. When a node restarts and loses its state, its checks start from scratch.
  */
 export class InvariantChecker {
   private readonly states: (CheckedState | undefined)[] = [];
   /** Published payloads, by origin. */
   private readonly published = new Map<string, Set<string>>();
-  /** IDs used for messages, by origin. After a restart without memory, an ID may also be in `routes`. */
+  /**
+   * IDs used for messages, by origin. An origin that lost its state can reuse IDs, so an ID may also appear in
+   * `routes`.
+   */
   private readonly issued = new Map<string, Set<number>>();
   /** IDs used for route rumors, by origin. */
   private readonly routes = new Map<string, Set<number>>();
@@ -137,8 +140,8 @@ export class InvariantChecker {
   }
 
   /**
-   * Checks that the node has accepted the message with this ID. Route rumors are not logged, so an ID that the origin
-   * itself skipped is recorded as a route rumor.
+   * Checks that the node has accepted the message with this ID. Route rumors do not appear in the log. If the ID is
+   * missing from the origin's own log, it is therefore assumed to belong to a route rumor.
    */
   private checkAccepted(
     node: Node,

@@ -17,7 +17,7 @@ interface LinkChanges {
   readonly added: number[];
 }
 
-/** Multiplier that packs two node indexes into one numeric key, and therefore the maximum number of nodes. */
+/** Multiplier used to pack two node indexes into one numeric key. It also limits the number of nodes. */
 const MAX_NODES = 2 ** 26;
 
 /**
@@ -97,8 +97,8 @@ export class LinkTable {
   }
 
   /**
-   * Returns whether datagrams can pass between two nodes. Only a cut blocks them, so nodes that were unlinked without a
-   * cut can still send.
+   * Returns whether datagrams can pass between two nodes. Only a link that was cut blocks datagrams. If a link was
+   * removed without being cut, the nodes can still reach each other.
    */
   carries(from: number, to: number): boolean {
     return this.cutLinks.size === 0 || this.cutLinks.get(keyOf(from, to))?.isCut !== true;

@@ -20,8 +20,8 @@ interface LogDiskHost {
   node(index: number): Node;
   peer(index: number): Peer;
   /**
-   * Runs `act` as a step of the node after `ms` milliseconds. If the node is not up then, the step waits until the node
-   * returns with its memory.
+   * Runs `act` as a step of the node after `ms` milliseconds. If the node is not up at that time, the step is deferred
+   * until the node comes back with its state intact.
    */
   schedule(index: number, ms: number, act: () => void): void;
 }
@@ -35,8 +35,8 @@ interface OpenStorage {
 }
 
 /**
- * Placeholder name for every peer. All peers count as given at startup, because the links define them rather than the
- * log.
+ * Placeholder name that the storage layer uses for every peer. The name is registered as a startup peer, because an
+ * emulated node gets its peers from the network's links and not from its log.
  */
 const NEIGHBOR = 'neighbor';
 
@@ -44,7 +44,7 @@ const NEIGHBOR = 'neighbor';
 export class LogDisks {
   private readonly disks = new Map<number, VirtualLogDisk>();
   private readonly open = new Map<number, OpenStorage>();
-  /** Number of starts of each node. Disk completions for an earlier start are discarded. */
+  /** Number of times that each node has started. Used to discard disk completions from before a restart. */
   private readonly starts = new Map<number, number>();
 
   constructor(
@@ -97,7 +97,9 @@ export class LogDisks {
     open.storage.attach({
       step: (act) => act(this.host.node(index)), // Storage callbacks already run within a step of the node.
       nameOf: () => NEIGHBOR,
-      requestFlush: () => {}, // Every step ends with a flush. An extra step would let a reader change the run.
+      // No request is needed, because every step ends with a flush. Scheduling an extra step would make the run depend
+      // on whether a client reads the log.
+      requestFlush: () => {},
       onSaved: () => void (open.incarnation = open.storage.incarnation),
       onFailure: () => void (open.hasFailed = true),
     });
@@ -127,7 +129,7 @@ export class LogDisks {
     };
   }
 
-  /** Schedules `act` for the node's current start. Returns a function that cancels the action. */
+  /** Schedules `act` for the node's current instance. Returns a function that cancels the action. */
   private after(index: number, ms: number, act: () => void): () => void {
     const start = this.starts.get(index);
     let isPending = true;
@@ -143,7 +145,7 @@ function identity(at: number): number {
   return at;
 }
 
-/** Calls `act` after `ms` virtual milliseconds, unless the node has restarted without its memory by then. */
+/** Calls `act` after `ms` virtual milliseconds, unless the node has restarted and lost its state by then. */
 type After = (ms: number, act: () => void) => void;
 
 interface PendingWrite {
@@ -156,8 +158,8 @@ interface PendingWrite {
 const DISK_FULL_DURATION_MS = 10_000;
 
 /**
- * A simulated disk for an emulated node's log. The disk outlives the node, takes virtual time, and fails according to
- * its `DiskBehavior`.
+ * A simulated disk for an emulated node's log. The disk survives node restarts. Its operations take virtual time and
+ * can fail, as specified by its `DiskBehavior`.
  */
 export class VirtualLogDisk implements LogDisk {
   private readonly files = new Map<string, VirtualFile>();
@@ -289,7 +291,7 @@ interface Write {
  * failure.
  */
 class VirtualFile implements LogFile {
-  /** Whether the file has its final name. A file without one is deleted at the next start. */
+  /** Whether the file has been renamed to its final name. Temporary files are deleted when the node restarts. */
   isCommitted = false;
   /** Whether the directory entry has been synced. If not, a power failure may lose the whole file. */
   isDirectorySynced = false;
@@ -365,8 +367,8 @@ class VirtualFile implements LogFile {
   }
 
   /**
-   * Flips a random bit in the most recently written data. The header is spared because a node with a corrupt header
-   * does not start without manual repair.
+   * Flips a random bit in the most recently written data. The header is never corrupted, because the node could not
+   * start again without manual repair.
    */
   flipBit(random: Random): void {
     const start = Math.max(this.headerBytes, Math.min(this.lastWrite, this.size - 1));

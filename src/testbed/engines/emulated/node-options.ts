@@ -37,8 +37,8 @@ class GraphPeers implements PeerList {
   }
 
   /**
-   * Returns the list without the peer at `position`. A long list stays a view, because removing one node of a complete
-   * graph changes every list.
+   * Returns the list without the peer at `position`. For a long list, the result is a view instead of a copy.
+   * Otherwise, removing one node from a complete graph would copy the peer list of every other node.
    */
   without(position: number): PeerList {
     return this.length > MAX_LINEAR_SEARCH_DEGREE
@@ -127,8 +127,8 @@ export class EmulatedSignatures {
   };
 
   /**
-   * Returns the signing options for the first start of a node with a persistent log, whose key has never signed a
-   * rumor.
+   * Returns the signing options for a node that has a persistent log and is starting for the first time. The options
+   * mark the key as never having signed a rumor.
    */
   readonly openNew = (name: string): SigningOptions => ({ ...this.open(name), isHistoryKnown: true });
 
@@ -148,8 +148,8 @@ interface CheckResults {
 }
 
 /**
- * Rumor signatures with a network-wide cache. All nodes share one object per rumor, so each rumor is hashed and
- * verified only once.
+ * A rumor signature scheme that caches its results for the whole network. All nodes share the same object for a given
+ * rumor, so each rumor is hashed and verified only once.
  */
 class SharedSignatures extends ProtobufSignatureScheme {
   constructor(

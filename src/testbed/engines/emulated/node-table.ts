@@ -32,8 +32,8 @@ export interface DatagramInTransit {
   /** Size of the sent datagram in bytes, excluding IP and UDP headers. */
   readonly bytes: number;
   /**
-   * The link's cut count when the datagram was sent. The datagram is lost if the count has increased by the time of
-   * arrival.
+   * Number of times that the link had been cut when the datagram was sent. The datagram is lost if the link is cut
+   * again before it arrives.
    */
   readonly cuts: number;
 }
@@ -47,7 +47,10 @@ export class VirtualPeer implements Peer {
   constructor(readonly port: number) {}
 }
 
-/** Marks a node without a scheduled wake-up. V8 would box Infinity as a separate heap object in every node. */
+/**
+ * Wake-up time of a node that has no wake-up scheduled. Infinity is avoided because V8 would allocate a separate heap
+ * object for it in every node.
+ */
 export const NEVER = -1;
 
 /** The emulator's record of one node: the current instance and the state that outlives restarts. */
@@ -59,12 +62,16 @@ export class EmulatedNodeSlot {
    */
   core!: Node;
   program: StdioNodeDriver | undefined;
-  /** Number of restarts without memory. `startedAt` is the virtual time at which the current instance started. */
+  /**
+   * Number of times that the node has restarted and lost its state. `startedAt` is the virtual time at which the
+   * current instance started.
+   */
   instance = 0;
   /** Virtual time of the next wake-up, in milliseconds. Queued wake-ups for any other time are stale. */
   wakeTime = NEVER;
   /**
-   * Time of the last wake-up that an earlier wake-up superseded. That entry is still queued and can often be reused.
+   * Time of the wake-up that was most recently replaced by an earlier one. The replaced wake-up is still in the event
+   * queue and can often be reused.
    */
   replacedTime = NEVER;
   /** Log position up to which accepted rumors have been reported to observers. */
@@ -86,7 +93,7 @@ export class EmulatedNodeSlot {
     public startedAt: number,
   ) {}
 
-  /** Resets the slot for a restart without memory. */
+  /** Resets the slot when the node restarts and loses its state. */
   reset(now: number): void {
     this.instance++;
     this.startedAt = now;

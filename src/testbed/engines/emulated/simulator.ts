@@ -38,14 +38,14 @@ import type { StdioNodeSupport } from './stdio-manager.js';
 import { TimingWheel } from './timing-wheel.js';
 
 /**
- * A queued event. A wake-up is just the node's index: wake-ups are half of all events, and allocating objects for them
- * would cost about 10% of the run time.
+ * A queued event. A wake-up is represented by just the node's index. Wake-ups make up half of all events, so allocating
+ * an object for each one would add about 10% to the run time.
  */
 type SimulatedEvent = number | DatagramInTransit | (() => void);
 
 /**
- * Minimum transit time in networks with stdio nodes, in milliseconds. These nodes see only whole milliseconds, and two
- * nodes that reply to each other instantly would keep time from advancing.
+ * Minimum transit time in networks with stdio nodes, in milliseconds. Stdio nodes see only whole milliseconds. Without
+ * a minimum, two nodes that reply to each other immediately would prevent time from advancing.
  */
 const MIN_STDIO_TRANSIT_MS = 1;
 /**
@@ -54,11 +54,12 @@ const MIN_STDIO_TRANSIT_MS = 1;
  */
 const MAX_BUFFERED_DATAGRAMS = 256;
 
-/** Options of the emulated engine. The `StdioNodeSupport` hooks are required only if the network has stdio nodes. */
+/** Options for the emulated engine. The `StdioNodeSupport` hooks are required only if the network has stdio nodes. */
 export interface EmulatedOptions extends EngineOptions, Partial<StdioNodeSupport> {}
 
 /**
- * The action for a wake-up. Only stdio nodes need it, because the core fires its due timers when its clock is advanced.
+ * Fires a stdio node's timers when the node wakes up. Built-in nodes do not need this, because they fire their due
+ * timers whenever their clock advances.
  */
 const fireTimers = (_core: Node, { program }: EmulatedNodeSlot): void => program?.fireTimers();
 
@@ -261,8 +262,8 @@ export abstract class Simulator implements Outbox {
   }
 
   /**
-   * Rounds a deadline up to a whole millisecond if the current time is whole, so that many wake-ups share a time.
-   * Otherwise, rounds up to a microsecond.
+   * Rounds a deadline up. If the current time is a whole millisecond, the deadline is rounded to a whole millisecond
+   * too, so that many wake-ups fall at the same time. Otherwise, it is rounded to a microsecond.
    */
   private roundUp(deadline: number): number {
     if (Number.isInteger(this.now)) return Math.ceil(deadline);
@@ -272,8 +273,8 @@ export abstract class Simulator implements Outbox {
   }
 
   /**
-   * Schedules a disk completion in `ms` milliseconds. If the node is not up then, the completion waits until the node
-   * returns with its memory.
+   * Schedules a disk completion in `ms` milliseconds. If the node is not up at that time, the completion is deferred
+   * until the node comes back with its state intact.
    */
   schedule(index: number, ms: number, completion: NodeStep): void {
     this.queue.put(roundToMicroseconds(this.now + ms), () => {
@@ -390,15 +391,18 @@ export abstract class Simulator implements Outbox {
 }
 
 /**
- * Number of cache slots for Status sizes. This exceeds the number of distinct version vector lengths in flight, unless
- * many origins start at once.
+ * Number of cache slots for the sizes of Status packets. There is one slot per version vector length, and this many
+ * slots are enough unless many origins appear at once.
  */
 const STATUS_SLOT_COUNT = 16;
 
 /**
- * A small cache of encoded packet sizes, keyed by object identity. Nodes share rumor objects and identical version
- * vectors. While a new origin spreads, vectors with and without that origin alternate, so the slot of a Status depends
- * on its length. All other packets share the last slot.
+ * A small cache of encoded packet sizes, keyed by object identity. The cache works because nodes share rumor objects
+ * and identical version vectors.
+ *
+ * While the first rumor from a new origin spreads, version vectors with and without that origin are both in flight. A
+ * Status therefore gets a slot based on its length, so that the two vectors do not evict each other. All other packets
+ * share the last slot.
  */
 class PacketSizeCache {
   private readonly slots = Array.from({ length: STATUS_SLOT_COUNT + 1 }, () => ({

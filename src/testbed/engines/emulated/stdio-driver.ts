@@ -21,8 +21,8 @@ export interface StdioDriverHost {
 }
 
 /**
- * Maximum number of datagrams that a stdio node may send per virtual second. Legitimate traffic stays far below the
- * limit. Without it, a program that replies to each datagram with two would never finish.
+ * Maximum number of datagrams that a stdio node may send per virtual second. Legitimate traffic stays far below this
+ * limit. Without a limit, a run would never finish if a program sent two replies to every datagram.
  */
 const MAX_DATAGRAMS_PER_SECOND = 20_000;
 
@@ -43,7 +43,7 @@ type SimulatedCore = Pick<Node, 'vectorVersion' | 'nextDeadline' | 'endIteration
 export class StdioNodeDriver implements SimulatedCore {
   /** Always 0, because a stdio node's version vector is inferred from its traffic or output. */
   readonly vectorVersion = 0;
-  /** The peers that have been announced to the program in events. */
+  /** The peers that the program has been notified of. */
   readonly neighbors: Peer[];
   private readonly timers = new NamedTimers();
   private now = 0;

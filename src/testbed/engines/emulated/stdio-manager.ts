@@ -75,8 +75,8 @@ export class StdioNodeManager {
   /** Number of instances started so far, by node index. */
   private readonly counts = new Map<number, number>();
   /**
-   * Startup failure of the most recently created node. The node can be shut down only after the engine has registered
-   * it.
+   * The error from the most recently created node, if it failed to start. The error is stored until `finishStart`,
+   * because a node cannot be shut down before the engine has registered it.
    */
   private startFailure: { readonly node: number; readonly error: Error } | undefined;
 

@@ -3,8 +3,8 @@
 import { TimeQueue } from '../time-queue.js';
 
 /**
- * Number of one-millisecond slots. The span exceeds typical link delays and the usual anti-entropy period. Must be a
- * power of two.
+ * Number of one-millisecond slots, which must be a power of two. The wheel is long enough to cover typical link delays
+ * and the usual anti-entropy period.
  */
 const SLOT_COUNT = 2_048;
 

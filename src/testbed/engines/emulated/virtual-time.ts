@@ -26,13 +26,13 @@ interface Simulation {
 /** Number of events per slice. A slice takes a few tens of milliseconds of real time. */
 const EVENTS_PER_SLICE = 2_000;
 /**
- * Number of events per slice in networks with stdio nodes, where one event can take 10 ms. The limit is a count rather
- * than a duration, so that the next command always follows the same event.
+ * Number of events per slice in networks with stdio nodes, where one event can take 10 ms. Slices are limited by event
+ * count and not by real time, so that they end at the same point in every run.
  */
 const STDIO_EVENTS_PER_SLICE = 100;
 /**
- * Maximum multiple of the slice size to process without yielding. A single virtual millisecond of a large network has
- * many events; the first has one per node.
+ * Factor by which a slice may exceed its normal size to finish the current virtual millisecond. In a large network, one
+ * millisecond can contain many events. For example, every node has an event at time 0.
  */
 const MAX_SLICE_MULTIPLE = 2;
 /**
@@ -122,7 +122,7 @@ export class VirtualTime implements Time {
       act,
       exactly === 'as command',
     );
-    this.scheduleSlice(); // This action may be the only thing that can end a pending wait.
+    this.scheduleSlice(); // Keep the clock running, because a pending wait may depend on this action.
     return cancel;
   }
 
@@ -143,8 +143,8 @@ export class VirtualTime implements Time {
   }
 
   /**
-   * Calls `begin`, which starts a wait for a scheduled action. Such a wait does not keep time advancing, so it
-   * completes only while something else does.
+   * Calls `begin` and marks the wait that it starts as belonging to a scheduled action. Such a wait does not advance
+   * virtual time by itself. It completes only if time is advancing for another reason.
    */
   asScheduledWait<T>(begin: () => T): T {
     this.isScheduledWait = true;
@@ -207,8 +207,8 @@ export class VirtualTime implements Time {
     if (!simulation.isInterrupted) this.isPauseRequested = false;
     if (!this.hasDeferredActions && !this.processEvents()) return false;
     if (simulation.isInterrupted) return true;
-    // Callers that waited for an event at this time resume before the next action, as they would before a direct
-    // command.
+    // If a caller was waiting for an event at this time, let that caller resume before the next action runs. This gives
+    // the same order as if the action were a direct command.
     const end = actions.run(simulation.now, () => this.isPauseRequested);
     this.hasDeferredActions = end === 'deferred';
     if (end === 'done') this.conditions.settle(simulation.now);
@@ -226,7 +226,8 @@ export class VirtualTime implements Time {
     if (end === Number.POSITIVE_INFINITY && simulation.isIdle) return false;
     const lastEvent = simulation.events + sliceEvents;
     const start = simulation.now;
-    // Count the first run as a round, because commands issued before it precede the actions scheduled for time 0.
+    // The first simulator run always counts as a round, even if no event is due. This distinguishes commands issued
+    // before the actions scheduled for time 0 from commands issued after them.
     const isFirst = start === 0 && this.rounds === 0;
     const isNewRound = (simulation.isDue || isFirst) && !simulation.isInterrupted;
     simulation.runUntil(
@@ -239,7 +240,7 @@ export class VirtualTime implements Time {
     return true;
   }
 
-  /** Latest virtual time that the speed allows, or Infinity if no speed is set. */
+  /** Latest virtual time that the clock may have reached at the configured speed, or Infinity if no speed is set. */
   private get target(): number {
     const { pace } = this;
     if (pace === undefined) return Number.POSITIVE_INFINITY;

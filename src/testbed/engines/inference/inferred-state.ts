@@ -11,7 +11,7 @@ import { type Rumor, type Status, type Want, want } from '../../../core/protocol
  */
 export abstract class InferredState {
   private readonly waiters = new Set<{ readonly text: string; readonly resolve: (id: number) => void }>();
-  /** Error message fragment that describes the missing evidence when a submitted message is never published. */
+  /** The part of the error message that explains why a submitted message is considered unpublished. */
   readonly missingEvidence: string = 'the node did not send the message as a rumor with a new ID (1 or higher)';
 
   abstract vector(): readonly Want[];
@@ -51,8 +51,9 @@ export class TrafficInferredState extends InferredState {
   private readonly sentIds = new Set<number>();
 
   /**
-   * @param onAccepted Called in ID order for each origin, except for a rumor that the node claimed to have before the
-   *   rumor arrived.
+   * @param onAccepted Called for each accepted rumor, in ID order per origin. A rumor may be reported out of order if
+   *   the
+   *   node's Status listed it before it arrived.
    */
   constructor(
     readonly name: string,
@@ -61,7 +62,7 @@ export class TrafficInferredState extends InferredState {
     super();
   }
 
-  /** Returns the version vector that the node's Status packets and sent rumors prove. */
+  /** Returns the node's version vector, as inferred from the Status packets and rumors that the node has sent. */
   vector(): readonly Want[] {
     return [...this.origins].flatMap(([origin, { nextId }]) => (nextId > 1 ? [want(origin, nextId)] : []));
   }
@@ -124,6 +125,10 @@ export interface Arrival {
   /** Index of the sending node, -1 if the node published the rumor itself, or UNKNOWN_SENDER. */
   readonly from: number;
 }
+/**
+ * Maximum number of arrivals to store per rumor. More than one is needed because a node may drop a rumor that arrives
+ * out of order and accept a later copy.
+ */
 
 /**
  * Maximum number of arrivals to store per rumor. A node may drop an out-of-order rumor, in which case a later arrival
@@ -138,15 +143,18 @@ const MAX_UNREPORTED_RUMORS = 65_536;
 const GAP_TIMEOUT_MS = 1_000;
 
 /**
- * Tracks which rumors of one origin a node has. A Status proves all IDs below its next ID. A forwarded rumor proves
- * only its own ID, because a node may forward a rumor that arrived out of order (G4).
+ * Tracks which rumors from one origin a node has. A Status confirms all IDs below its next ID. A forwarded rumor
+ * confirms only its own ID, because a node may forward a rumor that arrived out of order (G4).
  */
 class InferredOrigin {
-  /** The lowest ID that the node has not yet proved to have. */
+  /** The lowest ID that the node is not yet known to have. */
   nextId = 1;
   /** The lowest ID that has been neither reported nor skipped. */
   private nextToReport = 1;
-  /** Reported IDs above `nextToReport`. These exist if the node claimed to have an earlier rumor that never arrived. */
+  /**
+   * IDs above `nextToReport` that have already been reported. This happens if the node's Status lists an earlier rumor
+   * that never arrived.
+   */
   private readonly reportedAhead = new Set<number>();
   private lastReportedAt = 0;
   /** Arrivals of the rumors that are not reported yet, by ID. Route rumors are tracked here but never reported. */
@@ -163,7 +171,7 @@ class InferredOrigin {
     else if (known !== undefined && known.arrivals.length < MAX_ARRIVALS_PER_RUMOR) known.arrivals.push(arrival);
   }
 
-  /** Returns whether the rumor has already arrived or the node has proved to have it. */
+  /** Returns whether the rumor has already arrived or the node is otherwise known to have it. */
   hasArrived(id: number): boolean {
     return id < this.nextId || this.unreported.has(id);
   }
@@ -174,7 +182,7 @@ class InferredOrigin {
     return from === undefined ? id > 0 && id < this.nextToReport : from >= 0;
   }
 
-  /** Records proof that the node has all rumors below `nextId`. */
+  /** Records that the node is known to have all rumors below `nextId`. */
   advance(nextId: number): void {
     if (nextId > this.nextId) this.nextId = nextId;
     while (this.forwarded.delete(this.nextId)) this.nextId++;
@@ -187,10 +195,13 @@ class InferredOrigin {
     this.advance(this.nextId);
   }
 
-  /** Yields the rumors that are newly proved to be accepted, in ID order. `isOwn` is true if the node is the origin. */
+  /**
+   * Yields the rumors whose acceptance has been confirmed since the last call, in ID order. `isOwn` is true if the node
+   * is the origin.
+   */
   *takeAccepted(now: number, isOwn: boolean): Generator<[id: number, arrival: Arrival]> {
-    // Wait for a gap in the node's own rumors. The node normally sends the missing rumor later, which reveals its time
-    // and whether it has a payload.
+    // If there is a gap in the node's own rumor IDs, skip it only after a timeout. The node normally sends the missing
+    // rumor later, and that packet shows when it was published and whether it has a payload.
     if (isOwn && this.isOverdue(now)) this.nextToReport = Math.min(this.nextId, ...this.unreported.keys());
     while (this.nextToReport < this.nextId && this.unreported.has(this.nextToReport))
       yield* this.take(this.nextToReport);
@@ -208,8 +219,9 @@ class InferredOrigin {
   }
 
   /**
-   * Chooses the arrival that caused the acceptance: the first arrival after the previous rumor was accepted. If there
-   * is none, the node buffered the earliest arrival until the previous rumor came.
+   * Chooses which arrival of a rumor the node accepted. This is the first arrival after the preceding rumor was
+   * accepted. If there is no such arrival, the node must have buffered the earliest copy until the preceding rumor
+   * arrived.
    */
   private chooseArrival(arrivals: readonly Arrival[]): Arrival {
     const arrival = (arrivals.find(({ at }) => at >= this.lastReportedAt) ?? arrivals[0]) as Arrival;

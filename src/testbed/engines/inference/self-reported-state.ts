@@ -14,7 +14,7 @@ export class MessageTable {
   private readonly keys = new Map<string, MessageKey[]>();
   /** For each message, the indexes of the nodes that have reported it, earliest first. */
   readonly replicas = new Map<MessageKey, Set<number>>();
-  /** File names, keyed by the messages that represent file contents. */
+  /** Names of the published files, keyed by the message that represents each file's contents. */
   private readonly files = new Map<MessageKey, string>();
   private readonly fileListeners: ((content: MessageKey, name: string) => void)[] = [];
   /** For each payload that a user submitted, the name of the node that received it. */
@@ -109,8 +109,9 @@ export abstract class SelfReportedState extends InferredState {
   }
 
   /**
-   * Reports a new message. If its arrival is unknown, the message is attributed to the most recent sender that has it,
-   * or else to the most recent sender.
+   * Reports that the node has accepted a new message. If the datagram that delivered the message is unknown, the sender
+   * has to be guessed. The guess is the most recent sender that has the message or, failing that, the most recent
+   * sender of any datagram.
    */
   protected accept(key: MessageKey, now: number): void {
     const { table, node, onAccepted } = this.context;
@@ -123,8 +124,8 @@ export abstract class SelfReportedState extends InferredState {
 }
 
 /**
- * The state of a node that prints one line per delivered message. The first node to print a message that no user
- * submitted becomes the origin.
+ * The state of a node that prints one line per delivered message. If a printed message was not submitted by a user, the
+ * first node to print it is treated as its origin.
  */
 export class OutputInferredState extends SelfReportedState {
   override readonly missingEvidence = 'the node did not print a delivery line for the message';

@@ -26,16 +26,17 @@ import {
   type SelfReportedState,
 } from './self-reported-state.js';
 
-/** The inferred state and the record of one external node instance. */
+/** The inferred state and the `ExternalNodeRecord` of one external node instance. */
 interface TrackedInstance<State extends InferredState> {
   readonly state: State;
   readonly record: ExternalNodeRecord;
 }
 
 /**
- * Infers the state of external nodes from their traffic or their own reports, and maintains their records. Network
- * observers receive acceptances and events as they do for built-in nodes, except for coin flips and IN SYNC, which
- * traffic does not reveal. Traffic is decoded only after the first packet observer is added.
+ * Infers the state of external nodes from their traffic or their own reports, and keeps each node's
+ * `ExternalNodeRecord` up to date. Network observers receive the same notifications as for built-in nodes, except for
+ * coin flips and IN SYNC events, which traffic does not reveal. Traffic is decoded only after the first packet observer
+ * is added.
  */
 export class TrafficInference implements PacketObserver {
   private readonly table = new MessageTable();
@@ -147,8 +148,8 @@ export class TrafficInference implements PacketObserver {
   }
 
   /**
-   * Returns false for route rumors that a reference node sends or originates. Such rumors are not stored and do not
-   * consume an ID.
+   * Returns whether nodes store this rumor. Route rumors that a reference node sends or originates are not stored and
+   * do not consume an ID.
    */
   private isStored({ origin, text }: Rumor, sender: number): boolean {
     return text !== '' || ![sender, this.network.find(origin)].some((node) => this.decoder?.isReference(node));
@@ -181,8 +182,8 @@ class PayloadCache {
   private size = 0;
 
   /**
-   * Caches a rumor's payload. Only the origin (`isOwn`) can overwrite an entry, because an origin that lost its memory
-   * may reuse IDs.
+   * Caches a rumor's payload. An existing entry is overwritten only if the sender is the rumor's origin (`isOwn`). An
+   * origin that lost its state may reuse an ID for a new payload.
    */
   add({ origin, id, text }: Rumor, isOwn: boolean): void {
     const key = `${id} ${origin}`;
@@ -209,7 +210,7 @@ type Decoded = Packet | Bundle | DropReason;
 
 /**
  * Decodes datagrams for packet observers. A node's dialect is detected from its Status packets. A private message can
- * be read in two dialects; the decoder prefers the reading whose destination is a node of the network.
+ * be valid in both dialects, in which case the decoder prefers the result whose destination is a node in the network.
  */
 export class TrafficDecoder implements DatagramObserver {
   /** Indexes of the nodes that have sent a Status in the reference dialect. */
@@ -265,7 +266,8 @@ export class TrafficDecoder implements DatagramObserver {
     const dialect: Dialect = this.references.has(from) ? 'reference' : 'course';
     const decoded = decode(bytes, dialect);
     if (typeof decoded === 'string' || decoded.kind !== 'private' || this.isNode(decoded.destination)) return decoded;
-    // Try the other dialect. A bilingual node encodes for its next hop, and the packet does not indicate the dialect.
+    // Try the other dialect. A node that supports both dialects uses the dialect of the next hop, and the packet does
+    // not indicate which one that is.
     const other = decode(bytes, dialect === 'course' ? 'reference' : 'course');
     return typeof other === 'object' && other.kind === 'private' && this.isNode(other.destination) ? other : decoded;
   }

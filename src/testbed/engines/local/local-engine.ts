@@ -28,8 +28,8 @@ export class LocalEngine extends SocketEngine {
   readonly kind = 'local';
 
   /**
-   * Starts the network. On failure, all sockets are closed and the method throws INVALID_ADDRESS, INVALID_NAME or
-   * INVALID_SETTING, which includes a network that is too large for this machine.
+   * Starts the network. On failure, closes all sockets and throws INVALID_ADDRESS, INVALID_NAME or INVALID_SETTING. The
+   * last of these is also thrown if the network is too large for this machine.
    */
   static async open(options: EngineOptions): Promise<LocalEngine> {
     checkCapacity(options.links, RESOURCES_PER_NODE, readSystemLimits());
@@ -72,8 +72,8 @@ export class LocalEngine extends SocketEngine {
 const HOST = '127.0.0.1';
 
 /**
- * An instance of a node in this process. A crash stops only the socket, timers and UIPort, so the node can recover with
- * its memory.
+ * An instance of a node in this process. A simulated crash stops only the socket, timers and UIPort, so the node can
+ * restart with its state intact.
  */
 class LocalInstance implements NodeInstance {
   /** Log position up to which accepted messages have been reported. */
@@ -172,7 +172,7 @@ class LocalInstance implements NodeInstance {
   async end(): Promise<void> {
     this.control.close();
     await this.server?.close();
-    await this.control.closed; // The next instance may need the data directory.
+    await this.control.closed; // Wait until the data directory is released, because the next instance may need it.
   }
 
   /** Reports all new log entries, so that callers never see a version vector that is ahead of `onAccepted`. */

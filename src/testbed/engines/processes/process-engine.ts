@@ -16,7 +16,10 @@ import { RemoteInstance } from './remote-instance.js';
 /** Matches the line that `peerster node -ready` prints when it has started. */
 const READY_PATTERN = /^\{"ready":true,.*\}$/;
 
-/** Number of processes that may start concurrently per CPU core. A starting process often waits for the disk. */
+/**
+ * Number of processes that may start concurrently per CPU core. More than one is allowed because a starting process
+ * often waits for the disk.
+ */
 const CONCURRENT_STARTS_PER_CORE = 2;
 
 /**
@@ -133,7 +136,7 @@ interface ReadyMessage {
 
 /**
  * An instance of a built-in node in its own process, controlled through its UIPort and signals. A crash always loses
- * the node's memory.
+ * the node's in-memory state.
  */
 class ProcessInstance extends RemoteInstance {
   failure: string | undefined;

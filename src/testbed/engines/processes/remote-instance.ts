@@ -52,7 +52,8 @@ export abstract class RemoteInstance implements NodeInstance {
     clockOffset: () => number = () => 0,
   ) {
     const { signal } = this.ending;
-    setMaxListeners(0, signal); // Every pending call adds a listener.
+    // Disable the listener limit, because every pending call adds a listener to this signal.
+    setMaxListeners(0, signal);
     this.vectorMirror = new VectorMirror(connection, signal, init, clockOffset);
   }
 
@@ -89,8 +90,8 @@ export abstract class RemoteInstance implements NodeInstance {
   }
 
   /**
-   * Makes a call with a timeout, and throws TIMED_OUT if it expires. Otherwise a hung process would block all later
-   * commands, including the command that stops it.
+   * Makes a call to the node, and throws TIMED_OUT if the node does not respond in time. Without the timeout, a hung
+   * process would block all later commands, including the command that stops it.
    */
   private async callWithTimeout(call: (options: { readonly signal: AbortSignal }) => Promise<unknown>): Promise<void> {
     const timeout = timeoutSignal(COMMAND_TIMEOUT_MS);
@@ -148,8 +149,8 @@ export abstract class RemoteInstance implements NodeInstance {
 const COMMAND_TIMEOUT_MS = 5_000;
 
 /**
- * Timeout for confirming a subscription, in milliseconds. A node that was suspended externally must not delay other
- * nodes.
+ * Timeout for confirming a subscription, in milliseconds. It prevents a node that was suspended from outside the
+ * testbed from blocking the other nodes.
  */
 const SUBSCRIBE_TIMEOUT_MS = 2_000;
 

@@ -31,8 +31,8 @@ export interface NodeInit extends NodeConfig {
   readonly node: number;
   readonly network: Engine;
   /**
-   * State inference for external nodes. For a tracked instance, the inference reports to observers instead of
-   * `onAccepted` and `onEvent`.
+   * Infers the state of external nodes from their traffic. If an instance is tracked this way, observers are notified
+   * by `TrafficInference` and not through `onAccepted` and `onEvent`.
    */
   readonly traffic: TrafficInference;
   readonly links: Pick<UdpProxy, 'addressOf'> & Partial<Pick<UdpProxy, 'greet' | 'strayPortOf'>>;
@@ -46,8 +46,8 @@ export interface NodeInit extends NodeConfig {
 }
 
 /**
- * One instance of a node on a real socket, in any process. An instance lasts from the node's start until the node loses
- * its memory.
+ * One instance of a node on a real socket, in this process or another one. An instance lasts from the node's start
+ * until the node loses its in-memory state.
  */
 export interface NodeInstance {
   /** Address (ip:port) of the gossip socket. */
@@ -74,7 +74,7 @@ export interface NodeInstance {
   resume(): Promise<void>;
   /** Crashes the node, closing its socket immediately. */
   crash(): Promise<void>;
-  /** Restarts the node after a crash with its memory intact. Absent if a crash loses the memory. */
+  /** Restarts the node after a crash with its in-memory state intact. Omitted if a crash always loses that state. */
   readonly recover?: () => Promise<void>;
   /**
    * Returns the most recent output lines, oldest first, with Unix times in milliseconds. Absent if the node's output is

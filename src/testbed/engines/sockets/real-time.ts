@@ -51,7 +51,7 @@ export class RealTime implements Time {
       listen(this.closing.signal, wake),
       listen(signal, wake),
     ];
-    // Also poll, because some changes, such as a program rejecting an action, cause no notification.
+    // Poll as well, because some changes do not notify the observers. For example, a program can reject an action.
     const poll = setInterval(wake, 1_000);
     try {
       for (;;) {

@@ -41,8 +41,8 @@ import { UdpProxy, type UdpProxyOptions } from './proxy/udp-proxy.js';
 import { RealTime } from './real-time.js';
 
 /**
- * Carries datagrams between nodes on real sockets and applies the faults. Attached links omit the optional proxy
- * methods because their datagrams do not pass through this process.
+ * Carries datagrams between nodes on real sockets and applies the faults. `AttachedLinks` omits the optional proxy
+ * methods, because datagrams between attached nodes do not pass through this process.
  */
 export type SocketLinks = Pick<UdpProxy, 'unlink' | 'addressOf' | 'attach' | 'nodeAddress' | 'nodeOf' | 'close'> &
   Partial<Pick<UdpProxy, 'observe' | 'greet' | 'strayPortOf'>> & {
@@ -148,10 +148,10 @@ export abstract class SocketEngine<Links extends SocketLinks = SocketLinks> impl
       this.socketLinks.attach(node, undefined);
       const unlinked = await Promise.allSettled([...slot.neighbors].map((other) => this.closeLink(node, other)));
       await slot.instance?.end();
-      // A later network with the same data directory may reuse the name.
+      // Delete the node's data so that a later network does not restore it into a new node with the same name.
       await this.directories.removeDataOf(slot.scenarioNode.name);
       this.reportChange(node, 'removed');
-      // Unlinking fails if a neighbor is hung.
+      // Report unlink errors only after the node has been removed. Unlinking can fail if a neighbor is hung.
       for (const each of unlinked) if (each.status === 'rejected') throw each.reason;
     });
   }
@@ -504,8 +504,8 @@ class NodeDirectories {
   }
 
   /**
-   * Returns the path of a node's private key, or undefined if the node does not sign. The node creates the file, and
-   * the key survives restarts without memory. The leading dot prevents a collision with a data directory.
+   * Returns the path of a node's private key file, or undefined if the node does not sign rumors. The node creates the
+   * file, which survives all restarts. The file name starts with a dot so that it cannot collide with a data directory.
    */
   keyOf({ name, settings }: NodeInit): string | undefined {
     return settings.signatures === 0 ? undefined : join(this.dataRoot, `.${toDirectoryName(name)}.pem`);

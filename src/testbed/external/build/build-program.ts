@@ -19,10 +19,10 @@ import { SKIPPED_DIRECTORIES } from './recipes/recipe.js';
 import { joinPath, type SourceTree } from './recipes/source-tree.js';
 
 /**
- * Fills in the commands of a program that specifies only a directory, by detecting a recipe.
+ * Detects a recipe for a program that specifies only a directory, and fills in the program's commands.
  *
- * @param node The node command, if the program is graded as a node. If set, packages that cannot be installed cause an
- *   error.
+ * @param node The node command, if the program is being graded as a node. If set, a package that cannot be installed is
+ *   an error.
  * @returns The completed program, and human-readable steps that describe what was detected.
  * @throws PROGRAM_FAILED if no recipe matches, or INVALID_REQUEST if the directory cannot be read.
  */
@@ -45,7 +45,7 @@ export function applyRecipe(
   }
 }
 
-/** Number of files after which a source tree scan stops. A larger submission is either a mistake or an attack. */
+/** Maximum number of files to scan in a source tree. A larger submission is either a mistake or an attack. */
 const MAX_FILES = 20_000;
 
 /** Maximum number of bytes read from one file. This is large enough for Go binaries, which take tens of megabytes. */
@@ -172,8 +172,8 @@ export async function runBuild(
   const goCache = isSandboxed && needsGo ? await findGoCache(supervisor) : undefined;
   const run = async (command: string, kind: CommandKind): Promise<void> => {
     const sandbox = isSandboxed ? createBuildSandbox(directory, kind, goCache) : undefined;
-    // Do not add `bin` to PATH while fetching. It may still contain submitted programs, which must not run with network
-    // access.
+    // Do not add `bin` to PATH while fetching dependencies. That directory may still contain programs from the
+    // submission, which must not run with network access.
     const bin = kind === 'fetch' ? undefined : program.bin;
     const process = supervisor.launch({
       argv: ['/bin/sh', '-c', command],
@@ -215,15 +215,15 @@ export async function runBuild(
 type CommandKind = 'fetch' | 'build';
 
 /**
- * Matches build errors caused by a missing system header, library, package, program or network connection. Headers
- * included with quotes are not matched, because they belong to the submission.
+ * Matches build errors caused by a missing system header, library, package, program or network connection. Errors about
+ * `#include "..."` headers are not matched, because those headers are part of the submission.
  */
 const MISSING_DEPENDENCY =
   /fatal error: (\S+): No such file[^]*#include *<\1>|cannot find -l([\w.+-]+)|Package '?([\w.+-]+)'?,? .*not found|exec: "([\w.+-]+)": executable file not found|sh: \d+: ([\w.+-]+): not found[^]*(?:\*\*\* .*Error|status) 127|(network) is unreachable/;
 
 /**
- * Describes a build dependency that is missing from this machine. Returns undefined if the output names no such
- * dependency or the submission contains it.
+ * Describes a build dependency that is missing from this machine. Returns undefined if the build output does not
+ * mention a missing dependency, or if the dependency is part of the submission.
  */
 function findMissingDependency(output: string, directory: string): string | undefined {
   const name = MISSING_DEPENDENCY.exec(output)?.slice(1).join(''); // Exactly one capture group contains the name.
@@ -384,7 +384,9 @@ const PRECOMPILED_PACKAGES = [
   ...['strings', 'sync/atomic', 'text/tabwriter', 'text/template', 'time', 'unicode/utf8'],
 ];
 
-/** Timeout for precompiling the Go packages, in milliseconds. It allows for a busy machine. */
+/**
+ * Timeout for precompiling the Go packages, in milliseconds. The timeout is generous because the machine may be busy.
+ */
 const PRECOMPILE_TIMEOUT_MS = 1_200_000;
 
 /**

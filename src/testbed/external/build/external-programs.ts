@@ -33,7 +33,7 @@ import { applyRecipe, copyDirectory, runBuild, writeFiles } from './build-progra
 export class ExternalPrograms {
   readonly freePorts = new PortAllocator();
   private root: Promise<string> | undefined;
-  /** Cache that maps each program to its completed form, with the commands from its recipe. */
+  /** Cached results of `withRecipe`, keyed by the original program. */
   private readonly prepared = new Map<ExternalProgram, ExternalProgram>();
   /** The output directory of each build, keyed by the build options. */
   private readonly builds = new Map<string, Promise<string | undefined>>();
@@ -130,10 +130,10 @@ export class ExternalPrograms {
   }
 
   /**
-   * Determines whether this machine caused a program's failure, by testing the disk, the tools and the network without
-   * using any of the program's files.
+   * Determines whether this machine, rather than the program, caused a failure. Checks the free disk space, the
+   * installed build tools and network access, without using any of the program's files.
    *
-   * @returns A description of the machine's problem, or undefined if none was found.
+   * @returns A description of what is wrong with the machine, or undefined if all checks pass.
    */
   async findMachineFault(program: ExternalProgram, { message, metadata }: PeersterError): Promise<string | undefined> {
     const { trial = [], fetchTrial, fetch = [], build, node, client = '' } = program;
@@ -192,8 +192,8 @@ export class ExternalPrograms {
 }
 
 /**
- * Shell command that fails if less than 32 MiB of disk space is free. The space is tested directly because a submission
- * could print a fake error message.
+ * Shell command that fails if less than 32 MiB of disk space is free. Looking for a "disk full" message in the build
+ * output would be unreliable, because a submission could print a fake one.
  */
 const DISK_SPACE_CHECK =
   "head -c 33554432 /dev/zero > room && rm room || { echo 'the disk is full: free some space, or set TMPDIR to a directory on another disk'; exit 1; }";
@@ -246,8 +246,8 @@ export class PortAllocator {
 }
 
 /**
- * Whether all the ports can be bound for both UDP and TCP. Callers also use this after a failed start, because a
- * program's own error messages cannot be trusted.
+ * Returns whether all of the ports can be bound for both UDP and TCP. Callers also use this function to find out
+ * whether a port conflict caused a failed start, because a program's own error messages cannot be trusted.
  */
 export async function arePortsFree(ports: readonly number[]): Promise<boolean> {
   for (const port of ports) {

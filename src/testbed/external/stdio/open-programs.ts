@@ -13,7 +13,7 @@ export async function openPrograms(options: EngineOptions): Promise<StdioNodeSup
   let ownPool: ProgramPool | undefined;
   const starter = options.programStarter ?? (ownPool = new ProgramPool());
   const closePrograms = async (): Promise<void> => {
-    // A starter that the caller provided outlives this network.
+    // Close the pool only if it was created here. A starter that the caller provided must outlive this network.
     await ownPool?.close();
   };
   const chosen = nodes.flatMap((node) => programFor(node, programs) ?? []);

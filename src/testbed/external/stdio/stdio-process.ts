@@ -87,7 +87,8 @@ export class StdioProcess implements ProgramProcess {
   }
 
   /**
-   * Reads the actions of one step. Throws an Error whose message describes the program's mistake, without a subject.
+   * Reads the actions of one step. If the program misbehaves, throws an Error whose message is worded to follow the
+   * program's name.
    */
   private readResponse(limit: number): ProgramResponse {
     const lines: string[] = [];

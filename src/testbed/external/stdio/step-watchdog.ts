@@ -71,8 +71,9 @@ export class WatchdogWorker {
   private readonly fs: typeof fileSystem;
   private lastStep = 0;
   /**
-   * Time charged to the current step, in milliseconds. It counts timer ticks rather than wall-clock time and excludes
-   * CPU starvation by other programs, so that a busy machine cannot cause a timeout.
+   * Duration of the current step so far, in milliseconds. The duration is measured in timer ticks instead of wall-clock
+   * time, and excludes time spent waiting for a CPU because of other programs. A busy machine therefore cannot cause a
+   * timeout.
    */
   private elapsed = 0;
   /** The previous sample in the current step: its time in milliseconds, and the program's CPU times by process ID. */
@@ -98,8 +99,8 @@ export class WatchdogWorker {
   }
 
   /**
-   * Returns the fraction of the time since the previous call for which other programs starved this program of CPU.
-   * Contention among the program's own processes is excluded.
+   * Returns the fraction of time since the previous call that the program spent waiting for a CPU because of other
+   * programs. Contention among the program's own processes is excluded.
    */
   private starvedFraction(process: number): number {
     const { last } = this;

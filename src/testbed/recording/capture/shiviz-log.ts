@@ -103,7 +103,10 @@ class LoggedRun implements RunObserver {
   }
 }
 
-/** For each node, the number of that node's events that precede or equal an event. Trailing zeros may be omitted. */
+/**
+ * A vector clock for an event. Entry i counts the events at node i that happened before this event, including the event
+ * itself. Trailing zeros may be omitted.
+ */
 type VectorClock = Uint32Array;
 
 /**
@@ -147,8 +150,8 @@ export function describeArrival(bytes: Uint8Array, from: string): string {
 type Describe<Kind extends EventKind> = (event: Extract<NodeEvent, { kind: Kind }>) => string;
 
 /**
- * Descriptions of the events that are not visible in datagrams. Other events would only repeat the send and receive
- * entries.
+ * Descriptions of the node events that cannot be seen in datagrams. Other events are not logged, because they would
+ * duplicate the entries for sent and received datagrams.
  */
 const DESCRIPTIONS: { readonly [Kind in EventKind]?: Describe<Kind> } = {
   client: ({ text, destination }) =>

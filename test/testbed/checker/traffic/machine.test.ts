@@ -147,7 +147,10 @@ interface Load {
 
 const SLEEPER: Load = { runs: 0.02, waits: 0 };
 
-/** Returns the report after 20 s of simulated processes with these loads on two CPUs. The first process is the root. */
+/**
+ * Simulates processes with the given loads on two CPUs for 20 s, and returns the monitor's report. The first process is
+ * the root of the process tree.
+ */
 function monitorCpu(...loads: readonly Load[]): CpuReport {
   let now = 0;
   const processors = new CpuMonitor(0, 2, (pid) => {
@@ -160,26 +163,26 @@ function monitorCpu(...loads: readonly Load[]): CpuReport {
 }
 
 describe('CpuMonitor', () => {
-  test('reports starvation if a node waits for a CPU while the network uses little CPU time', () => {
+  test("CpuMonitor reports starvation if a node waits for a CPU while the network uses little CPU time", () => {
     const { starvation, busyPids } = monitorCpu(SLEEPER, SLEEPER, { runs: 0.06, waits: 0.8 });
     expect(starvation).toBeCloseTo(0.8 * (1 - 0.05));
     expect(busyPids).toEqual([]);
   });
 
-  test('reports busy-waiting nodes instead of starvation if nodes compete only with each other', () => {
+  test("CpuMonitor reports busy-waiting nodes instead of starvation if nodes compete only with each other", () => {
     const spinner = { runs: 0.65, waits: 0.35 };
     const { starvation, busyPids } = monitorCpu(SLEEPER, spinner, { runs: 0.02, waits: 0.5 }, spinner, spinner);
     expect(starvation).toBeLessThan(0.02);
     expect(busyPids).toEqual([1, 3, 4]);
   });
 
-  test('reports starvation instead of busy-waiting if always-runnable nodes get little CPU time', () => {
+  test("CpuMonitor reports starvation instead of busy-waiting if nodes are always runnable but get little CPU time", () => {
     const { starvation, busyPids } = monitorCpu(SLEEPER, { runs: 0.1, waits: 0.9 }, { runs: 0.1, waits: 0.9 });
     expect(starvation).toBeGreaterThan(0.75);
     expect(busyPids).toEqual([]);
   });
 
-  test('detects a busy-waiting node that reuses the ID of an exited process', () => {
+  test("CpuMonitor detects a busy-waiting node that reuses the ID of an exited process", () => {
     let now = 0;
     const processors = new CpuMonitor(0, 1, (pid) => {
       const ran = pid === 0 ? 0 : Math.max(0, now - 5_000);
@@ -194,7 +197,7 @@ describe('CpuMonitor', () => {
     expect(processors.report().busyPids).toEqual([1]);
   });
 
-  test('reports no starvation or busy-waiting before two sampling rounds have completed', () => {
+  test("CpuMonitor reports no starvation or busy-waiting before two sampling rounds have completed", () => {
     expect(new CpuMonitor().report()).toEqual({ starvation: 0, busyPids: [] });
   });
 });

@@ -14,7 +14,7 @@ interface StormNode {
   readonly kind: NodeKind;
   readonly peers: readonly number[];
   readonly publish: (text: string) => void;
-  /** The Peerster node, or undefined if this member is a Go node model. */
+  /** The Peerster node, or undefined if this network member simulates a Go implementation instead. */
   node: MemoryNode | undefined;
 }
 

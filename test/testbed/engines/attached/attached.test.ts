@@ -68,7 +68,7 @@ test('OutboundLinks drops datagrams from non-neighbors and records their address
   expect(links.unknownSenders).toEqual(['10.0.0.3:5000']);
 });
 
-test('OutboundLinks greets a manually added peer, accepts a peer that greets it, and blocks a removed link', () => {
+test("OutboundLinks exchanges greetings with manually added peers and blocks traffic on a removed link", () => {
   const sent = openAnnLinks();
   links.send(HELLO, EVE);
   expect(sent).toEqual([encodeProbe({ kind: 'greeting', name: 'ann' }), TAGGED_HELLO]);
@@ -108,7 +108,7 @@ test("OutboundLinks answers a probe and records the neighbor's name without pass
   expect(sent).toEqual([encodeProbe({ kind: 'response', name: 'ann' })]);
 });
 
-test('OutboundLinks adds and removes faults with each view and preserves the state of unchanged faults', async () => {
+test("OutboundLinks adds and removes faults on each update and preserves the state of unchanged faults", async () => {
   const sent = openAnnLinks();
   const view = { names: ['ann', 'bob', 'eve'], neighbors: [{ name: 'bob', peer: BOB }] };
   const cut = { id: 'cut', on: { links: 'all' }, fault: { kind: 'linkFailure' } } as const;
@@ -124,7 +124,8 @@ test('OutboundLinks adds and removes faults with each view and preserves the sta
     links.send(HELLO, BOB);
   }
   const sentDatagrams = (await reports.next()).value as readonly ReportedDatagram[];
-  // The third datagram is dropped because the second still fills the queue of the unchanged fault.
+  // The bandwidth fault kept its queue across the update. The second datagram still fills that queue, so the third is
+  // dropped.
   expect(sentDatagrams.map(({ delay }) => delay)).toEqual([DROP, 31_000, DROP, 0]);
   expect(sent).toEqual([TAGGED_HELLO]);
   await reports.return(undefined);

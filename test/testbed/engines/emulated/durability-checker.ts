@@ -11,8 +11,8 @@ interface Acknowledgment {
 
 /**
  * Checks the durability guarantees of emulated nodes with disks. Within one log incarnation, an acknowledged message
- * survives every crash, and neither a visible log position nor a node's own rumor ID ever refers to a different
- * message.
+ * must survive every crash. In addition, a log position that readers have seen, or a rumor ID that the node has
+ * assigned, must always refer to the same message.
  */
 export class DurabilityChecker {
   readonly failures = new Set<string>();

@@ -78,7 +78,7 @@ test('a waiting caller resumes before an action that is scheduled for the same m
   expect(done).toEqual(['answered', 'planned']);
 });
 
-test('a busy millisecond is split across event-loop iterations, and conditions see only its final state', async () => {
+test("a millisecond with many events is split across event-loop iterations, and wait conditions see only the final state", async () => {
   const links = makeLinks('star', 10_000, new Random(1));
   const nodes = Array.from({ length: 10_000 }, (_, node) => ({ name: `n${node}` }));
   let iterations = 0;
@@ -168,7 +168,7 @@ test('a restarted node sees the link changes that were made while it was down', 
   expect([0, 1, 2].map(peersOf)).toEqual([[2], [2], [1, 0]]);
 });
 
-test('a wait without a timeout idles in a quiet network and continues after the next command', async () => {
+test("a wait without a timeout stays pending while the network is idle and continues after the next command", async () => {
   const network = open();
   const waiting = network.time.until(() => network.nextId(2, 'ann') > 1, Number.POSITIVE_INFINITY);
   await new Promise(setImmediate);
@@ -285,7 +285,7 @@ test('a run has the same traffic whether packets and bundles travel as objects o
   expect(run(false).out.find(([kind]) => kind === 'bundle')?.[1]).toBeGreaterThan(0);
 });
 
-test("a custom strategy's first message is sent immediately, without a greeting", async () => {
+test("a custom strategy's first message is sent immediately, without waiting for a capability exchange", async () => {
   const receivedAt: number[] = [];
   const strategy = factoryFromFunction((node) => {
     for (const peer of node.peers) node.sendMessage(Uint8Array.of(1), peer);

@@ -62,7 +62,7 @@ class Storm {
   private readonly faults: ActiveFaults;
   private readonly network: EmulatedEngine;
   private readonly target: ConvergenceTarget;
-  /** Names of the nodes that have restarted without their memory. */
+  /** Names of the nodes that have lost their state in a restart. */
   private readonly memoryLost = new Set<string>();
   private readonly sendsRoutes: boolean;
   private readonly logs: DurabilityChecker | undefined;
@@ -242,15 +242,18 @@ class Storm {
       if (!network.areLinked(living[at] as number, node)) void network.link(living[at] as number, node);
   }
 
-  /** Restarts crashed nodes without their memory. Disks keep failing after the network is healed. */
+  /**
+   * Restarts crashed nodes, discarding their in-memory state. This is needed because disks keep failing after the
+   * network faults are healed.
+   */
   private restartFailed(): void {
     for (const node of this.network.names.keys())
       if (this.network.state(node) === 'down') void this.network.restart(node, 'lost');
   }
 
   /**
-   * Describes the differences between the logs of the running nodes. Some differences are allowed: a node that lost its
-   * memory may have reused an ID for another message or a route rumor, and each peer keeps only one version.
+   * Describes the differences between the logs of the running nodes. Some differences are allowed. A node that lost its
+   * state may have reused an ID for another message or a route rumor, and each peer keeps only one of the versions.
    */
   private differences(): string[] {
     const logs = this.living().map((node) => ({ node, rumors: this.rumorsOf(node) }));

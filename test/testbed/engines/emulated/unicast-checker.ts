@@ -28,13 +28,14 @@ interface TrackedSearch {
 const MAX_REQUESTS = 1 + 3 + 7 + 15 + 31;
 
 /**
- * Sends private messages and searches, and checks that routes have no loops, that each message reaches only its
- * destination and at most once, and that searches stay within their budgets and find only existing files.
+ * Sends private messages and searches, and checks the results. Routes must have no loops. Each message must be
+ * delivered only to its destination, and at most once. Searches must stay within their budgets and find only existing
+ * files.
  */
 export class UnicastChecker implements NetworkObserver {
   readonly failures: string[] = [];
   /**
-   * Whether a routing loop counts as a failure. Nodes that lost their memory can cause loops until newer rumors arrive.
+   * Whether a routing loop counts as a failure. Nodes that lost their state can cause loops until newer rumors arrive.
    */
   forbidsLoops = true;
   /** Number of packets dropped because the hop limit was reached or no route existed. */

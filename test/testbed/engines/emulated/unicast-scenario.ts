@@ -34,8 +34,8 @@ const STEPS = 16;
 const MAX_TRANSIT_MS = 700;
 
 /**
- * The variant of the scenario. For half of the seeds, restarted nodes lose their memory. For the other half, nodes keep
- * their memory and links duplicate datagrams.
+ * The variant of the scenario. For half of the seeds, restarted nodes lose their state. For the other half, nodes keep
+ * their state and links duplicate datagrams.
  */
 interface UnicastPlan {
   readonly size: number;
@@ -62,7 +62,7 @@ export function runUnicastScenario(
     ...options,
     observer: checker,
     onDeparture: (datagram) => checker.onDeparture(datagram),
-    // A node that lost its memory may reuse a rumor ID, which violates the rumor invariants.
+    // A node that lost its state may reuse a rumor ID, which violates the rumor invariants.
     invariants: !plan.losesMemory,
   });
   checker.watch(simulator);

@@ -5,8 +5,8 @@ import { UNKNOWN_SENDER } from '../../../../src/testbed/engines/inference/inferr
 import { MessageTable, OutputInferredState } from '../../../../src/testbed/engines/inference/self-reported-state.js';
 
 /**
- * Creates the states of nodes that print `HAVE <payload>` for each message. `accepted` collects the reported
- * acceptances.
+ * Creates an inferred state for each named node. The nodes print `HAVE <payload>` for each message, and `accepted`
+ * collects the resulting notifications.
  */
 function createNodes(...names: readonly string[]) {
   const [table, accepted] = [new MessageTable(), [] as string[]];
@@ -43,7 +43,7 @@ test('a submitted message keeps its origin if another node prints it first, and 
   expect([await published, ann.nextId('ann'), ann.nextId('bob')]).toEqual([1, 2, 1]);
 });
 
-test('an unsubmitted message originates at the first node that prints it, and arrives from a sender that has it', () => {
+test("a message that no user submitted is attributed to the first node that prints it, and its senders are inferred", () => {
   const { all, accepted } = createNodes('ann', 'bob', 'cat');
   const [ann, bob, cat] = all;
   ann.addLine('2026 HAVE nothing', 1);

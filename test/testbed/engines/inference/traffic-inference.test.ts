@@ -81,7 +81,7 @@ describe('TrafficInference', () => {
     expect(wire.accepted).toEqual(['1: ann has ann 1 from -']);
   });
 
-  test("a Status confirms a received rumor, and the acceptance is dated to the rumor's arrival", () => {
+  test("a Status confirms that a received rumor was accepted, and the acceptance time is the rumor's arrival time", () => {
     const wire = new Wire();
     const bob = wire.add(BOB);
     wire.send(ANN, BOB, rumor('ann', 1, 'hello'));
@@ -99,7 +99,7 @@ describe('TrafficInference', () => {
     expect(wire.accepted).toEqual(['1: bob has ann 1 from ann']);
   });
 
-  test('an out-of-order rumor that the node dropped is dated to its second arrival', () => {
+  test("an out-of-order rumor that the node dropped counts as accepted when it arrives again", () => {
     const wire = new Wire();
     wire.add(BOB);
     wire.send(ANN, BOB, rumor('ann', 2, 'two'));
@@ -110,7 +110,7 @@ describe('TrafficInference', () => {
     expect(wire.accepted).toEqual(['2: bob has ann 1 from ann', '4: bob has ann 2 from cat']);
   });
 
-  test('an out-of-order rumor that the node buffered is dated to the arrival of its predecessor', () => {
+  test("an out-of-order rumor that the node buffered counts as accepted when the preceding rumor arrives", () => {
     const wire = new Wire();
     wire.add(BOB);
     wire.send(CAT, BOB, rumor('ann', 2, 'two'));
@@ -135,7 +135,7 @@ describe('TrafficInference', () => {
     ]);
   });
 
-  test('a rumor that a Status claims prematurely is reported only after it arrives', () => {
+  test("a rumor that a Status lists before the node has received it is reported only after it arrives", () => {
     const wire = new Wire();
     wire.add(BOB);
     wire.send(ANN, BOB, rumor('ann', 2, 'two'));
@@ -183,7 +183,7 @@ describe('TrafficInference', () => {
     expect(wire.accepted).toEqual(['2: ann has ann 2 from -']);
   });
 
-  test("a reference node's route rumors consume no ID, and their acknowledgments are not version vectors", () => {
+  test("a reference node's route rumors do not consume an ID, and their acknowledgments are not treated as version vectors", () => {
     const wire = new Wire();
     const [ann, bob] = [wire.add(ANN), wire.add(BOB)];
     wire.sendStatus(ANN, BOB, {}, '');
@@ -262,7 +262,7 @@ describe('TrafficInference', () => {
 const TO_ANN = { host: '127.0.0.1', port: 1_000 };
 const TO_BOB = { host: '127.0.0.1', port: 1_001 };
 
-/** Creates an inference for the nodes ann and bob that tracks only bob. */
+/** Creates a `TrafficInference` for a network with the nodes ann and bob, and tracks only bob. */
 function setUp(isSimple = false): { packets: TrafficInference; bob: ExternalNodeRecord } {
   const addressOf = (of: number) => (of === ANN ? TO_ANN : TO_BOB);
   const packets = new TrafficInference({ names: NAMES, find: findNode }, { addressOf }, new NetworkObservers());

@@ -80,7 +80,7 @@ describe('parseAction', () => {
     ['{"timer":"coin","after":null}', { kind: 'timer', timer: 'coin', after: undefined }],
     ['{"print":"text"}', { kind: 'print', text: 'text' }],
     ['{"error":"no"}', { kind: 'error', reason: 'no' }],
-  ])('parses %s as an action', (line, action) => {
+  ])("parseAction accepts %s", (line, action) => {
     expect(parseAction(line)).toEqual(action);
   });
 
@@ -92,7 +92,7 @@ describe('parseAction', () => {
     ['{"send":"not base64!","to":"10.0.0.2:5000"}', /expected format: \{"send":"BASE64"/],
     ['{"timer":"coin","after":0.5}', /expected format: \{"timer":/],
     ['{"done":false}', /expected format: \{"done":true\}/],
-  ])('rejects %s with a message that explains the expected format', (line, reason) => {
+  ])("parseAction rejects %s with a message that explains the expected format", (line, reason) => {
     expect(() => parseAction(line)).toThrow(reason);
   });
 });
@@ -132,8 +132,8 @@ afterEach(() => void vi.useRealTimers());
 type Load = readonly [runs: number, waits: number];
 
 /**
- * Simulates a program whose processes have the given loads, and returns when a step with a 1 s limit times out, in
- * tenths of a second. Returns undefined if the step does not time out within 20 s.
+ * Simulates a step with a 1 s time limit in a program whose processes have the given loads. Returns the time until the
+ * step times out, in tenths of a second, or undefined if it does not time out within 20 s.
  */
 function lateAfter(...loads: readonly Load[]): number | undefined {
   const shared = new Int32Array(Object.keys(SHARED).length);
@@ -181,6 +181,6 @@ test("the step timeout includes time during which a program's own processes comp
   expect(lateAfter([0.25, 0.75], [0.25, 0.75], [0.25, 0.75], [0.25, 0.75])).toBe(11);
 });
 
-test('a step times out at its limit if the system provides no CPU statistics', () => {
+test("the step timeout counts all elapsed time if the system provides no CPU statistics", () => {
   expect(lateAfter()).toBe(11);
 });

@@ -1,7 +1,7 @@
 // The node's side of an attachment, enabled by `peerster node -allow-attach`.
 //
 // `AttachableNode` lives as long as the process and decides how the inner `UdpNode` is configured. The inner node is
-// replaced when a run attaches, when the run restarts the node without its memory, and when the run detaches or its
+// replaced when a run attaches, when the run requests a restart that loses state, and when the run detaches or its
 // lease expires. `RunAttachment` holds the state of one run. At most one run is attached at a time.
 
 import { rm } from 'node:fs/promises';
@@ -29,7 +29,7 @@ interface AttachmentOptions {
   readonly run: string;
   /** Description of who started the run. Other runs see this string when they try to attach the node. */
   readonly holder: string;
-  /** Time without a call from the run after which the node detaches itself, in milliseconds. */
+  /** Duration of the lease, in milliseconds. The node detaches itself if the run makes no call for this long. */
   readonly leaseMs: number;
   readonly settings: Settings;
   /** Name of a built-in dissemination strategy, or the path of a strategy module on this machine. */
@@ -141,7 +141,7 @@ export class RunAttachment {
     clearTimeout(this.lease);
     this.links.close();
     this.ending.abort();
-    // Retry because the log may still be writing to the directory.
+    // Retry the removal, because the log may still be writing to the directory.
     if (this.directory !== undefined) await rm(this.directory, { recursive: true, force: true, maxRetries: 5 });
   }
 
@@ -164,7 +164,10 @@ function makeDirectory(node: string): string {
   }
 }
 
-/** Creates an error whose message starts with the node's name and whose metadata has the name under the key `node`. */
+/**
+ * Creates an error about a node. The node's name is prepended to the message and stored in the metadata under the key
+ * `node`.
+ */
 function nodeError(
   code: ErrorCode,
   node: string,
@@ -176,8 +179,8 @@ function nodeError(
 
 /**
  * A node that testbed runs can attach to. The inner `UdpNode` is replaced whenever a run attaches, detaches, or
- * restarts the node without its memory. The host opens each inner node with the result of `takeOptions` and then passes
- * the node to `begin`.
+ * requests a restart that loses state. The caller opens each inner node with the options from `takeOptions` and then
+ * passes the node to `begin`.
  */
 export class AttachableNode {
   private attachment: RunAttachment | undefined;
@@ -190,8 +193,8 @@ export class AttachableNode {
   private failure: { readonly run: string; readonly reason: string } | undefined;
 
   /**
-   * Addresses (ip:port) of the configured peers from before the run. Peers that were added through the API are not
-   * recorded anywhere else.
+   * Addresses (ip:port) of the peers that the node had configured before the run. They are saved here so that peers
+   * added through the API are not lost when the inner node is replaced.
    */
   private originalPeers: readonly string[] = [];
 
@@ -304,8 +307,8 @@ export class AttachableNode {
   }
 
   /**
-   * Detaches the node because it failed to start, failed later, or its lease expired. The run's next call reports the
-   * error.
+   * Detaches the node after a startup failure, a runtime failure or an expired lease. The run receives the error on its
+   * next call.
    */
   fail(error: Error): void {
     if (this.attachment === undefined) return;
@@ -343,8 +346,8 @@ export class AttachableNode {
   }
 
   /**
-   * Throws INVALID_STATE if attaching would discard messages or files. A node with a data directory recovers both after
-   * the run.
+   * Throws INVALID_STATE if attaching would discard messages or files. A node with a data directory is safe to attach,
+   * because it restores them from disk after the run.
    */
   private checkNoVolatileData(): void {
     const { info, storage } = this.current;

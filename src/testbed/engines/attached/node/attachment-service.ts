@@ -160,7 +160,8 @@ export interface AttachableServer extends ListeningServer {
 /** Serves AttachmentService together with the node's regular API. Throws the same errors as `serveNode`. */
 export async function serveAttachableNode(node: AttachableNode, options: ServeNodeOptions): Promise<AttachableServer> {
   const ending = new AbortController();
-  setMaxListeners(0, ending.signal); // Every pending call may add a listener.
+  // Disable the listener limit, because every pending call may add a listener to this signal.
+  setMaxListeners(0, ending.signal);
   let route: LocalNodeRoute | undefined;
   let { calls } = options;
   const routed = createRoutedMethods(() => {

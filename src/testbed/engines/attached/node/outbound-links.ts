@@ -140,7 +140,8 @@ export class OutboundLinks {
   receive(bytes: Uint8Array, host: string, port: number): Uint8Array | undefined {
     const address = formatAddress({ host: canonicalHost(host), port });
     const probe = decodeProbe(bytes);
-    // Respond to non-neighbors too, so that a node with a wrong address in its node list learns which node is there.
+    // Respond to non-neighbors too. If the node list contains a wrong address, the sender can then report which node it
+    // actually reached.
     if (probe?.kind === 'request') this.sendProbe('response', new UdpPeer(host, port, host, false));
     const link = this.links.get(address);
     if (link !== undefined && probe !== undefined) link.reportedName = probe.name;
@@ -217,8 +218,8 @@ const PROBE_PREFIX = 0;
 const PROBE_CODES = { request: 63, response: 33, greeting: 43 } as const;
 
 /**
- * A datagram with which attached nodes check connectivity and exchange names. A `request` triggers a `response`. A
- * `greeting` announces that the sender has the receiver as a peer although the run does not link the two nodes.
+ * A datagram that attached nodes use to check connectivity and exchange names. A `request` triggers a `response`. A
+ * `greeting` tells the receiver that the sender has added it as a peer, even though the topology does not link them.
  */
 interface Probe {
   readonly kind: keyof typeof PROBE_CODES;
@@ -237,14 +238,17 @@ function decodeProbe(bytes: Uint8Array): Probe | undefined {
   return kind && { kind, name: new TextDecoder().decode(bytes.subarray(2)) };
 }
 
-/** First two bytes of a run tag. No gossip packet starts with the first byte, and no probe has the second byte. */
+/**
+ * First two bytes of a run tag. The first byte distinguishes a tag from a gossip packet, and the second distinguishes
+ * it from a probe.
+ */
 const TAG_PREFIX = [0, 82] as const;
 const TAG_BYTES = 8;
 
 /**
- * A prefix that identifies the datagrams of one run. Nodes do not attach or detach simultaneously. Without the tag,
- * rumors would leak between the run and the nodes' own network during these transitions. A datagram that is too large
- * to be tagged is sent without a tag.
+ * A prefix that identifies the datagrams of one run. Nodes do not all attach or detach at the same moment, so without
+ * the tag, rumors could leak between the run and the nodes' original network. A datagram that is too large to be tagged
+ * is sent without a tag.
  */
 export class RunTag {
   private readonly bytes: Uint8Array;

@@ -68,8 +68,8 @@ export class LinkEmulator<Link> {
 }
 
 /**
- * Maximum length of one blocking wait, in milliseconds: short compared with link delays, but long compared with an
- * event-loop iteration.
+ * Maximum duration of one blocking wait, in milliseconds. The value is short compared with link delays, but long
+ * compared with an event-loop iteration.
  */
 const POLL_WAIT_MS = 0.1;
 

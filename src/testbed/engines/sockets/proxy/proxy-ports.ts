@@ -6,14 +6,14 @@ import { type ReceivedDatagram, UdpSocket } from '../../../../node/udp/udp-socke
 import type { DatagramFormat, SocketAddress } from '../../../scenario/courses/course.js';
 
 /**
- * Maximum number of datagrams to buffer until the sender's address is known. A node starts sending before it reports
- * that it is up.
+ * Maximum number of datagrams to buffer until the sender's address is known. The buffer is needed because a node starts
+ * sending before it reports its address.
  */
 const MAX_EARLY_DATAGRAMS = 16;
 
 /**
- * A UDP socket of the proxy. The socket serves a single port or, if packets name nodes by address, all ports that
- * represent one node.
+ * A UDP socket owned by the proxy. Normally, each socket serves one `ProxyPort`. In protocols that identify nodes by
+ * address, all ports that represent the same node share one socket.
  */
 export class ProxySocket {
   readonly ports = new Set<ProxyPort>();

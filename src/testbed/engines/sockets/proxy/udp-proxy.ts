@@ -37,7 +37,10 @@ export class UdpProxy {
   /** The two ports of each link, keyed by the node that uses the port and then by the node that the port represents. */
   private readonly ports = new Map<number, Map<number, ProxyPort>>();
   private readonly nodeByPort = new Map<number, number>();
-  /** The shared socket of each node, used only if packets name nodes by address. */
+  /**
+   * The socket that represents each node to all of its neighbors. Used only in protocols that identify nodes by
+   * address.
+   */
   private readonly sockets = new Map<number, ProxySocket>();
   /** The actual socket address of each attached node. */
   private readonly nodeAddresses = new Map<number, SocketAddress>();
@@ -94,8 +97,8 @@ export class UdpProxy {
   }
 
   /**
-   * Sends a node a contentless packet, for example an empty Status, from the neighbor with the given proxy port. The
-   * node then discovers that neighbor.
+   * Makes a node discover a neighbor by sending it a harmless packet, such as an empty Status, from that neighbor's
+   * proxy port.
    */
   greet(node: number, from: Pick<SocketAddress, 'port'>): void {
     const neighbor = this.nodeByPort.get(from.port);
@@ -108,8 +111,8 @@ export class UdpProxy {
   }
 
   /**
-   * Returns an unexpected source port seen on a node's proxy ports, if any. This suggests that the node sends from a
-   * different socket than it listens on.
+   * Returns the source port of any datagram that reached the node's proxy ports from an unexpected address. Such a port
+   * suggests that the node sends from a different socket than the one it listens on.
    */
   strayPortOf(node: number): number | undefined {
     return this.neighborPorts(node).find(({ strayPort }) => strayPort !== undefined)?.strayPort;

@@ -63,8 +63,8 @@ export function isClient(text: string): boolean {
 }
 
 /**
- * Selects the node among `programs`. Prefers a program that defines the node flags itself. If only another source
- * defines them, selects the outermost program that is not a client.
+ * Selects the program that implements the node. Prefers a program that defines the node flags itself. If the flags are
+ * defined only in one of the other `sources`, selects the non-client program with the shallowest path.
  *
  * @throws PROGRAM_FAILED if the choice is ambiguous.
  */
@@ -97,11 +97,11 @@ export function chooseOutermost<T extends Source>(
 }
 
 /**
- * Returns the command that starts a built program as a node, including the optional flags that its sources define. Only
- * the first source that defines `-gossipAddr` is used, because later ones belong to other nodes. Client sources are
- * ignored.
+ * Returns the command that starts a built program as a node, including any optional flags that its sources define. If
+ * several sources define `-gossipAddr`, only the first is used, because the others belong to different node programs.
+ * Client sources are ignored.
  *
- * @param dashes The flag prefix to use if the node's source does not reveal one.
+ * @param dashes The flag prefix to use if it cannot be determined from the node's source code.
  */
 export function nodeCommand(
   program: string,
@@ -143,7 +143,7 @@ function withDashes(flags: readonly string[], text: string, dashes: string): str
     /^-*/.exec(findFlag(text, 'gossipAddr') ?? findFlag(text, 'UIPort') ?? findFlag(text, 'msg') ?? '') ?? [];
   // Detects code that adds a single dash to each name in a list, for example `option("-" + name)`.
   const prependsDash = /\b(?:add_argument|add_option|option)\(\s*f?["'`]-(?:["'`]\s*\+|[{$%])/.test(text);
-  // These libraries accept a single dash only for one-letter flags.
+  // The spf13 packages and getopt_long require two dashes, except for one-letter flags.
   const defaultDashes = /"github\.com\/spf13\/|\bgetopt_long\(/.test(text) ? '--' : dashes;
   return flags.map((flag) => flag.replace(/^-/, style || (prependsDash ? '-' : defaultDashes))).join(' ');
 }
@@ -163,7 +163,7 @@ function definesFlag(text: string, name: string): boolean {
   return new RegExp(forms.join('|')).test(text);
 }
 
-/** Returns the recipe step that reports where the node and the client were found. */
+/** Returns a human-readable description of where the node and the client were found, for use in `Recipe.steps`. */
 export function describePrograms(language: string, node: Source, client: Source | undefined): string {
   const place = ({ path }: Source): string => path || 'the top-level directory';
   const without = isSince2021(node.text) ? 'controlled over HTTP' : 'but no client';

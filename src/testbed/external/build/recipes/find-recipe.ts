@@ -69,9 +69,9 @@ export function findRecipe(tree: SourceTree, options: RecipeOptions = {}): Recip
 }
 
 /**
- * Whether user-specified commands must run at the top of the submission, because the files that they name, or a
- * Makefile that could build those files, are outside the recipe's directory. Returns false if the commands name a
- * program that the recipe builds.
+ * Returns whether the user's commands must run in the submission's top-level directory instead of the recipe's
+ * directory. This is the case if a Makefile, or a file that the commands refer to, exists at the top level but not in
+ * the recipe's directory. Always returns false if the commands run a program that the recipe builds.
  */
 function needsTopLevel({ paths }: SourceTree, recipe: Recipe, known: RecipeOptions): boolean {
   const wordsOf = ({ node = '', client = '' }: RecipeOptions): readonly string[] =>
@@ -88,8 +88,8 @@ function needsTopLevel({ paths }: SourceTree, recipe: Recipe, known: RecipeOptio
 }
 
 /**
- * Moves a recipe up to the common ancestor of its own directory and `other`. The build commands and the nodes still run
- * in the original directory.
+ * Changes a recipe's directory to the closest common ancestor of that directory and `other`. The build commands and the
+ * nodes still run in the original directory.
  */
 function moveToCommonDirectory(recipe: Recipe, other: string): Recipe {
   const directory = commonDirectory([recipe.directory, other]);
@@ -136,8 +136,9 @@ function withOtherClient(tree: SourceTree, narrow: Recipe, options: RecipeOption
 }
 
 /**
- * Adds a C or C++ client that a Makefile builds. Errors from `make` are ignored as long as it produces the client,
- * because the Makefile may also try to build the node with dependencies that are stored elsewhere.
+ * Adds a C or C++ client that is built by a Makefile. The Makefile may also try to build the node, which can fail
+ * because the node's dependencies are stored elsewhere. Errors from `make` are therefore ignored as long as the client
+ * is produced.
  */
 function withMakefileClient(tree: SourceTree, narrow: Recipe): Recipe {
   const source = sourcesIn(tree, (path) => /\.(?:c|cc|cpp|cxx)$/.test(path)).find(({ text }) => isClient(text));
@@ -236,8 +237,8 @@ function findMakeRecipe(tree: SourceTree): Recipe | undefined {
 }
 
 /**
- * Returns the recipe for a node that is among the `programs` that `command` builds from the build file `file`. Returns
- * undefined if no source file defines the node flags.
+ * Returns the recipe for a project with a build tool. `command` builds the given `programs` from the build file `file`,
+ * and one of those programs is selected as the node. Returns undefined if no source file defines the node flags.
  *
  * @throws PROGRAM_FAILED if it is unclear which program is the node.
  */
@@ -262,8 +263,8 @@ function createBuildToolRecipe(
     steps: [
       `built ${node}${client === undefined ? '' : ` and ${client}`} with ${command.split(' ')[0]}, using ${file}`,
     ],
-    // Build the programs by name if they are still missing, because the default target may only print help, for
-    // example. A failure to build the client is ignored.
+    // The default target does not always build the programs. For example, it may only print help. Build any missing
+    // programs by name, and ignore a failure to build the client.
     build: [
       convertLineEndings(nameOf(file)),
       command,
@@ -276,8 +277,8 @@ function createBuildToolRecipe(
 }
 
 /**
- * Returns the programs that a Makefile may build: the outputs named by `-o`, the targets, and their prerequisites,
- * which a pattern rule may build.
+ * Returns the programs that a Makefile may build. These are the outputs named by `-o`, the targets, and the targets'
+ * prerequisites. Prerequisites are included because a pattern rule may build them.
  */
 function programsOf(makefile: string): string[] {
   const lines = makefile.replaceAll('\\\n', ' ');
@@ -397,7 +398,10 @@ function binariesOf(tree: SourceTree, manifest: string): Binary[] {
   });
 }
 
-/** Returns the only binary that is not a client, for projects that define the node flags outside the main file. */
+/**
+ * Returns the non-client binary if there is exactly one. This is the fallback for projects that define the node flags
+ * outside the main file.
+ */
 function onlyBinary(sources: readonly Source[], binaries: readonly Binary[]): Binary | undefined {
   const [only, ...others] = binaries.filter(({ text }) => !isClient(text));
   return others.length === 0 && sources.some(({ text }) => isNode(text)) ? only : undefined;
@@ -413,8 +417,8 @@ const RESOURCES = 'src/main/resources';
 const SOURCES = `${OUTPUT_DIRECTORY}/sources.txt`;
 
 /**
- * Returns the recipe for a Java node, or undefined if there is none. The recipe calls javac directly, because Maven and
- * Gradle run project code and plugins before they fetch dependencies.
+ * Returns the recipe for a Java node, or undefined if there is none. The recipe calls javac directly. Maven and Gradle
+ * are unsafe to use, because they would run the project's code and plugins while network access is enabled.
  *
  * @throws PROGRAM_FAILED if the main class is ambiguous or required libraries were not submitted.
  */

@@ -89,9 +89,9 @@ export function findGoRecipe(tree: SourceTree, { isInPlace = false }: RecipeOpti
 /**
  * Returns a shell script that starts a node in its source directory, as a student would.
  *
- * The script links the entries of the top-level directory into the source directory, so that the node also finds paths
- * relative to the top level. These links replace the node's own shared-files and download directories. The links are
- * created at startup, because a build would treat them as sources.
+ * The script creates symbolic links in the source directory to the entries of the top-level directory, so that paths
+ * relative to either directory work. The links replace the node's own directories for shared files and downloads. They
+ * are created at startup because `go build` would otherwise treat them as sources.
  */
 export function createStartScript(home: string, program = ''): string {
   const { directories } = COURSE_2018.programs;
@@ -106,8 +106,9 @@ function freePath(tree: SourceTree, root: string, path: string): string {
 }
 
 /**
- * Finds the client package, preferring the directory `client`, which the course prescribes. If only an imported package
- * defines the flags, the result's `text` includes the imported packages.
+ * Finds the client package. Prefers the `client` directory, which the course prescribes. If the client's flags are
+ * defined only in a package that it imports, the returned `text` also includes the source code of the imported
+ * packages.
  */
 function findClient(packages: readonly GoPackage[], node: GoPackage): GoPackage | undefined {
   const mains = packages.filter((each) => each.isMain && each !== node);
@@ -197,8 +198,8 @@ function prepareModule(
   const hasVendorDirectory = isVendored(tree, module, dependencies);
   const needsFetch = !hasVendorDirectory && (dependencies.length > 0 || /^[ \t]*require\b/m.test(goMod));
   const moved = hasVendorDirectory ? [] : movedModules(dependencies, goMod);
-  // Leave a vendored module's go.mod unchanged. Adding a language version would make `go` check the vendor directory
-  // for consistency.
+  // Leave the go.mod file of a vendored module unchanged. Adding a language version would make `go` check the vendor
+  // directory for consistency.
   const missing = hasVendorDirectory && module.isDeclared ? '' : missingInGoMod(goMod, moved);
   const written = module.isDeclared && missing === '' ? {} : { [file]: `${goMod.trimEnd()}\n${missing}` };
   const files = Object.entries({ ...renamed, ...written }).map(([path, text]) => [pathFrom(root, path), text] as const);
@@ -278,7 +279,7 @@ function sourceOf({ program, module }: GoProgram): string {
   return inside === '' ? '.' : formatShellWord(`./${inside}`);
 }
 
-/** Returns alternative source arguments for `go build`. The build tries them in order until one succeeds. */
+/** Returns the possible source arguments for `go build`. The build tries each of them in order until one succeeds. */
 function filesOf(source: GoProgram): ReadonlySet<string> {
   const inside = pathFrom(source.module.directory, source.program.path);
   const lists = source.program.files?.map((names) =>
@@ -291,7 +292,10 @@ function inDirectory(directory: string, command: string): string {
   return directory === '' ? command : `cd ${formatShellWord(directory)} && ${command}`;
 }
 
-/** Returns the recipe step for a generated go.mod, naming a file whose imports explain the module path. */
+/**
+ * Returns a human-readable explanation of a generated go.mod, for use in `Recipe.steps`. The text names a file whose
+ * imports were used to infer the module path.
+ */
 function describeGoMod(tree: SourceTree, { directory, path }: GoModule): string {
   const importing = tree.paths.find(
     (each) => isCompiledFile(each) && isInside(each, directory) && tree.read(each).includes(`"${path}/`),
@@ -349,9 +353,9 @@ function declaredModule(tree: SourceTree, directory: string): GoModule | undefin
 }
 
 /**
- * Infers the module under which the most imports resolve to directories in the submission. For example, the import
- * `github.com/ann/Peerster/gossip` and a directory `gossip` imply the module `github.com/ann/Peerster`. Ties go to the
- * deepest directory, which is more likely to be the project itself.
+ * Infers the module path from the imports, by choosing the path that makes the most imports resolve to directories in
+ * the submission. For example, the import `github.com/ann/Peerster/gossip` and a directory `gossip` imply the module
+ * `github.com/ann/Peerster`. Ties go to the deepest directory, which is more likely to be the project itself.
  */
 function importedModule(around: string, packages: readonly GoPackage[]): GoModule | undefined {
   const found = [...new Set(packages.flatMap(({ imports }) => imports))].flatMap((path) =>
@@ -366,8 +370,8 @@ function importedModule(around: string, packages: readonly GoPackage[]): GoModul
 }
 
 /**
- * Returns the candidate modules that contain the directory `around` and under which `imported` resolves to a package in
- * the submission.
+ * Returns the modules that could explain an import. Each result contains the directory `around`, and makes `imported`
+ * resolve to a package in the submission.
  */
 function modulesFor(imported: string, around: string, packages: readonly GoPackage[]): GoModule[] {
   if (isStandard(imported) || imported.startsWith('.')) return [];
@@ -481,7 +485,10 @@ function readGoPackages(tree: SourceTree): readonly GoPackage[] {
   });
 }
 
-/** Adds to `files` every file from `others` that declares an identifier that they use, directly or transitively. */
+/**
+ * Extends `files` with the files that they depend on, directly or transitively. A file from `others` is a dependency if
+ * it declares an identifier that is in use.
+ */
 function withUsed(files: readonly Source[], others: readonly Source[]): readonly Source[] {
   const code = files.map(({ text }) => text.replaceAll(STRINGS_AND_COMMENTS, '')).join('\n');
   const isUsed = ({ text }: Source): boolean =>
@@ -537,7 +544,10 @@ function importsOf(text: string): string[] {
  */
 const DEFAULT_GO_VERSION = '1.21';
 
-/** Modules that changed their path when they adopted go.mod, with a version to use. `go` rejects the old paths. */
+/**
+ * Modules whose import path changed when they adopted Go modules, each with its new path and a pinned version. `go`
+ * rejects the old paths.
+ */
 const MOVED_MODULES: readonly { readonly from: string; readonly to: string; readonly version: string }[] = [
   { from: 'github.com/dedis/protobuf', to: 'go.dedis.ch/protobuf', version: 'v1.0.11' },
   { from: 'github.com/Sirupsen/logrus', to: 'github.com/sirupsen/logrus', version: 'v1.9.3' },
@@ -555,8 +565,9 @@ function currentName(imported: string): string {
 }
 
 /**
- * Returns the lines to append to go.mod: replacements for renamed modules, and a language version if there is none,
- * because `go` would otherwise add its own version. `go` adds the remaining requirements itself.
+ * Returns the lines to append to go.mod. These are `replace` directives for renamed modules and, if the file has none,
+ * a language version. Without a language version, `go` would insert its own. `go` adds the remaining requirements
+ * automatically.
  */
 function missingInGoMod(text: string, moved: typeof MOVED_MODULES): string {
   const requirements = moved.map(

@@ -15,8 +15,8 @@ export interface Recipe {
   /** Shell commands that fetch dependencies. They have network access and must not run any submitted code. */
   readonly fetch?: readonly string[];
   /**
-   * Diagnostic shell commands that run in an empty directory and fail if the installed tools are too old for the
-   * program.
+   * Diagnostic shell commands that fail if the installed compiler or interpreter is too old for the program. They run
+   * in an empty directory.
    */
   readonly trial?: readonly string[];
   /**
@@ -48,8 +48,8 @@ export interface RecipeOptions {
   /** Whether nodes run in the submission's own directory instead of in copies. */
   readonly isInPlace?: boolean;
   /**
-   * Whether to continue without packages that cannot be installed safely. Used if a failure cannot cost the student
-   * points.
+   * Whether to skip packages that cannot be installed safely, instead of failing. Set this only if a resulting failure
+   * cannot lower the student's grade.
    */
   readonly allowMissingPackages?: boolean;
 }

@@ -68,8 +68,8 @@ export function findPythonRecipe(tree: SourceTree, options: RecipeOptions): Reci
  * Returns the Python interpreter for the scripts and the commands that install their dependencies.
  *
  * The commands use `-I` so that Python does not run a submitted `pip.py`. They install only wheels, because installing
- * a wheel runs no code. Other packages must be installed by the machine's owner, so a failed installation exits with
- * status 127, like a missing command.
+ * a wheel runs no code. A package without a wheel must be installed by the machine's owner. A failed installation
+ * therefore exits with status 127, so that it is treated like a missing command.
  *
  * @throws PROGRAM_FAILED if a requirement cannot be installed safely and `allowMissingPackages` is not set.
  */
@@ -117,7 +117,8 @@ function findScript(scripts: readonly Source[], hasFlags: (text: string) => bool
     ({ text }) => !isNode(text) && !isClient(text) && found.some(({ path }) => imports(text, path)),
   );
   const candidates = [withMainGuard, users, found].find((some) => some.length > 0) ?? [];
-  // Prefer a file that no other candidate imports, because each chapter of the tutorial imports the previous one.
+  // Prefer a file that no other candidate imports. In the tutorial, for example, each chapter's script imports the
+  // previous one, and the last script is the entry point.
   const last = candidates.filter(({ path }) => !candidates.some(({ text }) => imports(text, path)));
   return chooseOutermost(last.length > 0 ? last : candidates, what);
 }
@@ -152,8 +153,9 @@ function projectDirectory(tree: SourceTree, path: string): string {
 }
 
 /**
- * Returns the import root, the directory from which a file's imports resolve, for example `src`. The root is outside
- * the file's package, unless the file uses no relative imports and its imports resolve only inside the package.
+ * Returns the import root of a Python file, which is the directory that its imports are resolved against, for example
+ * `src`. This is normally the directory that contains the file's package. It is inside the package only if the file has
+ * no relative imports and its imports cannot be resolved from outside.
  */
 function importDirectory(tree: SourceTree, path: string): string {
   const files = filesImported(tree.read(path));
