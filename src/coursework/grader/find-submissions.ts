@@ -10,7 +10,7 @@ import { parse } from 'yaml';
 import { PeersterError } from '../../core/protocol/errors.js';
 import { isDirectory } from '../../node/storage/ensure-directory.js';
 import { copyDirectory, readSourceTree } from '../../testbed/external/build/build-program.js';
-import { isClient, isNode } from '../../testbed/external/build/recipes/course-programs.js';
+import { definesClientFlags, definesNodeFlags } from '../../testbed/external/build/recipes/course-programs.js';
 import { isTest } from '../../testbed/external/build/recipes/script-recipes.js';
 import { ExtractionBudget, extractArchive, isArchive, readMagicBytes, stripArchiveExtension } from './unpack.js';
 
@@ -203,7 +203,7 @@ class SubmissionFinder {
   private async choose(found: readonly Submission[], isGroup = false): Promise<readonly Submission[]> {
     if (found.length === 1) return found;
     const programs = found.filter(({ directory }) => directory !== undefined);
-    const nodes = programs.filter((each) => findSource(each.directory, isNode));
+    const nodes = programs.filter((each) => findSource(each.directory, definesNodeFlags));
     const unread = found.filter(({ isGraderFailure }) => isGraderFailure);
     const selected = [nodes, programs, unread.slice(0, 1), found.slice(0, 1)].find(({ length }) => length > 0) ?? [];
     if (isGroup && selected.length > 1) return found;
@@ -368,13 +368,13 @@ function isProgramDirectory(directory: string, isClass: boolean): boolean {
   if (names.some((name) => PROGRAM_ROOT_MARKERS.test(name))) return true;
   if (!hasProgramFiles(directory, names)) return false;
   const isProgram = (text: string, path: string) =>
-    (isNode(text) && !isTest(path)) ||
+    (definesNodeFlags(text) && !isTest(path)) ||
     (isClass && (isArchive(path) || path.split('/').some((part) => PROGRAM_ROOT_MARKERS.test(part))));
   const mayContainProgram = (name: string) =>
     isDirectory(join(directory, name)) ? findSource(join(directory, name), isProgram) : isClass && isArchive(name);
   const isProject =
     !isClass &&
-    findSource(directory, (text, path) => !path.includes('/') && (PROJECT_FILES.test(path) || isNode(text)));
+    findSource(directory, (text, path) => !path.includes('/') && (PROJECT_FILES.test(path) || definesNodeFlags(text)));
   if (
     !isProject &&
     names.filter((name) => !SOURCE_DIRECTORIES.includes(name) && !isTest(`${name}/`) && mayContainProgram(name))
@@ -382,7 +382,8 @@ function isProgramDirectory(directory: string, isClass: boolean): boolean {
   )
     return false;
   return (
-    findSource(directory, isNode) !== undefined || findSource(directory, (_, path) => isArchive(path)) === undefined
+    findSource(directory, definesNodeFlags) !== undefined ||
+    findSource(directory, (_, path) => isArchive(path)) === undefined
   );
 }
 
@@ -391,7 +392,7 @@ function isProgramDirectory(directory: string, isClass: boolean): boolean {
  * directory.
  */
 function isNodeWithClient(directories: readonly (string | undefined)[]): boolean {
-  const [node, ...others] = directories.filter((each) => findSource(each, isNode));
+  const [node, ...others] = directories.filter((each) => findSource(each, definesNodeFlags));
   return node !== undefined && others.length === 0 && !findClient(node) && directories.some(findClient);
 }
 
@@ -400,7 +401,7 @@ function isNodeWithClient(directories: readonly (string | undefined)[]): boolean
  * client.
  */
 export function findClient(directory: string | undefined): string | undefined {
-  return findSource(directory, (text, path) => isClient(text) && !isTest(path));
+  return findSource(directory, (text, path) => definesClientFlags(text) && !isTest(path));
 }
 
 /**

@@ -132,7 +132,7 @@ export function resolveNodeStrategy(
  * Derives the random generator for one instance of a node. `seeds` is the network's generator for nodes, and `instance`
  * starts at 0.
  */
-export function forkForNode(seeds: Random, name: string, instance: number): Random {
+export function deriveNodeRandom(seeds: Random, name: string, instance: number): Random {
   return seeds.fork(instance === 0 ? name : `${name}, life ${instance + 1}`);
 }
 
@@ -152,7 +152,7 @@ export function resolveNodeConfig(
   instance: number,
 ): NodeConfig {
   const { name, program } = scenarioNode;
-  const seed = forkForNode(new Random(network.seed).fork('nodes'), name, instance).next();
+  const seed = deriveNodeRandom(new Random(network.seed).fork('nodes'), name, instance).next();
   return {
     name,
     settings: resolveNodeSettings(scenarioNode, network.settings),

@@ -15,7 +15,7 @@ import { countNetwork, type Engine } from '../engines/engine.js';
 import {
   readFaultKind,
   readLinkSelection,
-  readMemory,
+  readRestartMemory,
   readWholeMs,
   toFaultMessage,
 } from '../engines/fault-messages.js';
@@ -219,7 +219,7 @@ const READERS: Partial<Record<KindField['unit'], (value: never) => unknown>> = {
   nodes: readUnresolvedPatterns,
   ends: ({ a, b }: api.NetworkLink) => [a, b],
   ids: ({ ids }: api.HealAction) => ids,
-  memory: (value: api.NodeMemory) => readMemory(value),
+  memory: (value: api.NodeMemory) => readRestartMemory(value),
   strategy: (value: string) => readStrategy(value),
 };
 

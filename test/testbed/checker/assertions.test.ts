@@ -69,7 +69,7 @@ describe('delivery assertions', () => {
   });
 });
 
-test("the inOrder assertion treats a duplicate delivery as a definite failure, but not an out-of-order delivery", () => {
+test('the inOrder assertion treats a duplicate delivery as a definite failure, but not an out-of-order delivery', () => {
   const check = (...ids: number[]) => {
     const recorder = new Recorder(NAMES.length);
     for (const [at, id] of ids.entries()) recorder.onAccepted(at, 1, 'a', id, 0);
@@ -125,14 +125,14 @@ describe('ObstacleFinder', () => {
     ]);
   });
 
-  test("ObstacleFinder reports packet loss on the link from a neighbor that has the rumor", () => {
+  test('ObstacleFinder reports packet loss on the link from a neighbor that has the rumor', () => {
     expect(obstaclesOf(1, { kind: 'loss', probability: 0.5 })).toEqual([
       { kind: 'packet-loss', from: 0, to: 1, faults: ['wall'], lossRate: 0.5 },
       { kind: 'waiting', from: 0, to: 1, dueInMs: undefined },
     ]);
   });
 
-  test("ObstacleFinder ignores a failed link to another node that is also missing the rumor", () => {
+  test('ObstacleFinder ignores a failed link to another node that is also missing the rumor', () => {
     expect(obstaclesOf(1, { kind: 'linkFailure' }, [['b'], ['c']])).toEqual([
       { kind: 'waiting', from: 0, to: 1, dueInMs: undefined },
     ]);
@@ -150,7 +150,7 @@ describe('RunMonitor', () => {
       isVirtual: true,
     });
 
-  test("RunMonitor cancels its periodic check when it is closed", () => {
+  test('RunMonitor cancels its periodic check when it is closed', () => {
     const cancel = vi.fn<() => void>();
     const monitor = makeMonitor();
     monitor.start({ kind: 'processes', time: { now: 0, at: () => cancel } } as unknown as Engine);
@@ -159,7 +159,7 @@ describe('RunMonitor', () => {
     expect(cancel).toHaveBeenCalledOnce();
   });
 
-  test("RunMonitor includes the output lines from the time of a violation even if it is detected much later", async () => {
+  test('RunMonitor includes the output lines from the time of a violation even if it is detected much later', async () => {
     const monitor = makeMonitor();
     const nodes = { nameOf: (node: number) => `n${node}`, settingsOf: () => settings({}), isSimple: () => false };
     const [checker] = monitor.attach(nodes as unknown as ObservedNodeInfo).packetObservers ?? [];

@@ -31,7 +31,7 @@ function makeObservations(violations: readonly Violation[], overloaded: readonly
   return { violations, checked: [['G5', 3]] as const, machine, overloads: [] };
 }
 
-test("a failed check results in FAIL on a healthy machine, and in INVALID on an overloaded one unless the failure is definite", () => {
+test('a failed check results in FAIL on a healthy machine, and in INVALID on an overloaded one unless the failure is definite', () => {
   expect(computeResult([PASSED], makeObservations([], [])).outcome).toBe('PASS');
   expect(computeResult([PASSED], makeObservations([], ['the process stalled'])).outcome).toBe('PASS');
   expect(computeResult([FAILED], makeObservations([], [])).outcome).toBe('FAIL');
@@ -43,7 +43,7 @@ test("a failed check results in FAIL on a healthy machine, and in INVALID on an 
   expect(computeResult([FAILED, twice], makeObservations([VIOLATION], ['the process stalled'])).outcome).toBe('FAIL');
 });
 
-test("an inconclusive assertion makes the outcome INVALID unless another assertion fails", () => {
+test('an inconclusive assertion makes the outcome INVALID unless another assertion fails', () => {
   const unknown = { ...FAILED, isInconclusive: true };
   expect(
     [[unknown], [PASSED, unknown], [FAILED, unknown]].map(
@@ -75,7 +75,7 @@ test('a failure reported by the caller affects the outcome like a failed asserti
   });
 });
 
-test("a program crash results in FAIL even on an overloaded machine and is listed as the first reason", () => {
+test('a program crash results in FAIL even on an overloaded machine and is listed as the first reason', () => {
   const result = computeResult(
     [FAILED],
     makeObservations([VIOLATION], ['the process stalled']),

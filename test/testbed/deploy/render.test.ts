@@ -101,7 +101,7 @@ test('renderPodman creates one Pod per node, prefixed with the network name, and
 });
 
 test.each([renderCompose, renderPodman])(
-  "%o adds the generated client certificates to the node list unless TLS is disabled",
+  '%o adds the generated client certificates to the node list unless TLS is disabled',
   (render) => {
     const scenario = scenarioOf('nodes: 1\ntopology: line\n');
     const nodes = [{ name: 'n1', api: '127.0.0.1:20001', gossip: expect.stringMatching(/^(lab-)?n1:5000$/) }];

@@ -216,7 +216,7 @@ export function testNodeContract(open: OpenEngine, { keepsMemory = true } = {}):
     ]);
   });
 
-  test("a node that lost its state recovers its messages from a peer and continues its ID sequence", async () => {
+  test('a node that lost its state recovers its messages from a peer and continues its ID sequence', async () => {
     const engine = await openTestEngine(open, { nodes: 2, topology: 'line' });
     expect(await engine.publish(1, 'of my first life')).toBe(1);
     expect(await eventuallyConverges(engine)).toBe(true);
@@ -244,7 +244,7 @@ export function testNodeContract(open: OpenEngine, { keepsMemory = true } = {}):
 
 /** Registers the tests that check that the engine passes settings and strategies to its nodes. */
 export function testSettingsContract(open: OpenEngine): void {
-  test("signed rumors are accepted even if their origin lost its state in a restart", async () => {
+  test('signed rumors are accepted even if their origin lost its state in a restart', async () => {
     const engine = await openTestEngine(open, { nodes: 3, topology: 'line', settings: settings({ signatures: 1 }) });
     await engine.publish(1, 'before');
     expect(await eventuallyConverges(engine)).toBe(true);
@@ -282,7 +282,7 @@ export function testSettingsContract(open: OpenEngine): void {
 }
 
 function testRecoveryWithMemory(open: OpenEngine): void {
-  test("a crashed node receives nothing, and catches up after a restart that preserves its state", async () => {
+  test('a crashed node receives nothing, and catches up after a restart that preserves its state', async () => {
     const engine = await openTestEngine(open);
     await engine.publish(0, 'one');
     expect(await eventuallyConverges(engine)).toBe(true);
@@ -298,7 +298,7 @@ function testRecoveryWithMemory(open: OpenEngine): void {
 }
 
 function testRecoveryWithoutMemory(open: OpenEngine): void {
-  test("the engine refuses to restore the state of a killed process and suggests a restart that loses state", async () => {
+  test('the engine refuses to restore the state of a killed process and suggests a restart that loses state', async () => {
     const engine = await openTestEngine(open, { nodes: 1, topology: 'line' });
     await engine.crash(0);
     await expect(engine.restart(0, 'kept')).rejects.toThrow('restart it with memory lost');

@@ -50,7 +50,7 @@ async function pair() {
 const reply = (body: object) => JSON.stringify({ src: 'n1', dest: 'c1', body });
 
 describe('MaelstromInstance', () => {
-  test("MaelstromInstance sends init, topology and read requests to a Maelstrom node at startup", async () => {
+  test('MaelstromInstance sends init, topology and read requests to a Maelstrom node at startup', async () => {
     const { instance, written } = await instanceOf('n1');
     const started = instance.initialize();
     const bodies = [
@@ -67,7 +67,7 @@ describe('MaelstromInstance', () => {
     await started;
   });
 
-  test("MaelstromInstance publishes a message by broadcasting a number that represents it", async () => {
+  test('MaelstromInstance publishes a message by broadcasting a number that represents it', async () => {
     const { instance, written, accepted } = await instanceOf('n1');
     const published = instance.publish('hello');
     const { body } = JSON.parse(written[0] as string) as { body: { message: unknown } };
@@ -141,7 +141,7 @@ function setOf(...texts: readonly (readonly [string, string])[]) {
 }
 
 describe('BroadcastSet', () => {
-  test("BroadcastSet reports a delivery only after a read reply, using the time at which the number first arrived", () => {
+  test('BroadcastSet reports a delivery only after a read reply, using the time at which the number first arrived', () => {
     const { set, numbers, accepted } = setOf(['n2', 'a'], ['n3', 'b']);
     set.addDatagram(Buffer.from(`{"body":{"seen":{"${numbers[1]}":true}}}`), N3, 100);
     set.addDatagram(Buffer.from(`{"body":{"messages":[${numbers.join(',')}]}}`), N2, 200);
@@ -151,7 +151,7 @@ describe('BroadcastSet', () => {
     expect(accepted).toEqual(['1 of n3 "b" at 100 from 3', '1 of n2 "a" at 200 from 2']);
   });
 
-  test("BroadcastSet attributes a delivery to the most recent sender if no datagram contained the number", () => {
+  test('BroadcastSet attributes a delivery to the most recent sender if no datagram contained the number', () => {
     const { set, numbers, accepted } = setOf(['n2', 'a']);
     set.addDatagram(Buffer.from('{"body":{"compressed":"eJwz"}}'), N2, 100);
     set.addReadReply(numbers, 150, 160);
@@ -178,7 +178,7 @@ describe('BroadcastSet', () => {
 });
 
 describe('BroadcastSet validation of read replies', () => {
-  test("BroadcastSet rejects a read reply that omits a previously returned message", () => {
+  test('BroadcastSet rejects a read reply that omits a previously returned message', () => {
     const { set, numbers } = setOf(['n2', 'a']);
     set.addReadReply(numbers, 0, 10);
     expect(() => set.addReadReply([], 5, 20)).not.toThrow(); // This request was sent before the first reply arrived.
@@ -187,14 +187,14 @@ describe('BroadcastSet validation of read replies', () => {
     );
   });
 
-  test("BroadcastSet rejects a read reply that omits a message acknowledged at least one second earlier", () => {
+  test('BroadcastSet rejects a read reply that omits a message acknowledged at least one second earlier', () => {
     const { set, numbers } = setOf(['n1', 'a']);
     set.addAcknowledged(numbers[0] as number, 100);
     expect(() => set.addReadReply([], 1_099, 1_100)).not.toThrow();
     expect(() => set.addReadReply([], 1_100, 1_101)).toThrow('which the node had already acknowledged');
   });
 
-  test("BroadcastSet rejects a read reply that contains a duplicate or a value that was never broadcast", () => {
+  test('BroadcastSet rejects a read reply that contains a duplicate or a value that was never broadcast', () => {
     const { set, numbers } = setOf(['n2', 'a']);
     const [number] = numbers as [number];
     expect(() => set.addReadReply([number, number], 0, 0)).toThrow('that contains a duplicate message');

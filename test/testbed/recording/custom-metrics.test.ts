@@ -24,7 +24,7 @@ test('a recorded metric value applies from its recording time until the next val
   expect(curve.at(-1)).toMatchObject({ ms: 12, variance: 2 });
 });
 
-test("the collector keeps between 41 and 201 metric samples, at intervals that are round numbers", () => {
+test('the collector keeps between 41 and 201 metric samples, at intervals that are round numbers', () => {
   const { measures, clock } = createCollector();
   const counts = new Set<number>();
   for (; clock.now < 5_000; clock.now++) {
@@ -36,7 +36,7 @@ test("the collector keeps between 41 and 201 metric samples, at intervals that a
   expect(measures.samples()[3]?.values.get('n1')).toEqual({ size: 300 });
 });
 
-test("restarting the collector after the warm-up discards the samples and keeps the latest metric values", () => {
+test('restarting the collector after the warm-up discards the samples and keeps the latest metric values', () => {
   const { measures, clock } = createCollector();
   measures.record('n1', 'size', 4);
   clock.now = 1_000;

@@ -45,20 +45,20 @@ function recordLine(): Recorder {
 }
 
 describe('buildReport', () => {
-  test("buildReport measures coverage from the time of publication and omits the time for a level that was never reached", () => {
+  test('buildReport measures coverage from the time of publication and omits the time for a level that was never reached', () => {
     const { coverage, residue, deliveries, rumors } = buildReport(recordLine(), contextWith([0, 1, 2, 3]));
     expect(coverage).toContainEqual({ fraction: 0.5, ms: 20 });
     expect(coverage).toContainEqual({ fraction: 1, ms: undefined });
     expect({ residue, deliveries, rumors }).toEqual({ residue: 0.25, deliveries: 2, rumors: 1 });
   });
 
-  test("buildReport excludes nodes that are down at the end from coverage and residue", () => {
+  test('buildReport excludes nodes that are down at the end from coverage and residue', () => {
     const { coverage, residue } = buildReport(recordLine(), contextWith([0, 1, 2]));
     expect(coverage.at(-1)).toEqual({ fraction: 1, ms: 50 });
     expect(residue).toBe(0);
   });
 
-  test("buildReport reports completion only if every rumor was delivered, but always reports the last delivery and the mean delay", () => {
+  test('buildReport reports completion only if every rumor was delivered, but always reports the last delivery and the mean delay', () => {
     const recorder = recordLine();
     recorder.onAccepted(400, 0, 'a', 2, NO_NODE);
     for (const node of [1, 2]) recorder.onAccepted(480, node, 'a', 2, 0);
@@ -67,23 +67,23 @@ describe('buildReport', () => {
     expect([completion, lastDelivery, meanDelay]).toEqual([undefined, 380, (20 + 50 + 80 + 80) / 4]);
   });
 
-  test("buildReport reports the length of the longest delivery path as maxHops", () => {
+  test('buildReport reports the length of the longest delivery path as maxHops', () => {
     expect(buildReport(recordLine(), contextWith([0, 1, 2, 3])).maxHops).toBe(2);
   });
 
-  test("buildReport ends the coverage curve at the time of the slowest delivery, with the final coverage", () => {
+  test('buildReport ends the coverage curve at the time of the slowest delivery, with the final coverage', () => {
     const { curve } = buildReport(recordLine(), contextWith([0, 1, 2, 3]));
     expect(curve.fractions.at(-1)).toBe(0.75);
     expect(curve.step * curve.fractions.length).toBeCloseTo(50);
   });
 
-  test("buildReport reports lower bounds on payloads, hops and time for the running nodes", () => {
+  test('buildReport reports lower bounds on payloads, hops and time for the running nodes', () => {
     const recorder = recordLine();
     expect(buildReport(recorder, contextWith([0, 1, 2, 3])).lowerBounds).toEqual({ payloads: 3, hops: 3, ms: 60 });
     expect(buildReport(recorder, contextWith([0, 1, 2])).lowerBounds).toMatchObject({ payloads: 2, hops: 2, ms: 40 });
   });
 
-  test("buildReport reports traffic by packet kind and per delivery, with and without 28-byte headers", () => {
+  test('buildReport reports traffic by packet kind and per delivery, with and without 28-byte headers', () => {
     const recorder = recordLine();
     for (const bytes of [60, 80]) recorder.onPacket(100, 0, 1, 'rumor', bytes, 20, 1);
     recorder.onPacket(110, 1, 0, 'status', 20, 20, 0);
@@ -96,14 +96,14 @@ describe('buildReport', () => {
     expect(perDelivery).toEqual({ rumors: 1, packets: 1.5, bytes: 80, bytesWithHeaders: 80 + 1.5 * 28, strategy });
   });
 
-  test("buildReport counts datagrams with only duplicate rumors as redundant, but not lost datagrams", () => {
+  test('buildReport counts datagrams with only duplicate rumors as redundant, but not lost datagrams', () => {
     const recorder = recordLine();
     for (const delay of [20, 20, 20, DROP]) recorder.onPacket(100, 0, 1, 'rumor', 60, delay, 1);
     const { redundancy, packetsLost } = buildReport(recorder, contextWith([0, 1, 2, 3]));
     expect({ redundancy, lost: packetsLost }).toEqual({ redundancy: 0.5, lost: 1 });
   });
 
-  test("buildReport counts a bundle of new rumors as one useful datagram and a duplicate of the bundle as redundant", () => {
+  test('buildReport counts a bundle of new rumors as one useful datagram and a duplicate of the bundle as redundant', () => {
     const recorder = new Recorder(2);
     for (const id of [1, 2]) recorder.onAccepted(0, 0, 'a', id, NO_NODE);
     recorder.onPacket(0, 0, 1, 'bundle', 100, 20, 2);
@@ -115,7 +115,7 @@ describe('buildReport', () => {
     });
   });
 
-  test("buildReport reports the distribution of traffic per node, including headers", () => {
+  test('buildReport reports the distribution of traffic per node, including headers', () => {
     const recorder = recordLine();
     for (let at = 0; at < 3; at++) recorder.onPacket(at, 0, 1, 'rumor', 72, 20, 1);
     const { load } = buildReport(recorder, contextWith([0, 1, 2, 3]));
@@ -123,14 +123,14 @@ describe('buildReport', () => {
     expect(load.bytes).toMatchObject({ max: 300 });
   });
 
-  test("buildReport measures latency from publication even if a delivery is reported before the publication", () => {
+  test('buildReport measures latency from publication even if a delivery is reported before the publication', () => {
     const recorder = new Recorder(2);
     recorder.onAccepted(130, 1, 'a', 1, 0);
     recorder.onAccepted(100, 0, 'a', 1, NO_NODE);
     expect([...deliveryTimes(recorder, [0, 1]).ages]).toEqual([0, 30]);
   });
 
-  test("buildReport measures latency from the restart for a node that lost its state", () => {
+  test('buildReport measures latency from the restart for a node that lost its state', () => {
     const recorder = recordLine();
     recorder.onNodeChange(500, 2, 'crashed');
     recorder.onNodeChange(700, 2, 'restarted-without-state');
@@ -140,27 +140,27 @@ describe('buildReport', () => {
     expect(buildReport(recorder, contextWith([2])).propagation.at(-1)).toEqual({ fraction: 1, ms: 60 });
   });
 
-  test("buildReport counts a delivery when a publisher that lost its state gets its own rumor back", () => {
+  test('buildReport counts a delivery when a publisher that lost its state gets its own rumor back', () => {
     const recorder = recordLine();
     recorder.onNodeChange(700, 0, 'restarted-without-state');
     recorder.onAccepted(760, 0, 'a', 1, 1);
     expect(deliveryTimes(recorder, [0, 1, 2]).meanDelay).toBeCloseTo((60 + 20 + 50) / 3);
   });
 
-  test("buildReport keeps the deliveries of a node that restarts with its state", () => {
+  test('buildReport keeps the deliveries of a node that restarts with its state', () => {
     const recorder = recordLine();
     recorder.onNodeChange(700, 2, 'restarted');
     expect(buildReport(recorder, contextWith([0, 1, 2])).residue).toBe(0);
   });
 
-  test("buildReport measures latency from the join time for a node that joins after the publication", () => {
+  test('buildReport measures latency from the join time for a node that joins after the publication', () => {
     const recorder = recordLine();
     recorder.onNodeChange(1_000, 9, 'added');
     recorder.onAccepted(1_040, 9, 'a', 1, 1);
     expect([...deliveryTimes(recorder, [9]).ages]).toEqual([40]);
   });
 
-  test("buildReport reports out-of-order and duplicate deliveries with an example", () => {
+  test('buildReport reports out-of-order and duplicate deliveries with an example', () => {
     const recorder = new Recorder(2);
     recorder.onAccepted(0, 0, 'a', 1, NO_NODE);
     recorder.onAccepted(5, 0, 'a', 2, NO_NODE);
@@ -171,7 +171,7 @@ describe('buildReport', () => {
     expect(outOfOrder.examples[0]).toEqual({ at: 10, node: 1, origin: 'a', id: 2, expected: 1 });
   });
 
-  test("buildReport counts a skipped ID as an order violation only if the ID belongs to a rumor with a payload", () => {
+  test('buildReport counts a skipped ID as an order violation only if the ID belongs to a rumor with a payload', () => {
     const recorder = new Recorder(2);
     recorder.onAccepted(0, 0, 'a', 2, NO_NODE);
     recorder.onAccepted(9, 1, 'a', 2, 0);
@@ -185,11 +185,11 @@ describe('buildReport', () => {
     });
   });
 
-  test("buildReport reports zero residue for a run without rumors", () => {
+  test('buildReport reports zero residue for a run without rumors', () => {
     expect(buildReport(new Recorder(3), contextWith([0, 1, 2]))).toMatchObject({ rumors: 0, residue: 0 });
   });
 
-  test("buildReport reports infinite per-delivery costs for a run without deliveries", () => {
+  test('buildReport reports infinite per-delivery costs for a run without deliveries', () => {
     const recorder = new Recorder(2);
     recorder.onAccepted(0, 0, 'a', 1, NO_NODE);
     for (const delay of [20, DROP]) recorder.onPacket(0, 0, 1, 'rumor', 60, delay, 1);
@@ -203,14 +203,14 @@ describe('buildReport', () => {
 });
 
 describe('DeliveryTable', () => {
-  test("DeliveryTable preserves hop counts when a restarted publisher gets its rumor back from a downstream node", () => {
+  test('DeliveryTable preserves hop counts when a restarted publisher gets its rumor back from a downstream node', () => {
     const recorder = recordLine();
     recorder.onNodeChange(500, 0, 'restarted-without-state');
     recorder.onAccepted(600, 0, 'a', 1, 2);
     expect([...recorder.deliveryTable.get('a', 1).hops()]).toEqual([3, 1, 2, 0]);
   });
 
-  test("DeliveryTable computes hop counts when acceptances are reported in reverse order", () => {
+  test('DeliveryTable computes hop counts when acceptances are reported in reverse order', () => {
     const recorder = new Recorder(3);
     recorder.onAccepted(150, 2, 'a', 1, 1);
     recorder.onAccepted(120, 1, 'a', 1, 0);
@@ -237,14 +237,14 @@ describe('DeliveryTable', () => {
     );
   });
 
-  test("DeliveryTable records deliveries to nodes that join later", () => {
+  test('DeliveryTable records deliveries to nodes that join later', () => {
     const recorder = new Recorder(1);
     recorder.onAccepted(0, 0, 'a', 1, NO_NODE);
     recorder.onAccepted(10, 4_000, 'a', 1, 0);
     expect(recorder.deliveryTable.get('a', 1).acceptedAt(4_000)).toBe(10);
   });
 
-  test("DeliveryTable remembers the rumors that a node lost in a restart only if tracksFormerReplicas is set", () => {
+  test('DeliveryTable remembers the rumors that a node lost in a restart only if tracksFormerReplicas is set', () => {
     const storedSince = (tracksFormerReplicas?: boolean): number | undefined => {
       const recorder = new Recorder(1, undefined, undefined, tracksFormerReplicas);
       recorder.onAccepted(10, 0, 'a', 1, NO_NODE);
@@ -261,7 +261,7 @@ describe('DeliveryTable', () => {
     expect(recorder.deliveryTable.published).toHaveLength(1);
   });
 
-  test("DeliveryTable includes nodes that joined later in the capacity check", () => {
+  test('DeliveryTable includes nodes that joined later in the capacity check', () => {
     const recorder = new Recorder(1);
     recorder.onAccepted(0, 0, 'a', 1, NO_NODE);
     recorder.onAccepted(0, 9_999_999, 'a', 1, 0);

@@ -81,7 +81,7 @@ test('an in-order strategy receives the rumors of an origin only up to the first
   ]);
 });
 
-test("an any-order strategy receives each arriving rumor exactly once, even after a gap in the IDs", async () => {
+test('an any-order strategy receives each arriving rumor exactly once, even after a gap in the IDs', async () => {
   const { report, given, logs, others, missing, obstacles } = await runStream(
     write('any-order.ts', `export const order = 'any';${FLOOD}`),
   );

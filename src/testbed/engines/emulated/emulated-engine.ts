@@ -23,7 +23,7 @@ import type {
   ObservedNodeInfo,
   PacketObserver,
 } from '../network-observer.js';
-import { forkForNode, resolveNodeStrategy } from '../options.js';
+import { deriveNodeRandom, resolveNodeStrategy } from '../options.js';
 import { EVENT_LOOP } from '../time-slicing.js';
 import { type EmulatedControlHost, EmulatedNodeControl } from './emulated-control.js';
 import { MemoryDisk } from './memory-disk.js';
@@ -194,7 +194,7 @@ export class EmulatedEngine extends Simulator implements Engine, EmulatedControl
       simple: strategy.isSimple === true,
       address: `virtual:${index}`,
       now: this.now,
-      random: forkForNode(this.seeds, name, instance),
+      random: deriveNodeRandom(this.seeds, name, instance),
       peers: createPeerList(index, this.links, this.nodes.peers),
       isSelf: this.isCurrent,
       outbox: this,

@@ -51,7 +51,7 @@ export class VirtualPeer implements Peer {
  * Wake-up time of a node that has no wake-up scheduled. Infinity is avoided because V8 would allocate a separate heap
  * object for it in every node.
  */
-export const NEVER = -1;
+export const NO_WAKE_TIME = -1;
 
 /** The emulator's record of one node: the current instance and the state that outlives restarts. */
 export class EmulatedNodeSlot {
@@ -68,12 +68,12 @@ export class EmulatedNodeSlot {
    */
   instance = 0;
   /** Virtual time of the next wake-up, in milliseconds. Queued wake-ups for any other time are stale. */
-  wakeTime = NEVER;
+  wakeTime = NO_WAKE_TIME;
   /**
    * Time of the wake-up that was most recently replaced by an earlier one. The replaced wake-up is still in the event
    * queue and can often be reused.
    */
-  replacedTime = NEVER;
+  replacedTime = NO_WAKE_TIME;
   /** Log position up to which accepted rumors have been reported to observers. */
   reportedPosition = 0;
   /** Link changes that were deferred while the node was not up. */

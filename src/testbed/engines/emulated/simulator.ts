@@ -33,7 +33,7 @@ import { InvariantChecker } from './invariants.js';
 import { LinkTable } from './links.js';
 import { LogDisks } from './log-disks.js';
 import type { Datagram, DatagramInTransit, EmulatedNodeSlot, NodeStep } from './node-table.js';
-import { EmulatedNodeTable, encodeDatagram, NEVER } from './node-table.js';
+import { EmulatedNodeTable, encodeDatagram, NO_WAKE_TIME } from './node-table.js';
 import type { StdioNodeSupport } from './stdio-manager.js';
 import { TimingWheel } from './timing-wheel.js';
 
@@ -210,7 +210,7 @@ export abstract class Simulator implements Outbox {
   private wakeIfDue(index: number): void {
     const node = this.nodes.at(index);
     if (node.wakeTime !== this.now) return;
-    node.wakeTime = NEVER;
+    node.wakeTime = NO_WAKE_TIME;
     if (node.state !== 'up') return;
     this.current = index;
     if (node.core.nextDeadline > this.now) this.wakeAt(node, node.core.nextDeadline);
@@ -255,9 +255,9 @@ export abstract class Simulator implements Outbox {
   private wakeAt(node: EmulatedNodeSlot, deadline: number): void {
     if (deadline === Number.POSITIVE_INFINITY) return;
     const at = deadline <= this.now ? this.now : this.roundUp(deadline);
-    if (node.wakeTime !== NEVER && node.wakeTime <= at) return;
+    if (node.wakeTime !== NO_WAKE_TIME && node.wakeTime <= at) return;
     if (node.replacedTime !== at || at === this.now) this.queue.put(at, this.current);
-    if (node.wakeTime !== NEVER) node.replacedTime = node.wakeTime;
+    if (node.wakeTime !== NO_WAKE_TIME) node.replacedTime = node.wakeTime;
     node.wakeTime = at;
   }
 

@@ -48,7 +48,7 @@ export class StdioProcess implements ProgramProcess {
   begin(event: StartEvent): boolean {
     if (this.isReusable) return true; // A reused process is already running and responds immediately.
     this.watchdog.begin(this.number, this.limits.start);
-    if (!this.isStartSent) this.write(toLine(event));
+    if (!this.isStartSent) this.write(encodeEventLine(event));
     this.isStartSent = true;
     return this.pipes.hasMore();
   }
@@ -57,7 +57,7 @@ export class StdioProcess implements ProgramProcess {
     const { watchdog, number, limits } = this;
     const isStart = event.event === 'start';
     if (isStart) this.name = event.name;
-    const line = toLine(event);
+    const line = encodeEventLine(event);
     const limit = isStart ? limits.start : limits.client;
     try {
       return watchdog.watch(number, limit, () => {
@@ -189,7 +189,7 @@ function describeMistake(fields: Readonly<Record<string, unknown>>): string {
 }
 
 /** Encodes an event as a JSON line, including the trailing newline. */
-export function toLine(event: ProgramEvent): string {
+export function encodeEventLine(event: ProgramEvent): string {
   if (event.event !== 'datagram') return `${JSON.stringify(event)}\n`;
   // Avoid JSON.stringify for speed. Nearly all events are datagrams, and none of their fields needs escaping.
   const { now, from, data } = event;

@@ -3,7 +3,7 @@
 
 import { PeersterError } from '../../../core/protocol/errors.js';
 import type { ProgramEvent, StepObserver } from '../../engines/stdio-protocol.js';
-import { toLine, truncateLine } from './stdio-process.js';
+import { encodeEventLine, truncateLine } from './stdio-process.js';
 
 /** Maximum total length of the recorded responses, in characters. Steps beyond this limit are not compared. */
 const MAX_RECORDED_CHARS = 256 * 2 ** 20;
@@ -47,6 +47,6 @@ function nondeterminismError(node: string, event: ProgramEvent, responses: reado
     : 'Derive all randomness from the seed in the start event, and reset all state on that event. Do not depend on the system clock or on map iteration order.';
   return new PeersterError(
     'PROGRAM_FAILED',
-    `${node} is not deterministic: it responded differently to the same event in two runs with the same seed. ${advice}\n  event   ${truncateLine(toLine(event).trimEnd())}\n  first   ${before}\n  second  ${now}`,
+    `${node} is not deterministic: it responded differently to the same event in two runs with the same seed. ${advice}\n  event   ${truncateLine(encodeEventLine(event).trimEnd())}\n  first   ${before}\n  second  ${now}`,
   );
 }

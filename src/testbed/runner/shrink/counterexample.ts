@@ -17,7 +17,7 @@ import { NO_STDIO_NODES } from '../../engines/emulated/stdio-manager.js';
 import type { RunObserverFactory } from '../../engines/network-observer.js';
 import type { ProgramEvent, ProgramStarter, StartEvent, StepObserver } from '../../engines/stdio-protocol.js';
 import { EVENT_LOOP } from '../../engines/time-slicing.js';
-import { toLine, truncateLine } from '../../external/stdio/stdio-process.js';
+import { encodeEventLine, truncateLine } from '../../external/stdio/stdio-process.js';
 import { renderSequenceDiagram } from '../../report/charts/sequence.js';
 import { COURSE_2018, datagramKind } from '../../scenario/courses/peerster.js';
 import { DROP } from '../../scenario/links/link-rule.js';
@@ -359,7 +359,7 @@ class CounterexampleBuilder {
     const at = input.now;
     if (input.event === 'send') return { at, from: name, text: `publishes “${input.text}”`, kind: 'given' };
     if (input.event !== 'datagram')
-      return { at, from: name, text: `receives ${truncateLine(toLine(input).trimEnd())}`, kind: 'given' };
+      return { at, from: name, text: `receives ${truncateLine(encodeEventLine(input).trimEnd())}`, kind: 'given' };
     const from = this.names[addresses.nodeOf(input.from) as number] as string;
     return { at, from, to: name, text: describePacket(input.data), kind: 'given' };
   }

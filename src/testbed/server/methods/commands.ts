@@ -6,7 +6,7 @@ import { invalidRequest, PeersterError } from '../../../core/protocol/errors.js'
 import { settings as checkSettings, validateStrategySettings } from '../../../core/protocol/settings.js';
 import type * as api from '../../../gen/peerster/v1alpha/network.js';
 import type { Engine } from '../../engines/engine.js';
-import { readMemory } from '../../engines/fault-messages.js';
+import { readRestartMemory } from '../../engines/fault-messages.js';
 import type { ExternalProgram } from '../../scenario/programs/external-program.js';
 import { checkEngine, checkSameProtocol } from '../../scenario/programs/program-check.js';
 import type { NodeState, ScenarioNode } from '../../scenario/scenario-node.js';
@@ -150,7 +150,7 @@ export function restartNodes(
     const { engine } = hosted;
     const { selected, changing } = selectToChange(hosted, selection, RESTART);
     // By default, nodes lose their state, because that is the only kind of restart that all engines support.
-    const memoryKind = readMemory(memory, 'lost');
+    const memoryKind = readRestartMemory(memory, 'lost');
     await Promise.all(changing.map((node) => engine.restart(node, memoryKind)));
     if (changing.length > 0)
       hosted.commands.add(toTimelineCommand({ do: 'restart', nodes: namesOf(engine, changing), memory: memoryKind }));

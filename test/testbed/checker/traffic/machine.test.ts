@@ -163,26 +163,26 @@ function monitorCpu(...loads: readonly Load[]): CpuReport {
 }
 
 describe('CpuMonitor', () => {
-  test("CpuMonitor reports starvation if a node waits for a CPU while the network uses little CPU time", () => {
+  test('CpuMonitor reports starvation if a node waits for a CPU while the network uses little CPU time', () => {
     const { starvation, busyPids } = monitorCpu(SLEEPER, SLEEPER, { runs: 0.06, waits: 0.8 });
     expect(starvation).toBeCloseTo(0.8 * (1 - 0.05));
     expect(busyPids).toEqual([]);
   });
 
-  test("CpuMonitor reports busy-waiting nodes instead of starvation if nodes compete only with each other", () => {
+  test('CpuMonitor reports busy-waiting nodes instead of starvation if nodes compete only with each other', () => {
     const spinner = { runs: 0.65, waits: 0.35 };
     const { starvation, busyPids } = monitorCpu(SLEEPER, spinner, { runs: 0.02, waits: 0.5 }, spinner, spinner);
     expect(starvation).toBeLessThan(0.02);
     expect(busyPids).toEqual([1, 3, 4]);
   });
 
-  test("CpuMonitor reports starvation instead of busy-waiting if nodes are always runnable but get little CPU time", () => {
+  test('CpuMonitor reports starvation instead of busy-waiting if nodes are always runnable but get little CPU time', () => {
     const { starvation, busyPids } = monitorCpu(SLEEPER, { runs: 0.1, waits: 0.9 }, { runs: 0.1, waits: 0.9 });
     expect(starvation).toBeGreaterThan(0.75);
     expect(busyPids).toEqual([]);
   });
 
-  test("CpuMonitor detects a busy-waiting node that reuses the ID of an exited process", () => {
+  test('CpuMonitor detects a busy-waiting node that reuses the ID of an exited process', () => {
     let now = 0;
     const processors = new CpuMonitor(0, 1, (pid) => {
       const ran = pid === 0 ? 0 : Math.max(0, now - 5_000);
@@ -197,7 +197,7 @@ describe('CpuMonitor', () => {
     expect(processors.report().busyPids).toEqual([1]);
   });
 
-  test("CpuMonitor reports no starvation or busy-waiting before two sampling rounds have completed", () => {
+  test('CpuMonitor reports no starvation or busy-waiting before two sampling rounds have completed', () => {
     expect(new CpuMonitor().report()).toEqual({ starvation: 0, busyPids: [] });
   });
 });

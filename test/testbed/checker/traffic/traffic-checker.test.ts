@@ -45,7 +45,7 @@ class CheckerHarness {
   }
 }
 
-describe("CoinCheck when a node resends a rumor after the acknowledgment timeout", () => {
+describe('CoinCheck when a node resends a rumor after the acknowledgment timeout', () => {
   const violationsAfter = (
     strict: readonly string[],
     ...statuses: readonly (readonly [from: number, at: number, nextId: number, isAltered?: boolean])[]
@@ -58,12 +58,12 @@ describe("CoinCheck when a node resends a rumor after the acknowledgment timeout
     return harness.violated;
   };
 
-  test("CoinCheck reports G13 for a single resend of an acknowledged rumor only in strict mode", () => {
+  test('CoinCheck reports G13 for a single resend of an acknowledged rumor only in strict mode', () => {
     expect(violationsAfter(['G13'], [NEIGHBOR, 40, 2])).toEqual(['G13']);
     expect(violationsAfter([], [NEIGHBOR, 40, 2])).toEqual([]);
   });
 
-  test("CoinCheck allows a resend if the rumor was unacknowledged, was only just acknowledged, or was requested by a neighbor", () => {
+  test('CoinCheck allows a resend if the rumor was unacknowledged, was only just acknowledged, or was requested by a neighbor', () => {
     expect(violationsAfter(['G13'])).toEqual([]);
     expect(violationsAfter(['G13'], [NEIGHBOR, 40, 1])).toEqual([]);
     expect(violationsAfter(['G13'], [NEIGHBOR, 1_000, 2])).toEqual([]);
@@ -87,11 +87,11 @@ describe('MissingRumorCheck with repeated requests for a missing rumor', () => {
   };
   const IGNORED_REQUEST_TIMES = [2_000, 3_600, 5_200, 6_800, 8_400, 10_000];
 
-  test("MissingRumorCheck does not report G10 for a burst of requests while the rumor is in flight, plus one later request", () => {
+  test('MissingRumorCheck does not report G10 for a burst of requests while the rumor is in flight, plus one later request', () => {
     expect(violationsAfterRequests([10, 20, 30, 40, 50, 3_100])).toEqual([]);
   });
 
-  test("MissingRumorCheck reports G10 if a node ignores requests for ten seconds, unless the node lost its state", () => {
+  test('MissingRumorCheck reports G10 if a node ignores requests for ten seconds, unless the node lost its state', () => {
     expect(violationsAfterRequests(IGNORED_REQUEST_TIMES)).toEqual(['G10']);
     expect(
       violationsAfterRequests(IGNORED_REQUEST_TIMES, (checker) =>
@@ -138,7 +138,7 @@ test('the checker reports I6 if a node forwards a rumor with a different text, u
   expect([violationsFor(false), violationsFor(true)]).toEqual([['I6'], []]);
 });
 
-test("the checker accepts a private message whether or not its source decrements the hop limit", () => {
+test('the checker accepts a private message whether or not its source decrements the hop limit', () => {
   const { hopLimit } = settings({});
   const violationsFor = (sent: number) => {
     const harness = new CheckerHarness();

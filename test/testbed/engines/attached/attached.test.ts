@@ -68,7 +68,7 @@ test('OutboundLinks drops datagrams from non-neighbors and records their address
   expect(links.unknownSenders).toEqual(['10.0.0.3:5000']);
 });
 
-test("OutboundLinks exchanges greetings with manually added peers and blocks traffic on a removed link", () => {
+test('OutboundLinks exchanges greetings with manually added peers and blocks traffic on a removed link', () => {
   const sent = openAnnLinks();
   links.send(HELLO, EVE);
   expect(sent).toEqual([encodeProbe({ kind: 'greeting', name: 'ann' }), TAGGED_HELLO]);
@@ -108,7 +108,7 @@ test("OutboundLinks answers a probe and records the neighbor's name without pass
   expect(sent).toEqual([encodeProbe({ kind: 'response', name: 'ann' })]);
 });
 
-test("OutboundLinks adds and removes faults on each update and preserves the state of unchanged faults", async () => {
+test('OutboundLinks adds and removes faults on each update and preserves the state of unchanged faults', async () => {
   const sent = openAnnLinks();
   const view = { names: ['ann', 'bob', 'eve'], neighbors: [{ name: 'bob', peer: BOB }] };
   const cut = { id: 'cut', on: { links: 'all' }, fault: { kind: 'linkFailure' } } as const;

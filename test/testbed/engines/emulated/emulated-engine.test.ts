@@ -78,7 +78,7 @@ test('a waiting caller resumes before an action that is scheduled for the same m
   expect(done).toEqual(['answered', 'planned']);
 });
 
-test("a millisecond with many events is split across event-loop iterations, and wait conditions see only the final state", async () => {
+test('a millisecond with many events is split across event-loop iterations, and wait conditions see only the final state', async () => {
   const links = makeLinks('star', 10_000, new Random(1));
   const nodes = Array.from({ length: 10_000 }, (_, node) => ({ name: `n${node}` }));
   let iterations = 0;
@@ -168,7 +168,7 @@ test('a restarted node sees the link changes that were made while it was down', 
   expect([0, 1, 2].map(peersOf)).toEqual([[2], [2], [1, 0]]);
 });
 
-test("a wait without a timeout stays pending while the network is idle and continues after the next command", async () => {
+test('a wait without a timeout stays pending while the network is idle and continues after the next command', async () => {
   const network = open();
   const waiting = network.time.until(() => network.nextId(2, 'ann') > 1, Number.POSITIVE_INFINITY);
   await new Promise(setImmediate);

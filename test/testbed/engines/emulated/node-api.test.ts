@@ -50,7 +50,7 @@ test("AddPeer accepts an emulated node's name or virtual address and creates a l
     expect((await callError(client.addPeer({ address }))).reason).toBe('INVALID_ADDRESS');
 });
 
-test("a resume token stays valid after Shutdown and a restart that preserves state", async () => {
+test('a resume token stays valid after Shutdown and a restart that preserves state', async () => {
   const network = await open();
   const { client } = await startTestServer(network.control(0));
   const { resumeToken } = await client.sendMessage({ text: 'hello' });

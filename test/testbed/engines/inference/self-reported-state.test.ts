@@ -43,7 +43,7 @@ test('a submitted message keeps its origin if another node prints it first, and 
   expect([await published, ann.nextId('ann'), ann.nextId('bob')]).toEqual([1, 2, 1]);
 });
 
-test("a message that no user submitted is attributed to the first node that prints it, and its senders are inferred", () => {
+test('a message that no user submitted is attributed to the first node that prints it, and its senders are inferred', () => {
   const { all, accepted } = createNodes('ann', 'bob', 'cat');
   const [ann, bob, cat] = all;
   ann.addLine('2026 HAVE nothing', 1);

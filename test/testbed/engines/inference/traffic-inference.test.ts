@@ -99,7 +99,7 @@ describe('TrafficInference', () => {
     expect(wire.accepted).toEqual(['1: bob has ann 1 from ann']);
   });
 
-  test("an out-of-order rumor that the node dropped counts as accepted when it arrives again", () => {
+  test('an out-of-order rumor that the node dropped counts as accepted when it arrives again', () => {
     const wire = new Wire();
     wire.add(BOB);
     wire.send(ANN, BOB, rumor('ann', 2, 'two'));
@@ -110,7 +110,7 @@ describe('TrafficInference', () => {
     expect(wire.accepted).toEqual(['2: bob has ann 1 from ann', '4: bob has ann 2 from cat']);
   });
 
-  test("an out-of-order rumor that the node buffered counts as accepted when the preceding rumor arrives", () => {
+  test('an out-of-order rumor that the node buffered counts as accepted when the preceding rumor arrives', () => {
     const wire = new Wire();
     wire.add(BOB);
     wire.send(CAT, BOB, rumor('ann', 2, 'two'));
@@ -135,7 +135,7 @@ describe('TrafficInference', () => {
     ]);
   });
 
-  test("a rumor that a Status lists before the node has received it is reported only after it arrives", () => {
+  test('a rumor that a Status lists before the node has received it is reported only after it arrives', () => {
     const wire = new Wire();
     wire.add(BOB);
     wire.send(ANN, BOB, rumor('ann', 2, 'two'));

@@ -70,7 +70,7 @@ test('a process that exceeds its output limit is killed with that reason', async
   expect(reason).toBe('exceeded the output limit of 10 bytes');
 });
 
-test("the supervisor distinguishes a process that it killed from a process that was killed externally", async () => {
+test('the supervisor distinguishes a process that it killed from a process that was killed externally', async () => {
   const supervisor = SupervisorClient.open(findBuiltProgram());
   const [killed, ended] = [
     supervisor.launch({ argv: ['sh', '-c', 'kill -9 $$'] }),

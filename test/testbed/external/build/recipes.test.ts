@@ -57,7 +57,7 @@ describe('findRecipe for Go', () => {
     });
   });
 
-  test("findRecipe selects the HTTP interface for a Go node written for the course since 2021", () => {
+  test('findRecipe selects the HTTP interface for a Go node written for the course since 2021', () => {
     const flags = '&cli.StringFlag{Name: "proxyaddr"}, &cli.StringFlag{Name: "nodeaddr"}';
     const recipe = recipeFor({
       'go.mod': 'module go.dedis.ch/cs438\n\ngo 1.23\n',
@@ -71,7 +71,7 @@ describe('findRecipe for Go', () => {
     expect(recipe.node).toMatch(/ \.\/Peerster start --proxyaddr 127\.0\.0\.1:\{ui\} --nodeaddr \{gossip\} /);
   });
 
-  test("findRecipe reports a missing package of the submitted module instead of trying to download it", () => {
+  test('findRecipe reports a missing package of the submitted module instead of trying to download it', () => {
     const files = {
       'go.mod': 'module go.dedis.ch/cs438\n\ngo 1.23\n',
       'main.go': goFile('main', ['go.dedis.ch/cs438/peer'], GO_NODE),
@@ -102,7 +102,7 @@ describe('findRecipe for Go', () => {
     expect([directoryFor('./bin/node'), directoryFor('./Peerster')]).toEqual(['', 'src']);
   });
 
-  test("findRecipe tolerates a Go file with an unterminated import block followed by a line of slashes", () => {
+  test('findRecipe tolerates a Go file with an unterminated import block followed by a line of slashes', () => {
     const files = {
       'main.go': goFile('main', ['flag'], GO_NODE),
       'old/old.go': `package old\nimport (\n${'/'.repeat(79)}\n`,
@@ -110,7 +110,7 @@ describe('findRecipe for Go', () => {
     expect(recipeFor(files).build[0]).toMatch(/^go build /);
   });
 
-  test("findRecipe generates a go.mod for a GOPATH project and infers the module path from its imports", () => {
+  test('findRecipe generates a go.mod for a GOPATH project and infers the module path from its imports', () => {
     const { steps, files, fetch, build } = recipeFor({
       'main.go': goFile('main', ['flag', 'github.com/ann/Peerster/gossip', 'github.com/gorilla/mux'], GO_NODE),
       'gossip/gossip.go': goFile('gossip', ['fmt']),
@@ -126,7 +126,7 @@ describe('findRecipe for Go', () => {
     ]);
   });
 
-  test("findRecipe replaces github.com/dedis/protobuf with its new module path", () => {
+  test('findRecipe replaces github.com/dedis/protobuf with its new module path', () => {
     const { steps, files } = recipeFor({ 'main.go': goFile('main', ['flag', 'github.com/dedis/protobuf'], GO_NODE) });
     expect(files['go.mod']).toBe(
       'module Peerster\n\ngo 1.21\n\nrequire github.com/dedis/protobuf v1.0.11\n\nreplace github.com/dedis/protobuf => go.dedis.ch/protobuf v1.0.11\n',
@@ -139,7 +139,7 @@ describe('findRecipe for Go', () => {
     expect(recipeFor(own).files).toEqual({ 'go.mod': files['go.mod'] });
   });
 
-  test("findRecipe finds a Go project nested in a GOPATH layout inside a wrapper directory", () => {
+  test('findRecipe finds a Go project nested in a GOPATH layout inside a wrapper directory', () => {
     const inside = 'hw1/src/github.com/ann/Peerster';
     const recipe = recipeFor({
       [`${inside}/main.go`]: goFile('main', ['flag', 'github.com/ann/Peerster/gossip'], GO_NODE),
@@ -169,7 +169,7 @@ describe('findRecipe for Go', () => {
     expect(steps).toContain('rewrote imports to github.com/ann/Peerster/… in gossip/gossip.go, main.go');
   });
 
-  test("findRecipe corrects Go import paths whose case differs from the directory name", () => {
+  test('findRecipe corrects Go import paths whose case differs from the directory name', () => {
     const { files } = recipeFor({
       'main.go': goFile('main', ['flag', 'github.com/ann/Peerster/Gossip', 'github.com/ann/Peerster/wire'], GO_NODE),
       'gossip/gossip.go': 'package gossip\n',
@@ -187,7 +187,7 @@ describe('findRecipe for Go', () => {
     expect(files['go.mod']).toContain('module Peerster\n');
   });
 
-  test("findRecipe includes sibling GOPATH packages that the project imports", () => {
+  test('findRecipe includes sibling GOPATH packages that the project imports', () => {
     const { directory, files, build } = recipeFor({
       'hw/src/Peerster/main.go': goFile('main', ['flag', 'Peerster/wire', 'utils'], GO_NODE),
       'hw/src/Peerster/wire/wire.go': 'package wire\n',
@@ -197,7 +197,7 @@ describe('findRecipe for Go', () => {
     expect(files['Peerster/main.go']).toContain('"Peerster/Peerster/wire"\n\t"Peerster/utils"');
   });
 
-  test("findRecipe builds a Go package whose directory name contains spaces and non-ASCII characters", () => {
+  test('findRecipe builds a Go package whose directory name contains spaces and non-ASCII characters', () => {
     const { files, build } = recipeFor({ 'Gossip Nœud/main.go': goFile('main', ['flag'], GO_NODE), ...CLIENT });
     expect(Object.keys(files)).toEqual(['Gossip Nœud/go.mod', 'client/go.mod', 'Peerster']);
     expect(files['Peerster']).toContain("\ncd 'Gossip Nœud' ");
@@ -208,12 +208,12 @@ describe('findRecipe for Go', () => {
     ]);
   });
 
-  test("findRecipe generates no start script for a Go node that runs in place", () => {
+  test('findRecipe generates no start script for a Go node that runs in place', () => {
     const files = { 'go.mod': 'module example.org/x\n\ngo 1.21\n', 'node/main.go': goFile('main', ['flag'], GO_NODE) };
     expect(recipeFor(files, { isInPlace: true })).toMatchObject({ files: {}, build: ['go build -o Peerster ./node'] });
   });
 
-  test("findRecipe builds a Go node and client in separate directories, with or without separate modules", () => {
+  test('findRecipe builds a Go node and client in separate directories, with or without separate modules', () => {
     const files = { 'node/main.go': goFile('main', ['flag'], GO_NODE), ...CLIENT };
     expect(recipeFor(files).build).toEqual([
       'go build -o node/Peerster ./node',
@@ -238,7 +238,7 @@ describe('findRecipe for Go', () => {
     });
   });
 
-  test("findRecipe identifies a Go client even if its comments and help text mention -gossipAddr", () => {
+  test('findRecipe identifies a Go client even if its comments and help text mention -gossipAddr', () => {
     const words = `// The port is that of the node beside -gossipAddr.\n/* flag.String("gossipAddr") */ // see "gossipAddr"`;
     const client = GO_CLIENT.replace('"", "")', '"10000", "not the port of gossipAddr")');
     const { steps } = recipeFor({
@@ -269,7 +269,7 @@ describe('findRecipe for Go', () => {
   test.each([
     ['client/client.py', PYTHON_CLIENT],
     ['client/client', `#!/usr/bin/env python3\n${PYTHON_CLIENT}`],
-  ])("findRecipe finds a Python client in a sibling directory of a Go node: %s", (path, text) => {
+  ])('findRecipe finds a Python client in a sibling directory of a Go node: %s', (path, text) => {
     const node = { 'hw/node/main.go': goFile('main', ['flag'], GO_NODE), 'hw/node/go.mod': 'module x\n\ngo 1.21\n' };
     const recipe = recipeFor({ ...node, [`hw/${path}`]: text });
     expect(recipe).toMatchObject({
@@ -287,13 +287,13 @@ describe('findRecipe for Go', () => {
     expect(recipeFor({ ...node, 'say.py': text }, { client: './say' })).toMatchObject({ directory: 'hw/node' });
   });
 
-  test("findRecipe uses double-dash flags for a Go node that imports pflag", () => {
+  test('findRecipe uses double-dash flags for a Go node that imports pflag', () => {
     expect(recipeFor({ 'main.go': goFile('main', ['github.com/spf13/pflag'], GO_NODE) }).node).toBe(
       `./Peerster ${twoDashes(NODE_FLAGS)}`,
     );
   });
 
-  test("findRecipe installs the requirements of a Python client that accompanies a Go node", () => {
+  test('findRecipe installs the requirements of a Python client that accompanies a Go node', () => {
     const node = { 'main.go': goFile('main', ['flag'], GO_NODE) };
     const client = { 'client/client.py': PYTHON_CLIENT, 'client/requirements.txt': 'click\n' };
     const recipe = recipeFor({ ...node, ...client });
@@ -307,7 +307,7 @@ describe('findRecipe for Go', () => {
     ['Makefile', 'all:\n\tgo build -o Peerster .\n\t$(CC) -o client/client client/client.c\n', './'],
     ['Makefile', 'client:\n\tcd client && cc -o client client.c\n', './'],
     ['client/Makefile', 'client: client.c\n\tcc -o $@ $^\n', './client'],
-  ])("findRecipe builds the C client of a Go node with %s: %j", (path, makefile, directory) => {
+  ])('findRecipe builds the C client of a Go node with %s: %j', (path, makefile, directory) => {
     const { build, client } = recipeFor({
       ...{ 'main.go': goFile('main', ['flag'], GO_NODE), [path]: makefile },
       'client/client.c': 'flag("-UIPort="); flag("-msg=");',
@@ -319,7 +319,7 @@ describe('findRecipe for Go', () => {
     expect(client).toBe(`./client/client ${CLIENT_FLAGS}`);
   });
 
-  test("findRecipe finds node flags that are defined outside the Go main package", () => {
+  test('findRecipe finds node flags that are defined outside the Go main package', () => {
     const { node } = recipeFor({
       'main.go': goFile('main', ['x/config'], 'func main() { config.Read() }'),
       'config/config.go': goFile('config', ['flag'], 'func Read() { flag.String("gossipAddr", "", "") }'),
@@ -327,7 +327,7 @@ describe('findRecipe for Go', () => {
     expect(node).toBe('./Peerster -gossipAddr={gossip} -name={name} -peers={peers}');
   });
 
-  test("findRecipe passes flags from a shared Go package to the node and ignores log fields and flags of other programs", () => {
+  test('findRecipe passes flags from a shared Go package to the node and ignores log fields and flags of other programs', () => {
     const flags = 'flag.String("gossipAddr", "", ""); logs.Debug("antiEntropy", 1, "s"); slog.String("msg", text)';
     const { node, client } = recipeFor({
       'main.go': goFile('main', ['x/config'], `func main() { ${flags} }`),
@@ -351,7 +351,7 @@ describe('findRecipe for Go', () => {
     expect([node, client]).toEqual([`./Peerster ${NODE_FLAGS} -rtimer={rtimer}`, `./client/client ${CLIENT_FLAGS}`]);
   });
 
-  test("findRecipe does not pass client-only flags to the node or mistake log fields for flags", () => {
+  test('findRecipe does not pass client-only flags to the node or mistake log fields for flags', () => {
     const main = 'func main() { options.Read(); slog.Info("got", slog.String("msg", text)) }';
     const { node } = recipeFor({
       'main.go': goFile('main', ['x/options'], main),
@@ -365,7 +365,7 @@ describe('findRecipe for Go', () => {
     expect(node).toBe('./Peerster -gossipAddr={gossip} -name={name} -peers={peers}');
   });
 
-  test("findRecipe ignores a launcher program and finds a Go client whose flags are defined in an imported package", () => {
+  test('findRecipe ignores a launcher program and finds a Go client whose flags are defined in an imported package', () => {
     const launch = 'func main() { exec.Command("./Peerster", "-gossipAddr", "127.0.0.1:5000").Run() }';
     const { build, client } = recipeFor({
       'cmd/peerster/main.go': goFile('main', ['flag'], GO_NODE),
@@ -385,13 +385,13 @@ describe('findRecipe for Go', () => {
     expect(client).toBe(`./client/client ${CLIENT_FLAGS}`);
   });
 
-  test("findRecipe passes -rtimer and -antiEntropy to a Go node that defines them", () => {
+  test('findRecipe passes -rtimer and -antiEntropy to a Go node that defines them', () => {
     const flags = 'flag.Int("rtimer", 0, ""); flag.IntVar(&antiEntropy, "antiEntropy", 10, ""); println("simple")';
     const { node } = recipeFor({ 'main.go': goFile('main', ['flag'], `${GO_NODE}\nfunc f() { ${flags} }`) });
     expect(node).toBe(`./Peerster ${NODE_FLAGS} -rtimer={rtimer} -antiEntropy={antientropy}`);
   });
 
-  test("findRecipe does not fetch Go dependencies that are vendored", () => {
+  test('findRecipe does not fetch Go dependencies that are vendored', () => {
     const { fetch, build } = recipeFor({
       'go.mod': 'module a\n\ngo 1.12\n\nrequire github.com/gorilla/mux v1.8.0\n',
       'main.go': goFile('main', ['flag', 'github.com/gorilla/mux'], GO_NODE),
@@ -400,7 +400,7 @@ describe('findRecipe for Go', () => {
     expect([fetch, build]).toEqual([[], ['go build -mod=vendor -o Peerster .']]);
   });
 
-  test("findRecipe uses a pre-module vendor directory and fetches dependencies only if the directory is incomplete", () => {
+  test('findRecipe uses a pre-module vendor directory and fetches dependencies only if the directory is incomplete', () => {
     const main = { 'main.go': goFile('main', ['flag', 'github.com/gorilla/mux'], GO_NODE) };
     const old = {
       'go.mod': 'module a\n\nrequire github.com/gorilla/mux v1.8.0\n',
@@ -423,7 +423,7 @@ describe('findRecipe for Go', () => {
     expect(recipeFor(vendored).fetch).toHaveLength(1);
   });
 
-  test("findRecipe rejects a Go submission with two candidate nodes or none, and explains how to specify the commands", () => {
+  test('findRecipe rejects a Go submission with two candidate nodes or none, and explains how to specify the commands', () => {
     const two = { 'hw1/main.go': goFile('main', ['flag'], GO_NODE), 'hw2/main.go': goFile('main', ['flag'], GO_NODE) };
     expect(() => recipeFor(two)).toThrow(
       /^found more than one main package with -gossipAddr: hw1, hw2; .*--build, --node/,
@@ -440,7 +440,7 @@ const PYTHON_CLIENT = "parser.add_argument('--UIPort')\nparser.add_argument('--m
 const twoDashes = (flags: string): string => flags.replaceAll(/(^| )-/g, '$1--');
 
 describe('findRecipe for Python', () => {
-  test("findRecipe runs a Python node and client without a build, using the flag prefix from their source", () => {
+  test('findRecipe runs a Python node and client without a build, using the flag prefix from their source', () => {
     expect(
       recipeFor({ 'main.py': PYTHON_NODE, 'client.py': PYTHON_CLIENT, 'test_main.py': PYTHON_NODE }),
     ).toMatchObject({
@@ -455,12 +455,12 @@ describe('findRecipe for Python', () => {
     ['"-" + name', CLIENT_FLAGS],
     ['f"-{name}"', CLIENT_FLAGS],
     ['f"--{name}"', twoDashes(CLIENT_FLAGS)],
-  ])("findRecipe detects the flag prefix that a Python client adds to a list of names: %s", (argument, flags) => {
+  ])('findRecipe detects the flag prefix that a Python client adds to a list of names: %s', (argument, flags) => {
     const client = `for name in ("UIPort", "msg"):\n    parser.add_argument(${argument})\nprint("-" + name)\n`;
     expect(recipeFor({ 'main.py': PYTHON_NODE, 'client.py': client }).client).toBe(`python3 client.py ${flags}`);
   });
 
-  test("findRecipe installs requirements.txt from wheels and runs the node in the virtual environment", () => {
+  test('findRecipe installs requirements.txt from wheels and runs the node in the virtual environment', () => {
     const requirements =
       '# for the wire\nprotobuf>=4,<6 ; python_version >= "3.8"\nuvicorn[standard]==0.1 --hash=sha256:aa\n';
     const { node, fetch, bin } = recipeFor({ 'ann/main.py': PYTHON_NODE, 'ann/requirements.txt': requirements });
@@ -475,7 +475,7 @@ describe('findRecipe for Python', () => {
     ]);
   });
 
-  test("findRecipe installs the dependencies listed in pyproject.toml", () => {
+  test('findRecipe installs the dependencies listed in pyproject.toml', () => {
     const project =
       '[project]\nname = "x"\ndependencies = [\n  "protobuf",  # the codec\n  \'a[b]>1\',\n]\n[tool.x]\ndependencies = ["no"]\n';
     expect(recipeFor({ 'main.py': PYTHON_NODE, 'pyproject.toml': project }).fetch.at(-1)).toContain(
@@ -493,7 +493,7 @@ describe('findRecipe for Python', () => {
     '--no-binary :all:',
     '-r more.txt',
   ])(
-    "findRecipe rejects a requirement that could run code during installation, or skips it if missing packages are allowed: %s",
+    'findRecipe rejects a requirement that could run code during installation, or skips it if missing packages are allowed: %s',
     (line) => {
       expect(() => recipeFor({ 'main.py': PYTHON_NODE, 'requirements.txt': `six\n${line}\n` })).toThrow(
         /requirements.txt requires .*; specify the commands/,
@@ -513,7 +513,7 @@ describe('findRecipe for Python', () => {
   );
 
   test.each(["parser.add_argument('-UIPort')", "parser.add_argument('-UIPort')\nparser.add_argument('-gossipAddr')"])(
-    "findRecipe finds Python flags in a module that both the node and the client import: %j",
+    'findRecipe finds Python flags in a module that both the node and the client import: %j',
     (options) => {
       const { node, client } = recipeFor({
         'options.py': options,
@@ -524,7 +524,7 @@ describe('findRecipe for Python', () => {
     },
   );
 
-  test("findRecipe runs a Python package that has a __main__.py with python3 -m", () => {
+  test('findRecipe runs a Python package that has a __main__.py with python3 -m', () => {
     const { directory, node } = recipeFor({ 'hw/peerster/__init__.py': '', 'hw/peerster/__main__.py': PYTHON_NODE });
     expect([directory, node]).toEqual(['hw', `python3 -m peerster ${twoDashes(NODE_FLAGS)}`]);
   });
@@ -536,7 +536,7 @@ describe('findRecipe for Python', () => {
     ['import wire', '__main__.py'],
     ['import wire\nimport threading as t', '__main__.py'],
     ['import wire  # over UDP', '__main__.py'],
-  ])("findRecipe runs a Python package as a module or a script depending on its imports: %s", (line, command) => {
+  ])('findRecipe runs a Python package as a module or a script depending on its imports: %s', (line, command) => {
     const names = ['__init__', 'gossip', 'queue', 'rumors', 'wire'];
     const files = {
       ...Object.fromEntries(names.map((name) => [`gossip/${name}.py`, ''])),
@@ -545,7 +545,7 @@ describe('findRecipe for Python', () => {
     expect(recipeFor(files).node).toBe(`python3 ${command} ${twoDashes(NODE_FLAGS)}`);
   });
 
-  test("findRecipe does not mistake a module name in a Python comment for an import", () => {
+  test('findRecipe does not mistake a module name in a Python comment for an import', () => {
     const node = PYTHON_NODE.replace(/if .*/, '');
     expect(recipeFor({ 'node.py': node, 'gossiper.py': 'import threading  # one per node' }).node).toMatch(
       /^python3 node\.py /,
@@ -556,7 +556,7 @@ describe('findRecipe for Python', () => {
     ['from gossip import wire', 'env PYTHONPATH=src python3 -m gossip.node'],
     ['from src.gossip.wire import send', 'python3 -m src.gossip.node'],
     ['import json, wire', 'python3 src/gossip/node.py'],
-  ])("findRecipe runs a Python node from the directory in which its imports resolve: %s", (line, command) => {
+  ])('findRecipe runs a Python node from the directory in which its imports resolve: %s', (line, command) => {
     const files = { 'pyproject.toml': '', 'src/gossip/wire.py': '', 'src/gossip/node.py': `${line}\n${PYTHON_NODE}` };
     expect(recipeFor(files).node).toBe(`${command} ${twoDashes(NODE_FLAGS)}`);
     const inside = {
@@ -572,7 +572,7 @@ describe('findRecipe for programs that use gossipnode', () => {
   const LIBRARY = 'add("UIPort"); add("gossipAddr"); add("msg")';
   const ALL_NODE_FLAGS = `${NODE_FLAGS} -rtimer={rtimer} -antiEntropy={antientropy} {simple}`;
 
-  test("findRecipe uses a Python gossipnode program as its own client", () => {
+  test('findRecipe uses a Python gossipnode program as its own client', () => {
     const files = {
       'node.py': 'from gossipnode import Node, run\nrun(Node)\n',
       'gossipnode/_run.py': LIBRARY,
@@ -587,7 +587,7 @@ describe('findRecipe for programs that use gossipnode', () => {
     expect(recipeFor(chapters).node).toMatch(/^python3 last\.py /);
   });
 
-  test("findRecipe uses a Go gossipnode program as its own client", () => {
+  test('findRecipe uses a Go gossipnode program as its own client', () => {
     const library = {
       'gossipnode/go.mod': 'module example.org/gossipnode\n',
       'gossipnode/run.go': goFile('gossipnode', ['flag'], LIBRARY),
@@ -600,17 +600,17 @@ describe('findRecipe for programs that use gossipnode', () => {
 describe('findRecipe for JavaScript and TypeScript', () => {
   const SOURCE = 'const { values } = parseArgs({ options: { UIPort: {}, gossipAddr: {} } });';
 
-  test("findRecipe runs a JavaScript node without fetching anything if it has no dependencies", () => {
+  test('findRecipe runs a JavaScript node without fetching anything if it has no dependencies', () => {
     const { node, fetch } = recipeFor({ 'main.js': SOURCE, 'package.json': '{}' });
     expect([node, fetch]).toEqual([`node main.js ${twoDashes(NODE_FLAGS)}`, []]);
   });
 
-  test("findRecipe does not mistake a JavaScript test file for the node", () => {
+  test('findRecipe does not mistake a JavaScript test file for the node', () => {
     const files = { 'lib/main.js': SOURCE, 'test/run.js': SOURCE, 'package.json': '{}' };
     expect(recipeFor(files)).toMatchObject({ node: `node lib/main.js ${twoDashes(NODE_FLAGS)}` });
   });
 
-  test("findRecipe installs npm packages without running scripts, compiles TypeScript and runs the output in outDir", () => {
+  test('findRecipe installs npm packages without running scripts, compiles TypeScript and runs the output in outDir', () => {
     const manifest = '{ "devDependencies": { "typescript": "5.0.0" } }';
     const config = '{ "compilerOptions": { /* all */ "outDir": "./dist/", "rootDir": "./src" } }';
     const files = {
@@ -634,7 +634,7 @@ describe('findRecipe for Rust', () => {
     'src/bin/client.rs': '#[arg(long = "UIPort")] #[arg(long = "msg")]',
   };
 
-  test("findRecipe builds a Rust node with cargo and removes the target directory afterward", () => {
+  test('findRecipe builds a Rust node with cargo and removes the target directory afterward', () => {
     expect(recipeFor(FILES)).toMatchObject({
       fetch: [],
       build: [
@@ -646,7 +646,7 @@ describe('findRecipe for Rust', () => {
     });
   });
 
-  test("findRecipe deletes the submitted cargo configuration before fetching crates", () => {
+  test('findRecipe deletes the submitted cargo configuration before fetching crates', () => {
     const { fetch } = recipeFor({ ...FILES, 'Cargo.toml': `${FILES['Cargo.toml']}prost = "0.13"\n` });
     expect(fetch).toEqual([
       'rm -rf .cargo rust-toolchain rust-toolchain.toml && mkdir .cargo && cargo vendor .peerster/crates > .cargo/config.toml',
@@ -654,7 +654,7 @@ describe('findRecipe for Rust', () => {
   });
 });
 
-test("the check for access to the Cargo registry does not use package names from the submission", () => {
+test('the check for access to the Cargo registry does not use package names from the submission', () => {
   const trials = [
     { 'main.py': PYTHON_NODE, 'requirements.txt': 'misspelt\n' },
     { 'main.js': 'argv.gossipAddr', 'package.json': '{ "dependencies": { "misspelt": "1" } }' },
@@ -672,7 +672,7 @@ describe('findRecipe for Java', () => {
   const NODE =
     'package org.ann;\nimport java.net.*;\nclass Main { public static void main(String[] a) { read("-gossipAddr="); read("-UIPort="); } }';
 
-  test("findRecipe compiles a Maven project directly with javac", () => {
+  test('findRecipe compiles a Maven project directly with javac', () => {
     const { directory, files, build, node } = recipeFor({
       'hw/pom.xml': '<project/>',
       'hw/src/main/java/org/ann/Main.java': NODE,
@@ -683,7 +683,7 @@ describe('findRecipe for Java', () => {
     expect(node).toBe(`java -cp .peerster/classes org.ann.Main ${NODE_FLAGS}`);
   });
 
-  test("findRecipe finds node flags that are defined outside the Java main class", () => {
+  test('findRecipe finds node flags that are defined outside the Java main class', () => {
     const main = 'class Main { public static void main(String[] a) { Options.read(a); } }';
     const { node } = recipeFor({
       'Main.java': main,
@@ -692,7 +692,7 @@ describe('findRecipe for Java', () => {
     expect(node).toBe(`java -cp .peerster/classes Main ${NODE_FLAGS}`);
   });
 
-  test("findRecipe adds submitted JAR files to the class path and rejects a submission that omits its libraries", () => {
+  test('findRecipe adds submitted JAR files to the class path and rejects a submission that omits its libraries', () => {
     const source = NODE.replace(';', ';\nimport com.google.protobuf.Message;');
     const files = { 'org/ann/Main.java': source };
     expect(() => recipeFor(files)).toThrow(
@@ -704,7 +704,7 @@ describe('findRecipe for Java', () => {
 });
 
 describe('findRecipe for other build systems', () => {
-  test("findRecipe builds a node and a client from a Makefile", () => {
+  test('findRecipe builds a node and a client from a Makefile', () => {
     const makefile =
       'NAME = peerster\nall: $(NAME) client\n$(NAME): main.c\n\tcc -o $@ main.c\nclient: client.c\n\tcc -o client client.c\nclean:\n\trm -f *.o\n';
     const { build, node, client } = recipeFor({
@@ -717,7 +717,7 @@ describe('findRecipe for other build systems', () => {
     expect([node, client]).toEqual([`./peerster ${NODE_FLAGS}`, `./client ${CLIENT_FLAGS}`]);
   });
 
-  test("findRecipe finds programs that a Makefile lists only as prerequisites", () => {
+  test('findRecipe finds programs that a Makefile lists only as prerequisites', () => {
     const makefile =
       'OUT = build\nALL = $(OUT)/gossiper \\\n  $(OUT)/uiclient\nall: $(ALL) # both\n$(OUT)/%: src/%.c | $(OUT)\n\tcc -o $@ $<\n';
     const options =
@@ -740,7 +740,7 @@ describe('findRecipe for other build systems', () => {
       'set -e -o pipefail; gcc -c node.c -o node.o; gcc node.o -o "gossiper"\ngcc ui.c -o uiclient\n',
       'bash',
     ],
-  ])("findRecipe builds with %s and collects the executables from any output directory: %j", (script, text, tool) => {
+  ])('findRecipe builds with %s and collects the executables from any output directory: %j', (script, text, tool) => {
     const source = { 'src/gossiper.c': '"-gossipAddr" "-UIPort"' };
     const { steps, build, node, client } = recipeFor({ [script]: text, ...source });
     expect(steps).toEqual([`built built/gossiper and built/uiclient with ${tool}, using ${script}`]);
@@ -753,7 +753,7 @@ describe('findRecipe for other build systems', () => {
     );
   });
 
-  test("findRecipe resolves the top-level project name in a nested CMakeLists.txt", () => {
+  test('findRecipe resolves the top-level project name in a nested CMakeLists.txt', () => {
     const files = {
       'CMakeLists.txt': 'project(main)\nadd_subdirectory(src)',
       'src/CMakeLists.txt': 'add_executable(${PROJECT_NAME} a.c)',
@@ -764,7 +764,7 @@ describe('findRecipe for other build systems', () => {
     });
   });
 
-  test("findRecipe runs submitted Linux binaries and scripts directly, and rejects macOS binaries", () => {
+  test('findRecipe runs submitted Linux binaries and scripts directly, and rejects macOS binaries', () => {
     const { steps, build, node } = recipeFor({ 'ann/Peerster': '\u007fELF', 'ann/client/client': '#!/bin/sh\n' });
     expect(build).toEqual(["sed -i 's/\\r$//' client/client", 'chmod +x Peerster client/client']);
     expect(node).toBe(`./Peerster ${NODE_FLAGS}`);
@@ -776,7 +776,7 @@ describe('findRecipe for other build systems', () => {
     );
   });
 
-  test("findRecipe rejects a submission that is empty or contains no node", () => {
+  test('findRecipe rejects a submission that is empty or contains no node', () => {
     expect(() => recipeFor({ 'report.pdf': '%PDF' })).toThrow(
       /^cannot find a program that defines -gossipAddr; specify the commands/,
     );

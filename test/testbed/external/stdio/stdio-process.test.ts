@@ -4,7 +4,7 @@ import { NamedTimers } from '../../../../src/testbed/engines/emulated/stdio-driv
 import { StdioNodeInstance } from '../../../../src/testbed/engines/emulated/stdio-manager.js';
 import { parseAction, StdioProcess } from '../../../../src/testbed/external/stdio/stdio-process.js';
 import { StepLog } from '../../../../src/testbed/external/stdio/step-log.js';
-import { SHARED, WatchdogWorker } from '../../../../src/testbed/external/stdio/step-watchdog.js';
+import { WATCHDOG_SLOTS, WatchdogWorker } from '../../../../src/testbed/external/stdio/step-watchdog.js';
 import { DEFAULT_PROGRAM_LIMITS } from '../../../../src/testbed/scenario/programs/external-program.js';
 
 const EVENT = { event: 'timer', now: 1_000, timer: 'coin' } as const;
@@ -80,7 +80,7 @@ describe('parseAction', () => {
     ['{"timer":"coin","after":null}', { kind: 'timer', timer: 'coin', after: undefined }],
     ['{"print":"text"}', { kind: 'print', text: 'text' }],
     ['{"error":"no"}', { kind: 'error', reason: 'no' }],
-  ])("parseAction accepts %s", (line, action) => {
+  ])('parseAction accepts %s', (line, action) => {
     expect(parseAction(line)).toEqual(action);
   });
 
@@ -92,7 +92,7 @@ describe('parseAction', () => {
     ['{"send":"not base64!","to":"10.0.0.2:5000"}', /expected format: \{"send":"BASE64"/],
     ['{"timer":"coin","after":0.5}', /expected format: \{"timer":/],
     ['{"done":false}', /expected format: \{"done":true\}/],
-  ])("parseAction rejects %s with a message that explains the expected format", (line, reason) => {
+  ])('parseAction rejects %s with a message that explains the expected format', (line, reason) => {
     expect(() => parseAction(line)).toThrow(reason);
   });
 });
@@ -136,7 +136,7 @@ type Load = readonly [runs: number, waits: number];
  * step times out, in tenths of a second, or undefined if it does not time out within 20 s.
  */
 function lateAfter(...loads: readonly Load[]): number | undefined {
-  const shared = new Int32Array(Object.keys(SHARED).length);
+  const shared = new Int32Array(Object.keys(WATCHDOG_SLOTS).length);
   const files = (path: string): string => {
     const [, pid = '', name = ''] = /^\/proc\/(\d+)\/(?:task\/\d+\/)?(\w+)$/.exec(path) ?? [];
     if (name === 'schedstat')
@@ -166,7 +166,7 @@ function lateAfter(...loads: readonly Load[]): number | undefined {
   shared.set([1, 1_000, 7, 0]);
   for (let tenths = 1; tenths <= 200; tenths++) {
     vi.advanceTimersByTime(100);
-    if (shared[SHARED.lateStep] === 1) return tenths;
+    if (shared[WATCHDOG_SLOTS.lateStep] === 1) return tenths;
   }
   return undefined;
 }
@@ -181,6 +181,6 @@ test("the step timeout includes time during which a program's own processes comp
   expect(lateAfter([0.25, 0.75], [0.25, 0.75], [0.25, 0.75], [0.25, 0.75])).toBe(11);
 });
 
-test("the step timeout counts all elapsed time if the system provides no CPU statistics", () => {
+test('the step timeout counts all elapsed time if the system provides no CPU statistics', () => {
   expect(lateAfter()).toBe(11);
 });

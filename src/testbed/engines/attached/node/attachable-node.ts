@@ -20,7 +20,7 @@ import type { UdpNode } from '../../../../node/udp/udp-node.js';
 import { type DatagramPath, UdpSocket } from '../../../../node/udp/udp-socket.js';
 import type { NodeState, RestartMemory } from '../../../scenario/scenario-node.js';
 import { parseStrategyReference } from '../../../scenario/strategy-reference.js';
-import { forkForNode } from '../../options.js';
+import { deriveNodeRandom } from '../../options.js';
 import { type AttachedNetworkView, OutboundLinks } from './outbound-links.js';
 
 /** The configuration that a run requests from an attached node. */
@@ -80,7 +80,7 @@ export class RunAttachment {
     return {
       settings: { ...settings },
       strategy,
-      seed: forkForNode(new Random(seed).fork('nodes'), this.name, this.instances).next(),
+      seed: deriveNodeRandom(new Random(seed).fork('nodes'), this.name, this.instances).next(),
       peers: this.links.neighbors.map(({ peer }) => formatAddress(peer)),
       directories: { ...directories, data: hasStorage ? this.inDirectory('data') : undefined },
       signing: { key: settings.signatures === 0 ? undefined : this.inDirectory('sign-key.pem') },

@@ -39,7 +39,7 @@ import { createPeer } from '../../../../node/udp/addresses/address-book.js';
 import { resolveHost } from '../../../../node/udp/addresses/hosts.js';
 import { VERSION } from '../../../../version.js';
 import { DROP } from '../../../scenario/links/link-rule.js';
-import { readFaultKind, readLinkSelection, readMemory } from '../../fault-messages.js';
+import { readFaultKind, readLinkSelection, readRestartMemory } from '../../fault-messages.js';
 import type { AttachableNode, RunAttachment } from './attachable-node.js';
 import type { AttachedNeighbor, AttachedNetworkView, ReportedDatagram } from './outbound-links.js';
 
@@ -122,7 +122,7 @@ function readFault({ id, selection, kind }: Fault): AttachedNetworkView['faults'
 }
 
 async function setState(node: AttachableNode, { runId, state, memory }: SetNodeStateRequest) {
-  await node.setState(runId, readState(state), readMemory(memory));
+  await node.setState(runId, readState(state), readRestartMemory(memory));
   return {};
 }
 

@@ -34,7 +34,7 @@ function findFlag(text: string, name: string): string | undefined {
 }
 
 /** Whether the source code defines the flags of a course node. */
-export function isNode(text: string): boolean {
+export function definesNodeFlags(text: string): boolean {
   return findFlag(text, programs.identifyingFlag) !== undefined || usesGossipnode(text) || isSince2021(text);
 }
 
@@ -54,9 +54,9 @@ export function usesGossipnode(text: string): boolean {
  * Whether the source code defines the flags of a course client. `-UIPort` may be defined in a file shared with the
  * node.
  */
-export function isClient(text: string): boolean {
+export function definesClientFlags(text: string): boolean {
   return (
-    !isNode(text) &&
+    !definesNodeFlags(text) &&
     findFlag(text, 'msg') !== undefined &&
     (findFlag(text, 'UIPort') !== undefined || definesFlag(text, 'msg'))
   );
@@ -73,9 +73,9 @@ export function findNode<T extends Source>(
   sources: readonly Source[],
   what: string,
 ): T | undefined {
-  const others = programs.filter(({ text }) => !isClient(text));
-  const direct = chooseOutermost(others, `${what} with -gossipAddr`, ({ text }) => isNode(text));
-  return direct ?? (sources.some(({ text }) => isNode(text)) ? chooseOutermost(others, what) : undefined);
+  const others = programs.filter(({ text }) => !definesClientFlags(text));
+  const direct = chooseOutermost(others, `${what} with -gossipAddr`, ({ text }) => definesNodeFlags(text));
+  return direct ?? (sources.some(({ text }) => definesNodeFlags(text)) ? chooseOutermost(others, what) : undefined);
 }
 
 /**
@@ -109,10 +109,13 @@ export function nodeCommand(
   dashes = '-',
 ): Pick<Recipe, 'node' | 'interface'> {
   const { environment, nodeFlags } = COURSE_SINCE_2021.programs;
-  const own = sources.find(({ text }) => isNode(text))?.text ?? '';
+  const own = sources.find(({ text }) => definesNodeFlags(text))?.text ?? '';
   if (isSince2021(own))
     return { node: `${environment}${program} ${Object.values(nodeFlags).join(' ')}`, interface: 'http' };
-  const texts = [own, ...sources.map(({ text }) => text).filter((text) => !isNode(text) && !isClient(text))];
+  const texts = [
+    own,
+    ...sources.map(({ text }) => text).filter((text) => !definesNodeFlags(text) && !definesClientFlags(text)),
+  ];
   return { node: `${program} ${withDashes(flagsOf(texts), own, dashes)}` };
 }
 

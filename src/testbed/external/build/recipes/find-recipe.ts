@@ -7,15 +7,15 @@ import { formatShellWord, splitShellWords } from '../../../scenario/programs/com
 import {
   chooseOutermost,
   clientFlags,
+  definesClientFlags,
+  definesNodeFlags,
   describePrograms,
   findNode,
-  isClient,
-  isNode,
   nodeCommand,
 } from './course-programs.js';
 import { createStartScript, findGoRecipe } from './go-recipe.js';
 import { convertLineEndings, noRecipeError, OUTPUT_DIRECTORY, type Recipe, type RecipeOptions } from './recipe.js';
-import { findJavaScriptRecipe, findPythonRecipe, installForPython, isTest } from './script-recipes.js';
+import { findJavaScriptRecipe, findPythonRecipe, isTest, planPythonInstall } from './script-recipes.js';
 import {
   commonDirectory,
   depthOf,
@@ -60,7 +60,7 @@ export function findRecipe(tree: SourceTree, options: RecipeOptions = {}): Recip
   if (tree.paths.length === 0) throw new PeersterError('PROGRAM_FAILED', 'the directory contains no files');
   if (tree.paths.some((path) => path.endsWith('.go')))
     throw noRecipeError('cannot find a main package that defines -gossipAddr');
-  const node = tree.paths.find((path) => !isTest(path) && isNode(tree.read(path)));
+  const node = tree.paths.find((path) => !isTest(path) && definesNodeFlags(tree.read(path)));
   throw noRecipeError(
     node === undefined
       ? 'cannot find a program that defines -gossipAddr'
@@ -116,14 +116,14 @@ function moveToCommonDirectory(recipe: Recipe, other: string): Recipe {
 function withOtherClient(tree: SourceTree, narrow: Recipe, options: RecipeOptions): Recipe {
   const files = sourcesIn(tree, (path) => /\.(?:py|[cm]?js)$|^[^.]+$/.test(nameOf(path)) && !isTest(path));
   const scripts = files.filter(
-    ({ path, text }) => (nameOf(path).includes('.') || /^#!.*python/.test(text)) && isClient(text),
+    ({ path, text }) => (nameOf(path).includes('.') || /^#!.*python/.test(text)) && definesClientFlags(text),
   );
   const script = scripts.find(({ path }) => isInside(path, narrow.directory)) ?? scripts[0];
   if (script === undefined) return withMakefileClient(tree, narrow);
   const recipe = moveToCommonDirectory(narrow, directoryOf(script.path));
   const isPython = !/\.[cm]?js$/.test(script.path);
   const own = isPython
-    ? installForPython(tree, [script], options)
+    ? planPythonInstall(tree, [script], options)
     : { python: 'node', steps: [], fetch: [], fetchTrial: [] };
   return {
     ...recipe,
@@ -141,7 +141,9 @@ function withOtherClient(tree: SourceTree, narrow: Recipe, options: RecipeOption
  * is produced.
  */
 function withMakefileClient(tree: SourceTree, narrow: Recipe): Recipe {
-  const source = sourcesIn(tree, (path) => /\.(?:c|cc|cpp|cxx)$/.test(path)).find(({ text }) => isClient(text));
+  const source = sourcesIn(tree, (path) => /\.(?:c|cc|cpp|cxx)$/.test(path)).find(({ text }) =>
+    definesClientFlags(text),
+  );
   const makefiles = sourcesIn(tree, (path) => MAKEFILE.test(nameOf(path)));
   const built = makefiles.flatMap(({ path, text }) =>
     programsOf(text).map((name) => ({ path, program: joinPath(directoryOf(path), name) })),
@@ -251,7 +253,7 @@ function createBuildToolRecipe(
   const directory = directoryOf(file);
   const files = tree.paths.filter((path) => isInside(path, directory) && /\.\w+$/.test(path));
   const sources = files.map((path) => ({ text: tree.read(path) }));
-  if (!sources.some(({ text }) => isNode(text))) return undefined;
+  if (!sources.some(({ text }) => definesNodeFlags(text))) return undefined;
   const client = programs.find((name) => /client/i.test(name));
   const others = programs.filter((name) => name !== client);
   const node =
@@ -272,7 +274,8 @@ function createBuildToolRecipe(
     ],
     ...nodeCommand(`./${formatShellWord(node)}`, sources),
     client:
-      client && `./${formatShellWord(client)} ${clientFlags(sources.find(({ text }) => isClient(text))?.text ?? '')}`,
+      client &&
+      `./${formatShellWord(client)} ${clientFlags(sources.find(({ text }) => definesClientFlags(text))?.text ?? '')}`,
   };
 }
 
@@ -351,9 +354,9 @@ function findRustRecipe(tree: SourceTree): Recipe | undefined {
   const directory = directoryOf(outermost);
   const binaries = manifests.flatMap((manifest) => binariesOf(tree, manifest));
   const sources = sourcesIn(tree, (path) => path.endsWith('.rs') && isInside(path, directory));
-  const node = binaries.find(({ text }) => isNode(text)) ?? onlyBinary(sources, binaries);
+  const node = binaries.find(({ text }) => definesNodeFlags(text)) ?? onlyBinary(sources, binaries);
   if (node === undefined) return undefined;
-  const client = binaries.find(({ text }) => isClient(text));
+  const client = binaries.find(({ text }) => definesClientFlags(text));
   const programs = client === undefined ? [node] : [node, client];
   const hasDependencies = manifests.some((manifest) =>
     /^\[(?:[\w.-]+\.)?(?:dev-|build-)?dependencies(?:\]\s*\n\s*[\w"-]|\.)/m.test(tree.read(manifest)),
@@ -403,8 +406,8 @@ function binariesOf(tree: SourceTree, manifest: string): Binary[] {
  * outside the main file.
  */
 function onlyBinary(sources: readonly Source[], binaries: readonly Binary[]): Binary | undefined {
-  const [only, ...others] = binaries.filter(({ text }) => !isClient(text));
-  return others.length === 0 && sources.some(({ text }) => isNode(text)) ? only : undefined;
+  const [only, ...others] = binaries.filter(({ text }) => !definesClientFlags(text));
+  return others.length === 0 && sources.some(({ text }) => definesNodeFlags(text)) ? only : undefined;
 }
 
 function valueIn(text: string, key: string): string | undefined {
@@ -429,7 +432,11 @@ function findJavaRecipe(tree: SourceTree): Recipe | undefined {
   if (node === undefined) return undefined;
   const directory = projectDirectory(tree, node);
   const sources = all.filter(({ path }) => isInside(path, directory) && !`/${path}`.includes('/src/test/'));
-  const client = chooseOutermost(mainClasses, 'client class', (each) => sources.includes(each) && isClient(each.text));
+  const client = chooseOutermost(
+    mainClasses,
+    'client class',
+    (each) => sources.includes(each) && definesClientFlags(each.text),
+  );
   const jars = tree.paths.filter(
     (path) => path.endsWith('.jar') && isInside(path, directory) && !/(?:^|\/)(?:\.mvn|gradle)\//.test(path),
   );

@@ -8,9 +8,9 @@ import { COURSE_2018 } from '../../../scenario/courses/peerster.js';
 import { formatShellWord } from '../../../scenario/programs/commands.js';
 import {
   clientFlags,
+  definesClientFlags,
   describePrograms,
   findNode,
-  isClient,
   nodeCommand,
   STRINGS_AND_COMMENTS,
   usesGossipnode,
@@ -118,7 +118,7 @@ function findClient(packages: readonly GoPackage[], node: GoPackage): GoPackage 
     );
     return { ...main, text: [main, ...imported].map(({ text }) => text).join('\n') };
   });
-  const clients = [...mains, ...whole].filter(({ text }) => isClient(text));
+  const clients = [...mains, ...whole].filter(({ text }) => definesClientFlags(text));
   return clients.find(({ path }) => nameOf(path) === 'client') ?? clients[0];
 }
 
@@ -473,7 +473,7 @@ function readGoPackages(tree: SourceTree): readonly GoPackage[] {
       .filter((file) => directoryOf(file) === path)
       .map((file) => ({ path: file, text: tree.read(file) }));
     const mains = own.filter(({ text }) => /^func main\(/m.test(text));
-    const clients = mains.length > 1 ? mains.filter(({ text }) => isClient(text)) : [];
+    const clients = mains.length > 1 ? mains.filter(({ text }) => definesClientFlags(text)) : [];
     const others = own.filter((file) => !clients.includes(file) && !isIgnoredFile(file.text));
     if (clients.length === 0) return toPackage(path, others);
     // The directory has several `main` functions, so each program must be built from an explicit list of files.

@@ -5,9 +5,9 @@ import { formatShellWord } from '../../../scenario/programs/commands.js';
 import {
   chooseOutermost,
   clientFlags,
+  definesClientFlags,
+  definesNodeFlags,
   describePrograms,
-  isClient,
-  isNode,
   nodeCommand,
   usesGossipnode,
 } from './course-programs.js';
@@ -43,12 +43,13 @@ export function findPythonRecipe(tree: SourceTree, options: RecipeOptions): Reci
     tree,
     (path) => path.endsWith('.py') && nameOf(directoryOf(path)) !== 'gossipnode' && !isTest(path),
   );
-  const node = findScript(scripts, isNode, 'Python file that defines -gossipAddr');
+  const node = findScript(scripts, definesNodeFlags, 'Python file that defines -gossipAddr');
   if (node === undefined) return undefined;
-  const client = findScript(scripts, isClient, 'Python client file') ?? (usesGossipnode(node.text) ? node : undefined);
+  const client =
+    findScript(scripts, definesClientFlags, 'Python client file') ?? (usesGossipnode(node.text) ? node : undefined);
   const directory = projectDirectory(tree, node.path);
   const inside = client !== undefined && isInside(client.path, directory) ? client : undefined;
-  const { python, steps, ...packages } = installForPython(
+  const { python, steps, ...packages } = planPythonInstall(
     tree,
     inside === undefined ? [node] : [node, inside],
     options,
@@ -73,7 +74,7 @@ export function findPythonRecipe(tree: SourceTree, options: RecipeOptions): Reci
  *
  * @throws PROGRAM_FAILED if a requirement cannot be installed safely and `allowMissingPackages` is not set.
  */
-export function installForPython(
+export function planPythonInstall(
   tree: SourceTree,
   scripts: readonly Source[],
   { allowMissingPackages = false }: RecipeOptions,
@@ -114,7 +115,7 @@ function findScript(scripts: readonly Source[], hasFlags: (text: string) => bool
   const found = scripts.filter(({ text }) => hasFlags(text));
   const withMainGuard = found.filter(({ path, text }) => /__name__\s*==/.test(text) || nameOf(path) === '__main__.py');
   const users = scripts.filter(
-    ({ text }) => !isNode(text) && !isClient(text) && found.some(({ path }) => imports(text, path)),
+    ({ text }) => !definesNodeFlags(text) && !definesClientFlags(text) && found.some(({ path }) => imports(text, path)),
   );
   const candidates = [withMainGuard, users, found].find((some) => some.length > 0) ?? [];
   // Prefer a file that no other candidate imports. In the tutorial, for example, each chapter's script imports the
@@ -218,13 +219,13 @@ const NON_ENTRY_FILE = /\.(?:d\.ts|min\.js)$/;
  */
 export function findJavaScriptRecipe(tree: SourceTree): Recipe | undefined {
   const sources = sourcesIn(tree, (path) => SOURCE_FILE.test(path) && !NON_ENTRY_FILE.test(path) && !isTest(path));
-  const node = chooseOutermost(sources, 'file that defines -gossipAddr', ({ text }) => isNode(text));
+  const node = chooseOutermost(sources, 'file that defines -gossipAddr', ({ text }) => definesNodeFlags(text));
   if (node === undefined) return undefined;
   const directory = findDirectoryWith(['package.json'], tree, node.path) ?? directoryOf(node.path);
   const client = chooseOutermost(
     sources,
     'client file',
-    ({ path, text }) => isInside(path, directory) && isClient(text),
+    ({ path, text }) => isInside(path, directory) && definesClientFlags(text),
   );
   const manifest = readManifest(tree, directory);
   const isTyped = /\.[cm]?ts$/.test(node.path);

@@ -80,8 +80,8 @@ const idOf = (bytes: Uint8Array) => {
   return typeof packet !== 'string' && packet.kind === 'rumor' ? packet.id : undefined;
 };
 
-describe("UdpProxy with a protocol that identifies nodes by address", () => {
-  test("the proxy gives each node one address and rewrites its packets, even if the node uses a second socket or has crashed", async () => {
+describe('UdpProxy with a protocol that identifies nodes by address', () => {
+  test('the proxy gives each node one address and rewrites its packets, even if the node uses a second socket or has crashed', async () => {
     const crash = (): void => proxy.attach(0, undefined);
     const { proxy, a, b, c } = await openProxy(new LinkRules(() => 20), crash, COURSE_SINCE_2021);
     const [known, own] = [
