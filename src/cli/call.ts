@@ -86,8 +86,8 @@ async function callMethod(method: DescMethod, json: string, flags: CallFlags, io
 }
 
 /**
- * Builds the call metadata: the credentials, and the node and network that a network server routes the call to. Names
- * are percent-encoded because gRPC metadata must be ASCII.
+ * Builds the call metadata, which contains the credentials and the names of the target node and network. A network
+ * server uses the names to route the call. They are percent-encoded because gRPC metadata must be ASCII.
  */
 function buildMetadata({ node, network }: CallFlags, credentials: Readonly<Record<string, string>>): Metadata {
   const metadata = new Metadata();
@@ -99,7 +99,7 @@ function buildMetadata({ node, network }: CallFlags, credentials: Readonly<Recor
 
 /**
  * Parses the JSON requests and encodes them as protobuf. If a request has an empty `network` field, the field is set
- * from --network, because only NodeService calls are routed by metadata.
+ * from --network. This is necessary because only NodeService reads the network name from the call metadata.
  */
 function readRequests(method: DescMethod, json: string, { network = '' }: CallFlags): Uint8Array[] {
   const { input } = method;

@@ -149,8 +149,8 @@ const NODE_TIMEOUT_MS = 3_000;
 const SHARE_TIMEOUT_MS = 600_000;
 
 /**
- * Options for the gRPC channel. The reconnect backoff is short because the timeout is short and the node is usually
- * local.
+ * Options for the gRPC channel. The node is usually local, so a short reconnect backoff is cheap and allows several
+ * connection attempts before the timeout.
  */
 const CHANNEL_OPTIONS = {
   'grpc.initial_reconnect_backoff_ms': 50,

@@ -24,7 +24,9 @@ import { type Command, checkNotEmpty, checkPathValue, type Io, UsageError } from
  */
 export class ConnectionOption extends Option {}
 
-/** The command that deployments run. Its help lists the environment variable of every option. */
+/**
+ * The command that is typically run as a deployed service. Its help lists the environment variable for every option.
+ */
 const DEPLOYED_COMMAND = 'peerster network serve';
 
 /**
@@ -92,8 +94,8 @@ function allowNegativeArguments(parser: Parser): void {
 }
 
 /**
- * Returns the environment variable of an option, for example `PEERSTER_ADDRESS` for a connection option or
- * `PEERSTER_NETWORK_UP_NODES` for an option of one command.
+ * Returns the name of the environment variable for an option, for example `PEERSTER_ADDRESS` for a shared connection
+ * option or `PEERSTER_NETWORK_UP_NODES` for a command-specific option.
  */
 function optionVariable(option: Option, command: Parser): string {
   const name = (option.long as string).replace(/^--(no-)?/, '');
@@ -101,8 +103,8 @@ function optionVariable(option: Option, command: Parser): string {
 }
 
 /**
- * Reports whether the help lists the option's environment variable. Only connection options and the options that
- * deployments set are listed.
+ * Reports whether the help should mention the option's environment variable. The help mentions variables only for
+ * connection options and for options that are typically set in deployments.
  */
 function isVariableInHelp(option: Option, command: Parser): boolean {
   return hasVariable(option, command) && (option instanceof ConnectionOption || fullName(command) === DEPLOYED_COMMAND);

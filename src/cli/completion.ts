@@ -152,7 +152,7 @@ function findOption({ options }: Parser, name: string): Option | undefined {
   return options.find((option) => getOptionNames(option).includes(name));
 }
 
-/** Loaders for the possible values of an option or argument, by its placeholder in the help, such as `<fault>`. */
+/** Functions that load the possible values for an option or argument, keyed by its placeholder, such as `<fault>`. */
 const VALUE_LOADERS: Readonly<Record<string, () => Promise<readonly string[]>>> = {
   condition: async () => ['converged', 'rumor'],
   fault: async () => (await import('../testbed/scenario/faults/fault.js')).FAULT_NAMES,

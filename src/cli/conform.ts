@@ -172,8 +172,8 @@ async function runChecks(harnessOptions: HarnessOptions, flags: ConformFlags, io
 }
 
 /**
- * Builds the program and checks it. If no command is given, the commands come from the detected recipe. With --sandbox,
- * the checks run in an isolated copy of this process.
+ * Builds the program and runs the conformance checks on it. If no command is given, the build and start commands are
+ * detected automatically. With --sandbox, the checks run in an isolated child process.
  *
  * @throws PeersterError with code PROGRAM_FAILED if the build fails.
  * @throws ExitError if the isolated process exits with a nonzero status.

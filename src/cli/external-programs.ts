@@ -45,7 +45,7 @@ export async function rerunIsolated(payload: unknown, io: Io, input?: Uint8Array
 }
 
 /**
- * Fills in each program's commands from its detected recipe, and prints the detection steps to standard error.
+ * Detects the build and start commands for each program, and prints the detection steps to standard error.
  *
  * @throws PeersterError with code PROGRAM_FAILED if the commands cannot be detected.
  */
@@ -71,8 +71,8 @@ export function parseCommandWords(words: readonly string[]): readonly string[] {
 }
 
 /**
- * Replaces the words of a command that name existing files with absolute paths, because the command will run in another
- * directory. A bare program name is left for the PATH lookup, even if a local file has the same name.
+ * Converts any file names in a command to absolute paths, because the command will run in another directory. A bare
+ * program name is left unchanged and is looked up on the PATH, even if a local file has the same name.
  */
 export function resolveFiles(words: readonly string[]): readonly string[] {
   return words.map((word, i) => ((isPath(word) ? existsSync(word) : i > 0 && isFile(word)) ? resolve(word) : word));

@@ -41,7 +41,7 @@ export interface Flag {
   readonly description: string;
 }
 
-/** Flags by help heading, in help order. */
+/** Flags grouped by their heading in the help text, in display order. */
 export type FlagGroups = Readonly<Record<string, readonly Flag[]>>;
 
 /** The parsed values of Go-style flags, including values from environment variables. */
@@ -51,7 +51,10 @@ export interface FlagValues {
   isEnabled(name: string): boolean;
   /** Returns all values of a repeatable flag, in order. */
   getAll(name: string): readonly string[];
-  /** Reports whether the flag was set on the command line. The environment may have been set up for other nodes. */
+  /**
+   * Reports whether the flag was set on the command line rather than through an environment variable. The distinction
+   * matters because several nodes may share one environment.
+   */
   isOnCommandLine(name: string): boolean;
 }
 
@@ -100,7 +103,7 @@ function readEnvironment(flag: Flag, env: Readonly<Record<string, string | undef
   return value === undefined ? [] : [checkValue(flag, value, variable)];
 }
 
-/** Returns the environment variable of a flag, for example `PEERSTER_LOG_LEVEL` for `log-level`. */
+/** Returns the name of the environment variable for a flag, for example `PEERSTER_LOG_LEVEL` for `log-level`. */
 export function flagVariable({ name, variable }: Flag): string {
   return variable ?? variableName(`peerster ${name}`);
 }
@@ -162,7 +165,7 @@ function formatFlag(flag: Flag, showsVariables: boolean): string {
 const HELP_WIDTH = 80;
 const DESCRIPTION_INDENT = '      ';
 
-/** Indents a flag description and wraps it at HELP_WIDTH columns. Longer words are not split. */
+/** Indents a flag description and wraps it at HELP_WIDTH columns. Words that exceed the width are not split. */
 function wrapDescription(description: string): string {
   const lines: string[] = [];
   for (const word of description.split(' ')) {
@@ -203,7 +206,7 @@ interface GoCommandOptions {
   readonly flagGroups: FlagGroups;
   /** Help text that follows the list of flags. */
   readonly notes: string;
-  /** Whether the help lists each flag's environment variable, which is useful for commands that deployments run. */
+  /** Whether the help lists each flag's environment variable. This is useful for commands that run as services. */
   readonly showsVariables: boolean;
   readonly run: (values: FlagValues, io: Io) => Promise<number>;
 }

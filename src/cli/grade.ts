@@ -261,9 +261,9 @@ function checkSubmissions(submissions: readonly Submission[], outputDir: string)
 }
 
 /**
- * Reads the grading file, or returns the default grading if there is none.
+ * Reads the grading file, or returns the default grading configuration if no file is given.
  *
- * @throws UsageError if the file is invalid, after printing each problem to standard error.
+ * @throws UsageError if the file is invalid. Each validation error is first printed to standard error.
  */
 function readGrading(
   { grading: file, profile, homework }: Pick<GradeFlags, 'grading' | 'profile' | 'homework'>,
@@ -356,8 +356,8 @@ interface GradeFlags {
 }
 
 /**
- * Grades the submissions that have no final stored result, and returns the grades of the whole class. Reports are
- * written at the start and updated after each result, so partial grades are always available.
+ * Grades every submission that does not have a final cached result, and returns the grades for the whole class. Reports
+ * are written at the start and updated after each result, so partial grades are always available.
  */
 async function gradeAll(
   submissions: readonly Submission[],
@@ -404,8 +404,9 @@ async function gradeAll(
 }
 
 /**
- * Returns the results in submission order. Unless `penalizeSharedFailures` is set, an identical failure in several
- * submissions is attributed to the grader. That attribution is not stored, because each new result can change it.
+ * Returns the results in submission order. If several submissions fail with the same error, the error is blamed on the
+ * grader unless `penalizeSharedFailures` is set. This decision is recomputed instead of stored, because each new result
+ * can change it.
  */
 function attributeSharedFailures(
   submissions: readonly Submission[],
@@ -428,7 +429,8 @@ function describeWork(remaining: number, known: number, jobs: number): string {
 }
 
 /**
- * Pairs each submission with its fingerprint and, unless it changed or must be regraded, its stored result.
+ * Computes each submission's fingerprint and looks up its cached result. The cached result is ignored if the submission
+ * has changed or must be regraded.
  *
  * @throws UsageError if `regrade` names an unknown submission.
  */

@@ -5,7 +5,10 @@ import { suggestSpelling } from '../core/protocol/spelling.js';
 import { COMMIT, formatVersion, VERSION } from '../version.js';
 import type { Io } from './io.js';
 
-/** Commands and their summaries by help heading. Every invocation loads this module, so keep its imports small. */
+/**
+ * Commands and their summaries, grouped by help heading. This module is loaded on every invocation, so it must import
+ * as little as possible.
+ */
 const COMMAND_GROUPS = {
   'Node commands': [
     ['node', 'run a node'],
@@ -47,7 +50,7 @@ const COMMAND_GROUPS = {
   ],
 } as const;
 
-/** All commands and their summaries, in help order. */
+/** All commands and their summaries, in the order in which the help lists them. */
 export const COMMANDS = Object.values(COMMAND_GROUPS).flat();
 
 export type CommandName = (typeof COMMANDS)[number][0];

@@ -20,8 +20,8 @@ export interface Io {
   /** Writes text to standard error without appending a newline. */
   err(text: string): void;
   /**
-   * Makes the command run to completion even if the reader of standard output closes the pipe. Commands whose exit
-   * status is a result call this method. By default, a broken pipe exits the process silently with status 0.
+   * Makes the command run to completion even if standard output is closed early. By default, a broken pipe ends the
+   * process silently with status 0. Call this method if the exit status reports a result, such as a failed test.
    */
   preserveExitStatus(): void;
   /** Whether standard error is a terminal. */

@@ -31,7 +31,7 @@ export function App({ api }: { readonly api: Api }) {
   return (
     <>
       <Header api={api} currentRoute={currentRoute} />
-      {/* The key recreates the element for each route, which resets the scroll position. */}
+      {/* Changing the key makes Preact recreate the element on each route change, which resets the scroll position. */}
       <main key={JSON.stringify(currentRoute)}>
         {home === undefined && <Content api={api} server={server} currentRoute={currentRoute} />}
       </main>
@@ -112,7 +112,7 @@ function ConnectingPlaceholder({ server }: { readonly server: ServerState }) {
 /** Polling interval while no network is open or the server is unreachable, in milliseconds. */
 const POLL_INTERVAL_MS = 1_000;
 
-/** The kind of backend (a standalone node or a host of networks), or the state of the attempt to reach it. */
+/** The connection state of the backend and, once connected, whether it is a standalone node or a network server. */
 type ServerState =
   | { readonly kind: 'connecting' | 'node' }
   | { readonly kind: 'networks'; readonly networks: readonly Network[] }

@@ -1,4 +1,5 @@
-// Entry point of the web UI that a server provides. The playground has its own entry point in playground/main.tsx.
+// Entry point of the web UI when it is served by a node or a network server. The playground has its own entry point in
+// playground/main.tsx.
 
 import { render } from 'preact';
 import { createHttpApi } from './api/http-api.js';

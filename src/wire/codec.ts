@@ -166,8 +166,8 @@ function readMessage(field: number, dialect: Dialect): Packet | Bundle | DropRea
 }
 
 /**
- * The buffer into which every packet is encoded first. It is larger than a datagram because re-encoding adds omitted
- * fields, which can make a forwarded search reply five times as large.
+ * Scratch buffer for encoding packets. It is larger than the maximum datagram because a forwarded packet can grow.
+ * Re-encoding writes the fields that the sender omitted, which can make a search reply five times as large.
  */
 const scratch = new Uint8Array(8 * LIMITS.datagramBytes);
 
@@ -228,8 +228,8 @@ export function encode(packet: Packet | Bundle, dialect: Dialect): Uint8Array {
 }
 
 /**
- * Allocates a small datagram from a shared slab. A separate typed array would take 0.4 µs of the 0.55 µs that encoding
- * a packet then costs.
+ * Allocates a small datagram from a shared slab. Allocating a separate typed array would take 0.4 µs, which would
+ * account for most of the 0.55 µs needed to encode a packet.
  */
 function allocateFromSlab(size: number): Uint8Array {
   if (size > slab.length - slabUsed) {
@@ -323,7 +323,10 @@ export function writeRumor(message: Rumor, target: Uint8Array, offset: number): 
 export interface Bundle {
   readonly kind: 'bundle';
   readonly rumors: readonly Rumor[];
-  /** A tree packet that is processed after the rumors. Sent only to peers that announced `Capability.trees`. */
+  /**
+   * A control message for the tree strategy, which is processed after the rumors. Sent only to peers that announced
+   * `Capability.trees`.
+   */
   readonly tree: TreeStatus | undefined;
 }
 

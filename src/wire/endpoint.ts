@@ -123,7 +123,8 @@ interface DatagramSender {
  */
 export class BundlingQueue {
   /**
-   * The queued packets, of which the first `count` are valid. Truncating the array would cost more than refilling it.
+   * The queued packets. Only the first `count` entries are valid, because overwriting old entries is faster than
+   * truncating the array.
    */
   private readonly packets: Packet[] = [];
   private readonly peers: Peer[] = [];
@@ -157,8 +158,8 @@ export class BundlingQueue {
 }
 
 /**
- * Returns whether the first `count` peers are all different, so that nothing can be bundled. The check is quadratic, so
- * it returns false for long lists.
+ * Returns whether the first `count` peers are all different, in which case nothing can be bundled. The check takes
+ * quadratic time, so it is skipped for long lists and false is returned.
  */
 function areDistinct(peers: readonly Peer[], count: number): boolean {
   if (count > MAX_DISTINCT_CHECK_PEERS) return false;
@@ -236,7 +237,7 @@ export function isDataPacket({ kind }: Packet): boolean {
 /** The queued packets for one peer that may be combined into bundles. */
 export interface PeerBatch {
   readonly rumors: Rumor[];
-  /** The tree packets. Only the first of them may be bundled with rumors. */
+  /** Control messages for the tree strategy. Only the first may be bundled with rumors. */
   readonly trees: TreeStatus[];
 }
 

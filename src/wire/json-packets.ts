@@ -1,5 +1,6 @@
-// Parses the JSON packets that the EPFL course (CS-438) has used since 2021. There is no encoder here, because packets
-// can contain integers above 2⁵³ that `JSON.parse` rounds. Code that forwards a packet must preserve its original text.
+// Parses the JSON packets that the EPFL course (CS-438) has used since 2021. Packets can contain integers above 2⁵³,
+// which `JSON.parse` rounds, so a parsed packet cannot be re-encoded exactly. This module therefore has no encoder, and
+// code that forwards a packet must preserve its original text.
 
 /** A packet of the JSON protocol, in which nodes are identified by their addresses. */
 export interface JsonPacket {

@@ -242,7 +242,8 @@ export const DATA_REPLY_FORMAT = new MessageFormat<DataReply>(dataReply('', '', 
   more: repeated({
     ...message(16, DATA_BLOCK),
     /**
-     * Computes the length first, which is cheaper than shifting 8 KiB afterward to make space for the length prefix.
+     * Writes a data block. The length is computed up front, because inserting the length prefix afterward would require
+     * shifting 8 KiB of data.
      */
     write(target, offset, tag, value) {
       const size = bytesFieldSize(value.hashValue.length) + bytesFieldSize(value.data.length);

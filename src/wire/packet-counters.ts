@@ -43,8 +43,8 @@ const NO_PACKETS = Object.fromEntries(ALL_COUNTER_LABELS.map((kind) => [kind, ZE
 const NO_DROPS = Object.fromEntries(DROP_REASONS.map((reason) => [reason, 0])) as Readonly<Record<DropReason, number>>;
 
 /**
- * Counts the packets that a node has received, sent and dropped. Unused packet kinds share one zeroed object, because a
- * network may have thousands of these counters.
+ * Counts the packets that a node has received, sent and dropped. A network can have thousands of instances, so packet
+ * kinds that have not occurred share a single zeroed counter to save memory.
  */
 export class PacketCounters {
   readonly byKind: Readonly<Record<CounterLabel, KindCounters>> = { ...NO_PACKETS };

@@ -113,8 +113,8 @@ export class ProtobufReader {
   }
 
   /**
-   * Skips a field that the caller did not recognize. `known` is a bit mask of the message's field numbers. A known
-   * field can only get here with the wrong wire type, which makes the input malformed.
+   * Skips a field that the caller did not recognize. `known` is a bit mask of the message's field numbers. If the
+   * field's number is in that mask, its wire type must be wrong, so the input is marked as malformed.
    */
   skip(tag: number, known: number): void {
     this.exact = false;

@@ -138,7 +138,10 @@ function isStartOfField(raw: Uint8Array, offset: number): boolean {
   return !reader.malformed;
 }
 
-/** Encodes an unsigned rumor of a series, with a zeroed placeholder for the hash of the next rumor. */
+/**
+ * Encodes an unsigned rumor that is authenticated through a hash chain. The hash of the next rumor is left as a zeroed
+ * placeholder.
+ */
 export function writeLinkedRumor(rumor: Rumor): Uint8Array {
   const raw = new Uint8Array(rumorSize(rumor) + NEXT_HASH_FIELD_BYTES);
   writeBytesField(raw, writeRumor(rumor, raw, 0), TAGS.nextHash, NO_BYTES.subarray(0, HASH_BYTES));

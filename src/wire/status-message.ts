@@ -40,7 +40,8 @@ const NEXT_ID = 0x10;
 const WANT_KNOWN = 0b110;
 
 /**
- * Reads a StatusPacket. Returns `bad-status` if the packet has both a range and the `listed` flag, which are exclusive.
+ * Reads a StatusPacket. Returns `bad-status` if the packet has both a range and the `listed` flag, which are mutually
+ * exclusive.
  */
 export function readStatus(reader: ProtobufReader): Status | DropReason {
   const wants: Want[] = [];
@@ -83,8 +84,9 @@ function readWant(reader: ProtobufReader): Want {
 }
 
 /**
- * Returns the encoded size of a plain Status without encoding it, because the emulator measures millions of these.
- * Returns undefined if the Status has a route, range, challenge, response or fingerprints.
+ * Returns the encoded size of a simple Status, or undefined if the Status has a route, range, challenge, response or
+ * fingerprints. The size is computed without encoding the packet, because the emulator calls this function millions of
+ * times.
  */
 export function plainStatusSize({
   want: wants,

@@ -56,11 +56,11 @@ describe('peerster completion', () => {
     ['share fil', []],
     ['nonsense x', []],
     ['network get --address 127.0.0.1:1 --network ', []],
-  ])('offers the expected completions for "peerster %s"', async (line, words) => {
+  ])('shell completion offers the expected candidates for "peerster %s"', async (line, words) => {
     expect([...(await complete(line))].sort()).toEqual([...words].sort());
   });
 
-  test('escapes shell metacharacters in node names for bash', async () => {
+  test('bash completion escapes shell metacharacters in node names', async () => {
     const io = new FakeIo(env, inputChunks(String.raw`{ nodes: ["a b", "$(id)", "x=y:ü"], topology: line }`));
     expect(await main(['network', 'create', '-', '--network', 'odd'], io)).toBe(0);
     expect(await complete('send --network odd --node ')).toEqual([String.raw`a\ b`, String.raw`\$\(id\)`, 'x=y:ü']);
@@ -68,7 +68,7 @@ describe('peerster completion', () => {
     await main(['network', 'delete', 'odd'], new FakeIo(env));
   });
 
-  test('includes a description with each completion for zsh and fish', async () => {
+  test('zsh and fish completions include a description for each candidate', async () => {
     expect(await complete('dec', 'zsh')).toEqual(['decode:decode datagrams from hex or a packet capture']);
     expect(await complete('dec', 'fish')).toEqual(['decode\tdecode datagrams from hex or a packet capture']);
   });

@@ -38,7 +38,7 @@ const PRIVATE = '220e0a014110011a014222024869280a';
 const bytesOf = (hex: string) => new Uint8Array(Buffer.from(hex, 'hex'));
 
 describe('peerster decode with hex input', () => {
-  test('decodes every hex argument in order', async () => {
+  test('decode processes every hex argument in order', async () => {
     const explained = await runJson([RUMOR, '0x1A 02:12 00', '']);
     expect(explained.map((one) => one['disposition'])).toEqual([
       { dropped: false, kind: 'rumor' },
@@ -47,7 +47,7 @@ describe('peerster decode with hex input', () => {
     ]);
   });
 
-  test('decodes JSON packets of the EPFL course protocol from 2021 and later', async () => {
+  test('decode supports the JSON packets that the EPFL course has used since 2021', async () => {
     const chat = { Type: 'chat', Payload: { Message: 'hi' } };
     const Header = { Source: '1.2.3.4:1', RelayedBy: '1.2.3.4:2', Destination: '1.2.3.4:3' };
     const packet = {
@@ -59,7 +59,7 @@ describe('peerster decode with hex input', () => {
     expect(out).toContain('rumor { 3 from 1.2.3.4:1: chat {"Message":"hi"} }\n');
   });
 
-  test('prints text by default and exits with status 0 even if a node would drop the datagram', async () => {
+  test('decode prints text by default and exits with status 0 even if a node would drop the datagram', async () => {
     const { status, out } = await run(['0a']);
     expect(out).toBe(
       '1 byte\ndialect: cannot be determined from this datagram; decoded as course\ndropped: malformed: at byte 1: a length is truncated\n\n',
@@ -67,7 +67,7 @@ describe('peerster decode with hex input', () => {
     expect(status).toBe(0);
   });
 
-  test('reads hex lines that span chunks of standard input, skipping blank lines and comments', async () => {
+  test('decode reads hex lines that span chunks of standard input, and skips blank lines and comments', async () => {
     const explained = await runJson(
       [],
       inputChunks('# two of them\n\n120c0a01', `4110011a0548656c6c6f\r\n${REFERENCE_STATUS}`),
@@ -75,7 +75,7 @@ describe('peerster decode with hex input', () => {
     expect(explained.map((one) => one['bytes'])).toEqual([14, 4]);
   });
 
-  test('decodes a private message in the dialect selected by --dialect', async () => {
+  test('decode parses a private message in the dialect selected by --dialect', async () => {
     expect((await run([PRIVATE])).out).toMatch(/3 text +bytes +"B"/);
     expect((await run(['--dialect', 'reference', PRIVATE])).out).toMatch(/3 destination +bytes +"B"/);
   });
@@ -92,16 +92,16 @@ describe('peerster decode usage errors', () => {
     [['--pcap', 'file', RUMOR], 'hex arguments cannot be combined with --pcap'],
     [['-', RUMOR], 'hex arguments cannot be combined with - (standard input)'],
     [[RUMOR, '-'], 'hex arguments cannot be combined with - (standard input)'],
-  ])('rejects the arguments %j with an explanatory usage error', async (argv, message) => {
+  ])('decode rejects the arguments %j with a usage error that explains the problem', async (argv, message) => {
     await expect(run(argv)).rejects.toThrow(new UsageError(message));
   });
 
-  test('reports the line number of invalid hex on standard input', async () => {
+  test('decode reports the line number of invalid hex on standard input', async () => {
     await expect(run([], inputChunks(`\n${RUMOR}\nxy\n`))).rejects.toThrow('line 3: "x" is not a hex digit');
   });
 
   test.each([[['--dialect', 'french']], [['--port', '0', '--pcap', 'x']], [['--unknown']]])(
-    'exits with status 2 and a one-line error for the arguments %j',
+    'decode exits with status 2 and a one-line error for the arguments %j',
     async (argv) => {
       const { status, err } = await run(argv);
       expect(status).toBe(2);
@@ -109,7 +109,7 @@ describe('peerster decode usage errors', () => {
     },
   );
 
-  test('prints usage examples for --help', async () => {
+  test('decode --help prints usage examples', async () => {
     const { status, out } = await run(['--help']);
     expect(status).toBe(0);
     expect(out).toContain('peerster decode --pcap peers.pcap --port 5000');
@@ -143,7 +143,7 @@ describe('peerster decode --pcap', () => {
     [101, 'raw IPv6 with hop-by-hop options', ipv6(rumor, [17, 0, 1, 4, 0, 0, 0, 0], 0), '[::1]'],
     [228, 'IPv4', ipv4(rumor), '127.0.0.1'],
     [229, 'IPv6', ipv6(rumor), '[::1]'],
-  ])('decodes a capture with link type %i (%s)', async (linkType, _, frame, host) => {
+  ])('decode --pcap reads a capture with link type %i (%s)', async (linkType, _, frame, host) => {
     const file = store(createCapture({ ...plain, linkType }, [at(frame)]));
     const [explained, ...others] = await runJson(['--pcap', file]);
     expect(others).toEqual([]);
@@ -156,7 +156,7 @@ describe('peerster decode --pcap', () => {
     [true, true, 250_000_000],
     [false, true, 250_000_000],
   ])(
-    'reads timestamps in either byte order and resolution (little-endian: %s, nanoseconds: %s)',
+    'decode --pcap reads timestamps correctly (little-endian: %s, nanoseconds: %s)',
     async (little, nanoseconds, fraction) => {
       const file = store(
         createCapture({ little, nanoseconds, linkType: 1 }, [at(ethernet(ipv4(rumor)), 1_700_000_000, fraction)]),
@@ -167,14 +167,14 @@ describe('peerster decode --pcap', () => {
     },
   );
 
-  test('prints the time, source and destination of each captured datagram', async () => {
+  test('decode --pcap prints the time, source and destination of each datagram', async () => {
     const file = store(createCapture(plain, [at(ethernet(ipv6(rumor), 0x86dd))]));
     expect((await run(['--pcap', file])).out).toMatch(
       /^2023-11-14T22:13:20.000Z {2}\[::1\]:5000 -> \[fe80::2\]:5001\n14 bytes\n/,
     );
   });
 
-  test('skips non-UDP packets and datagrams that do not match --port', async () => {
+  test('decode --pcap skips non-UDP packets and datagrams that do not match --port', async () => {
     const others = [
       ethernet(ipv4(rumor, { protocol: 6 })),
       ethernet([1, 2, 3], 0x0806),
@@ -193,7 +193,7 @@ describe('peerster decode --pcap', () => {
     expect((await runJson(['--pcap', file, '--port', '5000'])).map((one) => one['to'])).toEqual(['127.0.0.2:5001']);
   });
 
-  test("decodes private messages in the dialect of the sender's most recent Status packet", async () => {
+  test("decode --pcap infers the dialect of a private message from the sender's most recent Status packet", async () => {
     const packets = [PRIVATE, REFERENCE_STATUS, PRIVATE, '1a00', PRIVATE].map((hex) =>
       at(ethernet(ipv4(udp(5_000, 5_001, bytesOf(hex))))),
     );
@@ -203,7 +203,7 @@ describe('peerster decode --pcap', () => {
     expect(dialects).toEqual(['course', 'course', 'reference', 'course', 'reference', 'course']);
   });
 
-  test('reports the number of skipped IP fragments and truncated datagrams', async () => {
+  test('decode --pcap reports the number of skipped IP fragments and truncated datagrams', async () => {
     const first = at(ethernet(ipv4(rumor, { fragment: 0x2000 })));
     const later = at(ethernet(ipv4([1, 2, 3], { fragment: 5 })));
     const ipv6Fragment = at(ethernet(ipv6(rumor, [17, 0, 0, 1, 0, 0, 0, 0], 44), 0x86dd));
@@ -236,12 +236,12 @@ describe('peerster decode --pcap', () => {
       createCapture(plain, [at([])]).slice(0, -1),
       'unexpected end of file in a frame header',
     ],
-  ])('rejects %s with a one-line error', async (_, content, message) => {
+  ])('decode --pcap rejects %s with a one-line error', async (_, content, message) => {
     const file = store(content);
     await expect(run(['--pcap', file])).rejects.toThrow(new Error(`${file}: ${message}`));
   });
 
-  test('reports an error if the capture file does not exist', async () => {
+  test('decode --pcap reports an error if the capture file does not exist', async () => {
     await expect(run(['--pcap', join(directory, 'none')])).rejects.toThrow('no such file');
   });
 });

@@ -28,13 +28,13 @@ const parse = (argv: readonly string[], env: Record<string, string> = {}) => par
 
 describe('parseFlags', () => {
   test.each([['-UIPort=7'], ['--UIPort=7'], ['-UIPort', '7'], ['--UIPort', '7']])(
-    'parses the flag value from %s %s',
+    'parseFlags reads the flag value from %s %s',
     (...argv) => {
       expect(parse(argv.filter((argument) => argument !== undefined)).get('UIPort')).toBe('7');
     },
   );
 
-  test('preserves any value in both the -name=value and -name value forms', () => {
+  test('parseFlags preserves arbitrary values in both the -name=value and -name value forms', () => {
     assert(
       property(string(), (value) => {
         expect(parse([`-dest=${value}`]).get('dest')).toBe(value);
@@ -43,7 +43,7 @@ describe('parseFlags', () => {
     );
   });
 
-  test('returns the default for an unset flag, or no value if the flag has no default', () => {
+  test('parseFlags returns the default for an unset flag, or no value if the flag has no default', () => {
     const values = parse([]);
     expect([values.get('UIPort'), values.get('dest'), values.isEnabled('simple'), values.getAll('set')]).toEqual([
       '10000',
@@ -60,19 +60,19 @@ describe('parseFlags', () => {
     [['-simple=false'], false],
     [['-simple=F'], false],
     [['-simple', '-dest=x'], true],
-  ])('parses the boolean flag in %j as %j', (argv, on) => {
+  ])('parseFlags reads the boolean flag in %j as %j', (argv, on) => {
     expect(parse(argv).isEnabled('simple')).toBe(on);
   });
 
-  test('treats an alias as the same flag and uses the last value', () => {
+  test('parseFlags treats an alias as the same flag and uses the last value', () => {
     expect(parse(['-Dest=a', '-dest=b']).get('dest')).toBe('b');
   });
 
-  test('collects all values of a repeated flag', () => {
+  test('parseFlags collects all values of a repeated flag', () => {
     expect(parse(['-set=a=1', '-set', 'b=2']).getAll('set')).toEqual(['a=1', 'b=2']);
   });
 
-  test('reads flags that are not on the command line from environment variables', () => {
+  test('parseFlags falls back to environment variables for flags that are not on the command line', () => {
     const env = { PEERSTER_UIPORT: '8', PEERSTER_LOG_LEVEL: 'debug', PEERSTER_SIMPLE: 'true', PEERSTER_SET: 'a=1' };
     expect(parse([], env).get('UIPort')).toBe('8');
     expect(parse(['-UIPort=9'], env).get('UIPort')).toBe('9');
@@ -90,13 +90,13 @@ describe('parseFlags', () => {
     [['-simple=maybe'], /invalid -simple value "maybe": must be true or false/],
     [['-'], /unexpected argument/],
     [['---x=1'], /unexpected argument/],
-  ])('rejects the arguments %j with a usage error', (argv, message) => {
+  ])('parseFlags rejects the arguments %j with a usage error', (argv, message) => {
     expect(() => parse(argv)).toThrow(UsageError);
     expect(() => parse(argv)).toThrow(message);
   });
 
   test.each([['-h'], ['-help'], ['--help']])(
-    'treats %s as a request for help unless it is the value of another flag',
+    'parseFlags treats %s as a request for help unless it is the value of another flag',
     (argument) => {
       expect(() => parse([argument])).toThrow(HelpRequestedError);
       expect(parse(['-dest', argument]).get('dest')).toBe(argument);
@@ -133,7 +133,7 @@ describe('peerster node flags', () => {
     });
   });
 
-  test("accepts the node command line that the course's test scripts use", () => {
+  test("peerster node accepts the command line that the course's test scripts use", () => {
     const argv =
       '-UIPort=12345 -gossipAddr=127.0.0.1:5001 -name=B -peers=127.0.0.1:5000,127.0.0.1:5002 -simple -rtimer=3 -antiEntropy=2 -GUIPort=12345';
     expect(read(...argv.split(' '))).toMatchObject({
@@ -176,7 +176,7 @@ describe('peerster node flags', () => {
     expect(readWithEnv({ PEERSTER_STRATEGY: 'tree' }, '-simple').strategy).toBe('simple');
   });
 
-  test('rejects a setting that the strategy ignores unless -strategy is set explicitly', () => {
+  test('peerster node rejects a setting for a non-default strategy unless -strategy is given', () => {
     const message =
       'setting coin applies only to the mongering strategy, but nodes use tree by default; add -strategy=mongering';
     expect(() => readWithEnv({ PEERSTER_STRATEGY: 'tree' }, '-set=coin=0.3')).toThrow(message);
@@ -198,18 +198,18 @@ describe('peerster node flags', () => {
     ['-nam=x', '-name'],
     ['-UIPort=', '-UIPort'],
     ['-log-level=loud', 'loud'],
-  ])('exits with status 2 and names the problem for the flag %j', async (argument, named) => {
+  ])('peerster node exits with status 2 and explains why the flag %j is invalid', async (argument, named) => {
     const { status, io } = await run('node', argument);
     expect([status, io.stderr]).toEqual([2, expect.stringContaining(named)]);
   });
 
-  test('derives a stable default node name that differs between gossip addresses', () => {
+  test('the default node name is stable and differs between gossip addresses', () => {
     const nameAt = (address: string) => read(`-gossipAddr=${address}`).defaultName;
     expect(nameAt('127.0.0.2:5000')).toBe(nameAt('127.0.0.2:5000'));
     expect(nameAt('127.0.0.2:5000')).not.toBe(nameAt('127.0.0.3:5000'));
   });
 
-  test('generates a random default node name if the gossip port is 0', () => {
+  test('the default node name is random if the gossip port is 0', () => {
     const names = Array.from({ length: 8 }, () => read('-gossipAddr=127.0.0.1:0').defaultName);
     expect(new Set(names).size).toBe(8);
   });
@@ -230,7 +230,7 @@ describe('peerster node flags', () => {
     ['-set=sendWindow=80%', /invalid sendWindow value "80%": must be a number between 1 and 1024/],
     ['-log-level=loud', /must be one of error, warn, info, debug/],
     ['-log-format=xml', /must be one of pretty, json/],
-  ])('rejects the invalid node flag %s', (argument, message) => {
+  ])('peerster node rejects the invalid flag %s', (argument, message) => {
     expect(() => read(argument)).toThrow(message);
   });
 
@@ -246,7 +246,7 @@ describe('peerster node flags', () => {
     },
   );
 
-  test('treats an empty environment variable as unset', () => {
+  test('peerster node treats an empty environment variable as unset', () => {
     expect(readWithEnv({ PEERSTER_NODE_TLS: '', PEERSTER_DATA: '' })).toMatchObject({
       ui: { tls: undefined },
       directories: { data: undefined },
@@ -254,14 +254,14 @@ describe('peerster node flags', () => {
   });
 
   test.each(['-sync=always', '-retention-size=500kB', '-retention-age=30d'])(
-    'rejects %s without a data directory',
+    'peerster node rejects %s if no data directory is set',
     (argument) => {
       expect(() => read(argument)).toThrow('requires a data directory; add -data=DIR');
       expect(() => read(argument, '-data=data')).not.toThrow();
     },
   );
 
-  test('rejects -simple combined with a different -strategy', () => {
+  test('peerster node rejects -simple combined with a different -strategy', () => {
     expect(() => read('-simple', '-strategy=tree')).toThrow('-simple cannot be combined with -strategy=tree');
   });
 });
@@ -286,7 +286,7 @@ describe('parseClientRequest', () => {
     [['-keywords=,a,,b*,'], 'searchFiles', { keywords: ['a', 'b*'], budget: 0n }],
     [['-keywords=a', '-budget=7'], 'searchFiles', { keywords: ['a'], budget: 7n }],
     [['-keywords=a', '-budget=0'], 'searchFiles', { keywords: ['a'], budget: 0n }],
-  ])('translates the client flags %j into the matching gRPC request', (argv, method, request) => {
+  ])('parseClientRequest translates the flags %j into the matching gRPC request', (argv, method, request) => {
     expect(parseRequest(...argv)).toEqual({ method, request });
   });
 
@@ -301,11 +301,11 @@ describe('parseClientRequest', () => {
     [['-file=a', '-index=a']],
     [['-budget=3']],
     [['-keywords=a', '-file=b']],
-  ])('reports a bad argument combination for the client flags %j', (argv) => {
+  ])('parseClientRequest reports the flags %j as an invalid combination', (argv) => {
     expect(parseRequest(...argv)).toBe(BAD_COMBINATION_MESSAGE);
   });
 
-  test.each(['12', `${HASH}00`, 'zz'.repeat(32)])('rejects the invalid metahash %s', (hash) => {
+  test.each(['12', `${HASH}00`, 'zz'.repeat(32)])('parseClientRequest rejects the invalid metahash %s', (hash) => {
     expect(parseRequest('-file=a', `-request=${hash}`)).toBe(BAD_HASH_MESSAGE);
   });
 });
@@ -314,12 +314,15 @@ describe('peerster client', () => {
   test.each([
     ['-dest=b', 'ERROR (Bad argument combination)\n'],
     ['-request=xyz', 'ERROR (Unable to decode hex hash)\n'],
-  ])("prints the course's error line and exits with status 1 for -file=a %s", async (flag, message) => {
-    const { status, io } = await run('client', '-file=a', flag);
-    expect([status, io.stdout]).toEqual([1, message]);
-  });
+  ])(
+    "peerster client prints the course's error message and exits with status 1 for -file=a %s",
+    async (flag, message) => {
+      const { status, io } = await run('client', '-file=a', flag);
+      expect([status, io.stdout]).toEqual([1, message]);
+    },
+  );
 
-  test('exits with status 0 if the node is unreachable, or with status 1 if -strict is set', async () => {
+  test('peerster client exits with status 0 if the node is unreachable, or with status 1 if -strict is set', async () => {
     const statuses = [
       (await run('client', '-msg=x', '-UIPort=1')).status,
       (await run('client', '-msg=x', '-UIPort=1', '-strict')).status,
@@ -328,7 +331,7 @@ describe('peerster client', () => {
   });
 
   test.each(['-UIPort=x', '-UIPort=0', '-budget=x', '-nonsense'])(
-    'exits with status 2 for the invalid client flag %s',
+    'peerster client exits with status 2 for the invalid flag %s',
     async (flag) => {
       const { status, io } = await run('client', '-keywords=a', flag);
       expect([status, io.stderr]).toEqual([2, expect.stringMatching(/^peerster client: [^\n]+\n$/)]);

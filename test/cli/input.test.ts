@@ -33,7 +33,7 @@ describe('reading from standard input', () => {
   test.each([
     ['UTF-8', Buffer.from('grüezi\nmitenand\n')],
     ['UTF-16', utf16('grüezi\r\nmitenand\r\n')],
-  ])('commands read network files, messages and requests in %s from standard input', async (encoding, text) => {
+  ])('commands read network files, messages and requests encoded as %s from standard input', async (encoding, text) => {
     const file = encoding === 'UTF-8' ? Buffer.from(PAIR) : utf16(PAIR);
     expect(await run(['network', 'check', '-'], file)).toMatchObject({
       status: 0,

@@ -47,7 +47,8 @@ import './preload-commands.js';
 import { toDuration } from '../../clients/typescript/src/durations.js';
 
 /**
- * The base scenario. From 300 ms on, n6 is crashed, n7 is paused, the links of n8 are down, and n1 and n2 are unlinked.
+ * The base scenario. At 300 ms, n6 crashes, n7 is paused, all links to n8 fail, and the link between n1 and n2 is
+ * removed.
  */
 const NETWORK = `
 nodes: 8
@@ -68,8 +69,8 @@ const BASE = parseNetworkFile(NETWORK, 'kinds.yaml');
 const ACTION_TIME_MS = 450;
 
 /**
- * Sample values by unit. A unit has alternatives if a value can be invalid for some actions, such as restarting a
- * running node.
+ * Sample field values for each unit. Some units have several values because a single value would be invalid for certain
+ * actions. For example, a running node cannot be restarted.
  */
 const VALUES: { readonly [U in keyof UnitValues]: readonly UnitValues[U][] } = {
   fraction: [0.4],
@@ -98,8 +99,8 @@ const VALUES: { readonly [U in keyof UnitValues]: readonly UnitValues[U][] } = {
 };
 
 /**
- * Generates three candidate values for the fields of a kind. Numbers increase with the field position, so that ranges
- * are ascending.
+ * Generates three sets of sample values for the given fields. Later fields get larger numbers, so that the lower bound
+ * of a range is below its upper bound.
  */
 function generateValues(fields: KindFields): readonly object[] {
   return Array.from({ length: 3 }, (_, choice) =>
@@ -192,7 +193,9 @@ test.each<LinkFault>([
   ).toEqual(fromFile);
 });
 
-/** Converts action fields to their API representation, by unit. Fields with other units need no conversion. */
+/**
+ * Functions that convert an action's field to its API representation, keyed by unit. Other units need no conversion.
+ */
 const API_CONVERTERS: { readonly [U in keyof UnitValues]?: (value: UnitValues[U]) => unknown } = {
   nodes: (names) => ({ names }),
   ends: ([a, b]) => ({ a, b }),
@@ -215,7 +218,7 @@ function toCommand({
   return { $case: kind, value: values.length === 1 ? values[0]?.[1] : Object.fromEntries(values) };
 }
 
-/** Returns the first generated action of a kind that is valid at `ACTION_TIME_MS` in the base scenario. */
+/** Generates an action of the given kind that is valid at `ACTION_TIME_MS` in the base scenario. */
 function findValidAction(kind: keyof typeof ACTION_KINDS) {
   const actions = generateValues(ACTION_KINDS[kind].fields).map(
     (value) => ({ do: kind, ...value }) as Exclude<TimelineAction, { do: 'fault' }>,

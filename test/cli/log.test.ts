@@ -62,7 +62,7 @@ describe('peerster log', () => {
     expect(status).toBe(0);
   });
 
-  test('prints the help to standard error and exits with status 2 if the subcommand is missing', async () => {
+  test('peerster log prints its help to standard error and exits with status 2 if the subcommand is missing', async () => {
     const { status, err } = await run();
     expect(err).toMatch(/^Usage: peerster log .*\n\nChecks, /);
     expect(status).toBe(2);
@@ -183,7 +183,7 @@ describe('peerster log', () => {
       ]);
     });
 
-    test('log restore preserves binary key files and requires --replace after an interrupted log replacement', async () => {
+    test('log restore preserves binary key files, and requires --replace if an earlier restore was interrupted', async () => {
       const key = Buffer.from([0xff, 0, 0xfe]);
       writeFileSync(join(data, 'tls/store.p12'), key);
       mkdirSync(join(data, 'tls/old'));

@@ -33,7 +33,7 @@ describe('peerster', () => {
     expect(io.stdout.split('\n').filter(({ length }) => length > 80)).toEqual([]);
   });
 
-  test('prints the help to standard error and exits with status 2 if no command is given', async () => {
+  test('peerster prints its help to standard error and exits with status 2 if no command is given', async () => {
     const { status, io } = await run();
     expect([status, io.stdout]).toEqual([2, '']);
     expect(io.stderr).toContain('Usage: peerster COMMAND');
@@ -45,7 +45,7 @@ describe('peerster', () => {
     ['Watch', 'peerster: unknown command "Watch"; did you mean "watch"?\n'],
     ['partition', 'peerster: unknown command "partition"; did you mean "network partition"?\n'],
     ['constructor', 'peerster: unknown command "constructor"; run "peerster help" for a list of commands\n'],
-  ])('reports the unknown command %s in one line and exits with status 2', async (word, line) => {
+  ])('peerster reports the unknown command %s in one line and exits with status 2', async (word, line) => {
     const { status, io } = await run(word);
     expect([status, io.stderr, io.stdout]).toEqual([2, line, '']);
   });
@@ -74,7 +74,7 @@ describe('peerster', () => {
     ['node', NODE_FLAGS, true],
     ['client', CLIENT_FLAGS, false],
   ])(
-    '"help %s" lists every flag, with environment variables only for commands used in deployments',
+    '"help %s" lists every flag, and shows environment variables only if the command runs as a service',
     async (name, flags, showsVariables) => {
       const { io } = await run('help', name);
       for (const flag of flags)
@@ -100,13 +100,13 @@ describe('peerster', () => {
     ['0', false],
     ['false', false],
     ['', false],
-  ])('parses the environment variable value %j for a boolean option', async (value, on) => {
+  ])('a boolean option parses the value %j from its environment variable', async (value, on) => {
     const io = new FakeIo({ PEERSTER_DECODE_JSON: value });
     expect(await main(['decode', '120c0a014110011a0548656c6c6f'], io)).toBe(0);
     expect(io.stdout.startsWith('{')).toBe(on);
   });
 
-  test('reads an option from its environment variable unless the option is on the command line', async () => {
+  test('an option falls back to its environment variable if it is not on the command line', async () => {
     const env = { PEERSTER_ADDRESS: '127.0.0.1:1', PEERSTER_DECODE_DIALECT: 'reference', PEERSTER_DECODE_PORT: '' };
     const [variable, given, private_] = [new FakeIo(env), new FakeIo(env), new FakeIo(env)];
     await main(['peers'], variable);
@@ -162,7 +162,7 @@ describe('peerster', () => {
     expect([await main(argv, io), io.stderr]).toEqual([0, '']);
   });
 
-  test('splits the environment variable of a list option at commas', async () => {
+  test('a list option accepts comma-separated values in its environment variable', async () => {
     const io = new FakeIo({ PEERSTER_NETWORK_SERVE_PUBLIC_URL: 'https://lab.example.org, nowhere' });
     expect([await main(['network', 'serve', '--port', '0'], io), io.stderr]).toEqual([
       2,
@@ -248,7 +248,7 @@ describe('peerster', () => {
   });
 });
 
-/** Returns the string literals in source code that contain a space, which approximates the set of error messages. */
+/** Returns the string literals in `code` that contain a space. This is a rough way to find the error messages. */
 function findMessageLiterals(code: string): readonly string[] {
   const lines = code.split('\n').filter((line) => !/^\s*(\/?\*|\/\/)/.test(line));
   const texts = lines.flatMap((line) =>
@@ -270,7 +270,7 @@ test('server error messages do not show gRPC method names to command-line users'
   const messages = files
     .filter((file) => file.endsWith('.ts'))
     .flatMap((file) => findMessageLiterals(readFileSync(file, 'utf8')));
-  // Exempt `term(...)` in apiError, which substitutes a command, and hints to use `peerster call`.
+  // Method names are allowed in `term(...)`, where apiError replaces them with a command, and in `peerster call` hints.
   const exempt = /term\('[^']*'\)|peerster call \w+/g;
   expect(messages.filter((message) => methods.test(message.replaceAll(exempt, '')))).toEqual([]);
 });

@@ -101,7 +101,7 @@ describe('network server commands', () => {
     expect(io.stdout).toMatch(/^net1: .*\nnet2: /);
   });
 
-  test('send publishes a message only once if it is repeated with the same --request-id', async () => {
+  test('repeating send with the same --request-id publishes the message only once', async () => {
     await outputOf('create', '--topology', 'line', '--nodes', '2');
     const send = () => run('send', 'hello', '--node', 'n1', '--request-id', 'once');
     for (const { stdout } of [await send(), await send()]) expect(stdout).toBe('published as rumor 1 from n1\n');
@@ -186,7 +186,7 @@ describe('network server commands', () => {
     ]);
   });
 
-  test('files shows the number of stored chunks of a partial download', async () => {
+  test('peerster files shows how many chunks of a partial download have been stored', async () => {
     await outputOf('create', write('slow.yaml', 'nodes: 2\ntopology: line\nsettings: { uploadRate: 100 }\n'));
     const [, metahash = ''] = (
       await run('share', write('film', Buffer.from(seededBytes(409_600)).toString('hex')), '--node', 'n1')
@@ -287,7 +287,7 @@ describe('network server commands', () => {
     ['a port that is out of range', ['serve', '--port', '65536'], /integer between 0 and 65535/],
     ['an extra argument', ['serve', 'extra'], /too many arguments/],
     ['an unknown engine', ['create', '--topology', 'ring', '--engine', 'cloud'], /emulated, local, processes/],
-  ])('exits with status 2 and a one-line error for %s', async (_name, argv, message) => {
+  ])('network commands exit with status 2 and a one-line error for %s', async (_name, argv, message) => {
     const { status, stderr } = await run('network', ...argv);
     expect([status, stderr.trim().split('\n')]).toEqual([2, [expect.stringMatching(message)]]);
   });
@@ -302,7 +302,7 @@ describe('network server commands', () => {
     expect(stderr).toBe('peerster network: unknown network "AddLinks"; available networks: net1\n');
   });
 
-  test('prints a one-line hint if no network exists or the server is unreachable', async () => {
+  test('network commands print a one-line hint if no network exists or the server is unreachable', async () => {
     expect(await run('network', 'get')).toEqual({
       status: 1,
       stdout: '',

@@ -12,8 +12,8 @@ const { path: directory, write: file } = makeTestDirectory();
 const run = (...argv: readonly string[]) => runCommand('network', 'run', ...argv);
 
 /**
- * A network in which the tree strategy delivers within twice the longest path, while mongering needs an anti-entropy
- * round.
+ * A network in which the tree strategy delivers each message within twice the delay of the longest path. Rumor
+ * mongering is slower because it has to wait for anti-entropy.
  */
 const NETWORK = `
 nodes: 16
@@ -34,7 +34,7 @@ interface StrategyJson {
 }
 
 describe('peerster network run --compare', () => {
-  test('prints the strategies side by side and marks the best value', async () => {
+  test('--compare prints the strategies side by side and marks the best value', async () => {
     const { status, io } = await run(file('both.yaml', NETWORK), '--compare', 'tree,mongering', '--runs', '2');
     expect([status, io.stderr]).toEqual([0, '']);
     expect(io.stdout).toMatch(/^both: 16 nodes, regular:4, emulated, 2 runs per strategy with the same seeds\n/);
@@ -44,20 +44,20 @@ describe('peerster network run --compare', () => {
     expect(io.stdout).toContain(' --runs 2 --engine emulated --compare tree,mongering\n');
   });
 
-  test('shows the residue if a strategy leaves messages undelivered', async () => {
+  test('--compare shows the undelivered fraction if a strategy fails to deliver some messages', async () => {
     const mute = file('mute.ts', 'export default () => ({ onRumor() {} });\n');
     const { io } = await run(file('gaps.yaml', `${NETWORK}settings: { antiEntropy: 0 }`), '--compare', `tree,${mute}`);
     expect(io.stdout).toMatch(/^residue +0% \* +93.8%$/m); // Only the origin, 1 of 16 nodes, has the messages.
   });
 
-  test('reports instant delivery if the links have no delay', async () => {
+  test('--compare reports instant delivery if the links have no delay', async () => {
     const instant = file('instant.yaml', 'nodes: 10\ntopology: ring\nworkload: {from: n1, once: 0}\n');
     const { io: both } = await run(instant, '--compare', 'tree,./examples/strategies/flood.ts');
     const { io: single } = await run(instant, '--strategy', 'tree');
     for (const { stdout } of [both, single]) expect(stdout).toMatch(/^all messages were delivered instantly/m);
   });
 
-  test('notes in the text and HTML reports which strategy accepts rumors out of order', async () => {
+  test('the text and HTML reports point out which strategy accepts rumors out of order', async () => {
     const strategy = file('any-order.ts', "export const order = 'any';\nexport default () => ({});\n");
     const path = file('order.yaml', NETWORK);
     const remark = 'rumors count as delivered on arrival because the dissemination strategy accepts them out of order';
@@ -69,7 +69,7 @@ describe('peerster network run --compare', () => {
     expect(readFileSync(page, 'utf8')).toContain(`<p>${remark}</p>`);
   });
 
-  test('runs every strategy with the same topology, seeds and workload', async () => {
+  test('--compare runs every strategy with the same topology, seeds and workload', async () => {
     const out = join(directory, 'both.json');
     await run(file('json.yaml', NETWORK), '--compare', 'mongering,tree', '--runs', '2', '--seed', '5', '--json', out);
     const { outcome, strategies } = JSON.parse(readFileSync(out, 'utf8')) as {
@@ -90,7 +90,7 @@ describe('peerster network run --compare', () => {
     );
   });
 
-  test('fails if one strategy violates an assertion, and prints a command that reproduces the failure', async () => {
+  test('--compare fails if one strategy violates an assertion, and prints a command that reproduces the failure', async () => {
     const path = file('late.yaml', NETWORK.replace('[noneLost]', '[{packetsPerDelivery: {atMost: 5}}]'));
     const { status, io } = await run(path, '--compare', 'tree,mongering');
     expect(status).toBe(1);
@@ -104,7 +104,7 @@ describe('peerster network run --compare', () => {
     expect((await run(path, '--strategy', 'tree')).status).toBe(0);
   });
 
-  test('accepts a custom strategy by path and records its file in the provenance', async () => {
+  test("--compare accepts the path of a custom strategy and lists that file among the report's inputs", async () => {
     const out = join(directory, 'own.json');
     const { status, io } = await run(
       file('own.yaml', NETWORK),
@@ -120,7 +120,7 @@ describe('peerster network run --compare', () => {
     expect(files.map(({ path }) => path)).toContain('examples/strategies/flood.ts');
   });
 
-  test("records a custom strategy's parameters and imports, and quotes the parameters in the command line", async () => {
+  test("the report records a custom strategy's parameters and imports, and shell-quotes the parameters", async () => {
     file('helper.ts', 'export const all = (node) => node.peers;\n');
     const strategy = file(
       'own-strategy.ts',
@@ -155,7 +155,7 @@ describe('peerster network run --compare', () => {
       'strategy.parameters.fanOut=1',
       "append parameters to the module path instead, for example './my-strategy.ts\\?fanOut=2'",
     ],
-  ])('rejects --set %s if --strategy selects a custom strategy', async (set, message) => {
+  ])('network run rejects --set %s if --strategy selects a custom strategy', async (set, message) => {
     const { status, io } = await run(
       file('set.yaml', NETWORK),
       '--strategy',
@@ -167,7 +167,7 @@ describe('peerster network run --compare', () => {
     expect(io.stderr).toMatch(new RegExp(message));
   });
 
-  test("--strategy keeps the network file's parameters for the same module, and rejects unknown parameters", async () => {
+  test("--strategy keeps the network file's parameters if it names the same module, and rejects unknown parameters", async () => {
     const strategy = file('reads.ts', 'export default (node) => ({ onRumor: () => void node.parameters });\n');
     const network = file('tuned.yaml', `${NETWORK}\nstrategy: { module: ./reads.ts, parameters: { a: 1, b: 2 } }\n`);
     const link = join(directory, 'link.ts');
@@ -183,7 +183,7 @@ describe('peerster network run --compare', () => {
     ]);
   });
 
-  test('YAML aliases reflect the settings and strategy parameters that --set overrides', async () => {
+  test('--set overrides of settings and strategy parameters also apply through YAML aliases', async () => {
     file('reads.ts', "export default (node) => (node.record('a', Number(node.parameters.a)), { onRumor() {} });\n");
     const strategies = 'strategy: &strategy ./reads.ts\noverrides: { nodes: n2, strategy: *strategy }';
     const network = file(
@@ -195,7 +195,7 @@ describe('peerster network run --compare', () => {
     expect([values, curve.at(-1).ms]).toEqual([[7, 7], 2_000]);
   });
 
-  test('notes unused settings based on the strategy that actually runs', async () => {
+  test('notes about unused settings are based on the strategy that actually runs', async () => {
     const network = file('patient.yaml', `${NETWORK}strategy: mongering\nsettings: { treeGraftTimeout: 5, coin: 0.2 }`);
     const { io } = await run(network, '--strategy', 'tree');
     expect(io.stdout.match(/^note: .*/gm)).toEqual([
@@ -255,7 +255,7 @@ describe('peerster network run --compare', () => {
       ['--compare', 'tree,mongering', '--node', 'sleep {ui} {gossip} {name} {peers}'],
       /all nodes are external programs/,
     ],
-  ])('exits with status 2 before running anything for the options %j', async (flags, message) => {
+  ])('network run rejects the options %j with status 2 before running anything', async (flags, message) => {
     const { status, io } = await run(file('wrong.yaml', NETWORK), ...flags);
     expect([status, io.stdout]).toEqual([2, '']);
     expect(io.stderr).toMatch(message);

@@ -30,7 +30,7 @@ export default (node) => {
 const network = (strategy: string) =>
   `nodes: 3\ntopology: ring\nstrategy: { module: ./${strategy}, parameters: {} }\nwarmUp: 0\nend: 1 s\n`;
 
-test('push-sum converges every estimate to the mean and halves the variance in each round', async () => {
+test('with push-sum, every estimate converges to the mean and the variance halves in each round', async () => {
   const json = join(directory, 'push-sum.json');
   await run('network', 'run', join(ROOT, 'examples/networks/push-sum.yaml'), '--runs', '5', '--json', json);
   const { runs } = JSON.parse(readFileSync(json, 'utf8')) as {
@@ -159,7 +159,7 @@ describe('custom metrics', () => {
   });
 });
 
-test('a sweep prefixes a custom metric whose name collides with a built-in column', async () => {
+test("a sweep adds a prefix to a custom metric's name if it collides with a built-in column", async () => {
   write('residue.js', STRATEGY.replaceAll('estimate', 'residue'));
   const to = join(directory, 'namesake');
   await run(

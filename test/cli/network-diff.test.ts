@@ -27,7 +27,7 @@ async function diff(
 }
 
 describe('peerster network diff', () => {
-  test('exits with status 0 for identical runs and prints the same digest as network run', async () => {
+  test('network diff exits with status 0 for identical runs and prints the same digest as network run', async () => {
     const path = file('same.yaml');
     const { status, out, err } = await diff(
       path,
@@ -40,7 +40,7 @@ describe('peerster network diff', () => {
     expect(io.stdout).toContain(/The runs are identical: 4 nodes, [\d.]+ s, digest (\w{64})\n/.exec(out)?.[1]);
   });
 
-  test('prints the output shown in docs/guides/debug-runs.md', async () => {
+  test('network diff prints the output shown in docs/guides/debug-runs.md', async () => {
     const page = readFileSync(join(ROOT, 'docs/guides/debug-runs.md'), 'utf8').split(
       '## Find where two runs diverge',
     )[1] as string;
@@ -51,7 +51,7 @@ describe('peerster network diff', () => {
     expect(out.replaceAll(`${directory}/`, '')).toBe(find(/^\$ peerster network diff whole.yaml cut.yaml\n(.*?)```/ms));
   });
 
-  test('shows the node, time and datagram at which a link failure makes the runs diverge', async () => {
+  test('network diff shows the node, time and datagram at which a link failure makes the runs diverge', async () => {
     const cut = `${NETWORK}timeline: [{ at: 10 ms, linkFailure: all, on: { between: [bob, cid] }, for: 1 s }]\n`;
     const json = join(directory, 'cut.json');
     const { status, out } = await diff(file('whole.yaml'), file('cut.yaml', cut), '--json', json);
@@ -75,7 +75,7 @@ describe('peerster network diff', () => {
     ['two seeds', ['--seed', '1,2'], '--seed 1', '--seed 2'],
     ['two strategies', ['--strategy', 'tree,mongering'], '--strategy tree', '--strategy mongering'],
     ['two packet loss rates', ['--set', 'loss=0,50%'], '--set loss=0', '--set loss=50%'],
-  ])('compares two runs of one file with %s', async (_, flags, a, b) => {
+  ])('network diff compares two runs of the same file with %s', async (_, flags, a, b) => {
     const { status, out } = await diff(file('one.yaml'), ...flags);
     expect(status).toBe(1);
     const [first, second] = out.split('\n') as [string, string];
@@ -83,7 +83,7 @@ describe('peerster network diff', () => {
     expect(out).toMatch(/\nThe runs diverge (at \d+\.\d{3} s|from the start), on node \w+:\n/);
   });
 
-  test('reports a reply sent in only one run as the first difference, not a datagram received in both', async () => {
+  test('if both runs receive a datagram but only one replies, network diff reports the reply as the first difference', async () => {
     write(
       'answers.mjs',
       `export const parameters = { answers: false };
@@ -101,7 +101,7 @@ export default (node) => {
     expect(out).not.toContain('caused the difference');
   });
 
-  test('notes when two seeds generate different random topologies', async () => {
+  test('network diff points out that two seeds generate different random topologies', async () => {
     const random = file('random.yaml', 'nodes: 12\ntopology: regular:4\nworkload: { from: n1, once: 0 }\n');
     const remark = /^The links also differ because a random topology/m;
     expect((await diff(random, '--seed', '1,2')).out).toMatch(remark);
@@ -109,12 +109,12 @@ export default (node) => {
     expect((await diff(file('fixed.yaml'), '--seed', '1,2')).out).not.toMatch(remark);
   });
 
-  test('exits with status 2 instead of 1 if the JSON output cannot be written', async () => {
+  test('network diff exits with status 2 instead of 1 if the JSON output cannot be written', async () => {
     const path = file('unwritten.yaml');
     expect((await diff(path, path, '--json', join(directory, 'nowhere', 'diff.json'))).status).toBe(2);
   });
 
-  test("includes --engine emulated in the reproduction commands if it overrides the file's engine", async () => {
+  test("network diff includes --engine emulated in the reproduction commands if it overrides the file's engine", async () => {
     const { out } = await diff(
       file('local.yaml', `${NETWORK}engine: local\n`),
       '--seed',
@@ -141,7 +141,7 @@ export default (node) => {
     ],
     ['a missing network file', ['nothing.yaml'], /cannot read nothing\.yaml: no such file/],
     ['an unknown setting', ['--seed', '1,2', '--set', 'coyn=1'], /coyn/],
-  ])('exits with status 2 for %s', async (_, flags, reason) => {
+  ])('network diff exits with status 2 for %s', async (_, flags, reason) => {
     const { status, out, err } = await diff(file('refused.yaml'), ...flags);
     expect([status, out]).toEqual([2, '']);
     expect(err).toMatch(reason);

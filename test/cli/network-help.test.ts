@@ -12,7 +12,7 @@ async function readGroups(kind: 'commands' | 'options', ...command: string[]): P
 }
 
 describe('peerster network --help', () => {
-  test('lists every subcommand under a heading', async () => {
+  test('network --help lists every subcommand under a heading', async () => {
     expect(await readGroups('commands')).toEqual({
       'Server commands': ['up', 'serve'],
       'Network file commands': ['run', 'check', 'diff', 'sweep', 'shrink', 'render'],
@@ -34,12 +34,12 @@ describe('peerster network --help', () => {
     ['serve', 'Security options [and environment variables]', '--tls'],
     ['fault', 'Options', '--for'],
     ['fault', 'Connection options [and environment variables]', '--address'],
-  ])('the help of network %s has a heading "%s" that lists %s', async (command, heading, option) => {
+  ])('network %s --help has a heading "%s" that lists %s', async (command, heading, option) => {
     expect((await readGroups('options', command))[heading]).toContain(option);
   });
 
   test.each(['up', 'run', 'shrink', 'fault'])(
-    'the help of network %s lists --help with the general options',
+    'the help for network %s lists --help among the general options',
     async (command) => {
       expect((await readGroups('options', command))['Options']).toContain('--help');
     },

@@ -35,7 +35,7 @@ test('render --output-dir writes the manifests and the node list, and prints the
   ]);
 });
 
-test('render overwrites its own output, but not edited files or the output for another network file', async () => {
+test('render overwrites its own output, but not edited files or files rendered from another network file', async () => {
   const lab = join(directory, 'again');
   expect((await render('compose', file, '--output-dir', lab)).status).toBe(0);
   expect((await render('compose', file, '--output-dir', lab, '--port', '30001')).status).toBe(0);
@@ -79,7 +79,7 @@ test('render --tls creates a missing certificate directory and omits the CA key 
   expect(existsSync(join(directory, 'certificates/client.pem'))).toBe(true);
 });
 
-test('render writes "." to the node list if --tls and --output-dir are the same directory', async () => {
+test('the rendered node list uses "." as the TLS path if --tls and --output-dir are the same directory', async () => {
   const lab = join(directory, 'with-certificates');
   expect((await render('kubernetes', file, '--output-dir', lab, '--tls', lab)).status).toBe(0);
   expect(readFileSync(join(lab, 'nodes.yaml'), 'utf8')).toMatch(/^tls: "\."$/m);

@@ -18,7 +18,7 @@ assert: [inOrder, noneLost, {delivered: {within: 5 s}}]
 `;
 
 describe('peerster network run', () => {
-  test('prints the metrics with lower bounds and exits with status 0 if all assertions pass', async () => {
+  test('network run prints the metrics with their lower bounds and exits with status 0 if all assertions pass', async () => {
     const path = file('kept.yaml', PASSING_NETWORK);
     const { status, io } = await network('run', path, '--seed', '3');
     expect([status, io.stderr]).toEqual([0, '']);
@@ -29,7 +29,7 @@ describe('peerster network run', () => {
     expect(io.stdout).toContain(`peerster network run ${path} --seed 3 --runs 1 --engine emulated`);
   });
 
-  test('simulates link delays with microsecond precision and counts headers toward the bandwidth', async () => {
+  test('network run simulates link delays with microsecond precision and counts headers toward the bandwidth', async () => {
     const links = 'links: { delay: 0.1 ms, bandwidth: 7400000 }'; // At this bandwidth, 74 bytes take 0.01 ms.
     const path = file('near.yaml', `nodes: 4\ntopology: line\n${links}\nworkload: {from: n1, once: 0, size: 19}\n`);
     expect((await network('run', path, '--json', '-')).io.stdout).toMatch(/"completion": ?0\.33,/);
@@ -49,12 +49,12 @@ describe('peerster network run', () => {
       /^only packets are counted because messages in simple mode have no IDs/m,
     ],
     ['links with 100% packet loss', 'topology: line\nlinks: {loss: 100%}', /^no messages were delivered$/m],
-  ])('explains why there is no coverage curve for %s', async (name, shape, line) => {
+  ])('network run explains why there is no coverage curve for %s', async (name, shape, line) => {
     const path = file('no-curve.yaml', `nodes: 8\n${shape}\nworkload: {from: n1, once: 0}\nend: 2 s\n`);
     expect((await network('run', path)).io.stdout, name).toMatch(line);
   });
 
-  test('reports a lower bound of one rumor per delivery even if some nodes miss the rumor', async () => {
+  test('the lower bound on traffic is one rumor packet per delivery, even if some nodes miss the rumor', async () => {
     const { io } = await network(
       'run',
       file(
@@ -104,13 +104,13 @@ describe('peerster network run', () => {
       'setting coin applies only to the mongering strategy, but nodes use tree by default; add strategy: mongering',
     ],
     ['antiEntropy=often', 'antiEntropy=often: invalid value "often": must be a duration between'],
-  ])('exits with status 2 before running anything for --set %s', async (setting, message) => {
+  ])('network run rejects --set %s with status 2 before running anything', async (setting, message) => {
     const { status, io } = await network('run', file('kept.yaml', PASSING_NETWORK), '--set', setting);
     expect([status, io.stdout]).toEqual([2, '']);
     expect(io.stderr).toMatch(new RegExp(message));
   });
 
-  test('reports all invalid --set values in one error', async () => {
+  test('network run reports all invalid --set values in one error', async () => {
     const { io } = await network(
       'run',
       file('kept.yaml', PASSING_NETWORK),
@@ -122,7 +122,7 @@ describe('peerster network run', () => {
     expect(io.stderr).toMatch(/delay=2 h: invalid value "2 h": must be .*; bandwidth=0: invalid value 0: must be /);
   });
 
-  test('exits with status 1 if an assertion fails, and prints the command that reproduces the failure', async () => {
+  test('network run exits with status 1 if an assertion fails, and prints a command that reproduces the failure', async () => {
     const path = file('broken.yaml', PASSING_NETWORK.replace('5 s', '70 ms'));
     const { status, io } = await network('run', path, '--runs', '3');
     expect(status).toBe(1);
@@ -132,7 +132,7 @@ describe('peerster network run', () => {
     );
   });
 
-  test('exits with status 2 and prints one line per problem for an invalid network file', async () => {
+  test('network run exits with status 2 and prints one line per error for an invalid network file', async () => {
     const path = file('bad.yaml', 'nodes: 3\ntopology: ring\nlinks: {dely: 5 ms}\nwarmUp: 3\n');
     const { status, io } = await network('run', path);
     expect([status, io.stdout]).toEqual([2, '']);
@@ -165,13 +165,13 @@ describe('peerster network run', () => {
     ],
     [['up', '--attach', 'nodes.yaml', '--engine', 'local'], /--attach cannot be combined with --engine local/],
     [['up', '--attach', 'nodes.yaml', '--node', 'Peerster'], /cannot be combined with external programs/],
-  ])('exits with status 2 for the invalid arguments %j', async (argv, message) => {
+  ])('network run exits with status 2 for the invalid arguments %j', async (argv, message) => {
     const { status, io } = await network(...argv);
     expect(status).toBe(2);
     expect(io.stderr).toMatch(message);
   });
 
-  test('names the report file in the error if the disk is full', async () => {
+  test("network run includes the report's file name in the error if the disk is full", async () => {
     const { status, io } = await network('run', file('full.yaml', PASSING_NETWORK), '--json', '/dev/full');
     expect([status, io.stderr]).toEqual([1, expect.stringContaining('cannot write /dev/full: ENOSPC')]);
   });
@@ -213,7 +213,7 @@ describe('peerster network run', () => {
     expect(json.runs[0].assertionResults).toHaveLength(3);
   });
 
-  test('uses the link delays from a topology file', async () => {
+  test('network run uses the link delays from a topology file', async () => {
     file('slow.csv', 'source,target,delay_ms\nann,bob,70\nbob,eve,90\n');
     const { io } = await network(
       'run',
@@ -279,7 +279,7 @@ describe('peerster network run', () => {
     expect([read, decoded.stdout.includes('rumor')]).toEqual([0, true]);
   });
 
-  test('rejects --repeat on the emulated engine or in combination with --runs', async () => {
+  test('network run rejects --repeat on the emulated engine or in combination with --runs', async () => {
     const { status, io } = await network('run', file('again.yaml', PASSING_NETWORK), '--repeat', '3');
     expect([status, io.stderr]).toEqual([2, expect.stringMatching(/emulated runs are deterministic; use --runs/)]);
     const both = await network(
@@ -348,7 +348,7 @@ describe('peerster network run', () => {
 describe('peerster network check', () => {
   const GRAPH = 'topology: {file: edges.csv}\nworkload: {once: 0, messages: 1}\n';
 
-  test('reports the connected components of a topology file and its ignored attributes', async () => {
+  test("network check reports a topology file's connected components and ignored attributes", async () => {
     file('edges.csv', 'Source,Target,Weight\na,b,1\nc,d,1\nd,e,1\n');
     const { status, io } = await network('check', file('parts.yaml', GRAPH));
     expect(status).toBe(0);
@@ -361,12 +361,12 @@ describe('peerster network check', () => {
     ['utf-16le without a byte order mark', Buffer.from(PASSING_NETWORK.trimStart(), 'utf16le')],
     ['utf-16be', Buffer.from(`\uFEFF${PASSING_NETWORK}`, 'utf16le').swap16()],
     ['utf-8 with a byte order mark', Buffer.from(`\uFEFF${PASSING_NETWORK}`)],
-  ])('reads a network file encoded as %s', async (name, bytes) => {
+  ])('network check reads a network file encoded as %s', async (name, bytes) => {
     const path = file(`${name}.yaml`, bytes);
     expect((await network('check', path)).io.stdout).toContain(': 8 nodes, emulated;');
   });
 
-  test('rejects a binary network file with an error that names the file', async () => {
+  test('network check rejects a binary network file with an error that names the file', async () => {
     const { status, io } = await network('check', file('packed.yaml', Buffer.from([0x1f, 0x8b, 8, 0])));
     expect([status, io.stderr]).toEqual([
       2,
@@ -374,7 +374,7 @@ describe('peerster network check', () => {
     ]);
   });
 
-  test('prints a summary of a valid network file', async () => {
+  test('network check prints a summary of a valid network file', async () => {
     const { status, io } = await network('check', file('check.yaml', PASSING_NETWORK));
     expect(status).toBe(0);
     expect(io.stdout).toMatch(/check\.yaml: 8 nodes, emulated; 0 timeline entries, 3 assertions\n$/);

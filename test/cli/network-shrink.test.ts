@@ -43,7 +43,7 @@ describe('peerster network shrink', () => {
     expect(io.stdout).toMatch(`failure  ${assertion} ${measured}\n`);
   });
 
-  test('produces the minimal reproduction shown in docs/guides/debug-runs.md', async () => {
+  test('shrink produces the minimal reproduction shown in docs/guides/debug-runs.md', async () => {
     const page = readFileSync(join(ROOT, 'docs/guides/debug-runs.md'), 'utf8').split(
       '## Shrink a failure to a minimal reproduction',
     )[1] as string;
@@ -59,7 +59,7 @@ describe('peerster network shrink', () => {
     expect(readFileSync(to, 'utf8')).toContain(small);
   });
 
-  test('writes no file if the network is already minimal, and no diagram without an incorrect response', async () => {
+  test('shrink writes no file if the network is already minimal, and no diagram if no node responded incorrectly', async () => {
     const smallest = `
 seed: 5
 nodes: [n2, n4]
@@ -83,7 +83,7 @@ assert: {delivered: {within: 1 s}}
     expect(existsSync('least-minimal.yaml')).toBe(false);
   });
 
-  test('reports that there is nothing to shrink if the run passes', async () => {
+  test('shrink reports that there is nothing to do if the run passes', async () => {
     const { status, io } = await network(
       'shrink',
       file('kept.yaml', FAILING_NETWORK.replace('300 ms, part', '2.9 s, part')),
@@ -94,7 +94,7 @@ assert: {delivered: {within: 1 s}}
     expect(io.stderr).toMatch(/nothing to shrink: kept passes with seed 1 on the emulated engine; .* --runs 100\n$/);
   });
 
-  test('rejects an output path that is unwritable or is the input file', async () => {
+  test('shrink rejects an output path that is unwritable or is the input file', async () => {
     const path = file('kept-whole.yaml', FAILING_NETWORK);
     const nowhere = await network('shrink', path, '--output', join(directory, 'nowhere', 'small.yaml'));
     expect([nowhere.status, nowhere.io.stderr]).toEqual([2, expect.stringContaining('cannot write')]);
@@ -106,7 +106,7 @@ assert: {delivered: {within: 1 s}}
     expect(readFileSync(path, 'utf8')).toBe(FAILING_NETWORK);
   });
 
-  test('writes a valid network file even if the network name contains a newline', async () => {
+  test('shrink writes a valid network file even if the network name contains a newline', async () => {
     const to = join(directory, 'small-named.yaml');
     await network(
       'shrink',
@@ -119,7 +119,7 @@ assert: {delivered: {within: 1 s}}
     expect((await network('check', to)).status).toBe(0);
   });
 
-  test('rejects external programs that run in real time', async () => {
+  test('shrink rejects external programs that run in real time', async () => {
     const path = file('programs.yaml', `${FAILING_NETWORK}programs: {node: cat}\n`);
     const { status, io } = await network('shrink', path);
     expect([status, io.stderr]).toEqual([2, expect.stringContaining('shrinking requires "interface: stdio"')]);

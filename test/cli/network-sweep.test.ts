@@ -125,7 +125,7 @@ test('repeating a sweep executes only the missing runs', async () => {
   expect(table()).toHaveLength(5);
 });
 
-test('the tables and summary of a sweep follow the most recent --runs value, with or without shards', async () => {
+test("a sweep's tables and summary reflect the most recent --runs value, with or without shards", async () => {
   const runSweep = async (...flags: readonly string[]) => {
     const { status, io } = await sweep(file, '--output-dir', results(), ...flags);
     return [
@@ -241,7 +241,7 @@ test('sweep --until requires at least 32 runs per combination and allows up to 1
   expect(table()).toHaveLength(1 + 32);
 });
 
-test('sweep --until stops after the same runs regardless of the number of jobs and shards', async () => {
+test('sweep --until stops at the same point regardless of the number of jobs and shards', async () => {
   const flags = [
     file,
     '--vary',
@@ -261,7 +261,7 @@ test('sweep --until stops after the same runs regardless of the number of jobs a
   expect(readFileSync(join(shards, 'runs.csv'), 'utf8').trimEnd().split('\n')).toEqual(whole);
 });
 
-test('sweep --until omits existing runs that the target precision does not need from the tables', async () => {
+test('sweep --until leaves existing runs out of the tables if they are not needed to reach the target precision', async () => {
   await sweep(file, '--runs', '40', '--output-dir', results());
   expect(table()).toHaveLength(1 + 40);
   expect((await sweep(file, '--runs', '40', '--until', 'ci=5%', '--output-dir', results())).io.stderr).toContain(
@@ -303,13 +303,13 @@ function showRuns(io: FakeIo, count: number, seconds: number): void {
   }
 }
 
-test('SweepDisplay shows the completed runs and the remaining time on a terminal', () => {
+test('SweepProgress shows the completed runs and the remaining time on a terminal', () => {
   const io = Object.assign(new FakeIo(), { isInteractive: true });
   showRuns(io, 100, 4);
   expect(io.stderr.split('\r').at(-1)).toContain('100 of 1,000 runs, about 30 min left');
 });
 
-test('SweepDisplay logs progress every five minutes if standard error is not a terminal', () => {
+test('SweepProgress logs progress every five minutes if standard error is not a terminal', () => {
   const io = new FakeIo();
   showRuns(io, 400, 4);
   expect(io.stderr).toBe('150 of 1,000 runs, about 28 min left\n300 of 1,000 runs, about 23 min left\n');

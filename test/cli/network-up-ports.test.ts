@@ -51,19 +51,19 @@ async function listUiPorts(apiPort: number): Promise<number[]> {
 }
 
 describe('peerster network up', () => {
-  test('prefers the ports that the client commands use by default', async () => {
+  test('network up prefers the ports that the client commands use by default', async () => {
     const helpOf = async (...command: string[]) => (await runCommand(...command, '--help')).lines.join('\n');
     expect(await helpOf('send')).toContain(`127.0.0.1:${DEFAULT_PORTS.uiPort}`);
     expect(await helpOf('network', 'partition')).toContain(`127.0.0.1:${DEFAULT_PORTS.apiPort}`);
   });
 
-  test('uses the preferred ports if they are free', async () => {
+  test('network up uses the preferred ports if they are free', async () => {
     const ports = await findPorts();
     expect(await startNetwork(ports)).toEqual({ stderr: '', apiPort: ports.apiPort });
     expect(await listUiPorts(ports.apiPort)).toEqual([ports.uiPort, ports.uiPort + 1]);
   });
 
-  test('falls back to free UIPorts with a note if any port of the range is in use', async () => {
+  test('network up falls back to free UIPorts and prints a note if any preferred UIPort is in use', async () => {
     const ports = await findPorts();
     await occupy(ports.uiPort + 1);
     expect(await startNetwork(ports)).toEqual({
@@ -73,7 +73,7 @@ describe('peerster network up', () => {
     expect(await listUiPorts(ports.apiPort)).not.toContain(ports.uiPort);
   });
 
-  test('falls back to a free API port with a note if the preferred port is in use', async () => {
+  test('network up falls back to a free API port and prints a note if the preferred port is in use', async () => {
     const ports = await findPorts();
     await occupy(ports.apiPort);
     const { stderr, apiPort } = await startNetwork(ports);
@@ -81,13 +81,13 @@ describe('peerster network up', () => {
     expect(await listUiPorts(apiPort)).toEqual([ports.uiPort, ports.uiPort + 1]);
   });
 
-  test('ignores the preferred UIPorts on the emulated engine', async () => {
+  test('network up ignores the preferred UIPorts on the emulated engine', async () => {
     const ports = await findPorts();
     await occupy(ports.uiPort);
     expect(await startNetwork(ports, { engine: 'emulated' })).toEqual({ stderr: '', apiPort: ports.apiPort });
   });
 
-  test('fails if an explicit port is in use, even if it equals the preferred port', async () => {
+  test('network up fails if an explicitly requested port is in use, even if it is also the default port', async () => {
     const ports = await findPorts();
     await occupy(ports.uiPort);
     await occupy(ports.apiPort);
@@ -96,7 +96,7 @@ describe('peerster network up', () => {
     await expect(start({ port: ports.apiPort })).rejects.toThrow(`127.0.0.1:${ports.apiPort}`);
   });
 
-  test('does not assign the API port to a node', async () => {
+  test('network up does not assign the API port to a node', async () => {
     const { uiPort } = await findPorts();
     expect(await chooseFirstUiPort(uiPort, 2, uiPort + 1)).toEqual({
       port: 0,

@@ -27,7 +27,7 @@ describe('peerster network up', () => {
     [['--ui-port', '70000'], 'integer between 0 and 65535'],
     [['--sead', '1'], 'unknown option'],
     [['extra'], 'too many arguments'],
-  ])('exits with status 2 and a one-line error for the invalid options %j', async (args, message) => {
+  ])('network up exits with status 2 and a one-line error for the invalid options %j', async (args, message) => {
     const line = expect.stringMatching(new RegExp(`^[^\n]*${message}[^\n]*\n$`));
     expect(await peerster('network', 'up', ...args)).toEqual([2, '', line]);
   });
@@ -40,7 +40,7 @@ describe('peerster network up', () => {
     expect(await peerster('network', ...args)).toEqual([2, '', line]);
   });
 
-  test('exits with status 1 and a one-line error if the requested UIPort is in use', async () => {
+  test('network up exits with status 1 and a one-line error if the requested UIPort is in use', async () => {
     const server = createServer();
     await once(server.listen(0, '127.0.0.1'), 'listening');
     onTestFinished(() => void server.close());
@@ -53,7 +53,7 @@ describe('peerster network up', () => {
     ]);
   });
 
-  test('reports an unwritable --record file before the demo starts', async () => {
+  test('network up reports an unwritable --record file before the demo starts', async () => {
     const line = "peerster network: ENOENT: no such file or directory, open '/nowhere/demo.svg'\n";
     expect(await peerster('network', 'up', '--port', '0', '--ui-port', '0', '--record', '/nowhere/demo.svg')).toEqual([
       1,

@@ -19,17 +19,17 @@ import { run } from './fake-io.js';
 
 const { path: directory, write } = makeTestDirectory();
 
-/** A file in the working directory, which also contains a directory named `test`. */
+/** Name of a file that exists in the working directory. The tests also rely on the `test` directory next to it. */
 const PACKAGE = 'package.json';
 const NODE = './Peerster -gossipAddr={gossip} -name={name} -peers={peers}';
 
 describe('external node options', () => {
-  test('selects no external program if no external node option is set', () => {
+  test('no external program is used if none of the external node options is set', () => {
     expect(programFromFlags({})).toBeUndefined();
     expect(resolveProgramAssignments({})).toEqual([]);
   });
 
-  test('applies --node to all nodes and resolves --directory against the working directory', () => {
+  test('--node applies to all nodes, and --directory is resolved against the working directory', () => {
     const [choice] = resolveProgramAssignments({
       node: NODE,
       directory: 'submission',
@@ -51,12 +51,12 @@ describe('external node options', () => {
     });
   });
 
-  test('accepts a --node argument that exceeds the maximum file name length, such as an inline script', () => {
+  test('--node accepts an argument that is longer than any valid file name, such as an inline script', () => {
     const script = 'x'.repeat(300);
     expect(programFromFlags({ node: `node -e ${script}` })).toMatchObject({ node: `'node' '-e' '${script}'` });
   });
 
-  test("resolves file names in commands against the working directory and appends the course's flags", () => {
+  test("file names in a node command are resolved against the working directory, and the course's flags are appended", () => {
     const program = programFromFlags({ node: `node ${PACKAGE} test`, client: `./${PACKAGE}` });
     expect(program).toMatchObject({ node: `'node' '${resolve(PACKAGE)}' 'test'`, client: `'${resolve(PACKAGE)}'` });
     expect(
@@ -69,7 +69,7 @@ describe('external node options', () => {
     ]);
   });
 
-  test('--directory alone leaves the commands to be detected, and --build defaults the node to ./Peerster', () => {
+  test('commands are detected automatically if only --directory is set, and --build makes ./Peerster the default node', () => {
     const directory = resolve('submission');
     expect(programFromFlags({ directory: 'submission' })).toMatchObject({
       directory,
@@ -117,7 +117,7 @@ describe('external node options', () => {
       { node: './Peerster -name={name}', client: './client -dest={dest}', build: 'make' },
       /the node command must contain .*; the client command must contain \{text\}.*; file not found: \.\/Peerster.*; file not found: \.\/client.*; --build requires --directory/,
     ],
-  ])('throws a usage error for %s', (_what, flags, message) => {
+  ])('the external node options cause a usage error for %s', (_what, flags, message) => {
     expect(() => programFromFlags(flags)).toThrow(UsageError);
     expect(() => programFromFlags(flags)).toThrow(message);
   });
@@ -162,7 +162,7 @@ describe('peerster conform', () => {
     },
   );
 
-  test('splits a single argument as a command line unless it is an existing path that contains spaces', () => {
+  test('conform splits a single argument into words unless it is the path of an existing file', () => {
     const file = join(directory, 'my programs', 'Peerster');
     expect(parseCommandWords([file])).toHaveLength(2);
     write('my programs/Peerster', '');
@@ -182,7 +182,7 @@ describe('peerster conform', () => {
     [['--client', "'", '--', './Peerster'], 'unterminated quote'],
     [['--directory', 'no/such', '--', './Peerster'], 'invalid --directory value "no/such": no such directory'],
     [['--jobs', '0', '--', './Peerster'], 'between 1 and 64'],
-  ])('exits with status 2 and a one-line error for the arguments %j', async (argv, message) => {
+  ])('conform exits with status 2 and a one-line error for the arguments %j', async (argv, message) => {
     const { status, io } = await run('conform', ...argv);
     expect([status, io.stderr]).toEqual([2, expect.stringMatching(/^peerster conform: [^\n]+\n$/)]);
     expect(io.stderr).toContain(message);

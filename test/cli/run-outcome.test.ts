@@ -61,7 +61,7 @@ function runWith(...requirements: readonly string[]): ScenarioRun {
   return { result: { violations, machine: { overloadReasons: ['busy'] } } } as unknown as ScenarioRun;
 }
 
-test('a nondeterministic failure is reproduced with --repeat and gets no hint to shrink it', async () => {
+test('the hint for a nondeterministic failure suggests --repeat and does not suggest shrinking', async () => {
   const runs = ['PASS', 'FAIL'].map((outcome) => ({
     seed: 7,
     result: { outcome, violations: [], failures: ['n1 responded differently'] },
@@ -90,7 +90,7 @@ test('checkOutcome exits with status 3 if the machine was overloaded', async () 
   expect(io.stderr).toContain('lab: INVALID: the machine was too overloaded for a reliable result');
 });
 
-test('the hint after an INVALID outcome suggests an idle machine, and peerster conform for suspected violations', () => {
+test('the hint for an INVALID outcome suggests using an idle machine, or peerster conform if violations are suspected', () => {
   expect(suggestAfterInvalid({ runs: [runWith()] })).toBe('try again when the machine is idle');
   expect(suggestAfterInvalid({ runs: [runWith('G3', 'G3'), runWith('G14')] })).toBe(
     'try again when the machine is idle, or test a single node with: peerster conform --only G3,G14 -- COMMAND',

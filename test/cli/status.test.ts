@@ -22,7 +22,7 @@ beforeAll(async () => {
 afterAll(() => server.close());
 
 describe('peerster status --node', () => {
-  test('prints the counts, a truncated version vector and the traffic of the selected node', async () => {
+  test('status prints the counts, a truncated version vector and the traffic of the selected node', async () => {
     const output = await outputOf('status', '--node', 'n2');
     expect(output).toMatch(/^Name: +n2\n/);
     expect(output).toMatch(
@@ -32,7 +32,7 @@ describe('peerster status --node', () => {
     expect(output).toMatch(/^PACKET KIND +PACKETS IN +BYTES IN +PACKETS OUT +BYTES OUT\n\w+ +\d+ /m);
   });
 
-  test('prints one object with the full version vector for --json', async () => {
+  test('status --json prints one object that includes the full version vector', async () => {
     const status = JSON.parse(await outputOf('status', '--node', 'n2', '--json')) as { versionVector: unknown[] };
     expect(status).toMatchObject({ name: 'n2', peerCount: 2, routeCount: 21, messageCount: 22 });
     expect(status.versionVector).toHaveLength(22);

@@ -16,7 +16,7 @@ import { ROOT } from '../architecture/sources.js';
 import { grading } from '../coursework/grader/submissions.js';
 import { problemsOf, read } from '../testbed/scenario/yaml/files.js';
 
-/** Each unit with the amount that equals 8,192 bytes. */
+/** The equivalent of 8,192 bytes in each size unit. */
 const SIZES = {
   B: '8192',
   kB: '8.192',
@@ -30,7 +30,7 @@ const SIZES = {
   TiB: '0.000000007450580596923828125',
 };
 
-/** Each unit with the amount that equals 54 seconds. */
+/** The equivalent of 54 seconds in each time unit. */
 const DURATIONS = {
   ns: '54000000000',
   us: '54000000',
@@ -66,7 +66,7 @@ function gradingFile(size: string, time: string): string {
   return `networks: [{ name: ring, points: 1, network: ${networkFile(size, time)} }]`;
 }
 
-/** Expects both file types and their schemas to accept the values as 8,192 bytes and 54 seconds. */
+/** Asserts that network files, grading files and their schemas accept the values as 8,192 bytes and 54 seconds. */
 function expectFilesToAccept(size: string, time: string): void {
   const { workload, settings } = read(networkFile('8192', '54000 ms'));
   expect(read(networkFile(size, time))).toMatchObject({ workload, settings });
@@ -126,7 +126,7 @@ describe('units', () => {
     expect(byteRange.parse(text)).toEqual(range);
   });
 
-  test('a trace header accepts the same time units', () => {
+  test('the header of a churn trace can specify the time unit', () => {
     expect(parseChurnTrace('time_us node state\n2000 n1 down')).toEqual(parseChurnTrace('2 n1 down'));
   });
 

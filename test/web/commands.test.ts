@@ -140,7 +140,7 @@ describe('readQuality and findFaults', () => {
   });
 });
 
-test('findHighlights returns the nodes that are missing rumors and the obstructing links', () => {
+test('findHighlights returns the nodes that are missing rumors and the links that prevent delivery', () => {
   const { nodes } = buildModel({ links: LINKS });
   const missing = [{ node: 'D', obstacles: [{ link: { a: 'B', b: 'C' } }] }];
   expect(findHighlights(create(ExplainResponseSchema, { missing }), nodes)).toEqual({

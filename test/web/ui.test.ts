@@ -67,7 +67,7 @@ test.each([
   expect(formatAge(timestampFromMs(NOW - age), NOW)).toBe(text);
 });
 
-test('formatTime carries rounded seconds into the minutes', () => {
+test('formatTime rolls over to the next minute if the seconds round up to 60', () => {
   expect([59_990, 59_999, 119_940, 119_960].map(formatTime)).toEqual([
     '59.99 s',
     '1:00.0 min',

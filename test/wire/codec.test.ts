@@ -91,7 +91,7 @@ describe('re-encoding of received packets', () => {
       searchReply('', '', 0, Array(32_750).fill(searchResult('', new Uint8Array(0), [], 0))),
       327_510,
     ],
-  ])('encode writes a complete packet that exceeds the datagram limit %s', (_, packet, bytes) => {
+  ])('encode does not truncate a packet that exceeds the datagram limit %s', (_, packet, bytes) => {
     expect(encode(packet, 'course').length).toBe(bytes);
     expect(encodedSize(packet)).toBe(bytes);
     expect(decode(encode(packet, 'course'), 'course')).toBe('oversize');

@@ -152,7 +152,7 @@ test('SendQueue sends file blocks immediately and other packets in order on flus
 });
 
 test.each([0, 1_300, 1_360, 1_390, 3_000])(
-  'sendBatch sends every packet and respects the bundle size limit if the last rumor has %i bytes',
+  'sendBatch sends every packet and respects the bundle size limit when the last rumor is %i bytes long',
   (length) => {
     const trees = ['Ann', 'Bob', 'Eve'].map((origin) =>
       treeStatus([{ origin, nextId: 2, age: 0, isWanted: false, hops: 0 }]),
@@ -165,6 +165,6 @@ test.each([0, 1_300, 1_360, 1_390, 3_000])(
     expect(sent.flatMap(unbundle)).toEqual([...rumors, ...trees]);
     const shared = sent.filter(({ kind }) => kind === 'bundle');
     expect(Math.max(...shared.map(encodedSize))).toBeLessThan(1_410);
-    expect(sent.length).toBeLessThan(18); // Most rumors must have been bundled.
+    expect(sent.length).toBeLessThan(18); // The small number of datagrams shows that most rumors were bundled.
   },
 );

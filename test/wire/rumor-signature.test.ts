@@ -35,11 +35,11 @@ describe('signed rumor test vectors', () => {
     expect(decode(encode(signed, 'course'), 'course')).toEqual(signed);
   });
 
-  test("a signed rumor links to the previous message across a route rumor's ID", () => {
+  test('a signed rumor refers to the previous message even if a route rumor was published in between', () => {
     expect(readRumorSignature(next)).toMatchObject({ runId: 300, previousId: 1, previousHash: sha256(first.raw) });
   });
 
-  test('a signed rumor announces the hash of the next message, which has no signature', () => {
+  test('a signed rumor contains the hash of the next message, so that message needs no signature of its own', () => {
     const announced = vector('extension.rumor.announced');
     expect(nextHashBytes(next.raw)).toEqual(sha256(announced.raw));
     expect(readRumorSignature(announced)).toBeUndefined();
@@ -57,7 +57,7 @@ describe('signed rumor test vectors', () => {
     expect(toHex(written)).toBe(toHex(first.raw));
   });
 
-  test('writeSignedRumor leaves placeholders for the next hash and the signature of a series', () => {
+  test("writeSignedRumor leaves placeholders for the signature and the next rumor's hash if no signer is given", () => {
     const signature = readRumorSignature(next);
     if (signature === undefined) throw new Error('the test vector has no signature');
     const written = writeSignedRumor(rumor(next.origin, next.id, next.text), signature, undefined);
@@ -90,7 +90,7 @@ test.each([
   expect(readRumorSignature({ id: 2, raw })).toBeUndefined();
 });
 
-test('completeSeries links each rumor to the hash of the next rumor and signs the first', () => {
+test("completeSeries stores the next rumor's hash in each rumor and signs the first rumor", () => {
   const sign = (bytes: Uint8Array): Uint8Array => Uint8Array.from([...sha256(bytes), ...KEY]);
   const signatures = new ProtobufSignatureScheme({
     key: KEY,

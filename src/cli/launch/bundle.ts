@@ -12,14 +12,14 @@ export interface LoadedBundle {
 }
 
 /**
- * Returns the path of a bundle's code cache. The name includes the Node.js version because V8 crashes on a cache from
- * another Node.js version that has the same V8 version.
+ * Returns the path of a bundle's code cache. The file name includes the Node.js version. Two Node.js versions can share
+ * a V8 version, and V8 crashes if one of them loads a cache that the other created.
  */
 export function codeCachePath(bundlePath: string): string {
   return `${bundlePath}.${process.version}.cache`;
 }
 
-/** Evaluates the bundle as a CommonJS module. Without a matching code cache, the bundle only loads more slowly. */
+/** Evaluates the bundle as a CommonJS module. If there is no matching code cache, loading still works but is slower. */
 export function loadBundle(path: string): LoadedBundle {
   const cachedData = readCodeCache(path);
   // The wrapper has its own line so that positions in stack traces match the file.

@@ -17,10 +17,13 @@ interface Section {
   decoded?: SourceMap;
 }
 
-/** Sections of each source map that has been read, by the path of the built file. */
+/** Cache of source map sections, keyed by the path of the built file. */
 const sectionsByFile = new Map<string, readonly Section[]>();
 
-/** Maps the stack frames in the launcher and the bundle. The source map of each file is at its path plus `.map`. */
+/**
+ * Installs a hook that maps stack frames in the launcher and the bundle to source positions. Each file's source map
+ * must be next to the file, with the extension `.map` appended.
+ */
 export function installStackTraceMapping(launcherPath: string, bundlePath: string): void {
   // Node's own formatter adds error codes to the first line. Early releases of Node.js 20 do not expose it.
   // oxlint-disable-next-line typescript/unbound-method -- the formatter does not use `this`
@@ -46,12 +49,12 @@ function formatStack(error: Error, frames: readonly NodeJS.CallSite[]): string {
   return [Error.prototype.toString.call(error), ...frames].join('\n    at ');
 }
 
-/** Maps the frames of a built file that appears in stack traces as `scriptName`. */
+/** Rewrites the stack frames that refer to `scriptName` to source positions, using the source map for `file`. */
 function mapFrames(stack: string, scriptName: string, file: string): string {
   return replacePositions(stack, scriptName, (line, column) => findSourcePosition(file, line, column));
 }
 
-/** Maps the frames of an inline worker by locating the worker's source text in the bundle. */
+/** Rewrites an inline worker's stack frames to source positions by locating the worker's code in the bundle. */
 function mapWorkerFrames(stack: string, source: string, bundlePath: string): string {
   const bundle = readOptionalFile(bundlePath) ?? '';
   const start = bundle.indexOf(source);
@@ -66,7 +69,10 @@ function mapWorkerFrames(stack: string, source: string, bundlePath: string): str
   });
 }
 
-/** Replaces each `file:line:column` for which `replace`, given a zero-based line and column, returns a string. */
+/**
+ * Calls `replace` for each `file:line:column` position in a stack trace, passing a zero-based line and column. If
+ * `replace` returns a string, that string replaces the position.
+ */
 function replacePositions(
   stack: string,
   file: string,
@@ -87,7 +93,10 @@ function findSourcePosition(file: string, line: number, column: number): string 
   return `${entry.originalSource.replace(/^\.\.\//, '')}:${entry.originalLine + 1}:${entry.originalColumn + 1}`;
 }
 
-/** Returns no sections if the map is missing or damaged, because accessing `error.stack` must never throw. */
+/**
+ * Reads the sections of a source map. Returns an empty list if the map is missing or corrupt, because accessing
+ * `error.stack` must never throw.
+ */
 function readSections(file: string): readonly Section[] {
   let sections = sectionsByFile.get(file);
   if (sections === undefined) {

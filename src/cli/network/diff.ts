@@ -65,7 +65,10 @@ export async function diffFiles(file: string, other: string | undefined, flags: 
   if (diff.runs[0].digest !== diff.runs[1].digest) throw new ExitError(RUNS_DIFFER_STATUS);
 }
 
-/** Writes the JSON output. A write error becomes a UsageError because exit status 1 would mean that the runs differ. */
+/**
+ * Writes the JSON output. Write errors are rethrown as UsageError (exit status 2), because status 1 is reserved for
+ * runs that differ.
+ */
 function writeJson(file: string, text: string, io: Io): void {
   try {
     writeOutput(file, text, io);
@@ -253,8 +256,9 @@ function formatFirstDifference(difference: NodeDifference, others: readonly Node
 }
 
 /**
- * Returns a note on the cause of the first difference. If a datagram arrives in only one run and its sender had not
- * diverged yet, the datagram was sent in both runs, so the link caused the difference.
+ * Returns a note on the cause of the first difference. For example, a datagram may arrive in only one run although its
+ * sender had behaved identically until then. That datagram was sent in both runs, so the link must have caused the
+ * difference.
  */
 function explainFirstDifference(
   { node, at, after, differsOnlyInOrder }: NodeDifference,
@@ -291,7 +295,7 @@ function formatLaterDifferences(others: readonly NodeDifference[], nodes: number
   ];
 }
 
-/** Formats the trace entries at the time when a node diverged. There is an entry in one run or in both. */
+/** Formats the trace entries at which a node diverged. One of the two runs may have no entry at that time. */
 function formatLaterDifference({ node, at, after }: NodeDifference): string[] {
   return after.flatMap(([entry], side) => (entry?.at === at ? [formatEntry(SIDES[side] as string, node, entry)] : []));
 }

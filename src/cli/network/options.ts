@@ -25,15 +25,15 @@ import { isPath, resolveProgramFiles } from '../external-programs.js';
 import { UsageError, withUsageErrors } from '../io.js';
 
 /**
- * Help heading of the options that belong to no specific group. `--help` is listed under the last heading that a
- * command sets.
+ * Help heading for the options that belong to no specific group. Commander lists `--help` under whichever heading was
+ * set last.
  */
 export const GENERAL_OPTIONS = 'Options:';
 
-/** Help heading of the options that configure external nodes. */
+/** Help heading for the options that configure external nodes. */
 export const EXTERNAL_NODE_OPTIONS = 'External node options:';
 
-/** Ports at which the client commands look for a node and for a network server if --address is not set. */
+/** Default ports of a node and a network server. The client commands use these ports if --address is not set. */
 export const DEFAULT_PORTS = { uiPort: 10_000, apiPort: 10_100 };
 
 /** The help section that lists the available topologies. */
@@ -161,8 +161,8 @@ export function programFromFlags(flags: ProgramFlags): ExternalProgram | undefin
 const SCRIPT_PATTERN = /^[^-].*\.(?:py|[cm]?js|sh|rb|jar)$/;
 
 /**
- * Returns the problems that result from omitting --directory: the program files must then exist relative to the current
- * directory, and --build is not allowed.
+ * Validates the options if --directory is omitted, and returns the error messages. In that case, the program files must
+ * exist relative to the current directory, and --build is not allowed.
  */
 function findDirectoryProblems({ node = '', client = '', build, directory }: ProgramFlags): string[] {
   if (directory !== undefined) return [];

@@ -55,7 +55,7 @@ export async function loadScenario(source: NetworkFileText, flags: ScenarioFlags
     throw new UsageError(
       "--set strategy cannot be combined with --strategy or --compare; append parameters to the module path instead, for example './my-strategy.ts?fanOut=2'",
     );
-  // Built-in nodes use rumor mongering alongside external programs.
+  // External programs also override the strategy, because built-in nodes use rumor mongering when they run with them.
   const isStrategyReplaced = choosesStrategy || flags.attach !== undefined || formatProgramFlags(flags) !== '';
   return applyFlags(await parseScenario(source, overrides, io, isStrategyReplaced), flags);
 }
@@ -106,8 +106,8 @@ export function mapPaths(scenario: Scenario, toPath: (path: string) => string): 
 }
 
 /**
- * Returns the UsageError for an invalid network file. If an override caused a problem, the error names that override.
- * Otherwise, the problems are printed to standard error.
+ * Returns the UsageError for an invalid network file. If a --set override caused the failure, the error names that
+ * override. Otherwise, the validation errors are printed to standard error.
  */
 function reportProblems(
   { message, file, problems }: YamlFileError,
@@ -169,7 +169,7 @@ function readReferencedFile(directory: string, path: string, sources: InputFile[
   }
 }
 
-/** Returns the name by which messages refer to a network file. */
+/** Returns the display name of a network file, for use in messages. */
 export function describeInput(file: string): string {
   return file === '-' ? 'standard input' : file;
 }
@@ -185,7 +185,8 @@ function readSource(directory: string, path: string, sources: InputFile[]): Uint
 }
 
 /**
- * Applies --attach and the external node options. The interface of the external programs determines the default engine.
+ * Applies --attach and the external node options to a scenario. The default engine depends on which interface the
+ * external programs use.
  */
 function applyFlags(scenario: Scenario, flags: ScenarioFlags): Scenario {
   const programs = resolveProgramAssignments(flags, scenario.programs);

@@ -120,7 +120,8 @@ async function preparePodAccess({
 /**
  * Writes the rendered files to a directory, replacing files that were rendered from the same network file.
  *
- * @throws UsageError before anything is written if an existing file was modified or has another source.
+ * @throws UsageError if an existing file was edited or was rendered from a different network file. In that case,
+ *   nothing is written.
  */
 function writeFiles(directory: string, files: Readonly<Record<string, string>>, from: NetworkFileText): void {
   // Standard input has no file name, so the network is identified by a hash of its text.

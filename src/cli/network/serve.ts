@@ -72,7 +72,7 @@ async function serveUntilStopped(
   const stop = io.stopSignal();
   withUsageErrors(() => checkBindHost({ host, insecure, tls, tokenFile, labels: NETWORK_PORT_LABELS }));
   const defaultProgram = programFromFlags(flags);
-  // The recipe is only printed here. Each network applies the recipe again when it is created.
+  // Detect the build and start commands here only to print them. Detection runs again whenever a network is created.
   if (defaultProgram !== undefined)
     applyAndPrintRecipes([{ nodes: ['*'], program: defaultProgram }], { err: (line) => log(line.trimEnd(), 'info') });
   const server = await serveNetworks({

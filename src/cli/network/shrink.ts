@@ -29,8 +29,8 @@ import {
 } from './read-network-file.js';
 
 /**
- * Writes the smallest network file found that fails in the same way as `file`. If no smaller network is found, a file
- * is written only if --output is set.
+ * Searches for the smallest network that fails in the same way as `file`, and writes it to a new network file. If no
+ * smaller network is found, a file is written only if --output is set.
  *
  * @throws Error if the run does not fail.
  */
@@ -69,7 +69,8 @@ async function readScenario(file: string, flags: ShrinkFlags, io: Io): Promise<S
 }
 
 /**
- * Returns `file`, or throws UsageError if it exists, so that the default output path never overwrites a user's file.
+ * Returns `file`, or throws UsageError if the file already exists. This check keeps the default output path from
+ * overwriting a user's file.
  */
 function requireUnusedPath(file: string): string {
   if (existsSync(file))

@@ -241,8 +241,8 @@ async function runDemo(options: Omit<Demo, 'connection' | 'display' | 'board' | 
 }
 
 /**
- * Returns an empty list of frames if --record is set. The file is created up front, so that an unwritable path is
- * reported before the demo starts.
+ * Prepares a recording if --record is set, and returns its initially empty list of frames. The file is created up
+ * front, so that an unwritable path is reported before the demo starts.
  */
 function openRecording({ record }: UpFlags): TimedFrame[] | undefined {
   if (record === undefined) return undefined;
@@ -257,7 +257,7 @@ async function runDemoAndWait(demo: Demo): Promise<void> {
   const { flags, network, server, display, signal } = demo;
   const endsAfterDemo = flags.once === true || flags.record !== undefined;
   const pageHint = ` Open the web UI to watch and inject faults: ${server.pageUrl}`;
-  // The live display covers standard error, so it repeats the notes.
+  // The live display hides the notes that were printed to standard error, so show them again.
   const notes = isLive(flags, demo.io) ? demo.notes.map((note) => ` ${note}`) : [];
   if (!endsAfterDemo) display.showCommands([pageHint, ...notes]);
   try {
@@ -393,8 +393,8 @@ function formatSides(names: readonly string[], halves: readonly [number[], numbe
 }
 
 /**
- * Publishes `count` messages, starting with message number `first`. Each message is published on a random running node
- * among its candidates.
+ * Publishes `count` messages, starting with message number `first`. Message `n` is published on a running node that is
+ * chosen at random from `candidates(n)`.
  */
 async function sendMessages(
   demo: Demo,
@@ -484,7 +484,7 @@ const DEMO_MESSAGES = [
 ] as const;
 
 /**
- * Records the rumors that each node accepts on the board, until `signal` is aborted or the network is deleted. The
+ * Updates the delivery board whenever a node accepts a rumor, until `signal` is aborted or the network is deleted. The
  * nodes are watched through the public gRPC API.
  */
 export async function watchDeliveries(

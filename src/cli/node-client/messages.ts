@@ -174,8 +174,8 @@ async function sendMessage(argument: string, flags: SendFlags, io: Io): Promise<
 }
 
 /**
- * Rethrows an error. If the wait for replicas timed out, adds the request ID to retry with, because a retry without
- * that ID would publish the message again.
+ * Rethrows an error from sending a message. If the call timed out while waiting for replicas, the error tells the user
+ * which request ID to retry with. A retry without that ID would publish the message twice.
  */
 function rethrowWithRetryHint(error: unknown, requestId: string | undefined): never {
   if (!(error instanceof PeersterError) || error.reason !== 'TIMED_OUT' || requestId === undefined) throw error;

@@ -44,7 +44,7 @@ interface NodeStatus {
   readonly uptimeSeconds: number | undefined;
   readonly peerCount: number;
   readonly routeCount: number;
-  /** Number of messages in the log, excluding messages that retention has deleted. */
+  /** Number of messages in the log, excluding messages that were deleted by the retention policy. */
   readonly messageCount: number;
   readonly versionVector: VersionVectorEntry[];
 }

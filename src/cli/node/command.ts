@@ -79,7 +79,7 @@ async function run(values: FlagValues, io: Io): Promise<number> {
 }
 
 /**
- * Maximum time after a stop request to wait for a slow reader of the node's output. The process must exit within 300 ms
+ * Maximum time to wait at shutdown for a slow reader to consume the node's output. The process must exit within 300 ms
  * of SIGTERM.
  */
 const DRAIN_TIMEOUT_MS = 200;
@@ -166,8 +166,8 @@ class NodeRunner {
       this.onEnd();
       node.close();
       outputs.lineWriter.flush();
-      // With -allow-attach, closing the server here would block on the attached run's watch stream, so `run` closes
-      // both together.
+      // With -allow-attach, an attached run keeps a watch stream open, so closing the server here would block. In that
+      // mode, `run` closes the server later.
       if (shouldExit && attachable === undefined) await Promise.all([this.server?.close(), this.web?.close()]);
       await node.closed;
       await metrics?.close(); // Close this server last so that probes can report the shutdown.
@@ -186,8 +186,8 @@ class NodeRunner {
     node.info.uiAddress = server.address;
     if (!isFirst) return;
     this.web = await this.serveWebUi(server);
-    // With route rumors enabled, wait until the node can publish, so that its first route rumor precedes the
-    // announcement. `ready` rejects only if the node is closing.
+    // If route rumors are enabled, wait until the node can publish, so that its first route rumor is sent before the
+    // node reports that it is ready. `ready` rejects only if the node is closing.
     if (options.settings['routeRumorInterval'] !== 0) await Promise.race([node.ready().catch(() => {}), ended]);
     this.announce(node, server, metrics);
     if (attachable === undefined) return;
@@ -245,7 +245,7 @@ class NodeRunner {
     const { name, gossipAddress, uiAddress, incarnation } = node.info;
     const page = this.web?.url;
     if (logsStartup) {
-      // Bypasses the logger, which would load winston in every node just for this line.
+      // Write this line directly. Using the logger would make every node load winston just for one line.
       const fields = {
         gossipAddress,
         uiAddress,
@@ -313,12 +313,12 @@ const SECOND_NODE_HINT = 'each node on a machine needs its own -gossipAddr and -
 
 /** The output destinations of a node. */
 interface Outputs {
-  /** Writer for standard output, which carries the event lines that test harnesses search. */
+  /** Writer for standard output, which carries the event lines that test harnesses look for. */
   readonly lineWriter: LineWriter;
   /** Writer for standard error, which `logger` also writes to. */
   readonly logWriter: LineWriter;
   readonly logger: Logger;
-  /** Whether standard error is a terminal, which gets hints that a harness does not need. */
+  /** Whether standard error is a terminal. Hints for human users are printed only to a terminal. */
   readonly isInteractive: boolean;
 }
 

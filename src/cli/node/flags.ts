@@ -254,7 +254,7 @@ export function parseRetention(dashes: '-' | '--', size: string | undefined, age
   };
 }
 
-/** Parses a retention limit. The unit is required, because a forgotten unit would delete most of the log. */
+/** Parses a retention limit. The unit is required, because a number in the wrong unit could delete most of the log. */
 function parseLimit(flag: string, text: string | undefined, units: Units, examples: string): number | undefined {
   if (text === undefined) return undefined;
   const limit = parseQuantity(text, units);
@@ -366,9 +366,9 @@ function parseUi(values: FlagValues): NodeArguments['ui'] {
 }
 
 /**
- * Returns the default node name, `node-PORT-HASH`. The hash covers the machine and the gossip address, because two
- * nodes with the same name would publish conflicting rumors. The name is stable across restarts, except with port 0,
- * where it is random.
+ * Returns the default node name, `node-PORT-HASH`. Names must be unique, because two nodes with the same name would
+ * publish conflicting rumors. The hash is therefore derived from the machine and the gossip address. The name is stable
+ * across restarts unless the port is 0, in which case the name is random.
  */
 function defaultName(gossipAddress: string): string {
   const port = gossipAddress.slice(gossipAddress.lastIndexOf(':') + 1);

@@ -147,7 +147,8 @@ async function checkLog(directory: string, _flags: object, io: Io): Promise<void
 }
 
 /**
- * Reads a log. If the log is damaged, prints the damaged ranges and the number of readable messages before rethrowing.
+ * Reads a log. If the log is damaged, prints the damaged byte ranges and the number of readable messages, and then
+ * rethrows the error.
  */
 function readOrExplain(disk: LogDisk, io: Io): LogContents {
   try {
@@ -215,8 +216,8 @@ async function withDirectoryLock(directory: string, action: () => Promise<void>)
 }
 
 /**
- * Rethrows a compaction error. An error with a cause means that the new log could not be written, and gets a clearer
- * message.
+ * Rethrows a compaction error. If the error has a cause, the new log could not be written, and the message is rewritten
+ * to say so.
  */
 function rethrowCompactionError(error: Error): never {
   if (!(error.cause instanceof Error)) throw error;

@@ -52,8 +52,9 @@ export function formatJsonMessage<Message>(type: { toJSON(message: Message): unk
 }
 
 /**
- * Returns the command that starts the program `file` from any directory. A .cjs file or a project-local npm
- * installation is not on the PATH, so its path is returned instead of `peerster`.
+ * Returns the command with which the user can start this program from any directory. The command is normally
+ * `peerster`. If `file` is a .cjs file or a project-local npm installation, it is not on the PATH, so its path is
+ * returned instead.
  */
 export function programName(file = ''): string {
   return /\.cjs$|\/\.bin\//.test(file) ? formatShellWord(file) : 'peerster';

@@ -1,5 +1,5 @@
-// Text tables for the terminal. They are separate from format-values.ts because `peerster node` loads that module and
-// must not pay for loading string-width.
+// Text tables for the terminal. This code depends on string-width, which is slow to load. It is kept out of
+// format-values.ts so that `peerster node` starts quickly.
 
 import { escapeName } from '../../core/protocol/names.js';
 import { escapeUnprintable } from '../../node/logging/line-formatter.js';

@@ -13,8 +13,8 @@ const CHUNK_SIZE_BYTES = 8_192;
 export const LONG_TEXT = `A long text:${' Grüße aus Zürich, 你好.'.repeat(30)}`;
 
 /**
- * A file with its chunks and metafile (F1, F2). This class is independent of the core, so each implementation verifies
- * the other.
+ * A file with its chunks and metafile (F1, F2). This class shares no code with Peerster's own chunking, so the two
+ * implementations can be checked against each other.
  */
 export class ChunkedFile {
   readonly chunks: readonly Uint8Array[];
@@ -54,8 +54,8 @@ export const UNALIGNED_FILE = ChunkedFile.ofLength(20_000);
 export const ALIGNED_FILE = ChunkedFile.ofLength(16_384);
 
 /**
- * Contents of the files that are placed in the node's working directory for its client to share, keyed by relative
- * path.
+ * Files that are created in the node's working directory so that the client can share them. Maps relative paths to
+ * contents.
  */
 export const SHARED_FILES = Object.fromEntries(
   Object.entries({ 'odd.bin': UNALIGNED_FILE, 'even.bin': ALIGNED_FILE, 'reading-list.txt': UNALIGNED_FILE }).map(

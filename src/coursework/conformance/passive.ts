@@ -50,14 +50,14 @@ export const LINE_REQUIREMENTS: Readonly<Record<Requirement, string>> = {
   O1: 'A node must print lines without trailing whitespace.',
 };
 
-/** Returns the format whose keywords start `line`, or undefined if the line is not a known output line. */
+/** Returns the line format that matches the first keywords of `line`, or undefined if no known format matches. */
 export function findLineFormat(line: string) {
   return LINE_FORMATS.find(({ start }) => line === start || line.startsWith(`${start} `));
 }
 
 /**
- * Returns the requirements for which at least one line has the correct format. For these requirements, other lines that
- * start with the same keywords are treated as debug output.
+ * Returns the output requirements for which the node printed at least one correctly formatted line. Once a requirement
+ * has such a line, malformed lines with the same keywords are treated as debug output.
  */
 export function findWellFormedRequirements(lines: readonly string[]): ReadonlySet<Requirement> {
   return new Set(

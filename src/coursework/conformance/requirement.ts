@@ -67,9 +67,7 @@ export class InconclusiveError extends Error {
   }
 }
 
-/**
- * Requirements that other checks depend on, each with the symptom that appears if the node violates that requirement.
- */
+/** Requirements that other checks depend on, each mapped to a description of the symptom if the node violates it. */
 const PREREQUISITE_SYMPTOMS = {
   G2: "the node's Status does not include the rumor that it received",
   G3: 'the node did not forward any rumor',
@@ -119,7 +117,7 @@ export function sectionLink(requirement: string): string {
 interface Chapter {
   /** Name of the chapter. The name is also the chapter's file name and its selector for `peerster conform --only`. */
   readonly name: string;
-  /** Number of the first 2018 homework assignment that covers this chapter. */
+  /** Number of the first homework assignment in the 2018 course that covers this chapter. */
   readonly homework: 1 | 2 | 3;
   /** Testable requirements that this chapter introduces. */
   readonly requirements: readonly Requirement[];

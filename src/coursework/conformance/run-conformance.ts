@@ -35,7 +35,7 @@ export interface ConformanceOptions {
   readonly only?: ReadonlySet<Requirement> | undefined;
   /** Maximum number of checks to run in parallel on sockets. */
   readonly jobs: number;
-  /** Number of attempts that must violate a requirement before the requirement fails. */
+  /** Number of attempts in which a requirement must be violated before it is reported as failed. */
   readonly attempts: number;
   /** Whether to discard timing violations that occur while the machine is overloaded. Defaults to true. */
   readonly toleratesLag?: boolean;
@@ -74,8 +74,8 @@ export async function runConformance(
 }
 
 /**
- * Returns the startup error if the node failed to start in every check, and undefined otherwise. A node that does not
- * support -rtimer fails to start only in the checks that pass that flag.
+ * Returns the startup error if the node failed to start in every check, and undefined otherwise. Failing in only some
+ * checks is not enough, because the node may simply not support a flag such as -rtimer.
  */
 function describeStartFailure(results: readonly CheckResult[], directory: string | undefined): string | undefined {
   const failures = results.map(({ startFailure }) => startFailure);
@@ -86,7 +86,7 @@ function describeStartFailure(results: readonly CheckResult[], directory: string
     : first;
 }
 
-/** Maximum number of checks whose program failures are described in full. */
+/** Maximum number of checks for which a crash or client failure is described in full. */
 const MAX_DESCRIBED_CHECKS = 2;
 
 function describeFailures(results: readonly CheckResult[]): readonly string[] {
@@ -149,7 +149,9 @@ async function runChecks(
   return results;
 }
 
-/** Number of checks without special flags in which the node must fail to start before the run is abandoned. */
+/**
+ * Number of startup failures after which the run is abandoned. Checks that pass special flags to the node do not count.
+ */
 const MAX_START_FAILURES = 2;
 
 /**
@@ -205,14 +207,16 @@ function createSkippedResult(requirement: Requirement, description: string, unch
 }
 
 /**
- * Returns whether a program failed before this check had verified the requirement. In that case, a pass in another
- * check is insufficient because it covers only part of the requirement.
+ * Returns whether the node or its client failed before this check could verify the requirement. If so, passing another
+ * check is not enough, because each check may cover only part of the requirement.
  */
 function wasInterruptedByFailure(requirement: Requirement, { check, failures, passed }: CheckResult): boolean {
   return failures.length > 0 && requirement in check.requirements && !passed.has(requirement);
 }
 
-/** Returns whether the requirement is passive and the node produced traffic or output in which to check it. */
+/**
+ * Returns whether the requirement is checked passively and the node produced the traffic or output needed to check it.
+ */
 function passedPassively(requirement: Requirement, results: readonly CheckResult[]): boolean {
   if (!(requirement in PASSIVE_REQUIREMENTS)) return false;
   return results.some(({ hasPrinted, hasSent }) => (requirement.startsWith('O') ? hasPrinted : hasSent));
@@ -222,8 +226,8 @@ const REQUIRES_SOCKETS_NOTE =
   'this check requires sockets; if the node supports sockets, specify its client command with --client';
 
 /**
- * Returns the reason why a requirement was not tested. A passive requirement can take its reason from any check,
- * because every check contributes traffic.
+ * Returns the reason why a requirement was not tested. For a passive requirement, the reason can come from any check,
+ * because the traffic of all checks is inspected.
  */
 function getSkipReason(requirement: Requirement, results: readonly CheckResult[]): Unchecked {
   const isPassive = requirement in PASSIVE_REQUIREMENTS;
@@ -397,8 +401,8 @@ function encodeCanonically(requirement: Requirement, bytes: Uint8Array): Uint8Ar
 const ENCODING_REQUIREMENTS: ReadonlySet<Requirement> = new Set<Requirement>(['W5', 'W6', 'W14']);
 
 /**
- * Maximum number of attempts of a check, as a multiple of the number of required violations. Extra attempts are needed
- * because a check stops at its first violation, so one violation can mask another.
+ * Maximum number of attempts per check, as a multiple of the number of violations that make a requirement fail. Extra
+ * attempts are needed because a check stops at its first violation, so one violation can mask another.
  */
 const MAX_ATTEMPTS_FACTOR = 3;
 

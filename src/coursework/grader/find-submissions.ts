@@ -32,8 +32,8 @@ interface SearchLocation {
   readonly isClass: boolean;
   readonly depth: number;
   /**
-   * Extraction budget shared with the enclosing archive. Undefined outside archives and at the top level of a student's
-   * files, so that each student gets a separate budget.
+   * Remaining extraction budget, which is shared with the enclosing archive. It is undefined outside archives. It is
+   * also undefined at the top level of a student's files, so that each student gets a separate budget.
    */
   readonly budget?: ExtractionBudget | undefined;
 }
@@ -86,8 +86,8 @@ class SubmissionFinder {
   constructor(private readonly directories: SearchDirectories) {}
 
   /**
-   * Returns the submissions at a location. An error becomes a submission with a `problem`, so that the rest of the
-   * search continues.
+   * Returns the submissions at a location. Errors are not thrown but are recorded in a submission's `problem` field, so
+   * that the search can continue.
    */
   async search(location: SearchLocation): Promise<readonly Submission[]> {
     const { path, file, name, depth, isClass } = location;
@@ -143,7 +143,8 @@ class SubmissionFinder {
   private async searchDirectory(location: SearchLocation): Promise<readonly Submission[]> {
     const { path, file, isClass } = location;
     const names = this.filterEntries(location, listDirectory(file));
-    // A name that is not valid UTF-8 appears not to exist. Keep such an entry, because it may be a student's directory.
+    // `existsSync` cannot find a name that is not valid UTF-8. Keep such an entry anyway, because it may be a student's
+    // directory.
     const containers = names.filter(
       (name) => isArchive(name) || isDirectory(join(file, name)) || !existsSync(join(file, name)),
     );
@@ -273,8 +274,8 @@ function withGraderFailure(location: Pick<SearchLocation, 'name' | 'path'>, erro
 }
 
 /**
- * Appends the upload's file name to the student's name, to distinguish several programs that a platform exported
- * without a per-student directory.
+ * Appends the uploaded file's name to the student's name. This distinguishes several programs from the same student if
+ * the export has no per-student directories.
  */
 function withFileName(each: Submission): Submission {
   const file = splitPath(each.path).find(isNamedByPlatform) ?? '';
@@ -323,15 +324,20 @@ function splitPath(path: string): readonly string[] {
   return path.split(/[/\\]/).filter((part) => part !== '' && part !== '.' && part !== '..');
 }
 
-/** Entries that mark the root of a program. All subdirectories of such a directory belong to that program. */
+/**
+ * Names of files and directories that mark the root of a program. All subdirectories of that root belong to the
+ * program.
+ */
 const PROGRAM_ROOT_MARKERS =
   /^(client|go\.mod|cmakelists\.txt|cargo\.toml|pom\.xml|build\.(gradle|gradle\.kts|sbt|zig)|mix\.exs)$/i;
 /**
- * Matches typical names of a client's directory or archive, which are unlikely to be student names. A match next to a
- * node indicates that both belong to one submission.
+ * Matches typical names for a client's directory or archive, which are unlikely to be student names. If such an entry
+ * is next to a node program, both are assumed to belong to the same submission.
  */
 const CLIENT_NAME = /^[a-z_-]*cli(ent)?(?![a-z])/i;
-/** Build files that suggest a program, but that an instructor may also keep next to the submissions of a class. */
+/**
+ * Matches build files. These usually indicate a program, but an instructor may also keep them next to the submissions.
+ */
 const BUILD_FILES = /^((gnu)?makefile|dockerfile|package\.json|pyproject\.toml|requirements\.txt)$/i;
 
 const SOURCE = /\.(go|py|rs|java|kt|scala|js|mjs|cjs|ts|c|cc|cpp|cxx|h|hpp|cs|hs|ml|ex|exs|erl|rb|swift|zig)$/i;
@@ -512,8 +518,8 @@ export interface Submission {
   /** Reason why no program was found, or undefined if `directory` is set. */
   readonly problem: string | undefined;
   /**
-   * Whether the problem is a limitation of the grader or its machine. If so, the submission receives no grade rather
-   * than zero points.
+   * Whether `problem` was caused by the grader or its machine rather than by the student. If so, the submission is left
+   * ungraded instead of receiving zero points.
    */
   readonly isGraderFailure?: boolean;
 }

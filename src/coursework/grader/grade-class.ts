@@ -183,8 +183,7 @@ export interface Grade {
   /** Rounded total, or undefined if the submission could not be graded for a reason that is not the student's fault. */
   readonly total: number | undefined;
   /**
-   * Problems found in the submission. The most fundamental problems come first, and those that cost no points come
-   * last.
+   * Problems found in the submission, starting with the most fundamental. Problems that cost no points are listed last.
    */
   readonly failures: readonly GradeFailure[];
   /** Grades of the requirements that carry points or that failed. */
@@ -213,8 +212,8 @@ export interface RequirementStats {
   /** Number of submissions that either passed or failed the requirement. */
   readonly testedCount: number;
   /**
-   * Whether most of the class failed the requirement although the grading file does not list it, which suggests that it
-   * was not assigned.
+   * Whether no points are deducted for this requirement. A requirement is waived if most of the class fails it and the
+   * grading file does not list it, because it was probably not part of the assignment.
    */
   readonly isWaived: boolean;
 }
@@ -273,15 +272,18 @@ export interface GradeFailure {
   readonly expected?: string;
   /** Datagrams and output lines that demonstrate the problem, in chronological order. */
   readonly evidence: readonly EvidenceItem[];
-  /** Points deducted. Undefined for a program failure, whose cost appears in the scores of the affected parts. */
+  /**
+   * Points deducted. Undefined if the program failed to build, failed to start or crashed, because those deductions are
+   * included in the scores of the affected parts.
+   */
   readonly cost?: number;
   /** Shell command that reproduces the problem when it is run in the submission's directory. */
   readonly command: string;
 }
 
 /**
- * Returns the failures of programs that did not build, did not start or crashed. A failure that recurs in several
- * networks is reported once.
+ * Returns the build failures, startup failures and crashes of a submission. A failure that recurs in several networks
+ * is reported once.
  */
 function getProgramFailures(grading: GradingConfig, result: SubmissionResult): readonly GradeFailure[] {
   const { failure, networks, conformance } = result;
@@ -311,7 +313,7 @@ function createProgramFailure(reason: string, where: string, command: string): G
   return { title, details: [...(where === '' ? [] : [where]), ...lines], evidence: [], command };
 }
 
-/** Removes failures whose titles differ only in the first word, which is usually the name of a node. */
+/** Removes duplicate failures. The comparison ignores the first word of each title, which is usually a node name. */
 function deduplicateFailures(problems: readonly GradeFailure[]): readonly GradeFailure[] {
   const kinds = problems.map(({ title }) => title.replace(/^\S+ /, ''));
   return problems.filter((_, at) => kinds.indexOf(kinds[at] as string) === at);
@@ -559,7 +561,10 @@ function scoreNetwork({ name, points, scenario }: GradingScenario, result: Submi
   };
 }
 
-/** Returns a note if a network's score relies on missing, invalid or inconclusive runs, and undefined otherwise. */
+/**
+ * Returns a note for the instructor if some of a network's runs are missing, invalid or inconclusive. Otherwise,
+ * returns undefined.
+ */
 function getNetworkReviewNote(name: string, result: SubmissionResult): string | undefined {
   const { reasons, all, valid } = getNetworkRuns(result, name);
   const invalid = all - valid.length;
@@ -595,7 +600,7 @@ function scoreRun(run: NetworkRun, scenario: Scenario): number {
   );
 }
 
-/** Returns the failed assertions of a run, except `noneLost`, which the delivered fraction accounts for. */
+/** Returns the failed assertions of a run. `noneLost` is excluded because lost messages are penalized separately. */
 function getPenalizedAssertions(
   { assertionResults }: NetworkRun,
   { assertions }: Scenario,
@@ -661,9 +666,9 @@ interface NetworkViolation {
 }
 
 /**
- * Returns the points that each requirement is worth. `own` contains individually assigned points, and `shared` contains
- * equal shares of the conformance points. Requirements that the client command cannot trigger get no share, unless no
- * other requirements remain.
+ * Returns the points that each requirement is worth. `own` contains the individually assigned points, and `shared`
+ * contains the conformance points, split evenly. Requirements that cannot be tested with the configured client command
+ * are left out of the split, unless that would leave no requirements.
  */
 function allocatePoints(grading: GradingConfig, result: SubmissionResult) {
   const own = pointsByRequirement(grading);
@@ -734,9 +739,9 @@ function gradeRequirements(
 }
 
 /**
- * Returns the fraction of its points that a blocked requirement earns: (passed - failed) / (passed + failed), but at
- * least 0. With this formula, one basic bug does not cost half of the points, and a node that does nothing still earns
- * nothing.
+ * Returns the partial credit for a requirement that could not be tested because a prerequisite failed. The credit is
+ * (passed - failed) / (passed + failed), but at least 0. With this formula, a single basic bug does not cost half of
+ * the points, and a node that does nothing still earns nothing.
  */
 function getBlockedCredit(outcomes: readonly Pick<RequirementGrade, 'outcome'>[]): number {
   const count = (wanted: RequirementOutcome): number => outcomes.filter(({ outcome }) => outcome === wanted).length;
@@ -783,8 +788,8 @@ function wasCheckedInTraffic(requirement: Requirement, { networks }: SubmissionR
 }
 
 /**
- * Returns whether the submission delivered at least one message. Without this condition, an idle node would pass every
- * requirement by violating none.
+ * Returns whether the submission delivered at least one message. This check keeps a node that does nothing, and
+ * therefore violates nothing, from passing every requirement.
  */
 function deliveredAnyMessage({ networks }: SubmissionResult): boolean {
   return networks.some(({ runs }) => runs.some(({ deliveries }) => deliveries > 0));

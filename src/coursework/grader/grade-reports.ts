@@ -87,8 +87,9 @@ export function writeTextReports(directory: string, graded: ClassGrades, submiss
 }
 
 /**
- * Deletes the reports of obsolete submissions, and all Moodle reports, which the caller regenerates. To protect
- * unrelated files, a submission's reports are deleted only if both its page and its Gradescope directory exist.
+ * Deletes the reports for submissions that no longer exist. Also deletes all Moodle reports, which the caller
+ * regenerates. To avoid deleting unrelated files, a submission's reports are deleted only if both its HTML page and its
+ * Gradescope directory exist.
  */
 function removeReports(directory: string, currentNames: ReadonlySet<string>): void {
   const results = join(directory, 'gradescope');

@@ -1,5 +1,5 @@
-// Parses and validates grading files, and defines the default grading configuration. The `description` strings of the
-// shapes in this file are the source of the key reference in docs/grading-file.md.
+// Parses and validates grading files, and defines the default grading configuration. The key reference in
+// docs/grading-file.md is generated from the `about` strings in this file.
 import { posix } from 'node:path';
 import { isMap, type Node } from 'yaml';
 import type { ScenarioProblem } from '../../testbed/scenario/checks/problem.js';
@@ -48,7 +48,7 @@ export interface GradingConfig {
   readonly programs: readonly (CommandOverrides & { readonly student: string })[];
 }
 
-/** Shell commands that the instructor specifies instead of the automatically detected recipe. */
+/** Shell commands that the instructor specifies to override the automatically detected build and start commands. */
 export interface CommandOverrides {
   readonly build?: string | undefined;
   readonly node?: string | undefined;
@@ -69,7 +69,7 @@ export function getCommandOverrides(
     student: '',
     ...commands,
   };
-  // If no command is overridden, the recipe detects the interface along with the commands.
+  // If no command is overridden, the interface is detected automatically along with the commands.
   const isGiven = (own.build ?? own.node ?? own.client) !== undefined;
   return isGiven && !COURSES_BY_YEAR[year ?? 2018].usesPeersterProtocol ? { ...own, interface: 'http' } : own;
 }
@@ -164,9 +164,9 @@ const FILE_SHARING_NETWORK_YAML = `
       assert: noneLost`;
 
 /**
- * File-sharing networks that replace the conformance checks in the 2021 profile, starting with homework 2. The second
- * network drops the reply to the first data request to force a retry. That network is worth few points because many
- * nodes respond to each request ID only once.
+ * YAML for the file-sharing networks, which the 2021 profile uses instead of conformance checks from homework 2 onward.
+ * The second network drops the reply to the first data request to force a retry. That network is worth only a few
+ * points, because many nodes ignore a retry that reuses the request ID.
  */
 const DOWNLOAD_NETWORKS_YAML = `  - name: files
     points: 40${FILE_SHARING_NETWORK_YAML}
@@ -208,8 +208,8 @@ const requirementPoints = record(
 ) as Shape<GradingConfig['requirements']>;
 
 /**
- * Returns the individually assigned points of each requirement. A section's points are split evenly among its
- * mandatory, selected requirements that have no points of their own.
+ * Returns the points that the grading file assigns to each requirement. If points are assigned to a whole section, they
+ * are split evenly among the section's selected mandatory requirements that have no points of their own.
  */
 export function pointsByRequirement(
   grading: Pick<GradingConfig, 'requirements' | 'year' | 'conformance'>,
@@ -263,7 +263,7 @@ const name = scalar(
   (value) => (typeof value === 'string' && /^[\p{L}\p{N}_][\p{L}\p{N}_ .-]{0,59}$/u.test(value) ? value : undefined),
 );
 
-/** Shape that reads a network from a separate file. Errors in that file are reported with their own line numbers. */
+/** Parser for a network that is defined in a separate file. Errors are reported with the line numbers of that file. */
 const networkFile: Shape<NetworkSource> = {
   title: 'the path of a network file, relative to this file',
   schema: text.schema,
@@ -296,7 +296,7 @@ function readNetworkFile(path: string, content: string, node: Node, context: Par
   }
 }
 
-/** Shape that reads a network that is defined inline in the grading file. */
+/** Parser for a network that is defined inline in the grading file. */
 const inlineNetwork: Shape<NetworkSource> = {
   title: 'a network definition in the network file format',
   schema: { $ref: 'network.schema.json' },
@@ -329,7 +329,7 @@ const entry = record('a graded network', {
   },
 });
 
-/** Shape of the `networks` list in a grading file. */
+/** Schema of the `networks` list in a grading file. */
 const networks: Shape<readonly GradingScenario[]> = listOf({
   title: entry.title,
   schema: entry.schema,
@@ -450,7 +450,7 @@ const fields = record('a grading file', {
   },
 });
 
-/** Shape of a complete grading file. docs/grading.schema.json is generated from this shape. */
+/** Schema of a complete grading file. docs/grading.schema.json is generated from this definition. */
 export const gradingFileShape: Shape<GradingConfig> = transform(fields, toGrading);
 
 function toGrading(parsed: NonNullable<ReturnType<typeof fields.read>>): GradingConfig {

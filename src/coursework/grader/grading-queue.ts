@@ -109,7 +109,7 @@ export class GradingQueue {
     for (let count = 0; shouldRetry(result) && count < MAX_RETRIES; count++) {
       const repeated = await this.grade(candidate, result);
       if (repeated === undefined) return;
-      // If a retry fails to start a submission that started earlier, keep the earlier result.
+      // If the submission started the first time but fails to start in the retry, keep the earlier result.
       const hasFailedSince = repeated.failure !== undefined && result.failure === undefined;
       // A timeout on an idle machine means that the submission itself is slow, so clear the flag that triggers a retry.
       const { isTimedOut: _, ...latest } = hasFailedSince ? result : repeated;
@@ -177,8 +177,8 @@ function findInconclusiveParts({
 }
 
 /**
- * Returns whether the grading machine may have caused a result, so that the submission should be regraded with nothing
- * else running.
+ * Returns whether a result may have been caused by the grading machine. If so, the submission should be regraded while
+ * nothing else is running.
  */
 export function shouldRetry(result: SubmissionResult): boolean {
   const { networks, conformance } = findInconclusiveParts(result);
@@ -186,7 +186,7 @@ export function shouldRetry(result: SubmissionResult): boolean {
   return result.isTimedOut === true || result.isGraderFailure === true || networks.size > 0 || conformance;
 }
 
-/** Maximum number of submissions with an identical error that is still considered a coincidence. */
+/** Maximum number of submissions that can fail with an identical error before the grader itself is suspected. */
 const MAX_IDENTICAL_FAILURES = 2;
 
 /**
@@ -309,19 +309,20 @@ export function readWorkerFile<Name extends keyof WorkerFiles>(directory: string
 
 export interface GraderOptions extends WorkerOptions {
   readonly grading: GradingConfig;
-  /** Returns the initial program description for a submission's directory, before a recipe inspects the files. */
+  /** Creates the initial program description for a submission's directory, before its commands are detected. */
   readonly createProgram: (directory: string, commands: CommandOverrides) => ExternalProgram;
   /**
-   * Shared state of a network outage: the error message, and the `performance.now()` time until which dependency
-   * downloads fail immediately. Without this state, each submission would wait minutes for a timeout.
+   * The most recent network outage, shared by all submissions. Until the `performance.now()` time `until`, attempts to
+   * download dependencies fail immediately with the message `fault`. Otherwise, each submission would wait minutes for
+   * a timeout.
    */
   readonly outage: { fault: string; until: number };
 }
 
-/** Time for which dependency downloads are skipped after a network outage is detected, in milliseconds. */
+/** How long to stop downloading dependencies after a network outage is detected, in milliseconds. */
 const OUTAGE_BACKOFF_MS = 600_000;
 
-/** The observations of a submission, together with its build steps and the classification of any failure. */
+/** The test results for a submission, together with its build steps and flags that classify any failure. */
 type BuildAndRunResult = WorkerObservations &
   Pick<SubmissionResult, 'steps' | 'isGraderFailure' | 'isPermanent' | 'needsCommands'>;
 
@@ -352,8 +353,8 @@ export async function gradeSubmission(
 }
 
 /**
- * Returns a message that asks the instructor for a submission's commands, with an example entry for the grading file.
- * Returns undefined if the failure was not caused by undetectable commands.
+ * Returns a message that asks the instructor to specify a submission's commands, with an example entry for the grading
+ * file. Returns undefined unless the submission failed because its commands could not be detected.
  */
 function formatMissingCommandsHint(
   { name }: Submission,
@@ -368,8 +369,8 @@ function formatMissingCommandsHint(
 }
 
 /**
- * Throws PROGRAM_FAILED if the submission contains the source of a client. The caller uses this function when no recipe
- * could build a client.
+ * Throws PROGRAM_FAILED if the submission contains source code for a client. Call this function if no way to build a
+ * client was detected.
  */
 function rejectUnbuildableClient({ directory }: ExternalProgram): void {
   const source = findClient(directory);
@@ -434,8 +435,8 @@ async function buildAndRun(
 }
 
 /**
- * Completes the instructor's commands with a detected recipe, and returns the program and the descriptions of its build
- * steps. The build fails if a program that the instructor's node or client command names is missing.
+ * Detects any commands that the instructor did not specify, and returns the program with descriptions of its build
+ * steps. If the instructor's node or client command refers to a file that is missing, the build will fail.
  */
 function prepare(given: ExternalProgram): ReturnType<typeof applyRecipe> {
   let { program, steps }: ReturnType<typeof applyRecipe> = { program: given, steps: [] };
@@ -452,8 +453,9 @@ function prepare(given: ExternalProgram): ReturnType<typeof applyRecipe> {
 }
 
 /**
- * Adds the recipe's dependency downloads to a program that has a custom build command. Returns the program unchanged if
- * the recipe would have to modify source files.
+ * Adds commands that download the dependencies of a program with a custom build command. The download commands are
+ * detected from the source files. Returns the program unchanged if the detected build would have to modify source
+ * files.
  */
 function withDependencies(given: ExternalProgram): ExternalProgram {
   // Outside the sandbox, the build has network access and can fetch its own dependencies.

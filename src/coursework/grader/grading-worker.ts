@@ -97,7 +97,7 @@ function summarizeRun(
   return { seed, seconds, assertionResults, result, deliveredFraction, deliveries: report.deliveries };
 }
 
-/** Number of attempts that must violate a requirement before the requirement fails. */
+/** Number of attempts in which a requirement must be violated before it is reported as failed. */
 const CONFORMANCE_ATTEMPTS = 3;
 /** Number of conformance checks that run in parallel for one submission. */
 const CONFORMANCE_JOBS = 6;

@@ -25,8 +25,8 @@ export class ResultStore {
    * Returns the stored result of a submission, or undefined if the result is missing, is unreadable or has a different
    * fingerprint.
    *
-   * Results that are marked `isPermanent` are also ignored. Each invocation of the grader retries them because the
-   * machine may have changed, for example if `make` has been installed since.
+   * Results that are marked `isPermanent` are also ignored, so they are retried each time the grader is started. The
+   * cause may have been fixed in the meantime, for example by installing `make`.
    */
   read(submission: string, fingerprint: string): SubmissionResult | undefined {
     try {

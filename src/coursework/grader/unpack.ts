@@ -14,9 +14,9 @@ import { ensureDirectory } from '../../node/storage/ensure-directory.js';
 
 const ARCHIVE = /\.(zip|tar|tgz|rar|7z|tar\.\w+|tbz2?|txz|gz|bz2|xz)$/i;
 
-/** Minimum extraction budget of an archive, in bytes. */
+/** Number of bytes that may always be extracted from an archive, however small the archive is. */
 const BASE_BUDGET_BYTES = 512 * 2 ** 20;
-/** Factor by which a large archive, such as the export of a whole class, may expand. */
+/** Maximum ratio of extracted size to archive size for a large archive, such as the export of a whole class. */
 const MAX_EXPANSION_RATIO = 20;
 const MAX_FILES = 200_000;
 const LIMIT_EXCEEDED_MESSAGE = 'the extracted contents exceed the limit on size or number of files';

@@ -48,8 +48,8 @@ const COURSE_SETTINGS = {
 const MAX_TIMER_MS = 3_600_000;
 
 /**
- * Matches the message types that the course's tests recognize. The tests abort if the list of processed messages
- * contains any other type.
+ * Matches the message types that the course's tests recognize. The tests abort if a node reports that it has processed
+ * a message of any other type.
  */
 const KNOWN_MESSAGE_TYPES = /^(chat|rumor|status|ack|empty|private|datarequest|datareply|searchrequest|searchreply)$/;
 
@@ -176,8 +176,8 @@ export class Course2021Node {
 
   private relay({ Header, Msg }: JsonPacket): void {
     const nextHop = this.routes.get(Header.Destination);
-    // Drop a packet with TTL 0 only if it has already been relayed. Many nodes send new packets with TTL 0, which Go's
-    // unsigned arithmetic decrements to 2^64 - 1.
+    // Drop a packet with TTL 0 only if it has already been relayed. Many nodes create packets with TTL 0 and expect
+    // them to be forwarded, because decrementing an unsigned 0 in Go wraps around to 2^64 - 1.
     const left = Header.TTL === undefined ? undefined : BigInt(formatJson(Header.TTL));
     if (nextHop === undefined || (left === 0n && Header.RelayedBy !== Header.Source)) return;
     const TTL = left === undefined ? {} : { TTL: BigInt.asUintN(64, left - 1n) };

@@ -37,7 +37,7 @@ interface DataSharingHost {
   unicast(destination: string, message: JsonMessage, nextHop?: string): void;
 }
 
-/** An entry in a search reply, which describes the chunks that a node has of one file. */
+/** An entry in a search reply. It lists which chunks of a file the replying node has. */
 interface FoundFile {
   readonly Name: string;
   readonly Metahash: string;
@@ -58,7 +58,7 @@ interface Payload {
 
 type SearchBudgets = Readonly<Record<'Initial' | 'Factor' | 'Retry', number>>;
 
-/** Time during which a repeated request ID is treated as a network duplicate, in milliseconds. */
+/** Time window in which a request with a previously seen ID is treated as a duplicate, in milliseconds. */
 const DUPLICATE_WINDOW_MS = 500;
 /** Maximum number of chunks per file. A search reply needs 91 bytes per chunk and must fit in one datagram. */
 const MAX_CHUNKS = 650;
@@ -75,8 +75,8 @@ export class DataSharingService {
   private readonly blobs: Store;
   private readonly names: Store;
   /**
-   * Emits an event for each reply. Search replies are keyed by request ID. Data replies are keyed by blob key and
-   * sender, because each retry has a new request ID.
+   * Emits an event for each reply. For a search reply, the event name is the request ID. For a data reply, it is the
+   * blob key and the sender, because the request ID changes with each retry.
    */
   private readonly replies = new EventEmitter().setMaxListeners(0);
   /** IDs of the requests that arrived within the last `DUPLICATE_WINDOW_MS`. */
@@ -292,8 +292,8 @@ export class DataSharingService {
   }
 
   /**
-   * Returns the files whose names match `pattern` and whose metafiles this node has. Throws INVALID_REQUEST if the
-   * pattern is invalid.
+   * Returns the local files whose names match `pattern`. A file counts as local if this node has its metafile. Throws
+   * INVALID_REQUEST if the pattern is invalid.
    */
   private findLocalFiles(pattern: string): readonly FoundFile[] {
     const expression = compile(pattern);

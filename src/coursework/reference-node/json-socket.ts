@@ -49,8 +49,7 @@ export class JsonSocketAdapter implements DatagramPath {
   onPacket: (packet: JsonPacket) => void = () => {};
   private toCore: OnDatagram = () => {};
   /**
-   * Headers of the rumor packets that still need an acknowledgment, keyed by the address of the neighbor that relayed
-   * them.
+   * Headers of the rumor packets that have not been acknowledged yet, keyed by the address of the relaying neighbor.
    */
   private readonly unacknowledged = new Map<string, JsonHeader[]>();
 
@@ -182,8 +181,8 @@ export function textToMessage(text: string): JsonMessage {
 }
 
 /**
- * Converts a JSON message to a rumor payload. A plain chat message becomes its own text so that it is readable in
- * message listings. An `empty` message becomes an empty string, and any other message becomes JSON.
+ * Converts a JSON message to a rumor payload. A plain chat message is converted to its text, so that it is readable in
+ * message listings. An `empty` message becomes an empty string, and any other message is serialized as JSON.
  */
 export function messageToText({ Type, Payload }: JsonMessage): string {
   if (Type === 'empty') return '';
@@ -204,8 +203,8 @@ export function formatJson(value: unknown): string {
 }
 
 /**
- * An append-only list with bounded memory use. Each time the newly added items reach `GENERATION_SIZE_CHARS`, the list
- * evicts the previous generation of items.
+ * An append-only list with bounded memory use. Items are evicted in generations: when the items added since the last
+ * eviction reach `GENERATION_SIZE_CHARS`, all older items are removed.
  */
 export class RecentList<T> extends Array<T> {
   static override readonly [Symbol.species] = Array;

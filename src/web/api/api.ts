@@ -5,7 +5,7 @@ import { type Client, Code, ConnectError, createClient, type Transport } from '@
 import { NodeService } from '../../gen/web/peerster/v1/node_pb.js';
 import { NetworkService } from '../../gen/web/peerster/v1alpha/network_pb.js';
 
-/** Identifies a node within a network. Callers pass undefined instead if the server is a standalone node. */
+/** Identifies a node within a network. For a standalone node, callers pass undefined instead of a `NodeRef`. */
 export interface NodeRef {
   readonly network: string;
   readonly node: string;
@@ -30,7 +30,7 @@ export class Api {
     this.networks = createClient(NetworkService, transport);
   }
 
-  /** URL of the strategy editor. The editor is part of the playground, which servers provide as playground.html. */
+  /** URL of the strategy editor. The editor is part of the playground, which is served as playground.html. */
   get strategyEditorUrl(): string {
     return this.hasSockets ? 'playground.html#strategy' : '#strategy';
   }

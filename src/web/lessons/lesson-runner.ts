@@ -22,8 +22,8 @@ export interface Lesson {
   /** The steps in order. The last step remains on screen when the lesson is complete. */
   readonly steps: readonly LessonStep[];
   /**
-   * Network time to simulate before the lesson starts, in milliseconds. If set, the lesson displays rumors that were
-   * altered during that time, and clicking a node selects it as the suspect.
+   * Network time to simulate before the lesson starts, in milliseconds. If set, the lesson shows the rumors that were
+   * altered during that time, and the user clicks a node to guess which node altered them.
    */
   readonly historyMs?: number;
   /** Returns the contents of the lesson's network file. */
@@ -92,7 +92,7 @@ export class LessonRunner {
     return this.stepIndex.value === this.lesson.steps.length - 1;
   }
 
-  /** Name of the node that the user most recently selected as the lying node. */
+  /** Name of the node that the user most recently guessed to be the one that alters messages. */
   get suspect(): string | undefined {
     return this.suspectNode.value;
   }
@@ -204,7 +204,7 @@ export class LessonRunner {
     });
     const unevenness = ({ isOriginal }: TextComparison): number =>
       Math.abs([...isOriginal.values()].filter(Boolean).length - isOriginal.size / 2);
-    // The clearest examples come first: those in which about half of the nodes have an altered copy.
+    // Show the clearest examples first. A rumor is clearest if about half of the nodes have an altered copy.
     this.alteredRumors.sort((a, b) => unevenness(a) - unevenness(b));
     this.showNextAlteredRumor();
   }

@@ -139,7 +139,7 @@ timeline:
   ],
 };
 
-/** Demonstrates that a node that loses its state recovers its own message from its neighbors. */
+/** Demonstrates how a node recovers its own message from its neighbors after losing its state. */
 const recoveryLesson: Lesson = {
   id: 'memory',
   title: 'Recover lost data',
@@ -289,7 +289,9 @@ export function parseLessonName(
   return lesson && { lesson, seed: seed === undefined ? undefined : Number(seed) };
 }
 
-/** Returns the network name for a lesson. Opening a name without a seed redirects to a new random seed. */
+/**
+ * Returns the network name for a lesson. If the seed is omitted, the UI picks a random seed when the name is opened.
+ */
 export function lessonNetworkName({ id }: Lesson, seed?: number): string {
   return ['lesson', id, ...(seed === undefined ? [] : [seed])].join('-');
 }

@@ -52,7 +52,7 @@ export async function runCommand(
   if (lastCommand === command) session.statusText.value = describe(session.model);
 }
 
-/** Publishes a rumor from a node and switches the view to the newest rumor in live mode. */
+/** Publishes a rumor from a node, then switches to live playback and displays the newest rumor. */
 export async function publishRumor(session: NetworkSession, node: string, text = `hello from ${node}`): Promise<void> {
   await session.api.node({ network: session.name, node }).sendMessage({ text });
   session.selectRumor(undefined);
@@ -192,7 +192,9 @@ interface LinkQuality {
   readonly delay: number;
 }
 
-/** Returns the active faults whose selection is exactly the given link, or exactly all links. */
+/**
+ * Returns the active faults that target exactly the given link. If no link is given, returns the network-wide faults.
+ */
 export function findFaults({ changes, faultsById }: TopologyModel, between: LinkScope): readonly Fault[] {
   const active = [...changes.faults].flatMap((id) => faultsById.get(id) ?? []);
   return active.filter(({ selection }) => matchesScope(selection, between));

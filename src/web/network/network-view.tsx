@@ -1,5 +1,5 @@
-// The top-level view of a network. It owns the `NetworkSession` and creates a new session if another network takes over
-// the name.
+// The top-level view of a network. It owns the `NetworkSession` and creates a new session if the network is replaced by
+// another one with the same name.
 
 import { useSignal } from '@preact/signals';
 import { useCallback, useEffect, useMemo } from 'preact/hooks';
@@ -25,7 +25,7 @@ interface NetworkViewProps {
   readonly onEnded?: () => void;
 }
 
-/** Displays a network's graph with a caption. The timeline and the side panels appear when the user opens the tools. */
+/** Displays a network's graph with a caption. The timeline and the side panels are hidden until the user opens them. */
 export function NetworkView({ api, name, lesson, onEnded }: NetworkViewProps) {
   const replacements = useSignal(0);
   const session = useMemo(() => new NetworkSession(api, name), [api, name, replacements.value]);
@@ -70,8 +70,8 @@ function Caption({ session: { statusText } }: { readonly session: NetworkSession
 }
 
 /**
- * Returns the graph's click handlers. A click selects a node or link if the tools are open, and otherwise acts on it
- * immediately.
+ * Returns the graph's click handlers. If the side panels are open, a click selects a node or link. Otherwise, a click
+ * performs the default action, such as publishing a rumor or cutting a link.
  */
 function createClickHandlers(session: NetworkSession, runner: LessonRunner | undefined): GraphClickHandlers {
   const { selection, model, statusText } = session;

@@ -39,8 +39,9 @@ interface UploadedFile {
 }
 
 /**
- * Adds uploaded files to a draft. A YAML file replaces the network file, and other files become referenced files. If
- * the text is empty or still the default, a network file is generated for the uploaded graph.
+ * Adds uploaded files to a draft. A YAML file replaces the draft's network file, and other files are stored as
+ * referenced files. If a graph is uploaded while the network file is empty or unedited, a network file is generated for
+ * that graph.
  */
 export function addFiles(draft: FileDraft, files: readonly UploadedFile[]): FileDraft {
   const isYaml = ({ name }: UploadedFile): boolean => /\.ya?ml$/i.test(name);
@@ -65,8 +66,8 @@ function networkFileForGraph({ name, bytes }: UploadedFile): string {
 }
 
 /**
- * Converts a draft to a CreateNetwork request. Each referenced file is included under every path that the text uses for
- * it.
+ * Converts a draft to a CreateNetwork request. If the network file refers to an uploaded file by several paths, the
+ * request includes the file under each path.
  */
 export function toFileRequest({ text, referencedFiles }: FileDraft): NetworkRequest {
   const files = [...referencedFiles].flatMap(([name, bytes]) =>

@@ -81,7 +81,7 @@ function SendForm({ session }: { readonly session: NetworkSession }) {
 
 /** Number of rumors listed initially and added by each click on "Show more". */
 const RUMOR_PAGE_SIZE = 50;
-/** Number of rumors above which the filter field is displayed. */
+/** The filter field is shown only if there are more rumors than this. */
 const FILTER_THRESHOLD = 10;
 
 /** Lists the rumors, newest first. Selecting a rumor displays its spread in the graph. */

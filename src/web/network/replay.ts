@@ -45,7 +45,8 @@ export async function runReplay(
   try {
     return await runToEnd(networks, name, replay, signal, onProgress);
   } catch (error) {
-    await networks.deleteNetwork({ network: name }); // The caller never learns the network's name, so clean up here.
+    // The caller cannot delete the network because it never receives the name, so clean up here.
+    await networks.deleteNetwork({ network: name });
     throw error;
   }
 }
@@ -77,7 +78,9 @@ async function runToEnd(
   };
 }
 
-/** Briefly watches a network, because the server retains events only after the first watch. */
+/**
+ * Makes the server retain a network's events by briefly watching the network. Retention starts with the first watch.
+ */
 async function enableEventRetention(networks: Api['networks'], network: string): Promise<void> {
   for await (const { event } of networks.watchNetwork({ network })) if (event.case === 'subscribed') return;
 }

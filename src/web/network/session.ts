@@ -83,7 +83,7 @@ class Selection {
   readonly link = signal<string | undefined>(undefined);
   /** Key of the selected rumor, or undefined to display the newest rumor. */
   readonly rumor = signal<string | undefined>(undefined);
-  /** The nodes and links that the explanation of missing rumors highlights. */
+  /** The nodes and links to highlight while the UI explains why rumors are missing. */
   readonly highlights = signal(NO_HIGHLIGHTS);
 
   selectNode(node: number | undefined): void {
@@ -112,7 +112,7 @@ interface InitialView {
 
 const initialViews = new Map<string, InitialView>();
 
-/** Navigates to a newly created network, opens the tools and sets the initial status text. */
+/** Navigates to a newly created network, opens the side panels and sets the initial status text. */
 export function openNetwork(name: string, statusText = '', showsExplanation = false): void {
   initialViews.set(name, { statusText, showsExplanation });
   areToolsOpen.value = true;

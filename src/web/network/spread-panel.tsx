@@ -10,7 +10,7 @@ import { replayRateFor } from './model/playback.js';
 import type { TrackedRumor } from './model/rumors.js';
 import type { NetworkSession } from './session.js';
 
-/** Time for which a rumor must stay displayed before its lower bounds are fetched, in milliseconds. */
+/** Delay between displaying a rumor and fetching the lower bounds on its arrival times, in milliseconds. */
 const FETCH_DELAY_MS = 300;
 /** Minimum interval between refreshes of the lower bounds while the topology changes, in milliseconds. */
 const REFRESH_INTERVAL_MS = 2_000;
@@ -53,7 +53,7 @@ function useLowerBounds({ model, watcher }: NetworkSession, rumor: TrackedRumor 
   const isLive = watcher.state.value.kind === 'live';
   useEffect(() => {
     if (rumor === undefined || !isLive) return undefined;
-    // Errors are ignored because the watch also detects a lost connection.
+    // Ignore errors here, because `NetworkWatcher` detects and reports a lost connection.
     const fetchBounds = (): void => void watcher.readArrivals(rumor.origin, rumor.id).catch(() => {});
     const timer = setTimeout(fetchBounds, FETCH_DELAY_MS);
     return () => clearTimeout(timer);

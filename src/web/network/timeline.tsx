@@ -99,7 +99,7 @@ function Track({ session }: { readonly session: NetworkSession }) {
   );
 }
 
-/** Distance that an arrow key seeks, in milliseconds of real time at the current replay speed. */
+/** Amount of playback time to skip for each press of an arrow key, in milliseconds of real time. */
 const SEEK_STEP_MS = 100;
 
 /** A keyboard shortcut for playback. */

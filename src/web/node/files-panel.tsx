@@ -292,7 +292,10 @@ function SearchResults({ session, rows, search, onMore }: SearchResultsProps) {
   );
 }
 
-/** Displays a search result. Downloads get an unused name so that no existing file is replaced. */
+/**
+ * Displays a search result. If the user downloads the file, it is saved under an unused name so that no existing file
+ * is replaced.
+ */
 function SearchResultItem({ session: { downloads }, rows, file }: SearchPanelProps & { readonly file: FoundFile }) {
   const row = rows.find(({ metahash }) => metahash === file.metahash);
   const name = row?.name ?? uniqueName(file.name, new Set(rows.map((other) => other.name)));

@@ -37,7 +37,7 @@ export function MessagesPanel({
 
 /** Maximum number of conversation partners to list. The user can find the others with the filter. */
 const MAX_LISTED_PARTNERS = 100;
-/** Number of conversation partners above which the filter field is displayed. */
+/** The filter field is shown only if there are more conversation partners than this. */
 const FILTER_THRESHOLD = 12;
 
 /** Lists the public conversation, the existing private conversations and all other nodes that have a route. */
@@ -171,7 +171,10 @@ function Messages({ session: { inbox, names }, conversation: { messages, hasEarl
 }
 
 interface EarlierMessagesProps extends MessageListProps {
-  /** Offset of the first loaded message. A change triggers a new check of whether the button is visible. */
+  /**
+   * Offset of the first loaded message. When this value changes, the component checks again whether the button is
+   * visible.
+   */
   readonly first: bigint | undefined;
 }
 
@@ -265,7 +268,7 @@ export function splitLinks(text: string): readonly TextPart[] {
   return parts;
 }
 
-/** Number of remaining bytes below which the form displays a counter. */
+/** The form shows a byte counter when fewer than this many bytes remain before the message size limit. */
 const COUNTER_THRESHOLD_BYTES = 500;
 
 /** Form for sending a message to everyone or to one node. Enter sends, and Shift+Enter inserts a line break. */

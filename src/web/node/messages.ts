@@ -32,7 +32,7 @@ export class Inbox {
   /** Name of the node, or an empty string until the node has responded. */
   ownName = '';
   private readonly byPartner = new Map<string | undefined, Conversation>();
-  /** The read markers. Undefined until they are loaded, and no message counts as unread before then. */
+  /** The stored read positions, or undefined until they are loaded. No message counts as unread before then. */
   private readMarkers: ReadMarkerStore | undefined;
 
   /** @param key Identifies the node in local storage, where the read markers are persisted. */
@@ -249,7 +249,8 @@ const MAX_STORED_NODES = 50;
 const STORAGE_KEY = 'peerster.seen';
 
 /**
- * The persisted read markers of one node, as offsets by partner. The empty string stands for the public conversation.
+ * The stored read positions for one node. Each conversation partner maps to a log offset, and the empty string stands
+ * for the public conversation.
  */
 interface StoredReadMarkers {
   readonly node: string;
@@ -290,7 +291,10 @@ class ReadMarkerStore {
   }
 }
 
-/** Delay before reconnecting, and polling interval if no stream slot is free, in milliseconds. */
+/**
+ * Delay before reconnecting, in milliseconds. Also used as the polling interval if no streaming connection is
+ * available.
+ */
 const RETRY_DELAY_MS = 1_000;
 /** Polling interval while the tab is hidden, in milliseconds. */
 const HIDDEN_POLL_INTERVAL_MS = 5_000;

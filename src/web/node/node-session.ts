@@ -49,7 +49,7 @@ export class NodeSession {
     await this.readEarlier(conversation);
   }
 
-  /** Shuts down a standalone node, which also stops the server of this page. */
+  /** Shuts down a standalone node. This also stops the web server that serves this page. */
   async shutDown(): Promise<void> {
     await this.client.shutdown({});
     this.close();
@@ -64,8 +64,8 @@ export class NodeSession {
 /** Matches the addresses of emulated nodes, which are meaningless to users. */
 const VIRTUAL_ADDRESS_PATTERN = /^virtual:/;
 /**
- * Minimum interval between name lookups, in milliseconds. Lookups are retried because a crashed neighbor cannot
- * respond.
+ * Minimum interval between name lookups, in milliseconds. A lookup fails while a neighbor is down, so lookups are
+ * retried.
  */
 const LOOKUP_INTERVAL_MS = 5_000;
 /** Maximum number of neighbors to query in one lookup. */

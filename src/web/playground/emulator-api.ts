@@ -10,7 +10,8 @@ import { WorkerTransport } from './worker-transport.js';
 declare const EMULATOR: string;
 
 /**
- * Source code of the emulator worker. Use this constant, because the bundler inlines a copy at each use of `EMULATOR`.
+ * Source code of the emulator worker. Use this constant instead of `EMULATOR`, because the bundler inlines the entire
+ * source at every reference to `EMULATOR`.
  */
 export const EMULATOR_SOURCE = EMULATOR;
 

@@ -150,7 +150,8 @@ async function* failIfAborted(requests: AsyncIterable<Uint8Array>, signal: Abort
 function toConnectError({ code, message, status }: CallFailure): ConnectError {
   const trailer = new Headers({ 'grpc-status': String(code), 'grpc-message': encodeURIComponent(message) });
   if (status !== undefined) trailer.set('grpc-status-details-bin', base64Encode(status));
-  return findTrailerError(trailer) as ConnectError; // The result is defined because a failure never has status code 0.
+  // The cast is safe because a failure always has a nonzero status code.
+  return findTrailerError(trailer) as ConnectError;
 }
 
 async function* map<In, Out>(items: AsyncIterable<In>, transform: (item: In) => Out): AsyncGenerator<Out, void> {

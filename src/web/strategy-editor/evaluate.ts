@@ -36,7 +36,7 @@ export interface StrategyEvaluation {
   readonly diagnosis: Diagnosis | undefined;
 }
 
-/** Explains why a strategy missed its goal, and lists the packets that carried the message near the nodes involved. */
+/** The reason why a strategy missed its goal, with the relevant packets to and from the nodes involved. */
 interface Diagnosis {
   readonly text: string;
   readonly datagrams: readonly string[];
@@ -172,8 +172,8 @@ class SendLog implements NetworkObserver {
 }
 
 /**
- * Delay between two neighbors' arrival times that counts as late, in milliseconds. It is just above the link delay of
- * 100 ms.
+ * A node is considered late if it receives a message this many milliseconds after one of its neighbors. The threshold
+ * is just above the link delay of 100 ms.
  */
 const LATE_THRESHOLD_MS = 101;
 
@@ -198,8 +198,8 @@ function diagnose(
 const MAX_LISTED_PACKETS = 8;
 
 /**
- * Analyzes how one message spread. An age is the time since publication in milliseconds, or Infinity if the message
- * never arrived.
+ * Analyzes how one message spread. In this class, "age" means the time from publication to arrival at a node in
+ * milliseconds, or Infinity if the message never arrived.
  */
 class MessageSpread {
   private readonly sent: readonly Transmission[];
@@ -213,7 +213,8 @@ class MessageSpread {
   }
 
   /**
-   * Finds the earliest node with a neighbor that received the message at least `minDelay` milliseconds later, or never.
+   * Finds the first link on which the message stalled. A message stalled if a node had it but a neighbor received it at
+   * least `minDelay` milliseconds later, or never.
    */
   findGap(minDelay: number): Diagnosis | undefined {
     for (const from of [...this.engine.names.keys()].sort((a, b) => this.ageAt(a) - this.ageAt(b)))
@@ -235,7 +236,8 @@ class MessageSpread {
   }
 
   /**
-   * Finds the first redundant packet, which is one sent to a node that received the message from a different neighbor.
+   * Finds the first redundant packet. A packet is redundant if its recipient got the message from another neighbor
+   * first.
    */
   findRedundantPacket(): Diagnosis | undefined {
     const redundant = this.sent.find(({ from, to, delay }) => delay !== DROP && this.message.deliveredBy(to) !== from);

@@ -54,7 +54,7 @@ interface CommandButtonProps {
   readonly children: ComponentChildren;
   readonly onCommand: () => Promise<unknown>;
   readonly disabled?: boolean;
-  /** Whether each click of a rapid sequence runs the command. By default, a double-click counts as one click. */
+  /** Whether every click runs the command, even in quick succession. By default, a double-click counts as one click. */
   readonly isRepeatable?: boolean;
   /** Tooltip text. */
   readonly title?: string;
@@ -135,8 +135,8 @@ export function ConfirmButton({ question, confirmLabel, onCommand, children }: C
   const isConfirming = useSignal(false);
   const container = useRef<HTMLSpanElement>(null);
   const wasConfirming = useRef(false);
-  // The clicked button has been replaced, so move the focus to the last new button. In the prompt, that is Cancel,
-  // which is harmless if the user is still holding Enter.
+  // The clicked button is no longer in the DOM, so focus the last of the buttons that replaced it. In the confirmation
+  // prompt, that button is Cancel, which is safe even if the user is still holding down Enter.
   useEffect(() => {
     if (isConfirming.value !== wasConfirming.current)
       container.current?.querySelector<HTMLElement>('button:last-of-type')?.focus();
@@ -340,7 +340,10 @@ export function Table({ caption, columns, hasActions = false, more = 0, children
 interface MoreButtonProps {
   /** Number of entries currently displayed. Each click increases this value by `step`. */
   readonly length: Signal<number>;
-  /** Total number of entries. Any value greater than `length` is sufficient if more entries exist. */
+  /**
+   * Total number of entries. If the exact total is unknown but more entries exist, pass any value greater than
+   * `length`.
+   */
   readonly total: number;
   readonly step: number;
 }

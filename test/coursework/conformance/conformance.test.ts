@@ -31,38 +31,38 @@ function attempt(passed: readonly Requirement[], violated: readonly Requirement[
 const combine = (...attempts: readonly CheckAttempt[]) => combineAttempts(attempts, ['F3', 'F15'], 3);
 
 describe('combineAttempts', () => {
-  test('finishes after one attempt if no requirement is violated', () => {
+  test('combineAttempts needs only one attempt if no requirement is violated', () => {
     const combined = combine(attempt(['F3', 'F15'], []));
     expect(combined.isSettled).toBe(true);
     expect([...combined.passed]).toEqual(['F3', 'F15']);
     expect(combined.violations.size).toBe(0);
   });
 
-  test('fails a requirement only after the required number of violations', () => {
+  test('combineAttempts fails a requirement only after the required number of violations', () => {
     expect(combine(attempt([], ['F3']), attempt([], ['F3'])).isSettled).toBe(false);
     const combined = combine(attempt([], ['F3']), attempt([], ['F3']), attempt([], ['F3']));
     expect([...combined.violations.keys()]).toEqual(['F3']);
   });
 
-  test('reports a requirement as flaky rather than failed if any attempt passes it', () => {
+  test('combineAttempts reports a violated requirement as flaky rather than failed if any attempt passes it', () => {
     const combined = combine(attempt([], ['F3']), attempt(['F3', 'F15'], []), attempt([], ['F3']), attempt([], ['F3']));
     expect(combined.violations.size).toBe(0);
     expect([...combined.flaky]).toEqual(['F3']);
   });
 
-  test('does not count a requirement as passed if another violation ended the attempt early', () => {
+  test('combineAttempts does not count a requirement as passed if another violation ended the attempt early', () => {
     const attempts = [attempt([], ['F3']), attempt([], ['F15']), attempt([], ['F15'])];
     expect(combine(...attempts).isSettled).toBe(false);
     expect([...combine(...attempts, attempt([], ['F15'])).violations.keys()]).toEqual(['F15']);
   });
 
-  test('passes a passive requirement if a later attempt does not repeat the violation', () => {
+  test('combineAttempts passes a passively checked requirement if a later attempt does not repeat the violation', () => {
     const combined = combine(attempt(['F3', 'F15'], ['W5']), attempt(['F3', 'F15'], []));
     expect(combined.isSettled).toBe(true);
     expect([...combined.flaky]).toEqual(['W5']);
   });
 
-  test('stops at the attempt limit if every attempt violates a different requirement', () => {
+  test('combineAttempts stops at the attempt limit if every attempt violates a different requirement', () => {
     const attempts = Array.from({ length: 9 }, (_, i) => attempt([], [`Q${i + 1}` as Requirement]));
     const combined = combineAttempts(
       attempts,
@@ -86,7 +86,7 @@ describe('findWireViolations', () => {
   const packets = encodeVectors.filter(({ name }) => !/\.(empty|two)$/.test(name) || name.includes('status'));
 
   test.each(packets.map((vector) => [vector.name, vector.hex]))(
-    "accepts the Go codec's encoding of %s",
+    "findWireViolations accepts the Go codec's encoding of %s",
     (_name, bytes) => {
       expect(findWireViolations(fromHex(bytes))).toEqual([]);
     },
@@ -100,11 +100,11 @@ describe('findWireViolations', () => {
     ['W5', 'the ID is encoded before the origin', '120810010a01411a0178'],
     ['W6', 'the text field is omitted', '12050a01411001'],
     ['W14', 'the ID uses an overlong varint', '12090a01411081001a0178'],
-  ])('reports %s if %s', (requirement, _what, bytes) => {
+  ])('findWireViolations reports requirement %s if %s', (requirement, _what, bytes) => {
     expect(findWireViolations(fromHex(bytes)).map(([violated]) => violated)).toEqual([requirement]);
   });
 
-  test('reports W17 for a packet that exceeds the maximum datagram size', () => {
+  test('findWireViolations reports W17 for a packet that exceeds the maximum datagram size', () => {
     expect(findWireViolations(new Uint8Array(65_508)).map(([violated]) => violated)).toEqual(['W17']);
   });
 });
@@ -119,7 +119,7 @@ describe('findLineViolation', () => {
     'PEERS 127.0.0.1:5000,127.0.0.1:5001',
     'some debug output',
     'PEERSONAL',
-  ])('accepts the output line "%s"', (line) => {
+  ])('findLineViolation accepts the output line "%s"', (line) => {
     expect(findLineViolation(line)).toBeUndefined();
   });
 
@@ -129,7 +129,7 @@ describe('findLineViolation', () => {
     ['O6', 'RUMOR origin A from A ID 1 contents x'],
     ['O7', 'STATUS from 127.0.0.1:5000 origin A nextID 2'],
     ['O12', 'DSDV A: 127.0.0.1:5000:'],
-  ])('reports %s for the output line "%s"', (requirement, line) => {
+  ])('findLineViolation reports requirement %s for the output line "%s"', (requirement, line) => {
     expect(findLineViolation(line)?.[0]).toBe(requirement);
   });
 
@@ -144,7 +144,7 @@ describe('findLineViolation', () => {
     'IN SYNC WITH ?',
     'DSDV ?',
     'PRIVATE ?',
-  ])('suggests a valid example for the malformed line "%s"', (line) => {
+  ])('findLineViolation suggests a valid example for the malformed line "%s"', (line) => {
     const [, example = ''] = /^a line like "(.+)"$/.exec(findLineViolation(line)?.[1] ?? '') ?? [];
     expect(example).toMatch(new RegExp(`^${line.replace(' ?', '')} `));
     expect(findLineViolation(example)).toBeUndefined();

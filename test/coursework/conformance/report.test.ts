@@ -95,7 +95,7 @@ describe('conformance reports', () => {
     expect(heads(true)).toEqual(['G5', 'G9', 'G12', 'Q1', 'W3']);
   });
 
-  test('the report summarizes untested requirements in one line and explains the first mandatory one', () => {
+  test('the report summarizes untested requirements in one line and explains why the first mandatory one was skipped', () => {
     const requirements = [
       makeResult('G1', 'passed'),
       { ...makeResult('G12', 'skipped'), note: 'the check stopped early because G5 failed' },
@@ -215,17 +215,17 @@ describe('suggestNextStep', () => {
       REQUIREMENT_NAMES,
       'test your node in a network with injected faults; see docs/guides/external-nodes.md',
     ],
-  ])('suggests %s', (_, names, step) => {
+  ])('suggestNextStep recommends %s', (_, names, step) => {
     expect(suggestNextStep(passing(...names))).toBe(step);
   });
 
-  test('links to the documentation without a retest hint if the only selected requirement fails', () => {
+  test('suggestNextStep links to the documentation and omits the retest hint if the only selected requirement fails', () => {
     expect(suggestNextStep({ failures: [], requirements: [makeResult('G2', 'failed')] })).toBe(
       'fix G2 first; see docs/reference/protocol.md#g-gossip and docs/guides/write-a-node/rumors.md',
     );
   });
 
-  test('links to the startup instructions if no requirement could be tested', () => {
+  test('suggestNextStep links to the startup instructions if no requirement could be tested', () => {
     const requirements = [{ ...makeResult('G5', 'skipped'), note: 'the node is gone' }];
     expect(suggestNextStep({ failures: [], requirements })).toBe(
       'see docs/guides/conformance.md for how to start a node and its client',

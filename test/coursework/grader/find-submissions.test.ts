@@ -36,7 +36,10 @@ function createFiles(...files: readonly string[]): string {
   return directory;
 }
 
-/** Finds submissions and maps each name to the contents of its `main.go`, or to its problem if it has no program. */
+/**
+ * Finds the submissions and maps each name to the contents of its `main.go`, or to an error message if no program was
+ * found.
+ */
 async function find(...paths: readonly string[]): Promise<Record<string, string>> {
   const { submissions } = await findSubmissions(paths, { scratch: createFiles() });
   const contentOf = (directory: string): string => readFileSync(join(directory, 'main.go'), 'utf8');
@@ -91,7 +94,9 @@ function createFilesWithContents(files: Readonly<Record<string, string>>): strin
   return directory;
 }
 
-/** Finds submissions and maps each name to its sorted list of files, or to its problem if it has no program. */
+/**
+ * Finds the submissions and maps each name to its sorted list of files, or to an error message if no program was found.
+ */
 async function findFiles(directory: string): Promise<Record<string, readonly string[] | string>> {
   const { submissions } = await findSubmissions([directory], { scratch: createFiles() });
   const filesIn = (path: string) =>

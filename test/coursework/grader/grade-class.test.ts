@@ -24,7 +24,7 @@ const withRuns = (...runs: readonly NetworkRun[]) => ({ networks: [{ name: 'ring
 const LOST = [assertion('in order', true), assertion('no messages lost', false)];
 
 describe('network scoring', () => {
-  test('awards full points if all assertions hold in every run', () => {
+  test('gradeClass awards full points if all assertions hold in every run', () => {
     expect(gradeOf(RING, withRuns(run(), run({ seed: 2 })))).toMatchObject({
       total: 10,
       failures: [],
@@ -32,7 +32,7 @@ describe('network scoring', () => {
     });
   });
 
-  test('weights runs equally and scales each run by its delivered fraction and passed assertions', () => {
+  test('gradeClass weights runs equally and scores each run by the fraction of deliveries and of passed assertions', () => {
     const lost = run({ seed: 2, assertionResults: LOST, deliveredFraction: 0.8, deliveries: 8 });
     const { total, failures } = gradeOf(RING, withRuns(run(), lost));
     expect(total).toBe(5 + 5 * 0.8);
@@ -43,12 +43,12 @@ describe('network scoring', () => {
     expect(gradeOf(RING, withRuns(run(), mixed)).total).toBe(5 + 5 * 0.5 * 0.8);
   });
 
-  test('awards no points to nodes that deliver nothing, even though the order assertion holds', () => {
+  test('gradeClass awards no points if the nodes deliver nothing, even though the inOrder assertion holds', () => {
     const nothing = run({ assertionResults: LOST, deliveredFraction: 0.1, deliveries: 0 });
     expect(gradeOf(RING, withRuns(nothing)).total).toBe(0);
   });
 
-  test("deducts points for a crash and reports the crash with the program's last output", () => {
+  test("gradeClass deducts points for a crash and reports the crash with the program's last output", () => {
     const ended = run({
       result: {
         outcome: 'FAIL',
@@ -65,7 +65,7 @@ describe('network scoring', () => {
     ]);
   });
 
-  test('ignores runs on an overloaded machine and flags them for review', () => {
+  test('gradeClass ignores runs on an overloaded machine and flags them for review', () => {
     const invalid = run({
       assertionResults: LOST,
       result: { outcome: 'INVALID', machine: OVERLOADED_MACHINE, violations: [violation('G5')] },
@@ -81,7 +81,7 @@ describe('network scoring', () => {
     });
   });
 
-  test('counts an inconclusive assertion as passed and flags it for review', () => {
+  test('gradeClass counts an inconclusive assertion as passed and flags it for review', () => {
     const unknown = { ...assertion('few hops', false), isInconclusive: true };
     const reviewNotes = ['assertion "few hops" was inconclusive in network ring and counts as passed'];
     const alone = withRuns(
@@ -101,7 +101,7 @@ describe('network scoring', () => {
     });
   });
 
-  test('awards no points for a run whose nodes fail to start', () => {
+  test('gradeClass awards no points for a run whose nodes fail to start', () => {
     const { total, failures } = gradeOf(RING, {
       networks: [{ name: 'ring', reasons: ['n1 did not open its port'], runs: [] }],
     });
@@ -115,7 +115,7 @@ describe('network scoring', () => {
 describe('requirement scoring', () => {
   const BOTH = `${RING}conformance: { points: 20, only: [G5, G1] }\n`;
 
-  test("deducts a requirement's points only once if several runs violate it", () => {
+  test("gradeClass deducts a requirement's points only once if several runs violate it", () => {
     const broken = run({ result: { outcome: 'FAIL', violations: [violation('G5'), violation('G5', 'n3')] } });
     const { total, failures } = gradeOf(BOTH, {
       ...withRuns(broken, { ...broken, seed: 2 }),
@@ -128,12 +128,12 @@ describe('requirement scoring', () => {
     expect(failures[0]?.details).toHaveLength(4);
   });
 
-  test('deducts individually assigned points even if the course treats the requirement as optional', () => {
+  test('gradeClass deducts the points assigned to a requirement even if the course treats it as optional', () => {
     const text = 'conformance: 0\nrequirements: { F15: 4, G5: 6 }';
     expect(gradeOf(text, { conformance: conformance({ F15: 'warning', G5: 'passed' }) }).total).toBe(6);
   });
 
-  test("splits a section's points evenly among its requirements", () => {
+  test("gradeClass splits a section's points evenly among its requirements", () => {
     const { parts } = gradeOf('conformance: 0\nrequirements: { A: 9 }', {
       conformance: conformance({ A1: 'passed', A2: 'passed', A3: 'failed' }),
     });
@@ -142,7 +142,7 @@ describe('requirement scoring', () => {
     ]);
   });
 
-  test('awards no points for an untested requirement unless the machine was overloaded', () => {
+  test('gradeClass awards no points for an untested requirement unless the machine was overloaded', () => {
     const notes = {
       G1: { note: 'the check stopped early because G5 failed' },
       G5: { note: 'busy', reason: { kind: 'machine-busy' } },
@@ -154,7 +154,7 @@ describe('requirement scoring', () => {
     expect(reviewNotes).toEqual(['G5 could not be tested and counts as passed: busy']);
   });
 
-  test('reports requirements that are untested for the same reason as one failure', () => {
+  test('gradeClass combines requirements that were skipped for the same reason into one failure', () => {
     const silent = { note: 'the node prints none of the required output lines' };
     const { failures } = gradeOf('conformance: { points: 20, only: [G5, O6, O8, O9] }', {
       conformance: conformance({ G5: 'passed', O6: silent, O8: silent, O9: silent }),
@@ -164,7 +164,7 @@ describe('requirement scoring', () => {
     ]);
   });
 
-  test('gives partial credit for requirements that a failed prerequisite blocks', () => {
+  test('gradeClass gives partial credit for requirements that cannot be tested because a prerequisite failed', () => {
     const blocked = { note: '', reason: { kind: 'blocked-by', requirement: 'G5' } } as const;
     const text = 'rounding: 0.01\nconformance: { points: 60, only: [G5, G1, G2, W1, M1, F1] }';
     const mostlyRight = conformance({
@@ -191,7 +191,7 @@ describe('requirement scoring', () => {
     expect(gradeOf(text, { conformance: mostlyWrong }).total).toBe(10);
   });
 
-  test('redistributes the points of requirements that the client command cannot trigger', () => {
+  test('gradeClass redistributes the points for requirements that cannot be tested with the client command', () => {
     const untriggerable = {
       note: 'the client command has no {dest} placeholder',
       reason: { kind: 'no-placeholder' },
@@ -208,7 +208,7 @@ describe('requirement scoring', () => {
     expect(gradedBy('conformance: { points: 20, only: M1 }', 'failed').total).toBe(20);
   });
 
-  test("awards the same points regardless of the client's error message", () => {
+  test("gradeClass awards the same points regardless of the client's error message", () => {
     const earned = ['cannot send', 'cannot send (X9)', 'the machine was too busy'].map(
       (note) =>
         gradeOf('conformance: { points: 100, only: [C2, C4] }', {
@@ -218,7 +218,7 @@ describe('requirement scoring', () => {
     expect(earned).toEqual([50, 50, 50]);
   });
 
-  test('lists failures in the order of the guide, each with a command that reproduces it', () => {
+  test('gradeClass lists failures in the order of the guide, each with a command that reproduces it', () => {
     const { failures } = gradeOf('profile: 2018\nconformance: { points: 10, only: [G5, Q1, S2] }', {
       conformance: conformance({ G5: 'failed', Q1: 'failed', S2: 'failed' }),
     });

@@ -31,7 +31,7 @@ function problemsOf(text: string, files: Readonly<Record<string, string>> = {}):
 }
 
 describe('parseGradingFile', () => {
-  test('reads inline networks and network files, and retains their source text', () => {
+  test('parseGradingFile reads inline networks and network files, and retains their source text', () => {
     const text = `networks:\n  - { name: own, points: 10, runs: 2, seed: 7, ${NETWORK} }\n  - { file: nets/lost.yaml, points: 5 }\n`;
     const graph = 'n1 n2\nn2 n3\n';
     const { networks, maxPoints } = grading(text, {
@@ -56,7 +56,7 @@ describe('parseGradingFile', () => {
       'that uses a YAML alias',
       'points: &one 1\n    network: { seed: *one, nodes: 2, topology: line, workload: { once: 0 }, assert: [noneLost] }',
     ],
-  ])('preserves the source of an inline network %s', (_what, written) => {
+  ])('parseGradingFile preserves the source text of an inline network %s', (_what, written) => {
     const [own] = grading(`networks:\n  - name: own\n    ${written}\n`).networks;
     expect({ ...parseNetworkFile(own?.files[0].text ?? '', 'own.yaml'), notes: [] }).toEqual(own?.scenario);
   });
@@ -134,11 +134,11 @@ describe('parseGradingFile', () => {
       '- a',
       ['1: a grading file must be a map with "networks", "conformance" or both; see docs/reference/grading-file.md'],
     ],
-  ])('reports the line number and an explanation for %s', (_, text, problems) => {
+  ])('parseGradingFile reports the line number and an explanation for %s', (_, text, problems) => {
     expect(problemsOf(text)).toEqual(problems);
   });
 
-  test("reports errors in a referenced network file with that file's line numbers", () => {
+  test("parseGradingFile reports errors in a referenced network file with that file's line numbers", () => {
     const text = 'networks:\n  - { file: a.yaml, points: 1 }\n  - { file: b.yaml, points: 1 }';
     expect(problemsOf(text, { 'a.yaml': 'nodes: 2\ntopolgy: ring\n' })).toEqual([
       '2: a.yaml:2:1: unknown key "topolgy" in a network definition; did you mean "topology"?',
@@ -146,7 +146,7 @@ describe('parseGradingFile', () => {
     ]);
   });
 
-  test("rejects a reference to a file outside the network file's directory", () => {
+  test("parseGradingFile rejects a reference to a file outside the network file's directory", () => {
     const text = `networks: { name: a, points: 1, network: { nodes: 3, topology: { file: ../graph.txt }, workload: { once: 0 }, assert: noneLost } }`;
     expect(problemsOf(text, { '../graph.txt': 'n1 n2\nn2 n3\n' })).toEqual([
       expect.stringContaining('../graph.txt is outside the network file'),
@@ -164,7 +164,7 @@ describe('grading file schema', () => {
     ['the example grading file', EXAMPLE],
     ['the default grading file', defaultGradingFile()],
     ['points assigned to a section', `${GRADED}requirements: { G: 3 }`],
-  ])('accepts %s', (_, text) => {
+  ])('the grading file schema accepts %s', (_, text) => {
     accepts(parse(text));
     expect(accepts.errors ?? []).toEqual([]);
   });
@@ -173,7 +173,7 @@ describe('grading file schema', () => {
     `${GRADED}maxPoint: 5`,
     `${GRADED}conformance: many`,
     'networks: { name: a, points: 5, network: { nods: 3 } }',
-  ])('rejects the invalid grading file %s', (text) => {
+  ])('the grading file schema rejects the invalid file %s', (text) => {
     expect(accepts(parse(text))).toBe(false);
   });
 });

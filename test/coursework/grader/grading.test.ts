@@ -58,7 +58,7 @@ function makeQueue(
 }
 
 describe('GradingQueue', () => {
-  test('grades submissions in order and limits concurrency to the number of jobs', async () => {
+  test('GradingQueue grades submissions in order and limits concurrency to the number of jobs', async () => {
     const { queue, started, final, getMaxConcurrency } = makeQueue({});
     await queue.run(['ann', 'bob', 'cleo'].map((name) => candidate(name)));
     expect([started, [...final.keys()], getMaxConcurrency()]).toEqual([
@@ -68,28 +68,28 @@ describe('GradingQueue', () => {
     ]);
   });
 
-  test('retries an inconclusive submission on its own until the result is conclusive', async () => {
+  test('GradingQueue retries an inconclusive submission, with nothing else running, until the result is conclusive', async () => {
     const { queue, started, final } = makeQueue({ ann: [invalid('ann'), invalid('ann')] });
     await queue.run(['ann', 'bob', 'cleo'].map((name) => candidate(name)));
     expect(started).toEqual(['ann', 'bob', 'cleo', 'ann again, alone', 'ann again, alone']);
     expect(final.get('ann')).toEqual(submissionResult('ann'));
   });
 
-  test('accepts an inconclusive result as final after three retries', async () => {
+  test('GradingQueue accepts an inconclusive result as final after three retries', async () => {
     const { queue, started, final } = makeQueue({ ann: Array.from({ length: 9 }, () => invalid('ann')) });
     await queue.run([candidate('ann')]);
     expect(started).toHaveLength(4);
     expect(final.get('ann')).toEqual(invalid('ann'));
   });
 
-  test('keeps the earlier result if the submission fails to start during a retry', async () => {
+  test('GradingQueue keeps the earlier result if the submission fails to start during a retry', async () => {
     const failed = submissionResult('ann', { failure: 'n1 has ended' });
     const { queue, final } = makeQueue({ ann: [invalid('ann'), failed, failed, failed] });
     await queue.run([candidate('ann')]);
     expect(final.get('ann')).toEqual(invalid('ann'));
   });
 
-  test('retries a timed-out submission once and accepts a second timeout as final', async () => {
+  test('GradingQueue retries a timed-out submission once and accepts a second timeout as final', async () => {
     const late = submissionResult('ann', { failure: 'not ready after 15 s', isTimedOut: true });
     const { queue, started, final } = makeQueue({ ann: [late, late] });
     await queue.run([candidate('ann')]);
@@ -97,20 +97,20 @@ describe('GradingQueue', () => {
     expect(final.get('ann')?.failure).toBe('not ready after 15 s');
   });
 
-  test('retries a stored inconclusive result without repeating the first pass', async () => {
+  test('GradingQueue goes straight to the retry if a submission has an inconclusive cached result', async () => {
     const { queue, started } = makeQueue({});
     await queue.run([candidate('ann', invalid('ann'))]);
     expect(started).toEqual(['ann again, alone']);
   });
 
-  test('grades the remaining submissions if grading one submission throws an error', async () => {
+  test('GradingQueue grades the remaining submissions if grading one submission throws an error', async () => {
     const { queue, final } = makeQueue({ ann: Array.from({ length: 4 }, () => new Error('EACCES')) });
     await queue.run(['ann', 'bob'].map((name) => candidate(name)));
     expect(final.get('ann')).toMatchObject({ isGraderFailure: true, failure: 'cannot grade the submission: EACCES' });
     expect(final.get('bob')).toEqual(submissionResult('bob'));
   });
 
-  test('starts no further submissions after it is aborted', async () => {
+  test('GradingQueue starts no further submissions after it is aborted', async () => {
     const stop = new AbortController();
     const { queue, started } = makeQueue({}, stop.signal);
     const run = queue.run(['ann', 'bob', 'cleo'].map((name) => candidate(name)));

@@ -57,7 +57,7 @@ function parseCsv(text: string): readonly (readonly string[])[] {
 }
 
 describe('grades.csv', () => {
-  test('has one row per submission, sorted by name, with the points of each part and the first failure', () => {
+  test('grades.csv has one row per submission, sorted by name, with the points for each part and the first failure', () => {
     const text = gradesToCsv(GRADED);
     expect(text.charAt(0)).toBe('\uFEFF');
     const [head, ...rows] = parseCsv(text.slice(1));
@@ -88,7 +88,7 @@ describe('grades.csv', () => {
     ]);
   });
 
-  test('preserves cell text except for control characters and escapes spreadsheet formulas', () => {
+  test('grades.csv escapes spreadsheet formulas and preserves all other text except control characters', () => {
     const unit = fc.constantFrom(
       '=',
       '+',
@@ -151,7 +151,7 @@ test('the JUnit report has one suite per submission and one failed test case per
 describe('renderStudentPage', () => {
   const page = renderStudentPage(GRADING, gradeOf('=HYPERLINK("x")'));
 
-  test('shows failures before points, each with chronological evidence and a command to reproduce it', () => {
+  test('the student page lists failures before points, each with its evidence and a command to reproduce it', () => {
     const inOrder = [
       '10 <span class="quiet">of 20 points',
       'G5 failed',
@@ -166,17 +166,17 @@ describe('renderStudentPage', () => {
     expect(positions).not.toContain(-1);
   });
 
-  test('embeds the network files as download links', () => {
+  test('the student page embeds the network files as download links', () => {
     const [, text = ''] = /download="ring.yaml" href="data:text\/plain;charset=utf-8,([^"]*)"/.exec(page) ?? [];
     expect(decodeURIComponent(text)).toBe(GRADING.networks[0]?.files[0].text);
   });
 
-  test('states the number of problems found', () => {
+  test('the student page states the number of problems found', () => {
     expect(renderStudentPage(GRADING, gradeOf('Zoë'))).toContain('No problems found.');
     expect(renderStudentPage(GRADING, gradeOf('Carl'))).toContain('1 problem found.');
   });
 
-  test('asks the student for commands only if missing commands prevented grading', () => {
+  test('the student page asks for build and start commands only if the submission could not be graded without them', () => {
     const pageOf = (isUnclear: boolean) => {
       const result = submission('Ann', {
         failure: 'nothing shows how its node is built',

@@ -27,7 +27,7 @@ async function open(options: Partial<Course2021NodeOptions> = {}): Promise<Cours
   return node;
 }
 
-/** Starts a chain of nodes. Each node adds the next node as a peer, but not the previous node. */
+/** Starts nodes in a line topology. Each node adds the next node as a peer, but not the previous node. */
 async function openLine(
   options: Partial<Course2021NodeOptions> = {},
   count = 3,
@@ -110,7 +110,7 @@ test('unicast follows the routing table and fails if there is no route', async (
   });
 });
 
-test('the node relays packets unless an already relayed packet has TTL 0, and omits unknown types from its message list', async () => {
+test('the node relays packets unless their TTL has run out, and omits unknown message types from its message list', async () => {
   const [{ address: Source }, second, third] = await openLine();
   const send = (Type: string, TTL: number, RelayedBy = Source) =>
     sendPacket(second, formatJson({ Type, Payload: {} }), { TTL, Source, RelayedBy, Destination: third.address });
@@ -124,7 +124,7 @@ test('the node relays packets unless an already relayed packet has TTL 0, and om
   expect(third.processed.map(({ Type }) => Type).filter((type) => type !== 'status')).toEqual(['empty', 'chat']);
 });
 
-test('the node drops packets with incomplete headers and learns a route from the relay of a valid rumor', async () => {
+test('the node drops packets with incomplete headers, and learns a route through the neighbor that relays a valid rumor', async () => {
   const node = await open();
   const rumor = formatJson({ Type: 'rumor', Payload: { Rumors: [{ Origin: 'a', Sequence: 1, Msg: chat('hi') }] } });
   for (const field of ['PacketID', 'Source', 'RelayedBy', 'Destination'])

@@ -47,7 +47,7 @@ describe('countReplicas', () => {
     ]);
   });
 
-  test('NetworkModel records that a node loses its rumors when it restarts without state', () => {
+  test("NetworkModel removes a node's rumors if the node loses its state in a restart", () => {
     const model = new NetworkModel();
     const happened = [
       { case: 'accepted' as const, value: { origin: 'A', id: 1 } },

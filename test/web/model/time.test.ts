@@ -121,7 +121,8 @@ describe('Playback in replay mode', () => {
 });
 
 /**
- * Returns a model in which A publishes at 100 ms and 1000 ms, n0 to n7 crash from 200 ms, and n0 restarts at 400 ms.
+ * Returns a model in which A publishes at 100 ms and 1000 ms, nodes n0 to n7 crash starting at 200 ms, and n0 restarts
+ * at 400 ms.
  */
 function sampleModel(): NetworkModel {
   const model = new NetworkModel();

@@ -106,7 +106,7 @@ describe('Conversation', () => {
     expect(texts(conversation)).toEqual(Array.from({ length: 11 }, (_, position) => `text ${position}`));
   });
 
-  test('Conversation evicts old messages during a flood and can reload them without gaps', async () => {
+  test('Conversation evicts old messages when many new ones arrive, and can reload them without gaps', async () => {
     const log = new FakeLog(2_500);
     const conversation = new Conversation(undefined, OWNER);
     for (let position = 100; position < 2_500; position++) conversation.onNew(message(position));
@@ -116,7 +116,7 @@ describe('Conversation', () => {
     expect(texts(conversation)).toEqual(log.texts(0, 2_500));
   });
 
-  test('Conversation keeps old messages during a flood if the user has scrolled up', async () => {
+  test('Conversation does not evict old messages while the user has scrolled up to read them', async () => {
     const log = new FakeLog(5_000);
     const conversation = new Conversation(undefined, OWNER);
     conversation.onNew(message(0));
@@ -208,7 +208,7 @@ describe('Inbox', () => {
     expect(inbox.unread).toBe(2);
   });
 
-  test('Inbox ignores the read markers of other nodes and other incarnations', async () => {
+  test('Inbox ignores read markers that were stored for another node or for an earlier log of the same node', async () => {
     const log = sampleLog();
     const first = new Inbox('net/ann');
     await first.open(log, signal);

@@ -32,7 +32,7 @@ export interface NetworkClientFlags extends CredentialFlags {
   readonly json?: boolean;
 }
 
-/** The inputs of a handler. An empty `network` selects the server's only network. */
+/** The context that is passed to a command handler. If `network` is empty, the server's only network is used. */
 interface HandlerContext<Options = object> {
   readonly networks: api.NetworkServiceClient;
   readonly network: string;
@@ -41,7 +41,8 @@ interface HandlerContext<Options = object> {
 }
 
 /**
- * The output of a handler, both as the value for --json and as text. Undefined if the handler printed its own output.
+ * A handler's output in two forms: a value for --json, and plain text. Undefined if the handler has already printed its
+ * output.
  */
 type HandlerOutput = readonly [json: unknown, text: string] | undefined;
 
@@ -322,7 +323,10 @@ function readSelection({ on, into, outOf }: FaultFlags): api.DeepPartial<api.Lin
   return outOf === undefined ? {} : { senders: readNodes(outOf), oneWay: true };
 }
 
-/** Runs a parser for network file syntax, and rethrows its first problem as a UsageError prefixed with `name`. */
+/**
+ * Calls a function that parses network file syntax. The first parse error is rethrown as a UsageError that is prefixed
+ * with `name`.
+ */
 function parseFileSyntax<T>(name: string, parse: () => T): T {
   try {
     return parse();

@@ -209,7 +209,7 @@ function formatClockAccuracy({ runs }: ScenarioRuns): string[] {
     : [`after correcting for node clock offsets, times are accurate to ${Math.max(...errors).toFixed(1)} ms`];
 }
 
-/** Returns the explanation that replaces the coverage curve when the curve would span no time. */
+/** Returns the message to print instead of the coverage curve if the curve has zero duration. */
 function explainNoCurve(runs: Reports): string {
   if (runs.some(({ report }) => report.deliveries > 0))
     return 'all messages were delivered instantly because links have no delay by default; to add one, set links: { delay: 20-50 ms }';
@@ -328,7 +328,7 @@ function isFirstOfRequirement({ requirement }: Violation, at: number, all: reado
   return all.findIndex((violation) => violation.requirement === requirement) === at;
 }
 
-/** Formats a violation. The detailed form adds the text of the requirement and the end of the evidence. */
+/** Formats a violation. The detailed form also includes the requirement's text and the last entries of the evidence. */
 export function formatViolation(violation: Violation, isDetailed: boolean): string[] {
   const { requirement, statement, node, at, description, count } = violation;
   const head = `  ${requirement}  ${node} ${description} (${formatSeconds(at)}, ${formatCount(count, 'occurrence')})`;

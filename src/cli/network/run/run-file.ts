@@ -178,7 +178,7 @@ function formatProgress({ ms, limit, rumors, deliveries }: RunProgress): string 
 const INVALID_STATUS = 3;
 
 /**
- * Returns normally only if all strategies passed.
+ * Checks the outcomes of all strategies, and throws unless every strategy passed.
  *
  * @throws ExplainedError if the outcome of any strategy is FAIL.
  * @throws ExitError if no outcome is FAIL but some outcome is INVALID.
@@ -229,15 +229,15 @@ async function formatReplayHint(strategy: StrategyRuns, sources: readonly InputF
 }
 
 /**
- * Hint for an external program that failed only in a later run. Its process may have been reused from earlier runs,
- * whereas the command for a single seed starts a fresh process.
+ * Hint to print if an external program fails only after the first run. The program's process may have been reused and
+ * may have kept state from earlier runs. Rerunning the failed seed alone starts a fresh process, so it may pass.
  */
 const STALE_STATE_HINT =
   'if the run passes when repeated alone, check that the program resets its state on every "start" event';
 
 /**
- * Returns a hint with the command that shrinks the first failed run. The hint is empty if shrinking is not possible: it
- * requires the deterministic emulated engine and a file on disk, and does not support the sandbox.
+ * Returns a hint with the command that shrinks the first failed run, or an empty string if the run cannot be shrunk.
+ * Shrinking requires the deterministic emulated engine and a network file on disk, and does not work with the sandbox.
  */
 function suggestShrinking(
   file: string,
@@ -340,7 +340,8 @@ function toRequest(
 }
 
 /**
- * Applies --sandbox to the external programs. In the isolated process, substitutes the programs that the parent built.
+ * Applies --sandbox to the external programs. In the isolated child process, the programs are replaced with the ones
+ * that the parent process has already built.
  *
  * @throws UsageError if no sandbox is available or the programs cannot run in one.
  */
@@ -428,7 +429,8 @@ async function openTrafficFiles(
   const clockLog = shiviz === undefined ? undefined : await openClockLog(shiviz, nodes.length);
   const capturesOf = (strategy: string, number: number): RunObserverFactory[] => {
     if (capture === undefined || directory === undefined) return [];
-    // Strategies share their seeds and thus their file names, so each strategy gets a subdirectory.
+    // File names are derived from the seeds, which are the same for all strategies, so each strategy needs a
+    // subdirectory.
     const path = compare === undefined ? directory : join(directory, encodeURIComponent(strategy));
     const file = `${toFileName(name)}-${seed}${runs > 1 ? `-run${number + 1}` : ''}`;
     return [(observed) => new capture.TrafficCapture(path, file, observed)];

@@ -148,8 +148,8 @@ function throwFirstError({ first, count }: RunErrors, sweep: SweepProvenance, di
 }
 
 /**
- * Groups the runs into jobs. Normally each run is a separate job. With --until, each combination is one job, because
- * earlier results determine whether a run is needed.
+ * Groups the runs into jobs. Normally, each run is a separate job. With --until, all runs of a parameter combination
+ * form one job, because the earlier results determine whether another run is needed.
  *
  * @param onEnd With --until, called after each combination with the number of its runs that have no result.
  */
@@ -302,7 +302,9 @@ function describeFailures({ sweep }: SweepDirectory, { combinations }: SweepResu
   return `, ${formatNumber(failed.length)} failed; to reproduce the first failure, run: ${formatSweepRun(sweep, first.values, first.seed)}`;
 }
 
-/** Headings of the metrics to print, by CSV column. The file medians.csv contains all metrics. */
+/**
+ * Table headings for the printed metrics, keyed by CSV column name. The remaining metrics appear only in medians.csv.
+ */
 const METRIC_HEADINGS: Readonly<Record<string, string>> = {
   pass_rate: 'passed',
   time_to_100_ms: 'time to 100%',

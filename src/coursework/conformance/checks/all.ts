@@ -28,7 +28,10 @@ export const PASSIVE_REQUIREMENTS: Readonly<Record<Requirement, string>> = {
   ...EXTENSION_REQUIREMENTS,
 };
 
-/** Check that generates traffic and output if the user selected only passive requirements. */
+/**
+ * The check to run if the user selects only passive requirements. It makes the node produce traffic and output to
+ * inspect.
+ */
 export const DEFAULT_CHECK: Check = HOP_LIMIT_CHECK;
 
 /**
@@ -94,8 +97,8 @@ export function selectRequirements(name: string): readonly Requirement[] {
 }
 
 /**
- * Describes the behavior that `checks` and the passive checks verify for a requirement. Returns an empty string if no
- * check covers the requirement.
+ * Returns a description of what is tested for a requirement, either by `checks` or by the passive checks. Returns an
+ * empty string if no check covers the requirement.
  */
 export function describeRequirement(requirement: Requirement, checks = CHECKS): string {
   return [...checks.map(({ requirements }) => requirements[requirement]), PASSIVE_REQUIREMENTS[requirement]]

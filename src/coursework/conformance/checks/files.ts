@@ -176,7 +176,7 @@ const DOWNLOAD_TIMEOUT_MS = 8_000;
 
 /** Time during which a repeated search request counts as a duplicate (Q6), in milliseconds. */
 const DUPLICATE_WINDOW_MS = 500;
-/** Delay after which a repeated search request safely counts as a new request, in milliseconds. */
+/** Delay after which a repeated search request is certain to be treated as a new request, in milliseconds. */
 const SEARCH_RETRY_DELAY_MS = DUPLICATE_WINDOW_MS + 200;
 
 const searchResponseCheck: Check = {

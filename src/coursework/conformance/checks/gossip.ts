@@ -16,7 +16,8 @@ const rumorIdCheck: Check = {
     for (const text of ['first', 'second', 'third']) {
       await harness.runClient({ text });
       const published = () => own().find((each) => each.text === text);
-      // If the first message never appears, the client may be at fault, so the result is inconclusive.
+      // If the first message never appears, the bug may be in the client rather than the node, so the result is
+      // inconclusive.
       const seen =
         text === 'first'
           ? await harness.waitFor(published)
@@ -61,8 +62,8 @@ const versionVectorCheck: Check = {
 };
 
 /**
- * Checks the first hop of a new rumor. The peers send no acknowledgments, so no coin flip can occur before the
- * acknowledgment timeout. The node may choose the sender as the recipient, but not for every rumor.
+ * Checks that the node forwards a new rumor to a peer. The peers send no acknowledgments, so no coin flip can occur
+ * before the acknowledgment timeout. The node may send some of the rumors back to their sender, but not all of them.
  */
 const forwardingCheck: Check = {
   requirements: {
@@ -111,8 +112,8 @@ const randomPeerCheck: Check = {
 };
 
 /**
- * Maximum number of rumors used to observe a random choice. With two peers, a fair node picks the same peer every time
- * with probability 2^-19.
+ * Maximum number of rumors to send when testing that the node picks peers at random. With two peers, a correct node
+ * picks the same peer every time with probability 2^-19.
  */
 const MAX_DRAWS = 20;
 
@@ -121,7 +122,7 @@ const orderingCheck: Check = {
   async run(harness) {
     const a = harness.peer(0);
     a.send(rumor('Ann', 3, 'out of order'));
-    // Bob's rumor is a marker: a Status that covers the marker was built after Ann's rumor arrived.
+    // Bob's rumor serves as a marker. A Status that acknowledges it must have been built after Ann's rumor arrived.
     const answer = await harness.sendAndAwaitAck(a, rumor('Bob', 1, 'marker rumor'));
     const expectation = [
       'a Status that does not acknowledge rumor 3 before rumors 1 and 2 have arrived',
@@ -136,11 +137,12 @@ const orderingCheck: Check = {
 };
 
 /**
- * Runs a series of requests that each expect a prompt Status, and tolerates a node that is still starting.
+ * Runs a sequence of requests that each expect a prompt Status reply, and tolerates a node that is still starting.
  *
- * A node may take `deadlines.reply` to process its first packet, and its anti-entropy timer may fire in the meantime.
- * That Status looks like the response to the first request, so the second request can time out before the node has
- * started. If the series fails during the startup period, it runs once more after that period, and that run decides.
+ * A node may take up to `deadlines.reply` to process its first packet. If its anti-entropy timer fires in the meantime,
+ * that Status is mistaken for the reply to the first request. The second request can then time out before the node has
+ * finished starting. A sequence that fails during the startup period is therefore repeated once after that period, and
+ * only the second result counts.
  */
 async function tolerateSlowStart(harness: Harness, runSeries: () => Promise<void>): Promise<void> {
   const startupEnd = harness.now + harness.deadlines.reply;
@@ -160,7 +162,8 @@ const acknowledgmentCheck: Check = {
     const { reply, promptReply } = harness.deadlines;
     let highestId = 0;
     await tolerateSlowStart(harness, async () => {
-      // Three new rumors, then six known rumors. Anti-entropy can imitate one response, but not all nine.
+      // Send three new rumors, then six duplicates. An anti-entropy Status could be mistaken for one reply, but not for
+      // all nine.
       const ids = [1, 2, 3, 2, 1, 3, 2, 1, 3].map((offset) => highestId + offset);
       for (const [i, id] of ids.entries()) {
         const mark = a.received.length;
@@ -214,7 +217,7 @@ const statusResponseCheck: Check = {
     G11: 'If a peer has all of the rumors that a node has, plus others, the node must reply with its own Status.',
   },
   async run(harness) {
-    // An anti-entropy Status can imitate one prompt response, but not seven in a row.
+    // An anti-entropy Status could be mistaken for one prompt reply, but not for seven in a row.
     const peers = [0, 0, 1, 2, 0, 1, 2].map((number) => harness.peer(number));
     const { reply, promptReply } = harness.deadlines;
     await tolerateSlowStart(harness, async () => {
@@ -238,7 +241,7 @@ const statusResponseCheck: Check = {
  * peer.
  */
 const STATUS_GAP_MS = 120;
-/** Number of in-sync Status packets that the G14 check sends. */
+/** Number of Status packets that the G14 check sends. Each packet reports that the peer is in sync with the node. */
 const IN_SYNC_STATUS_COUNT = 8;
 
 const inSyncCheck: Check = {
@@ -265,8 +268,9 @@ const inSyncCheck: Check = {
 };
 
 /**
- * Checks peer discovery. Apart from the sender of the rumors, the node's only peer is a discovered peer. The check
- * sends several rumors because the node may randomly choose the sender as the recipient (G3).
+ * Checks that the node forwards rumors to a peer that it has discovered. The node has only two peers: the discovered
+ * peer and the sender of the rumors. The check sends several rumors because the node may send a rumor back to its
+ * sender (G3).
  */
 const peerDiscoveryCheck: Check = {
   requirements: { P1: 'A node must add the sender of a packet to its peers.' },
@@ -303,8 +307,8 @@ const peerListCheck: Check = {
 };
 
 /**
- * Introduces a fourth peer and returns the PEERS line that includes that peer. Whitespace is normalized because the O1
- * and O8 checks cover it.
+ * Introduces a fourth peer and returns the PEERS line that includes that peer. Whitespace in the line is normalized,
+ * because it is tested separately by the O1 and O8 checks.
  */
 async function waitForPeersLine(harness: Harness): Promise<string> {
   const newcomer = harness.peer(3);

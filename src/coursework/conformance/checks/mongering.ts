@@ -18,11 +18,14 @@ import {
   ViolationError,
 } from '../requirement.js';
 
-/** Number of rumors in the coin check. A fair coin comes up tails for all of them with probability 2^-24. */
+/**
+ * Number of rumors to send when testing the coin flip. A fair coin comes up tails for all of them with probability
+ * 2^-24.
+ */
 const COIN_RUMOR_COUNT = 24;
 /**
- * Maximum plausible number of transmissions in the coin check. With a fair coin, each rumor is sent twice on average,
- * so this limit is about ten standard deviations above the expected total.
+ * Maximum plausible number of transmissions when testing the coin flip. With a fair coin, each rumor is sent twice on
+ * average, so this limit is about ten standard deviations above the expected total.
  */
 const MAX_TRANSMISSIONS = COIN_RUMOR_COUNT * 5;
 
@@ -99,7 +102,10 @@ function getQuietPeriod({ deadlines }: Harness): number {
  */
 const MIN_LATE_RUMORS = 2;
 
-/** Number of rumors in the G6 check. A node forwards about half of the rumors that it considers unacknowledged. */
+/**
+ * Number of rumors to send in the G6 check. If a node wrongly treats them as unacknowledged, it forwards about half of
+ * them.
+ */
 const BATCH_RUMOR_COUNT = 24;
 /**
  * Indexes of the receiving peers. With four receivers, the rumors in flight to each peer usually stay within the limit
@@ -128,8 +134,8 @@ const cumulativeAckCheck: Check = {
 };
 
 /**
- * Number of unacknowledged rumors in the G7 check. A fair coin comes up tails for all of them with probability 2^-12,
- * and a violation must also recur in several attempts.
+ * Number of rumors that the G7 check leaves unacknowledged. A correct node fails the check only if every coin flip
+ * comes up tails, which has probability 2^-12. In addition, a violation counts only if it recurs in several attempts.
  */
 const UNACKED_RUMOR_COUNT = 12;
 

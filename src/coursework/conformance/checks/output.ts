@@ -37,7 +37,7 @@ const routeLinesCheck: Check = {
     await harness.sendAndAwaitAck(a, rumor('Ann', 1, 'hello Ann'));
     await expectLine(harness, 'O12', `DSDV Ann ${a.address}`);
     await harness.sendAndAwaitAck(b, rumor('Ann', 2, ''));
-    // Bob's rumor is a marker: its DSDV line follows any output for the route rumor.
+    // Bob's rumor serves as a marker. Any output for the route rumor appears before the DSDV line for Bob.
     await harness.sendAndAwaitAck(b, rumor('Bob', 1, 'hello Bob'));
     await expectLine(harness, 'O12', `DSDV Bob ${b.address}`);
     const line = `DSDV Ann ${b.address}`;

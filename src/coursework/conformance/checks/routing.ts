@@ -99,8 +99,8 @@ function findPrivateMessage(peer: ScriptedPeer, text: string): PrivateMessage | 
 }
 
 /**
- * Checks hop limits. This is also the default check for passive requirements, because it makes the node send strings
- * and zero-valued fields and print output lines.
+ * Checks hop limits. This check also runs if only passive requirements are selected, because it exercises many of them:
+ * the node has to encode strings and zero-valued fields, and has to print output lines.
  */
 export const HOP_LIMIT_CHECK: Check = {
   requirements: {

@@ -9,7 +9,7 @@ import { timingViolation, ViolationError } from '../requirement.js';
 
 const LARGE_PAYLOAD = 'x'.repeat(3_000);
 
-/** Detects nodes that decode stale bytes that an earlier, longer datagram left in their receive buffer. */
+/** Detects nodes that read past the end of a datagram and decode leftover bytes from an earlier, longer datagram. */
 const staleBufferCheck: Check = {
   requirements: {
     W8: 'A node must decode only the bytes of the current datagram and ignore any bytes left in the buffer by an earlier datagram.',

@@ -58,7 +58,7 @@ export interface Check {
   readonly setup?: CheckSetup;
   /** Whether the check needs features that a stdio node lacks: sockets, flags, a client program or files. */
   readonly needsSockets?: true;
-  /** Requirement that counts as violated if the node exits during this check. */
+  /** The requirement to report as violated if the node exits during this check. */
   readonly violatedByCrash?: Requirement;
   /**
    * Runs the check. Resolves if the node meets all of the check's requirements.
@@ -145,8 +145,8 @@ export abstract class Harness {
   /** Description of how the node exited, or undefined while the node is running. */
   exitReason: string | undefined;
   /**
-   * Error messages, including the last output lines, for a node that exited or a client that failed to publish a
-   * message.
+   * Error messages that are recorded if the node exits or the client fails to publish a message. Each message includes
+   * the program's last output lines.
    */
   readonly failures: string[] = [];
   hasStarted = false;
@@ -190,8 +190,8 @@ export abstract class Harness {
   /** Runs a client command and returns its exit status and output, even if the command fails. */
   abstract tryClient(call: ClientCall): Promise<ProcessExit>;
   /**
-   * Name, for error messages, of the program that handles client commands. Undefined if Peerster's own client handles
-   * them, because that client is not under test.
+   * Name of the program that handles client commands, for use in error messages. Undefined if Peerster's own client
+   * handles them, because that client is not under test.
    */
   protected abstract readonly clientUnderTest: 'the client' | 'the node' | undefined;
   abstract close(): Promise<void>;
@@ -276,8 +276,9 @@ export abstract class Harness {
   }
 
   /**
-   * Returns the error for a rumor that the node did not acknowledge. The cause is G5 if `peer` has received no Status
-   * since datagram index `from`, or G2 if the Status packets did not cover the rumor.
+   * Returns the error for a rumor that the node did not acknowledge. The error blames requirement G5 if `peer` has
+   * received no Status since datagram index `from`. It blames G2 if Status packets arrived but none of them included
+   * the rumor.
    */
   createMissingAckError(peer: ScriptedPeer, from: number): InconclusiveError {
     return createBlockedError(peer.statuses(from).length > 0 ? 'G2' : 'G5');
@@ -465,7 +466,8 @@ export function getCourseProfile(year: CourseYear): CourseProfile {
 
 /**
  * Default deadline for a response that does not depend on a protocol timeout, in milliseconds. The deadline is generous
- * because a program may load much of its code on the first packet. A Java node took 1.8 s on a busy machine.
+ * because a program may load much of its code when the first packet arrives. For example, one Java node took 1.8 s on a
+ * busy machine.
  */
 const DEFAULT_REPLY_TIMEOUT_MS = 5_000;
 
@@ -485,8 +487,9 @@ export class Deadlines {
   }
 
   /**
-   * Deadline for a Status response once the node has warmed up. The deadline is at most the acknowledgment timeout,
-   * after which a real peer stops waiting. Anti-entropy is unlikely to meet this deadline several times in a row.
+   * Deadline for a Status reply once the node has warmed up. The deadline never exceeds the acknowledgment timeout,
+   * after which a real peer would stop waiting. It is also short enough that periodic anti-entropy packets are unlikely
+   * to be mistaken for several replies in a row.
    */
   get promptReply(): number {
     return Math.min(this.reply, this.profile.ack);
@@ -498,8 +501,8 @@ export class Deadlines {
   }
 
   /**
-   * Returns whether a packet may leave its source with this hop limit. The limit is 9, or 10 for a 2018 node that does
-   * not count its own hop.
+   * Returns whether `hopLimit` is valid for a packet that has just left its source. The expected value is 9, or 10 for
+   * a 2018 node that does not count its own hop.
    */
   isSourceHopLimit(hopLimit: number): boolean {
     return hopLimit === 9 || (hopLimit === 10 && !this.course.decrementsAtOrigin);
@@ -515,8 +518,8 @@ export class Deadlines {
 const QUIET_PERIOD_MS = 150;
 
 /**
- * Maximum number of rumors that `SyncedPeers` acknowledges. The limit is far above what a fair coin produces, and it
- * ends the exchange with a node that always forwards.
+ * Maximum number of rumors that `SyncedPeers` acknowledges. A node that flips a fair coin sends far fewer rumors. The
+ * limit prevents an endless exchange with a node that never stops forwarding.
  */
 const MAX_ACKNOWLEDGMENTS = 500;
 
@@ -585,8 +588,8 @@ export class SyncedPeers {
   /**
    * Waits until no rumor has arrived for `quiet` milliseconds.
    *
-   * @throws InconclusiveError if the node keeps forwarding rumors, because its later packets could not be attributed to
-   *   a request.
+   * @throws InconclusiveError if the node keeps forwarding rumors. The check could not distinguish those rumors from
+   *   replies to its own requests.
    */
   async expectQuiet(quiet: number): Promise<void> {
     if (!(await this.waitUntilQuiet(quiet, this.harness.deadlines.reply))) throw createBlockedError('G12');

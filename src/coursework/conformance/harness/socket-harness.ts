@@ -192,8 +192,8 @@ class SocketHarness extends Harness {
   }
 
   /**
-   * Returns the command line of the node. A flag that the check needs replaces its placeholder, or is appended if the
-   * command has no such placeholder.
+   * Returns the node's command line. Each flag that the check needs is substituted for its placeholder, or is appended
+   * if the command has no such placeholder.
    */
   private argv(): readonly string[] {
     const { node } = this.options;

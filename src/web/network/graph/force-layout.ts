@@ -15,8 +15,8 @@ import {
 import { linkEnds, type TopologySnapshot } from '../model/changes.js';
 
 /**
- * The d3-force alpha to which the simulation is reheated after the graph changes or a node is pinned. An alpha of 1
- * corresponds to a layout from scratch.
+ * The d3-force `alpha` (temperature) at which the simulation restarts after the graph changes or a node is pinned. A
+ * value of 1 corresponds to a layout from scratch.
  */
 const REHEAT_ALPHA = { graph: 0.3, place: 0.1 };
 

@@ -138,8 +138,8 @@ const SIDES = { below: [0, 1], above: [0, -1], right: [1, 0], left: [-1, 0] } as
 const LABEL_SIZE_PX = { character: 7, height: 15 };
 
 /**
- * Chooses for each label the side that overlaps no node or other label and crosses the fewest links. Nodes without a
- * free side are omitted from the result.
+ * Chooses on which side of its node each label is drawn. A label must not overlap nodes or other labels, and should
+ * cross as few links as possible. Nodes with no room for a label are omitted from the result.
  */
 function chooseLabelSides(
   renderer: GraphRenderer,

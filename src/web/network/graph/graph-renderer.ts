@@ -13,7 +13,7 @@ const MOUSE_HIT_RADIUS_PX = { node: 18, link: 7 };
 /** Hit-test radius around nodes and links for touch input, in pixels. */
 const TOUCH_HIT_RADIUS_PX = { node: 24, link: 16 };
 
-/** Maximum number of links in a network for which a rumor's delivery path is highlighted. */
+/** Maximum network size, in links, for highlighting the path that a rumor took. */
 export const MAX_TRACED_LINKS = 300;
 const NO_LINKS: ReadonlySet<string> = new Set();
 

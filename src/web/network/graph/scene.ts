@@ -90,7 +90,7 @@ export class Scene {
 
 const STATES: readonly NodeLifecycleState[] = ['up', 'paused', 'down', 'removed'];
 const NODE_FIELDS = 4;
-/** Arrival time for nodes that do not have the rumor. The value is close to the largest 32-bit float. */
+/** Sentinel arrival time for nodes that have not received the rumor. The value is close to the largest 32-bit float. */
 const NEVER = 3e38;
 /** Duration of the pulse that enlarges a node when a rumor arrives, in milliseconds of real time. */
 const PULSE_DURATION_MS = 400;
@@ -145,7 +145,7 @@ class NodeLayer {
   readonly program: Program;
   private readonly attributes: Attributes;
   private count = 0;
-  /** Network time to which the uploaded arrival times are relative, in milliseconds. */
+  /** Reference time for the arrival times that are uploaded to the GPU, in milliseconds of network time. */
   private epoch = 0;
 
   constructor(private readonly gl: WebGL2RenderingContext) {

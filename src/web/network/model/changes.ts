@@ -10,8 +10,8 @@ import type { Fault, LinkSelection, NodeSelection } from '../../../gen/web/peers
 import { matchesPatterns } from '../../../testbed/scenario/node-patterns.js';
 
 /**
- * Node states before and after each kind of change. `before` is only the default: a paused node can also crash, and a
- * node can be removed in any state.
+ * The node's state before and after each kind of change. The `before` state is only a default, because a paused node
+ * can also crash and a node can be removed in any state.
  */
 const TRANSITIONS = {
   added: { before: 'removed', after: 'up' },
@@ -44,7 +44,7 @@ export interface TopologySnapshot {
   readonly faults: ReadonlySet<string>;
 }
 
-/** The last known snapshot before a period in which changes were missed. */
+/** The last known topology before a gap in the event stream. */
 interface Gap extends TopologySnapshot {
   readonly at: number;
 }
@@ -115,8 +115,8 @@ export class ChangeHistory implements TopologySnapshot {
   }
 
   /**
-   * Returns the topology at the given time, limited by the oldest retained change. Consecutive calls return the same
-   * object if no change lies between their times.
+   * Returns the topology at the given time, or the oldest retained topology if the time is too far in the past.
+   * Consecutive calls return the same object if nothing changed between the two times.
    */
   at(time: number): TopologySnapshot {
     const { revision, cached } = this;
@@ -128,8 +128,8 @@ export class ChangeHistory implements TopologySnapshot {
   }
 
   /**
-   * Undoes all changes from `nextIndex` onward, starting from the gap's snapshot or, without a gap, from the current
-   * topology.
+   * Reconstructs an earlier topology by undoing all changes from `nextIndex` onward. Starts from the snapshot in `gap`
+   * if one is given, and from the current topology otherwise.
    */
   private undo(nextIndex: number, gap: Gap | undefined): TopologySnapshot {
     const snapshot = copy(gap ?? this);

@@ -58,8 +58,8 @@ const COLORS: Readonly<Record<string, PacketColor>> = {
 };
 
 /**
- * Minimum interval between version changes, in milliseconds of real time: the larger of a fixed minimum and a cost per
- * node.
+ * Minimum interval between updates of `version`, in milliseconds of real time. The interval is `perNode` times the
+ * number of nodes, but at least `min`.
  */
 const VERSION_INTERVAL_MS = { min: 100, perNode: 1 };
 
@@ -86,8 +86,8 @@ export class NetworkModel {
   /** Number of events that the server discarded before the UI could read them. */
   readonly missed = signal(0);
   /**
-   * Playback position for components. It is updated together with `version` so that all components display the same
-   * instant.
+   * The throttled playback position that UI components read. It is updated together with `version`, so that all
+   * components display the same point in time.
    */
   private readonly position = signal({ time: 0, isLive: true });
   /** Whether `tick` has been called, which means that a render loop is running. */

@@ -70,7 +70,7 @@ export class NetworkWatcher {
     await Promise.all([this.keepWatching(), this.poll()]);
   }
 
-  /** Fetches a rumor's arrival times and their lower bounds. */
+  /** Fetches the time at which each node received a rumor, and the earliest time at which it could have. */
   readArrivals(origin: string, id: number): Promise<void> {
     return this.rumors.readArrivals(origin, id);
   }
@@ -225,7 +225,10 @@ const MIN_RUMOR_PAGE_SIZE = 100;
 /** Number of rumors whose arrival times are fetched on connecting, which is enough to fill the visible list. */
 const PREFETCHED_RUMOR_COUNT = 20;
 
-/** Fetches the rumor details that events do not include: texts, and arrivals from before the UI connected. */
+/**
+ * Fetches the rumor details that events do not include: the message texts, and any arrivals that occurred before the UI
+ * connected.
+ */
 class RumorLoader {
   private isWaiting = false;
   /** Rumors whose text has already been requested from the origin node. */
@@ -239,14 +242,14 @@ class RumorLoader {
   ) {}
 
   /**
-   * Loads as many rumors as the model retains, then the arrival times of the newest rumor. Arrival times for the next
-   * few rumors load in the background.
+   * Loads the most recent rumors, up to the model's limit, and then the arrival times of the newest rumor. Arrival
+   * times for the next few rumors load in the background.
    */
   async readAll(): Promise<void> {
     await this.read(MAX_RETAINED_RUMORS);
     const [shown, ...others] = this.model.rumors.newest.slice(0, PREFETCHED_RUMOR_COUNT);
     if (shown !== undefined) await this.readArrivals(shown.origin, shown.id);
-    // Errors are ignored because the watch also detects a lost connection.
+    // Ignore errors here, because `NetworkWatcher` detects and reports a lost connection.
     Promise.all(others.map(({ origin, id }) => this.readArrivals(origin, id))).catch(() => {});
   }
 
@@ -257,7 +260,7 @@ class RumorLoader {
     setTimeout(() => {
       const last = this.model.rumors.newest.findLastIndex(({ isComplete }) => !isComplete);
       this.read(Math.max(MIN_RUMOR_PAGE_SIZE, last + 1))
-        .catch(() => {}) // Errors are ignored because the watch also detects a lost connection.
+        .catch(() => {}) // Ignore errors here, because `NetworkWatcher` detects and reports a lost connection.
         .finally(() => {
           this.isWaiting = false;
           if (this.model.rumors.needsFetch && !this.stop.aborted) this.readSoon();
@@ -265,7 +268,7 @@ class RumorLoader {
     }, RUMOR_FETCH_DELAY_MS);
   }
 
-  /** Fetches a rumor's arrival times and their lower bounds. */
+  /** Fetches the time at which each node received a rumor, and the earliest time at which it could have. */
   async readArrivals(origin: string, id: number): Promise<void> {
     const { api, network, model, stop } = this;
     const rumor = await api.networks.getRumor({ network, origin, id }, { signal: stop });
@@ -283,8 +286,8 @@ class RumorLoader {
   }
 
   /**
-   * Fetches missing texts from the logs of the origin nodes. The server does not have the texts of nodes that run in
-   * other processes.
+   * Fetches missing message texts from the logs of the origin nodes. This is needed for nodes that run in other
+   * processes, because the server does not store their messages.
    */
   private async readTexts(): Promise<void> {
     const { rumors, changes } = this.model;

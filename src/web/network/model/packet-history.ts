@@ -32,7 +32,7 @@ export interface BufferRange {
 /** Fixed-size ring buffer of a network's most recent packets, ordered by send time. */
 export class PacketHistory {
   readonly data = new Float32Array(CAPACITY * PACKET_FIELDS);
-  /** Network time to which the send times in `data` are relative, in milliseconds. */
+  /** Reference time for the send times in `data`, in milliseconds of network time. */
   epoch = 0;
   /** Total number of packets added so far. */
   end = 0;

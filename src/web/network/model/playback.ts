@@ -23,7 +23,7 @@ export const REPLAY_RATES = [0.01, 0.02, 0.05, 0.1, 0.2, 0.5, 1, 2, 5, 10, 100] 
 /** Target duration of a slow-motion replay, in milliseconds of real time. */
 const REPLAY_DURATION_MS = 5_000;
 
-/** Returns a replay speed at which `length` milliseconds of network time are slow enough to follow. */
+/** Returns a replay speed that is slow enough for the user to follow `length` milliseconds of network activity. */
 export function replayRateFor(length: number): number {
   return REPLAY_RATES.findLast((rate) => rate * REPLAY_DURATION_MS <= length) ?? REPLAY_RATES[0];
 }
@@ -127,8 +127,8 @@ export class Playback {
   }
 
   /**
-   * Returns the speed at which the latest manual step takes `STEP_ANIMATION_MS`, regardless of the step's length. The
-   * speed stays constant until the next step.
+   * Returns the playback speed needed to animate the latest manual step in `STEP_ANIMATION_MS`, however long the step
+   * is. The speed stays constant until the next step.
    */
   private paceOfStep(): number {
     const { endTime, stepEnd, livePace } = this;

@@ -31,7 +31,7 @@ export class TrackedRumor {
   earliest: Float64Array | undefined;
   /** Incremented whenever a node receives or loses the rumor. */
   revision = 0;
-  /** Earlier intervals during which each node had the rumor, oldest first. */
+  /** For each node, the earlier periods during which it had the rumor before losing its state, oldest first. */
   private readonly pastIntervals = new Map<number, PastInterval[]>();
 
   constructor(
@@ -56,7 +56,7 @@ export class TrackedRumor {
     this.isComplete = true;
   }
 
-  /** Records that a node lost the rumor because it restarted without state. */
+  /** Records that a node no longer has the rumor because it lost its state in a restart. */
   recordStateLoss(node: number, at: number): void {
     const arrival = this.arrivals[node] ?? Number.NaN;
     if (Number.isNaN(arrival)) return;
@@ -66,8 +66,9 @@ export class TrackedRumor {
   }
 
   /**
-   * Returns the time at which a node received the rumor, or NaN. A node that lost its state may have received the rumor
-   * several times, and `at` selects the arrival that applies at that time (by default, the latest).
+   * Returns the time at which a node received the rumor, or NaN if it has not. A node that lost its state may have
+   * received the rumor more than once. In that case, `at` selects the arrival that was current at that time, and
+   * defaults to the latest arrival.
    */
   arrivalAt(node: number, at = Number.POSITIVE_INFINITY): number {
     const past =
@@ -136,7 +137,8 @@ export class RumorTracker {
     const record = from < 0 ? this.intern(rumor.origin, rumor.id) : this.find(rumorKey(rumor.origin, rumor.id));
     record?.recordArrival(node, at, from);
     if (from < 0) this.sorted = undefined;
-    // An unknown or incomplete rumor was evicted or its publication event was missed, so its details must be fetched.
+    // If the rumor is unknown or incomplete, it was evicted or its publication event was missed. Fetch its details
+    // again.
     if (record?.isComplete !== true) this.needsFetch = true;
   }
 
@@ -169,7 +171,7 @@ export class RumorTracker {
     this.needsFetch ||= this.newest.some(({ isComplete }) => !isComplete);
   }
 
-  /** Records that a node lost all rumors because it restarted without state. */
+  /** Records that a node no longer has any rumors because it lost its state in a restart. */
   recordStateLoss(node: number, at: number): void {
     for (const record of this.byKey.values()) record.recordStateLoss(node, at);
   }
@@ -179,7 +181,7 @@ export class RumorTracker {
     for (const record of this.byKey.values()) record.isComplete = false;
   }
 
-  /** Returns the record for a rumor, creating the record if necessary. */
+  /** Returns the `TrackedRumor` with the given origin and ID, creating it if necessary. */
   private intern(origin: string, id: number): TrackedRumor {
     const key = rumorKey(origin, id);
     const known = this.byKey.get(key);
