@@ -15,7 +15,7 @@ import type { DelayRange } from '../testbed/scenario/faults/fault.js';
 import type { ProgramInterface } from '../testbed/scenario/programs/external-program.js';
 import { parseText } from '../testbed/scenario/yaml/shape/scalars.js';
 import { duration, fraction, linkDelayRange } from '../testbed/scenario/yaml/shape/units.js';
-import { parseBoolean, readVariable, variableName } from './go-flags.js';
+import { parseBoolean, readEnvVar, toEnvVarName } from './go-flags.js';
 import { type Command, checkNotEmpty, checkPathValue, type Io, UsageError } from './io.js';
 
 /**
@@ -99,7 +99,7 @@ function allowNegativeArguments(parser: Parser): void {
  */
 function optionVariable(option: Option, command: Parser): string {
   const name = (option.long as string).replace(/^--(no-)?/, '');
-  return variableName(`${option instanceof ConnectionOption ? 'peerster' : fullName(command)} ${name}`);
+  return toEnvVarName(`${option instanceof ConnectionOption ? 'peerster' : fullName(command)} ${name}`);
 }
 
 /**
@@ -139,7 +139,7 @@ function hasVariable(option: Option, command: Parser): boolean {
 function readEnvironment(command: Parser, { env }: Io): void {
   for (const option of command.options.filter((each) => hasVariable(each, command))) {
     const variable = optionVariable(option, command);
-    const text = readVariable(env, variable);
+    const text = readEnvVar(env, variable);
     const isOnCommandLine = command.getOptionValueSource(option.attributeName()) === 'cli';
     if (text !== undefined && !isOnCommandLine)
       command.setOptionValueWithSource(option.attributeName(), parseValue(option, variable, text), 'env');

@@ -6,7 +6,7 @@ import { Argument, Option, Command as Parser } from 'commander';
 import type { ServerConnection } from '../../clients/typescript/src/connect.js';
 import { splitShellWords } from '../testbed/scenario/programs/commands.js';
 import { commanderCommand, parseUiAddress, readCredentials } from './commander-command.js';
-import { readVariable } from './go-flags.js';
+import { readEnvVar } from './go-flags.js';
 import { COMMANDS } from './help.js';
 import type { Command, Io } from './io.js';
 
@@ -186,7 +186,7 @@ async function fetchServerNames(
   { parser, optionValues }: CursorContext,
   { env }: Io,
 ): Promise<readonly string[]> {
-  const valueOf = (option: string, variable: string) => optionValues.get(option) ?? readVariable(env, variable);
+  const valueOf = (option: string, variable: string) => optionValues.get(option) ?? readEnvVar(env, variable);
   const address: unknown = valueOf('--address', 'PEERSTER_ADDRESS') ?? findOption(parser, '--address')?.defaultValue;
   if (typeof address !== 'string') return [];
   const { connectToServer } = await import('../../clients/typescript/src/connect.js');

@@ -15,7 +15,7 @@ import {
   type HarnessOptions,
 } from '../coursework/conformance/harness/harness.js';
 import { conformanceToJson, conformanceToJunit, formatConformanceReport } from '../coursework/conformance/report.js';
-import { CHAPTERS, type Requirement } from '../coursework/conformance/requirement.js';
+import { GUIDE_CHAPTERS, type Requirement } from '../coursework/conformance/requirement.js';
 import {
   type ConformanceOptions,
   type ConformanceResult,
@@ -225,7 +225,7 @@ export function parseRequirements(text: string): ReadonlySet<Requirement> {
   const parts = text.split(',').map((part) => part.trim());
   const unknown = parts.find((part) => named(part).length === 0);
   if (unknown === undefined) return new Set(parts.flatMap(named));
-  const chapters = CHAPTERS.map(({ name }) => name).join(', ');
+  const chapters = GUIDE_CHAPTERS.map(({ name }) => name).join(', ');
   throw new InvalidArgumentError(
     `unknown requirement "${unknown}"; use a requirement from docs/reference/protocol.md (such as G5), a section (such as G) or a guide chapter (${chapters})`,
   );

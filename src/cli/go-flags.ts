@@ -11,7 +11,7 @@ import { type Command, checkPathValue, type Io, UsageError } from './io.js';
  * Converts a command and option name to an environment variable name. For example, `peerster network up nodes` becomes
  * `PEERSTER_NETWORK_UP_NODES`.
  */
-export function variableName(words: string): string {
+export function toEnvVarName(words: string): string {
   return words.toUpperCase().replaceAll(/[ -]/g, '_');
 }
 
@@ -20,7 +20,7 @@ export function variableName(words: string): string {
  * service named peerster-ui, Kubernetes sets PEERSTER_UI_PORT to a value such as tcp://10.0.0.7:10000 in every
  * container of the namespace.
  */
-export function readVariable(env: Io['env'], name: string): string | undefined {
+export function readEnvVar(env: Io['env'], name: string): string | undefined {
   const text = env[name] ?? '';
   return text === '' || (name.endsWith('PORT') && /^(tcp|udp|sctp):\/\//.test(text)) ? undefined : text;
 }
@@ -98,14 +98,14 @@ export function parseFlags(
 }
 
 function readEnvironment(flag: Flag, env: Readonly<Record<string, string | undefined>>): readonly string[] {
-  const variable = flagVariable(flag);
-  const value = readVariable(env, variable);
+  const variable = envVarForFlag(flag);
+  const value = readEnvVar(env, variable);
   return value === undefined ? [] : [checkValue(flag, value, variable)];
 }
 
 /** Returns the name of the environment variable for a flag, for example `PEERSTER_LOG_LEVEL` for `log-level`. */
-export function flagVariable({ name, variable }: Flag): string {
-  return variable ?? variableName(`peerster ${name}`);
+export function envVarForFlag({ name, variable }: Flag): string {
+  return variable ?? toEnvVarName(`peerster ${name}`);
 }
 
 /** Parses the flag at `argv[i]`, records its value and returns the number of arguments consumed. */
@@ -159,7 +159,7 @@ function formatFlag(flag: Flag, showsVariables: boolean): string {
     .flat()
     .map((name) => `-${name}${isBooleanFlag(flag) ? '' : `=${flag.placeholder}`}`);
   const fallback = flag.defaultValue === undefined ? '' : ` (default: ${flag.defaultValue})`;
-  return `  ${spellings.join(', ')}${showsVariables ? `  [${flagVariable(flag)}]` : ''}\n${wrapDescription(`${flag.description}${fallback}`)}`;
+  return `  ${spellings.join(', ')}${showsVariables ? `  [${envVarForFlag(flag)}]` : ''}\n${wrapDescription(`${flag.description}${fallback}`)}`;
 }
 
 const HELP_WIDTH = 80;

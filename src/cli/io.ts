@@ -206,7 +206,7 @@ export function checkPathValue(option: string, path: string): void {
 }
 
 /** An error with a longer explanation, such as causes or a link, that is printed below the one-line message. */
-export class ExplainedError extends Error {
+export class ErrorWithHint extends Error {
   constructor(
     message: string,
     readonly explanation: string,

@@ -3,7 +3,7 @@
 import { PeersterError } from '../core/protocol/errors.js';
 import { escapeInvisibleCharacters } from '../core/protocol/names.js';
 import { type CommandName, formatUnknownCommand, tryFastPath } from './help.js';
-import { type Command, ExitError, ExplainedError, type Io, UsageError } from './io.js';
+import { type Command, ErrorWithHint, ExitError, type Io, UsageError } from './io.js';
 
 /** Loaders by command name. Commands are loaded on demand because test harnesses start hundreds of processes. */
 const LOADERS: Readonly<Record<Exclude<CommandName, 'help' | 'version'>, () => Promise<Command>>> = {
@@ -70,7 +70,7 @@ function reportError(name: string, error: unknown, io: Io): number {
   }
   const message = error instanceof Error ? error.message : String(error);
   io.err(`peerster ${name}: ${toOneLine(message)}\n`);
-  if (error instanceof ExplainedError && error.explanation !== '') io.err(`${error.explanation}\n`);
+  if (error instanceof ErrorWithHint && error.explanation !== '') io.err(`${error.explanation}\n`);
   if (!(error instanceof PeersterError) && io.env.PEERSTER_DEBUG !== undefined && error instanceof Error)
     io.err(`${error.stack}\n`);
   return 1;

@@ -127,7 +127,7 @@ export function decode(bytes: Uint8Array, dialect: Dialect): Packet | Bundle | D
 /**
  * Returns whether a successfully decoded datagram consists of a single field with a canonically encoded tag and length.
  */
-export function hasOnlyMessage(bytes: Uint8Array): boolean {
+export function isSingleCanonicalField(bytes: Uint8Array): boolean {
   reader.open(bytes, 0, bytes.length);
   if ((reader.tag() & 7) !== WireType.bytes) return false;
   reader.leave(reader.enter());

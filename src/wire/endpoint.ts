@@ -14,7 +14,7 @@ import {
   decode,
   encode,
   encodedSize,
-  hasOnlyMessage,
+  isSingleCanonicalField,
   rumorSizeInBundle,
   unbundle,
 } from './codec.js';
@@ -200,7 +200,7 @@ export class SendQueue {
    * fields are not cached, because those fields must not be forwarded.
    */
   cacheReceived(rumor: Rumor, datagram: Uint8Array): void {
-    if (!hasOnlyMessage(datagram)) return;
+    if (!isSingleCanonicalField(datagram)) return;
     this.lastPacket = rumor;
     this.lastPacketBytes = datagram;
   }

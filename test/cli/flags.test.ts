@@ -5,8 +5,8 @@ import { assert, property, string } from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { BAD_COMBINATION_MESSAGE, BAD_HASH_MESSAGE, CLIENT_FLAGS, parseClientRequest } from '../../src/cli/client.js';
 import {
+  envVarForFlag,
   type Flag,
-  flagVariable,
   formatFlags,
   HelpRequestedError,
   parseFlags,
@@ -105,7 +105,7 @@ describe('parseFlags', () => {
 
   test('formatFlags lists every flag with its environment variable and default value', () => {
     const help = formatFlags(FLAGS, true);
-    for (const flag of FLAGS) expect(help).toContain(`[${flagVariable(flag)}]`);
+    for (const flag of FLAGS) expect(help).toContain(`[${envVarForFlag(flag)}]`);
     expect(help).toContain('-dest=NAME, -Dest=NAME');
     expect(help).toContain('a port (default: 10000)');
   });

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { listMethods } from '../../src/cli/call.js';
 import { CLIENT_FLAGS } from '../../src/cli/client.js';
-import { type Flag, flagVariable } from '../../src/cli/go-flags.js';
+import { envVarForFlag, type Flag } from '../../src/cli/go-flags.js';
 import { COMMANDS } from '../../src/cli/help.js';
 import { main } from '../../src/cli/main.js';
 import { NODE_FLAGS } from '../../src/cli/node/flags.js';
@@ -79,7 +79,7 @@ describe('peerster', () => {
       const { io } = await run('help', name);
       for (const flag of flags)
         expect(io.stdout).toMatch(
-          new RegExp(`^  -${flag.name}.*${showsVariables ? `\\[${flagVariable(flag)}\\]` : '(?<!])'}$`, 'm'),
+          new RegExp(`^  -${flag.name}.*${showsVariables ? `\\[${envVarForFlag(flag)}\\]` : '(?<!])'}$`, 'm'),
         );
     },
   );

@@ -3,7 +3,7 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import {
-  CHECKS,
+  CONFORMANCE_CHECKS,
   PASSIVE_REQUIREMENTS,
   REQUIREMENTS,
   UNCHECKED_REQUIREMENTS,
@@ -14,7 +14,7 @@ import { GO_MUTANTS } from '../fixtures/mutants.js';
 const protocol = readFileSync(new URL('../../docs/reference/protocol.md', import.meta.url), 'utf8');
 const goMutants = readFileSync(new URL('../fixtures/go-node/mutants.go', import.meta.url), 'utf8');
 const checked = new Set([
-  ...CHECKS.flatMap(({ requirements }) => Object.keys(requirements)),
+  ...CONFORMANCE_CHECKS.flatMap(({ requirements }) => Object.keys(requirements)),
   ...Object.keys(PASSIVE_REQUIREMENTS),
 ]);
 

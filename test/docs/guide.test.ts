@@ -2,17 +2,17 @@
 
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
-import { CHECKS, PASSIVE_REQUIREMENTS } from '../../src/coursework/conformance/checks/all.js';
-import { CHAPTERS, SECTIONS, sectionLink } from '../../src/coursework/conformance/requirement.js';
+import { CONFORMANCE_CHECKS, PASSIVE_REQUIREMENTS } from '../../src/coursework/conformance/checks/all.js';
+import { GUIDE_CHAPTERS, PROTOCOL_SECTIONS, sectionLink } from '../../src/coursework/conformance/requirement.js';
 import { ROOT } from '../architecture/sources.js';
 
 const read = (path: string) => readFileSync(`${ROOT}${path}`, 'utf8');
 const index = read('docs/guides/write-a-node/README.md');
 
 test('the guide introduces each requirement only once, and the conformance checker covers all of them', () => {
-  const introduced = CHAPTERS.flatMap(({ requirements }) => requirements);
+  const introduced = GUIDE_CHAPTERS.flatMap(({ requirements }) => requirements);
   const checked = new Set([
-    ...CHECKS.flatMap(({ requirements }) => Object.keys(requirements)),
+    ...CONFORMANCE_CHECKS.flatMap(({ requirements }) => Object.keys(requirements)),
     ...Object.keys(PASSIVE_REQUIREMENTS),
   ]);
   expect(introduced.length).toBe(new Set(introduced).size);
@@ -21,17 +21,19 @@ test('the guide introduces each requirement only once, and the conformance check
 
 test("the guide's index lists the chapters in order, with their requirement counts", () => {
   const rows = [...index.matchAll(/^\| \[(\d)\. .*\]\((.*)\.md\) \|.*\| (\d+) \|$/gm)].map(([, ...cells]) => cells);
-  expect(rows).toEqual(CHAPTERS.map(({ name, requirements }, i) => [String(i + 1), name, String(requirements.length)]));
+  expect(rows).toEqual(
+    GUIDE_CHAPTERS.map(({ name, requirements }, i) => [String(i + 1), name, String(requirements.length)]),
+  );
 });
 
-test('the section names in SECTIONS match the headings in docs/reference/protocol.md', () => {
+test('the section names in PROTOCOL_SECTIONS match the headings in docs/reference/protocol.md', () => {
   const headings = [...read('docs/reference/protocol.md').matchAll(/^## ([A-Z])\. (.*)$/gm)];
-  expect(Object.entries(SECTIONS)).toEqual(
+  expect(Object.entries(PROTOCOL_SECTIONS)).toEqual(
     headings.map(([, letter, title = '']) => [letter, `${title.charAt(0).toLowerCase()}${title.slice(1)}`]),
   );
 });
 
-describe.each(CHAPTERS)('chapter $name', ({ name, requirements }) => {
+describe.each(GUIDE_CHAPTERS)('chapter $name', ({ name, requirements }) => {
   const page = read(`docs/guides/write-a-node/${name}.md`);
   const program = read(`examples/guide/${name.replace('-', '_')}.py`);
 

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, test } from 'vitest';
 import { freePorts } from '../../scripts/lib/free-ports.mjs';
-import { CHAPTERS } from '../../src/coursework/conformance/requirement.js';
+import { GUIDE_CHAPTERS } from '../../src/coursework/conformance/requirement.js';
 import { ROOT } from '../architecture/sources.js';
 import { PROGRAM } from '../support/build.js';
 import { requires } from '../support/requires.js';
@@ -16,7 +16,7 @@ import { TestProcess } from './test-processes.js';
 /**
  * The chapters to run. By default only the last chapter runs, because its node includes the code of all other chapters.
  */
-const TESTED_CHAPTERS = sampleUnlessThorough(CHAPTERS, ({ name }) => name === 'search');
+const TESTED_CHAPTERS = sampleUnlessThorough(GUIDE_CHAPTERS, ({ name }) => name === 'search');
 
 const readPage = (name: string) => readFileSync(`${ROOT}docs/guides/write-a-node/${name}.md`, 'utf8');
 

@@ -18,7 +18,7 @@ export const WIRE = [
     'this.node.endIteration();\n    this.sendQueue.flush(this.node);',
     'this.sendQueue.flush(this.node);\n    this.node.endIteration();',
   ],
-  ['fields-outside-rumor-are-forwarded', 'endpoint.ts', 'if (!hasOnlyMessage(datagram)) return;', ''],
+  ['fields-outside-rumor-are-forwarded', 'endpoint.ts', 'if (!isSingleCanonicalField(datagram)) return;', ''],
   ['varint-before-rumor-is-read-as-length', 'codec.ts', '(reader.tag() & 7) !== WireType.bytes', 'reader.tag() < 0'],
   [
     'course-nodes-receive-bundles',

@@ -5,8 +5,8 @@ import { parseNetworkFile } from '../../src/testbed/scenario/yaml/network-file.j
 import {
   addFiles,
   DEFAULT_DRAFT,
-  offsetOf,
   parseFileErrors,
+  toCharacterOffset,
   toFileRequest,
 } from '../../src/web/network/new-network.js';
 
@@ -66,7 +66,7 @@ describe('parseFileErrors', () => {
       error = (thrown as Error).message;
     }
     const errors = parseFileErrors(error);
-    expect(errors.map((fileError) => text.slice(offsetOf(text, fileError)).split('\n')[0])).toEqual([
+    expect(errors.map((fileError) => text.slice(toCharacterOffset(text, fileError)).split('\n')[0])).toEqual([
       'five',
       'loss: 1',
     ]);

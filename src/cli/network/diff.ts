@@ -34,7 +34,7 @@ import {
   type NetworkFileText,
   type RunFlags,
   readNetworkText,
-  resolveFlags,
+  resolveRunFlags,
 } from './read-network-file.js';
 import { formatViolation } from './run/reports.js';
 
@@ -170,7 +170,7 @@ async function planRuns(
 async function planRun(source: NetworkFileText, flags: RunFlags, io: Io): Promise<RequestedRun> {
   const { file } = source;
   const scenario = await loadScenario(source, flags, io);
-  const { engine, seed } = resolveFlags(flags, scenario);
+  const { engine, seed } = resolveRunFlags(flags, scenario);
   if (engine !== 'emulated')
     throw new UsageError(
       `cannot compare runs of ${file} because the ${engine} engine is not deterministic; add --engine emulated, or compare packet captures with "peerster network run --pcap" and "peerster decode --pcap"`,

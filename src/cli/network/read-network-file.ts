@@ -71,7 +71,7 @@ export async function parseScenario(
   io: Io,
   isStrategyReplaced = false,
 ): Promise<Scenario> {
-  const [label, directory] = [describeInput(file), dirname(file)];
+  const [label, directory] = [networkFileDisplayName(file), dirname(file)];
   try {
     const scenario = parseNetworkFileWithOverrides(
       text,
@@ -82,7 +82,7 @@ export async function parseScenario(
     );
     await readStrategies(strategiesOf(scenario), directory, sources);
     const name = scenario.name === '' ? basename(label, extname(label)) : scenario.name;
-    return { ...mapPaths(scenario, (path) => resolve(directory, path)), name };
+    return { ...mapScenarioPaths(scenario, (path) => resolve(directory, path)), name };
   } catch (error) {
     throw error instanceof YamlFileError ? reportProblems(error, text, overrides, io) : error;
   }
@@ -92,7 +92,7 @@ export async function parseScenario(
  * Returns a copy of the scenario with `toPath` applied to the paths of its strategies, programs, credentials and
  * captures.
  */
-export function mapPaths(scenario: Scenario, toPath: (path: string) => string): Scenario {
+export function mapScenarioPaths(scenario: Scenario, toPath: (path: string) => string): Scenario {
   const { programs, attached, pcap } = scenario;
   return {
     ...mapStrategies(scenario, (strategy) => mapStrategyPath(strategy, toPath)),
@@ -151,7 +151,7 @@ export async function readNetworkText(file: string, io: Io): Promise<NetworkFile
     throw new UsageError(
       code === 'EISDIR'
         ? `${file} is a directory, not a network file`
-        : `cannot read ${describeInput(file)}: ${message}`,
+        : `cannot read ${networkFileDisplayName(file)}: ${message}`,
     );
   }
 }
@@ -170,7 +170,7 @@ function readReferencedFile(directory: string, path: string, sources: InputFile[
 }
 
 /** Returns the display name of a network file, for use in messages. */
-export function describeInput(file: string): string {
+export function networkFileDisplayName(file: string): string {
   return file === '-' ? 'standard input' : file;
 }
 
@@ -388,7 +388,7 @@ export interface ResolvedRunFlags extends RunFlags {
  *
  * @throws UsageError if options conflict or the network has too many nodes for the engine.
  */
-export function resolveFlags(flags: RunFlags, scenario: Scenario): ResolvedRunFlags {
+export function resolveRunFlags(flags: RunFlags, scenario: Scenario): ResolvedRunFlags {
   const { engine = scenario.engine, seed = scenario.seed ?? 1, runs, repeat } = flags;
   const sizeError = nodeCountProblem(engine, scenario.nodes.length);
   if (sizeError !== undefined) throw new UsageError(sizeError);

@@ -22,10 +22,10 @@ import { formatShellWord } from '../../testbed/scenario/programs/commands.js';
 import type { Scenario } from '../../testbed/scenario/scenario.js';
 import { type Io, UsageError, withUsageErrors } from '../io.js';
 import {
-  describeInput,
   formatScenarioFlags,
   loadScenario,
   type NetworkFileText,
+  networkFileDisplayName,
   readNetworkText,
 } from './read-network-file.js';
 
@@ -134,7 +134,7 @@ function writeFiles(directory: string, files: Readonly<Record<string, string>>, 
     const other = paths.find(({ path }) => existsSync(path) && !isRenderedFrom(source, readFileSync(path, 'utf8')));
     if (other !== undefined)
       throw new UsageError(
-        `${other.path} already exists and is not an unmodified file generated from ${describeInput(from.file)}; delete it or choose a different --output-dir`,
+        `${other.path} already exists and is not an unmodified file generated from ${networkFileDisplayName(from.file)}; delete it or choose a different --output-dir`,
       );
     ensureDirectory(directory);
     for (const { path, text } of paths) replaceFile(path, text);

@@ -15,7 +15,7 @@ import type { Scenario } from '../../testbed/scenario/scenario.js';
 import { formatNetworkFile } from '../../testbed/scenario/yaml/write/network-file.js';
 import { parseDurationMs } from '../commander-command.js';
 import { applyAndPrintRecipes } from '../external-programs.js';
-import { ExplainedError, type Io, UsageError, writeOutput } from '../io.js';
+import { ErrorWithHint, type Io, UsageError, writeOutput } from '../io.js';
 import { ProgressLine } from '../output/format-values.js';
 import type { ProgramFlags } from './options.js';
 import type { RunFlags } from './read-network-file.js';
@@ -23,7 +23,7 @@ import {
   formatScenarioFlags,
   loadScenario,
   loadVariants,
-  mapPaths,
+  mapScenarioPaths,
   readNetworkText,
   toFileName,
 } from './read-network-file.js';
@@ -100,7 +100,7 @@ function write(to: string, text: string, io: Io): void {
   try {
     writeOutput(to, text, io);
   } catch (error) {
-    throw new ExplainedError(`${(error as Error).message}; the reduced network file is printed below:`, text);
+    throw new ErrorWithHint(`${(error as Error).message}; the reduced network file is printed below:`, text);
   }
 }
 
@@ -129,7 +129,7 @@ async function search(
 
 /** Returns a copy of the scenario with its paths made relative to `directory`. */
 function relativizePaths(directory: string, scenario: Scenario): Scenario {
-  return mapPaths(scenario, (path) => {
+  return mapScenarioPaths(scenario, (path) => {
     const relativePath = relative(resolve(directory), path);
     return relativePath.startsWith('.') ? relativePath : `./${relativePath}`;
   });

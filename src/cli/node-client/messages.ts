@@ -18,7 +18,7 @@ import {
 } from '../../gen/peerster/v1/node.js';
 import { escapeUnprintable } from '../../node/logging/line-formatter.js';
 import { commanderCommand, integerParser } from '../commander-command.js';
-import { ExplainedError, type Io, readArgument, UsageError } from '../io.js';
+import { ErrorWithHint, type Io, readArgument, UsageError } from '../io.js';
 import { formatJsonMessage, printList } from '../output/format-values.js';
 import { JSON_OPTION, type NodeClientFlags, nodeClientParser, withNode } from './node-client-parser.js';
 
@@ -180,7 +180,7 @@ async function sendMessage(argument: string, flags: SendFlags, io: Io): Promise<
 function rethrowWithRetryHint(error: unknown, requestId: string | undefined): never {
   if (!(error instanceof PeersterError) || error.reason !== 'TIMED_OUT' || requestId === undefined) throw error;
   const without = error.metadata['id'] === '0' ? '' : '. A retry without this ID publishes the message again';
-  throw new ExplainedError(
+  throw new ErrorWithHint(
     error.metadata['commandLine'] ?? error.message,
     `To keep waiting, retry with --request-id ${requestId}${without}.`,
   );

@@ -25,7 +25,7 @@ export function formatMinutes(seconds: number): string {
 }
 
 /** Formats fractions between 0 and 1 as a sparkline with one character per value. */
-export function formatCurve(fractions: readonly number[]): string {
+export function formatSparkline(fractions: readonly number[]): string {
   return fractions
     .map((value) => BAR_LEVELS[Math.min(BAR_LEVELS.length - 1, Math.floor(value * BAR_LEVELS.length))])
     .join('');

@@ -9,7 +9,7 @@ import { type Line, type Style, span } from '../../testbed/report/terminal/board
 import { COURSE_2018 } from '../../testbed/scenario/courses/peerster.js';
 import { VERSION } from '../../version.js';
 import { REQUIREMENTS } from './checks/all.js';
-import { CHAPTERS, type Requirement, SECTIONS, sectionLink } from './requirement.js';
+import { GUIDE_CHAPTERS, PROTOCOL_SECTIONS, type Requirement, sectionLink } from './requirement.js';
 import type {
   CheckEvidence,
   ConformanceResult,
@@ -160,11 +160,11 @@ function row({ state, description, note }: RequirementResult, name: string): Lin
   ];
 }
 
-const SECTION_COLUMN_WIDTH = Math.max(...Object.values(SECTIONS).map((title) => title.length)) + 2;
+const SECTION_COLUMN_WIDTH = Math.max(...Object.values(PROTOCOL_SECTIONS).map((title) => title.length)) + 2;
 
 /** Returns one line for each protocol section that has tested requirements, with the requirements grouped by state. */
 function sectionLines(results: readonly RequirementResult[]): readonly Line[] {
-  return Object.entries(SECTIONS).flatMap(([letter, title]) => {
+  return Object.entries(PROTOCOL_SECTIONS).flatMap(([letter, title]) => {
     const states = formatStates(results.filter(({ requirement }) => requirement.startsWith(letter)));
     return states.length === 0 ? [] : [[span(title.padEnd(SECTION_COLUMN_WIDTH), 'bold'), ...states]];
   });
@@ -214,10 +214,10 @@ export function suggestNextStep({ failures, requirements: results }: Conformance
   if (untested !== undefined) return `${untested.requirement} has not been tested yet; see the reason above`;
   if (results.length === REQUIREMENTS.length)
     return 'test your node in a network with injected faults; see docs/guides/external-nodes.md';
-  const last = CHAPTERS.findLastIndex(({ requirements }) =>
+  const last = GUIDE_CHAPTERS.findLastIndex(({ requirements }) =>
     requirements.every((requirement) => tested.has(requirement)),
   );
-  const next = last < 0 ? undefined : CHAPTERS[last + 1];
+  const next = last < 0 ? undefined : GUIDE_CHAPTERS[last + 1];
   if (next === undefined) return 'run the same command without --only to test all requirements';
   return `continue with chapter ${last + 2} of the guide, docs/guides/write-a-node/${next.name}.md (test it with --only ${next.name})`;
 }
@@ -244,12 +244,12 @@ export function sortByGuideOrder<T extends { readonly requirement: Requirement }
  * chapter.
  */
 function getChapterIndex(requirement: Requirement): number {
-  const index = CHAPTERS.findIndex(({ requirements }) => requirements.includes(requirement));
-  return index < 0 ? CHAPTERS.length : index;
+  const index = GUIDE_CHAPTERS.findIndex(({ requirements }) => requirements.includes(requirement));
+  return index < 0 ? GUIDE_CHAPTERS.length : index;
 }
 
 function formatDocLinks(requirement: Requirement): string {
-  const chapter = CHAPTERS[getChapterIndex(requirement)];
+  const chapter = GUIDE_CHAPTERS[getChapterIndex(requirement)];
   return chapter === undefined
     ? sectionLink(requirement)
     : `${sectionLink(requirement)} and docs/guides/write-a-node/${chapter.name}.md`;

@@ -86,7 +86,7 @@ export function createBlockedError(requirement: keyof typeof PREREQUISITE_SYMPTO
 /**
  * Titles of the sections of docs/protocol.md, in document order, keyed by the first letter of their requirement IDs.
  */
-export const SECTIONS: Readonly<Record<string, string>> = {
+export const PROTOCOL_SECTIONS: Readonly<Record<string, string>> = {
   W: 'the wire',
   D: 'dialects',
   X: 'extensions',
@@ -110,7 +110,7 @@ export const SECTIONS: Readonly<Record<string, string>> = {
 /** Returns the link to the section of docs/protocol.md that defines a requirement. */
 export function sectionLink(requirement: string): string {
   const letter = requirement.charAt(0);
-  return `docs/reference/protocol.md#${letter.toLowerCase()}-${(SECTIONS[letter] ?? '').replaceAll(' ', '-')}`;
+  return `docs/reference/protocol.md#${letter.toLowerCase()}-${(PROTOCOL_SECTIONS[letter] ?? '').replaceAll(' ', '-')}`;
 }
 
 /** A chapter of docs/guide. */
@@ -123,7 +123,7 @@ interface Chapter {
   readonly requirements: readonly Requirement[];
 }
 
-export const CHAPTERS: readonly Chapter[] = [
+export const GUIDE_CHAPTERS: readonly Chapter[] = [
   { name: 'datagrams', homework: 1, requirements: ['W1', 'W2', 'W6', 'S1', 'S2', 'S3', 'O5'] },
   {
     name: 'rumors',

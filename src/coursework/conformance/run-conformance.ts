@@ -11,7 +11,7 @@ import { MAX_START_ATTEMPTS } from '../../testbed/external/build/external-progra
 import { decode, encode } from '../../wire/codec.js';
 import { describeDatagram } from '../../wire/explain-text.js';
 import {
-  CHECKS,
+  CONFORMANCE_CHECKS,
   DEFAULT_CHECK,
   describeRequirement,
   PASSIVE_REQUIREMENTS,
@@ -57,7 +57,7 @@ export async function runConformance(
   options: ConformanceOptions,
 ): Promise<ConformanceResult> {
   const isWanted = (requirement: string) => options.only?.has(requirement as Requirement) ?? true;
-  const checks = CHECKS.filter(({ requirements }) => Object.keys(requirements).some(isWanted));
+  const checks = CONFORMANCE_CHECKS.filter(({ requirements }) => Object.keys(requirements).some(isWanted));
   // If only passive requirements are selected, run one check anyway to generate traffic and output.
   const wanted = checks.length > 0 || !Object.keys(PASSIVE_REQUIREMENTS).some(isWanted) ? checks : [DEFAULT_CHECK];
   const results = await runChecks(wanted, harnessOptions, options);
@@ -177,7 +177,7 @@ function computeRequirementResult(
 ): RequirementResult {
   const description = describeRequirement(
     requirement,
-    CHECKS.filter((check) => results.some((result) => result.check === check)),
+    CONFORMANCE_CHECKS.filter((check) => results.some((result) => result.check === check)),
   );
   const [evidence] = results.flatMap(({ violations }) => violations.get(requirement) ?? []);
   if (evidence !== undefined && isMandatory) return { requirement, state: 'failed', description, note: '', evidence };
@@ -233,7 +233,7 @@ function getSkipReason(requirement: Requirement, results: readonly CheckResult[]
   const isPassive = requirement in PASSIVE_REQUIREMENTS;
   const checkedBy = results.filter(({ check }) => isPassive || requirement in check.requirements);
   const [first] = checkedBy.flatMap(({ unchecked }) => unchecked ?? []);
-  const runsWithoutSockets = CHECKS.every(
+  const runsWithoutSockets = CONFORMANCE_CHECKS.every(
     (check) => !(requirement in check.requirements && check.needsSockets === true),
   );
   const missing = runsWithoutSockets

@@ -14,7 +14,7 @@ import { bool, integer, number, scalar, text } from '../../testbed/scenario/yaml
 import type { ParseContext, Shape, TextFile } from '../../testbed/scenario/yaml/shape/shape.js';
 import { readYamlFile, YamlFileError } from '../../testbed/scenario/yaml/yaml-file.js';
 import { describeRequirement, REQUIREMENTS, selectRequirements } from '../conformance/checks/all.js';
-import { CHAPTERS, type Requirement, SECTIONS } from '../conformance/requirement.js';
+import { GUIDE_CHAPTERS, PROTOCOL_SECTIONS, type Requirement } from '../conformance/requirement.js';
 
 /** The parsed contents of a grading file, which define how submissions are tested and scored. */
 export interface GradingConfig {
@@ -185,7 +185,7 @@ export function getRequirementStatement(requirement: Requirement): string | unde
   return behavior === '' ? TRAFFIC_REQUIREMENTS[requirement as TrafficRequirement] : behavior;
 }
 
-const sectionFields = Object.entries(SECTIONS)
+const sectionFields = Object.entries(PROTOCOL_SECTIONS)
   .filter(([letter]) => getMandatoryRequirements(letter, 2019).length > 0)
   .map(
     ([letter, name]) =>
@@ -371,7 +371,7 @@ function reportProblems(
     );
 }
 
-const names = [...CHAPTERS.map(({ name }) => name), ...Object.keys(SECTIONS), ...REQUIREMENTS];
+const names = [...GUIDE_CHAPTERS.map(({ name }) => name), ...Object.keys(PROTOCOL_SECTIONS), ...REQUIREMENTS];
 const requirementSelector = scalar(
   'a chapter of docs/guides/write-a-node (such as rumors), or a section or requirement of docs/reference/protocol.md (such as G or G5)',
   { enum: names },
@@ -484,7 +484,9 @@ function excludeLaterHomework(
   written: GradingConfig['requirements'],
   homework = 3,
 ): GradingConfig['conformance'] {
-  const later = CHAPTERS.filter((chapter) => chapter.homework > homework).flatMap((chapter) => chapter.requirements);
+  const later = GUIDE_CHAPTERS.filter((chapter) => chapter.homework > homework).flatMap(
+    (chapter) => chapter.requirements,
+  );
   if (conformance === undefined || conformance.only !== undefined || later.length === 0) return conformance;
   return {
     ...conformance,

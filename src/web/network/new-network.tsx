@@ -103,7 +103,7 @@ export function parseFileErrors(error: string): readonly FileError[] {
 }
 
 /** Converts a line and column to a character offset in `text`. */
-export function offsetOf(text: string, { line, column }: Pick<FileError, 'line' | 'column'>): number {
+export function toCharacterOffset(text: string, { line, column }: Pick<FileError, 'line' | 'column'>): number {
   const before = text.split('\n').slice(0, line - 1);
   return before.reduce((sum, { length }) => sum + length + 1, column - 1);
 }
@@ -118,7 +118,7 @@ export function NewNetwork({ api }: { readonly api: Api }) {
   const editor = useRef<HTMLTextAreaElement>(null);
   const { text } = draft.value;
   const select = (fileError: FileError): void => {
-    const offset = offsetOf(text, fileError);
+    const offset = toCharacterOffset(text, fileError);
     editor.current?.focus();
     editor.current?.setSelectionRange(offset, offset + 1);
   };

@@ -187,7 +187,7 @@ function VirtualTimeControls({ session }: { readonly session: NetworkSession }) 
           key={ms}
           isRepeatable
           title={`Advance by ${label}, then pause`}
-          onCommand={() => advance(session, ms)}
+          onCommand={() => advanceVirtualTime(session, ms)}
         >
           +{label}
         </CommandButton>
@@ -205,7 +205,7 @@ async function setSpeed({ api, name, model }: NetworkSession, speed: number): Pr
 }
 
 /** Pauses an emulated network, advances its clock by `ms` milliseconds and animates the step. */
-export async function advance(session: NetworkSession, ms: number): Promise<void> {
+export async function advanceVirtualTime(session: NetworkSession, ms: number): Promise<void> {
   const { api, name, model } = session;
   if (model.info.value?.speed !== 0) await setSpeed(session, 0);
   model.playback.goLive();

@@ -9,7 +9,7 @@ import {
   formatConformanceReport,
   suggestNextStep,
 } from '../../../src/coursework/conformance/report.js';
-import { CHAPTERS, type Requirement } from '../../../src/coursework/conformance/requirement.js';
+import { GUIDE_CHAPTERS, type Requirement } from '../../../src/coursework/conformance/requirement.js';
 import type {
   ConformanceResult,
   RequirementResult,
@@ -109,7 +109,7 @@ describe('conformance reports', () => {
   });
 
   test('the report lists warnings and still suggests the next chapter of the guide', () => {
-    const chapter = CHAPTERS.find(({ name }) => name === 'rumors')?.requirements ?? [];
+    const chapter = GUIDE_CHAPTERS.find(({ name }) => name === 'rumors')?.requirements ?? [];
     const requirements = chapter.map((name) => makeResult(name, name === 'I2' ? 'warning' : 'passed'));
     expect(formatConformanceReport({ failures: [], requirements }, false).map(plainText).slice(-3)).toEqual([
       '12 passed, 0 failed, 1 warning, 0 not tested',
@@ -192,7 +192,7 @@ describe('suggestNextStep', () => {
     failures: [],
     requirements: REQUIREMENT_NAMES.filter((name) => names.includes(name)).map((name) => makeResult(name, 'passed')),
   });
-  const chapter = (name: string) => CHAPTERS.find((each) => each.name === name)?.requirements ?? [];
+  const chapter = (name: string) => GUIDE_CHAPTERS.find((each) => each.name === name)?.requirements ?? [];
 
   test.each([
     [

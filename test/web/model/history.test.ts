@@ -13,8 +13,8 @@ import {
 import {
   type BufferRange,
   type DisplayedPacket,
+  FLOATS_PER_PACKET,
   PACKET_COLORS,
-  PACKET_FIELDS,
   PacketHistory,
 } from '../../../src/web/network/model/packet-history.js';
 
@@ -171,7 +171,7 @@ const packet = (at: number, more: Partial<DisplayedPacket> = {}): DisplayedPacke
 /** Returns the send times of the packets in the given buffer ranges. */
 function timesIn({ data, epoch }: PacketHistory, ranges: readonly BufferRange[]): number[] {
   return ranges.flatMap(({ first, count }) =>
-    Array.from({ length: count }, (_, index) => (data[(first + index) * PACKET_FIELDS + 2] as number) + epoch),
+    Array.from({ length: count }, (_, index) => (data[(first + index) * FLOATS_PER_PACKET + 2] as number) + epoch),
   );
 }
 
@@ -188,7 +188,7 @@ describe('PacketHistory.inFlight', () => {
 
   test('inFlight returns two ranges if the ring buffer wraps around', () => {
     const history = fill(OVERFLOW_COUNT, 1);
-    const [wrap] = [history.data.length / PACKET_FIELDS];
+    const [wrap] = [history.data.length / FLOATS_PER_PACKET];
     const begin = Math.floor(OVERFLOW_COUNT / wrap) * wrap;
     expect(history.inFlight(begin + 5, 0)).toHaveLength(2);
     expect(timesIn(history, history.inFlight(begin + 5, 0))).toEqual(
@@ -221,5 +221,5 @@ test("PacketHistory encodes a packet's color and loss flag in one number", () =>
   history.add(packet(0, { color: 'file' }));
   history.add(packet(0, { color: 'file', isLost: true }));
   const file = PACKET_COLORS.indexOf('file');
-  expect([history.data[4], history.data[PACKET_FIELDS + 4]]).toEqual([file, file + PACKET_COLORS.length]);
+  expect([history.data[4], history.data[FLOATS_PER_PACKET + 4]]).toEqual([file, file + PACKET_COLORS.length]);
 });

@@ -18,7 +18,7 @@ import {
 import { Api } from '../../../src/web/api/api.js';
 import { NetworkModel } from '../../../src/web/network/model/network-model.js';
 import { NetworkWatcher } from '../../../src/web/network/model/network-watcher.js';
-import { PACKET_FIELDS } from '../../../src/web/network/model/packet-history.js';
+import { FLOATS_PER_PACKET } from '../../../src/web/network/model/packet-history.js';
 
 type Event = MessageInitShape<typeof NetworkEventSchema>;
 type Response = MessageInitShape<typeof WatchNetworkResponseSchema>;
@@ -169,7 +169,7 @@ class TestWatcher {
   /** Send times of the packets in the model. In a fake network, these equal the event indexes. */
   get datagrams(): number[] {
     const { data, end } = this.model.packets;
-    return Array.from({ length: end }, (_, number) => data[number * PACKET_FIELDS + 2] as number);
+    return Array.from({ length: end }, (_, number) => data[number * FLOATS_PER_PACKET + 2] as number);
   }
 
   async settle(): Promise<void> {

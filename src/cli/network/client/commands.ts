@@ -20,7 +20,7 @@ import { parseFault, parseSelector } from '../../../testbed/scenario/yaml/parts/
 import { YamlFileError } from '../../../testbed/scenario/yaml/yaml-file.js';
 import { toAttachedMessage } from '../../../testbed/server/network-messages.js';
 import { type CredentialFlags, parseDurationMs, readCredentials } from '../../commander-command.js';
-import { ExplainedError, type Io, UsageError } from '../../io.js';
+import { ErrorWithHint, type Io, UsageError } from '../../io.js';
 import { formatDecimal, printList } from '../../output/format-values.js';
 import { formatTable } from '../../output/table.js';
 import { parseScenario, readAttachedNodes, readNetworkText } from '../read-network-file.js';
@@ -215,7 +215,7 @@ export async function advance(
 /**
  * Runs a network until a condition is met.
  *
- * @throws ExplainedError that explains the missing deliveries if the timeout expires first.
+ * @throws ErrorWithHint that explains the missing deliveries if the timeout expires first.
  */
 export async function runUntil(
   { networks, network, flags, io }: HandlerContext<{ readonly timeout: string; readonly at?: string }>,
@@ -230,7 +230,7 @@ export async function runUntil(
   const { description, missingCount } = await networks.explain({ network });
   // If no deliveries are missing, no node has the rumor, for example because it was never published.
   const isUnpublished = condition.$case === 'delivered' && missingCount === 0n;
-  throw new ExplainedError(
+  throw new ErrorWithHint(
     `timed out after ${flags.timeout} waiting for the condition`,
     isUnpublished ? `no node has rumor ${words[2]} from ${words[1]}` : description,
   );

@@ -48,7 +48,7 @@ import { courseOfNetwork } from '../../../testbed/scenario/programs/external-pro
 import type { Scenario } from '../../../testbed/scenario/scenario.js';
 import { collectScenarioNotes } from '../../../testbed/scenario/strategy.js';
 import { type Io, writeOutput } from '../../io.js';
-import { formatCurve, formatDecimal, formatRounded } from '../../output/format-values.js';
+import { formatDecimal, formatRounded, formatSparkline } from '../../output/format-values.js';
 import { formatColumns } from '../../output/table.js';
 import type { RunFlags } from '../read-network-file.js';
 
@@ -198,7 +198,7 @@ function formatTraffic({ runs }: ScenarioRuns): string[] {
 function formatCoverage({ runs, summary: { curve } }: ScenarioRuns): string {
   return curve.step === 0
     ? explainNoCurve(runs)
-    : `${formatCurve(curve.mean)}  coverage over the first ${formatMs(curve.step * curve.mean.length)} after publication`;
+    : `${formatSparkline(curve.mean)}  coverage over the first ${formatMs(curve.step * curve.mean.length)} after publication`;
 }
 
 /** Formats a note on the accuracy of the measured times if the nodes have separate clocks. */
@@ -371,7 +371,9 @@ function toCells({ measure, values, bound }: ComparisonRow): string[] {
 function formatCurves(strategies: readonly StrategyRuns[]): string[] {
   const end = getCoverageCurveEndMs(strategies);
   if (end === 0) return [explainNoCurve(strategies.flatMap(({ runs }) => runs))];
-  const lines = strategies.map(({ title, runs }) => `${formatCurve(computeCoverageCurve(runs, end).mean)}  ${title}`);
+  const lines = strategies.map(
+    ({ title, runs }) => `${formatSparkline(computeCoverageCurve(runs, end).mean)}  ${title}`,
+  );
   return [...lines, `coverage over the first ${formatRounded(end)} ms after publication`];
 }
 

@@ -35,22 +35,22 @@ import {
   readIsolationPayload,
   rerunIsolated,
 } from '../../external-programs.js';
-import { ExitError, ExplainedError, type Io, UsageError, withUsageErrors, writeOutput } from '../../io.js';
+import { ErrorWithHint, ExitError, type Io, UsageError, withUsageErrors, writeOutput } from '../../io.js';
 import { formatRounded, ProgressLine } from '../../output/format-values.js';
 import { findPlaygroundUrl } from '../../web-files.js';
 import {
-  describeInput,
   formatCommand,
   formatRunCommand,
   type InputFile,
   loadScenario,
   loadVariants,
   type NetworkFileText,
+  networkFileDisplayName,
   parseScenario,
   type ResolvedRunFlags,
   type RunFlags,
   readNetworkText,
-  resolveFlags,
+  resolveRunFlags,
   type ScenarioVariant,
   type ScenarioVariants,
   toFileName,
@@ -61,14 +61,14 @@ import { writeReports, writeStartFailureReports } from './reports.js';
 /**
  * Runs a network file and writes the reports.
  *
- * @throws ExplainedError if the outcome is FAIL.
+ * @throws ErrorWithHint if the outcome is FAIL.
  * @throws ExitError if the outcome is INVALID.
  */
 export async function runFile(file: string, given: RunFlags, io: Io): Promise<void> {
   io.preserveExitStatus();
   const source = await readNetworkText(file, io);
   const scenario = withSandbox(await loadScenario(source, given, io), given, io);
-  const flags = resolveFlags(given, scenario);
+  const flags = resolveRunFlags(given, scenario);
   const variants = await loadVariants(scenario, flags, source);
   for (const out of [flags.json, flags.junit, flags.deliveries, flags.customMetrics, flags.html])
     if (out !== undefined && out !== '-') createEmptyFile(out);
@@ -180,7 +180,7 @@ const INVALID_STATUS = 3;
 /**
  * Checks the outcomes of all strategies, and throws unless every strategy passed.
  *
- * @throws ExplainedError if the outcome of any strategy is FAIL.
+ * @throws ErrorWithHint if the outcome of any strategy is FAIL.
  * @throws ExitError if no outcome is FAIL but some outcome is INVALID.
  */
 export async function checkOutcome(
@@ -200,7 +200,7 @@ export async function checkOutcome(
       flags.set === undefined ? await formatReplayHint(first, sources) : '',
       suggestShrinking(file, first, flags),
     ];
-    throw new ExplainedError(message, explanation.filter((line) => line !== '').join('\n'));
+    throw new ErrorWithHint(message, explanation.filter((line) => line !== '').join('\n'));
   }
   const invalid = strategies.find(({ passRate }) => outcomeOf(passRate) === 'INVALID');
   if (invalid === undefined) return;
@@ -383,7 +383,7 @@ export async function checkFile(file: string, io: Io): Promise<void> {
   const scenario = await parseScenario(await readNetworkText(file, io), [], io);
   const { nodes, engine, timeline, assertions } = scenario;
   io.out(
-    `${describeInput(file)}: ${formatNumber(nodes.length)} nodes, ${engine}; ${formatCount(timeline.length, 'timeline entry', 'timeline entries')}, ${formatCount(assertions.length, 'assertion')}\n${describeGraph(scenario)}`,
+    `${networkFileDisplayName(file)}: ${formatNumber(nodes.length)} nodes, ${engine}; ${formatCount(timeline.length, 'timeline entry', 'timeline entries')}, ${formatCount(assertions.length, 'assertion')}\n${describeGraph(scenario)}`,
   );
   for (const note of collectScenarioNotes(scenario)) io.err(`note: ${note}\n`);
 }

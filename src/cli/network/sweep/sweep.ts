@@ -50,7 +50,7 @@ import type { EngineKind } from '../../../testbed/scenario/scenario-node.js';
 import { collectScenarioNotes } from '../../../testbed/scenario/strategy.js';
 import { formatOverride } from '../../../testbed/scenario/yaml/overrides.js';
 import { findRunningProgram } from '../../../testbed/supervisor/built-program.js';
-import { ExplainedError, type Io, UsageError, withUsageErrors } from '../../io.js';
+import { ErrorWithHint, type Io, UsageError, withUsageErrors } from '../../io.js';
 import { formatMinutes, ProgressLine } from '../../output/format-values.js';
 import { formatColumns } from '../../output/table.js';
 import {
@@ -59,7 +59,7 @@ import {
   type NetworkFileText,
   parseScenario,
   readNetworkText,
-  resolveFlags,
+  resolveRunFlags,
 } from '../read-network-file.js';
 
 /** The runs that belong to one shard, and which of them are still missing. */
@@ -141,7 +141,7 @@ function throwFirstError({ first, count }: RunErrors, sweep: SweepProvenance, di
   if (first === undefined) return;
   const { error, run } = first;
   const command = formatSweepRun(sweep, combinationsOf(sweep.parameters)[run.combination] ?? [], run.seed);
-  throw new ExplainedError(
+  throw new ErrorWithHint(
     `${formatCount(count, 'run')} could not be executed: ${error.message}; to reproduce, run: ${command}`,
     `to generate tables from the completed runs, run: peerster network sweep merge ${formatShellWord(directory)}`,
   );
@@ -267,7 +267,7 @@ function describeMissing({ sweep, shards, path }: SweepDirectory, finished: Fini
 /**
  * Merges the results of all shards into one set of tables.
  *
- * @throws ExplainedError with the commands to run if runs are missing. The tables are still written for the finished
+ * @throws ErrorWithHint with the commands to run if runs are missing. The tables are still written for the finished
  *   runs.
  */
 export async function merge(path: string, io: Io): Promise<void> {
@@ -275,7 +275,7 @@ export async function merge(path: string, io: Io): Promise<void> {
   const runs = withUsageErrors(() => directory.readRuns());
   await writeTables(directory, runs, io);
   const missing = describeMissing(directory, runs);
-  if (missing !== undefined) throw new ExplainedError(missing.summary, missing.commands.join('\n'));
+  if (missing !== undefined) throw new ErrorWithHint(missing.summary, missing.commands.join('\n'));
 }
 
 /** Writes the CSV tables and the HTML charts to the sweep directory, and prints the medians. */
@@ -376,7 +376,7 @@ export async function readSweep(file: string, flags: SweepFlags, io: Io): Promis
   const parameters = parseParameters(flags.vary, runs);
   const source = await readNetworkText(file, io);
   const scenarios = await readScenarios(source, parameters, flags, io);
-  const { engine, seed } = resolveFlags({ ...flags, runs }, scenarios[0]);
+  const { engine, seed } = resolveRunFlags({ ...flags, runs }, scenarios[0]);
   const sweep = {
     title: scenarios[0].name,
     ...provenanceOf(formatSweepCommand(file, { ...flags, runs }), scenarios[0], source.sources),
@@ -438,7 +438,7 @@ function parseParameters(vary: readonly string[] = [], runs: number): readonly S
 async function checkSweepScenario(scenario: Scenario, flags: SweepFlags): Promise<void> {
   if (scenario.programs.length > 0)
     throw new UsageError('sweeps do not support external programs; use "peerster network run --runs" instead');
-  const { engine } = resolveFlags({ ...flags, runs: 1 }, scenario);
+  const { engine } = resolveRunFlags({ ...flags, runs: 1 }, scenario);
   if (engine === 'attached')
     throw new UsageError('sweeps do not support attached nodes; use "peerster network run --runs" instead');
   if (engine !== 'emulated' && (flags.jobs ?? 1) > 1)

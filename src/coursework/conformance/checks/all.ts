@@ -3,7 +3,7 @@
 
 import { type Check } from '../harness/harness.js';
 import { EXTENSION_REQUIREMENTS, LINE_REQUIREMENTS, WIRE_REQUIREMENTS } from '../passive.js';
-import { CHAPTERS, type Requirement, SECTIONS } from '../requirement.js';
+import { GUIDE_CHAPTERS, PROTOCOL_SECTIONS, type Requirement } from '../requirement.js';
 import { FILE_CHECKS } from './files.js';
 import { GOSSIP_CHECKS } from './gossip.js';
 import { DISSEMINATION_CHECKS } from './mongering.js';
@@ -12,7 +12,7 @@ import { HOP_LIMIT_CHECK, ROUTING_CHECKS } from './routing.js';
 import { WIRE_CHECKS } from './wire.js';
 
 /** All conformance checks. The slowest checks come first, so that a parallel run does not end with one long check. */
-export const CHECKS: readonly Check[] = [
+export const CONFORMANCE_CHECKS: readonly Check[] = [
   ...DISSEMINATION_CHECKS,
   ...ROUTING_CHECKS,
   ...FILE_CHECKS,
@@ -72,14 +72,14 @@ export const UNCHECKED_REQUIREMENTS: Readonly<Record<Requirement, string>> = Obj
 /** All requirements in docs/protocol.md, in document order. */
 export const REQUIREMENTS: readonly Requirement[] = [
   ...new Set([
-    ...CHECKS.flatMap(({ requirements }) => Object.keys(requirements)),
+    ...CONFORMANCE_CHECKS.flatMap(({ requirements }) => Object.keys(requirements)),
     ...Object.keys(PASSIVE_REQUIREMENTS),
     ...Object.keys(UNCHECKED_REQUIREMENTS),
   ]),
 ].sort((one, other) => getSortKey(one) - getSortKey(other)) as Requirement[];
 
 function getSortKey(requirement: string): number {
-  return Object.keys(SECTIONS).indexOf(requirement.charAt(0)) * 100 + Number(requirement.slice(1));
+  return Object.keys(PROTOCOL_SECTIONS).indexOf(requirement.charAt(0)) * 100 + Number(requirement.slice(1));
 }
 
 /**
@@ -89,7 +89,7 @@ function getSortKey(requirement: string): number {
  * @returns The matching requirements, or an empty array if the name is unknown.
  */
 export function selectRequirements(name: string): readonly Requirement[] {
-  const chapter = CHAPTERS.find((each) => each.name === name);
+  const chapter = GUIDE_CHAPTERS.find((each) => each.name === name);
   if (chapter !== undefined) return chapter.requirements;
   return REQUIREMENTS.filter((requirement) =>
     name.length === 1 ? requirement.startsWith(name) : requirement === name,
@@ -100,7 +100,7 @@ export function selectRequirements(name: string): readonly Requirement[] {
  * Returns a description of what is tested for a requirement, either by `checks` or by the passive checks. Returns an
  * empty string if no check covers the requirement.
  */
-export function describeRequirement(requirement: Requirement, checks = CHECKS): string {
+export function describeRequirement(requirement: Requirement, checks = CONFORMANCE_CHECKS): string {
   return [...checks.map(({ requirements }) => requirements[requirement]), PASSIVE_REQUIREMENTS[requirement]]
     .filter((description) => description !== undefined)
     .join(' ');

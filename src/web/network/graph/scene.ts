@@ -6,7 +6,7 @@
 
 import type { NodeLifecycleState } from '../model/changes.js';
 import type { NetworkModel } from '../model/network-model.js';
-import { PACKET_COLORS, PACKET_FIELDS, type PacketHistory } from '../model/packet-history.js';
+import { FLOATS_PER_PACKET, PACKET_COLORS, type PacketHistory } from '../model/packet-history.js';
 import type { TrackedRumor } from '../model/rumors.js';
 import type { TextComparison } from '../session.js';
 import type { Camera } from './camera.js';
@@ -306,7 +306,7 @@ class DatagramLayer {
     private readonly packets: PacketHistory,
   ) {
     this.program = new Program(gl, DATAGRAM_VERTEX, DATAGRAM_FRAGMENT);
-    this.attributes = new Attributes(gl, PACKET_FIELDS, false);
+    this.attributes = new Attributes(gl, FLOATS_PER_PACKET, false);
   }
 
   draw({ time, rate, pixelRatio, theme, setCamera }: Frame): void {

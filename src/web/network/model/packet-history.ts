@@ -4,7 +4,7 @@
 /** Maximum number of packets to retain. New packets overwrite the oldest. */
 const CAPACITY = 131_072;
 /** Number of floats per packet: sender, receiver, send time, transit time and color. */
-export const PACKET_FIELDS = 5;
+export const FLOATS_PER_PACKET = 5;
 /** Maximum offset from the epoch, in milliseconds. Up to this value, a 32-bit float is accurate to 0.5 ms. */
 const MAX_EPOCH_OFFSET_MS = 4_194_304;
 
@@ -31,7 +31,7 @@ export interface BufferRange {
 
 /** Fixed-size ring buffer of a network's most recent packets, ordered by send time. */
 export class PacketHistory {
-  readonly data = new Float32Array(CAPACITY * PACKET_FIELDS);
+  readonly data = new Float32Array(CAPACITY * FLOATS_PER_PACKET);
   /** Reference time for the send times in `data`, in milliseconds of network time. */
   epoch = 0;
   /** Total number of packets added so far. */
@@ -49,7 +49,7 @@ export class PacketHistory {
     this.maxDuration = Math.max(this.maxDuration, duration);
     this.seenColors.add(color);
     const colorCode = PACKET_COLORS.indexOf(color) + (isLost ? PACKET_COLORS.length : 0);
-    this.data.set([from, to, at - this.epoch, duration, colorCode], (this.end++ % CAPACITY) * PACKET_FIELDS);
+    this.data.set([from, to, at - this.epoch, duration, colorCode], (this.end++ % CAPACITY) * FLOATS_PER_PACKET);
   }
 
   /**
@@ -89,12 +89,12 @@ export class PacketHistory {
   }
 
   private sentAt(number: number): number {
-    return (this.data[(number % CAPACITY) * PACKET_FIELDS + 2] as number) + this.epoch;
+    return (this.data[(number % CAPACITY) * FLOATS_PER_PACKET + 2] as number) + this.epoch;
   }
 
   private startEpoch(epoch: number): void {
     const shift = epoch - this.epoch;
-    for (let index = 2; index < this.data.length; index += PACKET_FIELDS) (this.data[index] as number) -= shift;
+    for (let index = 2; index < this.data.length; index += FLOATS_PER_PACKET) (this.data[index] as number) -= shift;
     this.epoch = epoch;
   }
 }
