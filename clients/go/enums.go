@@ -19,7 +19,7 @@ const (
 	EngineLocal = npb.NetworkEngine_NETWORK_ENGINE_LOCAL
 	// EngineProcesses runs each node in its own process.
 	EngineProcesses = npb.NetworkEngine_NETWORK_ENGINE_PROCESSES
-	// EngineAttached uses nodes that are already running. See docs/attached.md.
+	// EngineAttached uses nodes that are already running. See docs/guides/attached-nodes.md.
 	EngineAttached = npb.NetworkEngine_NETWORK_ENGINE_ATTACHED
 )
 
@@ -43,7 +43,7 @@ const (
 	MessagePrivate = pb.MessageKind_MESSAGE_KIND_PRIVATE
 )
 
-// Outcomes of a run. See docs/outcomes.md.
+// Outcomes of a run. See docs/concepts/outcomes.md.
 const (
 	// OutcomePass means that no check failed.
 	OutcomePass = npb.Outcome_OUTCOME_PASS

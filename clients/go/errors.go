@@ -20,7 +20,8 @@ import (
 type Error struct {
 	// Code is the canonical gRPC status code.
 	Code codes.Code
-	// Reason identifies the error, for example TEXT_TOO_LONG or UNKNOWN_NODE. docs/api.md lists the server's reasons.
+	// Reason identifies the error, for example TEXT_TOO_LONG or UNKNOWN_NODE. docs/reference/api.md lists the server's
+	// reasons.
 	// The client adds NOT_STARTED, INVALID_CREDENTIALS (unusable certificate or token) and UNTRUSTED_SERVER (failed TLS
 	// verification). Reason is empty if no server responded.
 	Reason string

@@ -10,7 +10,7 @@ import (
 	pb "github.com/peerster/peerster/clients/go/peersterv1alpha"
 )
 
-// RunResult is the outcome of a run (docs/outcomes.md), as returned by [Grade] and [Network.Result].
+// RunResult is the outcome of a run (docs/concepts/outcomes.md), as returned by [Grade] and [Network.Result].
 type RunResult struct {
 	// Outcome is OutcomePass, OutcomeFail or OutcomeInvalid.
 	Outcome pb.Outcome

@@ -361,7 +361,7 @@ func (n *Network) Report(ctx context.Context) (*npb.GetReportResponse, error) {
 }
 
 // Result returns the outcome of the run so far, with the requirements that the nodes violated. Each failure describes a
-// problem that the caller found and counts as a failed assertion. See docs/outcomes.md.
+// problem that the caller found and counts as a failed assertion. See docs/concepts/outcomes.md.
 func (n *Network) Result(ctx context.Context, failures ...string) (*RunResult, error) {
 	report, err := n.RPC.GetReport(ctx, &npb.GetReportRequest{Network: n.name, Failures: failures})
 	if err != nil {

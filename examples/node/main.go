@@ -1,5 +1,5 @@
 // Command node is an example gossip node with rumor mongering, anti-entropy and private messages. See
-// docs/writing-nodes.md for how to run it.
+// docs/guides/node-libraries.md for how to run it.
 package main
 
 import (

@@ -1,4 +1,4 @@
-// Generates docs/api.md from the comments in the service definitions under proto/peerster.
+// Generates docs/reference/api.md from the comments in the service definitions under proto/peerster.
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 

@@ -1,4 +1,4 @@
-// Generates docs/cli.md from the output of `peerster help`.
+// Generates docs/reference/cli.md from the output of `peerster help`.
 import { createRequire } from 'node:module';
 import { resolve } from 'node:path';
 import { buildSync } from 'esbuild';

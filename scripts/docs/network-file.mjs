@@ -1,4 +1,5 @@
-// Generates docs/network-file.md and docs/network.schema.json from the parser definitions in src/testbed/scenario.
+// Generates docs/reference/network-file.md and docs/network.schema.json from the parser definitions in
+// src/testbed/scenario.
 import { createRequire } from 'node:module';
 import { resolve } from 'node:path';
 import { buildSync } from 'esbuild';

@@ -1,4 +1,5 @@
-// Generates docs/settings.md from src/core/protocol/settings.ts and the comments in src/core/protocol/limits.ts.
+// Generates docs/reference/settings.md from src/core/protocol/settings.ts and the comments in
+// src/core/protocol/limits.ts.
 import { readFileSync } from 'node:fs';
 import { load } from './load.mjs';
 
@@ -103,7 +104,7 @@ function memoryTable(defaultLimits, reducedLimits) {
   return `${rows.map(formatRow).join('\n')}\n| Total | | | | ${total('maxBytes')} | ${total('reducedBytes')} |`;
 }
 
-/** Returns the contents of docs/settings.md. */
+/** Returns the contents of docs/reference/settings.md. */
 export async function settingsReference() {
   /** @type {typeof import('../../src/core/protocol/settings.js')} */
   const { SETTING_DEFINITIONS } = await load('src/core/protocol/settings.ts');

@@ -1,5 +1,5 @@
-// Generates docs/vectors.md from docs/wire-vectors.json and docs/extension-vectors.json. Each vector is annotated with
-// the decoder that `peerster decode` uses.
+// Generates docs/reference/vectors.md from docs/wire-vectors.json and docs/extension-vectors.json. Each vector is
+// annotated with the decoder that `peerster decode` uses.
 import { readFileSync } from 'node:fs';
 import { load } from './load.mjs';
 

@@ -406,7 +406,7 @@ export class EmbeddedNode implements AsyncDisposable {
 }
 
 /**
- * Returns the default settings with `overrides` applied. docs/settings.md lists the settings.
+ * Returns the default settings with `overrides` applied. docs/reference/settings.md lists the settings.
  *
  * @throws {PeersterError} `INVALID_SETTING` if a name is unknown or a value is out of range.
  */

@@ -1,5 +1,5 @@
-// `peerster conform`: checks a node implementation against the requirements in docs/protocol.md and reports the
-// violations.
+// `peerster conform`: checks a node implementation against the requirements in docs/reference/protocol.md and reports
+// the violations.
 //
 // This file handles the options, the build and the output. The checks themselves are in src/coursework/conformance.
 

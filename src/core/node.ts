@@ -136,7 +136,7 @@ export class Node {
 
   /**
    * Whether the node has finished waiting for its peers after startup and may assign rumor IDs (I5 in
-   * docs/protocol.md).
+   * docs/reference/protocol.md).
    */
   get isSettled(): boolean {
     return this.sequenceRecovery?.isSettled ?? true;

@@ -1,4 +1,5 @@
-// Tests periodic anti-entropy and the early Statuses that follow rumor mongering (section A of docs/protocol.md).
+// Tests periodic anti-entropy and the early Statuses that follow rumor mongering (section A of
+// docs/reference/protocol.md).
 
 import { describe, expect, test } from 'vitest';
 import type { Peer } from '../../src/core/protocol/context.js';

@@ -1,4 +1,4 @@
-// Tests interoperability with nodes that use the reference dialect (section D of docs/protocol.md).
+// Tests interoperability with nodes that use the reference dialect (section D of docs/reference/protocol.md).
 
 import { describe, expect, test } from 'vitest';
 import { rumor, status } from '../../src/core/protocol/packet.js';

@@ -1,4 +1,4 @@
-// Tests capability negotiation and partial version vectors (section X of docs/protocol.md).
+// Tests capability negotiation and partial version vectors (section X of docs/reference/protocol.md).
 
 import { describe, expect, test } from 'vitest';
 import {

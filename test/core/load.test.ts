@@ -1,4 +1,4 @@
-// Tests flow control, retransmission and catch-up (section L of docs/protocol.md).
+// Tests flow control, retransmission and catch-up (section L of docs/reference/protocol.md).
 
 import { describe, expect, test } from 'vitest';
 import { rumor, status } from '../../src/core/protocol/packet.js';

@@ -1,4 +1,4 @@
-// Tests rumor mongering: peer selection, acknowledgments and the coin flip (G3 to G13 in docs/protocol.md).
+// Tests rumor mongering: peer selection, acknowledgments and the coin flip (G3 to G13 in docs/reference/protocol.md).
 
 import { describe, expect, test } from 'vitest';
 import type { Peer } from '../../src/core/protocol/context.js';

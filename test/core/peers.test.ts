@@ -1,4 +1,5 @@
-// Tests peer discovery, eviction, address validation and the amplification limit (section P of docs/protocol.md).
+// Tests peer discovery, eviction, address validation and the amplification limit (section P of
+// docs/reference/protocol.md).
 
 import { describe, expect, test } from 'vitest';
 import { LIMITS } from '../../src/core/protocol/limits.js';

@@ -1,4 +1,4 @@
-// Tests sending, receiving and forwarding private messages (section M of docs/protocol.md).
+// Tests sending, receiving and forwarding private messages (section M of docs/reference/protocol.md).
 
 import { describe, expect, test } from 'vitest';
 import { LIMITS } from '../../src/core/protocol/limits.js';

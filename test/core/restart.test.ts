@@ -1,4 +1,4 @@
-// Tests how a node that has lost its log avoids reusing rumor IDs (I5 to I8 in docs/protocol.md).
+// Tests how a node that has lost its log avoids reusing rumor IDs (I5 to I8 in docs/reference/protocol.md).
 
 import { describe, expect, test } from 'vitest';
 import { rumor } from '../../src/core/protocol/packet.js';

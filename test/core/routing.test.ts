@@ -1,4 +1,4 @@
-// Tests the routing table, return routes and route rumors (section R of docs/protocol.md).
+// Tests the routing table, return routes and route rumors (section R of docs/reference/protocol.md).
 
 import { describe, expect, test } from 'vitest';
 import { LIMITS } from '../../src/core/protocol/limits.js';

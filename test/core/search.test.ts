@@ -1,4 +1,4 @@
-// Tests starting, answering and forwarding file searches (section Q of docs/protocol.md).
+// Tests starting, answering and forwarding file searches (section Q of docs/reference/protocol.md).
 
 import { describe, expect, test } from 'vitest';
 import { fromHex } from '../../src/core/hashing/hash.js';

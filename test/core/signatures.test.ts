@@ -1,4 +1,5 @@
-// Tests signed rumors: verification, key binding, signed series and fork detection (section K of docs/protocol.md).
+// Tests signed rumors: verification, key binding, signed series and fork detection (section K of
+// docs/reference/protocol.md).
 
 import { describe, expect, test } from 'vitest';
 import { LIMITS } from '../../src/core/protocol/limits.js';

@@ -1,4 +1,4 @@
-// Tests how a node compares a peer's Status with its own version vector (G9 to G16 in docs/protocol.md).
+// Tests how a node compares a peer's Status with its own version vector (G9 to G16 in docs/reference/protocol.md).
 
 import { describe, expect, test } from 'vitest';
 import { rumor } from '../../src/core/protocol/packet.js';

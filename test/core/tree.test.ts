@@ -1,4 +1,4 @@
-// Tests the tree dissemination strategy at a single node (X12 to X17 in docs/protocol.md).
+// Tests the tree dissemination strategy at a single node (X12 to X17 in docs/reference/protocol.md).
 
 import { describe, expect, test } from 'vitest';
 import { BUILT_IN_STRATEGIES } from '../../src/core/dissemination/built-in-strategies.js';

@@ -1,4 +1,5 @@
-// Checks the generated command-line reference (docs/cli.md) and the `peerster` commands in the other documents.
+// Checks the generated command-line reference (docs/reference/cli.md) and the `peerster` commands in the other
+// documents.
 
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';

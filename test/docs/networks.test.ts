@@ -9,11 +9,11 @@ const CALLS = [...PAGE.matchAll(/peerster call (?:--\S+ \S+ )*(\w+)(?:[ \n]+'([^
   ([, method, json]) => [method, json ?? '{}'] as const,
 );
 
-test('docs/networks.md contains more than 20 example API calls', () => {
+test('docs/guides/control-networks.md contains more than 20 example API calls', () => {
   expect(CALLS.length).toBeGreaterThan(20);
 });
 
-test.each(CALLS)('the %s example in docs/networks.md has a valid request: %s', (method, json) => {
+test.each(CALLS)('the %s example in docs/guides/control-networks.md has a valid request: %s', (method, json) => {
   expect(parseJsonRequest(findMethod(method as string).input, json)).toBeDefined();
 });
 

@@ -1,4 +1,5 @@
-// Checks that the protocol specification (docs/protocol.md) is internally consistent and agrees with the code.
+// Checks that the protocol specification (docs/reference/protocol.md) is internally consistent and agrees with the
+// code.
 
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';

@@ -1,5 +1,5 @@
 // Checks that Peerster is a drop-in replacement for the Go programs of the EPFL course (CS-438) in an existing test
-// harness, with the same flags, output lines and files. See docs/harnesses.md.
+// harness, with the same flags, output lines and files. See docs/guides/epfl-course.md.
 import { type ChildProcess, type StdioOptions, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import {
@@ -24,7 +24,7 @@ import { HAS_PROC } from '../support/process-tree.js';
 import { runCommand } from '../support/run-command.js';
 import { IS_THOROUGH } from '../support/thorough.js';
 
-/** Returns the wrapper script for a command, as shown in docs/harnesses.md. */
+/** Returns the wrapper script for a command, as shown in docs/guides/epfl-course.md. */
 function readWrapper(command: 'node' | 'client'): string {
   const page = readFileSync(new URL('../../docs/guides/epfl-course.md', import.meta.url), 'utf8');
   const wrappers = [...page.matchAll(/```bash\n(.*?)```/gs)].map(([, lines]) => lines as string);

@@ -72,7 +72,7 @@ describe('docs/reference/api.md', requires('curl'), () => {
     return { status: await program.exited, stdout: program.stdout };
   };
 
-  test('the curl examples in docs/api.md send a message and transfer a file', async () => {
+  test('the curl examples in docs/reference/api.md send a message and transfer a file', async () => {
     const { info } = await programs.localNode('-GUIPort=0', '-name=alice');
     const script = `${calls}${files}`
       .replaceAll('http://127.0.0.1:10000', info.webUrl as string)
@@ -83,7 +83,7 @@ describe('docs/reference/api.md', requires('curl'), () => {
     expect(readFileSync(join(directory, 'copy.txt'), 'utf8')).toBe('what I know\n');
   });
 
-  test('the curl examples in docs/api.md partition and heal a network', async () => {
+  test('the curl examples in docs/reference/api.md partition and heal a network', async () => {
     const { webUrl: address } = await programs.startLocally('network', 'serve', '--port', '0', '--ready').ready();
     const script = (network as string)
       .replace(/^peerster network serve.*$/m, '')

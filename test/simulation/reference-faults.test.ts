@@ -20,7 +20,7 @@ const WIRES = [
   { wire: 'the extended wire format', extensions: 1 },
 ];
 
-/** Regression tests for bugs that crash or slow down networks of reference nodes. See docs/protocol.md, B. */
+/** Regression tests for bugs that crash or slow down networks of reference nodes. See docs/reference/protocol.md, B. */
 describe.each(WIRES)('known bugs of the reference node, with $wire', ({ extensions }) => {
   test('three nodes that each send one route rumor per second stay below 60 datagrams per second', () => {
     const network = new MemoryNetwork(1);

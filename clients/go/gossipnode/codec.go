@@ -1,6 +1,6 @@
 // This file implements the protobuf encoding of the Go codec used in the EPFL course (CS-438). A field's number is its
 // position in the struct, starting at 1. Strings and numbers are written even if they have the zero value. See W5 to
-// W14 in docs/protocol.md.
+// W14 in docs/reference/protocol.md.
 
 package gossipnode
 

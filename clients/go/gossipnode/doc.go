@@ -13,5 +13,5 @@
 //	}
 //
 // The package depends only on the standard library, so you can copy this directory into a submission. See
-// docs/writing-nodes.md.
+// docs/guides/node-libraries.md.
 package gossipnode

@@ -77,7 +77,7 @@ func handleCommand(command Command, host *Host, node Node) error {
 	return node.OnSend(command.Text, command.Destination)
 }
 
-// printMessage prints the lines for an incoming message. See section O of docs/protocol.md.
+// printMessage prints the lines for an incoming message. See section O of docs/reference/protocol.md.
 func printMessage(message Message, sender string, host *Host) {
 	switch m := message.(type) {
 	case *SimpleMessage:

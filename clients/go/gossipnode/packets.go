@@ -5,7 +5,7 @@ package gossipnode
 import "math"
 
 // Message is a protocol message: a pointer to one of the packet types in this package, such as [*RumorMessage]. Each
-// datagram carries one message. docs/protocol.md specifies how nodes handle each type.
+// datagram carries one message. docs/reference/protocol.md specifies how nodes handle each type.
 type Message interface {
 	// fieldNumber returns the message's field number in a GossipPacket.
 	fieldNumber() int
@@ -124,7 +124,7 @@ func decodePacket(datagram []byte) Message {
 	return message
 }
 
-// isValid reports whether the message's names and ID are in range. See I2 and M7 in docs/protocol.md.
+// isValid reports whether the message's names and ID are in range. See I2 and M7 in docs/reference/protocol.md.
 func isValid(message Message) bool {
 	switch m := message.(type) {
 	case *RumorMessage:

@@ -1,5 +1,5 @@
 // This file runs a node in virtual time over JSON Lines. For each event on standard input, the node writes its actions
-// to standard output, followed by {"done":true}. See docs/stdio-nodes.md.
+// to standard output, followed by {"done":true}. See docs/reference/stdio-protocol.md.
 
 package gossipnode
 

@@ -43,8 +43,8 @@ export class PeersterError extends Error {
     /** Canonical gRPC status code, for example `StatusCode.NOT_FOUND`. */
     readonly code: Status,
     /**
-     * Machine-readable cause, for example `TEXT_TOO_LONG`. docs/api.md lists the server's reasons. The client adds
-     * `CLIENT_CLOSED`, `INVALID_CREDENTIALS`, `UNTRUSTED_SERVER` and `START_FAILED`. Empty if no server responded.
+     * Machine-readable cause, for example `TEXT_TOO_LONG`. docs/reference/api.md lists the server's reasons. The client
+     * adds `CLIENT_CLOSED`, `INVALID_CREDENTIALS`, `UNTRUSTED_SERVER` and `START_FAILED`. Empty if no server responded.
      */
     readonly reason: string,
     message: string,

@@ -20,7 +20,7 @@ const ENGINES: Readonly<Record<EngineName, NetworkEngine>> = {
 };
 
 /**
- * Describes a network to create. Every field of CreateNetworkRequest (docs/api.md) is also accepted.
+ * Describes a network to create. Every field of CreateNetworkRequest (docs/reference/api.md) is also accepted.
  *
  * @example
  * ```ts

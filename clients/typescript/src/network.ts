@@ -220,7 +220,7 @@ export class Network implements AsyncDisposable, Iterable<Node> {
   /**
    * Streams the events of all nodes, links and faults.
    *
-   * @param filter - Selects the events. See NetworkEventFilter in docs/api.md.
+   * @param filter - Selects the events. See NetworkEventFilter in docs/reference/api.md.
    */
   events(filter?: DeepPartial<NetworkEventFilter>, options: CallOptions = {}): AsyncIterable<WatchNetworkResponse> {
     return this.rpc.watchNetwork({ network: this.name, filter }, options);
@@ -468,7 +468,7 @@ export class Network implements AsyncDisposable, Iterable<Node> {
   }
 
   /**
-   * Returns the outcome of the run so far (docs/outcomes.md) and the nodes' protocol violations.
+   * Returns the outcome of the run so far (docs/concepts/outcomes.md) and the nodes' protocol violations.
    *
    * @param options - `failures` lists additional failures that the caller found, one line each.
    */

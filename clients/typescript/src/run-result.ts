@@ -6,7 +6,9 @@ const OUTCOMES = {
   [Outcome.OUTCOME_INVALID]: { outcome: 'INVALID', exitCode: 3 },
 } as const;
 
-/** The outcome of a run, as returned by `grade` and `Network.result`. docs/outcomes.md defines the outcomes. */
+/**
+ * The outcome of a run, as returned by `grade` and `Network.result`. docs/concepts/outcomes.md defines the outcomes.
+ */
 export class RunResult {
   /** The verdict. `INVALID` means that a check failed while the machine was too overloaded for a reliable result. */
   readonly outcome: 'PASS' | 'FAIL' | 'INVALID';

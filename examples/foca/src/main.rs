@@ -1,7 +1,7 @@
 //! A node built on foca, a sans-I/O implementation of the SWIM membership protocol (Das et al., 2002).
 //!
 //! `peerster network run` supplies the network, the clock and the random seed over stdio, in virtual time (see
-//! docs/stdio-nodes.md). If addresses are given as arguments, the node runs on a UDP socket instead.
+//! docs/reference/stdio-protocol.md). If addresses are given as arguments, the node runs on a UDP socket instead.
 use base64::{Engine, prelude::BASE64_STANDARD as BASE64};
 use foca::{AccumulatingRuntime, Config, Foca, Identity, NoCustomBroadcast, OwnedNotification, PostcardCodec, Timer};
 use rand::{SeedableRng, rngs::StdRng};

@@ -1,6 +1,6 @@
 //! A node built on the sans-I/O protocol core of iroh-gossip, which uses HyParView for membership and Plumtree for
 //! broadcast. `peerster network run` supplies the network and the clock over stdio, in virtual time (see
-//! docs/stdio-nodes.md).
+//! docs/reference/stdio-protocol.md).
 use base64::{Engine, prelude::BASE64_STANDARD as BASE64};
 use iroh_gossip::proto::{Command, Config, Event, InEvent, OutEvent, PeerData, Scope, State, Timer, TopicId};
 use n0_future::time::{Duration, Instant};

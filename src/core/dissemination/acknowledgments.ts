@@ -1,4 +1,4 @@
-// Acknowledgment of received rumors (G5, L5 and X5 in docs/protocol.md).
+// Acknowledgment of received rumors (G5, L5 and X5 in docs/reference/protocol.md).
 //
 // A node acknowledges rumors by sending a Status. All rumors that arrive from one peer in one event-loop iteration
 // share one Status. Under load, the Status may be delayed to cover more rumors, like a delayed ACK in TCP. For peers

@@ -1,5 +1,5 @@
 // Anti-entropy (Demers et al. 1987, "Epidemic algorithms for replicated database maintenance"). See section A and X18
-// to X20 in docs/protocol.md.
+// to X20 in docs/reference/protocol.md.
 //
 // `AntiEntropy` periodically sends the version vector to a random peer, which repairs any gaps that the dissemination
 // strategy left. A large version vector is compared by range-based set reconciliation instead (Meyer 2022, "Range-based

@@ -1,5 +1,5 @@
 // Rumor mongering, as specified by the EPFL course (CS-438). This is the "blind, coin" variant in Demers et al. 1987,
-// "Epidemic algorithms for replicated database maintenance". See "Gossip" in docs/protocol.md.
+// "Epidemic algorithms for replicated database maintenance". See "Gossip" in docs/reference/protocol.md.
 //
 // A node sends each new rumor to a random peer. When the peer acknowledges the rumor or the acknowledgment times out,
 // the node flips a coin. On heads, the node sends the rumor to another peer. On tails, the node stops mongering the
@@ -173,7 +173,7 @@ export interface MongeringPeers {
 }
 
 /**
- * One round of early Statuses (A4 in docs/protocol.md).
+ * One round of early Statuses (A4 in docs/reference/protocol.md).
  *
  * Mongering misses some neighbors, and the next anti-entropy exchange may be a second away. When a node stops mongering
  * a rumor, it therefore sends a Status to a few neighbors that have sent no gossip since the rumor arrived. The

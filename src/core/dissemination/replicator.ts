@@ -1,4 +1,4 @@
-// Status handling that all dissemination strategies share (G5 to G17 in docs/protocol.md).
+// Status handling that all dissemination strategies share (G5 to G17 in docs/reference/protocol.md).
 //
 // `Replicator` acknowledges incoming rumors and compares each incoming Status with the local version vector. The
 // comparison (`VectorComparison`) yields the rumors that the Status acknowledges, the rumors to send because the peer

@@ -1,4 +1,4 @@
-// Per-peer delivery state, flow control and retransmission. See "Sending under load" in docs/protocol.md.
+// Per-peer delivery state, flow control and retransmission. See "Sending under load" in docs/reference/protocol.md.
 //
 // The state has three levels:
 //

@@ -1,4 +1,4 @@
-// Simple mode (section S of docs/protocol.md). The node floods every message to all neighbors without IDs,
+// Simple mode (section S of docs/reference/protocol.md). The node floods every message to all neighbors without IDs,
 // acknowledgments or duplicate detection. Flooding terminates only on topologies such as trees and rings.
 
 import type { Peers } from '../peers/peers.js';

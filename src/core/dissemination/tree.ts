@@ -1,5 +1,5 @@
 // The tree dissemination strategy, based on Plumtree (Leitão et al. 2007, "Epidemic broadcast trees"). See X12 to X17
-// in docs/protocol.md.
+// in docs/reference/protocol.md.
 //
 // Each origin has its own spanning tree. One neighbor, the parent, forwards the origin's rumors to this node as soon as
 // they arrive (eager push). The other neighbors send delayed batches of tree entries that advertise which rumors they

@@ -18,7 +18,7 @@ const METAFILE_COVERED_BYTES = MAX_METAFILE_CHUNKS * CHUNK_BYTES;
 /**
  * Size of a tree block's header, in bytes. Because of the header, the length of a tree block is never a multiple of 32.
  * A node that mistakes the block for a metafile either rejects the block or requests hashes that do not exist
- * (docs/protocol.md, F14).
+ * (docs/reference/protocol.md, F14).
  */
 const HEADER_BYTES = 16;
 /** Prefix of every tree block: the ASCII string "Peer", followed by the format version. */

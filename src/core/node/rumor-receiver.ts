@@ -4,8 +4,8 @@
 // `RumorVerifier`). Accepting a rumor can release later rumors from the reorder buffer. A rumor that has this node's
 // name but was not published in this run comes from a previous run or from another node with the same name.
 //
-// Nodes of the reference dialect reuse the ID of a route rumor for their next message (D5 in docs/protocol.md). Their
-// route rumors therefore update the routing table but are not stored.
+// Nodes of the reference dialect reuse the ID of a route rumor for their next message (D5 in
+// docs/reference/protocol.md). Their route rumors therefore update the routing table but are not stored.
 
 import type { Dissemination, NodeParts } from '../dissemination/dissemination.js';
 import type { Context, Peer } from '../protocol/context.js';

@@ -1,5 +1,5 @@
 // Address validation and the anti-amplification limit, modeled on QUIC (RFC 9000, section 8). See P7 and P8 in
-// docs/protocol.md.
+// docs/reference/protocol.md.
 //
 // An attacker can spoof a victim's address to direct a node's replies at the victim. An unvalidated peer therefore
 // receives at most `amplificationLimit` times the bytes that it has sent. The peer becomes validated by acknowledging a

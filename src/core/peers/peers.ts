@@ -1,4 +1,4 @@
-// Peer membership and per-peer protocol state (section P of docs/protocol.md).
+// Peer membership and per-peer protocol state (section P of docs/reference/protocol.md).
 //
 // A peer is either configured by the user or discovered from an incoming packet. Source addresses can be spoofed, so a
 // discovered peer starts unvalidated and is subject to the amplification limit (see amplification-limiter.ts).

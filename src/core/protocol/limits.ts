@@ -3,7 +3,7 @@
  * settings, limits are not configurable. `memoryLimits` lowers some limits for processes with little memory.
  */
 export const LIMITS = {
-  // scripts/docs/settings.mjs copies the comment on each limit to docs/settings.md.
+  // scripts/docs/settings.mjs copies the comment on each limit to docs/reference/settings.md.
 
   /** Maximum size of a datagram, in bytes. This is the largest UDP payload over IPv4. */
   datagramBytes: 65_507,

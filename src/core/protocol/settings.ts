@@ -1,4 +1,4 @@
-// The configurable protocol parameters. Flags, network files and docs/settings.md are all derived from
+// The configurable protocol parameters. Flags, network files and docs/reference/settings.md are all derived from
 // `SETTING_DEFINITIONS`. See limits.ts for the limits that users cannot change.
 
 import { invalidSetting, PeersterError } from './errors.js';
@@ -6,7 +6,7 @@ import { invalidSetting, PeersterError } from './errors.js';
 /** The unit, default and valid range of a protocol setting. */
 export interface SettingDefinition {
   readonly unit: string;
-  /** User documentation, which appears in docs/settings.md and in the JSON schema of network files. */
+  /** User documentation, which appears in docs/reference/settings.md and in the JSON schema of network files. */
   readonly description: string;
   readonly default: number;
   readonly min: number;

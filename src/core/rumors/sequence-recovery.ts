@@ -1,5 +1,5 @@
-// Recovers a node's next rumor ID after a restart (I5 in docs/protocol.md). Peers may still have rumors from an earlier
-// incarnation of the node, and new IDs must continue above those rumors.
+// Recovers a node's next rumor ID after a restart (I5 in docs/reference/protocol.md). Peers may still have rumors from
+// an earlier incarnation of the node, and new IDs must continue above those rumors.
 //
 // Recovery has three phases:
 // 1. Waiting. The node assigns no IDs until it has caught up with a peer's Status or the wait times out.

@@ -114,7 +114,7 @@ export class RumorSigner {
     if (last !== undefined && last.id === rumor.id - 1 && rumor.text !== '' && this.series.length < MAX_SERIES_LENGTH)
       return this.prepare(rumor, undefined);
     this.flush();
-    // Choose a new run ID after accepting a rumor from an earlier run (K4 in docs/protocol.md).
+    // Choose a new run ID after accepting a rumor from an earlier run (K4 in docs/reference/protocol.md).
     if (this.chains.runIdOf(rumor.origin) !== this.runId) this.runId = this.runIds.next();
     const { signatures, isHistoryKnown } = this.options;
     const signature = { runId: this.runId, ...this.chains.head(rumor.origin), key: signatures.key };

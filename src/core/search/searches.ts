@@ -1,5 +1,6 @@
-// The searches that this node starts (docs/protocol.md, Q). A search without a fixed budget is an expanding-ring
-// search: the budget doubles each round until there are enough full matches or `maxSearchBudget` is reached.
+// The searches that this node starts (docs/reference/protocol.md, Q). A search without a fixed budget is an
+// expanding-ring search: the budget doubles each round until there are enough full matches or `maxSearchBudget` is
+// reached.
 //
 // `SearchManager` sends the rounds and assigns replies to searches. `Search` stores the matches of one search.
 // `MatchIndex` stores the matches of all searches, so that downloads can find sources.

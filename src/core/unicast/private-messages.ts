@@ -1,4 +1,4 @@
-// Private messages (docs/protocol.md, M). A private message is routed hop by hop to one node, and is neither
+// Private messages (docs/reference/protocol.md, M). A private message is routed hop by hop to one node, and is neither
 // acknowledged nor retransmitted. The sender and the recipient both append the message to their logs.
 
 import { fingerprint } from '../hashing/fingerprint.js';

@@ -24,8 +24,8 @@ interface PeerCapabilities {
 }
 
 /**
- * Forwards packets to the next hop. Every sender decrements the hop limit, including the origin (docs/protocol.md, M2),
- * so a direct neighbor receives 9 if the initial limit is 10.
+ * Forwards packets to the next hop. Every sender decrements the hop limit, including the origin
+ * (docs/reference/protocol.md, M2), so a direct neighbor receives 9 if the initial limit is 10.
  */
 export class Router {
   constructor(

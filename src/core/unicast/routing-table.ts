@@ -131,8 +131,8 @@ interface ReturnRoute {
 }
 
 /**
- * Routes to nodes that have published no rumors, learned from the reverse path of their packets (docs/protocol.md,
- * R10).
+ * Routes to nodes that have published no rumors, learned from the reverse path of their packets
+ * (docs/reference/protocol.md, R10).
  */
 class ReturnRoutes {
   private readonly routes = new Map<string, ReturnRoute>();
@@ -176,8 +176,9 @@ interface Issuer {
 }
 
 /**
- * Publishes periodic route rumors, from which other nodes learn a route to this node (docs/protocol.md, R2). The node
- * publishes the first route rumor at startup. The periodic timer starts when the first packet arrives from a peer.
+ * Publishes periodic route rumors, from which other nodes learn a route to this node (docs/reference/protocol.md, R2).
+ * The node publishes the first route rumor at startup. The periodic timer starts when the first packet arrives from a
+ * peer.
  */
 export class RouteRumorTimer implements Timer {
   deadline = 0;

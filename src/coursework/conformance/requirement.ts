@@ -2,7 +2,7 @@
 // requirements into protocol sections and guide chapters.
 import type { Packet } from '../../core/protocol/packet.js';
 
-/** ID of a requirement in docs/protocol.md, for example `G5`. */
+/** ID of a requirement in docs/reference/protocol.md, for example `G5`. */
 export type Requirement = `${string}${number}`;
 
 /** A description of the expected behavior, optionally with an example of the expected packet. */
@@ -84,7 +84,8 @@ export function createBlockedError(requirement: keyof typeof PREREQUISITE_SYMPTO
 }
 
 /**
- * Titles of the sections of docs/protocol.md, in document order, keyed by the first letter of their requirement IDs.
+ * Titles of the sections of docs/reference/protocol.md, in document order, keyed by the first letter of their
+ * requirement IDs.
  */
 export const PROTOCOL_SECTIONS: Readonly<Record<string, string>> = {
   W: 'the wire',
@@ -107,7 +108,7 @@ export const PROTOCOL_SECTIONS: Readonly<Record<string, string>> = {
   E: 'why a datagram is dropped',
 };
 
-/** Returns the link to the section of docs/protocol.md that defines a requirement. */
+/** Returns the link to the section of docs/reference/protocol.md that defines a requirement. */
 export function sectionLink(requirement: string): string {
   const letter = requirement.charAt(0);
   return `docs/reference/protocol.md#${letter.toLowerCase()}-${(PROTOCOL_SECTIONS[letter] ?? '').replaceAll(' ', '-')}`;

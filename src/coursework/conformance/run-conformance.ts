@@ -517,7 +517,7 @@ export interface RequirementResult {
 export interface ConformanceResult {
   /** Error messages for failures of the node or its client, including their last output lines. */
   readonly failures: readonly string[];
-  /** Results of the selected requirements, in the order of docs/protocol.md. */
+  /** Results of the selected requirements, in the order of docs/reference/protocol.md. */
   readonly requirements: readonly RequirementResult[];
 }
 

@@ -695,7 +695,7 @@ function allocatePoints(grading: GradingConfig, result: SubmissionResult) {
   };
 }
 
-/** Grades each requirement that carries points or that failed, in the order of docs/protocol.md. */
+/** Grades each requirement that carries points or that failed, in the order of docs/reference/protocol.md. */
 function gradeRequirements(
   grading: GradingConfig,
   result: SubmissionResult,

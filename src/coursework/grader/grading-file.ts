@@ -1,5 +1,5 @@
 // Parses and validates grading files, and defines the default grading configuration. The key reference in
-// docs/grading-file.md is generated from the `description` strings in this file.
+// docs/reference/grading-file.md is generated from the `description` strings in this file.
 import { posix } from 'node:path';
 import { isMap, type Node } from 'yaml';
 import type { ScenarioProblem } from '../../testbed/scenario/checks/problem.js';

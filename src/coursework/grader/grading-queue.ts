@@ -147,7 +147,7 @@ export class GradingQueue {
 
 /**
  * Maximum number of concurrent submissions per CPU. With more submissions, the networks interfere with each other. See
- * docs/grading.md for measurements.
+ * docs/guides/grading.md for measurements.
  */
 const JOBS_PER_CPU = 3;
 

@@ -49,7 +49,7 @@ class SignatureWarnings {
 
   add({ rumor, reason, from }: NodeEvent & { kind: 'dropped' }): void {
     if (rumor === undefined || reason === 'forked') return; // Forks have a separate warning.
-    // Honest nodes send unsigned route rumors (K10 in docs/protocol.md).
+    // Honest nodes send unsigned route rumors (K10 in docs/reference/protocol.md).
     if (reason === 'unsigned' && rumor.text === '') return;
     const now = this.now();
     if (now - (this.warnedAt.get(rumor.origin) ?? Number.NEGATIVE_INFINITY) < WARNING_INTERVAL_MS) return;

@@ -1,5 +1,5 @@
 // Formats node events as the output lines that the EPFL course (CS-438) specifies, for example `RUMOR origin …`. Test
-// harnesses match these lines, so the format must not change. The lines are listed in docs/protocol.md, and
+// harnesses match these lines, so the format must not change. The lines are listed in docs/reference/protocol.md, and
 // line-reader.ts parses them.
 
 import { formatAddress } from '../../core/protocol/address.js';

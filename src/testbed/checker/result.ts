@@ -45,7 +45,7 @@ interface EvidenceDatagram {
   readonly payloadHex: string;
 }
 
-/** A node's violation of a numbered requirement in docs/protocol.md. */
+/** A node's violation of a numbered requirement in docs/reference/protocol.md. */
 export interface Violation {
   readonly requirement: TrafficRequirement;
   /** Short statement of the requirement. */

@@ -35,7 +35,7 @@ export interface ProgramProcess {
   begin(event: StartEvent): boolean;
   /**
    * Sends an event and returns the response. Throws PROGRAM_FAILED if the program has exited or violates the protocol
-   * in docs/stdio-nodes.md. The process is unusable afterward.
+   * in docs/reference/stdio-protocol.md. The process is unusable afterward.
    */
   respond(event: ProgramEvent): ProgramResponse;
   /** Releases the process when its node stops. */
@@ -54,7 +54,7 @@ export interface StepObserver {
 
 /**
  * An input event for a stdio node. `now` is the network time in milliseconds, and addresses are `host:port`. See
- * docs/stdio-nodes.md for the JSON format.
+ * docs/reference/stdio-protocol.md for the JSON format.
  */
 export type ProgramEvent = { readonly now: number } & (
   | {

@@ -1,5 +1,5 @@
 /**
- * The requirements in docs/protocol.md that can be checked from traffic, each with a summary of what
+ * The requirements in docs/reference/protocol.md that can be checked from traffic, each with a summary of what
  * src/testbed/checker/traffic/ checks.
  */
 export const TRAFFIC_REQUIREMENTS = {

@@ -1,5 +1,5 @@
 // The lesson definitions. Each lesson consists of a network file and a sequence of steps, which `LessonRunner`
-// executes. docs/lessons.md describes the lessons for teachers.
+// executes. docs/guides/lessons.md describes the lessons for teachers.
 
 import { NodeMemory } from '../../gen/web/peerster/v1alpha/network_pb.js';
 import type { Api } from '../api/api.js';

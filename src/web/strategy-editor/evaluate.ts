@@ -22,7 +22,7 @@ import type { NamedStrategy } from '../../testbed/scenario/scenario-node.js';
 import { parseNetworkFile } from '../../testbed/scenario/yaml/network-file.js';
 import { type Challenge, packetsPerMessage } from './challenges.js';
 
-/** The exports of a custom strategy module, as described in docs/strategies.md. */
+/** The exports of a custom strategy module, as described in docs/guides/custom-strategies.md. */
 export interface StrategyExports {
   default?: StrategyFactory;
   parameters?: StrategyParameters;

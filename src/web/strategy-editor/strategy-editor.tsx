@@ -157,7 +157,7 @@ function NextGoal({
   );
 }
 
-/** The entries of the API reference: the subset of docs/strategies.md that the challenges require. */
+/** The entries of the API reference: the subset of docs/guides/custom-strategies.md that the challenges require. */
 const API_REFERENCE = {
   'onRumor(rumor, from)': 'Called for each new rumor. The from argument is undefined if this node published the rumor.',
   'onDuplicate(rumor, from)': 'Called when a neighbor sends a rumor that this node already has.',

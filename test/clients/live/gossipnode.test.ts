@@ -51,7 +51,7 @@ const EXAMPLES: readonly Example[] = [
   },
 ];
 
-/** Builds the Go example with the commands in docs/writing-nodes.md. */
+/** Builds the Go example with the commands in docs/guides/node-libraries.md. */
 function buildGo(directory: string): string {
   const page = readFileSync(`${ROOT}docs/guides/node-libraries.md`, 'utf8');
   const commands = /^go mod init.*?(?=^```)/ms.exec(page)?.[0] ?? 'false';

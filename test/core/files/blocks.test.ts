@@ -1,4 +1,4 @@
-// Tests metahashes and the hash trees of files larger than 2 MiB (F1, F2 and F12 to F16 in docs/protocol.md).
+// Tests metahashes and the hash trees of files larger than 2 MiB (F1, F2 and F12 to F16 in docs/reference/protocol.md).
 
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';

@@ -1,4 +1,4 @@
-// Tests how a node serves and forwards requests for file blocks (section F of docs/protocol.md).
+// Tests how a node serves and forwards requests for file blocks (section F of docs/reference/protocol.md).
 
 import { describe, expect, test } from 'vitest';
 import { fromHex } from '../../../src/core/hashing/hash.js';

@@ -24,7 +24,7 @@ test('parseLessonName extracts the lesson and the seed from a network name', () 
   expect(['net1', 'lesson-cuts-7', 'my-lesson-cut-7', 'lesson-cut-7-8'].filter(parseLessonName)).toEqual([]);
 });
 
-test('docs/lessons.md has one section for each lesson, in order', () => {
+test('docs/guides/lessons.md has one section for each lesson, in order', () => {
   const page = readFileSync(new URL('../../../docs/guides/lessons.md', import.meta.url), 'utf8');
   const headings = [...page.matchAll(/^### \d\. (.*)$/gm)].map(([, heading]) => heading);
   expect(headings).toEqual(LESSONS.map(({ title }) => title));

@@ -25,7 +25,8 @@ export interface StartNodeOptions {
   /** Initial peers, as nodes or gossip addresses. */
   readonly peers?: readonly NodeOrAddress[];
   /**
-   * Dissemination strategy: `tree`, `mongering`, `simple`, or the path of a custom strategy (docs/strategies.md).
+   * Dissemination strategy: `tree`, `mongering`, `simple`, or the path of a custom strategy
+   * (docs/guides/custom-strategies.md).
    * Default: `tree`.
    */
   readonly strategy?: string;

@@ -1,5 +1,5 @@
-// The catalog of conformance checks. Every requirement in docs/protocol.md is covered by a scripted check, is checked
-// passively in all traffic and output, or is listed here with the reason why it cannot be checked.
+// The catalog of conformance checks. Every requirement in docs/reference/protocol.md is covered by a scripted check, is
+// checked passively in all traffic and output, or is listed here with the reason why it cannot be checked.
 
 import { type Check } from '../harness/harness.js';
 import { EXTENSION_REQUIREMENTS, LINE_REQUIREMENTS, WIRE_REQUIREMENTS } from '../passive.js';
@@ -69,7 +69,7 @@ export const UNCHECKED_REQUIREMENTS: Readonly<Record<Requirement, string>> = Obj
   ),
 );
 
-/** All requirements in docs/protocol.md, in document order. */
+/** All requirements in docs/reference/protocol.md, in document order. */
 export const REQUIREMENTS: readonly Requirement[] = [
   ...new Set([
     ...CONFORMANCE_CHECKS.flatMap(({ requirements }) => Object.keys(requirements)),

@@ -1,4 +1,4 @@
-// Conformance checks for file sharing, downloads and search (sections F and Q of docs/protocol.md).
+// Conformance checks for file sharing, downloads and search (sections F and Q of docs/reference/protocol.md).
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import {

@@ -1,5 +1,5 @@
 // Conformance checks for the basics of gossip: rumor IDs and origins, version vectors, peer discovery, and the
-// responses to rumors and Status packets (sections G, I and P of docs/protocol.md).
+// responses to rumors and Status packets (sections G, I and P of docs/reference/protocol.md).
 import { type Rumor, rumor, status, want } from '../../../core/protocol/packet.js';
 import { LONG_TEXT } from '../fixtures.js';
 import { type Check, getNextId, type Harness, SyncedPeers } from '../harness/harness.js';

@@ -1,5 +1,5 @@
 // Conformance checks for dissemination: the coin flips of rumor mongering, anti-entropy, and broadcast in simple mode
-// (sections G, A and S of docs/protocol.md).
+// (sections G, A and S of docs/reference/protocol.md).
 import { rumor, type Status, simple, status, want } from '../../../core/protocol/packet.js';
 import { LONG_TEXT } from '../fixtures.js';
 import {

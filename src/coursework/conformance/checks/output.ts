@@ -1,5 +1,5 @@
 // Conformance checks for the node's output lines and for the command lines of the node and its client (sections O and C
-// of docs/protocol.md).
+// of docs/reference/protocol.md).
 import { privateMessage, rumor, simple, status, want } from '../../../core/protocol/packet.js';
 import { type Check, expectLine, expectLineAndPeers, type Harness, SyncedPeers } from '../harness/harness.js';
 import { InconclusiveError, ViolationError } from '../requirement.js';

@@ -1,4 +1,5 @@
-// Conformance checks for route rumors, the routing table and private messages (sections R and M of docs/protocol.md).
+// Conformance checks for route rumors, the routing table and private messages (sections R and M of
+// docs/reference/protocol.md).
 
 import { type PrivateMessage, privateMessage, rumor } from '../../../core/protocol/packet.js';
 import { type Check, type Harness, type ScriptedPeer, SETTLE_TIME_MS, SyncedPeers } from '../harness/harness.js';

@@ -1,5 +1,5 @@
 // Conformance checks for decoding and robustness: unusual but valid encodings, and malformed datagrams (sections W and
-// B of docs/protocol.md).
+// B of docs/reference/protocol.md).
 import { dataRequest, rumor, status, want } from '../../../core/protocol/packet.js';
 import { Random } from '../../../core/protocol/random.js';
 import { encode } from '../../../wire/codec.js';

@@ -1,5 +1,5 @@
 // Traffic checks for the wire format, for the hop limit of routed packets, and for the budget of search requests.
-// Identifiers such as W2 refer to the requirements in docs/protocol.md.
+// Identifiers such as W2 refer to the requirements in docs/reference/protocol.md.
 import type { DropReason } from '../../../core/protocol/events.js';
 import type { Packet, SearchRequest, UnicastPacket } from '../../../core/protocol/packet.js';
 import { validatePacket } from '../../../core/protocol/validation.js';

@@ -1,6 +1,6 @@
 // Traffic checks for rumors. A node must store and forward new rumors, number its own rumors without gaps, forward only
 // rumors that it has received, and send its neighbors the rumors that they are missing. Identifiers such as G3 refer to
-// the requirements in docs/protocol.md.
+// the requirements in docs/reference/protocol.md.
 //
 // Packet loss can make a correct node look faulty for a short time, so several checks report a violation only after
 // repeated occurrences, unless the requirement is strict.

@@ -1,6 +1,6 @@
 // Traffic checks for Status packets. A node must acknowledge rumors, send a Status in every anti-entropy interval, stop
 // replying once it is in sync with a peer, and flip only one coin per rumor transmission. Identifiers such as G5 refer
-// to the requirements in docs/protocol.md.
+// to the requirements in docs/reference/protocol.md.
 import { hasVersionVector, type Rumor, type Want } from '../../../core/protocol/packet.js';
 import { BaseTrafficCheck, KEEP_RECORD, type ObservedPacket, RecordTable, type TrafficCheck } from './checker-state.js';
 

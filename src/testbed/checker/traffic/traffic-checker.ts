@@ -1,4 +1,4 @@
-// Checks a network's traffic against the requirements in docs/protocol.md.
+// Checks a network's traffic against the requirements in docs/reference/protocol.md.
 //
 // `TrafficChecker` updates the shared node models (checker-state.ts) and passes each packet, in the order observed, to
 // the checks in datagram-checks.ts, rumor-checks.ts and status-checks.ts. The checks are lenient because they can

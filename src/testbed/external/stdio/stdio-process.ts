@@ -1,4 +1,4 @@
-// Runs the steps of a stdio node's process. See docs/stdio-nodes.md for the protocol.
+// Runs the steps of a stdio node's process. See docs/reference/stdio-protocol.md for the protocol.
 //
 // In each step, `StdioProcess` writes one event as a JSON line to the program's standard input and then reads actions
 // until `{"done":true}`. `StdioPipes` uses blocking I/O on named pipes instead of sockets, because a run performs

@@ -10,7 +10,8 @@ export interface Course {
   /** Optional note that is shown next to the outcome of a run. */
   readonly remark?: string;
   /**
-   * Whether nodes use the Peerster protocol (docs/protocol.md). Protocol requirements are checked only if this is true.
+   * Whether nodes use the Peerster protocol (docs/reference/protocol.md). Protocol requirements are checked only if
+   * this is true.
    */
   readonly usesPeersterProtocol: boolean;
   /** Whether nodes deliver the messages of each origin in order and exactly once. */
@@ -23,7 +24,8 @@ export interface Course {
   /** Default acknowledgment timeout and anti-entropy interval, in milliseconds. */
   readonly times: Pick<Settings, 'ackTimeout' | 'antiEntropy'>;
   /**
-   * IDs of the requirements in docs/protocol.md that are mandatory in this course. All other requirements are advisory.
+   * IDs of the requirements in docs/reference/protocol.md that are mandatory in this course. All other requirements are
+   * advisory.
    */
   readonly requiredIds: ReadonlySet<string>;
   /**

@@ -10,7 +10,7 @@ import type { Course, DatagramFormat } from './course.js';
 
 /**
  * The mandatory requirement IDs, grouped by the source that course nodes were built or tested against. See
- * docs/conform.md.
+ * docs/guides/conformance.md.
  * - scripts: test_1_ring.sh and test_2_ring.sh, which the course provided.
  * - tests: github.com/Zorvalt/peerster_tests, a test suite that students shared in 2019.
  * - submissions: github.com/ageapps/Peerster, the 2018 node from which this project descends, and most of the 13 other

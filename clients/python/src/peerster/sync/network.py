@@ -529,7 +529,7 @@ class Network:
         """Schedules actions and returns without waiting for them.
 
         Args:
-            *entries: The actions (docs/api.md). Their times are relative to the current network time.
+            *entries: The actions (docs/reference/api.md). Their times are relative to the current network time.
 
         Raises:
             PeersterError: INVALID_REQUEST if the entries contradict each other.

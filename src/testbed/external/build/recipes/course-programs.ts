@@ -43,8 +43,8 @@ function isSince2021(text: string): boolean {
 }
 
 /**
- * Whether the source code imports the gossipnode library (see docs/writing-nodes.md). Such a program supports all node
- * flags and acts as its own client.
+ * Whether the source code imports the gossipnode library (see docs/guides/node-libraries.md). Such a program supports
+ * all node flags and acts as its own client.
  */
 export function usesGossipnode(text: string): boolean {
   return /^[ \t]*(?:from|import) gossipnode\b|\/gossipnode"/m.test(text);

@@ -1,5 +1,5 @@
-// The schema of a network file. Each key has a shape and a description, from which docs/network-file.md and the JSON
-// schema are generated. The top-level keys are at the end of this file, after the shapes of the nested values.
+// The schema of a network file. Each key has a shape and a description, from which docs/reference/network-file.md and
+// the JSON schema are generated. The top-level keys are at the end of this file, after the shapes of the nested values.
 import { isMap, isScalar, isSeq, type Node } from 'yaml';
 import { type AttachedNode, mapCredentials } from '../../attached-node.js';
 import { COURSES_BY_YEAR } from '../../courses/years.js';
