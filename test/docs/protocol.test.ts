@@ -33,7 +33,9 @@ describe('docs/reference/protocol.md', () => {
   });
 
   test('source files cite only requirements and sections that exist in the specification', () => {
-    const lines = sourcesIn('src').flatMap(({ text: source }) => source.match(/^.*docs\/protocol\.md.*$/gm) ?? []);
+    const lines = sourcesIn('src').flatMap(
+      ({ text: source }) => source.match(/^.*docs\/reference\/protocol\.md.*$/gm) ?? [],
+    );
     const cited = lines.flatMap((line) => line.match(/\b[A-Z]\d*\b|§\d*/g) ?? []);
     expect(cited).toContain('I5');
     const existing = new Set([...requirements, ...headings.map(([, letter]) => letter)]);
