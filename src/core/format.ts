@@ -21,7 +21,10 @@ export function formatPercent(fraction: number): string {
   return `${Math.floor(Number((fraction * 10_000).toPrecision(12))) / 100}%`;
 }
 
-/** Formats a number with three significant digits, as an integer from 100 up, and with an exponent below 0.0001. */
+/**
+ * Formats a number with three significant digits. Numbers of 100 or more are rounded to integers, and numbers below
+ * 0.0001 use scientific notation.
+ */
 export function formatNumber(value: number): string {
   if (!Number.isFinite(value)) return '–';
   // Insert the thousands separators by hand, because toLocaleString is about 100 times slower.

@@ -143,8 +143,8 @@ export class Node {
   }
 
   /**
-   * Whether newly assigned rumor IDs are final. This is the case once all neighbors have reported the IDs that they
-   * know, or have had enough time to do so.
+   * Whether newly assigned rumor IDs are guaranteed not to change. This is true once all neighbors have reported which
+   * IDs a previous run of this node used, or have had enough time to do so.
    */
   get areIdsFinal(): boolean {
     return (
@@ -165,7 +165,8 @@ export class Node {
   }
 
   /**
-   * Which origins have messages that the log has lost and that are being requested from peers, or undefined if none.
+   * Whether lost messages are being requested from peers for all origins or only for this node. Undefined if no
+   * messages have been lost.
    */
   get losses(): DataLossScope | undefined {
     return this.parts.rumors.losses;
@@ -228,8 +229,8 @@ export class Node {
   }
 
   /**
-   * Returns whether a packet would add a message to the log. While the log's write backlog is full, such packets are
-   * dropped without an acknowledgment, so that the sender does not retransmit immediately.
+   * Returns whether a packet would add a message to the log. Such packets are dropped while the log's write backlog is
+   * full. They are not acknowledged either, because a Status would make the sender retransmit immediately.
    */
   private wouldAppend(packet: Packet): boolean {
     if (packet.kind === 'rumor') return packet.id >= this.nextId(packet.origin);
@@ -263,7 +264,10 @@ export class Node {
     return this.services.files;
   }
 
-  /** The first origin that had to be withheld from a peer (K14) and that peer, or undefined if there is none. */
+  /**
+   * The first origin whose rumors could not be sent to a peer, together with that peer (K14 in docs/protocol.md).
+   * Undefined if this has never happened.
+   */
   get withheld(): WithheldOrigin | undefined {
     return this.parts.rumors.withheld;
   }
@@ -304,8 +308,8 @@ export class Node {
   }
 
   /**
-   * Returns the state of the origins that cannot be restored from the log alone. This applies if an origin's newest
-   * rumors are not in the log, or if the log may lose the rumor that contains the origin's key.
+   * Returns the state of each origin that could not be rebuilt from the log after a restart. This happens if the
+   * origin's newest rumors are not in the log, or if the rumor that contains its public key may be evicted.
    *
    * @param isKeyStored Returns whether an origin's key is already stored in a metadata record.
    */
@@ -352,13 +356,17 @@ export class Node {
   }
 
   /**
-   * Called when the node may assign its first rumor ID. Publishes the initial route rumor if route rumors are enabled.
+   * Called when startup ID recovery is complete and the node may start publishing. Publishes the initial route rumor if
+   * route rumors are enabled.
    */
   onSettled(): void {
     if (this.routeRumors !== undefined) this.issueRoute();
   }
 
-  /** Publishes a route rumor, unless the node is unsettled, has run out of IDs or has a full disk. */
+  /**
+   * Publishes a route rumor. Does nothing if the node is still recovering its next ID, has run out of IDs or has a full
+   * disk.
+   */
   issueRoute(): void {
     if (!this.isSettled || this.nextId(this.name) > LIMITS.maxRumorId || this.log.durable?.full !== undefined) return;
     this.issue('');
@@ -366,7 +374,7 @@ export class Node {
 
   /** Creates this node's next rumor and starts disseminating it. Returns its position in the log. */
   private issue(text: string): number {
-    // Pending rumors may include some from a previous run of this node, which determine the next ID.
+    // Verify the pending rumors first. Some may come from a previous run of this node and would change the next ID.
     this.checkSignatures();
     const { rumor, position } = this.parts.rumors.issue(text, this.signer);
     this.sequenceRecovery?.onIssued(rumor.id);
@@ -462,8 +470,8 @@ export class Node {
   }
 
   /**
-   * Returns whether a Status contains fingerprints that could not be confirmed as equal. `Reconciliation` sends any
-   * reply to such a Status.
+   * Returns whether a Status contains fingerprints that differ from this node's or that were not compared.
+   * `Reconciliation` is responsible for replying to such a Status.
    */
   private fingerprintsDiffer({ fingerprints }: Status, from: Peer): boolean {
     if (fingerprints === undefined || !this.parts.peers.hasCapability(from, Capability.bundles)) return false;
@@ -471,8 +479,9 @@ export class Node {
   }
 
   /**
-   * Handles address validation (X11). Replies to a challenge, including this node's next IDs for any origins that the
-   * challenge lists. Also challenges the sender if it is unvalidated and supports extensions.
+   * Performs address validation for an incoming Status (X11 in docs/protocol.md). If the Status contains a challenge,
+   * replies with the response and this node's next IDs for the listed origins. If the sender is unvalidated and
+   * supports extensions, also sends it a challenge.
    */
   private checkAddress(status: Status, from: Peer): void {
     const { peers, outbox, vector } = this.parts;
@@ -617,8 +626,9 @@ class NodeRuntime extends Timers implements Context, NodeParts, GuardedOutbox {
 }
 
 /**
- * Returns whether a packet is a request from this node's own user, which is exempt from the amplification limit.
- * `UnicastServices.forward` prevents packets that forge this node's name from using the exemption.
+ * Returns whether a packet is a request that this node's user initiated. Such requests are exempt from the
+ * amplification limit. A packet that forges this node's name cannot exploit the exemption, because
+ * `UnicastServices.forward` does not send it to unvalidated peers.
  */
 function isOwnRequest(name: string, packet: Packet): boolean {
   return (

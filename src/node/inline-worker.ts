@@ -13,7 +13,8 @@ export class InlineWorker extends Worker {
     workerData: unknown,
   ) {
     const source = entry.toString();
-    // `new` also calls a plain function. The source starts on the second line (see cli/launch/stack-traces.ts).
+    // `new` works for both classes and plain functions. cli/launch/stack-traces.ts relies on the source starting on
+    // line 2.
     super(`new (\n${source}\n)(require)`, { eval: true, workerData });
     this.source = source;
   }

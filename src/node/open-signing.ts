@@ -47,7 +47,8 @@ export function openSigning(name: string, files: SigningFiles, history: SigningH
   const keys = files.trustedKeys === undefined ? undefined : new KeyListFile(files.trustedKeys);
   if (keys !== undefined) checkOwnKey(name, host.key, keys, files.trustedKeys as string);
   const isHistoryComplete = isNewKey || (history?.signingKey !== undefined && !history.isNewIncarnation);
-  // By default, the key is stored next to the log or neither is persisted, so the log cannot be lost without the key.
+  // By default, the key is either stored next to the log or not persisted at all. If the log is lost, the key is
+  // therefore lost too.
   const isLostWithKey = files.key === undefined;
   return { signatures: new ProtobufSignatureScheme(host), keys, isHistoryKnown: isHistoryComplete && isLostWithKey };
 }

@@ -162,7 +162,7 @@ describe('early Statuses', () => {
         .takeStatuses()
         .filter(({ to }) => to !== a).length;
     }
-    expect(statuses).toBeLessThanOrEqual(5); // A few are sent before the node detects the burst.
+    expect(statuses).toBeLessThanOrEqual(5); // A few Statuses are sent before the node detects the burst.
     expect(contacted(harness, 2_000).length).toBeLessThanOrEqual(2);
   });
 

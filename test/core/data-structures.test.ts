@@ -249,9 +249,9 @@ describe('version vector fingerprints', () => {
   });
 });
 
-describe('checkName', () => {
+describe('validateName', () => {
   test.each(['A', 'node-1', 'Zoë', '名前', 'two words', 'a,b', 'n'.repeat(255)])(
-    'checkName accepts the node name %j',
+    'validateName accepts the node name %j',
     (name) => {
       expect(validateName(name)).toBe(name);
     },
@@ -268,7 +268,7 @@ describe('checkName', () => {
     ['n'.repeat(256), '255 bytes'],
     ['ë'.repeat(128), '255 bytes'],
     ['\ud800', 'well-formed'],
-  ])('checkName rejects the node name %j', (name, words) => {
+  ])('validateName rejects the node name %j', (name, words) => {
     const { code, message } = captureError(() => validateName(name));
     expect(code).toBe('INVALID_NAME');
     expect(message).toContain(words);
@@ -276,7 +276,7 @@ describe('checkName', () => {
   });
 });
 
-test('checkName shows an example if a JavaScript caller omits the name', () => {
+test('validateName shows an example if a JavaScript caller omits the name', () => {
   expect(() => validateName(undefined as unknown as string)).toThrow(
     "a node name is required, for example name: 'alice'",
   );

@@ -9,7 +9,7 @@ const [a, b] = [peer(1), peer(2)];
 const reference = (...entries: readonly (string | number)[]) => ({ ...vector(...entries), route: '' });
 
 describe('the reference dialect', () => {
-  test('a peer uses the reference dialect if its last Status has a route field, even an empty one', () => {
+  test('a peer is treated as a reference node if its last Status has a route field, even an empty one', () => {
     const node = new NodeHarness().receive(a, reference());
     expect(node.node.peerDialect(a)).toBe('reference');
     expect(node.receive(a, vector()).node.peerDialect(a)).toBe('course');
@@ -52,7 +52,7 @@ describe('route rumors from a reference node', () => {
     expect(node.node.nextId('Ann')).toBe(1);
   });
 
-  test("later messages wait for the message that reuses the ID of a reference node's route rumor", () => {
+  test('a node buffers later messages until the message that reuses the ID of a route rumor arrives', () => {
     const node = withReferencePeer().receive(a, rumor('Ann', 1, ''), rumor('Ann', 2, 'y'));
     expect(node.log).toEqual([]);
     expect(node.receive(a, rumor('Ann', 1, 'x')).log).toEqual(['Ann 1 x', 'Ann 2 y']);
@@ -72,14 +72,14 @@ describe('route rumors from a reference node', () => {
 describe('a Status with a non-empty route field', () => {
   const acknowledgment = status([], undefined, 0, 'Ann');
 
-  test('a Status with a route is not compared as a version vector', () => {
+  test('a Status that has a route field is not treated as a version vector', () => {
     const node = new NodeHarness({ peers: [b] }).receive(b, rumor('Bob', 1, 'x'));
     node.clear();
     expect(node.receive(a, acknowledgment).takeSent()).toEqual([]);
     expect(node.takeEvents('in-sync')).toEqual([]);
   });
 
-  test("a Status with a route acknowledges that origin's route rumor and causes one coin flip", () => {
+  test("a Status that names an origin in its route field acknowledges that origin's route rumor", () => {
     const node = new NodeHarness({ peers: [a, b], settings: { coin: 0 } }).receive(b, rumor('Ann', 1, ''));
     expect(rumorsOf(node)).toEqual(['Ann 1 to 1']);
     expect(coinsOf(node.clear().receive(a, acknowledgment))).toEqual(['Ann 1']);

@@ -101,7 +101,7 @@ test('a restarted node restores its routes and treats its restored peers as vali
   ]);
 });
 
-test('a restarted node waits for a Status and continues after the highest ID that its peers have', () => {
+test('a restarted node waits for a Status and then continues from the highest ID that its peers have seen', () => {
   const log = new FakeDurableLog({ entries: [rumorEntry('Me', 1, 'old')] });
   const node = open(log, { idRecoveryTimeout: 200 });
   expect(node.node.isSettled).toBe(false);
@@ -113,7 +113,7 @@ test('a restarted node waits for a Status and continues after the highest ID tha
   expect(node.log).toEqual(['Me 1 old', 'Me 2 lost', 'Me 3 too', 'Me 4 new']);
 });
 
-describe('a node whose log is missing IDs that it has used', () => {
+describe('a node whose log is missing some of its own published messages', () => {
   const log = () => new FakeDurableLog({ entries: [rumorEntry('Me', 1, 'old')], nextOwnId: 4 });
 
   test('a node without peers immediately skips the IDs that are missing from its log', () => {
@@ -139,7 +139,7 @@ describe('a node whose log is missing IDs that it has used', () => {
   });
 });
 
-test('a node with possible data loss waits 5 s for its peers before it assigns IDs', () => {
+test('a node that may have lost data waits 5 s for its peers before it assigns IDs', () => {
   const node = open(new FakeDurableLog({ mayHaveLostData: true }), { idRecoveryTimeout: 200 }).wait(4_900);
   expect([node.node.isSettled, node.wait(100).node.isSettled]).toEqual([false, true]);
 });
@@ -186,7 +186,7 @@ describe('restored logs', () => {
     expect(sentTo(open(entry(1), entry(4), entry(2)), 1)).toEqual(['1 text 1', '2 text 2', '3 ', '4 text 4']);
   });
 
-  test('a rumor that has the ID of a restored message and a different payload is a collision', () => {
+  test('a node reports a collision if a rumor has the ID of a restored message but a different payload', () => {
     const node = open(entry(1), entry(2)).receive(b, rumor('Ann', 1, 'text 1'), rumor('Ann', 2, 'other'));
     expect(node.takeEvents('collision')).toMatchObject([{ rumor: { id: 2, text: 'other' } }]);
   });

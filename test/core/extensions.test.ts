@@ -52,12 +52,12 @@ describe('partial Statuses', () => {
       .takeRumors()
       .map((one) => formatRumor(one.rumor));
 
-  test('a Status with a list scope is compared only for the listed origins', () => {
+  test('a Status that covers only its listed origins does not trigger repairs for other origins', () => {
     expect(rumorsSentFor(LISTED_ORIGINS, 'Ann', 2)).toEqual(['Ann 2', 'Ann 3']);
     expect(rumorsSentFor(LISTED_ORIGINS, 'Bob', 2)).toEqual([]);
   });
 
-  test('a Status with a range scope marks unlisted origins as missing only within the range', () => {
+  test('a Status that covers a range of names triggers repairs only for origins in that range', () => {
     expect(rumorsSentFor({ kind: 'range', after: 'Ann', upTo: undefined }, 'Bob', 1)).toEqual(['Bob 1']);
     expect(rumorsSentFor({ kind: 'range', after: '', upTo: 'Ann' })).toEqual(['Ann 1', 'Ann 2', 'Ann 3']);
     expect(rumorsSentFor({ kind: 'range', after: 'Bob', upTo: undefined })).toEqual([]);

@@ -98,7 +98,7 @@ describe('sending under load', () => {
     expect(ids(node.receive(a, vector('Ann', 1)))).toContain(1);
   });
 
-  test('all rumors reach a peer that has 20% packet loss and no reorder buffer', () => {
+  test('a peer without a reorder buffer receives all rumors despite 20% packet loss', () => {
     const node = nodeWithRumors(500);
     const random = new Random(7);
     let received = 0;

@@ -153,7 +153,7 @@ describe.each([{ extensions: 1 }, { extensions: 0 }])('a node with a damaged log
     expect(questions).toBeGreaterThan(8);
   });
 
-  test('a node with gaps in its log still serves later messages to a peer that is past the first gap', () => {
+  test('a node with gaps in its log still sends later messages to a peer that does not need the first lost message', () => {
     const network = new Network(settings);
     network.start(ann, new FakeDurableLog({ entries: texts(1, 3, 4, 6), losses: 'all' }));
     // This peer has already evicted the first two messages.
@@ -163,7 +163,7 @@ describe.each([{ extensions: 1 }, { extensions: 0 }])('a node with a damaged log
   });
 });
 
-test('a recovered message is not discarded as a signed route rumor when the next rumor is appended', () => {
+test('a recovered message stays stored when the next rumor is appended, unlike a signed route rumor', () => {
   const [origin, raw] = [new Origin('Me', undefined, 0), new Uint8Array(8)];
   origin.append(rumor('Me', 1, '', raw));
   origin.skipRouteRumors(3);

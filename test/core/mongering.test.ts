@@ -118,7 +118,7 @@ describe('receiving acknowledgments', () => {
 });
 
 describe('the coin flip', () => {
-  test('on heads, the rumor is sent to a peer other than the one that acknowledged it', () => {
+  test('when the coin lands on heads, the rumor is sent to a peer other than the one that acknowledged it', () => {
     const reached = new Set<Peer>();
     for (const seed of SEEDS) {
       const node = new NodeHarness({ peers: [a, b, c], seed, settings: { coin: 1 } }).publish('x');
@@ -132,13 +132,13 @@ describe('the coin flip', () => {
     expect(reached.size).toBe(3);
   });
 
-  test('on heads, the rumor may be sent back to its original sender', () => {
+  test('when the coin lands on heads, the rumor may be sent back to its original sender', () => {
     const node = new NodeHarness({ peers: [a, b], settings: { coin: 1 } }).receive(a, rumor('Ann', 1, 'x'));
     expect(rumorsOf(node)).toEqual(['Ann 1 to 2']);
     expect(rumorsOf(node.receive(b, vector('Ann', 2)))).toEqual(['Ann 1 to 1']);
   });
 
-  test('on tails, mongering stops and the coin event names no peer', () => {
+  test('when the coin lands on tails, mongering stops and the coin event has no recipient', () => {
     const node = new NodeHarness({ peers: [a, b, c], settings: { coin: 0 } }).publish('x');
     const first = node.takeRumors()[0]?.to as Peer;
     expect(node.receive(first, vector('Me', 2)).takeRumors()).toEqual([]);
@@ -146,13 +146,13 @@ describe('the coin flip', () => {
     expect(node.wait(60_000).takeRumors()).toEqual([]);
   });
 
-  test('on heads after a timeout, the rumor is sent to another peer', () => {
+  test('when the coin lands on heads after a timeout, the rumor is sent to another peer', () => {
     const node = new NodeHarness({ peers: [a, b], settings: { coin: 1 } }).publish('x');
     const first = node.takeRumors()[0]?.to as Peer;
     expect(node.wait(1_000).takeRumors()).toMatchObject([{ to: first === a ? b : a }]);
   });
 
-  test('the coin lands on heads about half of the time', () => {
+  test('the mongering coin flip lands on heads about half of the time', () => {
     const node = new NodeHarness({ peers: [a], settings: { sendWindow: 1_000 } });
     for (let id = 1; id <= 1_000; id++) node.publish('x');
     node.takeEvents();
@@ -173,7 +173,7 @@ describe('the coin flip', () => {
         for (const { to } of rumors) node.receive(to, vector('Me', id + 1));
       }
     }
-    // The expected number of sends is two: the first peer, plus one for each consecutive heads.
+    // On average, a rumor is sent twice: once to the first peer, and once more each time the coin lands on heads.
     expect(sent / 200).toBeGreaterThan(1.6);
     expect(sent / 200).toBeLessThan(2.4);
   });

@@ -117,7 +117,7 @@ describe('the amplification limit', () => {
   const [configuredPeer, unvalidated] = [peer(1), peer(2)];
   const bundles = status([], ALL_ORIGINS, Capability.bundles);
 
-  /** A payload whose size lets the budget from one empty Status cover one rumor but not two. */
+  /** The payload is sized so that an empty Status earns enough amplification budget for one rumor but not for two. */
   const TEXT = 'x'.repeat(40);
 
   /** Returns a node with the amplification limit enabled that has received Ann's rumors 1 to 20 from its only peer. */
@@ -130,7 +130,7 @@ describe('the amplification limit', () => {
     return node.clear();
   }
 
-  /** Returns a guarded node 1 ms after the unvalidated peer has sent it a rumor. */
+  /** Returns a node with the amplification limit enabled, 1 ms after an unvalidated peer has sent it a rumor. */
   function nodeAfterFirstContact(text = 'x'): NodeHarness {
     const node = guardedNode().receive(unvalidated, rumor('Zoe', 1, text));
     return node.wait(1).clear();
@@ -166,7 +166,7 @@ describe('the amplification limit', () => {
     });
 
     test.each([1, 50])(
-      'each unvalidated peer diverts at most one rumor from real peers, regardless of its budget (%i peers)',
+      'each unvalidated peer diverts at most one rumor from real peers, even with a large amplification budget (%i peers)',
       (peerCount) => {
         const node = guardedNode();
         for (let at = 0; at < peerCount; at++) node.receive(peer(10 + at), rumor('Zoe', 1, 'x'.repeat(8_000)));
@@ -179,7 +179,7 @@ describe('the amplification limit', () => {
       },
     );
 
-    test('an evicted unvalidated peer receives nothing when its buffered rumor is released', () => {
+    test("a node sends nothing to an evicted unvalidated peer when it accepts that peer's buffered rumor", () => {
       const node = guardedNode().receive(unvalidated, rumor('Zoe', 2, 'too early'));
       for (let other = 0; other < LIMITS.discoveredPeers; other++) node.receive(peer(10 + other), vector());
       node.clear();
@@ -263,7 +263,7 @@ describe('the amplification limit', () => {
       expect(dropsOf(node)).toEqual(['no-route', 'no-route']);
     });
 
-    test("a peer's requests are served after it acknowledges the rumor sent in response to its first request", () => {
+    test("a node serves a peer's requests once the peer has validated its address by acknowledging a rumor", () => {
       const request = searchRequest('Ann', 9, ['*']);
       const node = guardedNode().receive(unvalidated, request);
       expect(sentTo(node)).toEqual(['Ann 20']);

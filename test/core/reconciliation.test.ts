@@ -133,7 +133,7 @@ describe('forged fingerprints', () => {
     expect(bytesTo(node)).toBe(0);
   });
 
-  test('every differing range is eventually answered despite the reply budget', () => {
+  test('reconciliation eventually handles every differing range even though its replies are rate-limited', () => {
     const node = nodeWithOrigins(NAMES, b);
     const listed = new Set<string>();
     for (let period = 0; period < 100; period++) {

@@ -23,7 +23,7 @@ test('a node without configured peers can assign IDs immediately', () => {
   expect(new NodeHarness({ settings: { idRecoveryTimeout: 200 } }).node.isSettled).toBe(true);
 });
 
-test('a restarted node continues after the highest ID that its peers have', () => {
+test('a restarted node continues from the highest ID that its peers have seen', () => {
   const node = recoveringNode().receive(a, vector('Me', 4));
   expect(node.node.isSettled).toBe(false);
   node.receive(a, rumor('Me', 1, 'x'), rumor('Me', 2, 'y'), rumor('Me', 3, 'z')).receive(a, vector('Me', 4));
@@ -40,13 +40,13 @@ test('a message is republished if a peer has higher IDs from a previous run', ()
   expect(node.log).toEqual(['Me 1 mine', 'Me 2 y', 'Me 3 z', 'Me 4 mine']);
 });
 
-test('a message is republished if its ID collides, even if no higher ID is in use', () => {
+test('a message is republished if a previous run used its ID, even if no higher ID is in use', () => {
   const node = recoveringNode().wait(200).publish('mine', 'more');
   node.receive(a, rumor('Me', 1, 'x'), rumor('Me', 2, 'more')).wait(1_000);
   expect(node.log).toEqual(['Me 1 mine', 'Me 2 more', 'Me 3 mine']);
 });
 
-test('a colliding message is republished even if the first peer to reply was missing the old message', () => {
+test('a message whose ID was already used is republished even if the first peer to reply lacks the old message', () => {
   const node = recoveringNode()
     .receive(a, vector('Me', 2), rumor('Me', 1, 'x'))
     .receive(a, vector('Me', 2))
@@ -58,7 +58,7 @@ test('a colliding message is republished even if the first peer to reply was mis
   expect(node.log).toEqual(['Me 1 x', 'Me 2 mine', 'Me 3 mine']);
 });
 
-test('republishing skips an old message that replaced a route rumor', () => {
+test('a node does not republish a message from a previous run that replaced a route rumor', () => {
   const node = new NodeHarness({
     peers: [a],
     settings: { idRecoveryTimeout: 200, coin: 0, routeRumorInterval: 60_000 },
@@ -69,7 +69,7 @@ test('republishing skips an old message that replaced a route rumor', () => {
   expect(node.log).toEqual(['Me 2 mine', 'Me 1 earlier', 'Me 3 mine']);
 });
 
-test('republishing skips an old message whose ID lies between two new messages', () => {
+test('a node does not republish a message from a previous run whose ID lies between two new messages', () => {
   const node = recoveringNode().wait(200).publish('mine');
   node
     .receive(a, rumor('Me', 1, 'x'), rumor('Me', 2, 'earlier'))
@@ -78,7 +78,7 @@ test('republishing skips an old message whose ID lies between two new messages',
   expect(node.log).toEqual(['Me 1 mine', 'Me 2 earlier', 'Me 3 more', 'Me 4 mine', 'Me 5 more']);
 });
 
-test('a peer that claims IDs without sending the rumors cannot prevent republishing', () => {
+test('a peer cannot prevent republishing by advertising rumors that it never sends', () => {
   const node = recoveringNode().wait(200).publish('mine');
   for (let i = 0; i < 100; i++)
     node.receive(a, vector('Me', 2 ** 32 - 1), rumor('Me', 1, 'x'), rumor('Me', 2, 'y')).wait(100);
@@ -98,7 +98,7 @@ test('a forged rumor does not cause republishing after the IDs have become final
   expect(node.publish('next').log.at(-1)).toBe('Me 3 next');
 });
 
-test('a forged rumor does not cause republishing after a configured peer has reported no previous run', () => {
+test('a forged rumor does not cause republishing once a configured peer has confirmed that no IDs were in use', () => {
   const node = recoveringNode().wait(200).publish('mine').receive(a, vector());
   node.receive(a, rumor('Me', 2, 'forged')).wait(10_000);
   expect(node.log).toEqual(['Me 1 mine', 'Me 2 forged']);
@@ -115,7 +115,7 @@ test('a rumor with a known ID and a different payload is dropped with reason col
   expect(node.takeEvents('dropped')).toMatchObject([{ reason: 'collision', from: a }]);
 });
 
-test('a peer that claims IDs without sending the rumors cannot prevent the node from publishing', () => {
+test('a peer cannot prevent a node from publishing by advertising rumors that it never sends', () => {
   const node = recoveringNode();
   for (let i = 0; i < 100; i++) node.receive(a, vector('Me', 2 ** 32 - 1)).wait(100);
   expect(node.node.isSettled).toBe(true);

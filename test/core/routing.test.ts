@@ -126,7 +126,7 @@ describe('route rumors from a reference node', () => {
     expect(routes(withReferencePeer().receive(a, rumor('Ref', 1, '')))).toEqual([['Ref', a, 1]]);
   });
 
-  test("a reference node's route rumor ranks between the previous message and the message with the same ID", () => {
+  test("a reference node's route rumor counts as newer than the previous message but older than the message with the same ID", () => {
     const node = withReferencePeer()
       .receive(a, rumor('Ref', 1, ''))
       .receive(b, rumor('Ref', 1, 'x'));
@@ -174,7 +174,7 @@ describe('publishing route rumors', () => {
     expect(node.wait(1).node.nextId('Me')).toBe(4);
   });
 
-  test('the first route rumor waits for ID recovery and continues after the IDs of a previous run', () => {
+  test('a node publishes its first route rumor after ID recovery, using an ID above those of its previous run', () => {
     const node = new NodeHarness({ peers: [a], settings: { routeRumorInterval: 5_000, idRecoveryTimeout: 200 } });
     expect(node.node.isSettled).toBe(false);
     node.receive(a, vector('Me', 3)).receive(a, rumor('Me', 1, 'earlier'), rumor('Me', 2, ''));

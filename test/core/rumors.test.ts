@@ -212,7 +212,7 @@ describe('origin limits', () => {
     expect(countAccepted(new NodeHarness(), b, 'b', LIMITS.discoveredPeerOrigins)).toBe(LIMITS.discoveredPeerOrigins);
   });
 
-  test('an origin over the quota is not requested and is reported as received to a peer that supports bundles', () => {
+  test('a node reports rumors of an over-quota origin as received if the sender supports bundles, and does not request them', () => {
     const node = new NodeHarness({ peers: [a], settings: { extensions: 1, ackDelay: 0 } });
     countAccepted(node, b, 'b', LIMITS.discoveredPeerOrigins);
     node.receive(b, bundles).takeSent();
@@ -226,7 +226,7 @@ describe('origin limits', () => {
     expect(node.takeEvents('dropped').at(-1)).toMatchObject({ reason: 'origins-full', from: b });
   });
 
-  test('rumors of an origin over the quota are acknowledged at a limited rate to a peer without bundle support', () => {
+  test('a node rate-limits its acknowledgments for an over-quota origin if the sender does not support bundles', () => {
     const node = new NodeHarness({ peers: [a] });
     countAccepted(node, b, 'b', LIMITS.discoveredPeerOrigins);
     node.node.endIteration();

@@ -74,7 +74,7 @@ describe('searches with a budget', () => {
     expect(budgets(node.wait(60_000))).toEqual([]);
   });
 
-  test('a search with a small budget contacts only as many neighbors as the budget minus 1', () => {
+  test('a search with a small budget of B contacts only B - 1 neighbors', () => {
     const node = new NodeHarness({ peers: [a, b, c] });
     search(node, ['f'], 1);
     expect(budgets(node)).toEqual([]);
@@ -131,7 +131,7 @@ describe('search replies', () => {
     expect(lines(node)).toEqual(['f1 at Ann: 1,2,3']);
   });
 
-  test('a late reply is still reported and indexed, and can finish an exhausted search', () => {
+  test('a late search reply is still reported and indexed, and can complete a search that has timed out', () => {
     const { node, one } = startSearch(5);
     node.receive(a, reply('Ann', 'f1', X, [1], 1)).wait(60_000);
     expect(one.endReason).toBe('exhausted');
@@ -270,7 +270,7 @@ describe('forwarding search requests', () => {
     ]);
   });
 
-  test('an unvalidated peer with no send budget gets no share of the search budget', () => {
+  test('a node does not forward a search request to an unvalidated peer that has reached its amplification limit', () => {
     const node = new NodeHarness({ peers: [a, b], settings: { amplificationLimit: 1 } }).receive(
       c,
       rumor('Carl', 1, 'x'),

@@ -1,4 +1,4 @@
-// Tests signed rumors: verification, key binding, signed series and fork detection (section K of
+// Tests signature verification, trust on first use, messages that share a signature, and fork detection (section K of
 // docs/reference/protocol.md).
 
 import { describe, expect, test } from 'vitest';
@@ -40,7 +40,7 @@ class Signer {
     this.signatures = keys.open(name).signatures;
   }
 
-  /** Signs a rumor that is chained to `after`, which defaults to the last signed message. */
+  /** Signs a rumor that links to the message `after`, which defaults to the last signed message. */
   sign(id: number, text: string, after = this.last): Rumor {
     const { signatures, runId } = this;
     const previousHash = after === undefined ? new Uint8Array(0) : signatures.hash(after);
@@ -95,7 +95,7 @@ describe('signature verification', () => {
     expect(node.takeStatuses()).toMatchObject([{ to: b }]);
   });
 
-  test('a node binds an origin to its first key and rejects rumors with another key', () => {
+  test('a node trusts the first key that it sees for an origin and rejects rumors signed with another key', () => {
     const [ann, other] = [new Signer('Ann'), new EmulatedSignatures(2).open('Ann').signatures];
     const node = verifyingNode().receive(a, ann.sign(1, 'x'));
     const key = Uint8Array.from(other.key, (byte) => byte ^ 1);
@@ -142,7 +142,7 @@ describe('signature verification', () => {
     expect(dropsOf(node).toSorted()).toEqual(['forged', 'unsigned']);
   });
 
-  test('a signature implies the missing route rumors, and the last route rumor is forwarded with its signature', () => {
+  test('a node infers missing route rumors from a later signature and forwards the last route rumor with its signature', () => {
     const ann = new Signer('Ann');
     const node = verifyingNode().receive(a, ann.sign(1, 'x'), ann.sign(7, 'y'));
     const route = ann.sign(9, '');
@@ -160,7 +160,7 @@ describe('signature verification', () => {
   });
 });
 
-describe('signed series', () => {
+describe('messages that share one signature', () => {
   const signing = (name: string) => ({ ...keys.open(name), isHistoryKnown: true });
   const seriesSigner = () => verifyingNode({ name: 'Ann', peers: [a], signing, settings: { sendWindow: 1_000 } });
   const { signatures } = keys.open('Ann');
@@ -175,12 +175,12 @@ describe('signed series', () => {
     expect(texts(verifyingNode().receive(a, ...series.toReversed()))).toEqual(['1 x', '2 y', '3 z']);
   });
 
-  test('a signed series starts a new signature after 256 messages', () => {
+  test('a node creates a new signature after every 256 messages in a batch', () => {
     const series = publishRumors(seriesSigner(), ...Array.from({ length: 300 }, () => 'x'));
     expect(series.flatMap((each) => (signatures.read(each) === undefined ? [] : [each.id]))).toEqual([1, 257]);
   });
 
-  test('consecutive signed series form one hash chain, even across a route rumor', () => {
+  test('consecutive batches of signed messages form one hash chain, even with a route rumor between them', () => {
     const ann = seriesSigner();
     const [first, second] = [publishRumors(ann, 'x', 'y'), publishRumors(ann, 'z')];
     ann.run((node) => node.issueRoute());
@@ -198,7 +198,7 @@ describe('signed series', () => {
     expect(dropsOf(node)).toEqual([]);
   });
 
-  test('messages in a signed series cannot be replaced, skipped or appended', () => {
+  test('an attacker cannot replace, skip or append messages in a batch that shares one signature', () => {
     const [x, y, z] = publishRumors(seriesSigner(), 'x', 'y', 'z') as [Rumor, Rumor, Rumor];
     const other = publishRumors(seriesSigner(), 'x', 'not y', 'z');
     const node = verifyingNode()
@@ -211,7 +211,7 @@ describe('signed series', () => {
     expect(dropsOf(node)).toEqual(['forged']);
   });
 
-  test('an unsigned rumor that follows a signed series is rejected, whichever arrives first', () => {
+  test('an unsigned rumor that follows a signed batch is rejected regardless of arrival order', () => {
     const [x] = publishRumors(seriesSigner(), 'x') as [Rumor];
     const plain = rumor('Ann', 2, 'plain');
     for (const node of [verifyingNode().receive(a, x, plain), verifyingNode().receive(b, plain).receive(a, x)]) {
@@ -220,7 +220,7 @@ describe('signed series', () => {
     }
   });
 
-  test('a signed rumor that contradicts a series is a fork, even before the original message arrives', () => {
+  test('a node detects a fork if a signed rumor contradicts a signed batch, even before the original message arrives', () => {
     const series = publishRumors(seriesSigner(), 'x', 'y');
     const [x, y] = series as [Rumor, Rumor];
     const { runId, key } = signatures.read(x) as RumorSignature;
@@ -239,7 +239,7 @@ describe('signed series', () => {
     }
   });
 
-  test('a restarted node can verify the rest of a series from its log or from the stored next hash', () => {
+  test('a restarted node can verify the rest of a signed batch using its log or the stored hash of the next rumor', () => {
     const [x, y, z] = publishRumors(seriesSigner(), 'x', 'y', 'z') as [Rumor, Rumor, Rumor];
     const log = new FakeDurableLog();
     const open = (storage: FakeDurableLog) => verifyingNode({ storage });
@@ -333,7 +333,7 @@ describe('route rumors implied by a signature', () => {
   const sign = (name: string, id: number) => new Signer(name).sign(id, 'x');
   const far = sign('Far', LIMITS.maxRumorId);
 
-  test('a peer without signatures receives short runs of implied route rumors, but long runs are withheld', () => {
+  test('a peer that does not verify signatures is sent a few implied route rumors, but not a long range of them', () => {
     const node = open()
       .receive(a, far, sign('Ann', 3), rumor('Bob', 1, 'x'))
       .clear()
@@ -351,7 +351,7 @@ describe('route rumors implied by a signature', () => {
     expect(node.node.withheld).toBeUndefined();
   });
 
-  test('a long run of implied route rumors stays withheld after a restart', () => {
+  test('a node still withholds a long range of implied route rumors after a restart', () => {
     const log = new FakeDurableLog();
     open(log).receive(a, far);
     expect(rumorsOf(open(log.restart()).receive(c, vector()))).toEqual([]);

@@ -58,7 +58,10 @@ class Star {
     return this;
   }
 
-  /** Publishes `published` messages at the hub and returns the total number of hub messages at the first leaf. */
+  /**
+   * Publishes `published` messages at the hub, and returns how many of the hub's messages the first leaf has received
+   * in total.
+   */
   countDelivered(published: number): number {
     for (let time = 0; time < published; time++) {
       this.hub.publish('hello');
@@ -152,7 +155,7 @@ test('catch-up on thousands of origins examines only a few origins at a time', (
   expect(countCalls('skipImplied', () => void star.run(200))).toBeLessThan(20_000);
 });
 
-test('Statuses from 100 different ports cost less than twice as much to compare as from one port', () => {
+test('comparing Statuses from 100 different ports costs less than twice as much as comparing them from one port', () => {
   const node = new NodeHarness({ peers: [SOURCE], settings: { coin: 0 } }).receive(
     SOURCE,
     ...rumorsFromOrigins(16_000),

@@ -45,7 +45,7 @@ describe('a peer that is behind', () => {
     ]);
   });
 
-  test('each acknowledged repair rumor causes a coin flip', () => {
+  test('a node flips the coin for each missing rumor that it sent once the peer acknowledges the rumor', () => {
     const node = nodeWithRumors().receive(a, vector('Ann', 2, 'Bob', 2));
     expect(coinsOf(node.clear().receive(a, vector('Ann', 4, 'Bob', 2)))).toEqual(['Ann 2', 'Ann 3']);
   });
@@ -71,7 +71,7 @@ describe('a peer that is ahead', () => {
     expect(node.takeStatuses()).toHaveLength(1);
   });
 
-  test('two nodes that claim undeliverable rumors do not exchange Statuses forever', () => {
+  test('two nodes that advertise rumors that they cannot send do not exchange Statuses forever', () => {
     const [left, right] = [new NodeHarness({ name: 'L', peers: [a] }), new NodeHarness({ name: 'R', peers: [a] })];
     let inbox = [vector('Ghost', 5)];
     let exchanged = 0;

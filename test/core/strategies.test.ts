@@ -152,7 +152,7 @@ describe('custom strategies', () => {
     expect(textsOf(ring)).toEqual(ring.nodes.map(() => ['hi', 'there']));
   });
 
-  test("a node does not repair a custom strategy's gaps if anti-entropy is disabled", () => {
+  test('a node with a custom strategy does not repair missing rumors if anti-entropy is disabled', () => {
     const second: StrategyFactory = (node) => ({
       onRumor: (each) => {
         if (each.id > 1) for (const peer of node.peers) node.send(each, peer);
@@ -306,7 +306,7 @@ describe('a flooding strategy', () => {
   });
 
   test.each([0, 1])(
-    'flooding next to mongering nodes does not cause a broadcast storm (extensions: %i)',
+    'flooding nodes and mongering nodes in one network do not cause a broadcast storm (extensions: %i)',
     (extensions) => {
       const ring = openRing([flood, flood, flood, undefined, undefined, undefined], { extensions });
       ring.nodes[0]?.publish('hi');
@@ -407,7 +407,7 @@ describe('strategy messages', () => {
     expect(received.length).toBeLessThanOrEqual(100);
   });
 
-  test('a strategy message to a newly connected address waits for the reply to a small, rate-limited greeting', () => {
+  test('a strategy message to a newly connected peer is held until the peer answers a small, rate-limited Status', () => {
     const { create, views } = spy();
     const node = new NodeHarness({
       strategy: factoryFromFunction(create),
@@ -435,7 +435,7 @@ describe('strategy messages', () => {
     expect(node.takeSent().map((each) => [each.packet.kind, each.to])).toContainEqual(['strategyMessage', to]);
   });
 
-  test('a node greets an unresponsive peer only once per second, however many strategy messages are sent', () => {
+  test("a node requests an unresponsive peer's capabilities only once per second, regardless of how many messages it sends", () => {
     const { create, views } = spy();
     const ring = openRing([create, undefined], { antiEntropy: 0, startupStatusPeers: 0 });
     ring.nodes[1]?.stop();

@@ -70,7 +70,8 @@ describe('the tree strategy', () => {
     expect(sentEntries(node.receive(a, rumor('Ann', 1, 'x')))).toEqual(['Ann 2 wanted from 1']);
   });
 
-  // The queues of the parent and the next 14 neighbors use the bitmap, so test both sides of that boundary.
+  // Only the first 15 entry queues (the parent's and 14 others) store their state in a bitmap, so test both sides of
+  // that limit.
   test.each([1, 14, 15, 20])(
     'a rumor is advertised once to the last of %i neighbors, unless that neighbor is up to date',
     (count) => {
@@ -104,7 +105,7 @@ describe('the tree strategy', () => {
     expect(sentEntries(node.wait(1_000)).toSorted()).toEqual(['Ann 4 advertised to 3', 'Ann 4 wanted from 1']);
   });
 
-  test("an origin's first rumor is pushed to all neighbors near the origin and to none far from it", () => {
+  test("a node pushes an origin's first rumor to all neighbors if it is near the origin, and to none if it is far away", () => {
     const node = treeNode(a, b, c);
     const deliverFirst = (origin: string, hops: number) =>
       rumorsOf(node.clear().receive(a, rumor(origin, 1, 'x'), treeEntry(origin, 2, false, 0, hops)));
@@ -182,7 +183,7 @@ describe('the tree strategy', () => {
     },
   );
 
-  test('a node subscribes to a neighbor with tree support even if a neighbor without it was faster', () => {
+  test('a node subscribes to a neighbor that supports trees even if a neighbor without tree support was faster', () => {
     const node = treeNode(a)
       .receive(b, status([]), rumor('Ann', 1, 'x'))
       .receive(a, rumor('Ann', 1, 'x'));
@@ -323,7 +324,7 @@ describe('malicious neighbors in a tree', () => {
     expect(node.node.vector()).toEqual([]);
   });
 
-  test('the entry queue is flushed early if a neighbor causes endless additions and cancellations', () => {
+  test('a node flushes its queue of tree entries early if a neighbor keeps causing entries to be added and canceled', () => {
     const node = treeNode(a, b)
       .receive(b, rumor('Ann', 1, 'x'))
       .clear();

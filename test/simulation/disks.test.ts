@@ -18,12 +18,12 @@ async function stormWithDisks(seed: number): ReturnType<typeof storm> {
   return storm(seed, { strategy, disks: seed % 3 === 0 ? DISK_FAULTS_WITH_BIT_FLIPS : DISK_FAULTS });
 }
 
-describe('a ten-node storm with disk faults', () => {
+describe('a ten-node network under random network and disk faults', () => {
   test('nodes lose no acknowledged message and never reuse an ID or log offset', async () => {
     for (const seed of seeds(3)) expect((await stormWithDisks(seed)).failures, replayHint(seed)).toEqual([]);
   });
 
-  test('a storm with disk faults produces the same digest for the same seed', async () => {
+  test('a simulation with random disk faults produces the same digest for the same seed', async () => {
     for (const seed of seeds(1).slice(0, 1))
       expect((await stormWithDisks(seed)).digest, replayHint(seed)).toBe((await stormWithDisks(seed)).digest);
   });

@@ -151,8 +151,8 @@ const BUGS: readonly (readonly [requirement: string, bug: string, make: (context
 ];
 
 /**
- * Number of rounds by requirement, if not the default. G1 bugs make the Go node model flood the network, so fewer
- * rounds suffice. G3 and G5 violations take longer to detect.
+ * Number of rounds to run for the requirements that do not use the default. Violations of G1 make the simulated Go
+ * nodes flood the network, so fewer rounds are enough. Violations of G3 and G5 take longer to detect.
  */
 const ROUNDS: Readonly<Record<string, number>> = { G1: 5, G3: 40, G5: 40 };
 

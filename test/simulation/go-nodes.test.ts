@@ -11,15 +11,15 @@ const ORIGINS = 400;
 const EXTENSIONS = sampleUnlessThorough([{ extensions: 0 }, { extensions: 1 }], ({ extensions }) => extensions === 1);
 
 /**
- * One rumor from each origin. The version vector barely fits in one datagram, which is the most that a Go node can
- * send.
+ * One rumor from each origin. The resulting version vector just fits in one datagram, so it is the largest that a Go
+ * node can send.
  */
 const preloadedRumors = Array.from({ length: ORIGINS }, (_, index) =>
   rumor(`another sender ${index}`.padEnd(120, '!'), 1, `text ${index}`),
 );
 
 describe('the largest version vector that a Go node can send', () => {
-  test('rumors from 400 origins reach a Peerster node from a course node, and the network then becomes idle', () => {
+  test('a course node delivers rumors from 400 origins to a Peerster node, and the network then becomes idle', () => {
     const network = new MemoryNetwork(1);
     const ours = network.spawn({ name: 'ours', index: 0, peers: [1], settings: { extensions: 1 } });
     const go = new GoNode(network, { name: 'go', index: 1, peers: [] });
@@ -35,7 +35,7 @@ describe('the largest version vector that a Go node can send', () => {
   });
 
   test.each(EXTENSIONS)(
-    'rumors from 400 origins reach a course node from a Peerster node, and the network then becomes idle (extensions $extensions)',
+    'a Peerster node delivers rumors from 400 origins to a course node, and the network then becomes idle (extensions $extensions)',
     ({ extensions }) => {
       const network = new MemoryNetwork(1);
       const ours = network.spawn({ name: 'ours', index: 0, settings: { extensions } });

@@ -15,8 +15,8 @@ const ORIGINS = 5_000;
 const NODES = 4;
 
 /**
- * Sends a node rumor `id` of each origin from `from` up to but excluding `to`, through a temporary peer that is then
- * removed.
+ * Delivers one rumor with ID `id` to a node for each origin index in `[from, to)`. The rumors come from a temporary
+ * peer, which is then removed.
  */
 function injectRumors(network: MemoryNetwork, node: MemoryNode, id: number, from: number, to: number): void {
   const sender = network.peer(99 + from);

@@ -19,13 +19,13 @@ const LINK_DELAY_MS = 100;
 const MAX_LATENCY_MS = 1_100 + 8 * LINK_DELAY_MS;
 
 /**
- * A 4-regular graph of 25 nodes with 100 ms links that publishes 20 messages per second. Invariants are checked after
- * every step.
+ * A 4-regular network of 25 nodes with 100 ms of link latency. The nodes publish 20 messages per second in total, and
+ * invariants are checked after every step.
  */
 class FaultyNetwork {
   /**
-   * The maximum delivery latency so far, in milliseconds. Time before the receiver's last restart or before a partition
-   * healed is excluded.
+   * The highest delivery latency so far, in milliseconds. Latency is measured from the latest of the publication, the
+   * receiver's last restart and the end of the last partition.
    */
   maxLatency = 0;
   readonly faults: ActiveFaults;

@@ -38,7 +38,7 @@ describe('tree strategy', () => {
     expect(Math.max(...runs.map(({ datagrams }) => datagrams))).toBeLessThanOrEqual(1.3);
   });
 
-  test("an origin's first message causes few duplicates and little extra latency", () => {
+  test("the tree strategy delivers an origin's first message with few duplicates and little extra latency", () => {
     const first = texts.filter(({ number }) => number === 1);
     expect(copiesPerDelivery(first)).toBeLessThanOrEqual(2.2);
     expect(quantile(latencyStretch(first), 0.9)).toBeLessThanOrEqual(1.5);

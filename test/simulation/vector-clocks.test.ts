@@ -127,7 +127,7 @@ describe('vector clock log', () => {
     expect(wrong).toEqual([]);
   });
 
-  test("the log restarts each node's clock at 1 for every run, as ShiViz requires", async () => {
+  test("the vector clock log restarts each node's clock at 1 for every run, as ShiViz requires", async () => {
     const path = join(directory, 'two.log');
     const log = new ShiVizLog(path);
     for (const seed of [1, 2])

@@ -18,6 +18,10 @@ import type { PeerSessions } from './session.js';
 export class Acknowledgments implements Timer {
   private readonly pending = new LinkedMap<Peer, PendingAck>();
   deadline = 0;
+  /**
+   * Time of the last acknowledgment sent to each peer that does not support bundles, in milliseconds. The time is
+   * recorded only when `mayAcknowledge` applies its rate limit.
+   */
   isArmed = false;
   next: Timer | undefined = undefined;
   /**
@@ -84,10 +88,13 @@ export class Acknowledgments implements Timer {
   }
 
   /**
-   * Returns whether the acknowledgment may be delayed, which is allowed only under load. Peers that support bundles
-   * expect the delay. For other peers, only duplicates are acknowledged late, which slows down a sender whose rumors
-   * arrive by another path anyway. Without load, a delay would only slow down dissemination, because the sender waits
-   * for the acknowledgment before it flips its coin.
+   * Returns whether the acknowledgment may be delayed.
+   *
+   * Acknowledgments are delayed only under load. A sender waits for the acknowledgment before it forwards the rumor to
+   * another peer, so on an idle network a delay would only slow down dissemination.
+   *
+   * Peers that support bundles expect the delay. For other peers, only the acknowledgments of duplicates are delayed.
+   * This throttles a sender whose rumors are already arriving by another path.
    */
   private isDelayAllowed(pending: PendingAck): boolean {
     return (
@@ -104,15 +111,17 @@ export class Acknowledgments implements Timer {
   }
 
   /**
-   * Rate-limits acknowledgments to a peer that does not support bundles. Returns whether a Status may be sent now.
+   * Returns whether an acknowledgment may be sent now to a peer that does not support bundles. The rate limit prevents
+   * endless exchanges of rumors and Statuses.
    *
-   * A Go node responds to each Status that shows a gap by sending a rumor, which triggers another Status. If two such
-   * exchanges with one peer overlap, every rumor arrives twice indefinitely, which is expensive with a large version
-   * vector. Skipping the acknowledgment of a duplicate ends one of the exchanges.
+   * When a Go implementation receives a Status that shows a gap, it sends the missing rumor, and this node acknowledges
+   * that rumor with another Status. If two such exchanges with one peer overlap, every rumor keeps arriving twice,
+   * which is expensive with a large version vector. Skipping the acknowledgment of a duplicate ends one of the two
+   * exchanges.
    *
-   * Two other exchanges would never end, so they use the longer interval `ackTimeout`. A peer mistakes a truncated
-   * version vector for a complete one and resends the omitted origins. A peer also keeps resending the rumors that this
-   * node rejects because its origin table is full.
+   * The longer interval `ackTimeout` applies in two cases in which the peer would never stop resending. In the first
+   * case, the peer mistakes a truncated version vector for a complete one and resends the omitted origins. In the
+   * second case, this node keeps rejecting the peer's rumors because its origin table is full.
    */
   private mayAcknowledge({ peer, rejectedCount, rumorCount, hasNewRumor }: PendingAck, now: number): boolean {
     const bytes = statusBudgetFor(this.parts, peer);
@@ -133,9 +142,10 @@ export class Acknowledgments implements Timer {
   /**
    * Sends an acknowledgment to a peer that supports bundles.
    *
-   * The full version vector is preferred because it also takes one datagram and doubles as anti-entropy. Under load,
-   * most gaps are rumors that are still in transit, so only the affected origins are listed. If the version vector is
-   * large, the Status lists the affected origins and the origins that changed recently.
+   * The acknowledgment normally contains the full version vector, which needs no extra datagram and also serves as
+   * anti-entropy. Under load, it lists only the origins of the acknowledged rumors, because gaps in other origins are
+   * mostly rumors that are still in transit. If the version vector is large, the origins of the acknowledged rumors and
+   * the recently changed origins are listed.
    */
   private acknowledgeExtended(pending: PendingAck): void {
     const { vector, context } = this.parts;
@@ -170,8 +180,8 @@ class PendingAck {
   previous: PendingAck | undefined = undefined;
   next: PendingAck | undefined = undefined;
   /**
-   * Status entries for origins that are not in the origin table, used for peers that support bundles. A rejected rumor
-   * is reported as received so that the peer does not retransmit it.
+   * Version vector entries to report for origins that are not in the origin table. They are sent only to peers that
+   * support bundles. A rejected rumor is reported as received so that the peer does not retransmit it.
    */
   unknownWants: Want[] | undefined = undefined;
   rumorCount = 0;
@@ -202,7 +212,7 @@ class PendingAck {
     }
   }
 
-  /** The origin of the rumors if they all have the same known origin, and otherwise undefined. */
+  /** The origin that all acknowledged rumors share, or undefined unless there is exactly one known origin. */
   get onlyOrigin(): Origin | undefined {
     return this.otherOrigins === undefined && this.unknownWants === undefined ? this.firstOrigin : undefined;
   }

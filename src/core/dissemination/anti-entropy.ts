@@ -48,6 +48,10 @@ export class AntiEntropy implements Timer {
 
   fire(now: number): void {
     const { antiEntropy, antiEntropyJitter } = this.parts.settings;
+    /**
+     * The peer that was chosen in the previous period. It is not chosen twice in a row, so a node with two neighbors
+     * reaches both of them within two periods.
+     */
     const wait = antiEntropy * (1 + antiEntropyJitter * (2 * this.parts.context.random.fraction() - 1));
     this.parts.context.timers.arm(this, now + Math.ceil(wait));
     const { dissemination } = this.node;
@@ -64,11 +68,11 @@ export class AntiEntropy implements Timer {
   }
 
   /**
-   * Sends the version vector to a peer, or only its fingerprint if the vector is large and the peer supports
-   * fingerprints.
+   * Sends the version vector to a peer. If the vector is large and the peer supports fingerprints, sends only the
+   * fingerprint.
    *
-   * If the log has lost messages, this method also requests them. For a peer without bundle support, that request is
-   * itself a full version vector, so no other Status is sent.
+   * If messages have been lost from the log, this method also requests them from the peer. If the peer does not support
+   * bundles, that request already contains the full version vector, so no second Status is sent.
    */
   sendVector(peer: Peer): void {
     const { context, peers, vector, rumors } = this.parts;
@@ -115,7 +119,7 @@ interface NameRange {
  */
 export class Reconciliation {
   private readonly fingerprinter: VectorFingerprinter;
-  /** Bytes of reply budget that each peer has used in the current period. */
+  /** Number of bytes that have been charged to each peer's reply budget in the current period. */
   private readonly costs = new Map<Peer, number>();
   private periodEndsAt = 0;
 
@@ -154,8 +158,8 @@ export class Reconciliation {
   }
 
   /**
-   * Rotates the ranges by a random offset, so that permanent differences cannot use up the reply budget before the
-   * other ranges are reached.
+   * Rotates the list of ranges by a random offset. Otherwise, ranges that never converge could use up the reply budget
+   * in every period, and the later ranges would never be handled.
    */
   private rotate(ranges: readonly NameRange[]): readonly NameRange[] {
     if (ranges.length === 1) return ranges;
@@ -230,8 +234,8 @@ function addRange(ranges: NameRange[], range: NameRange): void {
 }
 
 /**
- * Maximum number of origins in a range that is listed instead of split. Listing takes about 1 KB, whereas splitting
- * takes a third of that plus another round trip.
+ * Maximum number of origins in a range whose entries are sent directly. A larger range is split into subranges. Sending
+ * the entries takes about 1 KB, whereas splitting takes a third as many bytes but needs another round trip.
  */
 const MAX_LISTED_ORIGINS = 64;
 
@@ -239,14 +243,18 @@ const MAX_LISTED_ORIGINS = 64;
 const SUBRANGE_COUNT = 16;
 
 /**
- * Maximum number of fingerprints in one Status. This many just fit in a datagram if all names have the maximum length.
+ * Maximum number of fingerprints in one Status, chosen so that the Status fits in a datagram even with the longest
+ * names.
  */
 const MAX_FINGERPRINTS = 224;
 
 /** Reply budget of one peer per period, as a multiple of `maxStatusPartBytes`. */
 const MAX_PARTS_PER_PERIOD = 2;
 
-/** Minimum charge for a comparison or a reply, in bytes. The minimum accounts for the cost of many small datagrams. */
+/**
+ * Minimum amount that a comparison or a reply is charged to a peer's budget, in bytes. Without a minimum, a peer could
+ * trigger a large number of small datagrams.
+ */
 const MIN_COST_BYTES = 500;
 
 /** The view of a node's version vector that `VectorFingerprinter` needs. */

@@ -30,7 +30,7 @@ export interface DisseminationFactory {
   readonly takesAnyOrder?: boolean;
   /** Whether this entry selects simple mode, in which the node has no rumors and the strategy is never used. */
   readonly isSimple?: boolean;
-  /** Creates the strategy for one node. `record` receives the metrics that a custom strategy records. */
+  /** Creates the strategy for one node. `record` is called with each metric value that a custom strategy reports. */
   readonly create: (parts: NodeParts, record?: MetricRecorder) => Dissemination;
 }
 

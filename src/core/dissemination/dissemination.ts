@@ -21,7 +21,7 @@ export interface NodeParts {
   readonly rumors: RumorStore;
   readonly vector: LocalVersionVector;
   /**
-   * Returns the capabilities of a peer that has not announced them yet. Undefined if the host has no such information.
+   * Looks up the capabilities of a peer before the peer has announced them. Undefined if the host cannot provide them.
    */
   readonly capabilitiesOf: ((peer: Peer) => number | undefined) | undefined;
   /** Opens and closes links to other nodes. Undefined if the host does not let strategies choose their neighbors. */
@@ -44,13 +44,17 @@ export function challengeStatusFor(parts: NodeParts, peer: Peer): Status {
   return { ...fullStatusFor(parts, peer), challenge: parts.peers.challengeFor(peer) ?? DEFAULT_CHALLENGE };
 }
 
-/** Returns the exclusive upper bound of the origin's IDs that can be sent to a peer whose next ID is `from`. */
+/**
+ * Returns the end (exclusive) of the range of rumor IDs that can be sent to a peer. The range starts at `from`, the
+ * first ID of the origin that the peer is missing.
+ */
 export function sendableEndFor({ peers }: NodeParts, origin: Origin, from: number, peer: Peer): number {
   return origin.sendableEnd(from, peers.dialect(peer), peers.hasCapability(peer, Capability.signatures));
 }
 
 /**
- * Challenge that is used only to trigger a reply. Any nonzero value works, because the echoed number is not checked.
+ * The challenge value to send when the only purpose is to get a reply. Any nonzero value works, because the response is
+ * not checked.
  */
 export const DEFAULT_CHALLENGE = 1;
 
@@ -58,8 +62,8 @@ export const DEFAULT_CHALLENGE = 1;
 export const MAX_CHEAP_STATUS_BYTES = 4_096;
 
 /**
- * Returns the number of bytes available for the entries of a Status to a peer. For an unvalidated peer, the result
- * reserves part of the budget for another Status or a short rumor, if possible.
+ * Returns how many bytes of version vector entries may be sent to a peer in one Status. If the peer is unvalidated,
+ * part of its amplification budget is left for another Status or a short rumor when possible.
  */
 export function statusBudgetFor({ settings, peers }: NodeParts, peer: Peer): number {
   const budget = peers.sendBudgetFor(peer) - STATUS_HEADER_BYTES;
@@ -70,11 +74,12 @@ export function statusBudgetFor({ settings, peers }: NodeParts, peer: Peer): num
 }
 
 /**
- * Sends small Statuses to an unvalidated peer whose amplification budget is too low for a rumor that it is missing.
+ * Raises the amplification budget of an unvalidated peer so that a rumor can be sent to it.
  *
- * Every node replies to a Status that shows a missing origin, and each reply adds more to the budget than the Status
- * costs. Probes are sent until the expected replies cover the rumor or the budget runs out. Nothing is sent if the
- * origin's name is so long that a probe would cost more than it gains.
+ * Each probe is a small Status that lists an origin that the peer is missing. Every implementation replies to such a
+ * Status, and the reply adds more to the budget than the probe used. Probes are sent until the expected replies will
+ * pay for the rumor or the budget runs out. No probe is sent if the origin's name is so long that the probe would cost
+ * more than the reply adds.
  */
 export function probeUnvalidatedPeer(
   { context, peers, vector }: NodeParts,
@@ -104,8 +109,8 @@ export interface Dissemination {
   /** Called when a new rumor arrives from a peer. */
   onNew(rumor: Rumor, from: Peer): void;
   /**
-   * Called when a message replaces a route rumor with the same ID. Version vectors cannot show which peers are missing
-   * the message, because the route rumor already occupies the ID.
+   * Called when a message replaces a route rumor with the same ID. Anti-entropy cannot repair such a message, because a
+   * peer has the same version vector whether it has the route rumor or the message.
    */
   onReplaced(rumor: Rumor, from: Peer): void;
   /**
@@ -139,8 +144,8 @@ export interface Dissemination {
    */
   hasSentVectorSince?(since: number): boolean;
   /**
-   * Returns a configured peer that has stopped responding, if any. Anti-entropy also sends to this peer, so that the
-   * peer catches up soon after it returns.
+   * Returns a configured peer that has stopped responding, if any. Anti-entropy sends this peer additional Statuses, so
+   * that the peer catches up quickly once it is back online.
    */
   findSilentPeer(): Peer | undefined;
 }

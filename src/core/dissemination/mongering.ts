@@ -97,8 +97,9 @@ export class Mongering extends Replicator implements Dissemination {
   }
 
   /**
-   * Flips the coin for a rumor after peer `after` has acknowledged the rumor or timed out. On heads, the rumor is
-   * offered to another random peer. On tails, or if the rumor cannot be sent, this node stops mongering the rumor.
+   * Flips a coin to decide whether to keep mongering a rumor. Called when the peer `after` has acknowledged the rumor
+   * or has timed out. On heads, the rumor is offered to another random peer. On tails, or if the rumor cannot be sent,
+   * mongering stops.
    */
   flipCoin(rumor: Rumor, after: Peer, isAcknowledged = false): void {
     if (this.peerSubset?.hasUnknownPeers === false && !this.peerSubset.includes(after)) return;
@@ -120,8 +121,8 @@ export class Mongering extends Replicator implements Dissemination {
   }
 
   /**
-   * Whether this node is accepting rumors at a high rate. Under load, most gaps at neighbors are rumors that are still
-   * in transit.
+   * Whether this node is under load, which means that it is accepting new rumors at a high rate. Most rumors that a
+   * neighbor is missing are then still in transit.
    */
   get isLoaded(): boolean {
     return this.sessions.isLoaded;
@@ -149,7 +150,7 @@ export class Mongering extends Replicator implements Dissemination {
   private onEnded(rumor: Rumor): void {
     const { antiEntropy, earlyStatusDelay } = this.parts.settings;
     if (antiEntropy === 0 || earlyStatusDelay === 0) return;
-    // The current round is already waiting for the load to end.
+    // A round of early Statuses is already scheduled for when the load subsides.
     if (this.isLoaded && this.earlyStatuses !== undefined) return;
     const entry = this.parts.rumors.recentEntry(rumor);
     if (entry === undefined) return;
@@ -162,8 +163,8 @@ export class Mongering extends Replicator implements Dissemination {
 export interface MongeringPeers {
   includes(peer: Peer): boolean;
   /**
-   * Whether some peers have not announced their capabilities yet. Such a peer may leave the subset with its first
-   * acknowledgment, and mongering must then continue with the remaining peers.
+   * Whether some peers have not announced their capabilities yet. The first acknowledgment from such a peer may show
+   * that it does not belong to the subset. Mongering must then continue with the remaining peers.
    */
   readonly hasUnknownPeers: boolean;
   /** Returns a random peer of the subset other than `except`, or undefined if none was found. */
@@ -192,7 +193,9 @@ class EarlyStatuses implements Timer {
   private lastSender: Peer | undefined = undefined;
   /** The neighbors that have already been handled since the newest rumor arrived. */
   private visited: readonly Peer[] = EMPTY;
-  /** Time at which the first neighbor in `visited` was sent a Status, in milliseconds, or -1 if none was sent. */
+  /**
+   * Time at which a Status was sent to the first neighbor in `visited`, in milliseconds, or -1 if none has been sent.
+   */
   private startedAt = -1;
   /** Maximum delay between two Statuses, in milliseconds. */
   private maxDelay = 0;
@@ -210,7 +213,9 @@ class EarlyStatuses implements Timer {
     this.cursor = parts.context.random.below(Math.max(1, parts.peers.count));
   }
 
-  /** Adds a rumor that this node has stopped mongering, and renews the budget of the round. */
+  /**
+   * Adds a rumor that this node has stopped mongering to the round, and resets the number of Statuses that may be sent.
+   */
   add({ at, receivedFrom }: LogEntry): void {
     const { context, peers, settings } = this.parts;
     if (this.startedAt >= 0 && at > this.startedAt) {
@@ -223,7 +228,8 @@ class EarlyStatuses implements Timer {
     }
     this.remaining = Math.min(peers.count, MAX_SCANNED_PEERS);
     this.budget = MAX_EARLY_STATUSES;
-    // Other nodes need about as long to monger the rumor as this node did, and may reach a neighbor in that time.
+    // Other nodes are still mongering the rumor and may reach the neighbor first. Allow them about as much time as this
+    // node needed.
     this.maxDelay = Math.max(settings.earlyStatusDelay, Math.min(context.now - at, MAX_STATUS_DELAY_MS));
     if (!this.isArmed) this.wait();
   }
@@ -241,8 +247,8 @@ class EarlyStatuses implements Timer {
   }
 
   /**
-   * Postpones the round while the node is under load, when most gaps are rumors in transit. After the load ends, any
-   * neighbor may be missing rumors, even a neighbor that sent gossip during the load.
+   * Postpones the round while the node is under load, because most missing rumors are then still in transit. When the
+   * round resumes, every neighbor is a candidate again, including those that sent gossip in the meantime.
    */
   private postpone(now: number): void {
     this.since = now + LOAD_CHECK_INTERVAL_MS;
@@ -272,8 +278,9 @@ class EarlyStatuses implements Timer {
   }
 
   /**
-   * Sends the version vector, or only its recently changed entries if it is large. Returns whether a Status was sent.
-   * If the vector is large and the peer cannot read partial vectors, the peer is left to anti-entropy.
+   * Sends the version vector to a peer and returns whether a Status was sent. If the vector is large, only its recently
+   * changed entries are sent. A peer that does not support partial vectors then receives nothing and relies on
+   * anti-entropy.
    */
   private send(peer: Peer): boolean {
     const { context, peers, rumors, vector } = this.parts;

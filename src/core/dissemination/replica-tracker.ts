@@ -9,12 +9,15 @@ import type { Peer } from '../protocol/peer.js';
 import type { Timer } from '../protocol/timers.js';
 import { challengeStatusFor, DEFAULT_CHALLENGE, type Dissemination, type NodeParts } from './dissemination.js';
 
-/** Counts the replicas of this node's own rumors. Created on first use, so that other nodes do not pay for it. */
+/** Counts how many neighbors have stored this node's own rumors. Created on first use to save memory. */
 export class ReplicaTracker implements Timer {
   deadline = 0;
   isArmed = false;
   next: Timer | undefined = undefined;
-  /** Counter that increases when a neighbor's reported state changes, and periodically while a request is pending. */
+  /**
+   * Change counter for waiting callers. It increases when a neighbor reports new progress, and also periodically while
+   * a request is pending.
+   */
   version = 0;
   /**
    * For each neighbor, the first ID of this node's rumors that the neighbor is missing according to its last Status.
@@ -54,8 +57,8 @@ export class ReplicaTracker implements Timer {
   }
 
   /**
-   * Updates a neighbor's state from its Status. A next ID above this node's own refers to a previous run whose rumors
-   * have not arrived yet, so that neighbor is not counted.
+   * Records which of this node's rumors a neighbor has, according to its Status. If the neighbor reports IDs that this
+   * node has not assigned yet, those rumors come from a previous run, and the neighbor is not counted as a replica.
    */
   onStatus({ want: wants, scope }: Status, from: Peer): void {
     const { context, peers } = this.parts;
@@ -81,7 +84,7 @@ export class ReplicaTracker implements Timer {
       if (rumor !== undefined) this.node.strategy.offerToAll(rumor);
     }
     this.poll(Math.max(...open.map(({ id }) => id)));
-    this.version++; // Wake up the callers that are also waiting for a timeout.
+    this.version++; // Wake the waiting callers so that they can check their timeouts.
     this.parts.context.timers.arm(this, now + POLL_INTERVAL_MS);
   }
 

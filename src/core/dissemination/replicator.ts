@@ -21,7 +21,8 @@ import { type PeerSession, PeerSessions, type SessionStrategy } from './session.
 /** Lets a dissemination strategy override the default repair actions for a Status. */
 export interface StatusPolicy {
   /**
-   * Returns whether the peer receives its missing rumors of `origin` some other way, so that they need not be sent now.
+   * Returns whether the strategy delivers the rumors of `origin` to the peer in another way. If so, the missing rumors
+   * are not sent in reply to the Status.
    */
   isServed(origin: Origin, peer: Peer): boolean;
   /**
@@ -61,8 +62,8 @@ export abstract class Replicator implements SessionStrategy {
   }
 
   /**
-   * Sends a rumor to all validated peers immediately. Used for a message that replaced a route rumor, because version
-   * vectors cannot show which peers are missing that message.
+   * Sends a rumor to all validated peers immediately. This is needed for a message that replaced a route rumor, because
+   * a peer's version vector does not show whether the peer has the message or only the route rumor.
    */
   protected sendToAll(rumor: Rumor, except: Peer): void {
     const { validated } = this.parts.peers;
@@ -151,8 +152,8 @@ export abstract class Replicator implements SessionStrategy {
   }
 
   /**
-   * Returns whether a peer is far enough behind to need rate-limited catch-up. A peer that first appears under load
-   * does not qualify, because it is probably missing only the current burst.
+   * Returns whether a peer is so far behind that its missing rumors must be sent at a limited rate. This does not apply
+   * to a new peer while the node is under load, because that peer is probably missing only the current burst of rumors.
    */
   private needsCatchUp({ behindCount }: VectorComparison, hasReturned: boolean): boolean {
     return behindCount > this.parts.settings.catchUpThreshold && (hasReturned || !this.sessions.isLoaded);
@@ -198,9 +199,11 @@ export abstract class Replicator implements SessionStrategy {
   }
 
   /**
-   * Queues an origin on which the peer is behind. If the queue is full, a random origin is evicted. Only origins that
-   * the peer listed can cause an eviction. They take priority because a peer with a full origin table may reject the
-   * others.
+   * Adds an origin to the queue of origins whose rumors the peer is missing. If the queue is full, a random origin is
+   * evicted.
+   *
+   * Only an origin that the peer listed in its Status can evict another. Listed origins have priority because the peer
+   * may reject unlisted origins if its origin table is full.
    */
   private addBehind(session: PeerSession, { origin, from }: Gap, maxBehind: number): void {
     const progress = session.progressOf(origin, 1);
@@ -225,16 +228,17 @@ export abstract class Replicator implements SessionStrategy {
   /** Requests the rumors that the peer has and this node is missing, unless `policy` handles them. */
   private handleAhead(session: PeerSession, comparison: VectorComparison, policy: StatusPolicy | undefined): void {
     if (policy?.onAhead(comparison.ahead, session.peer)) return;
-    // A peer that supports bundles sends partial Statuses as acknowledgments, which would not reveal these gaps again.
+    // If the peer supports bundles, request the rumors now. Its acknowledgments list only some origins, so they would
+    // not reveal the missing rumors again.
     const isDone = session.behind.length === 0 || session.state === 'catch-up';
     if (isDone || this.parts.peers.hasCapability(session.peer, Capability.bundles))
       this.requestMissing(session, comparison);
   }
 
   /**
-   * Handles an unvalidated peer whose budget is too low for any of its missing rumors. Clears the queue and probes the
-   * peer to raise its budget. A peer that supports bundles receives an address challenge instead (see
-   * `Node.checkAddress`).
+   * Handles an unvalidated peer whose amplification budget is too low to send any of its missing rumors. Clears the
+   * send queue and sends probes, whose replies raise the budget. A peer that supports bundles receives an address
+   * challenge instead (see `Node.checkAddress`).
    */
   private defer(session: PeerSession): void {
     const { origin, nextId } = session.behind.reduce((a, b) => (b.origin.name.length < a.origin.name.length ? b : a));
@@ -245,11 +249,11 @@ export abstract class Replicator implements SessionStrategy {
   }
 
   /**
-   * Requests the rumors that this node is missing from a peer. Requests are rate-limited because any sender can claim
-   * to be ahead.
+   * Asks a peer for the rumors that this node is missing. Requests are rate-limited because any sender can pretend to
+   * have newer rumors.
    *
-   * A node without rumors is exempt from the limit when it replies to a partial Status. The peer has not validated such
-   * a node yet, and needs a reply to every probe (see `probeUnvalidatedPeer`).
+   * The limit does not apply if this node has no rumors yet and is replying to a partial Status. In that case, the peer
+   * has not validated this node's address and needs a reply to every probe (see `probeUnvalidatedPeer`).
    */
   private requestMissing(session: PeerSession, comparison: VectorComparison): void {
     const { now, outbox } = this.parts.context;
@@ -274,9 +278,9 @@ export abstract class Replicator implements SessionStrategy {
   }
 
   /**
-   * Announces this node's capabilities once to a peer that supports bundles. Otherwise the peer would acknowledge
-   * rumors one by one. Unvalidated peers are skipped because their budget is better spent on a rumor, whose
-   * acknowledgment validates them.
+   * Announces this node's capabilities once to a peer that supports bundles, so that the peer can batch its
+   * acknowledgments. Unvalidated peers are skipped. Their small amplification budget is better spent on a rumor,
+   * because acknowledging the rumor validates their address.
    */
   private announceCapabilities(peer: Peer): void {
     if (
@@ -298,7 +302,10 @@ export abstract class Replicator implements SessionStrategy {
 
 /** Maximum number of origins for which every Status is compared in full, without a budget. */
 const MAX_FULLY_COMPARED_ORIGINS = 1_024;
-/** Number of unlisted origins that are compared even if the peer's comparison budget is exhausted. */
+/**
+ * Number of origins that are still compared after a peer has used up its comparison budget, in addition to the origins
+ * that its Status lists.
+ */
 const ORIGIN_SAMPLE_SIZE = 512;
 /** Interval at which comparison budgets are renewed, in milliseconds. A peer's budget covers one full comparison. */
 const BUDGET_PERIOD_MS = 250;
@@ -377,19 +384,22 @@ class UnlistedOrigins {
   }
 }
 
-/** Maximum number of origins that are queued for one lagging peer. The peer's next Status reveals the rest. */
+/**
+ * Maximum number of origins in the send queue of a peer that is behind. Further origins are queued after the peer's
+ * next Status.
+ */
 const MAX_BEHIND_ORIGINS = 4_096;
 
 /**
- * Lower queue limit for unvalidated peers and for nodes with many sessions. An attacker can claim to be missing
- * everything from any number of addresses.
+ * Reduced size limit of the send queue, which applies to unvalidated peers and when the node has many sessions. Without
+ * it, an attacker could exhaust memory by requesting all origins from many addresses.
  */
 const MAX_BEHIND_ORIGINS_RESTRICTED = 64;
 const MAX_UNRESTRICTED_SESSIONS = 128;
 
 /**
- * Number of entries at which a Status may have been truncated. The peer may then have origins that it did not list, so
- * this node starts sending the unlisted origins at a random position.
+ * Minimum number of entries in a Status that may have been truncated. The sender of such a Status may already have some
+ * of the origins that it did not list, so those origins are sent starting at a random position.
  */
 const MIN_TRUNCATED_ENTRIES = 128;
 
@@ -415,8 +425,8 @@ class VectorComparison {
   /** Total number of rumors that the peer is missing. */
   behindCount = 0;
   /**
-   * An origin whose missing rumors cannot be sent to this peer, because a signature implies too many route rumors
-   * (K14).
+   * An origin whose rumors cannot be sent to this peer. The peer would first need every route rumor that one of the
+   * origin's signatures implies, and there are too many of them (K14 in docs/protocol.md).
    */
   withheld: Origin | undefined = undefined;
   /** Whether the Status covers only the origins that it lists. */
@@ -461,8 +471,8 @@ class VectorComparison {
   }
 
   /**
-   * Compares one Status entry. Its position `index` serves as a lookup hint, because most nodes learn origins in the
-   * same order.
+   * Compares one entry of the Status with this node's version vector. `index` is the entry's position in the Status. It
+   * speeds up the lookup, because most nodes list their origins in the same order.
    */
   private compareOrigin({ identifier: name, nextId }: Want, index: number): void {
     const { rumors } = this.parts;
@@ -500,8 +510,8 @@ class VectorComparison {
 }
 
 /**
- * Source of unique stamps with which a comparison marks the origins that it has visited. The value does not affect
- * behavior, so this global state does not break determinism.
+ * Counter that gives each comparison a unique ID, which is used to mark the origins that it has visited. Only
+ * uniqueness matters, so sharing the counter between nodes does not break determinism.
  */
 let comparisonCount = 0;
 

@@ -27,7 +27,10 @@ export class LoadMeter {
   }
 }
 
-/** A time before any real timestamp. V8 stores a small integer inline, whereas -Infinity would need a heap object. */
+/**
+ * A time that is earlier than any real timestamp. It is used instead of -Infinity, which V8 would have to allocate on
+ * the heap.
+ */
 const DISTANT_PAST_MS = -1_000_000;
 
 const SLICE_MS = 100;
@@ -72,7 +75,7 @@ export class RttEstimator {
   private backoff = 0;
   /** Time until which further retransmissions do not increase the backoff, in milliseconds. */
   private backoffUntil = 0;
-  /** Number of timeout periods with a retransmission since the last sample. */
+  /** Number of timeout periods in which a rumor was retransmitted since the last RTT sample. */
   private timeoutsWithoutSample = 0;
   private timedOrigin: Origin | undefined = undefined;
   private isStuck = false;
@@ -80,8 +83,8 @@ export class RttEstimator {
   private timedAt = 0;
 
   /**
-   * Suspends timing after a Status that shows no progress. The rumors in flight are then blocked by an earlier missing
-   * rumor.
+   * Suspends the RTT measurement after a Status that shows no progress. The peer is missing an earlier rumor, so it
+   * cannot acknowledge the rumors in flight yet.
    */
   onStuck(): void {
     this.timedOrigin = undefined;
@@ -98,8 +101,9 @@ export class RttEstimator {
   }
 
   /**
-   * Takes a sample if the timed rumor belongs to `origin` and its ID is below `nextId`. A sample above `maxRtt`
-   * milliseconds is discarded because the rumor counts as lost by then.
+   * Takes an RTT sample if the rumor that is being timed has been acknowledged, which means that it belongs to `origin`
+   * and has an ID below `nextId`. A sample above `maxRtt` milliseconds is discarded because the rumor is considered
+   * lost by then.
    */
   onAcknowledged(origin: Origin, nextId: number, now: number, maxRtt: number): void {
     this.isStuck = false;
@@ -129,9 +133,9 @@ export class RttEstimator {
   }
 
   /**
-   * Adds an RTT sample. A sample can be too high, for example if the rumor was lost and another peer delivered it
-   * later, but never too low. Low samples therefore have more weight, and high samples are capped at about twice the
-   * current estimate.
+   * Adds an RTT sample. A sample can overestimate the RTT, for example if the rumor was lost and another peer delivered
+   * it later, but it can never underestimate the RTT. Low samples therefore have more weight, and high samples are
+   * capped at about twice the current estimate.
    */
   private sample(ms: number): void {
     if (this.smoothed < 0) {

@@ -46,14 +46,17 @@ export class PeerSession {
   /** The progress for each origin whose rumors have been exchanged with the peer. */
   readonly progress = new LinkedMap<Origin, Progress>();
   readonly rtt = new RttEstimator();
-  /** Send queue of the origins on which the peer is behind. It may contain origins that have caught up since. */
+  /**
+   * Queue of the origins whose rumors the peer is missing. The peer may have caught up on some of them since they were
+   * queued.
+   */
   behind: Progress[] = [];
   /** Number of rumors in flight, summed over all origins. */
   inFlightCount = 0;
   /** Time at which `inFlightCount` last rose from zero, in milliseconds. */
   inFlightSince = 0;
   state: SessionState = 'replicate';
-  /** Whether the next rumor is blocked only by `catchUpRate`. */
+  /** Whether the `catchUpRate` limit is the only thing that delays the next rumor. */
   isWaitingForPacer = false;
   /** Number of times that sending has paused because of `catchUpRate`. */
   pauseCount = 0;
@@ -64,8 +67,8 @@ export class PeerSession {
   /** Time of the peer's last Status with a version vector, in milliseconds, or -1 if there was none. */
   heardAt = -1;
   /**
-   * Time of the first send since the peer's last Status, in milliseconds, or -1 if nothing is awaiting a response.
-   * Retransmissions do not change this time.
+   * Time at which this node first sent a rumor after the peer's last Status, in milliseconds, or -1 if no response is
+   * pending. Retransmissions do not change this time.
    */
   unansweredSince = -1;
   /** Number of retransmission probes since the peer's last Status. */
@@ -78,8 +81,8 @@ export class PeerSession {
   /** Time of the last activity in either direction, in milliseconds. */
   lastUsedAt = 0;
   /**
-   * Head of a linked list of the origins with rumors in flight, which saves the timer a scan of all origins. Origins
-   * without rumors in flight are removed lazily.
+   * Head of a linked list of the origins that have rumors in flight, so that the timer does not have to scan all
+   * origins. An origin is removed lazily after its last rumor is acknowledged.
    */
   private inFlightHead: Progress | undefined = undefined;
 
@@ -109,7 +112,7 @@ export class PeerSession {
     this.state = needsCatchUp ? 'catch-up' : 'replicate';
   }
 
-  /** Handles a Status from a peer that was not absent. */
+  /** Handles a Status from a peer that has been responsive all along. */
   onAnswered(): void {
     if (this.state === 'silent') this.state = 'replicate';
   }
@@ -120,8 +123,8 @@ export class PeerSession {
   }
 
   /**
-   * Queues an origin on which the peer is behind. If `isNew` is true, the origin goes to the front of the queue, so
-   * that new rumors do not wait for a catch-up on thousands of origins.
+   * Adds an origin to the queue of origins whose rumors the peer is missing. If `isNew` is true, the origin goes to the
+   * front, so that a new rumor does not have to wait while the peer catches up on thousands of other origins.
    */
   addBehind(progress: Progress, isNew: boolean): void {
     progress.isBehind = true;
@@ -167,8 +170,9 @@ export class PeerSession {
   }
 
   /**
-   * Returns the earliest send time among the first in-flight rumors of all origins, in milliseconds, or Infinity if
-   * nothing is in flight. As a side effect, removes origins without rumors in flight from the in-flight list.
+   * Returns the send time of the oldest unacknowledged rumor, in milliseconds, or Infinity if nothing is in flight.
+   * Only the first in-flight rumor of each origin is considered. As a side effect, origins without rumors in flight are
+   * removed from the in-flight list.
    */
   findOldestSentAt(): number {
     let oldest = Number.POSITIVE_INFINITY;
@@ -185,7 +189,7 @@ export class PeerSession {
     return oldest;
   }
 
-  /** Records that a rumor was sent that was not already in flight. */
+  /** Records the first transmission of a rumor, as opposed to a retransmission. */
   onFirstSent(progress: Progress): void {
     this.maxInFlight = Math.max(this.maxInFlight, ++this.inFlightCount);
     if (!progress.isInFlightListed) this.linkInFlight(progress);
@@ -213,7 +217,10 @@ export class PeerSession {
     return this.progress.get(origin) ?? this.progress.add(new Progress(origin, nextId));
   }
 
-  /** Frees the progress of up-to-date origins if the session tracks more than `MAX_RETAINED_ORIGINS` origins. */
+  /**
+   * Discards the `Progress` of the origins on which the peer is up to date, if the session tracks more than
+   * `MAX_RETAINED_ORIGINS` origins.
+   */
   prune(): void {
     if (this.progress.size <= MAX_RETAINED_ORIGINS) return;
     for (const progress of this.progress)
@@ -225,14 +232,14 @@ export class PeerSession {
 const BUSY_THRESHOLD = 4;
 
 /**
- * Number of queued origins that `sendBehind` examines even when sending is blocked. Later origins are skipped until
- * sending is possible, because the queue can contain thousands.
+ * Number of queued origins that `sendBehind` still examines when the window or the rate limit blocks sending. The queue
+ * can contain thousands of origins, so the rest are skipped.
  */
 const MIN_SCANNED_ORIGINS = 64;
 
 /**
- * Number of pacer pauses after which catch-up moves on to the next origin. One to eight rumors are sent between two
- * pauses.
+ * Number of rate limit pauses after which catch-up switches to the next origin. One to eight rumors are sent between
+ * two pauses.
  */
 const PAUSES_PER_ORIGIN = 128;
 
@@ -346,11 +353,12 @@ export class PeerSessions implements Timer {
   // Sending rumors.
 
   /**
-   * Sends a rumor to a peer, or queues the rumor if the window is full. Rumors that the peer is known to have are
-   * limited to `redundantRate`.
+   * Sends a rumor to a peer, or queues the rumor if the send window is full. Rumors that the peer is known to have
+   * already are sent at no more than `redundantRate`.
    *
-   * @param announce True for a new rumor, and false for a repetition after a coin flip. A repetition is sent at a lower
-   *   priority, and counts as redundant if the peer delivered the rumor or has sent gossip since.
+   * @param announce True if the rumor is new, and false if it is being forwarded again after a coin flip. In the second
+   *   case, the rumor has a lower priority, and it counts as redundant if it came from this peer or if the peer has
+   *   sent gossip since it arrived.
    * @returns Whether the rumor was sent now.
    */
   offer(rumor: Rumor, to: Peer, announce: boolean): boolean {
@@ -471,8 +479,9 @@ export class PeerSessions implements Timer {
   }
 
   /**
-   * Sends one missing rumor. A route rumor is preceded by the signed rumor that vouches for it (K10). Route rumors are
-   * stored without signatures, so a peer that verifies signatures would otherwise reject them.
+   * Sends one missing rumor. Before a route rumor, this method also sends the signed rumor that authenticates it (K10
+   * in docs/protocol.md). Route rumors are stored without their signatures, so a peer that verifies signatures would
+   * otherwise reject them.
    */
   private sendMissingRumor(session: PeerSession, progress: Progress, rumor: Rumor): boolean {
     const voucher = progress.origin.findCoveringRumor(rumor);
@@ -506,8 +515,8 @@ export class PeerSessions implements Timer {
   }
 
   /**
-   * Returns whether a missing rumor may exceed the send window. This applies to rumors that fill a gap, because the
-   * rumors in flight may all be blocked by that gap.
+   * Returns whether a missing rumor may be sent even though the send window is full. This is allowed if the rumor fills
+   * a gap, because the peer may be unable to accept any of the rumors in flight until the gap is filled.
    */
   private isUrgent(session: PeerSession, progress: Progress, id: number): boolean {
     return (
@@ -517,8 +526,8 @@ export class PeerSessions implements Timer {
   }
 
   /**
-   * Returns the extended window for urgent rumors. The last quarter is reserved for origins that the peer already
-   * knows, because a peer with a full origin table may reject new origins.
+   * Returns the larger send window that applies to rumors that fill a gap. A quarter of this window is reserved for
+   * origins that the peer already has, because the peer may reject new origins if its origin table is full.
    */
   private urgentWindowOf(session: PeerSession, { nextId }: Progress): number {
     return (nextId > 1 ? 2 : 1.5) * this.windowOf(session);
@@ -585,8 +594,8 @@ export class PeerSessions implements Timer {
   // Tracking the rumors that peers have.
 
   /**
-   * Records that the peer has all rumors of an origin below `nextId`. Returns `earlier` with the newly acknowledged
-   * rumors appended.
+   * Records that the peer has all rumors of an origin below `nextId`. Appends the newly acknowledged rumors to the list
+   * `earlier` and returns the result.
    */
   acknowledge(session: PeerSession, progress: Progress, nextId: number, earlier: readonly Rumor[]): readonly Rumor[] {
     const { origin } = progress;
@@ -651,8 +660,8 @@ export class PeerSessions implements Timer {
   }
 
   /**
-   * Returns a lower bound for the session's next deadline. This method runs for every rumor, so it avoids scanning the
-   * rumors in flight.
+   * Returns a lower bound for the session's next deadline. The exact deadline would require a scan of the rumors in
+   * flight, which is too slow for a method that runs for every rumor.
    */
   private earliestDueAt(session: PeerSession): number {
     if (session.isWaitingForPacer) return this.parts.context.now;
@@ -745,8 +754,8 @@ export class PeerSessions implements Timer {
   }
 
   /**
-   * Returns whether a lost datagram could delay more than one rumor, in which case the session retransmits early. For a
-   * single rumor, `ackTimeout` is fast enough. Unvalidated peers are never probed.
+   * Returns whether the session should retransmit before `ackTimeout` expires. Early retransmission is worthwhile only
+   * if one lost datagram could delay several rumors. It is never used for unvalidated peers.
    */
   private mayStall(session: PeerSession): boolean {
     if (this.parts.peers.isUnvalidated(session.peer)) return false;
@@ -760,17 +769,23 @@ export class PeerSessions implements Timer {
   }
 }
 
-/** Minimum number of retransmissions before an origin is suspended. They must also span at least `ackTimeout`. */
+/**
+ * Minimum number of retransmissions before sending is suspended for an origin. At least `ackTimeout` must also have
+ * passed since the first retransmission.
+ */
 const MIN_RETRIES_BEFORE_SUSPENSION = 3;
-/** Duration of an origin's suspension, as a multiple of `ackTimeout`. It is short because the path may recover. */
+/**
+ * How long sending stays suspended for an origin, as a multiple of `ackTimeout`. The time is short because the network
+ * path may recover.
+ */
 const SUSPENSION_FACTOR = 3;
 
 /** Idle time after which a session is closed, in milliseconds. */
 const IDLE_TIMEOUT_MS = 5_000;
 
 /**
- * Idle time after which a silent session is closed, in milliseconds. Until then, anti-entropy may send the peer
- * additional Statuses.
+ * Idle time after which the session with an unresponsive peer is closed, in milliseconds. While the session is open,
+ * anti-entropy may send additional Statuses to the peer.
  */
 const SILENT_IDLE_TIMEOUT_MS = 60_000;
 
@@ -796,7 +811,8 @@ class Progress {
   /** Whether this object is in the session's `behind` queue. The peer may have caught up since it was queued. */
   isQueued = false;
   /**
-   * Last time at which the peer acknowledged rumors that came mostly from other nodes, in milliseconds, or -1 if never.
+   * Last time at which most of the rumors that the peer acknowledged had been delivered by other nodes, in
+   * milliseconds, or -1 if this has never happened.
    */
   servedByOthersAt = -1;
   /** Number of times that the peer's first missing rumor has been retransmitted without progress. */
@@ -805,7 +821,7 @@ class Progress {
   repeatedSince = 0;
   /** Time until which this origin's missing rumors are not sent, in milliseconds. See `isSuspended`. */
   suspendedUntil = 0;
-  /** Whether this object is in the session's in-flight list, which `nextInFlight` links. */
+  /** Whether this object is in the session's linked list of origins with rumors in flight (see `nextInFlight`). */
   isInFlightListed = false;
   nextInFlight: Progress | undefined = undefined;
   inFlightCount = 0;

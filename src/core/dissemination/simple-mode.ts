@@ -32,7 +32,8 @@ export class SimpleMode {
   receive(message: SimpleMessage, from: Peer): void {
     const { outbox, name } = this.context;
     if (outbox.wants('simple')) outbox.emit({ kind: 'simple', message, from });
-    this.peers.markValidated(from); // Simple mode has no acknowledgments that could validate the peer.
+    // Simple mode has no acknowledgments, so addresses cannot be validated and every sender is trusted.
+    this.peers.markValidated(from);
     // A message from this node has traveled around a ring. It is already in the log and must not be forwarded.
     if (message.originalName === name) return;
     this.record(message, from);

@@ -211,8 +211,9 @@ export class StrategyMessages {
   }
 
   /**
-   * Requests a peer's capabilities and includes the first message. For an unvalidated peer, the message is queued
-   * instead, because an attacker could otherwise direct it at any address.
+   * Sends the first strategy message to a peer, together with a request for the peer's capabilities. If the peer is
+   * unvalidated, the message is queued instead, so that an attacker cannot direct strategy messages at an arbitrary
+   * address.
    */
   private greet(peer: Peer, first: Uint8Array): void {
     const { context, peers } = this.parts;
@@ -303,10 +304,11 @@ class StrategyTimers implements Timer {
 }
 
 /**
- * Validates a peer that a custom strategy passed to the node. This function and the following checks throw a TypeError.
+ * Throws a TypeError if a custom strategy passed an invalid peer to the node.
  *
- * Strategy modules are not type-checked when they are loaded. Packets are encoded after the call returns, so without
- * these checks the stack trace would not point to the faulty line.
+ * The argument checks in this file are needed because strategy modules are not type-checked when they are loaded. An
+ * invalid argument would otherwise fail later, when the packet is encoded, and the stack trace would not point to the
+ * strategy's code.
  */
 function checkPeer(peer: Peer | undefined): Peer {
   if (typeof peer?.port === 'number') return peer;

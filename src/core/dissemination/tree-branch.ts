@@ -2,6 +2,16 @@
 //
 // `ParentChoice` selects the neighbors from which this node receives an origin's rumors. `Branch` adds the
 // subscriptions of the neighbors to which this node forwards those rumors.
+/**
+ * Selects the neighbors that send this node the rumors of one origin (X15 in docs/protocol.md).
+ *
+ * The parent is the neighbor that delivers rumors first. Extra parents are added on lossy links. The other neighbors
+ * send tree entries, which show when they could have delivered each rumor.
+ *
+ * A neighbor that appears to be faster than the parent gets a trial period. It is asked to send the next rumor too, and
+ * becomes the parent only if its copy really arrives first. A neighbor therefore cannot disconnect this node from the
+ * tree by lying about its speed.
+ */
 
 import type { Peer } from '../protocol/context.js';
 import type { Origin } from '../rumors/origin.js';
@@ -30,8 +40,8 @@ class ParentChoice {
   private parentAt = Number.NaN;
   private hasParentDelivered = false;
   /**
-   * A neighbor that would have been faster than the parent. `lead` counts the rumors for which it was faster, and
-   * `lastLeadId` is the ID of the last such rumor.
+   * A neighbor that appears to be faster than the parent. `lead` is the number of rumors that it could have delivered
+   * first, and `lastLeadId` is the ID of the last such rumor.
    */
   private rival: Peer | undefined = undefined;
   private lead = 0;
@@ -47,8 +57,8 @@ class ParentChoice {
   }
 
   /**
-   * Makes the peer the parent if there is no parent yet, and returns whether it did. The parent can be unset because
-   * the first rumor came from a peer that does not support trees.
+   * Makes the peer the parent if there is no parent yet, and returns whether the parent changed. An origin has no
+   * parent if its first rumor came from a peer that does not support trees.
    */
   adopt(peer: Peer): boolean {
     if (this.parent !== undefined) return false;
@@ -81,8 +91,8 @@ class ParentChoice {
   }
 
   /**
-   * Records that a neighbor delivered a rumor, whether new or duplicate. Returns a neighbor whose trial starts now, if
-   * any.
+   * Records that a neighbor delivered a rumor, whether new or duplicate. Returns the neighbor to try out as the new
+   * parent, if any.
    */
   onDelivered(id: number, from: Peer, now: number): Peer | undefined {
     this.parent ??= from;
@@ -92,8 +102,8 @@ class ParentChoice {
   }
 
   /**
-   * Records the time at which a neighbor delivered, or could have delivered, a rumor. Returns a neighbor whose trial
-   * starts now, if any.
+   * Records the time at which a neighbor delivered, or could have delivered, a rumor. Returns the neighbor to try out
+   * as the new parent, if any.
    */
   compare(id: number, from: Peer, at: number): Peer | undefined {
     if (id !== this.lastId) return undefined;
@@ -108,7 +118,7 @@ class ParentChoice {
     return this.recordLead(earliest, id) ? earliest : undefined;
   }
 
-  /** Puts a neighbor on trial as the parent, so that it is asked to send all rumors after `id`. */
+  /** Starts trying out a neighbor as the new parent. The neighbor will be asked to send all rumors after `id`. */
   startTrial(peer: Peer, id: number): void {
     if (peer === this.parent) return;
     this.rival = peer;
@@ -117,8 +127,8 @@ class ParentChoice {
   }
 
   /**
-   * Adds an extra parent if there are fewer than `limit`, and drops any beyond `limit`. Returns whether the peer was
-   * added.
+   * Adds a peer as an extra parent unless there are already `limit` extra parents, and removes any that exceed the
+   * limit. Returns whether the peer was added.
    */
   addExtra(peer: Peer, limit: number): boolean {
     if (this.extraParents.length > limit) this.extraParents = this.extraParents.slice(0, limit);
@@ -139,8 +149,8 @@ class ParentChoice {
   }
 
   /**
-   * Ends the trial of a neighbor that has delivered a rumor. The neighbor becomes the parent if its copy arrived before
-   * the parent's.
+   * Evaluates a candidate parent after it has delivered a rumor. The candidate replaces the current parent if its copy
+   * arrived first.
    */
   private endTrial(peer: Peer): void {
     this.rival = undefined;
@@ -150,8 +160,8 @@ class ParentChoice {
   }
 
   /**
-   * Counts a rumor for which the neighbor was faster than the parent, and returns whether its trial should start.
-   * Requiring several such rumors prevents jitter from constantly changing the tree.
+   * Records that a neighbor was faster than the parent for one rumor, and returns whether to try it out as the new
+   * parent. The neighbor must be faster several times, so that jitter does not constantly change the tree.
    */
   private recordLead(peer: Peer, id: number): boolean {
     if (this.rival !== peer) this.lead = this.count > WARM_UP_RUMORS ? 0 : MIN_LEAD - 1;
@@ -174,8 +184,8 @@ export class Branch extends ParentChoice {
   /** Queue states that `EntryQueue` maintains, with two bits for each of the first `MAX_BITMAP_QUEUES` neighbors. */
   entryStates = 0;
   /**
-   * The neighbors that have stated a preference. The first `childCount` neighbors want the origin's rumors from this
-   * node, and the others receive them elsewhere.
+   * The neighbors that have subscribed to or unsubscribed from this origin. The first `childCount` neighbors are the
+   * subscribers. The others receive the origin's rumors from other nodes.
    */
   private knownPeers: readonly Peer[] = NO_PEERS;
   private childCount = 0;
@@ -185,8 +195,8 @@ export class Branch extends ParentChoice {
   }
 
   /**
-   * Returns whether a neighbor wants the origin's rumors from this node, or undefined if it has not stated a
-   * preference.
+   * Returns true if a neighbor has subscribed to this origin, false if it has unsubscribed, and undefined if it has
+   * done neither.
    */
   subscriptionOf(peer: Peer): boolean | undefined {
     const at = this.knownPeers.indexOf(peer);
@@ -222,11 +232,17 @@ const MAX_AGE_MS = 2 ** 32 - 1;
 /** Margin by which a neighbor must beat the parent to count as faster, in milliseconds. */
 const LEAD_MARGIN_MS = 1;
 
-/** Number of initial rumors per origin that arrive by random paths and are excluded from the loss estimate. */
+/**
+ * Number of rumors at the start of each origin that are excluded from the loss estimate. They arrive by random paths
+ * because the tree has not formed yet.
+ */
 const RANDOM_PATH_RUMORS = 2;
 
-/** Number of initial rumors per origin during which a faster neighbor is put on trial immediately. */
+/**
+ * Length of each origin's warm-up phase, in rumors. During this phase, a faster neighbor is tried out as the parent
+ * immediately.
+ */
 const WARM_UP_RUMORS = 6;
 
-/** Number of rumors for which the same neighbor must be faster than the parent before its trial starts. */
+/** Number of times that a neighbor must be faster than the parent before it is tried out as the new parent. */
 const MIN_LEAD = 3;

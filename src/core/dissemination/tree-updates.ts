@@ -61,13 +61,14 @@ export class TreeUpdates implements Timer {
       updates,
       Math.max(this.context.now + TREE_ACK_DELAY_MS, updates.sentAt + this.settings.treeUpdateInterval),
     );
-    // Flush a long queue, because a peer can cause the same origin to be canceled and added indefinitely.
+    // Send a long queue early. Canceled entries stay in the queue, so a peer could otherwise make it grow without
+    // bound.
     if (updates.queue.length >= LIMITS.origins) this.scheduleBy(updates, this.context.now);
   }
 
   /**
-   * Counts one more rumor that the queued entries acknowledge, and schedules them early. Under load, the peer's send
-   * window would fill up long before the next regular update.
+   * Records that the queued entries acknowledge one more rumor, and schedules them to be sent early. Under load, the
+   * peer's send window would otherwise fill up long before the next regular batch.
    */
   acknowledgeSoon(peer: Peer): void {
     const updates = this.updatesFor(peer);
@@ -93,14 +94,17 @@ export class TreeUpdates implements Timer {
       this.scheduleBy(updates, now);
   }
 
-  /** Removes a queued entry because the peer is already up to date. Awaited entries stay in the queue. */
+  /**
+   * Removes a queued entry because the peer is already up to date. An entry that the peer is waiting for is not
+   * removed.
+   */
   cancel(peer: Peer, branch: Branch): void {
     this.byPeer.get(peer)?.queue.cancel(branch);
   }
 
   removePeer(peer: Peer): void {
     const updates = this.byPeer.get(peer);
-    // This is the common case for unvalidated peers, which can change with every datagram.
+    // Return quickly, because spoofed addresses can cause an unvalidated peer to be removed with every datagram.
     if (updates === undefined) return;
     this.waiting.delete(updates);
     this.byPeer.delete(peer);
@@ -163,7 +167,9 @@ export const TREE_ACK_DELAY_MS = 40;
 /** Minimum interval between batches of tree entries that are piggybacked on rumors to one peer, in milliseconds. */
 const MIN_PIGGYBACK_INTERVAL_MS = 100;
 
-/** Maximum number of tree entries per packet. This many just fit in a datagram if all names have the maximum length. */
+/**
+ * Maximum number of tree entries per packet, chosen so that the packet fits in a datagram even with the longest names.
+ */
 const MAX_ENTRIES_PER_PACKET = 240;
 
 /** Queue state of an origin that has no pending entry. */
@@ -173,20 +179,27 @@ const OPTIONAL = 1;
 /** Queue state of an entry that the peer is waiting for. */
 const AWAITED = 2;
 
-/** Number of queues whose two-bit states fit in `Branch.entryStates`. V8 stores a 30-bit integer without allocating. */
+/**
+ * Number of entry queues that can store their state in `Branch.entryStates`, at two bits each. The field is limited to
+ * 30 bits because V8 may allocate larger integers on the heap.
+ */
 const MAX_BITMAP_QUEUES = 15;
 
 /**
- * The origins for which one neighbor needs a tree entry, without duplicates and in insertion order.
+ * A queue of the origins about which one neighbor must be sent a tree entry. The queue preserves insertion order and
+ * yields each origin only once.
  *
- * The first `MAX_BITMAP_QUEUES` queues of a node store their states in the branches, which are already in the CPU
- * cache. A Map per queue adds a few percent to the cost of a message on real sockets (see
+ * A node's first `MAX_BITMAP_QUEUES` queues store each origin's state in its `Branch`, which is usually in the CPU
+ * cache already. Using a Map for every queue would make each message a few percent more expensive on real sockets (see
  * docs/decisions/large-networks.md).
  */
 class EntryQueue {
   /** The queued origins, including canceled ones. If a canceled origin is added again, its last position applies. */
   private subjects: readonly EntrySubject[] = EMPTY;
-  /** Queue states that are not stored in a branch: those of plain names, and all states if this queue has no bits. */
+  /**
+   * Queue state of the origins that cannot use `Branch.entryStates`, either because the origin has no branch yet or
+   * because this queue is not among the first `MAX_BITMAP_QUEUES`.
+   */
   private states: Map<EntrySubject, number> | undefined = undefined;
 
   /** @param index Zero-based queue number, which is never reused within a node. */
@@ -253,7 +266,10 @@ export interface RumorHolder {
 interface Missing {
   readonly origin: string;
   holders: readonly RumorHolder[];
-  /** The peers that have been asked in the current round. A new round starts after all holders have been asked. */
+  /**
+   * The peers that have already been asked for the missing rumors. The list is reset once every candidate has been
+   * asked.
+   */
   asked: readonly Peer[];
   requests: number;
   dueAt: number;
@@ -277,8 +293,8 @@ export class MissingRumors implements Timer {
   ) {}
 
   /**
-   * Records a neighbor that has missing rumors. They are requested if they have not arrived `timeout` milliseconds
-   * after `holder.at`.
+   * Records that a neighbor has rumors that this node is missing. The rumors are requested unless they arrive within
+   * `timeout` milliseconds of `holder.at`.
    */
   add(origin: string, holder: RumorHolder, timeout: number): void {
     const dueAt = Math.max(this.context.now, holder.at + timeout);
@@ -340,11 +356,14 @@ const NO_HOLDERS: readonly RumorHolder[] = [];
  */
 const MAX_MISSING_ORIGINS = 4_096;
 
-/** Maximum number of holders that are tracked per origin. This is well above the number of requests. */
+/**
+ * Maximum number of neighbors that are remembered as sources for one origin's missing rumors. This is far more than
+ * will ever be asked.
+ */
 const MAX_HOLDERS = 64;
 
 /** Number of retries per origin, after which the missing rumors are left to anti-entropy. */
 const MAX_RETRIES = 8;
 
-/** Time to wait before requesting missing rumors from the next holder, in milliseconds. */
+/** Time to wait before requesting missing rumors from the next neighbor that has them, in milliseconds. */
 const RETRY_INTERVAL_MS = 250;

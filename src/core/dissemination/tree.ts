@@ -50,11 +50,11 @@ export class Tree implements Dissemination, StatusPolicy {
   private readonly losses = new LossEstimate();
   /** The branch of each origin, indexed by `Origin.index`. */
   private readonly branches: (Branch | undefined)[] = [];
-  /** Number of stored neighbor preferences, summed over all branches. */
+  /** Total number of subscription states (subscribed or unsubscribed) that are stored for all neighbors and origins. */
   private subscriptionCount = 0;
   /**
-   * New rumors of the current event-loop iteration. They are forwarded at the end of the iteration, because the tree
-   * entries that arrive with them contain the distance to their origins.
+   * The new rumors that arrived in the current event-loop iteration. Forwarding them requires the distance to their
+   * origins, which comes from tree entries in the same iteration. They are therefore forwarded when the iteration ends.
    */
   private readonly arrived: { readonly rumor: Rumor; readonly branch: Branch; readonly from: Peer }[] = [];
   private readonly random: Random;
@@ -95,7 +95,9 @@ export class Tree implements Dissemination, StatusPolicy {
   }
 
   onReplaced(rumor: Rumor, from: Peer): void {
-    this.mongering.onReplaced(rumor, from); // Tree entries cannot show which peers are missing the replacement.
+    // Tree entries contain only IDs, so they do not show whether a peer has this message or the route rumor that it
+    // replaced.
+    this.mongering.onReplaced(rumor, from);
   }
 
   onKnown(rumor: Rumor, from: Peer): void {
@@ -132,7 +134,8 @@ export class Tree implements Dissemination, StatusPolicy {
   onPeerRemoved(peer: Peer): void {
     this.mongering.onPeerRemoved(peer);
     this.updates.removePeer(peer);
-    // Unvalidated peers have no tree state and can change with every datagram, so skip the scan of all branches.
+    // Unvalidated peers have no tree state. Skip the scan of all branches, because spoofed addresses can cause a
+    // removal with every datagram.
     if (this.parts.peers.isUnvalidated(peer)) return;
     this.servedElsewhere.delete(peer);
     this.missing.removePeer(peer);
@@ -158,8 +161,9 @@ export class Tree implements Dissemination, StatusPolicy {
   }
 
   /**
-   * Suppresses repair after an anti-entropy Status if the origin's latest rumor is recent (X17). The rumor is probably
-   * in transit to the peer. The peer receives a tree entry instead, so that it can request the rumor.
+   * Returns true if the origin's latest rumor is so recent that it is probably still in transit to the peer (X17 in
+   * docs/protocol.md). The rumor is then not sent in reply to the peer's Status. The peer receives a tree entry
+   * instead, so that it can request the rumor if necessary.
    */
   isServed({ index }: Origin, peer: Peer): boolean {
     const branch = this.branches[index];
@@ -190,14 +194,18 @@ export class Tree implements Dissemination, StatusPolicy {
     if (nextId === localNextId) this.compare(branch, nextId - 1, from, at);
   }
 
-  /** Records a neighbor's subscription preference and the distance to the origin from a tree entry. */
+  /**
+   * Records two values from a tree entry: whether the neighbor subscribes to the origin, and the distance to the
+   * origin.
+   */
   private recordSubscription({ isWanted, hops }: TreeEntry, branch: Branch, from: Peer): void {
     const known = branch.subscriptionOf(from);
     const hasCapacity =
       known !== undefined || this.subscriptionCount < MAX_SUBSCRIPTIONS || this.parts.peers.isConfigured(from);
     if (known === undefined && hasCapacity) this.subscriptionCount++;
     if (known !== isWanted && hasCapacity) branch.setSubscription(from, isWanted);
-    // A parent always unsubscribes, which does not show that it has another path to the rest of the network.
+    // A parent always unsubscribes from its children. That does not prove that it has another path to the rest of the
+    // network.
     const isParent = branch.isChosen(from);
     if (!isWanted && !isParent) this.servedElsewhere.add(from);
     if (branch.hops > 0 || hops === 0) return;
@@ -224,16 +232,16 @@ export class Tree implements Dissemination, StatusPolicy {
   }
 
   /**
-   * Number of extra parents per origin. It is 0 under load, because late rumors are then probably queued rather than
-   * lost.
+   * Number of extra parents to use for each origin. None are used under load, because a late rumor is then probably
+   * waiting in a queue rather than lost.
    */
   private get extraParents(): number {
     return this.mongering.sessions.isLoaded ? 0 : this.losses.extraParents;
   }
 
   /**
-   * Subscribes to a neighbor whose trial as the parent has started. Some other neighbors also receive a tree entry,
-   * which shows that rumors now reach this node earlier.
+   * Subscribes to a neighbor in order to try it out as the new parent. Also sends a tree entry to some other neighbors
+   * to inform them that rumors now reach this node earlier.
    */
   private announceTrial(branch: Branch, tried: Peer | undefined): void {
     if (tried === undefined) return;
@@ -302,8 +310,8 @@ export class Tree implements Dissemination, StatusPolicy {
   }
 
   /**
-   * Pushes a rumor to a neighbor. A neighbor without a preference also receives a tree entry with the distance to the
-   * origin.
+   * Pushes a rumor to a neighbor. If the neighbor has neither subscribed nor unsubscribed, it also receives a tree
+   * entry with the distance to the origin.
    */
   private send(rumor: Rumor, branch: Branch, subscription: boolean | undefined, peer: Peer): void {
     this.mongering.sessions.offer(rumor, peer, true);
@@ -312,8 +320,8 @@ export class Tree implements Dissemination, StatusPolicy {
   }
 
   /**
-   * Queues a tree entry for a neighbor. A neighbor without a preference receives the entry immediately, because it may
-   * have no other source.
+   * Queues a tree entry that advertises a rumor to a neighbor. If the neighbor has neither subscribed nor unsubscribed,
+   * the entry is sent immediately, because this node may be its only source.
    */
   private advertise(branch: Branch, subscription: boolean | undefined, peer: Peer): void {
     if (subscription === undefined) this.updates.addUrgent(peer, branch);
@@ -343,15 +351,18 @@ export class Tree implements Dissemination, StatusPolicy {
   }
 
   /**
-   * Returns the number of hops from the origin to a neighbor through this node. If this node is not the origin, returns
-   * 0 if the distance is unknown or the neighbor has already stated a preference.
+   * Returns the number of hops from the origin to a neighbor through this node. Unless this node is the origin, the
+   * result is 0 if the distance is unknown or if the neighbor has already subscribed or unsubscribed.
    */
   private hopsTo(peer: Peer, branch: Branch): number {
     if (branch.origin.name === this.parts.context.name) return HOPS_FROM_ORIGIN;
     return branch.hops > 0 && branch.subscriptionOf(peer) === undefined ? branch.hops + 1 : 0;
   }
 
-  /** Requests rumors that the parent has not delivered from another neighbor, and puts that neighbor on trial. */
+  /**
+   * Asks another neighbor for the rumors that the parent failed to deliver, and tries out that neighbor as the new
+   * parent.
+   */
   private request(origin: string, { peer, nextId }: RumorHolder): void {
     const branch = this.findBranch(origin);
     branch?.startTrial(peer, nextId - 1);
@@ -375,8 +386,8 @@ export class Tree implements Dissemination, StatusPolicy {
 }
 
 /**
- * The `StatusPolicy` for tree entries. It sends missing rumors only for subscribed origins and leaves requests to
- * `MissingRumors`.
+ * The `StatusPolicy` that applies to tree entries. A peer is sent missing rumors only for the origins to which it has
+ * subscribed. Rumors that this node is missing are requested by `MissingRumors` instead.
  */
 class WantedOnly implements StatusPolicy {
   /** Names of the subscribed origins. Computed lazily because the peer is usually not missing anything. */
@@ -402,12 +413,15 @@ function statusOf(entries: readonly TreeEntry[]): Status {
 }
 
 /**
- * Maximum number of stored neighbor preferences, at 8 bytes each. The limit is needed because every discovered peer can
- * state a preference for every origin. Configured peers are exempt.
+ * Maximum number of stored subscription states, which take 8 bytes each. The limit is needed because every discovered
+ * peer can subscribe to every origin. Configured peers are exempt.
  */
 const MAX_SUBSCRIPTIONS = 2_097_152;
 
-/** How long a rumor may take to reach all nodes before a gap counts as a loss, in milliseconds. */
+/**
+ * Maximum expected time for a rumor to reach all nodes, in milliseconds. A rumor that is still missing after this time
+ * is considered lost.
+ */
 const MAX_TRANSIT_TIME_MS = 500;
 
 /** The value of `hops` in the tree entries that an origin sends about itself. */
@@ -453,10 +467,11 @@ class MongeredPeers implements MongeringPeers {
 const MAX_DRAWS = 16;
 
 /**
- * Decides which neighbors receive an origin's first rumors, before they have subscribed or unsubscribed (X14).
+ * Decides which neighbors receive an origin's first rumors, before any neighbor has subscribed or unsubscribed (X14 in
+ * docs/protocol.md).
  *
- * Near the origin, few nodes have the rumor, so it is sent to most neighbors. The distribution of the distances to
- * known origins indicates which hop counts are near.
+ * A node that is close to the origin sends the rumor to most of its neighbors, because few nodes have it yet. The node
+ * estimates what counts as close from its distances to all known origins.
  */
 class FirstRumors {
   /** Histogram of the known origins, indexed by their distance in hops. */
@@ -496,15 +511,24 @@ class FirstRumors {
   }
 }
 
-/** Fraction of nodes missing a first rumor at or above which the rumor is sent with the highest probability. */
+/**
+ * An origin's first rumors are pushed with the highest probability if at least this fraction of nodes is estimated to
+ * be missing them.
+ */
 const HIGH_MISSING_FRACTION = 0.32;
-/** Fraction of nodes missing a first rumor at or below which the rumor is not sent. Those nodes request it instead. */
+/**
+ * An origin's first rumors are not pushed if at most this fraction of nodes is estimated to be missing them. The
+ * remaining nodes request the rumors instead.
+ */
 const LOW_MISSING_FRACTION = 0.12;
 
-/** Maximum expected number of neighbors that receive a first rumor from one node. */
+/** Maximum average number of neighbors to which a node pushes each of an origin's first rumors. */
 const MAX_FIRST_RUMOR_FAN_OUT = 4;
 
-/** Prior estimate for the fraction of origins that are farther away. It has the weight of `PRIOR_WEIGHT` origins. */
+/**
+ * Initial estimate of the fraction of origins that are beyond a given distance. The estimate counts as much as
+ * `PRIOR_WEIGHT` observed origins.
+ */
 const PRIOR_FRACTION = 0.7;
 const PRIOR_WEIGHT = 2;
 
@@ -531,10 +555,13 @@ class LossEstimate {
 
 /** Approximate number of recent rumors that the moving average of the loss rate covers. */
 const LOSS_WINDOW_RUMORS = 32;
-/** Number of loss-free rumors that the estimate starts with, so that one early loss does not dominate it. */
+/**
+ * The loss estimate starts as if this many rumors had arrived without loss, so that one early loss does not dominate
+ * it.
+ */
 const INITIAL_LOSS_WEIGHT = 4;
 
-/** Loss rate below which no extra parents are added. Such losses are repaired by requests. */
+/** Loss rate below which no extra parents are added. At lower rates, the node simply requests the lost rumors. */
 const NEGLIGIBLE_LOSS_RATE = 0.03;
 
 /** Acceptable fraction of rumors that none of the parents deliver. */

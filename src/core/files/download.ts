@@ -22,9 +22,11 @@ import {
 
 type DownloadState = 'running' | 'assembling' | 'done' | 'failed';
 
-/** Number of parts with unrequested chunks to keep loaded: the current part and the next part. */
+/**
+ * Number of 2 MiB file parts whose chunk hashes are kept ready for new requests: the current part and the next part.
+ */
 const PARTS_AHEAD = 2;
-/** Maximum number of parts in memory, including parts that are only waiting for their last chunks. */
+/** Maximum number of 2 MiB file parts to track at once, including parts that are only waiting for their last chunks. */
 const MAX_PARTS = 8;
 /**
  * Maximum number of hash blocks to load in one step. Without this limit, a resumed download would block the node while

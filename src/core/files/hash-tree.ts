@@ -191,7 +191,7 @@ interface Level {
   size: number;
 }
 
-/** The metahash and dimensions of a file whose hash tree has been built. */
+/** The metahash, size and chunk count of a file whose hash tree has been built. */
 interface IndexedFile {
   readonly metahash: Uint8Array;
   readonly size: number;

@@ -41,7 +41,7 @@ const LOOKUP_INTERVAL_MS = 1_000;
 /** Schedules the block requests of one download across its sources, and retries lost requests. */
 export class RequestScheduler {
   readonly sources: Source[] = [];
-  /** Retries and hash block requests, which are sent before requests for new chunks. */
+  /** Requests that are sent before any request for a new chunk: retries, and requests for metafiles and tree blocks. */
   private readonly queue: BlockRequest[] = [];
 
   constructor(
@@ -72,7 +72,10 @@ export class RequestScheduler {
     return `no reply from ${joinNames(this.sources)} to requests for the missing blocks`;
   }
 
-  /** Queues a request ahead of all others, for a hash block that the download needs in order to continue. */
+  /**
+   * Queues a request for a metafile or tree block ahead of all other requests, because the download cannot continue
+   * without that block.
+   */
   requestFirst(target: BlockTarget, hash: Uint8Array, key: string): void {
     const request = this.addRequest(target, hash, key);
     if (request !== undefined) this.queue.unshift(request);
@@ -123,7 +126,8 @@ export class RequestScheduler {
     if (queued >= 0) this.queue.splice(queued, 1);
     const source = this.sources.find(({ name }) => name === from);
     const lastRequested = this.sources.find(({ name }) => name === request.source);
-    (source ?? lastRequested)?.markResponsive(); // A late reply may come from a source other than the most recently requested source.
+    // A late reply may come from a source that was asked before the current one.
+    (source ?? lastRequested)?.markResponsive();
     if (lastRequested !== undefined) this.queue.push(...lastRequested.onReply(request, context.now));
     if (source !== undefined) source.blocksReceived++;
     for (const target of request.targets) target.receiver.onBlock(target, bytes);
@@ -237,7 +241,7 @@ function joinNames(sources: readonly Source[]): string {
   return sources.map(({ name }) => name).join(', ');
 }
 
-/** Minimum congestion window, in blocks. These 128 KiB are small enough for the buffers along the path. */
+/** Minimum congestion window, in blocks. The resulting 128 KiB fit in the buffers along the path. */
 const MIN_WINDOW_BLOCKS = 16;
 /**
  * Fraction of the window that must be free before the window is refilled. Refilling in batches keeps the source from
@@ -245,13 +249,15 @@ const MIN_WINDOW_BLOCKS = 16;
  */
 const REFILL_FRACTION = 0.25;
 /**
- * Number of replies to later requests after which an unanswered chunk request counts as lost. Hash blocks are exempt
- * because they are stored elsewhere on the source's disk and often arrive late.
+ * Number of later requests that must be answered before an unanswered chunk request counts as lost. Requests for
+ * metafiles and tree blocks are exempt. The source reads those blocks from another part of its disk, so they often
+ * arrive late.
  */
 const REORDER_THRESHOLD = 4;
 /**
- * Initial number of blocks that must arrive without a loss before a reply may carry several blocks. Each loss doubles
- * the threshold. A loss that follows more than `BATCH_RESET_FACTOR` times the threshold resets it instead.
+ * Number of blocks that must initially arrive without packet loss before the source may batch several blocks in one
+ * reply. Each loss doubles this threshold. However, a loss resets the threshold if it comes after a loss-free run of
+ * more than `BATCH_RESET_FACTOR` times the threshold.
  */
 const INITIAL_BATCH_THRESHOLD = 64;
 const BATCH_RESET_FACTOR = 4;
@@ -305,7 +311,7 @@ class Source {
     return this.consecutiveTimeouts >= UNRESPONSIVE_AFTER_TIMEOUTS;
   }
 
-  /** Time before which no requests are sent because there was no route to the source, in monotonic milliseconds. */
+  /** Time until which requests are suspended because no route to the source was found, in monotonic milliseconds. */
   get blockedUntil(): number {
     return this.noRouteUntil;
   }
@@ -427,7 +433,10 @@ class Source {
   }
 }
 
-/** The place where a download needs a block: a chunk of `part`, or the next hash block if `part` is undefined. */
+/**
+ * Identifies where a requested block belongs in a download: a chunk of `part`, or the next metafile or tree block if
+ * `part` is undefined.
+ */
 export interface BlockTarget {
   readonly receiver: BlockReceiver;
   readonly part: FilePart | undefined;
@@ -439,7 +448,9 @@ export interface BlockTarget {
 export interface BlockReceiver {
   /** Called after the block has been received, verified and stored. */
   onBlock(target: BlockTarget, bytes: Uint8Array): void;
-  /** Called if the download that was requesting the block on this receiver's behalf has ended. */
+  /**
+   * Called if this receiver was waiting for another download's request for the same block, and that download has ended.
+   */
   onAbandoned(target: BlockTarget): void;
   /** Continues the download after all blocks of a reply have been delivered. */
   advance(): void;
@@ -452,7 +463,10 @@ interface BlockRequester {
 
 /** An outstanding request for one block, including its retry state. */
 export class BlockRequest {
-  /** The places that need this block. Identical chunks, in one file or in several files, share a block. */
+  /**
+   * The file positions that this block will fill. There can be several, because identical chunks share one block, even
+   * across files.
+   */
   readonly targets: BlockTarget[] = [];
   /** Name of the node to which the request was most recently sent. */
   source: string | undefined = undefined;

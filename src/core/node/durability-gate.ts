@@ -20,7 +20,7 @@ interface DelayedPacket {
 export class DurabilityGate implements DurableLog {
   /** Packets that are waiting for this node's newest message to become durable. Undefined if no message is pending. */
   private delayed: DelayedPacket[] | undefined = undefined;
-  /** The lowest ID of this node that may not be durable yet, or Infinity if no rumor is pending. */
+  /** The lowest of this node's own rumor IDs that may not be durable yet, or Infinity if no rumor is pending. */
   private firstUnsyncedId = Number.POSITIVE_INFINITY;
 
   constructor(
@@ -100,7 +100,7 @@ function revealsOwnData(packet: Packet, name: string): boolean {
     case 'tree':
       return packet.entries.some(({ origin }) => origin === name);
     case 'strategyMessage':
-      return true; // The content is opaque, so it could refer to any ID.
+      return true; // A strategy message is opaque, so assume that it may refer to any ID.
     case 'dataRequest':
     case 'dataReply':
     case 'searchRequest':

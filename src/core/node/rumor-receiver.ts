@@ -23,7 +23,8 @@ export class RumorReceiver {
   private readonly signedRumors: RumorVerifier | undefined;
   private nameConflictDetector: NameConflictDetector | undefined = undefined;
   /**
-   * The last route rumor that may have come from a reference node. `ambiguousCount` counts its consecutive arrivals.
+   * The most recent route rumor that may have come from a reference node. `ambiguousCount` is the number of times that
+   * it has arrived in a row.
    */
   private ambiguous: Rumor | undefined = undefined;
   private ambiguousCount = 0;
@@ -113,12 +114,12 @@ export class RumorReceiver {
   }
 
   /**
-   * Returns whether a route rumor should be ignored for now, because its sender is unvalidated, has sent no Status yet
-   * and may be a reference node.
+   * Returns whether to ignore a route rumor for now because it may come from a reference node. This applies if the
+   * sender is unvalidated and has not revealed its dialect in a Status yet.
    *
-   * A course node resends the route rumor immediately, because the acknowledgment does not include it. The fourth copy
-   * is accepted, since earlier copies may be network duplicates. ID 1 is always accepted, because course nodes start
-   * with that route rumor.
+   * A course node resends an ignored route rumor immediately, because it is not acknowledged. The fourth copy is
+   * therefore accepted. Fewer copies could be duplicates that the network created. ID 1 is always accepted, because
+   * course nodes send that route rumor at startup.
    */
   private isAmbiguous(rumor: Rumor, from: Peer): boolean {
     const { peers } = this.parts;
@@ -144,7 +145,8 @@ export class RumorReceiver {
     if (isReplacement) strategy.onReplaced(rumor, from);
     else strategy.onNew(rumor, from);
     this.checkOwnName(rumor, from, false);
-    // A replacement does not advance the next ID, so it must not release buffered rumors, which may be unverified.
+    // A replacement does not advance the origin's next ID. Do not release buffered rumors, because they may not have
+    // been verified.
     if (isReplacement) return;
     const { outbox } = this.parts.context;
     const isSpread = this.parts.rumors.spreadsOutOfOrder;
@@ -187,7 +189,7 @@ interface RumorReceiverHost {
   readonly firstStatusAt: number | undefined;
 }
 
-/** Number of consecutive copies of an ambiguous route rumor at which the rumor is accepted. */
+/** Number of times in a row that a route rumor must arrive before it is accepted from a peer of unknown dialect. */
 const AMBIGUOUS_ACCEPT_COUNT = 4;
 
 function isAccepted(reception: ReceiveResult | 'announced'): reception is 'new' | 'replaced' {

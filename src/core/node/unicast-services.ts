@@ -136,8 +136,9 @@ export class UnicastServices {
   }
 
   /**
-   * Forwards a packet toward its destination. A packet that claims this node as its origin is never forwarded to an
-   * unvalidated peer, because it would bypass the amplification limit as a request from this node's user.
+   * Forwards a packet toward its destination. A packet that names this node as its origin is never forwarded to an
+   * unvalidated peer. It would be mistaken for a request from this node's user and would bypass the amplification
+   * limit.
    */
   private forward(packet: UnicastPacket): DropReason | undefined {
     const { context, peers } = this.parts;

@@ -28,12 +28,17 @@ interface PeerBudget {
   unansweredStatuses: number;
   /** Whether a rumor has been sent to the peer since its last datagram. Every node must acknowledge a rumor. */
   awaitsAck: boolean;
-  /** Number of block replies that may still exceed the budget. Each datagram with a block request adds one. */
+  /**
+   * Number of file blocks that may still be sent to the peer in excess of its budget. Each datagram that requests a
+   * block allows one more.
+   */
   requests: number;
   /**
-   * The peer's first small Status, which is answered in full once the peer responds to a challenge. A peer that has
-   * lost its log may have reused an ID in the meantime, and must receive the message that other nodes store under that
-   * ID.
+   * The peer's first Status, if it is small. The missing rumors are sent once the peer has answered the address
+   * challenge.
+   *
+   * The original Status is needed because a peer that has lost its log may reuse an ID in the meantime. Its later
+   * Statuses would then hide that it is missing the old message with that ID.
    */
   status: Status | undefined;
   /** The last rumors sent to the peer. Several are stored because more may be sent before the first is acknowledged. */
@@ -78,8 +83,9 @@ export class AmplificationLimiter {
   }
 
   /**
-   * Grants an unvalidated peer the budget for one small datagram, even if the peer has sent nothing. Greetings share
-   * one rate limit, so an attacker gains nothing by advertising many addresses of the same victim.
+   * Allows one small datagram (a greeting) to an unvalidated peer, even if the peer has not sent anything. All
+   * greetings share one rate limit, so an attacker cannot multiply the traffic by advertising many addresses of the
+   * same victim.
    */
   allowGreeting(peer: Peer): void {
     const budget = this.budgets.get(peer);
@@ -118,8 +124,8 @@ export class AmplificationLimiter {
   }
 
   /**
-   * If `answer` echoes the peer's challenge, makes the budget unlimited and returns the peer's first Status. Otherwise
-   * returns undefined.
+   * Checks whether `answer` echoes the challenge that was sent to the peer. If so, lifts the amplification limit and
+   * returns the peer's first Status, whose reply was deferred. Otherwise returns undefined.
    */
   releaseDeferredStatus(answer: Status, from: Peer): Status | undefined {
     const budget = this.budgets.get(from);
@@ -128,7 +134,10 @@ export class AmplificationLimiter {
     return budget.status;
   }
 
-  /** Returns whether the peer's budget will cover a packet once the peer has replied to all outstanding Statuses. */
+  /**
+   * Returns whether the peer's amplification budget will be large enough for a packet after the peer has replied to all
+   * outstanding Statuses.
+   */
   willAfford(packet: Packet, peer: Peer): boolean {
     const budget = this.budgets.get(peer);
     if (budget === undefined) return true;
@@ -144,8 +153,9 @@ export class AmplificationLimiter {
   }
 
   /**
-   * Returns whether the peer may be chosen for unsolicited gossip. A peer with an unacknowledged rumor is skipped.
-   * Otherwise one large spoofed datagram could attract many rumors and delay their delivery to real peers.
+   * Returns whether the peer may be chosen as a gossip target. An unvalidated peer is skipped until it has acknowledged
+   * the previous rumor. Otherwise, one large spoofed datagram could divert many rumors to a fake peer and delay their
+   * delivery to real peers.
    */
   isWorthTrying(peer: Peer): boolean {
     return this.budgets.get(peer)?.awaitsAck !== true && this.sendBudgetFor(peer) >= MAX_PROBE_BYTES;
@@ -168,7 +178,10 @@ export class AmplificationLimiter {
     return true;
   }
 
-  /** Returns whether a packet is a requested file block that may exceed the budget, and consumes one request if so. */
+  /**
+   * Returns whether a packet is a file block that the peer requested, which may be sent in excess of the budget. If so,
+   * marks one request as answered.
+   */
   private isRequestedBlock(packet: Packet, budget: PeerBudget): boolean {
     if (packet.kind !== 'dataReply' || packet.more.length > 0 || budget.requests === 0) return false;
     if (!this.blocks.tryAcquire(NO_PEER, this.context.now)) return false;
@@ -190,9 +203,9 @@ export class AmplificationLimiter {
   }
 
   /**
-   * Returns whether a Status proves that the peer received a packet, by echoing the challenge or acknowledging a recent
-   * rumor. The next ID must match exactly, because an attacker who cannot see the replies could simply claim a very
-   * high ID.
+   * Returns whether a Status proves that the peer receives packets at its address. The Status must echo the challenge
+   * or acknowledge a recently sent rumor. The acknowledged ID must match exactly, because an attacker who cannot see
+   * the packets could otherwise just report a very high ID.
    */
   isAcknowledgedBy({ response, route, want }: Status, from: Peer): boolean {
     const budget = this.budgets.get(from);
@@ -207,11 +220,12 @@ export class AmplificationLimiter {
 }
 
 /**
- * Maximum size of a probe, which is a Status with one origin, in bytes. Any reply earns more budget than a probe costs.
+ * Maximum size of a probe (a Status that lists one origin), in bytes. At this size, even the smallest reply adds more
+ * to the amplification budget than the probe used.
  */
 export const MAX_PROBE_BYTES = 44;
 
-/** Budget for the first datagram to an address that was learned indirectly, in bytes, including headers. */
+/** Maximum size of the first datagram to an address that was learned from another node, in bytes, including headers. */
 const GREETING_BYTES = 100;
 
 /** Size of the smallest possible reply, which is an empty Status, in bytes. */

@@ -10,16 +10,16 @@ import type { Peer, PeerList } from '../protocol/context.js';
  */
 export class PeerTable {
   /**
-   * The peers, either as an array that this table owns or as a read-only view from the host. A view is replaced on the
-   * first change.
+   * The peers. The list is either an array that this table owns or a read-only view that the host provides. A view is
+   * never modified, so it is replaced when the peers first change.
    */
   protected list: PeerList;
   protected configured: number;
   /** Maps each peer to its index. Built on demand when the list is longer than `MAX_LINEAR_SEARCH_SIZE`. */
   private indexes: Map<Peer, number> | undefined = undefined;
   /**
-   * The peer of the last `indexOf` or `at` call, cached with `lastIndex`. Most lookups in one event-loop iteration are
-   * for the same peer.
+   * The peer from the most recent `indexOf` or `at` call, whose index is cached in `lastIndex`. Most lookups in one
+   * event-loop iteration are for the same peer.
    */
   private lastPeer: Peer | undefined = undefined;
   private lastIndex = -1;
@@ -168,7 +168,7 @@ export class PeerStates {
     return [];
   }
 
-  /** Resets the row of a peer that another peer has replaced in the list. */
+  /** Resets the state at `index` after a new peer has taken that position in the list. */
   clear(peer: Peer, index: number): void {
     if (this.rowByPeer === undefined) this.cells[2 * index + 1] = 0;
     else this.rowByPeer.delete(peer);

@@ -60,8 +60,8 @@ export class Peers extends PeerTable {
   }
 
   /**
-   * Adds a peer whose address was learned indirectly. An unvalidated peer is granted the budget for one small greeting.
-   * Returns false if the address is this node's own.
+   * Adds a peer whose address was learned from another node. If the peer needs validation, one small datagram may be
+   * sent to it. Returns false if the address is this node's own.
    */
   introduce(peer: Peer): boolean {
     if (this.isSelf(peer)) return false;
@@ -90,14 +90,17 @@ export class Peers extends PeerTable {
     if (this.limiter?.delete(peer)) this.validatedPeers = undefined;
   }
 
-  /** Returns whether the peer's budget will cover a packet once the peer has replied to all outstanding Statuses. */
+  /**
+   * Returns whether the peer's amplification budget will be large enough for a packet after the peer has replied to all
+   * outstanding Statuses.
+   */
   willAfford(packet: Packet, peer: Peer): boolean {
     return this.limiter === undefined || this.limiter.willAfford(packet, peer);
   }
 
   /**
-   * If `status` is the correct response to an address challenge, lifts the peer's budget and returns its first Status,
-   * which can now be answered in full. Otherwise returns undefined.
+   * Checks whether `status` correctly answers an address challenge. If so, lifts the amplification limit and returns
+   * the peer's first Status, whose reply was deferred. Otherwise returns undefined.
    */
   releaseDeferredStatus(status: Status, from: Peer): Status | undefined {
     return this.limiter?.releaseDeferredStatus(status, from);
@@ -115,27 +118,30 @@ export class Peers extends PeerTable {
 
   /**
    * Charges a packet to the recipient's amplification budget and returns whether the packet may be sent. Packets to
-   * peers that are not in the list are blocked too, because an unvalidated peer may be evicted before it is answered.
+   * unknown peers are blocked, because the recipient may be an unvalidated peer that has just been evicted.
    */
   charge(packet: Packet, to: Peer): boolean {
     return this.limiter === undefined || (this.has(to) && this.limiter.charge(packet, to));
   }
 
-  /** Returns whether the peer is new or has returned from a long silence, and has not been marked as synced since. */
+  /**
+   * Returns whether a peer still needs a version vector comparison because it is new or has returned after a long
+   * silence.
+   */
   needsSync(peer: Peer): boolean {
     return (this.flagsOf(peer) & (NEW | RETURNED)) !== 0;
   }
 
   /**
-   * Returns whether the peer may be missing rumors that arrived at time `since` (in milliseconds). This is assumed
-   * unless its last packet was gossip and arrived after that time.
+   * Returns whether the peer may be missing rumors that this node received at time `since`, in milliseconds. The result
+   * is false only if the peer's last packet was a gossip packet that arrived after that time.
    */
   mayBeBehind(peer: Peer, since: number): boolean {
     const heardAt = (this.flagsOf(peer) & NO_GOSSIP) === 0 ? this.lastHeard(peer) : undefined;
     return heardAt === undefined || heardAt <= since;
   }
 
-  /** Returns whether a known peer has returned from a long silence and has not been marked as synced since. */
+  /** Returns whether a known peer has returned after a long silence and `markSynced` has not been called since. */
   hasReturned(peer: Peer): boolean {
     return (this.flagsOf(peer) & RETURNED) !== 0;
   }
@@ -146,8 +152,8 @@ export class Peers extends PeerTable {
   }
 
   /**
-   * Records that this node's capabilities are being announced to a peer. Returns true only for the first announcement
-   * to a peer that has sent a packet.
+   * Records that this node is announcing its capabilities to a peer. Returns false if they have been announced before
+   * or if the peer has never sent a packet.
    */
   markGreeted(peer: Peer): boolean {
     const known = this.flagsOf(peer);
@@ -256,9 +262,10 @@ export class Peers extends PeerTable {
   }
 
   /**
-   * Returns the length of the list prefix to pick from. An attacker can create any number of discovered peers by
-   * spoofing addresses. If discovered peers dominate a long list, half of the picks are therefore restricted to
-   * configured peers.
+   * Returns how many peers at the start of the list are candidates for the next random pick.
+   *
+   * An attacker can create any number of discovered peers by spoofing addresses. If the list is long and consists
+   * mostly of discovered peers, half of the picks therefore consider only the configured peers, which come first.
    */
   private candidateCount(except: Peer | undefined): number {
     const { configured, list } = this;
@@ -274,7 +281,10 @@ export class Peers extends PeerTable {
     return silence <= limit || (this.random as Random).chance(limit / silence);
   }
 
-  /** Silence after which a peer counts as absent, in milliseconds. It is well above two anti-entropy periods. */
+  /**
+   * Time without a packet after which a peer is considered offline, in milliseconds. It is well above two anti-entropy
+   * periods.
+   */
   private get absenceThreshold(): number {
     return Math.max(2_500, 2.5 * this.settings.antiEntropy);
   }
@@ -312,8 +322,9 @@ export class Peers extends PeerTable {
   }
 
   /**
-   * Evicts the discovered peer that has been silent the longest, and returns it. The new peer takes the same index to
-   * avoid shifting the list, because spoofed addresses can cause an eviction with every datagram.
+   * Replaces the discovered peer that has been silent the longest with a new peer, and returns the evicted peer. The
+   * new peer reuses its index. Shifting the list would be too slow, because spoofed addresses can cause an eviction
+   * with every datagram.
    */
   private evictLongestSilent(peer: Peer): Peer {
     const { list } = this;
@@ -389,16 +400,22 @@ export interface PeerInfo {
   readonly capabilities: number;
 }
 
-/** Maximum number of rejected draws in `pick`, after which a silent peer is accepted anyway. */
+/** Maximum number of times that `pick` rejects a silent peer and tries again before it accepts one anyway. */
 const MAX_SILENT_DRAWS = 16;
 
-/** Maximum number of peers for which `pick` never favors configured peers. */
+/** Number of peers up to which `pick` treats configured and discovered peers equally. */
 const MAX_UNBIASED_PEERS = 64;
 
-/** Maximum length of a peer list view that uses dense state. In a longer view, most peers never send a packet. */
+/**
+ * Maximum length of a host-provided peer list for which state is allocated for every peer up front. In longer lists,
+ * most peers never send a packet.
+ */
 const MAX_DENSE_PEERS = 64;
 
-/** The first of the peer state flags. The peer's capabilities are stored in the bits above these flags. */
+/**
+ * Flag that is set once a packet has been received from the peer. The peer's capabilities share the same integer, in
+ * the bits above the flags.
+ */
 const HEARD = 1;
 const NEW = 2;
 const RETURNED = 4;

@@ -24,7 +24,8 @@ export interface Outbox {
 /** An `Outbox` that enforces the amplification limit on packets to unvalidated peers. */
 export interface GuardedOutbox extends Outbox {
   /**
-   * Sends a packet if the limit allows, and returns whether it was sent. The node's own requests are always sent.
+   * Sends a packet if the amplification limit allows it, and returns whether it was sent. Requests from this node's own
+   * user are always sent.
    */
   send(packet: Packet, to: Peer): boolean;
 }

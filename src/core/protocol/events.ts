@@ -57,8 +57,8 @@ export type NodeEvent =
   | { readonly kind: 'client'; readonly text: string; readonly destination: string | undefined }
   | { readonly kind: 'simple'; readonly message: SimpleMessage; readonly from: Peer }
   /**
-   * A rumor arrived. `isNew` is true if the node accepted the rumor, or passed it for the first time to a strategy that
-   * handles rumors out of order.
+   * A rumor arrived. `isNew` is true if the node accepted the rumor. With a strategy that handles rumors in any order,
+   * it is also true for the first copy of an out-of-order rumor.
    */
   | { readonly kind: 'rumor'; readonly rumor: Rumor; readonly from: Peer; readonly isNew: boolean }
   /** The node accepted a rumor from the reorder buffer because the missing earlier rumors have arrived. */
@@ -100,8 +100,8 @@ export type NodeEvent =
   /** A rumor arrived with the origin and ID of a stored rumor but a different payload. The stored rumor is kept. */
   | { readonly kind: 'collision'; readonly rumor: Rumor; readonly from: Peer }
   /**
-   * Another node appears to use this node's name. A rumor with that name arrived that this node did not publish and
-   * that is unlikely to come from an earlier incarnation.
+   * Another node appears to be using this node's name. The received rumor has this node's name, but this node did not
+   * publish it, and it is unlikely to come from an earlier run.
    */
   | { readonly kind: 'name-conflict'; readonly rumor: Rumor; readonly from: Peer }
   /**

@@ -26,6 +26,6 @@ const ENTRY_BYTES = 256;
 
 /**
  * Approximate memory use of an origin, in bytes. The estimate includes a long name, a signed route rumor, and the
- * entries in the version vector, the broadcast trees and the signature chains.
+ * origin's state for the version vector, the broadcast tree and signature verification.
  */
 const ORIGIN_BYTES = 1_600;

@@ -91,7 +91,8 @@ export interface Status {
 }
 
 /**
- * The sender's progress for one origin, and whether the sender wants the receiver as its parent in that origin's tree.
+ * An entry of the `tree` strategy's control packet. It reports which rumors of one origin the sender has, and whether
+ * the sender subscribes to that origin at the receiver.
  */
 export interface TreeEntry {
   readonly origin: string;
@@ -121,8 +122,8 @@ export interface StrategyMessage {
   readonly strategy: number;
   readonly content: Uint8Array;
   /**
-   * A Status that precedes the message in the same datagram if the peer's strategy is unknown. A peer that does not
-   * support the message sees only the Status.
+   * An optional Status that is sent before the message, in the same datagram, while the peer's strategy is unknown. A
+   * peer that does not support strategy messages sees only the Status.
    */
   readonly greeting: Status | undefined;
 }

@@ -1,7 +1,9 @@
 // The timers of one node. The core has no clock, so the host asks for the earliest deadline and fires the expired
 // timers. A node has few armed timers, which are kept in a sorted, intrusive linked list.
 
-/** A component that can be scheduled. The component contains its own list link, so arming a timer allocates nothing. */
+/**
+ * A component that can be scheduled. Each component is its own linked list node, so arming a timer allocates no memory.
+ */
 export interface Timer {
   /**
    * Expiration time in monotonic milliseconds, valid only while `isArmed` is true. Initialize this field to 0, because

@@ -28,7 +28,10 @@ export class MessageLog {
   private privatePositions: PositionIndex | undefined = undefined;
   /** Approximate size of the retained payloads and original encodings, in bytes. Each character counts as one byte. */
   bytes = 0;
-  /** Additional bytes that count toward the capacity for entries with an original encoding, keyed by position. */
+  /**
+   * Extra bytes that an entry uses because the rumor's original encoding is stored too, keyed by position. They count
+   * toward the log's size limit.
+   */
   private extraBytes: Map<number, number> | undefined = undefined;
 
   constructor(
@@ -78,18 +81,18 @@ export class MessageLog {
   }
 
   /**
-   * Returns the position at which a forward scan for entries of `kind` should continue, starting from `position`. Only
-   * private messages are indexed, so for other kinds the result is `position`. Returns `end` if no private message
-   * follows.
+   * Returns the next position at or after `position` that may contain an entry of `kind`. For private messages, an
+   * index gives the exact position, or `end` if there are no more. Other kinds are not indexed, so `position` is
+   * returned unchanged.
    */
   seek(position: number, kind: LogEntryKind | undefined): number {
     return kind === 'private' ? Math.min(this.privatePositions?.from(position) ?? this.end, this.end) : position;
   }
 
   /**
-   * Returns the position at which a backward scan for entries of `kind` should continue, starting from `position`. Only
-   * private messages are indexed, so for other kinds the result is `position`. Returns `oldest - 1` if no private
-   * message precedes.
+   * Returns the last position at or before `position` that may contain an entry of `kind`. For private messages, an
+   * index gives the exact position, or `oldest - 1` if there are no more. Other kinds are not indexed, so `position` is
+   * returned unchanged.
    */
   seekBack(position: number, kind: LogEntryKind | undefined): number {
     return kind === 'private' ? Math.max(this.privatePositions?.upTo(position) ?? -1, this.oldest - 1) : position;
@@ -190,8 +193,8 @@ export interface PositionedEntry {
  */
 export interface DurableLog {
   /**
-   * Entries below this position survive a crash. Readers see no later entries, because their positions could be
-   * reassigned to other messages after a crash.
+   * The position below which all entries survive a crash. Later entries are hidden from readers, because a crash could
+   * cause their positions to be reused for other messages.
    */
   readonly persistedEnd: number;
   /**
@@ -199,7 +202,7 @@ export interface DurableLog {
    * forwards the rumors of other nodes and persists them once space is available.
    */
   readonly full?: PeersterError | undefined;
-  /** Whether the backlog of writes to a full disk is so large that the node must drop all new messages. */
+  /** Whether so many writes are waiting for disk space that the node must drop all new messages. */
   readonly isBacklogFull?: boolean | undefined;
   /**
    * Persists an entry at the next position. A route rumor of this node, which has an empty payload, takes no position
@@ -214,11 +217,14 @@ export interface DurableLog {
    */
   whenPersisted(callback: () => void): void;
   /**
-   * Reports that a peer has a different message under one of this node's IDs. The node must have used the ID earlier,
-   * with a different log.
+   * Reports that a peer has a different message under one of this node's IDs. This means that an earlier run used the
+   * ID, but the current log has no record of it.
    */
   onConflict(): void;
-  /** Persists an origin's range of implied route rumors (`Origin.impliedRange`). */
+  /**
+   * Persists the range of an origin's route rumor IDs that were never received but are implied by a signature (see
+   * `Origin.impliedRange`).
+   */
   persistImpliedRange(origin: string, range: IdRange): void;
 }
 
@@ -316,9 +322,14 @@ export interface RestoredOrigin {
   readonly nextHop: Peer | undefined;
   /** The public key that is bound to the origin's name, if any. */
   readonly key?: Uint8Array | undefined;
-  /** The hash that the origin's last message announced for the next rumor. Needed if that message has been evicted. */
+  /**
+   * The expected hash of the origin's next rumor, which its last message contains. It is stored separately in case that
+   * message has been evicted.
+   */
   readonly nextHash?: Uint8Array | undefined;
-  /** The origin's range of implied route rumors. See `Origin.impliedRange`. */
+  /**
+   * The range of route rumor IDs that were never received but are implied by a signature. See `Origin.impliedRange`.
+   */
   readonly impliedRange?: IdRange | undefined;
 }
 
@@ -388,7 +399,7 @@ export class RestoredMessages {
 
   constructor(private readonly source: { read(position: number): RestoredEntry }) {}
 
-  /** The highest rumor ID in the index, which is never empty. */
+  /** The highest rumor ID in the index. The index always contains at least one ID. */
   get lastId(): number {
     return this.ids[this.ids.length - 1] as number;
   }

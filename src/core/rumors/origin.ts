@@ -24,25 +24,32 @@ export class Origin {
   nextId = 1;
   /** The lowest ID that can still be sent to peers. Earlier messages have been evicted. */
   firstRetainedId = 1;
-  /** Identifies the last version vector comparison whose Status listed this origin. */
+  /** ID of the most recent version vector comparison in which the peer's Status listed this origin. */
   comparisonId = 0;
   /** The next ID that the peer reported for this origin in the comparison identified by `comparisonId`. */
   reportedNextId = 0;
   /** The neighbor that delivered the newest rumor. `RoutingTable` maintains this field and `freshness`. */
   nextHop: Peer | undefined = undefined;
   freshness = 0;
-  /** Size of this origin's buffered rumors that the strategy has already received out of order, in bytes. */
+  /**
+   * Total size of this origin's out-of-order rumors that are still buffered but have already been passed to the
+   * strategy, in bytes.
+   */
   earlyBytes = 0;
   /**
-   * IDs of route rumors that were never received but that a signature implies. Set only if there are too many to send
-   * individually.
+   * The IDs that a signed rumor skipped, which are known to be route rumors although they were never received. Set only
+   * if there are too many to send to peers individually.
    */
   impliedRange: IdRange | undefined = undefined;
-  /** The range in which messages may have been lost and must be requested from peers. `from` is the first such ID. */
+  /**
+   * The range of IDs whose messages may have been lost and must be requested from peers. It starts at the first lost
+   * ID.
+   */
   lostRange: IdRange | undefined = undefined;
   /**
-   * Whether the node sends route rumors in place of lost messages. Only the origin itself may do so, once it has
-   * published above the lost IDs. Otherwise, peers that are missing a lost message could never accept later rumors.
+   * Whether this node sends empty route rumors as placeholders for its own lost messages. This starts once the node has
+   * published messages with higher IDs. Without placeholders, a peer that is also missing a lost message could never
+   * accept the later ones.
    */
   sendsPlaceholders = false;
   private rumors: Rumor[] = [];
@@ -86,8 +93,8 @@ export class Origin {
   }
 
   /**
-   * The next ID to persist for a restart. If the last rumor is a signed route rumor, its signature is not persisted, so
-   * the value excludes trailing route rumors and the node fetches them again.
+   * The next ID to persist across a restart. The signature of a route rumor is not persisted. If the last rumor is a
+   * signed route rumor, this value therefore excludes the trailing route rumors, so that the node fetches them again.
    */
   get storedNextId(): number {
     return this.rumors.at(-1)?.text === '' ? Math.max(this.firstRetainedId, this.nextMessageId) : this.nextId;
@@ -146,8 +153,8 @@ export class Origin {
   }
 
   /**
-   * Returns the first ID at or after `id` to send to a peer that verifies signatures. Within `impliedRange`, the result
-   * is the ID of the signed rumor that implies the route rumors.
+   * Returns the first ID at or after `id` that must be sent to a peer that verifies signatures. Such a peer does not
+   * need the route rumors in `impliedRange`, so the result skips to the signed rumor that follows them.
    */
   skipImplied(id: number): number {
     const { impliedRange } = this;
@@ -174,7 +181,7 @@ export class Origin {
     return isImplied ? this.firstLost(impliedRange.to, to) : first;
   }
 
-  /** Returns whether a received rumor fills an ID whose message this node may have lost. */
+  /** Returns whether a received rumor has the ID of a message that this node may have lost. */
   isLost({ id }: Rumor): boolean {
     return (
       this.lostRange !== undefined && id >= this.lostRange.from && id < this.lostRange.to && this.get(id)?.text === ''
@@ -186,7 +193,8 @@ export class Origin {
     if (found.text !== '') this.replace(found);
     const { from, to } = this.lostRange as IdRange;
     if (found.id === from) this.markLost(from + 1, to);
-    // Start over, because the peer's route rumors may be the placeholders that this node sent for the lost messages.
+    // Mark the IDs as lost again. The route rumors from the peer may only be the placeholders that this node sent for
+    // its lost messages.
     if (this.lostRange === undefined && this.sendsPlaceholders) this.markLost(this.firstRetainedId, to);
     return found.text !== '';
   }
@@ -199,8 +207,8 @@ export class Origin {
   }
 
   /**
-   * Returns the next stored rumor after an implicit route rumor, if that next rumor has an original encoding and may
-   * therefore carry a signature that covers the route rumor.
+   * Returns the rumor whose signature may authenticate a route rumor that is stored without one. This is the next
+   * stored rumor, provided that its original encoding is available.
    */
   findCoveringRumor({ id, text, raw }: Rumor): Rumor | undefined {
     if (text !== '' || raw !== undefined) return undefined;
@@ -281,7 +289,8 @@ export class Origin {
   }
 
   private findStored(id: number): Rumor | undefined {
-    const fromEnd = this.rumors.length - (this.nextId - id); // This index is correct unless route rumors follow the ID.
+    // Try counting back from the end first, which gives the right index unless there are later route rumors.
+    const fromEnd = this.rumors.length - (this.nextId - id);
     const guess = fromEnd < this.evictedCount ? undefined : this.rumors[fromEnd];
     if (guess !== undefined && guess.id === id) return guess;
     const first = this.rumors[this.evictedCount];

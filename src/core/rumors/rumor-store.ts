@@ -40,18 +40,24 @@ export class RumorStore {
   private lastFound: Origin | undefined = undefined;
   /** A counter that increases whenever the version vector changes. */
   version = 0;
-  /** The first origin that could not be sent to a peer because of its `impliedRange`. */
+  /** The first origin whose rumors could not be sent to a peer because its `impliedRange` is too long. */
   withheld: WithheldOrigin | undefined = undefined;
   /** Which origins may have lost messages, or undefined if no messages are lost. */
   losses: DataLossScope | undefined = undefined;
   private reorderBuffer: ReorderBuffer | undefined = undefined;
-  /** Total size of the buffered rumors that the strategy has already received out of order, in bytes. */
+  /**
+   * Total size of the out-of-order rumors that are still buffered but have already been passed to the strategy, in
+   * bytes.
+   */
   private earlyBytes = 0;
   private messageLog: MessageLog | undefined = undefined;
   private sortedCache: readonly Origin[] = EMPTY;
-  /** Number of origins that each peer introduced. Created only once the table is half full and the quotas matter. */
+  /**
+   * Number of origins that were first learned from each peer. The map is created when the origin table is half full,
+   * because the per-peer quotas have no effect before that.
+   */
   private countByIntroducer: Map<Peer, number> | undefined = undefined;
-  /** Number of origins that discovered peers introduced. */
+  /** Number of origins that were first learned from a discovered peer. */
   private countByDiscoveredPeers = 0;
 
   constructor(
@@ -98,7 +104,7 @@ export class RumorStore {
     for (const origin of this.origins)
       if (losses === 'all' || (losses === 'own' && origin.name === this.context.name)) origin.markLost();
     const own = this.find(this.context.name);
-    // The node already published above the lost IDs before the restart.
+    // Before the restart, the node had already published messages with higher IDs than the lost ones.
     if (own !== undefined) own.sendsPlaceholders = losses === 'own';
     this.version++;
     this.log.restore(entries);
@@ -233,7 +239,7 @@ export class RumorStore {
     return this.spreadsOutOfOrder ? this.reorderBuffer?.get(name, id) : undefined;
   }
 
-  /** Extends an origin's range of implied route rumors up to `to`, and persists the range. */
+  /** Extends the origin's `impliedRange` so that it ends at `to`, and persists the new range. */
   extendImpliedRange(origin: Origin, to: number): void {
     origin.impliedRange = { from: Math.min(origin.impliedRange?.from ?? origin.nextId, origin.nextId), to };
     this.messageLog?.durable?.persistImpliedRange(origin.name, origin.impliedRange);
@@ -300,7 +306,8 @@ export class RumorStore {
     if (origin.isLost(rumor)) {
       if (!origin.recover(rumor)) return 'known';
       this.record(rumor, from);
-      // Only this node's own lost messages can have been replaced with route rumors at peers.
+      // Peers can have placeholder route rumors only for this node's own lost messages, so only those must be sent
+      // again.
       return origin.name === this.context.name ? 'recovered' : 'known';
     }
     if (rumor.text === '') return 'known';
@@ -325,8 +332,8 @@ export class RumorStore {
   }
 
   /**
-   * Buffers a rumor for a strategy that handles rumors out of order. Such rumors are never evicted, because the
-   * strategy would disseminate an evicted rumor again when the next copy arrives.
+   * Buffers an out-of-order rumor that is passed to the strategy immediately. Such a rumor is never evicted from the
+   * buffer. Otherwise, the next copy would look new, and the strategy would disseminate the rumor again.
    */
   private bufferEarly(rumor: Rumor, from: Peer): ReceiveResult {
     const origin = this.getOrAddOrigin(rumor.origin, from);
@@ -338,7 +345,8 @@ export class RumorStore {
     );
     if (this.reorderBuffer.get(rumor.origin, rumor.id) !== undefined) return 'known';
     const bytes = earlyBytes(rumor);
-    // An origin may use no more space than remains free, so forged rumors of one origin fill at most half the buffer.
+    // Limit each origin to the amount of space that is still free. Forged rumors from one origin can then fill at most
+    // half of the buffer.
     if (origin.earlyBytes + bytes > this.limits.bufferedRumorBytes - this.earlyBytes) return 'out-of-window';
     origin.earlyBytes += bytes;
     this.earlyBytes += bytes;
@@ -363,8 +371,8 @@ export class RumorStore {
 }
 
 /**
- * An origin whose rumors cannot be sent to a peer. The peer does not verify signatures, and a signature implies too
- * many route rumors to send individually.
+ * An origin whose rumors cannot be sent to a peer. Because the peer does not verify signatures, it would need every
+ * route rumor that a signed rumor skipped, and there are too many to send.
  */
 export interface WithheldOrigin {
   readonly origin: string;
@@ -394,8 +402,8 @@ export type ReceiveResult = 'new' | 'replaced' | 'known' | 'recovered' | 'buffer
 const MAX_REPAIR_ORIGINS = 64;
 
 /**
- * Probability that a request includes lost IDs that this node has already published above. The probability is low
- * because each peer may reply with a full window of rumors that this node already has.
+ * Probability that a request for lost messages includes the IDs for which this node already sends placeholders. The
+ * probability is low because each peer may reply with a full window of rumors that this node already has.
  */
 const PLACEHOLDER_REPAIR_PROBABILITY = 1 / 16;
 

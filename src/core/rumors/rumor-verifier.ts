@@ -1,8 +1,8 @@
-// Verifies received rumors of origins that sign. See signatures.ts for the structure of the hash chain.
+// Verifies the signatures of received rumors. See signatures.ts for how an origin's rumors are linked by hashes.
 //
-// Rumors are collected during an event-loop iteration and verified together at its end. A signed rumor contains the
-// hash of the previous signed rumor, and each unsigned rumor of a series is announced by its predecessor. The last
-// valid signature therefore authenticates a whole linked batch.
+// Rumors are collected during an event-loop iteration and verified together when it ends. Each signed rumor contains
+// the hash of the previous signed rumor. Each unsigned rumor is authenticated by the rumor before it, which contains
+// its hash. Checking the last signature is therefore enough to authenticate a whole batch of linked rumors.
 //
 // Invariant: a rumor is accepted only if all of its bytes are authenticated, so any peer that has the preceding rumors
 // can verify it too.
@@ -33,7 +33,10 @@ interface RumorHandler {
 export class RumorVerifier {
   /** The rumors received in the current event-loop iteration, by origin. */
   private arrivals = new Map<string, Arrival[]>();
-  /** Remaining budget for implied route rumors. See `LIMITS.impliedRouteRumors`. */
+  /**
+   * Number of further route rumors that may be inferred from signatures and then sent to peers individually. See
+   * `LIMITS.impliedRouteRumors`.
+   */
   private impliedIdBudget: number = LIMITS.impliedRouteRumors;
 
   constructor(
@@ -44,11 +47,11 @@ export class RumorVerifier {
   ) {}
 
   /**
-   * Queues a rumor for verification and returns undefined, or returns the rumor if it needs no verification.
+   * Queues a rumor for verification and returns undefined. If the rumor needs no verification, returns it instead.
    *
-   * An origin whose first message was unsigned stays unsigned, because a single forged signature could otherwise
-   * silence the origin. The signature is stripped from such an origin's rumors, so that other nodes do not bind the key
-   * either.
+   * If an origin's first message was unsigned, all of its later rumors are treated as unsigned too. Otherwise, an
+   * attacker could silence the origin by signing one rumor in its name. Any signature is removed from such rumors, so
+   * that other nodes do not associate the attacker's key with the origin either.
    */
   receive(received: Rumor, from: Peer): Rumor | undefined {
     const signature = this.signatures.read(received);
@@ -77,7 +80,10 @@ export class RumorVerifier {
     }
   }
 
-  /** Verifies one origin's rumors in order, up to the end of the first linked batch. Returns the remaining rumors. */
+  /**
+   * Verifies one origin's rumors in order, stopping after the first batch of rumors that are linked by hashes. Returns
+   * the remaining rumors.
+   */
   private checkAll(arrivals: readonly Arrival[]): Arrival[] {
     const nextId = this.rumors.find((arrivals[0] as Arrival).rumor.origin)?.nextId ?? 1;
     for (const [index, arrival] of arrivals.entries()) {
@@ -129,7 +135,8 @@ export class RumorVerifier {
     const signed = lastSigned(series);
     if (signature === undefined) {
       const nextHash = this.chains.isInSeries(rumor, signed?.rumor) ? signatures.nextHash(last) : undefined;
-      // A rumor without this field may have no original encoding to hash.
+      // Only a rumor that contains the hash of its successor is guaranteed to have an original encoding that can be
+      // hashed.
       const isLink = signatures.nextHash(rumor) !== undefined;
       return isLink && nextHash !== undefined && bytesEqual(nextHash, signatures.hash(rumor));
     }
@@ -141,8 +148,8 @@ export class RumorVerifier {
   }
 
   /**
-   * Accepts the authenticated rumors of a batch. The last valid signature covers all earlier rumors and the rumors that
-   * it announces.
+   * Accepts the authentic rumors of a batch. The last valid signature authenticates all earlier rumors, as well as the
+   * unsigned rumors that are linked to it by hashes.
    */
   private acceptGenuine(series: Arrival[]): void {
     this.refuseForged(series);
@@ -154,8 +161,9 @@ export class RumorVerifier {
   }
 
   /**
-   * Rejects each trailing rumor with an invalid signature, along with its successors, and removes them from the batch.
-   * If no signature is valid, only the rumors that the stored chain announced remain.
+   * Checks the signatures of a batch from last to first until one is valid. Each rumor with an invalid signature is
+   * rejected and removed from the batch, together with all later rumors. If no signature is valid, only the rumors that
+   * an already accepted signature authenticates remain.
    */
   private refuseForged(series: Arrival[]): void {
     for (let index = series.length - 1; index >= 0; index--) {
@@ -175,8 +183,9 @@ export class RumorVerifier {
   }
 
   /**
-   * Advances an origin to `id`, treating the skipped IDs as route rumors. One datagram can imply any number of route
-   * rumors, so a gap that exceeds the budget is recorded as a range and is not sent rumor by rumor.
+   * Advances an origin's next ID to `id` and treats the skipped IDs as route rumors. A single signed rumor can skip any
+   * number of IDs. If there are more than the budget allows, they are recorded as a range and are not sent to peers
+   * individually.
    */
   private skipRouteRumors(origin: Origin, id: number): void {
     const skipped = Math.max(0, id - origin.nextId);
@@ -194,7 +203,8 @@ export class RumorVerifier {
   }
 
   /**
-   * Verifies a rumor whose ID is already in use. A different payload means that the origin forked or lost its state.
+   * Verifies a rumor that has the same ID as a stored rumor. If the payloads differ, the origin has either signed two
+   * conflicting rumors or lost its state.
    */
   private checkOld(arrival: Arrival): void {
     const { rumor, from, signature } = arrival;
@@ -213,7 +223,7 @@ export class RumorVerifier {
     this.handler.handle(rumor, from);
   }
 
-  /** Returns whether the stored predecessor of a rumor announces the rumor's hash. */
+  /** Returns whether the previous stored rumor contains the hash of this rumor. */
   private isAnnouncedByPredecessor(rumor: Rumor, origin: Origin): boolean {
     const before = origin.get(rumor.id - 1);
     const hash = before && this.signatures.nextHash(before);
@@ -233,7 +243,7 @@ export class RumorVerifier {
   }
 }
 
-/** Amount by which each verified rumor refills the budget for implied route rumors. */
+/** Amount that is added to `impliedIdBudget` for each verified rumor. */
 const IDS_PER_RUMOR = 8;
 
 function lastOf(series: readonly Arrival[]): Arrival {

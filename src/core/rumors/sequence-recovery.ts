@@ -47,7 +47,8 @@ export class SequenceRecovery implements Timer {
   /** The highest next ID for this node's name that a peer's Status or the data directory has reported. */
   private claimedNextId: number;
   /**
-   * The first unconfirmed ID, or 0 if there is none. IDs from this value through `unconfirmedTo` may already be in use.
+   * The first ID that was assigned before peers confirmed that it is unused, or 0 if there is none. An earlier run may
+   * have used any ID from this value through `unconfirmedTo`.
    */
   private unconfirmedFrom = 0;
   private unconfirmedTo = 0;
@@ -57,8 +58,8 @@ export class SequenceRecovery implements Timer {
   /** The unconfirmed IDs under which peers have a different message. */
   private conflictingIds: Set<number> | 'all' | undefined = undefined;
   /**
-   * IDs of rumors from an earlier incarnation that arrived after the first unconfirmed ID was assigned. These rumors
-   * may lie in the unconfirmed range, but must not be republished.
+   * IDs of rumors from an earlier run that arrived after this run had started to publish. These IDs may lie among the
+   * unconfirmed IDs, but the rumors must not be republished.
    */
   private earlierIds: Set<number> | undefined = undefined;
   /** Latest time at which conflicting messages are republished, in monotonic milliseconds. */
@@ -118,8 +119,8 @@ export class SequenceRecovery implements Timer {
   }
 
   /**
-   * Handles a new rumor with this node's name, which comes from an earlier incarnation or from another node with the
-   * same name. All lower IDs must already be in use.
+   * Handles a received rumor that has this node's name and is new to this node. The rumor comes from an earlier run or
+   * from another node with the same name, so all lower IDs must already be in use.
    */
   onOwnRumorReceived(id: number): void {
     if (!this.isSettled) return this.extendWait();
@@ -138,9 +139,10 @@ export class SequenceRecovery implements Timer {
   }
 
   /**
-   * Makes all IDs final, unless a conflict is pending. A trusted peer that has no rumors of this node confirms the IDs
-   * immediately. Any other peer may be missing the newest rumors, so it confirms the IDs only after the confirmation
-   * period.
+   * Makes the assigned IDs final, unless a conflict is still unresolved.
+   *
+   * If a trusted peer has no rumors from this node, the IDs become final immediately. A peer that has some rumors may
+   * still be missing the newest ones, so in that case the IDs become final only after the confirmation period.
    */
   private confirm(): void {
     if (this.conflictingIds !== undefined) return;
@@ -185,8 +187,8 @@ export class SequenceRecovery implements Timer {
   }
 
   /**
-   * Republishes the messages with conflicting IDs. This happens at most once per incarnation, because two nodes with
-   * the same name would otherwise trigger each other forever.
+   * Republishes the messages whose IDs were already in use. This happens at most once per run. Otherwise, two nodes
+   * with the same name would keep republishing in response to each other.
    */
   private reissue(): void {
     const { conflictingIds, unconfirmedFrom, unconfirmedTo, earlierIds } = this;
@@ -200,5 +202,8 @@ export class SequenceRecovery implements Timer {
   }
 }
 
-/** Maximum wait for earlier rumors, and length of the confirmation period, as a multiple of `idRecoveryTimeout`. */
+/**
+ * Multiple of `idRecoveryTimeout` that limits the wait for rumors from an earlier run. The confirmation period has the
+ * same length.
+ */
 const MAX_TIMEOUT_FACTOR = 25;

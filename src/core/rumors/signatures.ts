@@ -18,8 +18,9 @@ import type { RumorStore } from './rumor-store.js';
 /** The fields that a signed rumor carries in addition to its origin, ID, payload and signature bytes. */
 export interface RumorSignature {
   /**
-   * A random number that the origin chooses at each start and after accepting its own rumors from an earlier run.
-   * Conflicting rumors with the same run ID prove a fork. Different run IDs only show that the origin lost its state.
+   * A random number that identifies one run of the origin. The origin picks a new number at startup and whenever it
+   * recovers its own rumors from an earlier run. Two conflicting rumors with the same run ID prove that the origin
+   * equivocated. If the run IDs differ, the origin has merely lost its state.
    */
   readonly runId: number;
   /** ID of the origin's previous message, or 0 if there is none. The IDs in between belong to route rumors. */
@@ -30,24 +31,28 @@ export interface RumorSignature {
   readonly key: Uint8Array;
 }
 
-/** Signs and verifies the wire encoding of rumors. The host provides Ed25519 and SHA-256, or substitutes for them. */
+/**
+ * Signs and verifies the wire encoding of rumors. The host supplies the algorithms, which are normally Ed25519 and
+ * SHA-256.
+ */
 export interface SignatureScheme {
   /** This node's public key. */
   readonly key: Uint8Array;
   /** Returns a copy of the rumor that is signed with this node's key. */
   sign(rumor: Rumor, signature: RumorSignature): Rumor;
   /**
-   * Encodes a rumor of a series, with placeholders that `completeSeries` fills in. Only the first rumor of a series has
-   * a `signature`.
+   * Encodes a rumor that belongs to a series (consecutive messages that share one signature). The encoding contains
+   * placeholders that `completeSeries` fills in. `signature` is set only for the first rumor of the series.
    */
   prepare(rumor: Rumor, signature: RumorSignature | undefined): Rumor;
   /**
-   * Writes the hash of its successor into each rumor of a series, then signs the first rumor, which authenticates all.
+   * Links consecutive rumors by writing the hash of the next rumor into each one, and then signs the first rumor. That
+   * signature authenticates all of them.
    */
   completeSeries(series: readonly Rumor[]): void;
   /** Parses a rumor's signature fields without verifying them. Returns undefined if they are missing or malformed. */
   read(rumor: Rumor): RumorSignature | undefined;
-  /** Returns the hash that a rumor announces for the next rumor in its series, or undefined if the field is absent. */
+  /** Returns the hash of the following rumor that is embedded in this rumor, or undefined if the field is absent. */
   nextHash(rumor: Rumor): Uint8Array | undefined;
   /** Returns whether the rumor has a valid signature from `signature.key`. */
   isValid(rumor: Rumor, signature: RumorSignature): boolean;
@@ -62,8 +67,9 @@ export interface SigningOptions {
   /** The public keys of all accepted origins, by name. If omitted, each name is bound to the first key seen with it. */
   readonly keys?: ReadonlyMap<string, Uint8Array> | undefined;
   /**
-   * Whether this node has, and will keep, every rumor ever signed with its key. If not, the node could reuse an ID, so
-   * it signs each message individually. A peer that has the older message could not verify the rest of a series.
+   * Whether this node is guaranteed to have every rumor that was ever signed with its key, now and in the future. If
+   * not, the node signs each message individually. It could reuse an ID by accident, and a peer that has the older
+   * message with that ID could not verify later messages that depend on the same signature.
    */
   readonly isHistoryKnown?: boolean | undefined;
 }
@@ -72,8 +78,8 @@ export interface SigningOptions {
 export const NO_HASH = new Uint8Array(0);
 
 /**
- * Maximum number of messages that one signature covers. The limit bounds the search for the signed message after a
- * restart or a suspected fork.
+ * Maximum number of messages that can share one signature. The limit bounds how far back a node must search for the
+ * signature after a restart or a suspected fork.
  */
 const MAX_SERIES_LENGTH = 256;
 
@@ -85,7 +91,7 @@ export class RumorSigner {
   readonly chains: SignatureChains;
   private readonly runIds: Random;
   private runId: number;
-  /** The messages of the current series, whose hashes and signature have not been written yet. */
+  /** The messages that will share the next signature. Their hashes and the signature have not been written yet. */
   private series: Rumor[] = [];
 
   /** @param origins The rumors restored after a restart, from which the hash chains are resumed. */
@@ -107,7 +113,8 @@ export class RumorSigner {
   }
 
   /**
-   * Signs this node's next rumor. If the rumor is part of a series, its encoding is incomplete until `flush` is called.
+   * Signs this node's next rumor. If the rumor shares its signature with other rumors, its encoding is incomplete until
+   * `flush` is called.
    */
   sign(rumor: Rumor): Rumor {
     const last = this.series[this.series.length - 1];
@@ -124,7 +131,7 @@ export class RumorSigner {
     return signed;
   }
 
-  /** Completes and signs the current series. Must be called before any of its rumors is sent or compared. */
+  /** Links and signs the pending messages. Must be called before any of them is sent or compared. */
   flush(): void {
     if (this.series.length === 0) return;
     this.options.signatures.completeSeries(this.series);
@@ -144,19 +151,19 @@ interface Chain {
   readonly key: Uint8Array;
   /** The run ID of the last signed rumor. */
   runId: number;
-  /** ID of the last message according to the last rumor, or 0 if there is none. */
+  /** ID of the origin's last message, as stated by its most recent rumor, or 0 if there is none. */
   lastId: number;
   /** Hash of the last signed message. The field holds the message itself until the hash is first needed. */
   signed: Uint8Array | Rumor;
   signedId: number;
-  /** The hash that the last message announces for its successor, if any. */
+  /** The expected hash of the origin's next rumor, if the last message contains one. */
   next: Uint8Array | undefined;
   isForked: boolean;
 }
 
 /**
- * The hash chains of all signing origins. Each name is bound to its configured key, or to the key of its first accepted
- * rumor.
+ * Tracks the public key and the hash chain of every origin that signs its rumors. An origin's key comes from the list
+ * of trusted keys or, if there is no list, from its first accepted rumor.
  */
 export class SignatureChains {
   private readonly chains = new Map<string, Chain>();
@@ -179,7 +186,7 @@ export class SignatureChains {
     return known === undefined ? this.options.keys === undefined : bytesEqual(known, key);
   }
 
-  /** Returns the key that this origin's hash chain is bound to, if any. */
+  /** Returns the public key that an origin signs with, or undefined if no key has been recorded. */
   keyOf(name: string): Uint8Array | undefined {
     return this.chains.get(name)?.key;
   }
@@ -190,7 +197,8 @@ export class SignatureChains {
   }
 
   /**
-   * Binds an origin to its persisted key if no stored message has done so. The origin's next rumor may have any run ID.
+   * Restores an origin's persisted public key, unless the key is already known from a stored message. The origin's next
+   * rumor may have any run ID.
    */
   restore({ name, key, nextId, nextHash }: RestoredOrigin, lastMessage: Rumor | undefined): void {
     if (key === undefined || this.chains.has(name) || !this.isKeyOf(name, key)) return;
@@ -214,13 +222,16 @@ export class SignatureChains {
     return chain !== undefined && chain.signedId < firstRetainedId;
   }
 
-  /** Returns the hash that is announced for an origin's next rumor, or undefined if the last series has ended. */
+  /** Returns the expected hash of an origin's next rumor, or undefined if that rumor must carry its own signature. */
   nextHashOf(name: string): Uint8Array | undefined {
     const next = this.chains.get(name)?.next;
     return next?.some((byte) => byte !== 0) === true ? next : undefined;
   }
 
-  /** Binds a name to a key and starts its hash chain. Does nothing if the name already has a chain. */
+  /**
+   * Associates a public key with an origin and starts the origin's hash chain. Does nothing if the origin already has
+   * one.
+   */
   bind(name: string, key: Uint8Array, runId: number): void {
     if (!this.chains.has(name))
       this.chains.set(name, {
@@ -248,7 +259,7 @@ export class SignatureChains {
     if (signatures.nextHash(last) !== undefined) this.extend(last, undefined);
   }
 
-  /** Returns the signed rumor that starts the series of `message`, or undefined if there is none or it was evicted. */
+  /** Returns the rumor whose signature covers `message`, or undefined if there is none or it has been evicted. */
   findSigned(message: Rumor, origin: Origin): Rumor | undefined {
     const { signatures } = this.options;
     for (let each: Rumor | undefined = message; each !== undefined; each = origin.get(each.id - 1)) {
@@ -259,8 +270,8 @@ export class SignatureChains {
   }
 
   /**
-   * Advances a hash chain to an accepted rumor. A route rumor identifies the origin's last message, which differs from
-   * the stored message if the origin has lost its state (K9).
+   * Appends an accepted rumor to its origin's hash chain. A route rumor states which message the origin published last.
+   * If the origin has lost its state, that message can differ from the last one stored here (K9 in docs/protocol.md).
    */
   extend(rumor: Rumor, signature: Omit<RumorSignature, 'key'> | undefined): void {
     const chain = this.chains.get(rumor.origin);
@@ -272,13 +283,16 @@ export class SignatureChains {
       chain.signed = rumor.text === '' ? signature.previousHash : rumor;
       chain.signedId = rumor.id;
     } else if (chain.signed === NO_HASH) {
-      // The signed rumor is lost. The chain still needs a hash here, but no node compares this hash.
+      // The signed rumor is no longer available. Use this rumor as a stand-in, which is safe because no node compares
+      // this hash.
       chain.signed = rumor;
       chain.signedId = rumor.id;
     }
   }
 
-  /** Copies the hashes out of an origin's last rumor. Otherwise, each of many chains could retain a whole datagram. */
+  /**
+   * Copies the hashes out of an origin's last rumor, so that the datagram that contains them can be garbage collected.
+   */
   compact(name: string): void {
     const chain = this.chains.get(name);
     if (chain === undefined) return;
@@ -286,7 +300,10 @@ export class SignatureChains {
     chain.next = chain.next?.slice();
   }
 
-  /** Returns whether the origin's last message announces this rumor's hash, so that the rumor needs no signature. */
+  /**
+   * Returns whether the origin's last message contains the hash of this rumor, in which case the rumor needs no
+   * signature.
+   */
   announces(rumor: Rumor): boolean {
     const chain = this.chains.get(rumor.origin);
     if (chain?.next === undefined || chain.lastId !== rumor.id - 1 || !this.isInSeries(rumor, undefined)) return false;
@@ -294,8 +311,8 @@ export class SignatureChains {
   }
 
   /**
-   * Returns whether a rumor is within the maximum series length of `signed`, which defaults to the chain's last signed
-   * rumor.
+   * Returns whether a rumor is close enough to the rumor `signed` to share its signature (see `MAX_SERIES_LENGTH`).
+   * `signed` defaults to the origin's last signed rumor.
    */
   isInSeries({ origin, id }: Rumor, signed: Rumor | undefined): boolean {
     return id - (signed?.id ?? this.chains.get(origin)?.signedId ?? 0) < MAX_SERIES_LENGTH;
@@ -308,7 +325,8 @@ export class SignatureChains {
   }
 
   /**
-   * Returns whether a signed rumor proves a fork, because it has the chain's run ID but does not continue the chain.
+   * Returns whether a signed rumor proves that its origin equivocated. This is the case if the rumor comes from the
+   * same run as the stored rumors but does not link to them.
    */
   contradicts(name: string, { runId, previousHash }: RumorSignature): boolean {
     const chain = this.chains.get(name);
@@ -316,7 +334,10 @@ export class SignatureChains {
     return this.nextHashOf(name) !== undefined || !bytesEqual(previousHash, this.signedHash(chain));
   }
 
-  /** Marks an origin as forked. Returns false if the origin was already marked or has no chain. */
+  /**
+   * Marks an origin as having signed conflicting rumors. Returns false if the origin was already marked or does not
+   * sign.
+   */
   markForked(name: string): boolean {
     const chain = this.chains.get(name);
     if (chain === undefined || chain.isForked) return false;

@@ -189,7 +189,10 @@ function getFullStatus({ origins, version }: RumorStore, capabilities: number): 
   return (fullStatusCache[slot] = { status: status(wants, ALL_ORIGINS, capabilities), bytes });
 }
 
-/** Returns whether `wants` consists of exactly the current entry objects of the origins that have rumors. */
+/**
+ * Returns whether `wants` contains exactly the current version vector entries of `origins`, compared by identity.
+ * Origins without rumors are ignored.
+ */
 function hasExactlyWantsOf(wants: readonly Want[], origins: readonly Origin[]): boolean {
   let listed = 0;
   for (const origin of origins) if (origin.nextId > 1 && wants[listed++] !== origin.want) return false;
@@ -211,7 +214,10 @@ function sizeOfWant({ identifier, nextId }: Want): number {
   return 5 + name + (name > 100 ? 2 : 0) + (nextId < 0x80 ? 1 : nextId < 0x4000 ? 2 : 5);
 }
 
-/** Maximum number of entries in a partial Status. This many entries fit in a datagram even with the longest names. */
+/**
+ * Maximum number of entries in a partial Status, chosen so that the Status fits in a datagram even with the longest
+ * names.
+ */
 export const MAX_STATUS_ENTRIES = 240;
 
 /** Encoded size of the smallest possible version vector entry, which has a one-byte name. */

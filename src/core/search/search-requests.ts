@@ -151,8 +151,8 @@ export function matchesKeywords(name: string, keywords: readonly string[]): bool
 let keywordCache: Readonly<Record<'keywords' | 'normalized', readonly string[]>> = { keywords: [], normalized: [] };
 
 /**
- * Returns whether `name` contains a keyword that may include wildcards. Matching each literal piece at its earliest
- * position is sufficient, so no backtracking is needed.
+ * Returns whether `name` contains the keyword, in which `*` matches any text. The substrings between wildcards are
+ * matched at their earliest positions, so no backtracking is needed.
  */
 function contains(name: string, keyword: string): boolean {
   if (!keyword.includes('*')) return name.includes(keyword);
@@ -166,8 +166,9 @@ function contains(name: string, keyword: string): boolean {
 }
 
 /**
- * Forwards search requests to neighbors and splits the budget among them. Unvalidated peers that have nearly reached
- * their amplification limit are skipped, because an attacker can spoof any number of such peers.
+ * Forwards search requests to neighbors and splits the search budget among them. Unvalidated peers are skipped if they
+ * have nearly reached their amplification limit. Otherwise, an attacker could waste the budget by spoofing many such
+ * peers.
  */
 export class SearchFlooder {
   private random: Random | undefined = undefined;

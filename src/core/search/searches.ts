@@ -169,8 +169,8 @@ export class SearchManager implements Timer {
   }
 
   /**
-   * Evicts ended searches until all searches together store less than twice the per-search limit. Returns false if not
-   * enough searches can be evicted.
+   * Evicts ended searches until the total size of all stored matches is less than twice the limit for one search.
+   * Returns false if too few searches have ended.
    */
   private ensureMatchCapacity(): boolean {
     while (this.searches.reduce((sum, { weight }) => sum + weight, 0) >= 2 * LIMITS.searchResultChunks)
@@ -215,7 +215,7 @@ export class Search {
   readonly matches: Match[] = [];
   private readonly newest = new Map<string, Match>();
   private readonly fullMatchCounter = new FullMatchCounter();
-  /** Approximate memory use of the matches, in the unit of `weightOf`. */
+  /** Approximate memory use of the matches, measured in chunk map entries (see `weightOf`). */
   weight = 0;
 
   constructor(
@@ -234,7 +234,8 @@ export class Search {
   }
 
   /**
-   * Adds a match. Returns false if the match repeats the last result for that file and node, or if the search is full.
+   * Adds a match. Returns false if the match is identical to the previous one for the same file and node, or if the
+   * search cannot store more matches.
    */
   add(match: Match): boolean {
     const key = `${match.metahash} ${match.fileName.length} ${match.fileName} ${match.node}`;

@@ -25,8 +25,8 @@ interface RoutingEntry {
   /** The neighbor that delivered the newest rumor, or undefined if there is no route. */
   nextHop: Peer | undefined;
   /**
-   * The route's sequence number, or 0 if there is no route. The value is twice the rumor ID, minus 1 for a route rumor
-   * that does not consume its ID.
+   * The route's sequence number, or 0 if there is no route. The value is twice the rumor ID. It is 1 less for a
+   * reference node's route rumor, whose ID will be reused by the next message.
    */
   freshness: number;
 }
@@ -69,8 +69,8 @@ export class RoutingTable {
   }
 
   /**
-   * Updates the route from a reference node's route rumor, which does not consume its ID. The route ranks between the
-   * previous ID and the message that later uses the same ID. Rumors beyond the next expected ID are ignored.
+   * Updates the route from a reference node's route rumor, whose ID will be reused by the next message. The route
+   * counts as newer than the previous ID but older than that message. Rumors beyond the next expected ID are ignored.
    */
   learnAnnounced(entry: RoutingEntry, rumor: Rumor, from: Peer): void {
     if (rumor.id <= entry.nextId) this.put(entry, rumor, from, 2 * rumor.id - 1);

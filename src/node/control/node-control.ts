@@ -17,7 +17,7 @@ import type { SyncMode } from '../storage/log/log-disk.js';
 /** The identity and addresses of a running node. */
 export interface NodeInfo {
   readonly name: string;
-  /** Identifier of the node's log. The identifier changes if the log does not continue the log of the previous run. */
+  /** Identifier of the node's log. It changes whenever the node starts without its complete previous log. */
   readonly incarnation: string;
   /** The `ip:port` at which other nodes can reach this node. */
   readonly gossipAddress: string;

@@ -40,7 +40,8 @@ const PATTERNS: readonly LinePattern[] = [
 ];
 
 /**
- * Prefixes of the lines that are recognized but not parsed. The message text in these lines may resemble another line.
+ * Prefixes of the lines that are recognized but not parsed. They must be recognized so that their message text is not
+ * mistaken for another kind of line.
  */
 const UNPARSED_PREFIXES = [
   'CLIENT MESSAGE',
@@ -60,7 +61,8 @@ const LINE_PREFIX = new RegExp(
 );
 
 /**
- * Maximum number of prefix matches to try in one line. A logging library does not add more look-alike words than this.
+ * Maximum number of candidate prefixes to try in one line. Text that a logging library adds rarely contains more words
+ * that look like a prefix.
  */
 const MAX_PREFIX_MATCHES = 4;
 

@@ -153,10 +153,11 @@ function countPeers(control: NodeControl): readonly Sample[] {
 const MIN_UNRESPONSIVE_TIMEOUT_MS = 30_000;
 
 /**
- * Returns the time without a datagram after which a peer counts as unresponsive, in milliseconds.
+ * Returns how long a peer must be silent before it counts as unresponsive, in milliseconds.
  *
- * A peer that has as many neighbors as this node sends this node a Status once every `peers` anti-entropy periods on
- * average. The probability that a healthy peer stays silent for ten times as long is about e^-10, or 1 in 22,000.
+ * Assume that the peer has `peers` neighbors, like this node. On average, it then sends this node a Status once every
+ * `peers` anti-entropy periods. The probability that a healthy peer stays silent for ten times as long is about e^-10,
+ * or 1 in 22,000.
  */
 function unresponsiveTimeout(control: NodeControl, peers: number): number {
   const { antiEntropy } = control.query(({ settings }) => settings);

@@ -24,7 +24,7 @@ import type { NodeStorageOptions, StorageClock, StorageHost } from './storage-ho
 const SYNC_INTERVAL_MS = 100;
 /** Delay before retrying a write to a full disk. */
 const RETRY_DELAY_MS = 1_000;
-/** Interval between recordings of the peers and routes. */
+/** Interval at which the peers and routes are saved to the log. */
 const PEERS_INTERVAL_MS = 10_000;
 /**
  * Minimum interval between updates of the progress marker. A backup that is outdated by less than this may go
@@ -35,7 +35,7 @@ const PROGRESS_INTERVAL_MS = 100;
 /** Maximum amount of data to buffer while the disk is full. Beyond this limit, the node stops accepting messages. */
 const MAX_BUFFERED_BYTES = 1_048_576;
 
-/** Prefix of the metadata keys that store each origin's `vouched` ID range. The origin's name follows the prefix. */
+/** Prefix of the metadata keys that store each origin's `impliedRange`. The origin's name follows the prefix. */
 export const VOUCHED_PREFIX = 'vouched/';
 /** Metadata key that stores this node's hex-encoded public signing key. */
 const SIGNING_KEY = 'signing-key';
@@ -53,11 +53,11 @@ export class NodeStorage implements DurableLog, StorageControl {
   full: PeersterError | undefined;
   private host: StorageHost | undefined;
   private readonly storedResponses: StoredResponses;
-  /** The publish request whose result is saved with the node's next own message. */
+  /** The publish request in progress. Its result is saved together with the next message that this node publishes. */
   private request: MessageRequest | undefined;
   /**
-   * Store operations that are deferred until `flush`, in order. The node's own signed messages are not complete until
-   * the end of the event-loop iteration.
+   * Log operations that are deferred until `flush`, in order. They must wait because this node's own messages are
+   * signed only at the end of the event-loop iteration.
    */
   private deferred: (() => void)[] = [];
   /** Number of log positions that the deferred operations will use. */
@@ -300,9 +300,10 @@ export class NodeStorage implements DurableLog, StorageControl {
   }
 
   /**
-   * Starts a new incarnation if a peer delivers a message that this node published but that the log lacks. A node never
-   * sends a message before saving it, so the log must have been rolled back, and readers may have seen other messages
-   * at the next positions.
+   * Starts a new incarnation if a peer delivers one of this node's own messages that is missing from the log.
+   *
+   * A node always saves a message before sending it, so the log must have been rolled back. Clients may already have
+   * seen different messages at the positions that will be assigned next.
    *
    * @returns The metadata records to save, or undefined if the incarnation does not change.
    */

@@ -39,7 +39,7 @@ export function openNodeStorage(disk: LogDisk, options: NodeStorageOptions): Nod
     dataLossReason === DAMAGE_SKIPPED_REASON
       ? 'all'
       : (store.metadata.get(LOSSES_KEY) ?? (isMissingOwnRumors ? 'own' : undefined));
-  // Persist the loss, so that the node keeps requesting the lost messages across restarts.
+  // Record that messages were lost, so that the node keeps requesting them after another restart.
   store.setMetadata(LOSSES_KEY, losses);
   const peerStore = new PeerStore(store, options.startupPeers, options.forgetPeers);
   const { nextIds, entries } = restorer;

@@ -14,8 +14,8 @@ const ORIGIN_PREFIX = 'origin/';
 export const LOSSES_KEY = 'losses';
 
 /**
- * Minimum advance of an origin's next ID that is worth a new record. After a restart, the node fetches a smaller number
- * of route rumors from its peers again.
+ * Minimum increase in an origin's next ID that is saved to the log. Smaller increases are not worth a write, because
+ * the node can fetch those route rumors again after a restart.
  */
 const MIN_RECORDED_ID_ADVANCE = 256;
 

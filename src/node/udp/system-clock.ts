@@ -19,8 +19,8 @@ export function timeoutSignal(ms: number): AbortSignal {
 }
 
 /**
- * Drift between the wall clock and the monotonic clock that is ignored. The value exceeds the time needed to read both
- * clocks.
+ * Maximum drift between the wall clock and the monotonic clock that is ignored. It must exceed the time that it takes
+ * to read both clocks.
  */
 const DRIFT_TOLERANCE_MS = 100;
 /**

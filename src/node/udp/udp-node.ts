@@ -206,7 +206,8 @@ export class UdpNode extends NodeControlBase implements NodeControl {
 
   private onDatagram(bytes: Uint8Array, host: string, port: number): void {
     if (this.backlog !== undefined) return this.backlog.put({ bytes, host, port });
-    if (port === 0) return this.counters.countDrop('malformed'); // Source port 0 is spoofed and cannot receive a reply.
+    // A datagram with source port 0 must be spoofed, and no reply can be sent to it.
+    if (port === 0) return this.counters.countDrop('malformed');
     this.endpoint.onDatagram(bytes, this.book.intern(host, port), this.clock.now());
     this.flushScheduler.requestFlush();
   }
@@ -373,8 +374,8 @@ export class FlushScheduler {
   }
 
   /**
-   * Schedules a wake-up no later than `deadline`, in monotonic milliseconds. An earlier timer is kept, because the node
-   * requests its deadline again after a spurious wake-up.
+   * Schedules a wake-up no later than `deadline`, in monotonic milliseconds. If an earlier wake-up is already
+   * scheduled, it is left in place. Waking early is harmless because the node then schedules its deadline again.
    */
   wakeAt(deadline: number): void {
     if (deadline >= this.armedFor || this.stopped) return;
@@ -419,8 +420,8 @@ export class FlushScheduler {
 }
 
 /**
- * Bookkeeping cost that is charged for each queued datagram, as in the kernel. This cost limits the number of empty
- * datagrams.
+ * Number of bytes that each queued datagram counts for in addition to its payload, as in the kernel's socket buffers.
+ * Without this overhead, any number of empty datagrams could be queued.
  */
 const DATAGRAM_OVERHEAD_BYTES = 512;
 

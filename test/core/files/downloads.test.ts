@@ -53,7 +53,8 @@ describe('downloads', () => {
       new FilesHarness({ downloadWindow: 100 }),
     );
     transferAll(harness, bob);
-    // The requests are for the tree block, a metafile, and a window of 16 that the two replies increased by 2.
+    // The download requests the tree block, then a metafile, then 18 chunks. The two replies increased the window from
+    // 16 to 18.
     expect(harness.requestSizes.slice(0, 3)).toEqual([1, 1, 18]);
     expect(Math.max(...harness.requestSizes)).toBeLessThanOrEqual(32);
     expect(harness.files.find(metahash)?.isComplete).toBe(true);
@@ -70,7 +71,7 @@ describe('downloads', () => {
     expect(download.file?.chunkMap).toEqual([1, 2, 3, 4, 5, 6, 7]);
   });
 
-  test('a download allows seven blocks per reply after 64 replies without loss, and one block after a loss', () => {
+  test('a download enables seven-block replies after 64 replies without loss, and returns to single blocks after a loss', () => {
     const { harness, bob } = startDownload(seededBytes(400 * CHUNK_BYTES));
     const waiting: DataRequest[] = [];
     const allowed = (answers: number): number => {
@@ -86,7 +87,7 @@ describe('downloads', () => {
     expect([allowed(50), allowed(60), allowed(80)]).toEqual([1, 1, 7]);
   });
 
-  test('a download counts a long outage as one loss and soon allows seven blocks per reply again', () => {
+  test('a download treats a long outage as a single loss and soon enables seven-block replies again', () => {
     const { harness, bob } = startDownload(seededBytes(400 * CHUNK_BYTES));
     const allowed = (answers: number): number => {
       let last = 0;
@@ -143,7 +144,7 @@ describe('downloads', () => {
     expect(download.error?.message).toContain(reason);
   });
 
-  test('a download retries with backoff, reports the request once and fails after 60 s without progress', () => {
+  test('a download retries a request with backoff, emits one event for it, and fails after 60 s without progress', () => {
     const { harness, download } = startDownload(seededBytes(1));
     const asked: number[] = [];
     for (; download.state === 'running' && harness.now < 100_000; harness.wait(10))
@@ -223,7 +224,7 @@ describe('downloads', () => {
     expect(hashes.map(answer)).toEqual([0, 0, 6, 0, 0, 6, 0, 0, 0, 8, 0, 0]); // Each reply increases the window by one.
   });
 
-  test('a download requests from each node only the chunks that a search found there', () => {
+  test('a download asks each node only for the chunks that the node reported in a search', () => {
     const harness = new FilesHarness();
     harness.holders = [
       { node: 'Odd', chunks: [1, 3] },

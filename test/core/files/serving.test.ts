@@ -136,7 +136,7 @@ describe('serving file blocks', () => {
     expect(third.files.find(metahash)?.chunkMap).toEqual([2]);
   });
 
-  test('the chunk map of a file above 2 MiB counts parts instead of chunks', () => {
+  test('the chunk map of a file larger than 2 MiB lists 2 MiB parts instead of chunks', () => {
     const harness = new FilesHarness();
     const metahash = harness.share('film', seededBytes(5 * 1_048_576));
     expect(harness.files.find(metahash)).toMatchObject({ isTree: true, chunkMap: [1, 2, 3], fullMapLength: 3 });

@@ -24,7 +24,7 @@ describe('LineWriter on a file', () => {
 
   const written = () => readFileSync(path, 'utf8');
 
-  test('writes buffered lines in order at the end of the event-loop iteration', async () => {
+  test('LineWriter writes buffered lines in order at the end of the event-loop iteration', async () => {
     const writer = new LineWriter(fd);
     writer.write('one\n');
     writer.write('two\n');
@@ -34,13 +34,13 @@ describe('LineWriter on a file', () => {
     expect(written()).toBe('one\ntwo\n');
   });
 
-  test('writes immediately when the buffer reaches its size threshold', () => {
+  test('LineWriter writes immediately when its buffer reaches the size threshold', () => {
     const writer = new LineWriter(fd);
     writer.write(`${'x'.repeat(65_536)}\n`);
     expect(written()).toHaveLength(65_537);
   });
 
-  test('writes all buffered lines synchronously on close', () => {
+  test('LineWriter writes all buffered lines synchronously when it is closed', () => {
     const writer = new LineWriter(fd);
     const lines = Array.from({ length: 10_000 }, (_, i) => `line ${i} ü\n`);
     for (const line of lines) writer.write(line);
@@ -100,7 +100,7 @@ describe('LineWriter on standard output', () => {
     return all;
   }
 
-  test('does not block while the pipe is unread, and delivers every line when reading starts', async () => {
+  test('LineWriter does not block on a full pipe, and delivers every line once the reader starts', async () => {
     const child = spawnWriter();
     await once(child.stderr, 'data');
     const all = text(child.stdout);
@@ -140,7 +140,7 @@ describe('LineWriter on a pipe', () => {
     return () => taken;
   }
 
-  test('close waits for a slow reader as long as the reader makes progress', () => {
+  test('LineWriter.close waits for a slow reader as long as the reader makes progress', () => {
     let writes = 0;
     const taken = installFakePipe(() => (writes++ % 2 === 0 ? 4_096 : 'EAGAIN'));
     const writer = new LineWriter(PIPE_FD);
@@ -149,7 +149,7 @@ describe('LineWriter on a pipe', () => {
     expect([taken(), writer.droppedBytes]).toEqual([LINES, 0]);
   });
 
-  test('close gives up on a reader that never reads', () => {
+  test('LineWriter.close gives up if the reader never reads', () => {
     const taken = installFakePipe(() => 'EAGAIN');
     const writer = new LineWriter(PIPE_FD);
     writer.write(LINES);

@@ -58,7 +58,7 @@ test("a restarted node remembers an origin's key even after all of that origin's
   expect(textsOfBob()).toEqual(['rumor Bob 2 honest']);
 });
 
-test('a restarted node continues a signed series even after the rumor with the signature was deleted', () => {
+test('a restarted node verifies messages that share a signature even after the signed rumor was deleted from the log', () => {
   const { signatures } = keys.open('Bob');
   const first = { runId: 1, previousId: 0, previousHash: new Uint8Array(0), key: signatures.key };
   const series = Array.from({ length: 200 }, (_, at) =>
@@ -196,7 +196,7 @@ const DAMAGE: Readonly<Record<string, Damage>> = {
 };
 
 test.each(Object.keys(DAMAGE))(
-  'a node whose log has %s either refuses to start or returns only original messages',
+  'a node whose log has %s either refuses to start or returns only uncorrupted messages',
   (kind) => {
     const random = new Random(Object.keys(DAMAGE).indexOf(kind));
     const { disk: intact, messages } = writeLog(random);

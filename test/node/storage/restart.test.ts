@@ -128,7 +128,7 @@ test('a node rejects a data directory that belongs to another name, and adopts t
   expect((await start({ name: undefined, defaultName: 'node-5000' })).info.name).toBe('Ann');
 });
 
-test('a node that starts from a copied data directory begins a new incarnation and skips the IDs that its peers have', async () => {
+test('a node that starts from a copied data directory begins a new incarnation and does not reuse IDs that its peers have seen', async () => {
   const bob = await startBob();
   const options = { peers: [bob.info.gossipAddress] };
   const first = await start(options);
@@ -177,7 +177,7 @@ test('a node detects a backup that was copied over its data directory, reuses no
   expect(messagesOf(third).at(-1)).toBe('3 Ann 6 six');
 });
 
-test('a node detects a disk rollback when a peer has newer messages from it', async () => {
+test('a node detects that its disk was rolled back when a peer has newer messages that the node published', async () => {
   const bob = await startBob();
   const options = { peers: [bob.info.gossipAddress] };
   const first = await start(options);
@@ -215,11 +215,11 @@ function snapshot(path: string): { copyBack(): void; rollBack(): void } {
   return { copyBack, rollBack };
 }
 
-test('a signing node that is closed while paused stores messages that peers accept after a restart', async () => {
+test('a node that is closed while paused saves its messages with valid signatures, so peers accept them after a restart', async () => {
   const settings = { antiEntropy: 100, idRecoveryTimeout: 100, signatures: 1 };
   const first = await start({ settings });
   for (const text of ['one', 'two']) first.command((core) => core.publish(text));
-  first.pause(); // Pause in the same event-loop iteration as the publication.
+  first.pause(); // Pause in the same event-loop iteration in which the message is published.
   await close(first);
   const second = await start({ settings });
   const bob = await startBob({ settings, peers: [second.info.gossipAddress] });

@@ -140,7 +140,7 @@ describe('AddressBook', () => {
     expect(bookOf(4).intern('127.0.0.1', 5001).target).toBe('127.0.0.1');
   });
 
-  test("marks the node's own address with isSelf", () => {
+  test("AddressBook sets isSelf for the node's own address", () => {
     expect(bookOf(4).intern('127.0.0.1', 5000).isSelf).toBe(true);
     expect(bookOf(4).intern('127.0.0.1', 5001).isSelf).toBe(false);
   });
@@ -175,7 +175,7 @@ describe('AddressBook', () => {
 const at = (text: string) => parseAddress(text, 'bind');
 
 describe('OwnAddresses', () => {
-  test('contains only the bound and advertised addresses when bound to a single address', () => {
+  test('OwnAddresses contains only the bound and advertised addresses if the socket is bound to a single address', () => {
     const own = new OwnAddresses(at('127.0.0.1:5000'), at('203.0.113.9:6000'));
     expect(own.has('127.0.0.1', 5000)).toBe(true);
     expect(own.has('203.0.113.9', 6000)).toBe(true);
@@ -184,7 +184,7 @@ describe('OwnAddresses', () => {
     expect(own.has('127.0.0.2', 5000)).toBe(false);
   });
 
-  test('contains the address of every interface when bound to a wildcard address', () => {
+  test('OwnAddresses contains the address of every interface if the socket is bound to a wildcard address', () => {
     const own = new OwnAddresses(at('0.0.0.0:5000'), at('203.0.113.9:5000'));
     const local = Object.values(networkInterfaces()).flatMap((list) =>
       (list ?? []).filter((entry) => entry.family === 'IPv4'),

@@ -52,17 +52,20 @@ describe('HostnameResolver', () => {
     expect(moved.mock.calls).toEqual([[undefined, OLD_PEER]]);
   });
 
-  test.each(['never', 'once'])('follows the address change of a silent peer (heard from: %s)', async (heard) => {
-    heardAt = heard === 'once' ? performance.now() : undefined;
-    dnsResult = OLD_PEER;
-    resolver.add(NAME, OLD_PEER);
-    await vi.advanceTimersByTimeAsync(LONG_DELAY_MS);
-    expect(moved).not.toHaveBeenCalled();
-    dnsResult = NEW_PEER;
-    await vi.advanceTimersByTimeAsync(LONG_DELAY_MS);
-    expect(moved.mock.calls).toEqual([[OLD_PEER, NEW_PEER]]);
-    expect([...resolver.peers()]).toEqual([NEW_PEER]);
-  });
+  test.each(['never', 'once'])(
+    'HostnameResolver detects that a silent peer has a new address (peer has sent a packet before: %s)',
+    async (heard) => {
+      heardAt = heard === 'once' ? performance.now() : undefined;
+      dnsResult = OLD_PEER;
+      resolver.add(NAME, OLD_PEER);
+      await vi.advanceTimersByTimeAsync(LONG_DELAY_MS);
+      expect(moved).not.toHaveBeenCalled();
+      dnsResult = NEW_PEER;
+      await vi.advanceTimersByTimeAsync(LONG_DELAY_MS);
+      expect(moved.mock.calls).toEqual([[OLD_PEER, NEW_PEER]]);
+      expect([...resolver.peers()]).toEqual([NEW_PEER]);
+    },
+  );
 
   test('does not resolve the host name again while the peer is responsive', async () => {
     dnsResult = NEW_PEER;

@@ -29,7 +29,7 @@ describe('FlushScheduler', () => {
     expect(flush).toHaveBeenCalledTimes(2);
   });
 
-  test('does not flush after stop is called', async () => {
+  test('FlushScheduler does not flush after it is stopped', async () => {
     scheduler.requestFlush();
     scheduler.stop();
     scheduler.requestFlush();
@@ -40,7 +40,7 @@ describe('FlushScheduler', () => {
   describe('with fake timers', () => {
     beforeEach(() => void vi.useFakeTimers());
 
-    test('wakes the node and flushes at the deadline', () => {
+    test('FlushScheduler wakes the node and flushes at the deadline', () => {
       scheduler.wakeAt(performance.now() + 50);
       vi.advanceTimersByTime(49);
       expect(wake).not.toHaveBeenCalled();
@@ -59,7 +59,7 @@ describe('FlushScheduler', () => {
       expect(order).toEqual(['a datagram', 'woken']);
     });
 
-    test('keeps a single timer for the earliest requested deadline', () => {
+    test('FlushScheduler keeps a single timer for the earliest requested deadline', () => {
       scheduler.wakeAt(performance.now() + 50);
       scheduler.wakeAt(performance.now() + 10);
       scheduler.wakeAt(performance.now() + 100);
@@ -68,7 +68,7 @@ describe('FlushScheduler', () => {
       expect(wake).toHaveBeenCalledTimes(1);
     });
 
-    test('sets no timer for an infinite deadline', () => {
+    test('FlushScheduler sets no timer for an infinite deadline', () => {
       scheduler.wakeAt(Number.POSITIVE_INFINITY);
       expect(vi.getTimerCount()).toBe(0);
     });

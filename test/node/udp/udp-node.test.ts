@@ -44,7 +44,7 @@ describe('UdpNode', () => {
     expect(peersOf(b)).toEqual([a.info.gossipAddress]);
   });
 
-  test('lets a strategy connect to numeric addresses from other nodes, but not to host names or wildcards', async () => {
+  test('a custom strategy can connect to IP addresses that other nodes send, but not to host names or wildcard addresses', async () => {
     const peersByNode = new Map<string, string[]>();
     const strategy: StrategyFactory = (node) => {
       node.every(20, () => {
@@ -79,7 +79,7 @@ describe('UdpNode', () => {
     await expect.poll(() => all.map(({ name }) => [name, peersByNode.get(name)])).toEqual(others);
   });
 
-  test('resolves the host names of its peers', async () => {
+  test('UdpNode resolves the host names of its peers', async () => {
     const a = await startUdpNode('A');
     const port = a.info.gossipAddress.split(':')[1];
     const b = await startUdpNode('B', { peers: [`localhost:${port}`] });
@@ -188,7 +188,7 @@ describe('UdpNode', () => {
     expect(textsOf(a)).toEqual(['my last word']);
   });
 
-  test('close releases the port, rejects commands and ends pending waits', async () => {
+  test('UdpNode.close releases the port, rejects further commands and ends pending waits', async () => {
     const node = await startUdpNode('A', { settings: { idRecoveryTimeout: 60_000 }, peers: ['127.0.0.1:9'] });
     const waiting = captureAsyncError(node.ready(new AbortController().signal));
     const aborted = once(node.closing, 'abort');
@@ -200,7 +200,7 @@ describe('UdpNode', () => {
     await startUdpNode('B', { gossipAddress: node.info.gossipAddress });
   });
 
-  test("ready rejects when the caller's signal is aborted", async () => {
+  test("UdpNode.ready rejects when the caller's signal is aborted", async () => {
     const node = await startUdpNode('A', { settings: { idRecoveryTimeout: 60_000 }, peers: ['127.0.0.1:9'] });
     const caller = new AbortController();
     const waiting = node.ready(caller.signal);

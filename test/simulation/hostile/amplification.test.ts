@@ -30,7 +30,10 @@ const TEXT = 'x'.repeat(1_000);
 
 interface Attack {
   readonly what: string;
-  /** Returns the attack's packet number `time`. `file` is the metahash of a file that the target shares. */
+  /**
+   * Returns the packet to send. `time` is the packet's sequence number in the attack, and `file` is the metahash of a
+   * file that the target shares.
+   */
   readonly packet: (time: number, file: Uint8Array) => Packet | Bundle;
   /** Whether each packet requests a block. The requested block is exempt from the amplification limit. */
   readonly asksForBlock?: boolean;
@@ -117,7 +120,7 @@ const ATTACKS: readonly Attack[] = [
 /** Combined size of the IPv4 and UDP headers, in bytes. */
 const HEADER_BYTES = 28;
 
-/** A node with one honest peer and many rumors and files, attacked from an address that never replies. */
+/** The node under attack. It has one honest peer and many rumors and files. The attacker's address never replies. */
 class Target {
   readonly network = new MemoryNetwork(1);
   readonly node: MemoryNode;

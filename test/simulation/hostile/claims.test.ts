@@ -1,4 +1,4 @@
-// Checks that false claims about rumor IDs and origins do not prevent honest nodes from delivering their messages.
+// Checks that honest nodes still deliver their messages when an attacker forges rumor IDs and origins.
 
 import { describe, expect, test } from 'vitest';
 import {
@@ -20,7 +20,7 @@ const WIRES = [
 const CHOSEN_WIRES = sampleUnlessThorough(WIRES, ({ extensions }) => extensions === 1);
 const MAX_UINT32 = 2 ** 32 - 1;
 
-describe.each(CHOSEN_WIRES)('false claims with the $wire wire format', ({ extensions, capabilities }) => {
+describe.each(CHOSEN_WIRES)('forged IDs and origins with the $wire wire format', ({ extensions, capabilities }) => {
   test('honest messages are delivered despite forged rumors with IDs near 2³² from known and unknown origins', () => {
     const scenario = new AttackScenario({ extensions });
     scenario.run(1_000);
@@ -37,21 +37,24 @@ describe.each(CHOSEN_WIRES)('false claims with the $wire wire format', ({ extens
     { what: 'all origins', scope: ALL_ORIGINS },
     { what: 'listed origins', scope: LISTED_ORIGINS },
     { what: 'a range of origins', scope: { kind: 'range', after: 'a', upTo: 'z' } },
-  ])('honest messages are delivered despite a Status that claims IDs near 2³² (scope: $what)', ({ scope }) => {
-    const scenario = new AttackScenario({ extensions });
-    scenario.run(1_000);
-    const names = ['n0', 'n1', 'n2', 'n3', 'n4', 'n5', 'absent'];
-    const claim = status(
-      names.map((name) => want(name, MAX_UINT32)),
-      scope,
-      capabilities,
-    );
-    scenario.runWhile(500, 5_000, () => scenario.attackAll(claim));
-    scenario.run(2_000);
-    scenario.expectAllDelivered();
-  });
+  ])(
+    'honest messages are delivered despite a forged Status that advertises IDs near 2³² (scope: $what)',
+    ({ scope }) => {
+      const scenario = new AttackScenario({ extensions });
+      scenario.run(1_000);
+      const names = ['n0', 'n1', 'n2', 'n3', 'n4', 'n5', 'absent'];
+      const claim = status(
+        names.map((name) => want(name, MAX_UINT32)),
+        scope,
+        capabilities,
+      );
+      scenario.runWhile(500, 5_000, () => scenario.attackAll(claim));
+      scenario.run(2_000);
+      scenario.expectAllDelivered();
+    },
+  );
 
-  test('honest messages are delivered despite Status packets that claim 20,000 nonexistent origins', () => {
+  test('honest messages are delivered despite forged Statuses that advertise 20,000 nonexistent origins', () => {
     const scenario = new AttackScenario({ extensions });
     scenario.runWhile(20, 1_000, (time) => {
       const claims = Array.from({ length: 1_000 }, (_, index) => want(`claimed ${time * 1_000 + index}`, 2 + index));

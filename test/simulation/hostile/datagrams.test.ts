@@ -32,7 +32,7 @@ function allowedChangeOf(packet: Packet | Bundle | string): AllowedChange {
   return packet.kind === 'rumor' ? 'peers and rumors' : 'peers';
 }
 
-/** A node with three rumors that receives each datagram from a new source address. */
+/** The node under test, which starts with three rumors. Each datagram is sent to it from a new source address. */
 class Target {
   readonly counters = new PacketCounters();
   readonly tally: Record<AllowedChange, number> = { nothing: 0, peers: 0, 'peers and rumors': 0, 'peers and log': 0 };
@@ -58,7 +58,10 @@ class Target {
     for (const text of ['one', 'two', 'three']) this.endpoint.execute(0, (node) => node.publish(text));
   }
 
-  /** Delivers a datagram, and throws an error that includes its bytes if it changes more state than allowed. */
+  /**
+   * Delivers a datagram to the node. If the datagram changes more state than allowed, throws an error that shows the
+   * datagram's bytes.
+   */
   deliver(bytes: Uint8Array): void {
     const packet = decode(bytes, 'course');
     const allowed = allowedChangeOf(packet);

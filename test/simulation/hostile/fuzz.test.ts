@@ -7,8 +7,9 @@ import { AttackScenario } from './attack-scenario.js';
 import { PACKET_KINDS, PacketFuzzer, respondToChallenge, UNVALIDATED_PEER_KINDS } from './packet-fuzzer.js';
 
 /**
- * Most senders send about one datagram, so that the amplification budget from one datagram cannot hide the replies to
- * another. The first `VALIDATED_SENDERS` senders answer address challenges.
+ * There are many senders so that most of them send only about one datagram. Otherwise, the amplification budget earned
+ * by one datagram could mask excessive replies to another. The first `VALIDATED_SENDERS` senders answer address
+ * challenges.
  */
 const [SENDERS, VALIDATED_SENDERS, DATAGRAMS] = [600, 4, 1_200];
 

@@ -134,7 +134,8 @@ export class PacketFuzzer {
   }
 
   /**
-   * Returns a random value for a numeric field. A silent sender avoids IDs that could acknowledge a rumor sent to it.
+   * Returns a random value for a numeric field. A sender that cannot see replies avoids IDs that would accidentally
+   * acknowledge a rumor.
    */
   private numberFor(field: string): number {
     if (field === 'next_id' && this.isSilent)
@@ -142,7 +143,10 @@ export class PacketFuzzer {
     return this.random.chance(0.7) ? this.random.below(8) : this.pick(BOUNDARY_VALUES);
   }
 
-  /** Returns the name of a real node, an unusual or invalid name, or one of more fake names than a node can store. */
+  /**
+   * Returns a random node name: a real name, an unusual or invalid name, or a fake name. There are more fake names than
+   * a node can store.
+   */
   private nameFor(field: string): string {
     if (field === 'route' && this.isSilent) return '';
     if (this.random.chance(0.3)) return this.pick(this.names);

@@ -40,7 +40,7 @@ class SignedScenario extends AttackScenario {
   }
 }
 
-/** Signs a rumor as the first in its chain. `changes` overrides fields of the signature. */
+/** Signs a rumor as the first rumor of its origin. `changes` overrides fields of the signature. */
 function sign(signatures: SignatureScheme, text: Rumor, changes: Partial<RumorSignature>): Rumor {
   const first = { runId: 7, previousId: 0, previousHash: new Uint8Array(0), key: signatures.key };
   return signatures.sign(text, { ...first, ...changes });

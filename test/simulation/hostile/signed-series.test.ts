@@ -21,7 +21,7 @@ const open = (name: string, seed = 1, isHistoryKnown = false) =>
   });
 const takeRumors = (node: NodeHarness): Rumor[] => node.takeRumors().map((sent) => sent.rumor);
 
-test('a node accepts a signed series whose texts contain bytes that resemble signature or hash fields', () => {
+test('a node accepts messages that share a signature even if their text resembles a signature or hash field', () => {
   const texts = [3, 29, 32, 61, 64, 100].flatMap((rest) => [
     `\u00aa\u0001@${'a'.repeat(rest)}`,
     `\u00a2\u0001 ${'a'.repeat(rest)}`,
@@ -33,7 +33,7 @@ test('a node accepts a signed series whose texts contain bytes that resemble sig
 });
 
 test.each(['in one batch', 'one by one'])(
-  'a node stops accepting a signed series after 256 rumors, which bounds signature lookups (received %s)',
+  'a node accepts at most 256 rumors under one signature (received %s)',
   (way) => {
     const series = Array.from({ length: 300 }, (_, at) => {
       const first = { runId: 1, previousId: 0, previousHash: new Uint8Array(0), key: signatures.key };

@@ -99,7 +99,8 @@ export async function restoreBackup(backup: string, dataDirectory: string, isRep
   const names = verifyBackup(backup);
   // Recover from an interrupted replacement, which may have left the log under another name.
   openLogDirectory(dataDirectory);
-  ensureDirectory(logDirectory(dataDirectory)); // As long as `log` exists, a restart discards `log.new` as incomplete.
+  // Make sure that `log` exists, so that a restart after a crash treats `log.new` as incomplete and discards it.
+  ensureDirectory(logDirectory(dataDirectory));
   await replaceLog(dataDirectory, () => {
     for (const name of names) {
       const bytes = readFileSync(join(backup, name));

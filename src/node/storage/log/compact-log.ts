@@ -9,7 +9,9 @@ import type { MessageRecord } from './records.js';
 
 interface CompactionOptions {
   readonly retention: Retention;
-  /** Called for each damaged range, which is then skipped. If this callback is omitted, damage causes an error. */
+  /**
+   * Called for each damaged range, which is then skipped. If this callback is omitted, compacting a damaged log fails.
+   */
   readonly onDamage?: ((description: string) => void) | undefined;
   now(): number;
   random(): number;
@@ -32,15 +34,15 @@ export async function compactLog(dataDirectory: string, options: CompactionOptio
   });
 }
 
-/** Copies the messages that it reads to a new log, starting with the first message within the retention period. */
+/** A log reader that copies messages to a new log, starting with the first message that has not expired. */
 class LogCopy implements LogReader {
   private store: LogStore | undefined;
-  /** The position and the next rumor IDs after the expired messages that have been skipped so far. */
+  /** The log position and the next rumor IDs, updated for each expired message that is skipped. */
   private skippedState = new LogState();
   private readonly oldestTime: number;
   /**
-   * Timestamp of the last message read. The new store uses this as its clock, so that segments keep the age of their
-   * messages.
+   * Timestamp of the last message that was read. The new log uses it as the current time, so that each new segment is
+   * as old as the messages in it.
    */
   private time = 0;
 
@@ -56,7 +58,8 @@ class LogCopy implements LogReader {
   }
 
   /**
-   * Copies a message unless it has expired. Route rumors are skipped, and `finish` records that their IDs are in use.
+   * Copies a message unless it has expired. Route rumors are not copied. Instead, `finish` records that their IDs have
+   * been used.
    */
   onMessage(record: MessageRecord): void {
     const message = record.read();

@@ -85,7 +85,10 @@ export class DirectoryDisk implements LogDisk {
   readonly bootId = readProcFile('/proc/sys/kernel/random/boot_id').trim();
   /** Called after each file sync with the duration of the sync, in milliseconds. */
   onSync: (ms: number) => void = () => {};
-  /** The progress marker. It is read before the log because a running node may extend both in the meantime. */
+  /**
+   * How far the log had advanced according to the progress marker. The marker is read before the log, because a running
+   * node may advance both in the meantime.
+   */
   readonly progress: LogProgress | undefined;
   private progressWrite = Promise.resolve();
 
@@ -156,9 +159,10 @@ function listDirectory(path: string): readonly string[] {
 }
 
 /**
- * Directory that contains the progress marker, an empty file whose name records how far the log has advanced. Copying a
- * backup over the data directory overwrites file contents but keeps existing names. The directory then has two markers,
- * and the higher values apply.
+ * Directory that contains the progress marker, an empty file whose name records how far the log has advanced.
+ *
+ * The progress is stored in the name so that it survives when an old backup is copied over the data directory. The
+ * directory then contains two markers, and the higher values apply.
  */
 const PROGRESS_DIRECTORY = 'log.progress';
 

@@ -65,12 +65,12 @@ const NO_METADATA: readonly MetadataRecord[] = [];
  */
 export class LogStore {
   /**
-   * Human-readable reason why messages that were reported as saved may be missing. Undefined if the log is known to be
-   * complete.
+   * A human-readable explanation of why messages that were reported as saved may be missing. Undefined if the log is
+   * known to be complete.
    *
-   * If the reason is set, the node starts a new incarnation and asks its peers which rumor IDs it has used. Metadata
-   * that the node sets before the first `append` or `flush` is saved atomically with the first write. Until that write
-   * is saved, every start reports the same reason.
+   * If this field is set, the node starts a new incarnation and asks its peers which rumor IDs it has used. Any
+   * metadata that the node sets before the first `append` or `flush` is saved atomically with the first write. Until
+   * that write is saved, the same reason is reported after every restart.
    */
   readonly dataLossReason: string | undefined;
   /** A DISK_FAILED error if the disk has failed permanently. */
@@ -93,7 +93,7 @@ export class LogStore {
    * first `append` or `flush`.
    */
   private openGroup: RecordGroup | undefined;
-  /** Waiters that were registered before the first group of a new segment existed. */
+  /** Callbacks that were passed to `whenSaved` before a new segment had its first group of records. */
   private readonly earlyWaiters: Waiter[] = [];
   /** Size of the snapshot at the start of the newest segment. */
   private snapshotBytes = 0;
@@ -285,8 +285,8 @@ export class LogStore {
   }
 
   /**
-   * Returns whether to sync after writing a group. The first and last groups of a segment are synced in every mode,
-   * because recovery treats missing data in those places as corruption.
+   * Returns whether to sync after writing a group of records. The first and last groups of a segment are synced in
+   * every sync mode, because recovery treats a segment with an incomplete start or end as corrupt.
    */
   private needsSync(group: RecordGroup): boolean {
     const isLast = (this.groups[1] ?? group).segment !== group.segment;
@@ -471,7 +471,10 @@ export interface Retention {
 
 /** Default size at which a new segment is started. */
 const DEFAULT_SEGMENT_BYTES = 33_554_432;
-/** Minimum size of a full segment as a multiple of its snapshot size, which bounds the overhead of snapshots. */
+/**
+ * Minimum ratio of a finished segment's size to the size of the snapshot at its start. This bounds the space that
+ * snapshots take.
+ */
 const MIN_SEGMENT_TO_SNAPSHOT_RATIO = 8;
 /** Number of segments into which a retention limit is divided, so that data is deleted in small increments. */
 const MIN_RETAINED_SEGMENTS = 8;

@@ -80,7 +80,7 @@ function readLogInSteps(disk: LogDisk, reader: LogReader, messages: number): Gen
   return new LogRecovery(disk, reader).read(messages);
 }
 
-/** A segment in the chain that leads from the newest segment back to the oldest. */
+/** A segment that was found by following the `previous` links back from the newest segment. */
 interface ChainedSegment extends SegmentStart, SegmentInfo {
   /** File offset at which the valid data of the segment ends. */
   readonly end: number;
@@ -121,14 +121,14 @@ class LogRecovery {
     return segment.readStart() === undefined ? throwDamaged(segment) : segment;
   }
 
-  /** Follows the `previous` links from the newest segment and returns the resulting chain, oldest first. */
+  /** Follows the `previous` links back from the newest segment and returns all segments that it finds, oldest first. */
   private findChain(last: Segment, numbers: readonly number[]): ChainedSegment[] {
     let { number } = last;
     let start = last.readStart() as SegmentStart;
     const chain: ChainedSegment[] = [{ ...start, number, bytes: last.bytes.length, end: last.bytes.length }];
     while (start.previous !== 0 && (numbers[0] as number) <= start.previous) {
       const end = start.previousEnd;
-      // A renamed segment file could otherwise make the chain loop forever.
+      // Segment numbers must decrease. Otherwise, a renamed segment file could cause an infinite loop.
       if (start.previous >= number) throw wrongOrderError(number);
       number = start.previous;
       if (!numbers.includes(number)) throw diskFailed(`${segmentName(number)} is missing`);
@@ -170,11 +170,11 @@ class LogRecovery {
   }
 
   /**
-   * Classifies invalid bytes at the end of the newest segment as an interrupted write, possible data loss or
+   * Determines whether invalid bytes at the end of the newest segment are an interrupted write, possible data loss or
    * corruption.
    *
-   * The bytes are corrupt if a later group was written after a sync. Zeroed sectors are also corrupt unless the machine
-   * has rebooted, in which case it is unknown whether the sectors were ever written.
+   * The bytes are corrupt if a later group of records shows that they had been synced. Zeroed sectors also count as
+   * corrupt, unless the machine has rebooted. After a reboot, the sectors may simply never have been written.
    */
   private checkTail(segment: Segment): void {
     if (segment.at >= segment.bytes.length) return;
@@ -210,7 +210,8 @@ class LogRecovery {
 }
 
 /**
- * Returns the index of the newest segment from which at least `messages` messages can be read, or -1 if there is none.
+ * Returns the index of the segment at which reading must start to get at least the last `messages` messages, or -1 if
+ * the segments before the newest one contain fewer messages than that.
  */
 function findFirst(chain: readonly ChainedSegment[], messages: number): number {
   const newest = chain.at(-1)?.position ?? 0;
@@ -320,14 +321,14 @@ export function* salvageLog(
 }
 
 /**
- * The data loss reason for a log from which damaged ranges were removed. Existing logs contain this exact string, so it
- * must not change.
+ * The `dataLossReason` that is recorded after damaged ranges have been removed from a log. Existing logs contain this
+ * exact string, so it must not change.
  */
 export const DAMAGE_SKIPPED_REASON = 'parts of the log were damaged and left out';
 
 /**
- * Reads a whole log, yielding after each segment. If `onDamage` is set, damaged ranges are skipped. Otherwise, damage
- * throws DISK_FAILED.
+ * Reads a whole log, yielding after each segment. If `onDamage` is set, damaged ranges are skipped. Otherwise, the
+ * function throws DISK_FAILED if the log is damaged.
  */
 export function* readOrSalvage(
   disk: LogDisk,

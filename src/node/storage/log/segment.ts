@@ -157,8 +157,9 @@ function hasMagic(bytes: Uint8Array): boolean {
 }
 
 /**
- * Recovers the salt of a file whose header is damaged. Each group header reveals a salt, and the salt that covers the
- * most bytes wins. Group contents are skipped because a message can imitate a group header.
+ * Recovers the checksum salt of a file whose header is damaged. A candidate salt can be computed from each group
+ * header, and the candidate that is valid for the most bytes is returned. The contents of each group are skipped,
+ * because a message can imitate a group header.
  */
 function findSalt(bytes: Uint8Array): number {
   const bytesOf = new Map<number, number>();
@@ -172,7 +173,10 @@ function findSalt(bytes: Uint8Array): number {
   return [...bytesOf].reduce((best, each) => (each[1] > best[1] ? each : best), [0, 0])[0];
 }
 
-/** Returns the salt under which a valid group starts at `at`, or undefined if no group starts there. */
+/**
+ * Returns the checksum salt that makes the bytes at `at` a valid group of records, or undefined if no group starts
+ * there.
+ */
 function saltOfGroup(bytes: Uint8Array, at: number): number | undefined {
   const kind = bytes[at + 7];
   if (kind !== RecordKind.group && kind !== RecordKind.groupAfterSync) return undefined;

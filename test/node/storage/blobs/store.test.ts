@@ -63,7 +63,7 @@ async function saveFile(metahash: string, name: string, into: string): Promise<n
 }
 
 describe('BlockStore', () => {
-  test('returns blocks in random order, whether they are cached or on disk', async () => {
+  test('BlockStore serves reads in any order, whether the blocks are cached or on disk', async () => {
     const bytes = seededBytes(12 * MiB);
     const hashes: string[] = [];
     for (let at = 0; at < bytes.length; at += CHUNK_BYTES) {
@@ -97,7 +97,7 @@ describe('BlockStore', () => {
     expect(pieces).toBeLessThanOrEqual(20);
   });
 
-  test('fails pending and later reads once the store is closed', async () => {
+  test('BlockStore fails pending and later reads once it is closed', async () => {
     const closing = new BlockStore(STORE_CALLBACKS, openTemporaryVolume());
     const [first = ''] = await putBlocks(closing);
     const waiting = read(first, closing);
@@ -132,7 +132,7 @@ describe('BlockStore', () => {
     expect(done).toEqual(['synced', 'closed']);
   });
 
-  test('leaves no visible file in the temporary directory', async () => {
+  test('a temporary BlockStore leaves no visible file in the temporary directory', async () => {
     const before = readdirSync(tmpdir());
     const another = new BlockStore(STORE_CALLBACKS, openTemporaryVolume());
     expect(

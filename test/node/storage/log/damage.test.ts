@@ -116,7 +116,7 @@ describe('log recovery with a damaged tail', () => {
     expect(again.dataLossReason).toMatch(/^the end of the log was damaged/);
   });
 
-  test('keeps reporting possible data loss across crashes until the new incarnation is saved', () => {
+  test('the log keeps reporting possible data loss across crashes until a new incarnation is saved', () => {
     const { disk, lastGroup } = killedLog();
     const damaged = flipBit(disk, lastGroup + 20, 1);
     const { store } = openLog(damaged);
@@ -224,7 +224,7 @@ describe('log recovery with damage before synced messages', () => {
     expect(found).toEqual(new Set([`1: ${all.join(' ')}`, ...withoutOne]));
   });
 
-  test("does not mistake a payload for records unless the payload was built with the segment's salt", () => {
+  test("log recovery does not mistake a payload for log records unless the payload uses the segment's checksum salt", () => {
     const other = new TestLogDisk();
     saveEach(other, openLog(other, { random: () => 99 }).store, range(1, 40));
     const fake = other.newest.bytes;
@@ -290,7 +290,7 @@ const CRASHES = 12;
 function findRecoveryError(seed: number): string | undefined {
   const random = new Random(seed);
   const chance = (): number => random.next() / 2 ** 32;
-  // With lost sectors, recovery cannot rule out data loss, so it is allowed to report some.
+  // If sectors can be lost, recovery cannot rule out data loss, so a false report of data loss is acceptable.
   const losesSectors = seed % 2 === 0;
   const history: string[] = [];
   let [saved, now, disk] = [0, 0, new TestLogDisk()];

@@ -47,7 +47,7 @@ describe('LogStore on a real directory', () => {
     expect(readdirSync(logDirectory(directory))).toEqual(['00000001.segment']);
   });
 
-  test('reports the duration of each sync', async () => {
+  test('the log directory reports the duration of each sync', async () => {
     const durations: number[] = [];
     const disk = openLogDirectory(directory);
     disk.onSync = (ms) => durations.push(ms);
@@ -137,7 +137,7 @@ describe('compactLog', () => {
     expect(calls.slice(-5)).toEqual(['fsyncSync', 'renameSync', 'renameSync', 'fsyncSync', 'rmSync']);
   });
 
-  test('openLogDirectory completes a compaction that was interrupted between renames and discards an earlier one', async () => {
+  test('openLogDirectory completes a compaction that was interrupted between renames, and discards one interrupted earlier', async () => {
     await writeLog(range(1, 5));
     cpSync(logDirectory(directory), logDirectory(directory, 'written'), { recursive: true });
     renameSync(logDirectory(directory), logDirectory(directory, 'old'));

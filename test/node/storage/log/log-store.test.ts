@@ -94,7 +94,7 @@ describe('LogStore', () => {
     expect(store.savedEnd).toBe(30);
   });
 
-  test('writes immediately in interval mode and syncs only on request', () => {
+  test('LogStore writes immediately in the sync mode "interval" but syncs only on request', () => {
     const disk = new TestLogDisk();
     const { store } = openLog(disk, { sync: 'interval' });
     saveEach(disk, store, [1]);
@@ -109,7 +109,7 @@ describe('LogStore', () => {
     expect(openLog(disk.afterPowerLoss()).read.texts).toEqual(textsOf(range(1, 50)));
   });
 
-  test('rewrites the unsynced tail after a restart that follows a failed sync', () => {
+  test('LogStore rewrites its unsynced data when it restarts after a failed sync', () => {
     const disk = new TestLogDisk();
     const { store } = openLog(disk);
     saveEach(disk, store, [1]);

@@ -102,7 +102,7 @@ describe('log segments', () => {
     ]);
   });
 
-  test('leaves no gap when a power failure undoes segment deletions from a killed run', () => {
+  test('the log has no missing segment after a power failure undoes the deletions of a killed process', () => {
     const { disk } = segmentedLog({}, 190);
     const [oldest] = [...disk.files.keys()].sort() as [string];
     const removeMany = (on: TestLogDisk): void => {
