@@ -5,7 +5,7 @@ import { isIP } from 'node:net';
 import { hostname, networkInterfaces } from 'node:os';
 import { invalidSetting } from '../../core/protocol/errors.js';
 import { ensureDirectory } from '../../node/storage/ensure-directory.js';
-import { removeAbandoned } from '../../node/storage/partial-files.js';
+import { removeAbandonedFiles } from '../../node/storage/partial-files.js';
 import type { AccessScope } from '../access/scope.js';
 import { type CertificateDirectory, type CertificateFile, getSubjectField } from './certificate-directory.js';
 import type { CertificateAuthority } from './sign-certificate.js';
@@ -27,7 +27,7 @@ const RENEW_BEFORE_MS = 30 * 86_400_000;
 export async function ensureCertificates(directory: CertificateDirectory): Promise<boolean> {
   try {
     ensureDirectory(directory.path, 0o700);
-    removeAbandoned(directory.path);
+    removeAbandonedFiles(directory.path);
     const isNew = !directory.has('ca.pem');
     if (isNew) await createAuthority(directory);
     if (!directory.has('ca-key.pem')) checkServer(directory);

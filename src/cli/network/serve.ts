@@ -2,7 +2,7 @@
 
 import type { MetricsAddress } from '../../api/metrics/metrics-server.js';
 import { checkBindHost, parseOrigins } from '../../api/server/bind.js';
-import { formatJsonLine, lineFields } from '../../node/logging/json-line.js';
+import { commonJsonLogFields, formatJsonLine } from '../../node/logging/json-line.js';
 import { LineWriter } from '../../node/logging/line-writer.js';
 import type { LogLevel } from '../../node/logging/log-options.js';
 import { whenAborted } from '../../node/when-aborted.js';
@@ -107,7 +107,7 @@ function formatStart(server: NetworkServer, { ready = false, output, data }: Ser
   if (!ready && output !== 'json') return output === 'none' ? '' : formatWelcome(server, data !== undefined);
   const { address, pageUrl, metricsUrl, access } = server;
   const served = { webUrl: pageUrl, metricsUrl, tls: access?.tls, tokenFile: access?.tokenFile };
-  const common = output === 'json' ? lineFields({ node: undefined, level: 'info', message: 'ready' }) : {};
+  const common = output === 'json' ? commonJsonLogFields({ node: undefined, level: 'info', message: 'ready' }) : {};
   return `${JSON.stringify({ ready: true, address, ...served, pid: process.pid, ...common })}\n`;
 }
 

@@ -13,7 +13,7 @@ import { formatAddress } from '../../core/protocol/address.js';
 import { PeersterError } from '../../core/protocol/errors.js';
 import { describeUnusedSetting, findUnusedSettings } from '../../core/protocol/settings.js';
 import { createEventLogger, loggedKinds } from '../../node/logging/event-logger.js';
-import { formatJsonLine, lineFields } from '../../node/logging/json-line.js';
+import { commonJsonLogFields, formatJsonLine } from '../../node/logging/json-line.js';
 import { LineFormatter, PRINTED_KINDS } from '../../node/logging/line-formatter.js';
 import { LineWriter } from '../../node/logging/line-writer.js';
 import { formatLogLine } from '../../node/logging/log-line.js';
@@ -344,7 +344,7 @@ function formatRunning(node: string, output: NodeOutputFormat): string {
 
 /** Formats the line that -ready prints. It is JSON in every output format and always starts with `{"ready":true`. */
 function formatReady(name: string, details: object, output: NodeOutputFormat): string {
-  const common = output === 'json' ? lineFields({ node: name, level: 'info', message: 'ready' }) : {};
+  const common = output === 'json' ? commonJsonLogFields({ node: name, level: 'info', message: 'ready' }) : {};
   return `${JSON.stringify({ ready: true, name, ...details, pid: process.pid, ...common })}\n`;
 }
 

@@ -6,7 +6,7 @@ import { readFileSync } from 'node:fs';
 import { readdir, readFile, readlink } from 'node:fs/promises';
 import { join } from 'node:path';
 import { ensureDirectory } from '../../node/storage/ensure-directory.js';
-import { PUBLIC_MODE, replaceFile } from '../../node/storage/partial-files.js';
+import { replaceFile, WORLD_READABLE_MODE } from '../../node/storage/partial-files.js';
 import type { Submission } from './find-submissions.js';
 import type { SubmissionResult } from './grade-class.js';
 import { type GradingConfig, getCommandOverrides } from './grading-file.js';
@@ -39,7 +39,7 @@ export class ResultStore {
   }
 
   write(result: SubmissionResult): void {
-    replaceFile(this.pathOf(result.submission), `${JSON.stringify(result, undefined, 2)}\n`, PUBLIC_MODE);
+    replaceFile(this.pathOf(result.submission), `${JSON.stringify(result, undefined, 2)}\n`, WORLD_READABLE_MODE);
   }
 
   /**

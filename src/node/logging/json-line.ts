@@ -10,12 +10,12 @@ interface LogEntry {
 /**
  * Returns the fields that every JSON line contains, so that all output of a container can be parsed in the same way.
  */
-export function lineFields({ node, level, message }: LogEntry): object {
+export function commonJsonLogFields({ node, level, message }: LogEntry): object {
   return { timestamp: new Date().toISOString(), level, node, message };
 }
 
 /** Formats a log entry and its additional fields as JSON, without a line terminator. */
 export function formatJsonLine(entry: LogEntry, extraFields: object = {}): string {
-  const fields = { ...lineFields(entry), ...extraFields };
+  const fields = { ...commonJsonLogFields(entry), ...extraFields };
   return JSON.stringify(fields, (_key, value: unknown) => (typeof value === 'bigint' ? Number(value) : value));
 }

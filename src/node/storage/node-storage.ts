@@ -36,7 +36,7 @@ const PROGRESS_INTERVAL_MS = 100;
 const MAX_BUFFERED_BYTES = 1_048_576;
 
 /** Prefix of the metadata keys that store each origin's `impliedRange`. The origin's name follows the prefix. */
-export const VOUCHED_PREFIX = 'vouched/';
+export const IMPLIED_RANGE_KEY_PREFIX = 'vouched/';
 /** Metadata key that stores this node's hex-encoded public signing key. */
 const SIGNING_KEY = 'signing-key';
 /** Metadata key that stores the incarnation of the log. */
@@ -183,7 +183,7 @@ export class NodeStorage implements DurableLog, StorageControl {
   }
 
   persistImpliedRange(origin: string, range: IdRange): void {
-    this.store.setMetadata(VOUCHED_PREFIX + origin, JSON.stringify(range));
+    this.store.setMetadata(IMPLIED_RANGE_KEY_PREFIX + origin, JSON.stringify(range));
   }
 
   /**

@@ -14,8 +14,8 @@ import type { LogDisk } from './log/log-disk.js';
 import { type LogStore, openLogStore } from './log/log-store.js';
 import { DAMAGE_SKIPPED_REASON, type LogReader } from './log/read-log.js';
 import { MessageRecord } from './log/records.js';
-import { NodeStorage, VOUCHED_PREFIX } from './node-storage.js';
-import { LOSSES_KEY, PeerStore } from './peer-store.js';
+import { IMPLIED_RANGE_KEY_PREFIX, NodeStorage } from './node-storage.js';
+import { DATA_LOSS_SCOPE_KEY, PeerStore } from './peer-store.js';
 import type { NodeStorageOptions, StorageClock } from './storage-host.js';
 
 const NAME_KEY = 'name';
@@ -38,17 +38,17 @@ export function openNodeStorage(disk: LogDisk, options: NodeStorageOptions): Nod
   const losses =
     dataLossReason === DAMAGE_SKIPPED_REASON
       ? 'all'
-      : (store.metadata.get(LOSSES_KEY) ?? (isMissingOwnRumors ? 'own' : undefined));
+      : (store.metadata.get(DATA_LOSS_SCOPE_KEY) ?? (isMissingOwnRumors ? 'own' : undefined));
   // Record that messages were lost, so that the node keeps requesting them after another restart.
-  store.setMetadata(LOSSES_KEY, losses);
+  store.setMetadata(DATA_LOSS_SCOPE_KEY, losses);
   const peerStore = new PeerStore(store, options.startupPeers, options.forgetPeers);
   const { nextIds, entries } = restorer;
   const origins: RestoredOrigin[] = peerStore.listOrigins(peerOf);
   for (const [origin, nextId] of restorer.routeIds) origins.push({ name: origin, nextId, nextHop: undefined });
   for (const [key, value] of store.metadata)
-    if (key.startsWith(VOUCHED_PREFIX))
+    if (key.startsWith(IMPLIED_RANGE_KEY_PREFIX))
       origins.push({
-        name: key.slice(VOUCHED_PREFIX.length),
+        name: key.slice(IMPLIED_RANGE_KEY_PREFIX.length),
         nextId: 1,
         nextHop: undefined,
         impliedRange: JSON.parse(value) as IdRange,

@@ -45,7 +45,7 @@ export function makePartialPath(directory: string): string {
 }
 
 /** Removes the partial files that killed nodes left in `directory`. Errors are ignored. */
-export function removeAbandoned(directory: string): void {
+export function removeAbandonedFiles(directory: string): void {
   try {
     for (const name of readdirSync(directory)) if (isAbandoned(directory, name)) rmSync(join(directory, name));
   } catch {
@@ -117,7 +117,7 @@ function pidNamespace(): string {
 /** File mode that allows only the owner to read the file. */
 const PRIVATE_MODE = 0o600;
 /** File mode that allows every user to read the file. */
-export const PUBLIC_MODE = 0o644;
+export const WORLD_READABLE_MODE = 0o644;
 
 /**
  * Atomically creates a file and its parent directories, unless the file already exists. If several processes create the

@@ -11,7 +11,7 @@ import type { LogStore } from './log/log-store.js';
 const PEER_PREFIX = 'peer/';
 const ORIGIN_PREFIX = 'origin/';
 /** Metadata key that stores `RestoredState.losses`. */
-export const LOSSES_KEY = 'losses';
+export const DATA_LOSS_SCOPE_KEY = 'losses';
 
 /**
  * Minimum increase in an origin's next ID that is saved to the log. Smaller increases are not worth a write, because
@@ -88,7 +88,7 @@ export class PeerStore {
    */
   record(node: Node, nameOf: (peer: Peer) => string, isLast: boolean): void {
     this.recordPeers(this.listKnownPeers(node, nameOf));
-    this.store.setMetadata(LOSSES_KEY, node.losses);
+    this.store.setMetadata(DATA_LOSS_SCOPE_KEY, node.losses);
     const isKeyStored = (name: string): boolean => (this.origins.get(name)?.key ?? '') !== '';
     for (const origin of node.listOriginsBeyondLog(isKeyStored))
       this.recordOrigin(origin, isLast ? 1 : MIN_RECORDED_ID_ADVANCE);

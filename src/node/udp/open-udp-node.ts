@@ -32,8 +32,8 @@ import { AddressBook, type UdpPeer } from './addresses/address-book.js';
 import {
   OwnAddresses,
   parseNumericAddress,
-  resolveAdvertised,
-  resolveBound,
+  resolveAdvertisedAddress,
+  resolveBindAddress,
   tryResolveHost,
 } from './addresses/hosts.js';
 import { SYSTEM_CLOCK } from './system-clock.js';
@@ -164,7 +164,7 @@ function strategyOf(strategy: string | StrategyFactory): DisseminationFactory {
  */
 export async function openUdpNode(options: UdpNodeOptions): Promise<UdpNode> {
   const checked = checkOptions(options);
-  const socket = UdpSocket.open(await resolveBound(options.gossipAddress), checked.report);
+  const socket = UdpSocket.open(await resolveBindAddress(options.gossipAddress), checked.report);
   try {
     return await startNode(checked, socket);
   } catch (error) {
@@ -175,7 +175,7 @@ export async function openUdpNode(options: UdpNodeOptions): Promise<UdpNode> {
 
 async function startNode(options: CheckedOptions, socket: UdpSocket): Promise<UdpNode> {
   const { directories, report } = options;
-  const advertised = await resolveAdvertised(socket.address, options.advertised);
+  const advertised = await resolveAdvertisedAddress(socket.address, options.advertised);
   const storedPeers = new Map<string, UdpPeer>();
   let pinned: () => Iterable<UdpPeer> = () => storedPeers.values();
   const book = makeAddressBook(socket.address, advertised, () => pinned());

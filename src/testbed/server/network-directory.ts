@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { invalidRequest, PeersterError } from '../../core/protocol/errors.js';
 import { ensureDirectory } from '../../node/storage/ensure-directory.js';
 import { openLocked } from '../../node/storage/open-locked.js';
-import { removeAbandoned, replaceFile, toDirectoryName } from '../../node/storage/partial-files.js';
+import { removeAbandonedFiles, replaceFile, toDirectoryName } from '../../node/storage/partial-files.js';
 import type { NodeState } from '../scenario/scenario-node.js';
 
 /** The persisted state of a network. API messages are stored in their JSON form. */
@@ -91,7 +91,7 @@ export class NetworkDirectory {
   static all(directory: string): NetworkDirectory[] {
     const found = readdirSync(directory).map((name) => new NetworkDirectory(join(directory, name)));
     for (const each of found)
-      if (existsSync(each.file)) removeAbandoned(each.path);
+      if (existsSync(each.file)) removeAbandonedFiles(each.path);
       else if (existsSync(each.marker)) each.remove();
     return found.filter(({ file }) => existsSync(file));
   }

@@ -11,7 +11,7 @@ import { PeersterError } from '../../../core/protocol/errors.js';
 import { findEquivalentName } from '../../../core/protocol/names.js';
 import type { FileControl } from '../../control/node-control.js';
 import { ensureDirectory } from '../ensure-directory.js';
-import { makePartialPath, removeAbandoned } from '../partial-files.js';
+import { makePartialPath, removeAbandonedFiles } from '../partial-files.js';
 import { BlockStore } from './block-store.js';
 import { OpenFile } from './open-file.js';
 import { sha256 } from './sha256.js';
@@ -218,7 +218,7 @@ export class DownloadWriter {
   private open(): OpenFile {
     if (this.file !== undefined) return this.file;
     ensureDirectory(this.directory);
-    removeAbandoned(dirname(this.directory));
+    removeAbandonedFiles(dirname(this.directory));
     this.file = new OpenFile(openSync(this.path, 'wx'));
     return this.file;
   }

@@ -4,7 +4,7 @@
 import { openLogDirectory, replaceLog } from './directory-disk.js';
 import type { LogDisk } from './log-disk.js';
 import { LogStore, type Retention } from './log-store.js';
-import { type LogReader, LogState, RUN_KEY, readOrSalvage } from './read-log.js';
+import { type LogReader, LogState, readOrSalvage, SHUTDOWN_STATE_KEY } from './read-log.js';
 import type { MessageRecord } from './records.js';
 
 interface CompactionOptions {
@@ -89,7 +89,7 @@ class LogCopy implements LogReader {
     this.time = this.options.now();
     for (const [origin, nextId] of nextIds)
       if (nextId > (written.get(origin) ?? 0)) store.append({ ...ROUTE_RUMOR, origin, id: nextId - 1, at: this.time });
-    for (const [key, value] of metadata) if (key !== RUN_KEY) store.setMetadata(key, value);
+    for (const [key, value] of metadata) if (key !== SHUTDOWN_STATE_KEY) store.setMetadata(key, value);
     store.flush();
     await new Promise<void>((resolve, reject) =>
       store.close((error) => (error === undefined ? resolve() : reject(error)), dataLossReason),

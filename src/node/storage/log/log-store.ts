@@ -16,20 +16,20 @@
 import { isDiskFullError, PeersterError } from '../../../core/protocol/errors.js';
 import type { LogDisk, LogFile, SyncMode } from './log-disk.js';
 import {
+  CLEAN_SHUTDOWN_STATE,
+  DATA_LOSS_STATE_PREFIX,
   type LogContents,
   type LogReader,
   type LogState,
-  RUN_CLOSED,
-  RUN_DATA_LOSS_PREFIX,
-  RUN_KEY,
   readLog,
   type SegmentInfo,
+  SHUTDOWN_STATE_KEY,
 } from './read-log.js';
 import {
   encodeMessage,
   encodeMetadata,
   encodeNextId,
-  encodeStart,
+  encodeSegmentStart,
   FRAME_BYTES,
   GROUP_HEADER_BYTES,
   MAX_BODY_BYTES,
@@ -112,7 +112,7 @@ export class LogStore {
     this.segments = new SegmentList(disk, options.retention, contents);
     this.dataLossReason = contents.dataLossReason;
     this.resume(contents);
-    this.setMetadata(RUN_KEY, `${options.sync} ${disk.bootId}`);
+    this.setMetadata(SHUTDOWN_STATE_KEY, `${options.sync} ${disk.bootId}`);
   }
 
   /** The current metadata by key, including the values that were read from disk at startup. */
@@ -216,7 +216,10 @@ export class LogStore {
     };
     if (this.openGroup === undefined) return finish(this.failure);
     this.isClosing = true;
-    this.setMetadata(RUN_KEY, dataLossReason === undefined ? RUN_CLOSED : `${RUN_DATA_LOSS_PREFIX}${dataLossReason}`);
+    this.setMetadata(
+      SHUTDOWN_STATE_KEY,
+      dataLossReason === undefined ? CLEAN_SHUTDOWN_STATE : `${DATA_LOSS_STATE_PREFIX}${dataLossReason}`,
+    );
     this.whenSaved(finish);
     this.flush(true);
   }
@@ -225,7 +228,7 @@ export class LogStore {
   private resume({ state, last, syncedPosition, trailingBytes, dataLossReason }: LogContents): void {
     if (last === undefined) return;
     const { number, salt, bytes, at, syncedEnd } = last;
-    const wasClosed = trailingBytes === 0 && state.metadata.get(RUN_KEY) === RUN_CLOSED;
+    const wasClosed = trailingBytes === 0 && state.metadata.get(SHUTDOWN_STATE_KEY) === CLEAN_SHUTDOWN_STATE;
     // Rewrite the unsynced tail. After a failed sync, the page cache can contain data that is not on the disk and that
     // the kernel will never write back.
     const unsynced = wasClosed ? at : syncedEnd;
@@ -453,7 +456,10 @@ function writeSnapshot(
   { position, nextIds, metadata }: LogState,
   start: Omit<SegmentStart, 'position' | 'snapshotRecords'>,
 ): void {
-  group.add(RecordKind.start, encodeStart({ ...start, position, snapshotRecords: nextIds.size + metadata.size }));
+  group.add(
+    RecordKind.start,
+    encodeSegmentStart({ ...start, position, snapshotRecords: nextIds.size + metadata.size }),
+  );
   for (const [origin, nextId] of nextIds) group.add(RecordKind.nextId, encodeNextId(origin, nextId));
   for (const [key, value] of metadata) group.add(RecordKind.metadata, encodeMetadata({ key, value }));
 }

@@ -60,9 +60,9 @@ export interface LogContents {
  * - The sync mode and the boot ID, if the run is still in progress or crashed.
  * - `doubt` and a reason, if messages are known to be missing.
  */
-export const RUN_KEY = 'log/run';
-export const RUN_CLOSED = 'closed';
-export const RUN_DATA_LOSS_PREFIX = 'doubt ';
+export const SHUTDOWN_STATE_KEY = 'log/run';
+export const CLEAN_SHUTDOWN_STATE = 'closed';
+export const DATA_LOSS_STATE_PREFIX = 'doubt ';
 
 /**
  * Reads a log without modifying it.
@@ -178,7 +178,7 @@ class LogRecovery {
    */
   private checkTail(segment: Segment): void {
     if (segment.at >= segment.bytes.length) return;
-    const bootId = this.state.metadata.get(RUN_KEY)?.split(' ')[1] ?? '';
+    const bootId = this.state.metadata.get(SHUTDOWN_STATE_KEY)?.split(' ')[1] ?? '';
     const isLost = segment.hasZeroedSector && bootId !== '' && bootId === this.disk.bootId;
     if (segment.findNextRecord(RecordKind.groupAfterSync) >= 0 || (isLost && !segment.isTruncated))
       throw segment.damageError();
@@ -188,9 +188,9 @@ class LogRecovery {
   }
 
   private checkRun(last: Segment, { identity }: ChainedSegment): void {
-    const run = this.state.metadata.get(RUN_KEY) ?? '';
+    const run = this.state.metadata.get(SHUTDOWN_STATE_KEY) ?? '';
     const [state, bootId] = run.split(' ');
-    if (run.startsWith(RUN_DATA_LOSS_PREFIX)) this.dataLossReason ??= run.slice(RUN_DATA_LOSS_PREFIX.length);
+    if (run.startsWith(DATA_LOSS_STATE_PREFIX)) this.dataLossReason ??= run.slice(DATA_LOSS_STATE_PREFIX.length);
     // Check the progress marker first because it gives a more specific reason than the identity check.
     this.checkProgress();
     if (identity !== last.identity) this.dataLossReason ??= 'the log is a copy and may be out of date';

@@ -155,7 +155,7 @@ export function readNextId(reader: ProtobufReader): readonly [origin: string, ne
   return [origin, nextId];
 }
 
-export function encodeStart({
+export function encodeSegmentStart({
   position,
   previous,
   previousEnd,
@@ -364,7 +364,7 @@ export function crc32(bytes: Uint8Array, at: number, end: number, seed = 0): num
 }
 
 /** Recovers the checksum seed of the group header at `at` by running the CRC computation backward. */
-export function recoverSeed(bytes: Uint8Array, at: number): number {
+export function recoverChecksumSeed(bytes: Uint8Array, at: number): number {
   let crc = ~readUint32(bytes, at);
   for (let i = at + GROUP_HEADER_BYTES - 1; i >= at + 4; i--) {
     // The 256 entries of the first table all have different high bytes.

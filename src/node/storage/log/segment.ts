@@ -13,7 +13,7 @@ import {
   RecordKind,
   readStart,
   readUint32,
-  recoverSeed,
+  recoverChecksumSeed,
   type SegmentStart,
   writeUint32,
 } from './records.js';
@@ -180,7 +180,7 @@ function findSalt(bytes: Uint8Array): number {
 function saltOfGroup(bytes: Uint8Array, at: number): number | undefined {
   const kind = bytes[at + 7];
   if (kind !== RecordKind.group && kind !== RecordKind.groupAfterSync) return undefined;
-  const salt = (recoverSeed(bytes, at) - at) >>> 0;
+  const salt = (recoverChecksumSeed(bytes, at) - at) >>> 0;
   const first = findRecordEnd(bytes, at, salt + at);
   return first >= 0 && findRecordEnd(bytes, first, salt + first) >= 0 ? salt : undefined;
 }

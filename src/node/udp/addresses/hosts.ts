@@ -198,7 +198,7 @@ export class OwnAddresses {
 }
 
 /** Parses and resolves the `host:port` address to bind to. Throws INVALID_ADDRESS. */
-export async function resolveBound(text: string): Promise<Address> {
+export async function resolveBindAddress(text: string): Promise<Address> {
   const address = parseAddress(text, 'bind');
   if (address.family !== 0) return address;
   const host = await resolveHost(address, { host: '::', port: 0, family: 6 });
@@ -206,7 +206,7 @@ export async function resolveBound(text: string): Promise<Address> {
 }
 
 /** Returns the address to advertise to other nodes, which defaults to the bound address. Throws INVALID_ADDRESS. */
-export async function resolveAdvertised(bound: Address, configured: Address | undefined): Promise<Address> {
+export async function resolveAdvertisedAddress(bound: Address, configured: Address | undefined): Promise<Address> {
   const family = bound.family === 6 ? 6 : 4;
   if (configured === undefined)
     return { ...bound, host: isUnspecified(bound.host) ? routableHost(family) : bound.host };

@@ -12,7 +12,7 @@ import { invalidRequest, PeersterError } from '../../../core/protocol/errors.js'
 import { Random } from '../../../core/protocol/random.js';
 import { SETTING_DEFINITIONS } from '../../../core/protocol/settings.js';
 import { ensureDirectory } from '../../../node/storage/ensure-directory.js';
-import { PUBLIC_MODE, removeAbandoned, replaceFile } from '../../../node/storage/partial-files.js';
+import { removeAbandonedFiles, replaceFile, WORLD_READABLE_MODE } from '../../../node/storage/partial-files.js';
 import { formatProvenance, type Provenance } from '../../report/provenance.js';
 import { isPreciseEnough, type SweepParameter, type SweepResults, type SweepRun } from '../../report/sweep/metrics.js';
 import type { EngineKind } from '../../scenario/scenario-node.js';
@@ -250,7 +250,7 @@ export class SweepDirectory {
     } catch (error) {
       throw new PeersterError('DISK_FAILED', `cannot write to ${this.path}: ${(error as Error).message}`);
     }
-    removeAbandoned(this.shardDirectory);
+    removeAbandonedFiles(this.shardDirectory);
     const { bavail, bsize } = statfsSync(this.shardDirectory);
     const free = bavail * bsize;
     if (free < bytes)
@@ -458,7 +458,7 @@ export function collectSweepResults(sweep: SweepProvenance, finished: FinishedRu
 /** Atomically replaces a file. If the write fails, leaves the old file intact and throws DISK_FAILED. */
 function writeResult(path: string, text: string): void {
   try {
-    replaceFile(path, text, PUBLIC_MODE);
+    replaceFile(path, text, WORLD_READABLE_MODE);
   } catch (error) {
     throw new PeersterError('DISK_FAILED', `cannot write ${path}: ${(error as Error).message}`);
   }
