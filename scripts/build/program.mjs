@@ -1,4 +1,4 @@
-// Builds the program. See docs/decisions/start-up.md.
+// Builds the program. See docs/design/start-up.md.
 //
 //   peerster.cjs                     launcher
 //   peerster-HASH.cjs                bundle

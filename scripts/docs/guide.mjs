@@ -1,4 +1,4 @@
-// Generates the sequence diagrams for docs/guide as docs/media/guide-NAME.svg. Each diagram has its own background, so
+// Generates the sequence diagrams for docs/guides/write-a-node as docs/media/guide-NAME.svg. Each diagram has its own background, so
 // it is readable in both light and dark themes.
 import { load } from './load.mjs';
 

@@ -1,5 +1,5 @@
 // Collection helpers for the hot paths of the core. Each helper replaces a plain Map or array because benchmarks of
-// large emulated networks showed a measurable gain (see docs/decisions/large-networks.md).
+// large emulated networks showed a measurable gain (see docs/design/large-networks.md).
 
 /**
  * Binary search over a sorted sequence. Returns the first index in `[low, high)` for which `isBelow` is false, or

@@ -265,7 +265,7 @@ export class Node {
   }
 
   /**
-   * The first origin whose rumors could not be sent to a peer, together with that peer (K14 in docs/protocol.md).
+   * The first origin whose rumors could not be sent to a peer, together with that peer (K14 in docs/reference/protocol.md).
    * Undefined if this has never happened.
    */
   get withheld(): WithheldOrigin | undefined {
@@ -479,7 +479,7 @@ export class Node {
   }
 
   /**
-   * Performs address validation for an incoming Status (X11 in docs/protocol.md). If the Status contains a challenge,
+   * Performs address validation for an incoming Status (X11 in docs/reference/protocol.md). If the Status contains a challenge,
    * replies with the response and this node's next IDs for the listed origins. If the sender is unvalidated and
    * supports extensions, also sends it a challenge.
    */

@@ -65,7 +65,7 @@ describe('coding conventions', () => {
     expect(slowFields(`class {\n  ${body.join('\n  ')}\n}`)).toEqual(['a', 'b', 'e']);
   });
 
-  // Getters in object literals slow down large simulations (see docs/decisions/large-networks.md). The `incarnation`
+  // Getters in object literals slow down large simulations (see docs/design/large-networks.md). The `incarnation`
   // getter is allowed because it affects only networks with disks, which were no faster without it.
   test('object literals in the core and the testbed have no getters or setters other than incarnation', () => {
     const simulationSources = SOURCES.filter(({ path }) => /^src\/(core|testbed\/(?!checker)\w+)\//.test(path));

@@ -1,4 +1,4 @@
-// Checks that the tutorial in docs/guide agrees with the conformance checker and with the programs in examples/guide.
+// Checks that the tutorial in docs/guides/write-a-node agrees with the conformance checker and with the programs in examples/guide.
 
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';

@@ -17,7 +17,7 @@ test.each(CALLS)('the %s example in docs/guides/control-networks.md has a valid 
   expect(parseJsonRequest(findMethod(method as string).input, json)).toBeDefined();
 });
 
-test('docs/networks/README.md mentions every network file in examples/networks', () => {
+test('docs/guides/network-files.md mentions every network file in examples/networks', () => {
   const directory = new URL('../../', import.meta.url);
   const pages = readFileSync(new URL('docs/guides/example-networks.md', directory), 'utf8');
   const files = readdirSync(new URL('examples/networks', directory)).filter((name) => name.endsWith('.yaml'));

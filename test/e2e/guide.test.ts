@@ -1,4 +1,4 @@
-// Runs the commands in docs/guide as a reader would, in a temporary copy of the example files.
+// Runs the commands in docs/guides/write-a-node as a reader would, in a temporary copy of the example files.
 
 import { spawnSync } from 'node:child_process';
 import { chmodSync, cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';

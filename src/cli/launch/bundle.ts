@@ -1,4 +1,4 @@
-// Loads the program bundle with its V8 code cache. See docs/decisions/start-up.md.
+// Loads the program bundle with its V8 code cache. See docs/design/start-up.md.
 import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { basename } from 'node:path';

@@ -1,4 +1,4 @@
-// Entry point of the built program, dist/peerster.cjs. See docs/decisions/start-up.md.
+// Entry point of the built program, dist/peerster.cjs. See docs/design/start-up.md.
 import { writeSync } from 'node:fs';
 import { join } from 'node:path';
 import { inspect } from 'node:util';

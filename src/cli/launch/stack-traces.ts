@@ -2,7 +2,7 @@
 //
 // Node's --enable-source-maps parses a whole source map when it loads a file, which takes several times as long as
 // starting a node. This module reads a map when a stack is first accessed, and decodes only the sections that the stack
-// refers to. See docs/decisions/start-up.md.
+// refers to. See docs/design/start-up.md.
 import { errorMonitor } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { SourceMap, type SourceMapPayload } from 'node:module';

@@ -426,7 +426,7 @@ class VectorComparison {
   behindCount = 0;
   /**
    * An origin whose rumors cannot be sent to this peer. The peer would first need every route rumor that one of the
-   * origin's signatures implies, and there are too many of them (K14 in docs/protocol.md).
+   * origin's signatures implies, and there are too many of them (K14 in docs/reference/protocol.md).
    */
   withheld: Origin | undefined = undefined;
   /** Whether the Status covers only the origins that it lists. */

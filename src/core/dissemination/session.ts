@@ -480,7 +480,7 @@ export class PeerSessions implements Timer {
 
   /**
    * Sends one missing rumor. Before a route rumor, this method also sends the signed rumor that authenticates it (K10
-   * in docs/protocol.md). Route rumors are stored without their signatures, so a peer that verifies signatures would
+   * in docs/reference/protocol.md). Route rumors are stored without their signatures, so a peer that verifies signatures would
    * otherwise reject them.
    */
   private sendMissingRumor(session: PeerSession, progress: Progress, rumor: Rumor): boolean {

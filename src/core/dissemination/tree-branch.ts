@@ -3,7 +3,7 @@
 // `ParentChoice` selects the neighbors from which this node receives an origin's rumors. `Branch` adds the
 // subscriptions of the neighbors to which this node forwards those rumors.
 /**
- * Selects the neighbors that send this node the rumors of one origin (X15 in docs/protocol.md).
+ * Selects the neighbors that send this node the rumors of one origin (X15 in docs/reference/protocol.md).
  *
  * The parent is the neighbor that delivers rumors first. Extra parents are added on lossy links. The other neighbors
  * send tree entries, which show when they could have delivered each rumor.
@@ -176,7 +176,7 @@ class ParentChoice {
  * This node's position in the tree of one origin: its parents and its subscribed children.
  *
  * This class extends `ParentChoice` instead of containing one because every rumor and tree entry needs both, and a
- * second object would cost another cache miss (see docs/decisions/large-networks.md).
+ * second object would cost another cache miss (see docs/design/large-networks.md).
  */
 export class Branch extends ParentChoice {
   /** Number of hops from the origin to this node along the path of the first rumor, or 0 if unknown. */

@@ -191,7 +191,7 @@ const MAX_BITMAP_QUEUES = 15;
  *
  * A node's first `MAX_BITMAP_QUEUES` queues store each origin's state in its `Branch`, which is usually in the CPU
  * cache already. Using a Map for every queue would make each message a few percent more expensive on real sockets (see
- * docs/decisions/large-networks.md).
+ * docs/design/large-networks.md).
  */
 class EntryQueue {
   /** The queued origins, including canceled ones. If a canceled origin is added again, its last position applies. */

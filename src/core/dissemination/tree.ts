@@ -162,7 +162,7 @@ export class Tree implements Dissemination, StatusPolicy {
 
   /**
    * Returns true if the origin's latest rumor is so recent that it is probably still in transit to the peer (X17 in
-   * docs/protocol.md). The rumor is then not sent in reply to the peer's Status. The peer receives a tree entry
+   * docs/reference/protocol.md). The rumor is then not sent in reply to the peer's Status. The peer receives a tree entry
    * instead, so that it can request the rumor if necessary.
    */
   isServed({ index }: Origin, peer: Peer): boolean {
@@ -468,7 +468,7 @@ const MAX_DRAWS = 16;
 
 /**
  * Decides which neighbors receive an origin's first rumors, before any neighbor has subscribed or unsubscribed (X14 in
- * docs/protocol.md).
+ * docs/reference/protocol.md).
  *
  * A node that is close to the origin sends the rumor to most of its neighbors, because few nodes have it yet. The node
  * estimates what counts as close from its distances to all known origins.

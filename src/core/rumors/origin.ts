@@ -7,7 +7,7 @@
 // signature of the next rumor covers it.
 //
 // After log corruption or a restore from an old backup, an ID without a message may belong to a lost message. Such IDs
-// are in `lostRange` until peers have sent the rumors again (docs/decisions/log-on-disk.md).
+// are in `lostRange` until peers have sent the rumors again (docs/design/storage.md).
 //
 // Invariants:
 // 1. `nextId` never decreases.

@@ -271,7 +271,7 @@ export class SignatureChains {
 
   /**
    * Appends an accepted rumor to its origin's hash chain. A route rumor states which message the origin published last.
-   * If the origin has lost its state, that message can differ from the last one stored here (K9 in docs/protocol.md).
+   * If the origin has lost its state, that message can differ from the last one stored here (K9 in docs/reference/protocol.md).
    */
   extend(rumor: Rumor, signature: Omit<RumorSignature, 'key'> | undefined): void {
     const chain = this.chains.get(rumor.origin);

@@ -234,7 +234,7 @@ function getUntestedResults(results: readonly RequirementResult[]): readonly Req
   );
 }
 
-/** Sorts results by the chapter of docs/guide that introduces their requirement, so that prerequisites come first. */
+/** Sorts results by the chapter of docs/guides/write-a-node that introduces their requirement, so that prerequisites come first. */
 export function sortByGuideOrder<T extends { readonly requirement: Requirement }>(results: readonly T[]): readonly T[] {
   return results.toSorted((one, other) => getChapterIndex(one.requirement) - getChapterIndex(other.requirement));
 }

@@ -114,7 +114,7 @@ export function sectionLink(requirement: string): string {
   return `docs/reference/protocol.md#${letter.toLowerCase()}-${(PROTOCOL_SECTIONS[letter] ?? '').replaceAll(' ', '-')}`;
 }
 
-/** A chapter of docs/guide. */
+/** A chapter of docs/guides/write-a-node. */
 interface Chapter {
   /** Name of the chapter. The name is also the chapter's file name and its selector for `peerster conform --only`. */
   readonly name: string;

@@ -325,7 +325,7 @@ type Evidence = NonNullable<CheckedRequirement['evidence']>;
 const MAX_LISTED_VIOLATIONS = 5;
 
 /**
- * Returns one failure for each violated requirement, in the order of docs/guide, followed by the failures for untested
+ * Returns one failure for each violated requirement, in the order of docs/guides/write-a-node, followed by the failures for untested
  * requirements.
  */
 function getRequirementFailures(

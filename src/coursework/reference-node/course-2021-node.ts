@@ -1,4 +1,4 @@
-// The reference node for the protocol that the EPFL course has used since 2021. See docs/course-since-2021.md.
+// The reference node for the protocol that the EPFL course has used since 2021. See docs/guides/epfl-course-2021.md.
 //
 // Peerster's core disseminates the rumors, and `JsonSocketAdapter` translates the core's packets to and from the
 // course's JSON format. This file adds what the core does not cover: a routing table for unicast packets, heartbeats,

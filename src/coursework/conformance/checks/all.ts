@@ -85,7 +85,7 @@ function getSortKey(requirement: string): number {
 /**
  * Expands a selector to a list of requirements.
  *
- * @param name A requirement (`G5`), a section letter (`G`) or a chapter of docs/guide (`rumors`).
+ * @param name A requirement (`G5`), a section letter (`G`) or a chapter of docs/guides/write-a-node (`rumors`).
  * @returns The matching requirements, or an empty array if the name is unknown.
  */
 export function selectRequirements(name: string): readonly Requirement[] {

@@ -35,7 +35,7 @@ export interface MetadataRecord {
 }
 
 // Record bodies are protobuf messages and use the same reader and writer as packets. The schema is in
-// docs/decisions/log-on-disk.md.
+// docs/design/storage.md.
 
 /** The record that starts a segment and links it to the previous segment. */
 export interface SegmentStart {

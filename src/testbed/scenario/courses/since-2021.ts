@@ -5,7 +5,7 @@ import type { Course } from './course.js';
 /**
  * The EPFL course (CS-438) since 2021. Packets are JSON, nodes are identified by their addresses, and programs are
  * controlled over HTTP. Nodes list every message that they have processed, so deliveries need not be inferred from
- * traffic. See docs/course-since-2021.md.
+ * traffic. See docs/guides/epfl-course-2021.md.
  */
 export const COURSE_SINCE_2021 = {
   remark: 'using the 2021 course protocol',

@@ -3,7 +3,7 @@
 // Faults on the same link compose: delays add up, losses are independent, and queues are connected in series. The
 // result does not depend on the order in which the faults were added. Each fault draws its own random number for each
 // datagram, so adding or removing one fault does not change the random choices of the others (see
-// docs/decisions/randomness.md).
+// docs/design/simulation.md).
 
 import { invalidRequest, PeersterError } from '../../../core/protocol/errors.js';
 import type { Random } from '../../../core/protocol/random.js';
