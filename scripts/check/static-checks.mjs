@@ -11,6 +11,7 @@ const CHECKS = {
   // With --type-check, the lint pass also does the work of `npm run typecheck`. Each file is checked with the nearest
   // tsconfig.json.
   'lint and type check': npmScript('lint:code', '--type-check'),
+  spelling: npmScript('lint:spelling'),
   'protobuf lint': npmScript('lint:proto'),
   'API is compatible with the latest release': ['node', 'scripts/check/breaking-changes.mjs'],
   'generated code is up to date': ['node', 'scripts/generate/checksums.mjs'],
