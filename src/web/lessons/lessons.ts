@@ -52,7 +52,7 @@ warmUp: 0
 
 /** Demonstrates that rumor mongering without anti-entropy usually misses some nodes. */
 const randomSpreadLesson: Lesson = {
-  id: 'everybody',
+  id: 'dissemination',
   title: 'Spread a rumor at random',
   speed: 0.3,
   networkFile: () => `
