@@ -171,7 +171,7 @@ const (
 	PeerDialect_PEER_DIALECT_COURSE PeerDialect = 1
 	// The encoding of the reference implementation, ageapps/Peerster.
 	PeerDialect_PEER_DIALECT_REFERENCE PeerDialect = 2
-	// The encoding of the EPFL course (CS-438) with Peerster's protocol extensions.
+	// The encoding that the EPFL course (CS-438) specifies, plus Peerster's protocol extensions.
 	PeerDialect_PEER_DIALECT_PEERSTER PeerDialect = 3
 )
 
@@ -437,7 +437,7 @@ type NodeMessage struct {
 	// `peerster-node: *`.
 	Node string `protobuf:"bytes,10,opt,name=node,proto3" json:"node,omitempty"`
 	// A number that changes when the origin loses its state and reuses rumor IDs. Together, `origin`, `epoch` and `id`
-	// uniquely identify a rumor. Set only if the node is called through a network server.
+	// uniquely identify a rumor. Set only if the node belongs to a NetworkService network.
 	Epoch         *uint32 `protobuf:"varint,11,opt,name=epoch,proto3,oneof" json:"epoch,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -558,8 +558,8 @@ type VersionVectorEntry struct {
 	// The highest ID up to which every rumor from the origin is present. A value of 0 means that the first rumor is
 	// missing.
 	LastId uint32 `protobuf:"varint,2,opt,name=last_id,json=lastId,proto3" json:"last_id,omitempty"`
-	// The epoch of the rumor with ID `last_id` (see `NodeMessage.epoch`). Set only in GetVersionVector responses from a
-	// network server.
+	// The epoch of the rumor with ID `last_id` (see `NodeMessage.epoch`). Set only in GetVersionVector responses, and
+	// only if the node belongs to a NetworkService network.
 	Epoch         *uint32 `protobuf:"varint,3,opt,name=epoch,proto3,oneof" json:"epoch,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -702,8 +702,8 @@ func (x *PacketCount) GetBytesOut() uint64 {
 // The number of packets that a node dropped for one reason.
 type DropCount struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The reason for dropping the packets, for example `malformed` or `origins-full`. See docs/protocol.md for all
-	// reasons.
+	// The reason for dropping the packets, for example `malformed` or `origins-full`. See docs/reference/protocol.md for
+	// all reasons.
 	Reason string `protobuf:"bytes,1,opt,name=reason,proto3" json:"reason,omitempty"`
 	// The number of packets that were dropped for this reason.
 	Count         uint64 `protobuf:"varint,2,opt,name=count,proto3" json:"count,omitempty"`
@@ -832,7 +832,7 @@ func (x *Counters) GetReceiveBufferErrorCount() uint64 {
 // A configurable protocol parameter and its current value.
 type Setting struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The name of the setting, as listed in docs/settings.md.
+	// The name of the setting, as listed in docs/reference/settings.md.
 	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	// The value of the setting, in the unit given by `unit`.
 	Value float64 `protobuf:"fixed64,2,opt,name=value,proto3" json:"value,omitempty"`
@@ -1195,7 +1195,8 @@ type NodeStorage struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The path of the node's data directory.
 	DataDirectory string `protobuf:"bytes,1,opt,name=data_directory,json=dataDirectory,proto3" json:"data_directory,omitempty"`
-	// The durability that a message must reach before SendMessage returns and readers can see the message.
+	// The durability guarantee for messages. SendMessage returns, and readers see a message, only after this guarantee is
+	// met.
 	SyncMode      SyncMode `protobuf:"varint,2,opt,name=sync_mode,json=syncMode,proto3,enum=peerster.v1.SyncMode" json:"sync_mode,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2618,8 +2619,8 @@ type SearchEnded struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The reason why the search ended.
 	Reason SearchEndReason `protobuf:"varint,1,opt,name=reason,proto3,enum=peerster.v1.SearchEndReason" json:"reason,omitempty"`
-	// The number of full matches. Each node that has every chunk of a matching file counts as one full match. A file that
-	// is complete only across several nodes also counts as one.
+	// The number of full matches. Each node that has every chunk of a matching file counts as one full match. A file
+	// whose chunks are all available, but spread across several nodes, also counts as one full match.
 	FullMatchCount uint32 `protobuf:"varint,2,opt,name=full_match_count,json=fullMatchCount,proto3" json:"full_match_count,omitempty"`
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache

@@ -69,7 +69,7 @@ const (
 	NetworkEngine_NETWORK_ENGINE_PROCESSES NetworkEngine = 3
 	// The network uses nodes that are already running, possibly on other machines. Specify the nodes in
 	// `CreateNetworkRequest.attached` or with the server's `--attach` flag. Supports up to 1,000 nodes. See
-	// docs/attached.md.
+	// docs/guides/attached-nodes.md.
 	NetworkEngine_NETWORK_ENGINE_ATTACHED NetworkEngine = 4
 )
 
@@ -386,10 +386,10 @@ const (
 	// The program gossips over UDP sockets. Requires the `processes` engine.
 	ProgramInterface_PROGRAM_INTERFACE_SOCKETS ProgramInterface = 1
 	// The program reads events from standard input and writes actions to standard output, in virtual time. Requires the
-	// `emulated` engine. See docs/stdio-nodes.md.
+	// `emulated` engine. See docs/reference/stdio-protocol.md.
 	ProgramInterface_PROGRAM_INTERFACE_STDIO ProgramInterface = 2
 	// The program uses the Maelstrom protocol. Requires the `processes` engine, and all nodes in the network must use
-	// this interface. See docs/maelstrom.md.
+	// this interface. See docs/guides/maelstrom.md.
 	ProgramInterface_PROGRAM_INTERFACE_MAELSTROM ProgramInterface = 3
 )
 
@@ -1529,7 +1529,7 @@ func (x *SlowFault) GetQueuePackets() uint32 {
 }
 
 // A network problem that is injected into links or nodes. Network files support the same fault types and defaults (see
-// docs/network-file.md).
+// docs/reference/network-file.md).
 type Fault struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Optional. The ID of the fault, which must be unique among the active faults. If empty, the server assigns an ID.
@@ -1874,7 +1874,7 @@ func (x *ProgramLimits) GetDiskBytes() uint64 {
 //
 // If only `directory` is set, the commands are detected from the files in that directory. The `node` and `client`
 // commands are split into arguments using shell quoting rules, but do not run in a shell. Placeholders such as `{name}`
-// are expanded within each argument. See docs/external-nodes.md for all placeholders.
+// are expanded within each argument. See docs/guides/external-nodes.md for all placeholders.
 type ExternalProgram struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The command that starts a node, for example `./Peerster -UIPort={ui} -gossipAddr={gossip} -name={name}
@@ -1901,7 +1901,7 @@ type ExternalProgram struct {
 	ProgramInterface ProgramInterface `protobuf:"varint,8,opt,name=program_interface,json=programInterface,proto3,enum=peerster.v1alpha.ProgramInterface" json:"program_interface,omitempty"`
 	// Optional. If true, the build and the nodes run in a sandbox that exposes only their copy of `directory` and the
 	// system's programs, without network access. The request fails with UNIMPLEMENTED if the program uses sockets or if
-	// the server has no sandbox support. See docs/external-nodes.md.
+	// the server has no sandbox support. See docs/guides/external-nodes.md.
 	Sandboxed bool `protobuf:"varint,9,opt,name=sandboxed,proto3" json:"sandboxed,omitempty"`
 	// Optional. For programs with a custom wire protocol, a regular expression that matches the line that a node prints
 	// when it receives a message. The first capture group, or the whole match if there is no group, is the message
@@ -2018,7 +2018,7 @@ type NewNode struct {
 	// If empty, the server assigns a name such as `n1` or `n2`. Required in timeline entries.
 	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	// Optional. Protocol settings that override the network's settings for this node, keyed by the names in
-	// docs/settings.md.
+	// docs/reference/settings.md.
 	Settings map[string]float64 `protobuf:"bytes,2,rep,name=settings,proto3" json:"settings,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"fixed64,2,opt,name=value"`
 	// Optional. The node's dissemination strategy: `tree`, `mongering` or `simple`. If empty, the node uses the network's
 	// strategy.
@@ -2280,13 +2280,13 @@ type CreateNetworkRequest struct {
 	// Optional. Additional nodes to create. If an entry has the name of a node in the topology, the entry configures that
 	// node instead.
 	Nodes []*NewNode `protobuf:"bytes,9,rep,name=nodes,proto3" json:"nodes,omitempty"`
-	// Optional. The protocol settings for all nodes, keyed by the names in docs/settings.md. If `strategy` is empty,
-	// settings that do not apply to the default strategy, such as `coin`, are rejected with INVALID_SETTING.
+	// Optional. The protocol settings for all nodes, keyed by the names in docs/reference/settings.md. If `strategy` is
+	// empty, settings that do not apply to the default strategy, such as `coin`, are rejected with INVALID_SETTING.
 	Settings map[string]float64 `protobuf:"bytes,10,rep,name=settings,proto3" json:"settings,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"fixed64,2,opt,name=value"`
 	// Optional. The dissemination strategy: `tree`, `mongering`, `simple`, or the path of a custom strategy (see
-	// docs/strategies.md). If neither this field nor the network file specifies a strategy, the default is `tree`, or
-	// `mongering` if the network includes external programs. Custom strategies require a server that was started with
-	// `--allow-strategies`.
+	// docs/guides/custom-strategies.md). If neither this field nor the network file specifies a strategy, the default is
+	// `tree`, or `mongering` if the network includes external programs. Custom strategies require a server that was
+	// started with `--allow-strategies`.
 	Strategy string `protobuf:"bytes,11,opt,name=strategy,proto3" json:"strategy,omitempty"`
 	// Optional. The baseline latency and packet loss of all links.
 	Links *LinkSettings `protobuf:"bytes,12,opt,name=links,proto3" json:"links,omitempty"`
@@ -2526,9 +2526,9 @@ type CreateNetworkRequest_Graphml struct {
 }
 
 type CreateNetworkRequest_NetworkFile struct {
-	// The content of a YAML network file (see docs/network-file.md). The request's `name`, `engine`, `seed` and
-	// `strategy` override the values in the file. The `names`, `nodes`, `settings`, `links` and `program` fields must
-	// be unset. The file's timeline and workload start after its warm-up period.
+	// The content of a YAML network file (see docs/reference/network-file.md). The request's `name`, `engine`, `seed`
+	// and `strategy` override the values in the file. The `names`, `nodes`, `settings`, `links` and `program` fields
+	// must be unset. The file's timeline and workload start after its warm-up period.
 	NetworkFile string `protobuf:"bytes,7,opt,name=network_file,json=networkFile,proto3,oneof"`
 }
 
@@ -7507,7 +7507,7 @@ type GetReportResponse struct {
 	// The full report as a JSON document. In addition to the statistics, the document includes the coverage curve,
 	// per-node load, graph metrics, the executed actions and the result.
 	Json string `protobuf:"bytes,2,opt,name=json,proto3" json:"json,omitempty"`
-	// The outcome of the run so far and the reasons for it. See docs/outcomes.md for the rules.
+	// The outcome of the run so far and the reasons for it. See docs/concepts/outcomes.md for the rules.
 	Result *RunResult `protobuf:"bytes,3,opt,name=result,proto3" json:"result,omitempty"`
 	// The SHA-256 hash of all packets and events so far, in hexadecimal. Identical runs have identical digests. Empty
 	// unless the network is emulated and was created with `digest`.
@@ -7574,7 +7574,8 @@ func (x *GetReportResponse) GetDigest() string {
 	return ""
 }
 
-// The result of checking a run against the assertions in its network file and the requirements in docs/protocol.md.
+// The result of checking a run against the assertions in its network file and the requirements in
+// docs/reference/protocol.md.
 type RunResult struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The overall verdict of the run.
@@ -7656,7 +7657,7 @@ func (x *RunResult) GetMachineProblems() []string {
 	return nil
 }
 
-// A node's violation of a requirement in docs/protocol.md.
+// A node's violation of a requirement in docs/reference/protocol.md.
 type Violation struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The ID of the violated requirement, for example `G5`.

@@ -13,11 +13,11 @@ export const protobufFileName = "peerster/v1/gossip.proto";
 
 /**
  * The wire format that nodes use to communicate with each other. Each UDP datagram contains one GossipPacket. See
- * docs/protocol.md for the rules that govern each packet type.
+ * docs/reference/protocol.md for the rules that govern each packet type.
  *
  * Fields numbered 16 and higher are Peerster extensions, which other implementations ignore. Scalar fields are
- * `optional` because the Go codec of the EPFL course (CS-438) writes zero values explicitly, and because the presence
- * of some fields is significant (see `StatusPacket.route`).
+ * `optional` because the Go codec used in the EPFL course (CS-438) writes zero values explicitly, and because the
+ * presence of some fields is significant (see `StatusPacket.route`).
  */
 
 /**
@@ -60,27 +60,31 @@ export interface GossipPacket {
   searchReply:
     | SearchReply
     | undefined;
-  /** Extension. Several rumors in one datagram. Sent only to peers that have announced the bundles capability. */
+  /**
+   * Several rumors in one datagram. Sent only to peers that have announced the bundles capability. This field is a
+   * Peerster extension.
+   */
   bundle:
     | RumorBundle
     | undefined;
   /**
-   * Extension. The sender's state in the broadcast trees of one or more origins. Sent only to peers that have announced
-   * the trees capability.
+   * The sender's state in the broadcast trees of one or more origins. Sent only to peers that have announced the trees
+   * capability. This field is a Peerster extension.
    */
   tree:
     | TreeStatus
     | undefined;
   /**
-   * Extension. A message from a custom dissemination strategy. Sent only to peers that have announced the same
-   * strategy.
+   * A message from a custom dissemination strategy. Sent only to peers that have announced the same strategy. This
+   * field is a Peerster extension.
    */
   strategyMessage:
     | StrategyMessage
     | undefined;
   /**
-   * Extension. The first message from a custom dissemination strategy to a peer whose capabilities are not known yet.
-   * This field is sent together with `status`, so a peer without the strategy sees an ordinary Status packet.
+   * The first message from a custom dissemination strategy to a peer whose capabilities are not known yet. This field
+   * is sent together with `status`, so a peer without the strategy sees an ordinary Status packet. This field is a
+   * Peerster extension.
    */
   greetedStrategyMessage: StrategyMessage | undefined;
 }
@@ -102,7 +106,7 @@ export interface SimpleMessage {
 /**
  * A message that is gossiped to every node. The origin and the ID identify the rumor.
  *
- * Fields 16 to 21 are used only if the origin signs its rumors. See "Signed rumors" in docs/protocol.md.
+ * Fields 16 to 21 are used only if the origin signs its rumors. See "Signed rumors" in docs/reference/protocol.md.
  */
 export interface RumorMessage {
   /** The name of the node that published the rumor, 1 to 255 bytes of UTF-8. */
@@ -118,40 +122,40 @@ export interface RumorMessage {
     | string
     | undefined;
   /**
-   * Extension. A random number that the origin chooses each time it starts. Receivers use this number to distinguish a
-   * restart from a fork.
+   * A random number that the origin chooses each time it starts. Receivers use this number to distinguish a restart
+   * from a fork. This field is a Peerster extension.
    */
   runId?:
     | number
     | undefined;
   /**
-   * Extension. The ID of the origin's previous rumor with a payload, or 0 if there is none. Omitted if the value equals
-   * `id` - 1.
+   * The ID of the origin's previous rumor with a payload, or 0 if there is none. Omitted if the value equals `id` - 1.
+   * This field is a Peerster extension.
    */
   previousId?:
     | number
     | undefined;
   /**
-   * Extension. The SHA-256 hash of the origin's previous signed rumor with a payload, computed over the entire encoded
-   * RumorMessage. Omitted if there is no such rumor.
+   * The SHA-256 hash of the origin's previous signed rumor with a payload, computed over the entire encoded
+   * RumorMessage. Omitted if there is no such rumor. This field is a Peerster extension.
    */
   previousHash?:
     | Uint8Array
     | undefined;
-  /** Extension. The origin's 32-byte Ed25519 public key. */
+  /** The origin's 32-byte Ed25519 public key. This field is a Peerster extension. */
   key?:
     | Uint8Array
     | undefined;
   /**
-   * Extension. The SHA-256 hash of the origin's next rumor, which lets one signature cover a series of rumors. A value
-   * of 32 zero bytes ends the series.
+   * The SHA-256 hash of the origin's next rumor, which lets one signature cover a series of rumors. A value of 32 zero
+   * bytes ends the series. This field is a Peerster extension.
    */
   nextHash?:
     | Uint8Array
     | undefined;
   /**
-   * Extension. The 64-byte Ed25519 signature over all preceding bytes of the encoded message. This field must be
-   * encoded last.
+   * The 64-byte Ed25519 signature over all preceding bytes of the encoded message. This field must be encoded last.
+   * This field is a Peerster extension.
    */
   signature?: Uint8Array | undefined;
 }
@@ -167,7 +171,10 @@ export interface RumorBundle {
   tree: TreeStatus | undefined;
 }
 
-/** A protocol extension that nodes use to maintain a broadcast tree for each origin. See "Trees" in docs/protocol.md. */
+/**
+ * A protocol extension that nodes use to maintain a broadcast tree for each origin. See "Trees" in
+ * docs/reference/protocol.md.
+ */
 export interface TreeStatus {
   /** The sender's state for each origin that this update covers. */
   entries: TreeEntry[];
@@ -187,8 +194,8 @@ export interface TreeEntry {
     | number
     | undefined;
   /**
-   * The time since the sender received the origin's latest rumor, or could have received it from another neighbor, in
-   * milliseconds.
+   * The time in milliseconds since the sender received the origin's latest rumor, or could have received it from
+   * another neighbor.
    */
   age?:
     | number
@@ -206,7 +213,7 @@ export interface TreeEntry {
 
 /**
  * A protocol extension that carries data between two nodes that run the same custom dissemination strategy. See
- * docs/strategies.md.
+ * docs/guides/custom-strategies.md.
  */
 export interface StrategyMessage {
   /** The 32-bit hash that identifies the strategy. A node that runs a different strategy drops the message. */
@@ -242,7 +249,8 @@ export interface StatusPacket {
     | string
     | undefined;
   /**
-   * Extension. A bit mask of the protocol extensions that the sender supports:
+   * A bit mask of the protocol extensions that the sender supports. This field is itself a Peerster extension. The bits
+   * have the following meanings:
    *
    * - 0x1 (bundles): rumor bundles, partial version vectors, fingerprints and multi-block data requests.
    * - 0x2 (trees): broadcast trees.
@@ -253,28 +261,34 @@ export interface StatusPacket {
     | number
     | undefined;
   /**
-   * Extension. If set, this Status covers only the origins whose names are in the range. Cannot be combined with
-   * `listed`.
+   * If set, this Status covers only the origins whose names are in the range. Cannot be combined with `listed`. This
+   * field is a Peerster extension.
    */
   range:
     | StatusRange
     | undefined;
-  /** Extension. If true, this Status covers only the origins in `want` and implies nothing about other origins. */
+  /**
+   * If true, this Status covers only the origins in `want` and implies nothing about other origins. This field is a
+   * Peerster extension.
+   */
   listed?:
     | boolean
     | undefined;
   /**
-   * Extension. A nonzero number that the receiver should echo in `response` to prove that it receives packets at its
-   * address.
+   * A nonzero number that the receiver should echo in `response` to prove that it receives packets at its address. This
+   * field is a Peerster extension.
    */
   challenge?:
     | number
     | undefined;
-  /** Extension. The `challenge` value from the Status packet that this packet answers. */
+  /** The `challenge` value from the Status packet that this packet answers. This field is a Peerster extension. */
   response?:
     | number
     | undefined;
-  /** Extension. A compact summary that replaces a large version vector. If this field is set, `want` is empty. */
+  /**
+   * A compact summary that replaces a large version vector. If this field is set, `want` is empty. This field is a
+   * Peerster extension.
+   */
   fingerprints: Fingerprints | undefined;
 }
 
@@ -290,7 +304,7 @@ export interface StatusRange {
 
 /**
  * A protocol extension that summarizes a version vector as hashes of name ranges, so that two nodes can find
- * differences without exchanging the whole vector. See X18 in docs/protocol.md.
+ * differences without exchanging the whole vector. See X18 in docs/reference/protocol.md.
  */
 export interface Fingerprints {
   /**
@@ -332,7 +346,10 @@ export interface PrivateMessage {
   origin?:
     | string
     | undefined;
-  /** An identifier that Peerster nodes use to detect duplicates. Nodes of the EPFL course (CS-438) always send 0. */
+  /**
+   * An identifier that Peerster nodes use to detect duplicates. Implementations written for the EPFL course (CS-438)
+   * always send 0.
+   */
   id?:
     | number
     | undefined;
@@ -367,15 +384,15 @@ export interface DataRequest {
     | Uint8Array
     | undefined;
   /**
-   * Extension. The hashes of up to 31 additional blocks to request. Sent only to peers that have announced the bundles
-   * capability.
+   * The hashes of up to 31 additional blocks to request. Sent only to peers that have announced the bundles capability.
+   * This field is a Peerster extension.
    */
   moreHashValues: Uint8Array[];
-  /** Extension. The maximum number of blocks that one DataReply may contain. The default is 1. */
+  /** The maximum number of blocks that one DataReply may contain. The default is 1. This field is a Peerster extension. */
   blocksPerReply?: number | undefined;
 }
 
-/** A response to a DataRequest that contains a block (a file chunk or a metafile). */
+/** A response to a DataRequest. The response contains a block (a file chunk or a metafile). */
 export interface DataReply {
   /** The name of the node that is sending the block. */
   origin?:
@@ -397,7 +414,10 @@ export interface DataReply {
   data?:
     | Uint8Array
     | undefined;
-  /** Extension. Additional blocks for the same request. Sent only if `DataRequest.blocks_per_reply` was greater than 1. */
+  /**
+   * Additional blocks for the same request. Sent only if `DataRequest.blocks_per_reply` was greater than 1. This field
+   * is a Peerster extension.
+   */
   more: DataBlock[];
 }
 
@@ -428,7 +448,7 @@ export interface SearchRequest {
   keywords: string[];
 }
 
-/** A response to a SearchRequest that lists the matching files on one node. */
+/** A response to a SearchRequest. The response lists the matching files on one node. */
 export interface SearchReply {
   /** The name of the node that has the files. */
   origin?:
@@ -442,11 +462,11 @@ export interface SearchReply {
   hopLimit?:
     | number
     | undefined;
-  /** The matching files of up to 2 MiB. */
+  /** The matching files that are 2 MiB or smaller. */
   results: SearchResult[];
   /**
-   * Extension. The matching files that are larger than 2 MiB. Each entry in their chunk maps represents a 2 MiB part
-   * instead of a single chunk.
+   * The matching files that are larger than 2 MiB. Each entry in their chunk maps represents a 2 MiB part instead of a
+   * single chunk. This field is a Peerster extension.
    */
   trees: SearchResult[];
 }
@@ -462,8 +482,8 @@ export interface SearchResult {
     | Uint8Array
     | undefined;
   /**
-   * The numbers of the chunks that the responding node has, in packed encoding. Nodes of the EPFL course (CS-438)
-   * number chunks from 1, and the reference implementation numbers them from 0.
+   * The numbers of the chunks that the responding node has, in packed encoding. Implementations written for the EPFL
+   * course (CS-438) number chunks from 1, and the reference implementation numbers them from 0.
    */
   chunkMap: bigint[];
   /** The total number of chunks in the file. */

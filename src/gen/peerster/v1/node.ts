@@ -147,7 +147,7 @@ export enum PeerDialect {
   PEER_DIALECT_COURSE = 1,
   /** PEER_DIALECT_REFERENCE - The encoding of the reference implementation, ageapps/Peerster. */
   PEER_DIALECT_REFERENCE = 2,
-  /** PEER_DIALECT_PEERSTER - The encoding of the EPFL course (CS-438) with Peerster's protocol extensions. */
+  /** PEER_DIALECT_PEERSTER - The encoding that the EPFL course (CS-438) specifies, plus Peerster's protocol extensions. */
   PEER_DIALECT_PEERSTER = 3,
   UNRECOGNIZED = -1,
 }
@@ -463,7 +463,7 @@ export interface NodeMessage {
   node: string;
   /**
    * A number that changes when the origin loses its state and reuses rumor IDs. Together, `origin`, `epoch` and `id`
-   * uniquely identify a rumor. Set only if the node is called through a network server.
+   * uniquely identify a rumor. Set only if the node belongs to a NetworkService network.
    */
   epoch?: number | undefined;
 }
@@ -478,8 +478,8 @@ export interface VersionVectorEntry {
    */
   lastId: number;
   /**
-   * The epoch of the rumor with ID `last_id` (see `NodeMessage.epoch`). Set only in GetVersionVector responses from a
-   * network server.
+   * The epoch of the rumor with ID `last_id` (see `NodeMessage.epoch`). Set only in GetVersionVector responses, and
+   * only if the node belongs to a NetworkService network.
    */
   epoch?: number | undefined;
 }
@@ -504,8 +504,8 @@ export interface PacketCount {
 /** The number of packets that a node dropped for one reason. */
 export interface DropCount {
   /**
-   * The reason for dropping the packets, for example `malformed` or `origins-full`. See docs/protocol.md for all
-   * reasons.
+   * The reason for dropping the packets, for example `malformed` or `origins-full`. See docs/reference/protocol.md for
+   * all reasons.
    */
   reason: string;
   /** The number of packets that were dropped for this reason. */
@@ -529,7 +529,7 @@ export interface Counters {
 
 /** A configurable protocol parameter and its current value. */
 export interface Setting {
-  /** The name of the setting, as listed in docs/settings.md. */
+  /** The name of the setting, as listed in docs/reference/settings.md. */
   name: string;
   /** The value of the setting, in the unit given by `unit`. */
   value: number;
@@ -610,7 +610,10 @@ export interface Signing {
 export interface NodeStorage {
   /** The path of the node's data directory. */
   dataDirectory: string;
-  /** The durability that a message must reach before SendMessage returns and readers can see the message. */
+  /**
+   * The durability guarantee for messages. SendMessage returns, and readers see a message, only after this guarantee is
+   * met.
+   */
   syncMode: SyncMode;
 }
 
@@ -900,8 +903,8 @@ export interface SearchEnded {
   /** The reason why the search ended. */
   reason: SearchEndReason;
   /**
-   * The number of full matches. Each node that has every chunk of a matching file counts as one full match. A file that
-   * is complete only across several nodes also counts as one.
+   * The number of full matches. Each node that has every chunk of a matching file counts as one full match. A file
+   * whose chunks are all available, but spread across several nodes, also counts as one full match.
    */
   fullMatchCount: number;
 }

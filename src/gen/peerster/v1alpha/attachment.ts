@@ -25,8 +25,8 @@ export const protobufPackage = "peerster.v1alpha";
 export const protobufFileName = "peerster/v1alpha/attachment.proto";
 
 /**
- * The API that the `attached` engine uses to borrow a running node for a test run (see docs/attached.md). A node serves
- * this API only if it was started with `-allow-attach`.
+ * The API that the `attached` engine uses to borrow a running node for a test run (see docs/guides/attached-nodes.md).
+ * A node serves this API only if it was started with `-allow-attach`.
  *
  * An attached node restarts with no messages or peers, and uses the settings and the dissemination strategy of the run.
  * It exchanges datagrams only with its assigned neighbors and applies the run's faults to that traffic. When the run
@@ -59,8 +59,8 @@ export interface AttachRequest {
     | Duration
     | undefined;
   /**
-   * Optional. The protocol settings for the run, keyed by the names in docs/settings.md. Omitted settings use their
-   * default values.
+   * Optional. The protocol settings for the run, keyed by the names in docs/reference/settings.md. Omitted settings use
+   * their default values.
    */
   settings: { [key: string]: number };
   /**

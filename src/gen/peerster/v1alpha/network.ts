@@ -71,7 +71,7 @@ export enum NetworkEngine {
   /**
    * NETWORK_ENGINE_ATTACHED - The network uses nodes that are already running, possibly on other machines. Specify the nodes in
    * `CreateNetworkRequest.attached` or with the server's `--attach` flag. Supports up to 1,000 nodes. See
-   * docs/attached.md.
+   * docs/guides/attached-nodes.md.
    */
   NETWORK_ENGINE_ATTACHED = 4,
   UNRECOGNIZED = -1,
@@ -385,12 +385,12 @@ export enum ProgramInterface {
   PROGRAM_INTERFACE_SOCKETS = 1,
   /**
    * PROGRAM_INTERFACE_STDIO - The program reads events from standard input and writes actions to standard output, in virtual time. Requires the
-   * `emulated` engine. See docs/stdio-nodes.md.
+   * `emulated` engine. See docs/reference/stdio-protocol.md.
    */
   PROGRAM_INTERFACE_STDIO = 2,
   /**
    * PROGRAM_INTERFACE_MAELSTROM - The program uses the Maelstrom protocol. Requires the `processes` engine, and all nodes in the network must use
-   * this interface. See docs/maelstrom.md.
+   * this interface. See docs/guides/maelstrom.md.
    */
   PROGRAM_INTERFACE_MAELSTROM = 3,
   UNRECOGNIZED = -1,
@@ -782,7 +782,7 @@ export interface SlowFault {
 
 /**
  * A network problem that is injected into links or nodes. Network files support the same fault types and defaults (see
- * docs/network-file.md).
+ * docs/reference/network-file.md).
  */
 export interface Fault {
   /** Optional. The ID of the fault, which must be unique among the active faults. If empty, the server assigns an ID. */
@@ -878,7 +878,7 @@ export interface ProgramLimits {
  *
  * If only `directory` is set, the commands are detected from the files in that directory. The `node` and `client`
  * commands are split into arguments using shell quoting rules, but do not run in a shell. Placeholders such as `{name}`
- * are expanded within each argument. See docs/external-nodes.md for all placeholders.
+ * are expanded within each argument. See docs/guides/external-nodes.md for all placeholders.
  */
 export interface ExternalProgram {
   /**
@@ -920,7 +920,7 @@ export interface ExternalProgram {
   /**
    * Optional. If true, the build and the nodes run in a sandbox that exposes only their copy of `directory` and the
    * system's programs, without network access. The request fails with UNIMPLEMENTED if the program uses sockets or if
-   * the server has no sandbox support. See docs/external-nodes.md.
+   * the server has no sandbox support. See docs/guides/external-nodes.md.
    */
   sandboxed: boolean;
   /**
@@ -940,7 +940,7 @@ export interface NewNode {
   name: string;
   /**
    * Optional. Protocol settings that override the network's settings for this node, keyed by the names in
-   * docs/settings.md.
+   * docs/reference/settings.md.
    */
   settings: { [key: string]: number };
   /**
@@ -1021,9 +1021,9 @@ export interface CreateNetworkRequest {
     { $case: "graphml"; value: string }
     | //
     /**
-     * The content of a YAML network file (see docs/network-file.md). The request's `name`, `engine`, `seed` and
-     * `strategy` override the values in the file. The `names`, `nodes`, `settings`, `links` and `program` fields must
-     * be unset. The file's timeline and workload start after its warm-up period.
+     * The content of a YAML network file (see docs/reference/network-file.md). The request's `name`, `engine`, `seed`
+     * and `strategy` override the values in the file. The `names`, `nodes`, `settings`, `links` and `program` fields
+     * must be unset. The file's timeline and workload start after its warm-up period.
      */
     { $case: "networkFile"; value: string }
     | undefined;
@@ -1038,15 +1038,15 @@ export interface CreateNetworkRequest {
    */
   nodes: NewNode[];
   /**
-   * Optional. The protocol settings for all nodes, keyed by the names in docs/settings.md. If `strategy` is empty,
-   * settings that do not apply to the default strategy, such as `coin`, are rejected with INVALID_SETTING.
+   * Optional. The protocol settings for all nodes, keyed by the names in docs/reference/settings.md. If `strategy` is
+   * empty, settings that do not apply to the default strategy, such as `coin`, are rejected with INVALID_SETTING.
    */
   settings: { [key: string]: number };
   /**
    * Optional. The dissemination strategy: `tree`, `mongering`, `simple`, or the path of a custom strategy (see
-   * docs/strategies.md). If neither this field nor the network file specifies a strategy, the default is `tree`, or
-   * `mongering` if the network includes external programs. Custom strategies require a server that was started with
-   * `--allow-strategies`.
+   * docs/guides/custom-strategies.md). If neither this field nor the network file specifies a strategy, the default is
+   * `tree`, or `mongering` if the network includes external programs. Custom strategies require a server that was
+   * started with `--allow-strategies`.
    */
   strategy: string;
   /** Optional. The baseline latency and packet loss of all links. */
@@ -1988,7 +1988,7 @@ export interface GetReportResponse {
    * per-node load, graph metrics, the executed actions and the result.
    */
   json: string;
-  /** The outcome of the run so far and the reasons for it. See docs/outcomes.md for the rules. */
+  /** The outcome of the run so far and the reasons for it. See docs/concepts/outcomes.md for the rules. */
   result:
     | RunResult
     | undefined;
@@ -1999,7 +1999,10 @@ export interface GetReportResponse {
   digest: string;
 }
 
-/** The result of checking a run against the assertions in its network file and the requirements in docs/protocol.md. */
+/**
+ * The result of checking a run against the assertions in its network file and the requirements in
+ * docs/reference/protocol.md.
+ */
 export interface RunResult {
   /** The overall verdict of the run. */
   outcome: Outcome;
@@ -2018,7 +2021,7 @@ export interface RunResult_CheckCountsEntry {
   value: bigint;
 }
 
-/** A node's violation of a requirement in docs/protocol.md. */
+/** A node's violation of a requirement in docs/reference/protocol.md. */
 export interface Violation {
   /** The ID of the violated requirement, for example `G5`. */
   requirement: string;

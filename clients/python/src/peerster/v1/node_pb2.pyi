@@ -116,7 +116,7 @@ class _PeerDialectEnumTypeWrapper(google.protobuf.internal.enum_type_wrapper._En
     PEER_DIALECT_REFERENCE: _PeerDialect.ValueType  # 2
     """The encoding of the reference implementation, ageapps/Peerster."""
     PEER_DIALECT_PEERSTER: _PeerDialect.ValueType  # 3
-    """The encoding of the EPFL course (CS-438) with Peerster's protocol extensions."""
+    """The encoding that the EPFL course (CS-438) specifies, plus Peerster's protocol extensions."""
 
 class PeerDialect(_PeerDialect, metaclass=_PeerDialectEnumTypeWrapper):
     """The variant of the packet encoding that a peer uses."""
@@ -128,7 +128,7 @@ PEER_DIALECT_COURSE: PeerDialect.ValueType  # 1
 PEER_DIALECT_REFERENCE: PeerDialect.ValueType  # 2
 """The encoding of the reference implementation, ageapps/Peerster."""
 PEER_DIALECT_PEERSTER: PeerDialect.ValueType  # 3
-"""The encoding of the EPFL course (CS-438) with Peerster's protocol extensions."""
+"""The encoding that the EPFL course (CS-438) specifies, plus Peerster's protocol extensions."""
 global___PeerDialect = PeerDialect
 
 class _SearchEndReason:
@@ -314,7 +314,7 @@ class NodeMessage(google.protobuf.message.Message):
     """
     epoch: builtins.int
     """A number that changes when the origin loses its state and reuses rumor IDs. Together, `origin`, `epoch` and `id`
-    uniquely identify a rumor. Set only if the node is called through a network server.
+    uniquely identify a rumor. Set only if the node belongs to a NetworkService network.
     """
     @property
     def accept_time(self) -> google.protobuf.timestamp_pb2.Timestamp:
@@ -357,8 +357,8 @@ class VersionVectorEntry(google.protobuf.message.Message):
     missing.
     """
     epoch: builtins.int
-    """The epoch of the rumor with ID `last_id` (see `NodeMessage.epoch`). Set only in GetVersionVector responses from a
-    network server.
+    """The epoch of the rumor with ID `last_id` (see `NodeMessage.epoch`). Set only in GetVersionVector responses, and
+    only if the node belongs to a NetworkService network.
     """
     def __init__(
         self,
@@ -418,8 +418,8 @@ class DropCount(google.protobuf.message.Message):
     REASON_FIELD_NUMBER: builtins.int
     COUNT_FIELD_NUMBER: builtins.int
     reason: builtins.str
-    """The reason for dropping the packets, for example `malformed` or `origins-full`. See docs/protocol.md for all
-    reasons.
+    """The reason for dropping the packets, for example `malformed` or `origins-full`. See docs/reference/protocol.md for
+    all reasons.
     """
     count: builtins.int
     """The number of packets that were dropped for this reason."""
@@ -481,7 +481,7 @@ class Setting(google.protobuf.message.Message):
     VALUE_FIELD_NUMBER: builtins.int
     UNIT_FIELD_NUMBER: builtins.int
     name: builtins.str
-    """The name of the setting, as listed in docs/settings.md."""
+    """The name of the setting, as listed in docs/reference/settings.md."""
     value: builtins.float
     """The value of the setting, in the unit given by `unit`."""
     unit: builtins.str
@@ -652,7 +652,9 @@ class NodeStorage(google.protobuf.message.Message):
     data_directory: builtins.str
     """The path of the node's data directory."""
     sync_mode: global___SyncMode.ValueType
-    """The durability that a message must reach before SendMessage returns and readers can see the message."""
+    """The durability guarantee for messages. SendMessage returns, and readers see a message, only after this guarantee is
+    met.
+    """
     def __init__(
         self,
         *,
@@ -1272,8 +1274,8 @@ class SearchEnded(google.protobuf.message.Message):
     reason: global___SearchEndReason.ValueType
     """The reason why the search ended."""
     full_match_count: builtins.int
-    """The number of full matches. Each node that has every chunk of a matching file counts as one full match. A file that
-    is complete only across several nodes also counts as one.
+    """The number of full matches. Each node that has every chunk of a matching file counts as one full match. A file
+    whose chunks are all available, but spread across several nodes, also counts as one full match.
     """
     def __init__(
         self,

@@ -70,7 +70,7 @@ class _NetworkEngineEnumTypeWrapper(google.protobuf.internal.enum_type_wrapper._
     NETWORK_ENGINE_ATTACHED: _NetworkEngine.ValueType  # 4
     """The network uses nodes that are already running, possibly on other machines. Specify the nodes in
     `CreateNetworkRequest.attached` or with the server's `--attach` flag. Supports up to 1,000 nodes. See
-    docs/attached.md.
+    docs/guides/attached-nodes.md.
     """
 
 class NetworkEngine(_NetworkEngine, metaclass=_NetworkEngineEnumTypeWrapper):
@@ -89,7 +89,7 @@ NETWORK_ENGINE_PROCESSES: NetworkEngine.ValueType  # 3
 NETWORK_ENGINE_ATTACHED: NetworkEngine.ValueType  # 4
 """The network uses nodes that are already running, possibly on other machines. Specify the nodes in
 `CreateNetworkRequest.attached` or with the server's `--attach` flag. Supports up to 1,000 nodes. See
-docs/attached.md.
+docs/guides/attached-nodes.md.
 """
 global___NetworkEngine = NetworkEngine
 
@@ -253,11 +253,11 @@ class _ProgramInterfaceEnumTypeWrapper(google.protobuf.internal.enum_type_wrappe
     """The program gossips over UDP sockets. Requires the `processes` engine."""
     PROGRAM_INTERFACE_STDIO: _ProgramInterface.ValueType  # 2
     """The program reads events from standard input and writes actions to standard output, in virtual time. Requires the
-    `emulated` engine. See docs/stdio-nodes.md.
+    `emulated` engine. See docs/reference/stdio-protocol.md.
     """
     PROGRAM_INTERFACE_MAELSTROM: _ProgramInterface.ValueType  # 3
     """The program uses the Maelstrom protocol. Requires the `processes` engine, and all nodes in the network must use
-    this interface. See docs/maelstrom.md.
+    this interface. See docs/guides/maelstrom.md.
     """
 
 class ProgramInterface(_ProgramInterface, metaclass=_ProgramInterfaceEnumTypeWrapper):
@@ -271,11 +271,11 @@ PROGRAM_INTERFACE_SOCKETS: ProgramInterface.ValueType  # 1
 """The program gossips over UDP sockets. Requires the `processes` engine."""
 PROGRAM_INTERFACE_STDIO: ProgramInterface.ValueType  # 2
 """The program reads events from standard input and writes actions to standard output, in virtual time. Requires the
-`emulated` engine. See docs/stdio-nodes.md.
+`emulated` engine. See docs/reference/stdio-protocol.md.
 """
 PROGRAM_INTERFACE_MAELSTROM: ProgramInterface.ValueType  # 3
 """The program uses the Maelstrom protocol. Requires the `processes` engine, and all nodes in the network must use
-this interface. See docs/maelstrom.md.
+this interface. See docs/guides/maelstrom.md.
 """
 global___ProgramInterface = ProgramInterface
 
@@ -806,7 +806,7 @@ global___SlowFault = SlowFault
 @typing.final
 class Fault(google.protobuf.message.Message):
     """A network problem that is injected into links or nodes. Network files support the same fault types and defaults (see
-    docs/network-file.md).
+    docs/reference/network-file.md).
     """
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
@@ -956,7 +956,7 @@ class ExternalProgram(google.protobuf.message.Message):
 
     If only `directory` is set, the commands are detected from the files in that directory. The `node` and `client`
     commands are split into arguments using shell quoting rules, but do not run in a shell. Placeholders such as `{name}`
-    are expanded within each argument. See docs/external-nodes.md for all placeholders.
+    are expanded within each argument. See docs/guides/external-nodes.md for all placeholders.
     """
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
@@ -998,7 +998,7 @@ class ExternalProgram(google.protobuf.message.Message):
     sandboxed: builtins.bool
     """Optional. If true, the build and the nodes run in a sandbox that exposes only their copy of `directory` and the
     system's programs, without network access. The request fails with UNIMPLEMENTED if the program uses sockets or if
-    the server has no sandbox support. See docs/external-nodes.md.
+    the server has no sandbox support. See docs/guides/external-nodes.md.
     """
     delivery_pattern: builtins.str
     """Optional. For programs with a custom wire protocol, a regular expression that matches the line that a node prints
@@ -1070,7 +1070,7 @@ class NewNode(google.protobuf.message.Message):
     @property
     def settings(self) -> google.protobuf.internal.containers.ScalarMap[builtins.str, builtins.float]:
         """Optional. Protocol settings that override the network's settings for this node, keyed by the names in
-        docs/settings.md.
+        docs/reference/settings.md.
         """
 
     @property
@@ -1239,15 +1239,15 @@ class CreateNetworkRequest(google.protobuf.message.Message):
     and bandwidth attributes on edges are applied to the links.
     """
     network_file: builtins.str
-    """The content of a YAML network file (see docs/network-file.md). The request's `name`, `engine`, `seed` and
-    `strategy` override the values in the file. The `names`, `nodes`, `settings`, `links` and `program` fields must
-    be unset. The file's timeline and workload start after its warm-up period.
+    """The content of a YAML network file (see docs/reference/network-file.md). The request's `name`, `engine`, `seed`
+    and `strategy` override the values in the file. The `names`, `nodes`, `settings`, `links` and `program` fields
+    must be unset. The file's timeline and workload start after its warm-up period.
     """
     strategy: builtins.str
     """Optional. The dissemination strategy: `tree`, `mongering`, `simple`, or the path of a custom strategy (see
-    docs/strategies.md). If neither this field nor the network file specifies a strategy, the default is `tree`, or
-    `mongering` if the network includes external programs. Custom strategies require a server that was started with
-    `--allow-strategies`.
+    docs/guides/custom-strategies.md). If neither this field nor the network file specifies a strategy, the default is
+    `tree`, or `mongering` if the network includes external programs. Custom strategies require a server that was
+    started with `--allow-strategies`.
     """
     max_output_lines: builtins.int
     """Optional. The number of recent output lines to retain per node for ListOutputLines, limited to 100,000 lines across
@@ -1293,8 +1293,8 @@ class CreateNetworkRequest(google.protobuf.message.Message):
 
     @property
     def settings(self) -> google.protobuf.internal.containers.ScalarMap[builtins.str, builtins.float]:
-        """Optional. The protocol settings for all nodes, keyed by the names in docs/settings.md. If `strategy` is empty,
-        settings that do not apply to the default strategy, such as `coin`, are rejected with INVALID_SETTING.
+        """Optional. The protocol settings for all nodes, keyed by the names in docs/reference/settings.md. If `strategy` is
+        empty, settings that do not apply to the default strategy, such as `coin`, are rejected with INVALID_SETTING.
         """
 
     @property
@@ -3524,7 +3524,7 @@ class GetReportResponse(google.protobuf.message.Message):
 
     @property
     def result(self) -> global___RunResult:
-        """The outcome of the run so far and the reasons for it. See docs/outcomes.md for the rules."""
+        """The outcome of the run so far and the reasons for it. See docs/concepts/outcomes.md for the rules."""
 
     def __init__(
         self,
@@ -3541,7 +3541,9 @@ global___GetReportResponse = GetReportResponse
 
 @typing.final
 class RunResult(google.protobuf.message.Message):
-    """The result of checking a run against the assertions in its network file and the requirements in docs/protocol.md."""
+    """The result of checking a run against the assertions in its network file and the requirements in
+    docs/reference/protocol.md.
+    """
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
@@ -3599,7 +3601,7 @@ global___RunResult = RunResult
 
 @typing.final
 class Violation(google.protobuf.message.Message):
-    """A node's violation of a requirement in docs/protocol.md."""
+    """A node's violation of a requirement in docs/reference/protocol.md."""
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 

@@ -122,7 +122,7 @@ export type NodeMessage = Message<"peerster.v1.NodeMessage"> & {
 
   /**
    * A number that changes when the origin loses its state and reuses rumor IDs. Together, `origin`, `epoch` and `id`
-   * uniquely identify a rumor. Set only if the node is called through a network server.
+   * uniquely identify a rumor. Set only if the node belongs to a NetworkService network.
    *
    * @generated from field: optional uint32 epoch = 11;
    */
@@ -158,8 +158,8 @@ export type VersionVectorEntry = Message<"peerster.v1.VersionVectorEntry"> & {
   lastId: number;
 
   /**
-   * The epoch of the rumor with ID `last_id` (see `NodeMessage.epoch`). Set only in GetVersionVector responses from a
-   * network server.
+   * The epoch of the rumor with ID `last_id` (see `NodeMessage.epoch`). Set only in GetVersionVector responses, and
+   * only if the node belongs to a NetworkService network.
    *
    * @generated from field: optional uint32 epoch = 3;
    */
@@ -230,8 +230,8 @@ export const PacketCountSchema: GenMessage<PacketCount> = /*@__PURE__*/
  */
 export type DropCount = Message<"peerster.v1.DropCount"> & {
   /**
-   * The reason for dropping the packets, for example `malformed` or `origins-full`. See docs/protocol.md for all
-   * reasons.
+   * The reason for dropping the packets, for example `malformed` or `origins-full`. See docs/reference/protocol.md for
+   * all reasons.
    *
    * @generated from field: string reason = 1;
    */
@@ -302,7 +302,7 @@ export const CountersSchema: GenMessage<Counters> = /*@__PURE__*/
  */
 export type Setting = Message<"peerster.v1.Setting"> & {
   /**
-   * The name of the setting, as listed in docs/settings.md.
+   * The name of the setting, as listed in docs/reference/settings.md.
    *
    * @generated from field: string name = 1;
    */
@@ -518,7 +518,8 @@ export type NodeStorage = Message<"peerster.v1.NodeStorage"> & {
   dataDirectory: string;
 
   /**
-   * The durability that a message must reach before SendMessage returns and readers can see the message.
+   * The durability guarantee for messages. SendMessage returns, and readers see a message, only after this guarantee is
+   * met.
    *
    * @generated from field: peerster.v1.SyncMode sync_mode = 2;
    */
@@ -1265,8 +1266,8 @@ export type SearchEnded = Message<"peerster.v1.SearchEnded"> & {
   reason: SearchEndReason;
 
   /**
-   * The number of full matches. Each node that has every chunk of a matching file counts as one full match. A file that
-   * is complete only across several nodes also counts as one.
+   * The number of full matches. Each node that has every chunk of a matching file counts as one full match. A file
+   * whose chunks are all available, but spread across several nodes, also counts as one full match.
    *
    * @generated from field: uint32 full_match_count = 2;
    */
@@ -2313,7 +2314,7 @@ export enum PeerDialect {
   REFERENCE = 2,
 
   /**
-   * The encoding of the EPFL course (CS-438) with Peerster's protocol extensions.
+   * The encoding that the EPFL course (CS-438) specifies, plus Peerster's protocol extensions.
    *
    * @generated from enum value: PEER_DIALECT_PEERSTER = 3;
    */

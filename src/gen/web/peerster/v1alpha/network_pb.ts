@@ -578,7 +578,7 @@ export const SlowFaultSchema: GenMessage<SlowFault> = /*@__PURE__*/
 
 /**
  * A network problem that is injected into links or nodes. Network files support the same fault types and defaults (see
- * docs/network-file.md).
+ * docs/reference/network-file.md).
  *
  * @generated from message peerster.v1alpha.Fault
  */
@@ -772,7 +772,7 @@ export const ProgramLimitsSchema: GenMessage<ProgramLimits> = /*@__PURE__*/
  *
  * If only `directory` is set, the commands are detected from the files in that directory. The `node` and `client`
  * commands are split into arguments using shell quoting rules, but do not run in a shell. Placeholders such as `{name}`
- * are expanded within each argument. See docs/external-nodes.md for all placeholders.
+ * are expanded within each argument. See docs/guides/external-nodes.md for all placeholders.
  *
  * @generated from message peerster.v1alpha.ExternalProgram
  */
@@ -842,7 +842,7 @@ export type ExternalProgram = Message<"peerster.v1alpha.ExternalProgram"> & {
   /**
    * Optional. If true, the build and the nodes run in a sandbox that exposes only their copy of `directory` and the
    * system's programs, without network access. The request fails with UNIMPLEMENTED if the program uses sockets or if
-   * the server has no sandbox support. See docs/external-nodes.md.
+   * the server has no sandbox support. See docs/guides/external-nodes.md.
    *
    * @generated from field: bool sandboxed = 9;
    */
@@ -881,7 +881,7 @@ export type NewNode = Message<"peerster.v1alpha.NewNode"> & {
 
   /**
    * Optional. Protocol settings that override the network's settings for this node, keyed by the names in
-   * docs/settings.md.
+   * docs/reference/settings.md.
    *
    * @generated from field: map<string, double> settings = 2;
    */
@@ -1057,9 +1057,9 @@ export type CreateNetworkRequest = Message<"peerster.v1alpha.CreateNetworkReques
     case: "graphml";
   } | {
     /**
-     * The content of a YAML network file (see docs/network-file.md). The request's `name`, `engine`, `seed` and
-     * `strategy` override the values in the file. The `names`, `nodes`, `settings`, `links` and `program` fields must
-     * be unset. The file's timeline and workload start after its warm-up period.
+     * The content of a YAML network file (see docs/reference/network-file.md). The request's `name`, `engine`, `seed`
+     * and `strategy` override the values in the file. The `names`, `nodes`, `settings`, `links` and `program` fields
+     * must be unset. The file's timeline and workload start after its warm-up period.
      *
      * @generated from field: string network_file = 7;
      */
@@ -1084,8 +1084,8 @@ export type CreateNetworkRequest = Message<"peerster.v1alpha.CreateNetworkReques
   nodes: NewNode[];
 
   /**
-   * Optional. The protocol settings for all nodes, keyed by the names in docs/settings.md. If `strategy` is empty,
-   * settings that do not apply to the default strategy, such as `coin`, are rejected with INVALID_SETTING.
+   * Optional. The protocol settings for all nodes, keyed by the names in docs/reference/settings.md. If `strategy` is
+   * empty, settings that do not apply to the default strategy, such as `coin`, are rejected with INVALID_SETTING.
    *
    * @generated from field: map<string, double> settings = 10;
    */
@@ -1093,9 +1093,9 @@ export type CreateNetworkRequest = Message<"peerster.v1alpha.CreateNetworkReques
 
   /**
    * Optional. The dissemination strategy: `tree`, `mongering`, `simple`, or the path of a custom strategy (see
-   * docs/strategies.md). If neither this field nor the network file specifies a strategy, the default is `tree`, or
-   * `mongering` if the network includes external programs. Custom strategies require a server that was started with
-   * `--allow-strategies`.
+   * docs/guides/custom-strategies.md). If neither this field nor the network file specifies a strategy, the default is
+   * `tree`, or `mongering` if the network includes external programs. Custom strategies require a server that was
+   * started with `--allow-strategies`.
    *
    * @generated from field: string strategy = 11;
    */
@@ -3797,7 +3797,7 @@ export type GetReportResponse = Message<"peerster.v1alpha.GetReportResponse"> & 
   json: string;
 
   /**
-   * The outcome of the run so far and the reasons for it. See docs/outcomes.md for the rules.
+   * The outcome of the run so far and the reasons for it. See docs/concepts/outcomes.md for the rules.
    *
    * @generated from field: peerster.v1alpha.RunResult result = 3;
    */
@@ -3820,7 +3820,8 @@ export const GetReportResponseSchema: GenMessage<GetReportResponse> = /*@__PURE_
   messageDesc(file_peerster_v1alpha_network, 97);
 
 /**
- * The result of checking a run against the assertions in its network file and the requirements in docs/protocol.md.
+ * The result of checking a run against the assertions in its network file and the requirements in
+ * docs/reference/protocol.md.
  *
  * @generated from message peerster.v1alpha.RunResult
  */
@@ -3869,7 +3870,7 @@ export const RunResultSchema: GenMessage<RunResult> = /*@__PURE__*/
   messageDesc(file_peerster_v1alpha_network, 98);
 
 /**
- * A node's violation of a requirement in docs/protocol.md.
+ * A node's violation of a requirement in docs/reference/protocol.md.
  *
  * @generated from message peerster.v1alpha.Violation
  */
@@ -4345,7 +4346,7 @@ export enum NetworkEngine {
   /**
    * The network uses nodes that are already running, possibly on other machines. Specify the nodes in
    * `CreateNetworkRequest.attached` or with the server's `--attach` flag. Supports up to 1,000 nodes. See
-   * docs/attached.md.
+   * docs/guides/attached-nodes.md.
    *
    * @generated from enum value: NETWORK_ENGINE_ATTACHED = 4;
    */
@@ -4596,7 +4597,7 @@ export enum ProgramInterface {
 
   /**
    * The program reads events from standard input and writes actions to standard output, in virtual time. Requires the
-   * `emulated` engine. See docs/stdio-nodes.md.
+   * `emulated` engine. See docs/reference/stdio-protocol.md.
    *
    * @generated from enum value: PROGRAM_INTERFACE_STDIO = 2;
    */
@@ -4604,7 +4605,7 @@ export enum ProgramInterface {
 
   /**
    * The program uses the Maelstrom protocol. Requires the `processes` engine, and all nodes in the network must use
-   * this interface. See docs/maelstrom.md.
+   * this interface. See docs/guides/maelstrom.md.
    *
    * @generated from enum value: PROGRAM_INTERFACE_MAELSTROM = 3;
    */
